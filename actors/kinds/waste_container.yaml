@@ -49,5 +49,35 @@ attributes:
     maximum: 100
     interval_s: 86400
     description: Charge of the sensor.
+  - number: 8
+    name: fullAt
+    type: number
+    unit: SEC
+    derived: true
+    description: When it is expected to be full, seconds since 1970.
+  - number: 9
+    name: fillingRate
+    type: number
+    minimum: 0
+    derived: true
+    description: Usual growth of fillingLevel in a day.
+  - number: 10
+    name: fillingDeviation
+    type: number
+    minimum: 0
+    derived: true
+    description: Standard deviation of that growth.
+  - number: 11
+    name: forecastAt
+    type: number
+    unit: SEC
+    derived: true
+    description: Time of the last reading that the forecast uses, seconds since 1970.
+  - number: 12
+    name: dateLastEmptying
+    type: number
+    unit: SEC
+    derived: true
+    description: When its level last fell, or else its first reading; seconds since 1970.
 alarms:
   - 'burning critical: status = burning'

@@ -24,6 +24,7 @@ const BUILT_IN: &[&str] = &[
     include_str!("../kinds/electricity_meter.yaml"),
     include_str!("../kinds/electricity_price.yaml"),
     include_str!("../kinds/ev_charger.yaml"),
+    include_str!("../kinds/fleet_vehicle.yaml"),
     include_str!("../kinds/flood_level.yaml"),
     include_str!("../kinds/garage.yaml"),
     include_str!("../kinds/heat_meter.yaml"),
@@ -34,6 +35,7 @@ const BUILT_IN: &[&str] = &[
     include_str!("../kinds/probe.yaml"),
     include_str!("../kinds/pump.yaml"),
     include_str!("../kinds/road_segment.yaml"),
+    include_str!("../kinds/sharing_station.yaml"),
     include_str!("../kinds/solar.yaml"),
     include_str!("../kinds/traffic_flow_sensor.yaml"),
     include_str!("../kinds/traffic_signal.yaml"),
@@ -45,8 +47,11 @@ const BUILT_IN: &[&str] = &[
 /// Sources of the built-in kinds of records.
 const RECORDS: &[&str] = &[
     include_str!("../kinds/records/alarm.yaml"),
+    include_str!("../kinds/records/job.yaml"),
     include_str!("../kinds/records/timetable.yaml"),
+    include_str!("../kinds/records/tour.yaml"),
     include_str!("../kinds/records/work_order.yaml"),
+    include_str!("../kinds/records/zone.yaml"),
 ];
 
 /// The kinds by name. Cheap to clone.

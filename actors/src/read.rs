@@ -169,6 +169,7 @@ impl Reader<'_> {
             is_in_district(twin.name(), &request.district)
                 && (request.kind.is_empty() || twin.kind() == request.kind)
                 && (request.class == 0 || class_of(twin.kind()) == Some(request.class))
+                && !(request.skips_closed && twin.twin.until_us.is_some())
                 && filter.as_mut().is_none_or(|filter| filter.matches(twin))
         };
         let (mut twins, mut bytes, mut next_device) = (Vec::new(), 0, None);

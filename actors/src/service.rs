@@ -11,11 +11,13 @@
 mod actor;
 mod city;
 mod city_actor;
+mod city_twin;
 mod district;
 mod driver;
 mod instance;
 #[cfg(test)]
 pub(crate) mod trial;
+mod unstored;
 mod weekly;
 
 use std::sync::Arc;
@@ -25,6 +27,7 @@ use jiff::tz::TimeZone;
 use kvarter_cluster::Timestamp;
 use prost::Message;
 use ractor::{ActorRef, ActorRuntime, SpawnErr};
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::request::SERVICE_TIMES_VERSION;
 use crate::shard::{ShardContext, ShardMessage};
@@ -32,10 +35,18 @@ use crate::value::{Value, ValueRef};
 use crate::{Catalog, ShardState, message};
 
 pub(crate) use actor::{ServiceActor, ServiceMessage};
-pub(crate) use city::{CityHeard, CityService, CityTwin, WholeCity};
+pub(crate) use city::{CityHeard, CityService, WholeCity};
 use city_actor::CityServiceActor;
+pub(crate) use city_twin::CityTwin;
 pub(crate) use district::{Device, District};
+pub(crate) use unstored::Unstored;
 use weekly::{Usual, WeeklyProfile};
+
+pub(crate) const HOUR_S: f64 = 3_600.0;
+pub(crate) const DAY_S: f64 = 24.0 * HOUR_S;
+
+/// Names are at most this long; the end of a longer one is replaced by a hash.
+const NAME_BYTES_MAX: usize = 63;
 
 /// Starts the actor of a service for a shard.
 pub(crate) type Start = fn(Arc<ShardContext>, ActorRef<ShardMessage>) -> Result<ActorRef<ServiceMessage>, SpawnErr>;
@@ -149,6 +160,22 @@ impl RefusalLog {
 pub(crate) fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
     let (sum, count) = values.fold((0.0, 0.0), |(sum, count), value| (sum + value, count + 1.0));
     (count > 0.0).then(|| sum / count)
+}
+
+/// Since 1970.
+pub(crate) fn seconds(at: Timestamp) -> f64 {
+    at.0 as f64 / 1e6
+}
+
+/// A valid name for a record, always the same for the same words.
+pub(crate) fn record_name(words: &str) -> String {
+    let letters = words.chars().map(|sign| if sign.is_ascii_alphanumeric() { sign.to_ascii_lowercase() } else { '-' });
+    let name: String = letters.collect();
+    let name = name.trim_matches('-');
+    if name.len() <= NAME_BYTES_MAX && words.is_ascii() {
+        return name.to_owned();
+    }
+    format!("{:.1$}-{2:016x}", name, NAME_BYTES_MAX - 17, xxh3_64(words.as_bytes()))
 }
 
 fn named(name: &str, value: &Value) -> message::NamedValue {

@@ -1,17 +1,23 @@
 //! The services of districts and of the whole city. Each has a file here, a kind of its name in `kinds/services`, a
 //! `mod` line and a line in `services!` below. Values that it derives for a device are `derived` attributes of the
-//! device's kind.
+//! device's kind. The other modules have what several services share.
 
 mod alarms;
+mod bin_forecast;
 mod charging;
 mod charging_budget;
 mod city_figures;
 mod congestion;
+mod dispatch;
+mod fleet;
 mod hot_spots;
 mod lighting;
 mod parking_guidance;
 mod public_transport;
+mod rate;
+mod sharing;
 mod signals;
+mod waste;
 
 use crate::service::{Named, Start, start, start_in_city};
 
@@ -61,6 +67,7 @@ macro_rules! services {
 
 services! {
     districts:
+    bin_forecast::BinForecast,
     charging::Charging,
     hot_spots::HotSpots,
     lighting::Lighting,
@@ -72,5 +79,8 @@ services! {
     charging_budget::ChargingBudget,
     city_figures::CityFigures,
     congestion::Congestion,
+    fleet::Fleet,
     public_transport::PublicTransport,
+    sharing::Sharing,
+    waste::Waste,
 }

@@ -43,6 +43,14 @@ impl Value {
         self.as_ref().to_message()
     }
 
+    pub(crate) fn count(count: usize) -> Self {
+        Self::Integer(i64::try_from(count).unwrap_or(i64::MAX))
+    }
+
+    pub(crate) fn text(&self) -> Option<&str> {
+        if let Self::Text(text) = self { Some(text) } else { None }
+    }
+
     /// Rounds a number to three decimals.
     pub(crate) fn rounded(self) -> Self {
         if let Self::Number(number) = self { Self::Number((number * 1e3).round() / 1e3) } else { self }
@@ -56,6 +64,12 @@ impl Value {
             Self::Text(text) => ValueRef::Text(text),
             Self::Point(point) => ValueRef::Point(*point),
         }
+    }
+}
+
+impl From<&str> for Value {
+    fn from(text: &str) -> Self {
+        Self::Text(text.into())
     }
 }
 

@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The other crates that each crate may depend on (see node/docs/architecture.md), and the libraries that it must not.
-const CRATES: [Crate; 15] = [
+const CRATES: [Crate; 16] = [
     Crate { dir: ".cargo/features", name: "kvarter-features", knows: &[], never: &["ractor", "openraft", "tonic"] },
     Crate { dir: "cluster", name: "kvarter-cluster", knows: &["kvarter-features"], never: &["ractor"] },
     Crate {
         dir: "actors",
         name: "kvarter-actors",
-        knows: &["kvarter-cluster", "kvarter-conventions"],
+        knows: &["kvarter-cluster", "kvarter-conventions", "kvarter-routing"],
         never: &["openraft", "raft-engine", "sled", "tonic", "hyper"],
     },
     Crate {
@@ -22,6 +22,12 @@ const CRATES: [Crate; 15] = [
         never: &["ractor", "openraft", "raft-engine", "sled"],
     },
     Crate { dir: "actors/conventions", name: "kvarter-conventions", knows: &[], never: &["tokio", "prost", "tonic"] },
+    Crate {
+        dir: "actors/routing",
+        name: "kvarter-routing",
+        knows: &["kvarter-conventions", "kvarter-features"],
+        never: &["tokio", "prost", "tonic"],
+    },
     Crate { dir: "node/history", name: "kvarter-history", knows: &[], never: &["tokio", "prost", "tonic", "openraft"] },
     Crate { dir: "node/page", name: "kvarter-page", knows: &[], never: &["ractor", "openraft", "raft-engine", "sled"] },
     Crate {
@@ -33,13 +39,13 @@ const CRATES: [Crate; 15] = [
     Crate {
         dir: "simulator/city",
         name: "kvarter-simulator",
-        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features"],
+        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features", "kvarter-routing"],
         never: &["ractor", "openraft", "raft-engine", "sled"],
     },
     Crate {
         dir: "simulator/bench",
         name: "kvarter-bench",
-        knows: &["kvarter-api", "kvarter-local", "kvarter-simulator"],
+        knows: &["kvarter-api", "kvarter-local", "kvarter-routing", "kvarter-simulator"],
         never: &["ractor", "openraft", "raft-engine", "sled"],
     },
     Crate {

@@ -11,7 +11,7 @@ const DOCUMENTS: &str = "../../actors/kinds";
 
 /// The kinds that simulated cities have, in the order in which their devices and signals are numbered. The results of a
 /// seed depend on these numbers. All other kinds follow by name, so a new document changes no city.
-const FIRST: [&str; 25] = [
+const FIRST: [&str; 27] = [
     "luminaire",
     "cabinet",
     "traffic_flow_sensor",
@@ -37,6 +37,8 @@ const FIRST: [&str; 25] = [
     "electricity_price",
     "road_segment",
     "bus_stop",
+    "fleet_vehicle",
+    "sharing_station",
 ];
 
 /// Types of attributes that the simulator reports. Each names a variant of `Shape`.

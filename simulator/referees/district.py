@@ -42,7 +42,7 @@ class District:
         """Index in the shard's log of what was reported last."""
 
     async def __aenter__(self) -> Self:
-        await self._register()
+        await register(self._client, [twin_pb2.Device(name=self._full(it), kind=self._kinds[it]) for it in self._kinds])
         async with AsyncExitStack() as stack:
             self._gateway = await stack.enter_async_context(Gateway(self._client, map(self._full, self._kinds)))
             self._feed = aiter(self._client.feed([self.name]))
@@ -65,7 +65,7 @@ class District:
             self._gateway.report(self._full(it), observed=now - self._period / 2, **readings[it]) for it in readings
         ]
         seen.append(self._gateway.report(self._full(last), observed=now, **readings[last]))
-        await _stored(seen)
+        await stored(seen)
         async with asyncio.timeout(STEP_MAX_S):
             async for message in self._feed:
                 for fact in message.facts:
@@ -76,7 +76,7 @@ class District:
 
     async def tell(self, now: datetime, readings: Mapping[str, Values]) -> None:
         """Says what devices see `now`, without waiting for the service: for simulators that run freely."""
-        await _stored(self._gateway.report(self._full(it), observed=now, **seen) for it, seen in readings.items())
+        await stored(self._gateway.report(self._full(it), observed=now, **seen) for it, seen in readings.items())
 
     async def orders(self) -> AsyncIterator[tuple[str, Values]]:
         """What is wished of devices, as the cluster delivers it."""
@@ -85,7 +85,7 @@ class District:
 
     async def recall(self, device: str, history: Mapping[datetime, Values]) -> None:
         """Says what a device has seen before all that is reported."""
-        await _stored(self._gateway.report(self._full(device), observed=at, **seen) for at, seen in history.items())
+        await stored(self._gateway.report(self._full(device), observed=at, **seen) for at, seen in history.items())
 
     async def wishes(self) -> dict[str, dict[str, Plain | None]]:
         """What is wished of the devices, now that the service has seen all that was reported."""
@@ -101,16 +101,6 @@ class District:
                 name = twin.device.name.rsplit("/", 1)[1]
                 wishes[name] = {wish.attribute: from_value(wish.value) for wish in twin.desired}
         return wishes
-
-    async def _register(self) -> None:
-        devices = [twin_pb2.Device(name=self._full(name), kind=kind) for name, kind in self._kinds.items()]
-        for first in range(0, len(devices), TWINS_MAX):
-            request = twin_pb2.BatchRegisterDevicesRequest(devices=devices[first : first + TWINS_MAX])
-            answer: twin_pb2.BatchRegisterDevicesResponse = await self._client.call(
-                lambda node: twin_pb2_grpc.TwinServiceStub(node).BatchRegisterDevices, request, is_repeatable=True
-            )
-            if refused := [it.error for it in answer.registrations if it.error]:
-                raise ValueError(f"not registered: {refused[0]}")
 
     async def _service_has_seen_all(self) -> None:
         request = service_pb2.GetServiceStateRequest(name=self._service)
@@ -130,7 +120,17 @@ class District:
         return f"{self.name}/devices/{name}"
 
 
-async def _stored(reports: Iterable[Awaitable[dict[str, str]]]) -> None:
+async def register(client: Client, devices: list[twin_pb2.Device]) -> None:
+    for first in range(0, len(devices), TWINS_MAX):
+        request = twin_pb2.BatchRegisterDevicesRequest(devices=devices[first : first + TWINS_MAX])
+        answer: twin_pb2.BatchRegisterDevicesResponse = await client.call(
+            lambda node: twin_pb2_grpc.TwinServiceStub(node).BatchRegisterDevices, request, is_repeatable=True
+        )
+        if refused := [it.error for it in answer.registrations if it.error]:
+            raise ValueError(f"not registered: {refused[0]}")
+
+
+async def stored(reports: Iterable[Awaitable[dict[str, str]]]) -> None:
     for outcomes in await asyncio.gather(*reports):
         if refused := set(outcomes.values()) - {"STORED", "ACCEPTED_EARLIER"}:
             raise ValueError(f"a reading was not taken: {refused}")

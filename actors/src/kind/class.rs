@@ -54,7 +54,10 @@ impl Mode {
 
     /// The mode of a service's twin. Without a setting it is `Advise`.
     pub(crate) fn of(kind: &Kind, twin: Option<TwinRef<'_>>) -> Self {
-        let name = kind.setting(twin, Self::ATTRIBUTE);
+        Self::named(kind.setting(twin, Self::ATTRIBUTE))
+    }
+
+    pub(crate) fn named(name: Option<&Value>) -> Self {
         let is_named = |mode: &Self| name.is_some_and(|name| name.as_ref() == ValueRef::Text(mode.name()));
         Self::ALL.into_iter().find(is_named).unwrap_or(Self::Advise)
     }

@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kvarter_cluster::{LogIndex, ShardId, Timestamp};
-use kvarter_conventions::district_of_short;
+use kvarter_conventions::{district_of_short, last_part};
 use prost::Message;
 
 use crate::decide::accept_wish;
-use crate::kind::{Class, Kind};
+use crate::kind::{Class, Mode};
 use crate::message::{self, fact};
-use crate::service::{Named, named};
+use crate::service::{CityTwin, Named, named};
 use crate::value::{Value, ValueRef};
 use crate::{AttributeNumber, Catalog, Priority};
 
@@ -23,7 +23,7 @@ const HOLD_US: i64 = 10 * 60 * 1_000_000;
 
 /// A control loop over the whole city. Its twin is in the district `city`. The value itself is its stored state.
 pub(crate) trait CityService: Named + Message + Default + Send + 'static {
-    /// The kinds whose twins it sees: devices, services or records.
+    /// The kinds whose twins it sees: devices, services, or records that are not closed.
     const FOLLOWS: &'static [&'static str];
 
     /// Time between two ticks.
@@ -37,6 +37,16 @@ pub(crate) trait CityService: Named + Message + Default + Send + 'static {
 
     /// Attributes of these kinds of which it processes every reading.
     const HEARS: &'static [&'static str] = &[];
+
+    /// Whether the next tick needs the twins of one of the kinds in [`CityService::FOLLOWS`].
+    fn needs(&self, _kind: &str) -> bool {
+        true
+    }
+
+    /// Time until the next tick.
+    fn period(&self) -> Duration {
+        Self::PERIOD
+    }
 
     /// Processes a good reading of one of the attributes in [`CityService::HEARS`].
     fn hear(&mut self, _heard: &CityHeard<'_>) {}
@@ -119,13 +129,6 @@ pub(crate) struct WholeCity<'a> {
     pub(super) figures: BTreeMap<&'static str, Value>,
 }
 
-/// A twin anywhere in the city, some seconds old.
-#[derive(Clone, Copy)]
-pub(crate) struct CityTwin<'a> {
-    twin: &'a message::Twin,
-    kind: &'a Kind,
-}
-
 impl<'a> WholeCity<'a> {
     pub(super) fn new(
         now: Timestamp,
@@ -157,38 +160,56 @@ impl<'a> WholeCity<'a> {
     }
 
     /// A setting of the service itself.
-    pub(crate) fn setting(&self, kind: &str, name: &str) -> Option<f64> {
-        let own = self.twins(kind).find(|twin| twin.twin.name == self.service);
-        match own {
-            Some(own) => own.setting(name)?.as_ref().number(),
-            None => self.catalog.kind(kind)?.safe_state.get(name)?.as_ref().number(),
+    pub(crate) fn setting(&self, name: &str) -> Option<f64> {
+        self.own_setting(name)?.as_ref().number()
+    }
+
+    pub(crate) fn mode(&self) -> Mode {
+        Mode::named(self.own_setting(Mode::ATTRIBUTE).as_ref())
+    }
+
+    fn own_setting(&self, name: &str) -> Option<Value> {
+        match self.twin(self.service) {
+            Some(own) => own.setting(name),
+            None => self.catalog.kind(&last_part(self.service).replace('-', "_"))?.safe_state.get(name).cloned(),
         }
     }
 
-    /// Sets the desired value of `attribute` as long as the service runs. Values with a higher priority stay in force.
+    fn twin(&self, name: &str) -> Option<CityTwin<'a>> {
+        // The service's own twin and its records are the last.
+        let twin = self.twins.iter().rfind(|twin| twin.name == name)?;
+        Some(CityTwin { twin, kind: self.catalog.kind(&twin.kind)? })
+    }
+
+    /// Sets the desired value of `attribute`: for a record without an end, otherwise as long as the service runs. Values
+    /// with a higher priority stay in force. Consecutive values for one twin are set at once.
     pub(crate) fn wish(&mut self, twin: CityTwin<'_>, attribute: &str, value: &Value) {
         let set = named(attribute, value);
         if let Err(reason) = accept_wish(twin.kind, &set) {
             self.refused.push(format!("{}: {reason}", twin.twin.name));
             return;
         }
-        let number = twin.kind.attribute_named(attribute).map(|attribute| attribute.number.to_message());
-        let stands = twin.twin.desired.iter().any(|wish| {
-            Some(wish.attribute) == number
-                && wish.holder == self.service
-                && wish.value.as_ref() == Some(&value.to_message())
-                && wish.until_us > self.now.0 + HOLD_US / 2
-        });
-        if !stands {
-            self.wishes.push(message::PatchDesired {
+        if self.stands(twin, &set) {
+            return;
+        }
+        match self.wishes.last_mut().filter(|last| last.name == twin.twin.name) {
+            Some(last) => last.set.push(set),
+            None => self.wishes.push(message::PatchDesired {
                 name: twin.twin.name.clone(),
                 set: vec![set],
                 priority: Priority::Service.to_message(),
                 holder: self.service.to_owned(),
-                for_ms: HOLD_US.unsigned_abs() / 1_000,
+                for_ms: if twin.kind.class == Class::Record { 0 } else { HOLD_US.unsigned_abs() / 1_000 },
                 ..Default::default()
-            });
+            }),
         }
+    }
+
+    /// Whether the service has set this value, and need not renew it yet.
+    fn stands(&self, twin: CityTwin<'_>, set: &message::NamedValue) -> bool {
+        let lasts = |until_us| until_us == 0 || until_us > self.now.0 + HOLD_US / 2;
+        twin.wishes(&set.name)
+            .any(|wish| wish.holder == self.service && wish.value == set.value && lasts(wish.until_us))
     }
 
     /// What is wrong now with devices and nodes.
@@ -205,48 +226,21 @@ impl<'a> WholeCity<'a> {
         says: &[(&str, Value)],
     ) {
         let name = format!("{}/{name}", district_of_short(self.service));
-        if !self.twins.iter().any(|twin| twin.name == name) {
+        let record = self.twin(&name);
+        if record.is_none() {
             let (name, kind) = (name.clone(), kind.to_owned());
             self.records.push(message::DeviceRegistration { name, kind, location, ..Default::default() });
         }
-        let set = says.iter().map(|(attribute, value)| named(attribute, value)).collect();
-        self.contents.push(message::PatchDesired { name, set, ..Default::default() });
+        let set = says.iter().map(|(attribute, value)| named(attribute, value));
+        let set: Vec<_> = set.filter(|set| record.is_none_or(|record| !self.stands(record, set))).collect();
+        if !set.is_empty() {
+            self.contents.push(message::PatchDesired { name, set, ..Default::default() });
+        }
     }
 
     /// Reports an attribute of the service itself. Numbers are rounded to three decimals.
     pub(crate) fn report(&mut self, figure: &'static str, value: Value) {
         self.figures.insert(figure, value.rounded());
-    }
-}
-
-impl<'a> CityTwin<'a> {
-    /// `{district}/{device}`
-    pub(crate) fn name(self) -> &'a str {
-        &self.twin.name
-    }
-
-    /// The reported value; for a record, its setting.
-    pub(crate) fn value(self, attribute: &str) -> Option<Value> {
-        if self.kind.class == Class::Record {
-            return self.setting(attribute);
-        }
-        let number = self.kind.attribute_named(attribute)?.number.to_message();
-        let reported = self.twin.reported.iter().find(|reported| reported.attribute == number)?;
-        Value::from_message(reported.value.as_ref()?)
-    }
-
-    /// Like `value`, for numbers and integers.
-    pub(crate) fn number(self, attribute: &str) -> Option<f64> {
-        self.value(attribute)?.as_ref().number()
-    }
-
-    /// The desired value in force, or the kind's safe state.
-    pub(crate) fn setting(self, attribute: &str) -> Option<Value> {
-        let number = self.kind.attribute_named(attribute)?.number.to_message();
-        // The highest priority comes first.
-        let wish = self.twin.desired.iter().find(|wish| wish.attribute == number);
-        let wished = wish.and_then(|wish| Value::from_message(wish.value.as_ref()?));
-        wished.or_else(|| self.kind.safe_state.get(attribute).cloned())
     }
 }
 

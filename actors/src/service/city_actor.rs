@@ -21,7 +21,7 @@ use crate::conditions::of_cluster;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::request::RECORDS_VERSION;
 use crate::service::city::{CityMemory, CityService, WholeCity};
-use crate::service::{RefusalLog, ServiceMessage, service_name};
+use crate::service::{CityTwin, RefusalLog, ServiceMessage, service_name};
 use crate::shard::{ShardContext, ShardMessage};
 
 /// The district of twins that belong to the whole city.
@@ -31,7 +31,7 @@ const CITY: &str = "city";
 const FIRST_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The twins may be this old, so that any replica can answer.
-const STALENESS_MAX: Duration = Duration::from_secs(10);
+const STALENESS_MAX_MS: u32 = 10_000;
 
 const CALL_MAX: Duration = Duration::from_secs(5);
 
@@ -92,13 +92,16 @@ impl<S: CityService> Actor for CityServiceActor<S> {
         if let Some(city) = running.ctx.city.upgrade()
             && running.ctx.cluster.meta().version() >= RECORDS_VERSION
         {
-            if let Err(Failure { message: reason, .. }) = running.look(&city).await {
+            let looked = running.look(&city).await;
+            if let Ok(true) = looked {
+                running.interval = running.memory.service.period();
+            } else if let Err(Failure { message: reason, .. }) = looked {
                 // The next run begins with what is stored.
                 running.stored = None;
                 tracing::debug!(service = S::KIND, reason, "the service could not run; it will be retried");
             }
             let end = Instant::now() + WORK_MAX;
-            while running.memory.service.work() && Instant::now() < end {
+            while running.work() && Instant::now() < end {
                 sleep(WORK_PAUSE).await;
             }
         }
@@ -107,13 +110,27 @@ impl<S: CityService> Actor for CityServiceActor<S> {
 }
 
 impl<S: CityService> Running<S> {
-    /// Runs the service once and applies its decisions.
-    async fn look(&mut self, city: &Arc<Inner>) -> Result<(), Failure> {
+    fn work(&mut self) -> bool {
+        let began = Instant::now();
+        let has_more = self.memory.service.work();
+        self.ctx.counters.add_service_time(S::KIND, began.elapsed());
+        has_more
+    }
+
+    /// Runs the service once and applies its decisions. Returns whether it has run.
+    async fn look(&mut self, city: &Arc<Inner>) -> Result<bool, Failure> {
+        let catalog = self.ctx.catalog.borrow().clone();
+        let is_closed =
+            |twin: &message::Twin| catalog.kind(&twin.kind).is_some_and(|kind| CityTwin { twin, kind }.is_closed());
         let (mut twins, mut ends, mut conditions) = (Vec::new(), Vec::new(), Vec::new());
         for shard in self.ctx.cluster.meta().shards.keys() {
             for kind in S::FOLLOWS {
-                list(city, *shard, kind, Some(STALENESS_MAX), &mut twins).await?;
+                if self.memory.service.needs(kind) {
+                    list(city, *shard, kind, Listing::Followed, &mut twins).await?;
+                }
             }
+            // Older programs list these, too.
+            twins.retain(|twin| !is_closed(twin));
             ends.push((*shard, twins.len()));
             if S::SEES_CONDITIONS {
                 let read = Request::ReadConditions(message::ReadConditions {});
@@ -129,12 +146,12 @@ impl<S: CityService> Running<S> {
         let home = self.ctx.cluster.meta().districts.get(CITY).copied();
         if let Some(home) = home {
             for kind in S::KEEPS {
-                list(city, home, kind, None, &mut twins).await?;
+                list(city, home, kind, Listing::Own, &mut twins).await?;
             }
         }
         // A city without twins of these kinds needs no such service.
         if twins.is_empty() && conditions.is_empty() {
-            return Ok(());
+            return Ok(false);
         }
         let shard = self.ctx.cluster.assign_district(CITY).await.map_err(|error| crate::city::failure_of(&error))?;
         let name = service_name::<S>(CITY);
@@ -150,8 +167,8 @@ impl<S: CityService> Running<S> {
                 self.hear(city, shard, &twins[std::mem::replace(&mut from, end)..end]).await?;
             }
         }
-        let applied = list(city, shard, S::KIND, None, &mut twins).await?;
-        let (now, catalog) = (self.ctx.ports.clock.now(), self.ctx.catalog.borrow().clone());
+        let applied = list(city, shard, S::KIND, Listing::Own, &mut twins).await?;
+        let now = self.ctx.ports.clock.now();
         let mut whole = WholeCity::new(now, &catalog, &name, &twins, conditions);
         let began = Instant::now();
         self.memory.service.tick(&mut whole);
@@ -188,7 +205,7 @@ impl<S: CityService> Running<S> {
         };
         let wishes = wishes.into_iter().filter(|_| taken.steered);
         stream::iter(wishes).for_each_concurrent(WISHES_MAX, set).await;
-        Ok(())
+        Ok(true)
     }
 
     /// Lets the service process what `twins` of a shard have reported since the last run.
@@ -210,19 +227,28 @@ impl<S: CityService> Running<S> {
     }
 }
 
+#[derive(Clone, Copy, PartialEq)]
+enum Listing {
+    /// From any replica, and without closed records.
+    Followed,
+    /// All, as they are now.
+    Own,
+}
+
 /// Adds the twins of a kind in a shard; returns the index of the listed state.
 async fn list(
     city: &Inner,
     shard: ShardId,
     kind: &str,
-    staleness_max: Option<Duration>,
+    listing: Listing,
     twins: &mut Vec<message::Twin>,
 ) -> Result<u64, Failure> {
-    let mut from_device = 0;
+    let (mut from_device, skips_closed) = (0, listing == Listing::Followed);
     loop {
-        let staleness_max_ms = staleness_max.map_or(0, |age| u32::try_from(age.as_millis()).unwrap_or(u32::MAX));
+        let staleness_max_ms = if skips_closed { STALENESS_MAX_MS } else { 0 };
         let consistency = Some(message::Consistency { staleness_max_ms });
-        let request = message::ListTwins { kind: kind.to_owned(), from_device, consistency, ..Default::default() };
+        let request =
+            message::ListTwins { kind: kind.to_owned(), from_device, consistency, skips_closed, ..Default::default() };
         let Reply::TwinsListed(listed) = call(city, shard, Request::ListTwins(request)).await? else {
             return Err(unexpected(shard));
         };

@@ -221,6 +221,28 @@ impl<S: CityService> WholeCityTrial<S> {
         city
     }
 
+    pub(crate) fn automatic() -> Self {
+        let mut city = Self::new();
+        city.write(&service_name::<S>("city"), "mode", &"automatic".into());
+        city
+    }
+
+    /// Continues from the stored state, as after a crash.
+    pub(crate) fn restart(&mut self) {
+        self.service = S::decode(&*self.service.encode_to_vec()).expect("its own state");
+    }
+
+    /// Seconds since 1970.
+    pub(crate) fn clock_s(&self) -> i64 {
+        samples::NOW_US / 1_000_000 + self.now_s
+    }
+
+    /// Registers a twin [`at`] a place.
+    pub(crate) fn put(&mut self, name: &str, kind: &str, metres: f64) {
+        self.say(name, kind, &[]);
+        self.twin(name).location = at(metres).map(Into::into);
+    }
+
     /// A twin reports numbers.
     pub(crate) fn say(&mut self, name: &str, kind: &str, says: &[(&str, f64)]) {
         self.twins.push(message::Twin { name: name.to_owned(), kind: kind.to_owned(), ..Default::default() });
@@ -232,9 +254,11 @@ impl<S: CityService> WholeCityTrial<S> {
         self.report(name, attribute, &Value::Text(text.into()));
     }
 
-    fn report(&mut self, name: &str, attribute: &str, value: &Value) {
+    pub(crate) fn report(&mut self, name: &str, attribute: &str, value: &Value) {
         let (attribute, value) = (number_of(self.twin(name), attribute), Some(value.to_message()));
-        let reported = message::ReportedAttribute { attribute, value, observed_us: samples::NOW_US, quality: 1 };
+        let reported =
+            message::ReportedAttribute { attribute, value, observed_us: self.clock_s() * 1_000_000, quality: 1 };
+        self.twin(name).reported.retain(|known| known.attribute != attribute);
         self.twin(name).reported.push(reported);
     }
 
@@ -263,6 +287,7 @@ impl<S: CityService> WholeCityTrial<S> {
                 self.texts.insert(wish.name.clone(), text.to_string());
             }
         }
+        let of_records: Vec<_> = city.wishes.iter().filter(|wish| wish.for_ms == 0).cloned().collect();
         self.wishes = city.wishes.into_iter().filter_map(wished).collect();
         (self.refused, self.figures) = (city.refused, city.figures);
         let (records, contents) = (city.records, city.contents);
@@ -272,15 +297,17 @@ impl<S: CityService> WholeCityTrial<S> {
             kind: record.kind,
             ..Default::default()
         }));
-        for content in contents {
+        for content in contents.into_iter().chain(of_records) {
             for named in content.set {
-                let value = Value::from_message(&named.value.expect("a value")).expect("a value");
-                self.write(&content.name, &named.name, &value);
+                let twin = self.twin(&content.name);
+                let (attribute, value, holder) = (number_of(twin, &named.name), named.value, service.clone());
+                twin.desired.retain(|wish| wish.attribute != attribute || wish.holder != holder);
+                twin.desired.push(message::DesiredAttribute { attribute, value, holder, ..Default::default() });
             }
         }
     }
 
-    /// Sets the content of a record.
+    /// A person sets the content of a record.
     pub(crate) fn write(&mut self, name: &str, attribute: &str, value: &Value) {
         let twin = self.twin(name);
         let (attribute, value) = (number_of(twin, attribute), Some(value.to_message()));
@@ -291,7 +318,7 @@ impl<S: CityService> WholeCityTrial<S> {
     /// Somebody acknowledges an alarm.
     pub(crate) fn acknowledge(&mut self, alarm: &str) {
         #[expect(clippy::cast_precision_loss, reason = "seconds since 1970 are exact")]
-        let at_s = (samples::NOW_US / 1_000_000 + self.now_s) as f64;
+        let at_s = self.clock_s() as f64;
         self.write(alarm, "acknowledgedAt", &Value::Number(at_s));
     }
 
@@ -303,8 +330,8 @@ impl<S: CityService> WholeCityTrial<S> {
         Value::from_message(wish.value.as_ref()?)
     }
 
-    pub(crate) fn alarms(&self) -> usize {
-        self.twins.iter().filter(|twin| twin.kind == "alarm").count()
+    pub(crate) fn names(&self, kind: &str) -> Vec<String> {
+        self.twins.iter().filter(|twin| twin.kind == kind).map(|twin| twin.name.clone()).collect()
     }
 
     pub(crate) fn changes(&self) -> usize {

@@ -7,19 +7,14 @@ use std::collections::BTreeMap;
 
 use kvarter_conventions::last_part;
 use prost::Message;
-use xxhash_rust::xxh3::xxh3_64;
 
 use crate::kind::SEVERITIES;
 use crate::message::Condition;
-use crate::service::{CityService, CityTwin, WholeCity};
+use crate::service::{CityService, CityTwin, WholeCity, record_name};
 use crate::value::{Value, ValueRef};
 
-const KIND: &str = "alarms";
 const ALARM: &str = "alarm";
 const ACTIVE: &str = "active";
-
-/// Names are at most this long; the end of a longer one is replaced by a hash.
-const NAME_BYTES_MAX: usize = 63;
 
 /// Conditions that wait for the end of their delay. Bounds the service's state.
 const WAITING_MAX: usize = 500;
@@ -52,7 +47,7 @@ impl CityService for Alarms {
             }
         }
         let (now_us, now_s) = (city.now.0, seconds(city.now.0));
-        let escalate_s = city.setting(KIND, "escalateAfter").unwrap_or(f64::INFINITY);
+        let escalate_s = city.setting("escalateAfter").unwrap_or(f64::INFINITY);
         let mut alarms: BTreeMap<String, CityTwin<'_>> =
             city.twins(ALARM).map(|alarm| (last_part(alarm.name()).to_owned(), alarm)).collect();
         alarms.retain(|_, alarm| is_active(*alarm));
@@ -116,14 +111,7 @@ impl Alarms {
 
 /// The name of a condition's alarm: always the same for the same rule and cause.
 fn name(condition: &Condition) -> String {
-    let full = format!("{} {}", condition.rule, condition.cause);
-    let letters = full.chars().map(|sign| if sign.is_ascii_alphanumeric() { sign.to_ascii_lowercase() } else { '-' });
-    let name: String = letters.collect();
-    let name = name.trim_matches('-');
-    if name.len() <= NAME_BYTES_MAX && full.is_ascii() {
-        return name.to_owned();
-    }
-    format!("{:.1$}-{2:016x}", name, NAME_BYTES_MAX - 17, xxh3_64(full.as_bytes()))
+    record_name(&format!("{} {}", condition.rule, condition.cause))
 }
 
 /// Adds the part of a condition that another shard has found.
@@ -207,7 +195,7 @@ mod tests {
         city.conditions.clear();
         city.tick();
         assert_eq!(city.content(name, "status"), Some(text("cleared")));
-        assert_eq!(city.alarms(), 1);
+        assert_eq!(city.names("alarm").len(), 1);
     }
 
     #[test]
@@ -217,7 +205,7 @@ mod tests {
         for (seconds, alarms) in [(0, 0), (30, 0), (60, 1)] {
             city.now_s = seconds;
             city.tick();
-            assert_eq!(city.alarms(), alarms, "after {seconds} s");
+            assert_eq!(city.names("alarm").len(), alarms, "after {seconds} s");
         }
         // Within the hysteresis it stays, and does not come again.
         city.conditions[0].is_easing = true;
@@ -258,7 +246,7 @@ mod tests {
     #[test]
     fn names_are_short_and_differ() {
         let long = |end: char| name(&condition("silent", &format!("{}{end}", "ø".repeat(80))));
-        assert!(long('a').len() <= NAME_BYTES_MAX && long('a') != long('b'), "{}", long('a'));
+        assert!(long('a').len() <= 63 && long('a') != long('b'), "{}", long('a'));
         assert_eq!(name(&condition("high_water", "quay/gauge-1")), "high-water-quay-gauge-1");
     }
 }

@@ -31,7 +31,7 @@ impl CityService for ChargingBudget {
         let districts: Vec<(CityTwin<'_>, f64)> =
             city.twins(CHARGING).map(|district| (district, wanted_kw(district))).collect();
         city.report("power", Value::Number(districts.iter().map(|(district, _)| number(*district, "power")).sum()));
-        let Some(budget_kw) = city.setting("charging_budget", BUDGET).filter(|budget_kw| *budget_kw > 0.0) else {
+        let Some(budget_kw) = city.setting(BUDGET).filter(|budget_kw| *budget_kw > 0.0) else {
             return;
         };
         let all_kw: f64 = districts.iter().map(|(_, wanted_kw)| wanted_kw).sum();

@@ -2,8 +2,8 @@
 
 use prost::Message;
 
-use crate::service::{CityService, CityTwin, WholeCity, mean};
-use crate::value::{Value, ValueRef};
+use crate::service::{CityService, WholeCity, mean};
+use crate::value::Value;
 
 const LIGHTING: &str = "lighting";
 const CHARGING: &str = "charging";
@@ -20,7 +20,7 @@ impl CityService for CityFigures {
     fn tick(&mut self, city: &mut WholeCity<'_>) {
         let sum = |kind, figure| city.twins(kind).filter_map(|twin| twin.number(figure)).reduce(|sum, more| sum + more);
         let (used_kwh, saved_kwh) = (sum(LIGHTING, "energyUsed"), sum(LIGHTING, "energySaved"));
-        let managed = city.twins(LIGHTING).filter(|twin| is(*twin, "mode", "automatic"));
+        let managed = city.twins(LIGHTING).filter(|twin| twin.is("mode", "automatic"));
         let managed: f64 = managed.filter_map(|twin| twin.number("lamps")).sum();
         let numbers = [
             ("managedStreetLighting", sum(LIGHTING, "lamps").map(|lamps| managed / lamps.max(1.0) * 100.0)),
@@ -30,7 +30,7 @@ impl CityService for CityFigures {
         ];
         let air = ["pm25", "pm10", "no2"]
             .map(|name| (name, mean(city.twins(HOT_SPOTS).filter_map(|district| district.number(name)))));
-        let open = city.twins(ORDER).filter(|order| is(*order, "status", "open")).count();
+        let open = city.twins(ORDER).filter(|order| order.is("status", "open")).count();
         #[expect(clippy::cast_precision_loss, reason = "a city has few work orders")]
         let counts = [
             ("hotSpots", sum(HOT_SPOTS, "hotSpots")),
@@ -45,10 +45,6 @@ impl CityService for CityFigures {
             count.into_iter().for_each(|count| city.report(figure, Value::Integer(count as i64)));
         }
     }
-}
-
-fn is(twin: CityTwin<'_>, attribute: &str, value: &str) -> bool {
-    twin.value(attribute).is_some_and(|is| is.as_ref() == ValueRef::Text(value))
 }
 
 /// Percent.

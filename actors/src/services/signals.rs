@@ -10,7 +10,7 @@ use std::time::Duration;
 use kvarter_cluster::Timestamp;
 use prost::Message;
 
-use crate::service::{Device, District, Heard, Service, mean};
+use crate::service::{Device, District, Heard, Service, mean, seconds};
 use crate::services::signals::junction::{Junction, Lane, Passed};
 use crate::value::{Value, ValueRef};
 
@@ -106,10 +106,6 @@ fn next_phase(now: Timestamp, signal: Device<'_>, junction: &Junction, lanes: &[
 }
 
 #[expect(clippy::cast_precision_loss, reason = "exact to a microsecond for 250 years")]
-fn seconds(at: Timestamp) -> f64 {
-    at.0 as f64 / 1e6
-}
-
 fn items(value: ValueRef<'_>) -> Vec<serde_json::Value> {
     match value {
         ValueRef::Text(text) => serde_json::from_str(text).unwrap_or_default(),

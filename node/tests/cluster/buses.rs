@@ -63,19 +63,11 @@ async fn arrivals_are_predicted_across_districts_when_the_leader_is_killed() {
     bus.args(["device", "north/bus-7", "--profile"]).arg(fleet.profile()).stdin(Stdio::piped()).stdout(Stdio::null());
     let mut bus = bus.spawn().unwrap();
     let mut bus = bus.stdin.take().unwrap();
-    let mode = ["service", "set", SERVICE, "automatic"];
-    let is_set = async || {
-        let run = kvarter().args(mode).arg("--profile").arg(fleet.profile()).output().await.unwrap();
-        run.status.success().then_some(())
-    };
-    fleet.eventually("the service", is_set).await;
+    fleet.automate(SERVICE).await;
     let place = b"tripId=morning currentStopSequence=2 currentStatus=IN_TRANSIT_TO\n";
     shows(&fleet, &mut bus, place, [false, true, true, true]).await;
 
-    // Services of the whole city run where the first shard is led.
-    let status = fleet.client().cluster_status().await.unwrap();
-    let leader = status.shards.iter().find(|shard| shard.shard == 1).and_then(|shard| shard.leader).unwrap();
-    fleet.kill(leader).await;
+    fleet.kill_leader_of_city_services().await;
     let place = b"tripId=morning currentStopSequence=4 currentStatus=IN_TRANSIT_TO\n";
     shows(&fleet, &mut bus, place, [false, false, false, true]).await;
     let is_told = async || {

@@ -193,6 +193,26 @@ impl Fleet {
         assert_eq!(u32::try_from(status.shards.len()), Ok(SHARDS + 1));
     }
 
+    /// Makes a service automatic as soon as it exists.
+    pub(crate) async fn automate(&self, service: &str) {
+        let is_set = async || {
+            let run = kvarter()
+                .args(["service", "set", service, "automatic", "--profile"])
+                .arg(self.profile())
+                .output()
+                .await;
+            run.unwrap().status.success().then_some(())
+        };
+        self.eventually(service, is_set).await;
+    }
+
+    /// They run where the first shard is led.
+    pub(crate) async fn kill_leader_of_city_services(&mut self) {
+        let leader = async || self.client.cluster_status().await.ok()?.shards.iter().find(|it| it.shard == 1)?.leader;
+        let leader = self.eventually("a leader of the first shard", leader).await;
+        self.kill(leader).await;
+    }
+
     /// Repeats `look` until it returns a value, or fails with the ends of the nodes' logs.
     pub(crate) async fn eventually<T>(&self, what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
         let give_up = Instant::now() + PATIENCE;

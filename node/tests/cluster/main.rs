@@ -31,4 +31,5 @@ mod replicas;
 mod restart;
 mod routing;
 mod sensors;
+mod tours;
 mod trace;

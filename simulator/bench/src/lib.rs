@@ -20,7 +20,9 @@ pub use duration::parse_duration;
 pub use load::{
     Bits, Ledger, Load, LoadError, LoadOutcome, LoadPlan, LoadProgress, LoadReport, PlanError, Serial, Turns,
 };
-pub use merit::{BusesPlan, ChargingPlan, LightingPlan, Merit, MeritError, ParkingPlan, SignalsPlan};
+pub use merit::{
+    BusesPlan, ChargingPlan, FleetPlan, LightingPlan, Merit, MeritError, ParkingPlan, SignalsPlan, WastePlan,
+};
 pub use page::{Axis, Page, Plot};
 pub use resources::Usage;
 pub use rounds::{AnsweredRound, Rounds, RoundsError};

@@ -5,9 +5,12 @@
 //! part is here. Results come from the simulated world where possible, not from the service.
 mod buses;
 mod charging;
+mod dispatch;
+mod fleet;
 mod lighting;
 mod parking;
 mod signals;
+mod waste;
 
 use std::fmt;
 use std::time::Duration;
@@ -16,7 +19,8 @@ use jiff::civil::Date;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::{ApiError, Client, DistrictName, v1};
 use kvarter_simulator::{
-    CityOptions, Dials, PlayEnded, PlayError, PlayOptions, PlayReport, Player, Preset, ReplayError, Speed, World,
+    CityOptions, Dials, PlayEnded, PlayError, PlayOptions, PlayReport, Player, Preset, RecordedBinsError, ReplayError,
+    Speed, Steps, World,
 };
 use serde_json::{Map, Value, json};
 use tokio::time::{Instant, sleep};
@@ -25,9 +29,11 @@ use crate::compare::Tell;
 use crate::page::{Page, Plot};
 pub use buses::BusesPlan;
 pub use charging::ChargingPlan;
+pub use fleet::FleetPlan;
 pub use lighting::LightingPlan;
 pub use parking::ParkingPlan;
 pub use signals::SignalsPlan;
+pub use waste::WastePlan;
 
 /// Without commands there is nothing to wait for within an hour.
 const STEP_WITHOUT: SignedDuration = SignedDuration::from_hours(1);
@@ -40,6 +46,8 @@ const SERVICE_MAX: Duration = Duration::from_secs(30);
 const STORED_AFTER: Duration = Duration::from_secs(4);
 const SETTLE_MAX: Duration = Duration::from_secs(120);
 const LOOK_PAUSE: Duration = Duration::from_millis(50);
+/// The district of services of the whole city.
+const CITY: &str = "city";
 const LANES: u32 = 3;
 const PATIENCE: Duration = Duration::from_secs(30);
 const NEWS_INTERVAL: Duration = Duration::from_secs(10);
@@ -76,6 +84,12 @@ pub enum MeritError {
     Behind { service: &'static str, at: Timestamp },
     #[error("the simulation had {errors} errors, and {unanswered} readings were not acknowledged")]
     NotPlayed { errors: u64, unanswered: u64 },
+    #[error(
+        "the cluster has vehicles already, for which the service would plan too: start one with `kvarter dev --idle --clean`"
+    )]
+    OtherVehicles,
+    #[error(transparent)]
+    Bins(#[from] RecordedBinsError),
     #[error(transparent)]
     Replay(#[from] ReplayError),
     #[error(transparent)]
@@ -140,12 +154,17 @@ impl Scene {
                 tell.tell(&format!("{service} {how}, {at}: {} commands", play.orders()));
             }
         }
-        let report = Box::pin(play.end()).await;
-        if report.errors > 0 || report.readings_unanswered > 0 {
-            return Err(MeritError::NotPlayed { errors: report.errors, unanswered: report.readings_unanswered });
-        }
-        Ok(report)
+        end(play).await
     }
+}
+
+/// Ends a play, which must have had no errors.
+async fn end(play: Steps) -> Result<PlayReport, MeritError> {
+    let report = Box::pin(play.end()).await;
+    if report.errors > 0 || report.readings_unanswered > 0 {
+        return Err(MeritError::NotPlayed { errors: report.errors, unanswered: report.readings_unanswered });
+    }
+    Ok(report)
 }
 
 fn mode(name: &str) -> (&'static str, v1::value::Kind) {

@@ -10,6 +10,7 @@ pub(crate) mod charger;
 pub(crate) mod charging;
 mod complaints;
 pub(crate) mod dials;
+pub(crate) mod fleet;
 pub(crate) mod light;
 pub(crate) mod plan;
 pub(crate) mod preset;
@@ -29,6 +30,7 @@ use crate::device::DeviceIndex;
 use crate::draw::{Draw, Subject};
 use crate::measure::Site;
 use crate::order::{Order, OrderRefused, Wish};
+use crate::replay::bins::RecordedBins;
 use crate::signal::{Signal, SimulatedKind, TimedReading, Value};
 use beat::{Beat, beats};
 use buses::Buses;
@@ -36,6 +38,7 @@ use charger::Charger;
 use charging::{ChargingAccount, ChargingFigures};
 use complaints::complaints;
 use dials::{Dials, Obedience, is_on_radio};
+use fleet::Fleet;
 use light::{LightAccount, LightFigures};
 use plan::{District, Ordinal, Plan};
 use registers::Registers;
@@ -64,6 +67,9 @@ pub(crate) struct SimulatedCity {
     pub(crate) chargers: Vec<Charger>,
     pub(crate) traffic: Traffic,
     pub(crate) buses: Buses,
+    pub(crate) fleet: Fleet,
+    /// How bins fill, if not as the seed says.
+    pub(crate) recorded_bins: Option<RecordedBins>,
     skies: [Option<(i64, Sky)>; SKIES],
     /// Number of commands so far.
     orders: i64,
@@ -98,6 +104,12 @@ impl SimulatedCity {
             chargers: chargers.collect(),
             traffic: Traffic::new(&plan, start),
             buses: Buses::new(&plan, start),
+            fleet: if signals.contains(&Signal::FleetVehicleStops) {
+                Fleet::new(&plan, start)
+            } else {
+                Fleet::default()
+            },
+            recorded_bins: None,
             skies: [None; SKIES],
             orders: 0,
             played: None,
@@ -151,6 +163,7 @@ impl SimulatedCity {
         let Some(due) = self.next_due() else { return };
         self.watch(due);
         self.registers.extend(due, &self.course);
+        self.drive_fleet(due);
         if self.delayed.due() == Some(due) {
             readings.extend(self.delayed.take());
         } else if self.introductions.due() == Some(due) {
@@ -212,6 +225,10 @@ impl SimulatedCity {
                 if let (Signal::BusDepartures, Value::Text(departures)) = (signal, &value) {
                     self.drive_buses(at);
                     self.buses.hold(ordinal, departures, at);
+                }
+                if let (Signal::FleetVehicleStops, Value::Text(stops)) = (signal, &value) {
+                    self.drive_fleet(at);
+                    self.fleet.send(ordinal, stops, at);
                 }
                 self.setpoints.want(device, signal, value);
                 signal

@@ -2,6 +2,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_api::v1;
+use kvarter_conventions::Point;
 
 use crate::signal::SimulatedKind;
 use crate::streets::Spot;
@@ -26,7 +27,17 @@ pub struct Place {
     pub longitude: f64,
 }
 
+impl From<Place> for v1::Point {
+    fn from(Place { latitude, longitude }: Place) -> Self {
+        Self { latitude, longitude }
+    }
+}
+
 impl Place {
+    pub fn point(self) -> Point {
+        Point::from_degrees(self.latitude, self.longitude).expect("places of a town are finite")
+    }
+
     /// The point at `share` (0 to 1) of the straight line to `end`; exact enough below 10 km.
     #[must_use]
     pub fn towards(self, end: Place, share: f64) -> Place {
@@ -88,7 +99,7 @@ impl SimulatedDevice {
     pub fn registration(&self) -> v1::Device {
         let mut device =
             v1::Device { name: self.name.clone(), kind: self.kind.name().to_owned(), ..Default::default() };
-        device.location = self.place.map(|place| v1::Point { latitude: place.latitude, longitude: place.longitude });
+        device.location = self.place.map(Into::into);
         device.labels = self.labels.clone().into_iter().collect();
         device
     }

@@ -29,6 +29,8 @@ pub(crate) enum Subject {
     Bicycles,
     /// Buses, their passengers and the traffic around them.
     Bus,
+    Job,
+    Rental,
 }
 
 /// A source of random numbers for one purpose.

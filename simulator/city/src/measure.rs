@@ -8,7 +8,8 @@ mod power;
 mod roads;
 mod segments;
 mod sky;
-mod waste;
+mod vehicles;
+pub(crate) mod waste;
 mod water;
 
 use jiff::Timestamp;
@@ -59,6 +60,8 @@ impl<'a> Site<'a> {
             SimulatedKind::ParkingBay => parking::bay_value(self, signal),
             SimulatedKind::ParkingSign => parking::sign_value(self, signal),
             SimulatedKind::WasteContainer => waste::bin_value(self, signal),
+            SimulatedKind::FleetVehicle => vehicles::vehicle_value(self, signal),
+            SimulatedKind::SharingStation => vehicles::station_value(self, signal),
             SimulatedKind::Weather => sky::weather_value(self, signal),
             SimulatedKind::AirQuality => sky::air_value(self, signal),
             SimulatedKind::Noise => sky::noise_value(self, signal),

@@ -11,24 +11,25 @@ mod gateway;
 mod order;
 mod outbox;
 mod pace;
+mod publisher;
 mod report;
 mod stage;
 mod steps;
 
 use std::time::Duration;
 
-use kvarter_api::{ApiError, Client, v1};
+use kvarter_api::{ApiError, Client};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::city::buses::TimetableRecord;
 use crate::device::DeviceIndex;
 use crate::enroll::{EnrollError, register_each};
 use crate::signal::{CatalogMismatch, SignalCatalog};
 use crate::world::World;
 use gateway::PlayerGateway;
 pub use pace::Speed;
+use publisher::{Publisher, publish};
 pub use report::{PlayReport, PlayStatus};
 use stage::Stage;
 pub use steps::{PlayEnded, Steps};
@@ -59,6 +60,7 @@ pub enum PlayError {
 /// A world whose devices are registered and attached.
 #[derive(Debug)]
 pub struct Player {
+    client: Client,
     world: World,
     catalog: SignalCatalog,
     gateways: Vec<PlayerGateway>,
@@ -77,13 +79,13 @@ impl Player {
             }
         };
         register_each(client, world.devices().map(|device| device.registration())).await?;
-        publish(client, world.timetables()).await?;
+        publish(client, &world.records()).await?;
         let seating = Seating { gateways: options.gateways.max(1) };
         let mut gateways = Vec::new();
         for number in 0..seating.gateways {
             gateways.push(PlayerGateway::open(client, &world, seating, number).await?);
         }
-        Ok(Self { world, catalog, gateways, seating, options })
+        Ok(Self { client: client.clone(), world, catalog, gateways, seating, options })
     }
 
     /// Plays until the world ends or `stop`. Then waits, within the time limit, until everything sent has its outcome
@@ -98,28 +100,8 @@ impl Player {
     }
 
     fn stage(self) -> Stage {
-        Stage::new(self.world, self.catalog, (self.gateways, self.seating), self.options)
+        Stage::new(self.world, self.catalog, (self.gateways, self.seating), Publisher::new(self.client), self.options)
     }
-}
-
-/// Keeps the timetable in the cluster, as an import does.
-async fn publish(client: &Client, records: Vec<TimetableRecord>) -> Result<(), PlayError> {
-    let device = |record: &TimetableRecord| v1::Device {
-        name: record.name.clone(),
-        kind: "timetable".to_owned(),
-        ..v1::Device::default()
-    };
-    register_each(client, records.iter().map(device)).await?;
-    for record in records {
-        let set = record.content.into_iter().map(|(attribute, text)| v1::DesiredValue {
-            attribute: attribute.to_owned(),
-            value: Some(v1::Value { kind: Some(v1::value::Kind::Text(text)) }),
-            ..v1::DesiredValue::default()
-        });
-        let request = v1::PatchDesiredRequest { name: record.name, set: set.collect(), ..Default::default() };
-        client.patch_desired(request).await?;
-    }
-    Ok(())
 }
 
 /// Assigns devices to gateways in turn.

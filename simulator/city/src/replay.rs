@@ -3,6 +3,7 @@
 //! Each file is played in its own order, and the two are merged by time. Observation times are those of the files: UTC
 //! for traffic; parking names no zone, and is assumed to be UTC too. `files` reads the rows, `tally` computes the
 //! expected outcomes.
+pub(crate) mod bins;
 pub mod files;
 mod street;
 mod tally;

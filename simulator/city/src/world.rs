@@ -1,6 +1,7 @@
 //! The simulated city: its devices, their next readings, and how they execute commands.
 //!
 //! A world uses no network and no real time; the `player` advances it.
+mod fleet;
 mod part;
 
 use std::path::Path;
@@ -8,18 +9,21 @@ use std::path::Path;
 use jiff::Timestamp;
 
 use crate::city::SimulatedCity;
-use crate::city::buses::{BusArrival, TimetableRecord};
+use crate::city::buses::BusArrival;
 use crate::city::charging::ChargingFigures;
 use crate::city::dials::{Dials, Obedience};
+use crate::city::fleet::zone;
 use crate::city::light::LightFigures;
 use crate::city::plan::{District, Plan};
 use crate::city::preset::{Counts, Preset};
 use crate::city::scenario::Scenario;
 use crate::device::{DeviceIndex, SimulatedDevice};
 use crate::order::{self, Argument, Order, OrderRefused};
+use crate::record::Record;
 use crate::replay::{FileTally, Replay, ReplayError, ReplaySpan};
 use crate::signal::{Signal, SimulatedKind, TimedReading};
 use crate::streets::StreetMap;
+pub use fleet::SimulatedBin;
 pub use part::WatchedPart;
 
 /// The signals that lamps report in a replay.
@@ -88,10 +92,10 @@ impl CityOptions {
         let usual = self.preset.counts();
         let Some(map) = &self.streets else {
             let counts = self.devices.map_or(usual, |devices| usual.scaled(devices));
-            return Plan::new(name, self.seed, self.preset.centre(), counts).with_segments();
+            return Plan::new(name, self.seed, self.preset.centre(), counts).with_segments().with_fleet();
         };
         let counts = usual.scaled(self.devices.unwrap_or_else(|| usual.fitting(map.lamps())));
-        Plan::along(map.streets.as_ref().clone(), name, self.seed, map.centre, counts).with_segments()
+        Plan::along(map.streets.as_ref().clone(), name, self.seed, map.centre, counts).with_segments().with_fleet()
     }
 }
 
@@ -239,14 +243,21 @@ impl World {
         }
     }
 
-    /// The timetable of the buses; empty without bus stops.
-    pub fn timetables(&self) -> Vec<TimetableRecord> {
+    /// The records that were made since the last call.
+    pub(crate) fn take_records(&mut self) -> Vec<Record> {
+        self.city.fleet.jobs.take_records()
+    }
+
+    /// The records that exist from the start: timetables if there are bus stops, and a zone if there are vehicles.
+    pub(crate) fn records(&self) -> Vec<Record> {
         let is_stop = |device: &DeviceIndex| self.city.plan.role(*device).0 == SimulatedKind::BusStop;
         let has_stops = match &self.part {
             Some(part) => part.iter().any(is_stop),
             None => self.city.plan.count(SimulatedKind::BusStop) > 0,
         };
-        if has_stops { self.city.buses.records(&self.city.plan, self.start) } else { Vec::new() }
+        let mut records = if has_stops { self.city.buses.records(&self.city.plan, self.start) } else { Vec::new() };
+        records.extend((!self.vehicles().is_empty()).then(|| zone(&self.city.plan)));
+        records
     }
 
     /// The buses that have reached a stop after `since`, up to `until`. Those of long ago are forgotten.

@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 
 use super::ConnectionArgs;
 use super::measurement::{News, uninterrupted, write_file};
-use crate::merit::{BusesPlan, ChargingPlan, LightingPlan, ParkingPlan, SignalsPlan};
+use crate::merit::{BusesPlan, ChargingPlan, FleetPlan, LightingPlan, ParkingPlan, SignalsPlan, WastePlan};
 
 /// Measure the benefit of a service: simulate the same city with and without it
 ///
@@ -38,6 +38,11 @@ enum Measured {
     ///
     /// Simulates some days twice: with chargers that give all they can, and with chargers that the service controls.
     Charging(ChargingPlan),
+    /// Fleets: distance and late deliveries of vans
+    ///
+    /// Compares the service with vans that drive to the nearest stop, with the best limit of jobs aboard. It takes some
+    /// minutes, and needs a new cluster.
+    Fleet(FleetPlan),
     /// Lighting: energy saved, and minutes in which a street had less light than its class needs
     ///
     /// Simulates each day twice, as fast as the cluster executes commands: a day takes some minutes. Each simulated
@@ -53,6 +58,11 @@ enum Measured {
     /// Simulates the same rush hour twice: with the signals' own fixed plans, and with the service. It takes longer than
     /// the time that it simulates only on a slow machine.
     Signals(SignalsPlan),
+    /// Waste: distance that trucks drive, at equal overflows
+    ///
+    /// Compares the service with fixed rounds in which each bin has an interval that fits it. It takes some minutes, and
+    /// needs a new cluster.
+    Waste(WastePlan),
 }
 
 impl MeritArgs {
@@ -62,9 +72,11 @@ impl MeritArgs {
         let merit = match self.service {
             Measured::Buses(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Charging(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
+            Measured::Fleet(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Lighting(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Parking(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Signals(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
+            Measured::Waste(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
         };
         news.end()?;
         write_file(self.report.as_deref(), || Ok(merit.page()))?;

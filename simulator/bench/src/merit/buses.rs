@@ -14,14 +14,12 @@ use kvarter_simulator::{
 use tokio::time::{Instant, sleep};
 
 use super::{
-    Figure, LANES, LOOK_PAUSE, Merit, MeritError, NEWS_INTERVAL, PATIENCE, QUIET, SETTLE_MAX, city, mode, number_of,
-    service_of, set,
+    CITY, Figure, LANES, LOOK_PAUSE, Merit, MeritError, NEWS_INTERVAL, PATIENCE, QUIET, SETTLE_MAX, city, end, mode,
+    number_of, service_of, set,
 };
 use crate::compare::Tell;
 
 const SERVICE: &str = "public_transport";
-/// The district of services of the whole city.
-const CITY: &str = "city";
 const KINDS: [SimulatedKind; 2] = [SimulatedKind::Bus, SimulatedKind::BusStop];
 /// Minutes ahead.
 const AHEAD: [i64; 2] = [5, 15];
@@ -147,10 +145,7 @@ async fn play(
             tell.tell(&format!("{at}: {} arrivals judged", scores[0].arrivals));
         }
     }
-    let report = Box::pin(play.end()).await;
-    if report.errors > 0 || report.readings_unanswered > 0 {
-        return Err(MeritError::NotPlayed { errors: report.errors, unanswered: report.readings_unanswered });
-    }
+    end(play).await?;
     Ok(scores)
 }
 

@@ -112,6 +112,10 @@ fn interval(signal: Signal) -> SignedDuration {
         Signal::TrafficSignalCyclePhase | Signal::TrafficSignalPhaseLanes | Signal::TrafficSignalPhaseGreenMin => {
             Signal::TrafficSignalLaneArrivals.interval()
         }
+        // A vehicle decides itself which of these a report has.
+        _ if signal.kind() == SimulatedKind::FleetVehicle && !signal.is_writable() => {
+            Signal::FleetVehicleLocation.interval()
+        }
         _ => signal.interval(),
     }
 }

@@ -12,8 +12,8 @@ use jiff::Timestamp;
 use super::plan::{Ordinal, Plan};
 use crate::causes::calendar::{LocalTime, moment_of};
 use crate::draw::{Draw, Subject, wave};
+use crate::record::Record;
 use crate::signal::SimulatedKind;
-pub use timetable::TimetableRecord;
 use timetable::{Pattern, Timetable, Trip};
 
 /// Speed on a free road, m/s, and what braking and starting cost. Assumed.
@@ -145,7 +145,7 @@ impl Buses {
         buses
     }
 
-    pub(crate) fn records(&self, plan: &Plan, start: Timestamp) -> Vec<TimetableRecord> {
+    pub(crate) fn records(&self, plan: &Plan, start: Timestamp) -> Vec<Record> {
         self.timetable.records(plan, LocalTime::of(start).day - 1)
     }
 

@@ -32,6 +32,10 @@ const NEAR_MAX_M: f64 = 500.0;
 const BUS_LINES: (u32, u32) = (2, 20);
 /// Buses of a line. Assumed.
 const BUSES_PER_LINE: u32 = 5;
+/// Assumed, as are the next two.
+const BINS_PER_TRUCK: u32 = 80;
+const LAMPS_PER_VAN: u32 = 1_100;
+const LAMPS_PER_STATION: u32 = 400;
 
 /// Number of a device among those of its kind, from 0.
 pub(crate) type Ordinal = u32;
@@ -89,6 +93,19 @@ impl Plan {
         let counts = self.counts.with(SimulatedKind::RoadSegment, count(self.town.streets.network.segments.len()));
         let counts = counts.with(SimulatedKind::BusStop, count(self.town.bus_stops.len()));
         Self { counts, firsts: firsts(&counts), ..self }
+    }
+
+    /// Adds trucks, vans and the stations of shared vehicles, after all other devices.
+    pub(crate) fn with_fleet(self) -> Self {
+        let lamps = self.count(SimulatedKind::Luminaire);
+        let counts = self.counts.with(SimulatedKind::FleetVehicle, self.trucks() + (lamps / LAMPS_PER_VAN).max(3));
+        let counts = counts.with(SimulatedKind::SharingStation, (lamps / LAMPS_PER_STATION).max(8));
+        Self { counts, firsts: firsts(&counts), ..self }
+    }
+
+    /// The first so many vehicles of the fleet collect waste.
+    pub(crate) fn trucks(&self) -> u32 {
+        (self.count(SimulatedKind::WasteContainer) / BINS_PER_TRUCK).max(2)
     }
 
     /// The prefix of the districts' names.
@@ -174,7 +191,7 @@ impl Plan {
     pub(crate) fn describe(&self, device: DeviceIndex) -> SimulatedDevice {
         let (kind, ordinal) = self.role(device);
         let name = format!("{}-{ordinal}", kind.name().replace('_', "-"));
-        let place = self.place(self.beside_street(kind, ordinal));
+        let place = self.place_of(kind, ordinal);
         let record = SimulatedDevice::new(&self.district_name(self.district(kind, ordinal)), &name, kind, place);
         match kind {
             SimulatedKind::Luminaire | SimulatedKind::TrafficFlowSensor => {
@@ -195,6 +212,10 @@ impl Plan {
             }
             _ => record,
         }
+    }
+
+    pub(crate) fn place_of(&self, kind: SimulatedKind, ordinal: Ordinal) -> Place {
+        self.place(self.beside_street(kind, ordinal))
     }
 
     /// Number of the segment at which the device is.
@@ -270,13 +291,16 @@ impl Plan {
     }
 
     fn position(&self, kind: SimulatedKind, ordinal: Ordinal) -> Position {
-        if kind == SimulatedKind::RoadSegment {
-            return Position::middle(&self.town.streets.network, ordinal);
+        let middle = |segment| Position::middle(&self.town.streets.network, segment);
+        let segments = self.count(SimulatedKind::RoadSegment);
+        match kind {
+            SimulatedKind::RoadSegment => middle(ordinal),
+            SimulatedKind::BusStop => self.town.bus_stops[ordinal as usize].1,
+            // All have one depot, outside of the centre.
+            SimulatedKind::FleetVehicle => middle(segments * 7 / 8),
+            SimulatedKind::SharingStation => middle(scaled(ordinal, self.count(kind), segments).unwrap_or(0)),
+            _ => self.town.positions[self.device(kind, ordinal).as_usize()],
         }
-        if kind == SimulatedKind::BusStop {
-            return self.town.bus_stops[ordinal as usize].1;
-        }
-        self.town.positions[self.device(kind, ordinal).as_usize()]
     }
 
     /// Lamps are at the edge of the street, homes behind it.
@@ -289,6 +313,7 @@ impl Plan {
             SimulatedKind::TrafficFlowSensor
             | SimulatedKind::Bus
             | SimulatedKind::BusStop
+            | SimulatedKind::FleetVehicle
             | SimulatedKind::RoadSegment => 0.0,
             SimulatedKind::Luminaire => 5.0,
             SimulatedKind::ElectricityMeter

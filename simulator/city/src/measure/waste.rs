@@ -1,6 +1,9 @@
 //! Waste containers: people fill them, crews empty them.
+use jiff::Timestamp;
+
 use super::{Site, choice, rounded};
-use crate::causes::calendar::moment_of;
+use crate::causes::calendar::{LocalTime, moment_of};
+use crate::city::plan::Ordinal;
 use crate::city::registers::Sum;
 use crate::draw::Subject;
 use crate::signal::{Signal, Value};
@@ -22,7 +25,10 @@ const FULL: f64 = 1.0;
 
 pub(super) fn bin_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
     Some(match signal {
-        Signal::WasteContainerFillingLevel => rounded(filling(site)),
+        Signal::WasteContainerFillingLevel => {
+            let error = site.city.recorded_bins.as_ref().map_or(Some(0.0), |bins| bins.error(site.ordinal, site.at))?;
+            rounded((filling(site) + error).clamp(0.0, FULL))
+        }
         Signal::WasteContainerTemperature => {
             rounded(site.causes.weather.temperature + 6.0 * site.causes.sun.max(0.0) + 0.5 * site.noise(signal).bell())
         }
@@ -35,7 +41,7 @@ pub(super) fn bin_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
             };
             choice(signal, status)
         }
-        Signal::WasteContainerBinCapacity => rounded(if site.ordinal.is_multiple_of(5) { 3_000.0 } else { 240.0 }),
+        Signal::WasteContainerBinCapacity => rounded(capacity(site.ordinal)),
         Signal::WasteContainerBinFullnessThreshold => rounded(threshold(site).unwrap_or(75.0)),
         Signal::WasteContainerStoredWasteKind => choice(signal, "other"),
         Signal::WasteContainerBatteryLevel => site.charge_of_sensor(),
@@ -43,9 +49,37 @@ pub(super) fn bin_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
     })
 }
 
-/// Share of the volume. A bin without a commanded threshold is emptied in fixed rounds. With one, it is emptied at the
-/// first round hour of a day on which it would otherwise pass the threshold.
-pub(super) fn filling(site: &Site<'_>) -> f64 {
+/// Litres.
+pub(crate) fn capacity(bin: Ordinal) -> f64 {
+    if bin.is_multiple_of(5) { 3_000.0 } else { 240.0 }
+}
+
+/// Share of the volume that people fill on a mean day.
+pub(crate) fn rate(site: &Site<'_>) -> f64 {
+    let recorded = site.city.recorded_bins.as_ref();
+    recorded.map_or_else(|| site.build().of_quantiles(&FILL_A_DAY), |bins| bins.rate(site.ordinal))
+}
+
+/// Share of the volume.
+pub(crate) fn filling(site: &Site<'_>) -> f64 {
+    let (fleet, mut round) = (&site.city.fleet, last_round(site, site.causes.local));
+    if let Some((from, _)) = fleet.rounds_paused.filter(|(from, until)| (*from..*until).contains(&round)) {
+        round = last_round(site, LocalTime::of(from));
+    }
+    let emptied = fleet.emptied.get(&site.ordinal).map_or(round, |by_truck| round.max(*by_truck));
+    let gathered = match &site.city.recorded_bins {
+        Some(bins) => bins.gathered(site.ordinal, site.at) - bins.gathered(site.ordinal, emptied),
+        None => {
+            let luck = site.draw(Subject::Day, LocalTime::of(emptied).day).around_one(0.25);
+            rate(site) * site.sum_since(Sum::People, emptied) / 24.0 * luck
+        }
+    };
+    gathered.clamp(0.0, FULL)
+}
+
+/// When a fixed round last came before `local`. With a commanded threshold, it comes on the day on which the bin would
+/// otherwise pass that.
+fn last_round(site: &Site<'_>, local: LocalTime) -> Timestamp {
     let mut build = site.build();
     let a_day = build.of_quantiles(&FILL_A_DAY);
     let round_at = build.between(ROUND_AT.0, ROUND_AT.1);
@@ -56,7 +90,6 @@ pub(super) fn filling(site: &Site<'_>) -> f64 {
     };
     #[expect(clippy::cast_possible_truncation, reason = "clamped to some days")]
     let round_days = days(wanted / a_day).clamp(1.0, ROUND_DAYS_MAX) as i64;
-    let local = site.causes.local;
     let shift = i64::from(build.below(14));
     let crew_hour = |day| hour + site.draw(Subject::Day, -1 - day).between(-CREW_H, CREW_H);
     // The last day on which the crew has come.
@@ -64,10 +97,7 @@ pub(super) fn filling(site: &Site<'_>) -> f64 {
     if emptied_day == local.day && local.hour < crew_hour(local.day) {
         emptied_day -= round_days;
     }
-    let emptied = moment_of(emptied_day, crew_hour(emptied_day));
-    let gathered = site.sum_since(Sum::People, emptied) / 24.0;
-    let luck = site.draw(Subject::Day, emptied_day).around_one(0.25);
-    (a_day * gathered * luck).min(FULL)
+    moment_of(emptied_day, crew_hour(emptied_day))
 }
 
 pub(super) fn is_overfull(site: &Site<'_>) -> bool {

@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::gateway::{ActiveGateway, GatewayTasks, PlayerGateway};
 use super::order::Desired;
 use super::pace::Pace;
+use super::publisher::Publisher;
 use super::report::{PlayReport, PlayStatus};
 use super::{PlayOptions, Seating, order};
 use crate::city::dials::Obedience;
@@ -37,6 +38,7 @@ pub(super) struct Stage {
     gateways: Vec<ActiveGateway>,
     heard: mpsc::Receiver<(usize, GatewayEvent)>,
     tasks: GatewayTasks,
+    publisher: Publisher,
     pace: Pace,
     /// The time up to which the play may advance, instead of its pace.
     led_to: Option<Timestamp>,
@@ -66,6 +68,7 @@ impl Stage {
         world: World,
         catalog: SignalCatalog,
         (gateways, seating): (Vec<PlayerGateway>, Seating),
+        publisher: Publisher,
         options: PlayOptions,
     ) -> Self {
         let (heard_tx, heard) = mpsc::channel(EVENTS_MAX);
@@ -93,6 +96,7 @@ impl Stage {
             gateways,
             heard,
             tasks,
+            publisher,
             position,
         }
     }
@@ -138,7 +142,7 @@ impl Stage {
 
     /// Whether everything up to `until` has been sent and has its outcome.
     pub(super) fn is_at(&self, until: Timestamp) -> bool {
-        self.position >= until && self.gateways.iter().all(ActiveGateway::is_settled)
+        self.position >= until && self.publisher.is_idle() && self.gateways.iter().all(ActiveGateway::is_settled)
     }
 
     pub(super) fn world(&self) -> &World {
@@ -178,6 +182,7 @@ impl Stage {
         if moves_on {
             self.measure();
         }
+        self.publisher.go_on(&mut self.world);
         self.end_wishes();
         self.answer_slowly();
         self.gateways.iter_mut().for_each(ActiveGateway::flush);

@@ -14,7 +14,7 @@ impl Spot {
     pub(crate) const CENTRE: Self = Self { east: 0.0, north: 0.0 };
 
     /// A vector of length 1. A whole turn is 1; equal steps of `turn` are nearly equal angles.
-    pub(super) fn heading(turn: f64) -> Self {
+    pub(crate) fn heading(turn: f64) -> Self {
         let around = turn.rem_euclid(1.0) * 4.0;
         let (east, north) = match around {
             quarter if quarter < 1.0 => (1.0 - quarter, quarter),

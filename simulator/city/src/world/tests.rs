@@ -79,8 +79,9 @@ fn a_city_goes_on_from_any_moment_as_if_it_had_run_before() {
     // Streets and the lanes of junctions are told after each start, and cars are counted from then on.
     let after_start =
         [Signal::TrafficSignalPhaseLanes, Signal::TrafficSignalPhaseGreenMin, Signal::TrafficSignalLaneCounts];
-    // Buses are on time at each start.
-    let from_start = [SimulatedKind::RoadSegment, SimulatedKind::Bus];
+    // Buses are on time at each start, vehicles at their depot, and stations as on the first day.
+    let from_start =
+        [SimulatedKind::RoadSegment, SimulatedKind::Bus, SimulatedKind::FleetVehicle, SimulatedKind::SharingStation];
     let is_regular =
         |reading: &TimedReading| !from_start.contains(&reading.signal.kind()) && !after_start.contains(&reading.signal);
     let expected: Vec<_> =
@@ -127,7 +128,11 @@ fn a_city_of_a_million_devices_begins_at_once() {
     let million = CityOptions { preset: Preset::Aarhus, devices: Some(1_000_000), ..options(Dials::measured()) };
     let mut world = World::city(&million, start());
     let segments = million.device_count(SimulatedKind::RoadSegment);
-    assert_eq!(world.device_count(), 1_000_000 + segments + million.device_count(SimulatedKind::BusStop));
+    let added = [SimulatedKind::BusStop, SimulatedKind::FleetVehicle, SimulatedKind::SharingStation];
+    assert_eq!(
+        world.device_count(),
+        1_000_000 + segments + added.map(|kind| world.city.plan.count(kind)).iter().sum::<u32>()
+    );
     assert!((20_000..60_000).contains(&segments), "{segments}");
     let mut readings = Vec::new();
     world.step(start() + SignedDuration::from_secs(1), &mut readings);

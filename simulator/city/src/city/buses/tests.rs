@@ -73,8 +73,9 @@ fn a_bus_does_not_leave_before_the_time_that_it_is_told() {
 fn the_timetable_has_every_trip_once() {
     let town = town();
     let records = town.buses.records(&town.plan, at(0.0));
-    let of = |record: &TimetableRecord, name: &str| -> Vec<serde_json::Value> {
+    let of = |record: &Record, name: &str| -> Vec<serde_json::Value> {
         let text = &record.content.iter().find(|(attribute, _)| *attribute == name).unwrap().1;
+        let kvarter_api::v1::value::Kind::Text(text) = text else { panic!("a list is a text") };
         serde_json::from_str(text).unwrap()
     };
     let mut trips = BTreeSet::new();

@@ -7,6 +7,7 @@ use super::usual_leg_s;
 use crate::causes::calendar::{DayType, LocalTime};
 use crate::causes::traffic::speed_share;
 use crate::city::plan::{Ordinal, Plan};
+use crate::record::{Record, text};
 use crate::signal::SimulatedKind;
 
 /// Parts of a day with their own running times: the hour at which each begins, and one that is typical of it.
@@ -52,15 +53,6 @@ pub(crate) struct Timetable {
     pub(super) patterns: Vec<Pattern>,
     /// By bus, its trips on workdays and on free days.
     blocks: Vec<[Vec<Trip>; 2]>,
-}
-
-/// A record of the timetable as the cluster keeps it.
-#[derive(Clone, Debug, PartialEq)]
-pub struct TimetableRecord {
-    /// `districts/{district}/devices/{record}`
-    pub name: String,
-    /// Attributes of the kind `timetable`; lists are JSON.
-    pub content: Vec<(&'static str, String)>,
 }
 
 impl Timetable {
@@ -111,7 +103,7 @@ impl Timetable {
     }
 
     /// The records that publish the timetable from `first_day` (local days since 1970) on.
-    pub(crate) fn records(&self, plan: &Plan, first_day: i64) -> Vec<TimetableRecord> {
+    pub(crate) fn records(&self, plan: &Plan, first_day: i64) -> Vec<Record> {
         let days = |is_free: bool| {
             let runs = |day| super::is_free_day(day) == is_free;
             (first_day..first_day + DAYS).map(|day| if runs(day) { '1' } else { '0' }).collect::<String>()
@@ -139,9 +131,11 @@ impl Timetable {
                     write!(sequences, "{}{number}", if number == 1 { "" } else { "," }).expect("a string takes all");
                 });
                 let times = json!(pattern.times_s).to_string();
-                records.push(TimetableRecord {
+                records.push(Record {
                     name,
-                    content: vec![
+                    kind: "timetable",
+                    place: None,
+                    content: [
                         ("status", "valid".to_owned()),
                         ("line", pattern.line.to_string()),
                         ("headSign", destination.to_owned()),
@@ -153,7 +147,9 @@ impl Timetable {
                         ("firstDay", date.to_string()),
                         ("operatingDays", days(pattern.is_on_free_days)),
                         ("timezone", "Europe/Copenhagen".to_owned()),
-                    ],
+                    ]
+                    .map(|(attribute, value)| (attribute, text(value)))
+                    .into(),
                 });
             }
         }

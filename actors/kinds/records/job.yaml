@@ -1,0 +1,76 @@
+name: job
+class: record
+description: Goods that a vehicle is to take from the registered location of this record to a destination.
+source: Kvarter; volume as in GBFS 2.3
+closed: [delivered, cancelled]
+kept_days: 1
+attributes:
+  - number: 1
+    name: status
+    type: enum
+    values: [open, incomplete, assigned, pickedUp, delivered, cancelled]
+    description: The service fleet sets it; people set only cancelled. An incomplete job lacks its location or its destination.
+  - number: 2
+    name: description
+    type: text
+  - number: 3
+    name: destination
+    type: point
+  - number: 4
+    name: readyAt
+    type: integer
+    unit: SEC
+    minimum: 0
+    description: Earliest time to pick it up, seconds since 1970.
+  - number: 5
+    name: deliverFrom
+    type: integer
+    unit: SEC
+    minimum: 0
+    description: Earliest time to deliver it, seconds since 1970.
+  - number: 6
+    name: dueAt
+    type: integer
+    unit: SEC
+    minimum: 0
+    description: Latest time to deliver it, seconds since 1970.
+  - number: 7
+    name: quantity
+    type: integer
+    minimum: 1
+    maximum: 10000
+    description: Pieces; without it, one.
+  - number: 8
+    name: volume
+    type: number
+    unit: LTR
+    minimum: 0
+    maximum: 1000000
+    description: Of all pieces together.
+  - number: 9
+    name: assignedTo
+    type: text
+    description: The vehicle whose tour has it. The service fleet sets this and the next three.
+  - number: 10
+    name: carriedBy
+    type: text
+    description: The vehicle that picked it up last.
+  - number: 11
+    name: pickUps
+    type: integer
+    minimum: 0
+    maximum: 1000
+    description: More than one if it was fetched from a vehicle that had broken down.
+  - number: 12
+    name: deliveredAt
+    type: number
+    unit: SEC
+    description: Seconds since 1970.
+  - number: 13
+    name: fromStation
+    type: text
+    description: For a move of shared vehicles, their station.
+  - number: 14
+    name: toStation
+    type: text
+    description: For a move of shared vehicles, the station that gets them.

@@ -1,0 +1,71 @@
+name: fleet
+class: service
+description: Gives jobs with time windows to vehicles, keeps these out of zones that bar them, and sends idle ones to where jobs usually come.
+source: pickup and delivery with time windows
+headline: 'has {plannedJobs} jobs on the tours of its vans'
+attributes:
+  - number: 10
+    name: plannedJobs
+    type: integer
+    minimum: 0
+    description: Jobs on the tours of vehicles.
+  - number: 11
+    name: waitingJobs
+    type: integer
+    minimum: 0
+    description: Jobs that no vehicle has taken.
+  - number: 12
+    name: lateJobs
+    type: integer
+    minimum: 0
+    description: Jobs that are due and not delivered.
+  - number: 13
+    name: vehiclesOnDuty
+    type: integer
+    minimum: 0
+  - number: 14
+    name: vehiclesInBarredZones
+    type: integer
+    minimum: 0
+    description: Vehicles in a low-emission zone that does not admit them.
+  - number: 15
+    name: planning
+    type: boolean
+    description: It searches for new tours now.
+  - number: 20
+    name: period
+    type: number
+    unit: SEC
+    minimum: 0.05
+    maximum: 30
+    writable: true
+    description: Pause between two looks at the city. Simulations that run faster than real time need a short one.
+  - number: 21
+    name: speed
+    type: number
+    unit: KMH
+    minimum: 1
+    maximum: 100
+    writable: true
+    description: Mean speed of vehicles between two stops.
+  - number: 22
+    name: stopTime
+    type: number
+    unit: SEC
+    minimum: 1
+    maximum: 3600
+    writable: true
+    description: Time at a stop.
+  - number: 23
+    name: margin
+    type: number
+    unit: SEC
+    minimum: 0
+    maximum: 3600
+    writable: true
+    description: Deliveries are planned so long before they are due.
+safe_state:
+  period: 5
+  speed: 25
+  stopTime: 120
+  margin: 300

@@ -1,0 +1,74 @@
+name: waste
+class: service
+description: Sends trucks to the bins that may overflow before the next shift, on short tours.
+source: prize-collecting tours, as in Wouda and others, arXiv 2409.13386
+headline: 'has {plannedBins} bins on the tours of its trucks'
+attributes:
+  - number: 10
+    name: plannedBins
+    type: integer
+    minimum: 0
+    description: Bins that trucks have yet to empty on their tours.
+  - number: 11
+    name: fullBins
+    type: integer
+    minimum: 0
+    description: Bins that are full now, by their sensors or their forecasts.
+  - number: 12
+    name: vehiclesOnDuty
+    type: integer
+    minimum: 0
+  - number: 13
+    name: vehiclesInBarredZones
+    type: integer
+    minimum: 0
+    description: Vehicles in a low-emission zone that does not admit them.
+  - number: 14
+    name: planning
+    type: boolean
+    description: It searches for new tours now.
+  - number: 20
+    name: period
+    type: number
+    unit: SEC
+    minimum: 0.05
+    maximum: 30
+    writable: true
+    description: Pause between two looks at the city. Simulations that run faster than real time need a short one.
+  - number: 21
+    name: speed
+    type: number
+    unit: KMH
+    minimum: 1
+    maximum: 100
+    writable: true
+    description: Mean speed of vehicles between two stops.
+  - number: 22
+    name: stopTime
+    type: number
+    unit: SEC
+    minimum: 1
+    maximum: 3600
+    writable: true
+    description: Time at a stop.
+  - number: 23
+    name: overflowDistance
+    type: number
+    unit: KMT
+    minimum: 0
+    maximum: 1000
+    writable: true
+    description: The detour that one overflow less is worth.
+  - number: 24
+    name: daysMax
+    type: number
+    unit: DAY
+    minimum: 1
+    writable: true
+    description: A bin that is more than a tenth full is emptied after this time.
+safe_state:
+  period: 10
+  speed: 25
+  stopTime: 60
+  overflowDistance: 5
+  daysMax: 14

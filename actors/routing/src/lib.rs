@@ -1,0 +1,22 @@
+//! Vehicles on streets: distances and ways ([`Streets`]), zones ([`Area`]), the search for short tours ([`Planning`]),
+//! and the form in which vehicles receive them ([`Stop`]).
+//!
+//! Pure: the same input gives the same tours. Nothing here knows twins, bins or jobs.
+
+mod geometry;
+mod planning;
+mod problem;
+mod stop;
+mod streets;
+
+pub use geometry::{Area, line_from_geojson};
+pub use planning::Planning;
+pub use problem::{Problem, Step, Task, Tour, Vehicle, Visit};
+pub use stop::{Action, Stop, StopId};
+pub use streets::{Street, Streets};
+
+/// The point so many metres east and north of the place where the equator meets the prime meridian.
+#[cfg(test)]
+fn at(east_m: f64, north_m: f64) -> kvarter_conventions::Point {
+    kvarter_conventions::Point::from_degrees(north_m / 111_195.0, east_m / 111_195.0).unwrap()
+}

@@ -1,0 +1,114 @@
+//! Tours keep their limits, and are the best ones where those are known.
+
+use kvarter_conventions::Point;
+
+use super::*;
+use crate::{Area, Step, Streets, Task, Vehicle, Visit, at};
+
+fn van() -> Vehicle {
+    Vehicle {
+        place: at(0.0, 0.0),
+        from_s: 0.0,
+        load: 0.0,
+        until_s: 1e5,
+        capacity: 1e3,
+        depot: None,
+        barred: Vec::new(),
+    }
+}
+
+fn truck() -> Vehicle {
+    Vehicle { depot: Some(at(0.0, 0.0)), ..van() }
+}
+
+fn bin(place: Point, prize_m: f64) -> Task {
+    Task { visits: vec![Visit::new(place, 30.0, 1.0)], prize_m, vehicle: None }
+}
+
+fn job(from: Point, to: Point, latest_s: f64) -> Task {
+    let visits = vec![Visit::new(from, 30.0, 1.0), Visit { latest_s, ..Visit::new(to, 30.0, -1.0) }];
+    Task { visits, prize_m: 1e6, vehicle: None }
+}
+
+/// A vehicle needs 100 s for a straight kilometre.
+fn tours(vehicles: &[Vehicle], tasks: &[Task]) -> Vec<Tour> {
+    let (streets, vehicles, tasks) = (Streets::default(), vehicles.to_vec(), tasks.to_vec());
+    Planning::new(Problem { streets, speed_m_s: 13.0, unload_s: 100.0, steps_max: 70, vehicles, tasks }).finish()
+}
+
+fn tasks_of(tour: &Tour) -> Vec<usize> {
+    tour.steps.iter().filter_map(|step| if let Step::Visit { task, .. } = step { Some(*task) } else { None }).collect()
+}
+
+#[test]
+fn the_tour_of_a_grid_has_no_diagonal() {
+    let grid = (1..64).map(|cell| cell * 37 % 64).map(|cell| at(f64::from(cell / 8 * 100), f64::from(cell % 8 * 100)));
+    let tour = tours(&[truck()], &grid.map(|place| bin(place, 1e6)).collect::<Vec<_>>()).remove(0);
+    assert_eq!((tour.steps.len(), (tour.length_m / 1.3).round()), (64, 6_400.0));
+}
+
+#[test]
+fn a_remote_group_is_worth_a_way_that_one_of_its_bins_is_not() {
+    let group = |count| vec![bin(at(2_000.0, 0.0), 2_000.0); count];
+    assert_eq!([2, 3].map(|count| tasks_of(&tours(&[truck()], &group(count))[0]).len()), [0, 3]);
+}
+
+#[test]
+fn a_deadline_comes_before_a_shorter_way() {
+    let jobs = |latest_s| [job(at(-100.0, 0.0), at(-1e3, 0.0), 1e4), job(at(100.0, 0.0), at(3e3, 0.0), latest_s)];
+    assert_eq!(tasks_of(&tours(&[van()], &jobs(1e4))[0]), [0, 0, 1, 1]);
+    assert_eq!(tasks_of(&tours(&[van()], &jobs(340.0))[0]), [1, 1, 0, 0]);
+    assert_eq!(tasks_of(&tours(&[van()], &jobs(1.0))[0]).len(), 4, "what is late is still delivered");
+}
+
+#[test]
+fn a_task_in_a_barred_area_goes_to_another_vehicle() {
+    let near = Vehicle { barred: vec![Area::between(at(400.0, -50.0), at(600.0, 50.0))], ..van() };
+    let tours = tours(&[near, Vehicle { place: at(9e3, 0.0), ..van() }], &[job(at(0.0, 0.0), at(500.0, 0.0), 1e4)]);
+    assert_eq!([tasks_of(&tours[0]), tasks_of(&tours[1])], [vec![], vec![0, 0]]);
+}
+
+#[test]
+fn a_vehicle_finishes_what_it_has_begun_after_its_shift_and_begins_nothing() {
+    let carried = Task { visits: vec![Visit::new(at(5e3, 0.0), 30.0, -1.0)], prize_m: 1e6, vehicle: Some(0) };
+    let tasks = [carried, job(at(1e3, 0.0), at(2e3, 0.0), 1e4)];
+    assert_eq!(tasks_of(&tours(&[Vehicle { until_s: 10.0, load: 1.0, ..van() }], &tasks)[0]), [0]);
+}
+
+#[test]
+fn there_may_be_no_vehicles_or_no_tasks() {
+    assert_eq!(tours(&[], &[bin(at(0.0, 0.0), 1.0)]), []);
+    assert_eq!(tours(&[Vehicle { load: 1.0, ..truck() }], &[])[0].steps, [Step::Unload]);
+}
+
+#[test]
+fn tours_keep_capacity_shift_and_order_and_serve_nothing_twice() {
+    for seed in 0..10 {
+        let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);
+        let mut place = || at(random.random_range(-2e3..2e3), random.random_range(-2e3..2e3));
+        let is_waste = seed % 2 == 0;
+        let tasks: Vec<Task> =
+            (0..25).map(|_| if is_waste { bin(place(), 1e5) } else { job(place(), place(), 2e3) }).collect();
+        let vehicle = Vehicle { capacity: 3.0, until_s: 2_000.0, ..if is_waste { truck() } else { van() } };
+        let vehicles = [vehicle.clone(), vehicle];
+        let (found, mut served) = (tours(&vehicles, &tasks), vec![0; tasks.len()]);
+        for tour in &found {
+            let (mut here, mut at_s, mut load) = (at(0.0, 0.0), 0.0, 0.0);
+            for step in &tour.steps {
+                let visit = match *step {
+                    Step::Unload => Visit::new(at(0.0, 0.0), 100.0, -load),
+                    Step::Visit { task, visit } => {
+                        assert_eq!(std::mem::replace(&mut served[task], visit + 1), visit, "seed {seed}");
+                        tasks[task].visits[visit]
+                    }
+                };
+                at_s += std::mem::replace(&mut here, visit.place).distance_m(visit.place) / 10.0 + visit.stand_s;
+                load += visit.load;
+                assert!((0.0..=3.0).contains(&load), "seed {seed}");
+            }
+            assert!(load == 0.0 && (1_200.0..2_000.1).contains(&at_s), "seed {seed}: {tour:?}");
+            assert!((at_s - tour.end_s).abs() < 0.1, "seed {seed}");
+        }
+        assert_eq!(found, tours(&vehicles, &tasks));
+    }
+}

@@ -1,0 +1,81 @@
+//! What tours are wanted for, and the tours that answer it. Times are seconds from any moment; loads have any unit.
+
+use kvarter_conventions::Point;
+
+use crate::geometry::Area;
+use crate::streets::Streets;
+
+/// Memory grows with the square of the visits: 36 MB for 3,000, for each distinct [`Vehicle::barred`].
+#[derive(Clone, Debug)]
+pub struct Problem {
+    pub streets: Streets,
+    /// Above 0.
+    pub speed_m_s: f64,
+    /// Time at a depot.
+    pub unload_s: f64,
+    /// Steps of one tour.
+    pub steps_max: usize,
+    pub vehicles: Vec<Vehicle>,
+    pub tasks: Vec<Task>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Vehicle {
+    /// Where its tour begins, when, and with which load.
+    pub place: Point,
+    pub from_s: f64,
+    pub load: f64,
+    /// Its tour ends by this time.
+    pub until_s: f64,
+    pub capacity: f64,
+    /// Where it unloads when it is full, and at the end. Without one, its tour ends with its last visit.
+    pub depot: Option<Point>,
+    pub barred: Vec<Area>,
+}
+
+/// What one vehicle does completely, or none does.
+#[derive(Clone, Debug)]
+pub struct Task {
+    /// One, or two in this order.
+    pub visits: Vec<Visit>,
+    /// The longest detour that the task is worth; finite.
+    pub prize_m: f64,
+    /// Index of a vehicle that has begun it, and finishes it even after [`Vehicle::until_s`].
+    pub vehicle: Option<usize>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Visit {
+    pub place: Point,
+    pub stand_s: f64,
+    /// Negative for a delivery.
+    pub load: f64,
+    /// An earlier vehicle waits.
+    pub earliest_s: f64,
+    /// A later vehicle is late, which counts as a long detour.
+    pub latest_s: f64,
+}
+
+impl Visit {
+    /// A visit at any time.
+    pub fn new(place: Point, stand_s: f64, load: f64) -> Self {
+        Self { place, stand_s, load, earliest_s: f64::NEG_INFINITY, latest_s: f64::INFINITY }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Tour {
+    pub steps: Vec<Step>,
+    pub length_m: f64,
+    pub end_s: f64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// Indexes in [`Problem::tasks`] and [`Task::visits`].
+    Visit {
+        task: usize,
+        visit: usize,
+    },
+    Unload,
+}

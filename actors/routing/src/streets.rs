@@ -1,0 +1,276 @@
+//! Shortest ways between any places, along streets that are open in both directions.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
+use std::sync::Arc;
+
+use kvarter_conventions::Point;
+
+use crate::geometry::Area;
+
+/// Vehicles join a street at marks, which are this far apart.
+const MARKS_APART_M: f64 = 20.0;
+/// Marks between two points of a line. Bounds the memory for a line with a wrong point.
+const MARKS_MAX: f64 = 100.0;
+/// Places this near to a street are served from it.
+const KERB_M: f64 = 30.0;
+/// Places further from all streets are not on the map.
+const NEAR_MAX_M: f64 = 500.0;
+/// Without streets between two places, the way is so many times the straight line. Assumed.
+const DETOUR: f64 = 1.3;
+/// A barred street counts as so many times its length, so that a vehicle which is on one still finds a way out.
+const BARRED: f64 = 20.0;
+/// Metres for a unit of [`Point::latitude_e7`].
+const LATITUDE_E7_M: f64 = 0.011_119;
+
+/// A street between two crossings.
+#[derive(Clone, Debug)]
+pub struct Street {
+    /// Any numbers; streets with the same one meet there.
+    pub crossings: [i64; 2],
+    pub line: Vec<Point>,
+}
+
+/// A network of streets, which may be empty. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub struct Streets {
+    graph: Arc<Graph>,
+    barred: Arc<[Area]>,
+    /// By edge, what a metre counts.
+    weights: Arc<[f64]>,
+}
+
+#[derive(Debug, Default)]
+struct Graph {
+    edges: Vec<Edge>,
+    /// The edges at each crossing.
+    meetings: Vec<Vec<usize>>,
+    /// From south to north, each with its edge and its index there.
+    marks: Vec<(Point, usize, usize)>,
+}
+
+#[derive(Debug)]
+struct Edge {
+    ends: [usize; 2],
+    length_m: f64,
+    /// Each with the metres from the first end.
+    marks: Vec<(Point, f64)>,
+}
+
+/// Where a place joins the streets.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Access {
+    edge: usize,
+    mark: usize,
+    along_m: f64,
+    aside_m: f64,
+}
+
+/// For each crossing: its distance from somewhere, and the edge by which it is reached unless it is reached directly.
+type Tree = Vec<(f64, Option<usize>)>;
+
+impl Streets {
+    pub fn new(streets: impl IntoIterator<Item = Street>) -> Self {
+        let (mut graph, mut numbers) = (Graph::default(), BTreeMap::new());
+        for (edge, street) in streets.into_iter().filter(|street| street.line.len() > 1).enumerate() {
+            let ends = street.crossings.map(|crossing| {
+                let next = numbers.len();
+                *numbers.entry(crossing).or_insert(next)
+            });
+            graph.meetings.resize(numbers.len(), Vec::new());
+            ends.iter().for_each(|end| graph.meetings[*end].push(edge));
+            let marks = marks(&street.line);
+            graph.marks.extend(marks.iter().enumerate().map(|(mark, (point, _))| (*point, edge, mark)));
+            graph.edges.push(Edge { ends, length_m: marks[marks.len() - 1].1, marks });
+        }
+        graph.marks.sort_by_key(|(point, ..)| point.latitude_e7);
+        Self { weights: vec![1.0; graph.edges.len()].into(), graph: Arc::new(graph), barred: Arc::default() }
+    }
+
+    /// The same streets for a vehicle that must not enter these areas.
+    #[must_use]
+    pub fn avoiding(&self, barred: &[Area]) -> Self {
+        let streets = Self { barred: barred.into(), ..self.clone() };
+        let is_open = |edge: &Edge| edge.marks.iter().all(|(point, _)| streets.admits(*point));
+        let weights = self.graph.edges.iter().map(|edge| if is_open(edge) { 1.0 } else { BARRED }).collect();
+        Self { weights, ..streets }
+    }
+
+    /// Whether a place is outside of all barred areas.
+    pub fn admits(&self, place: Point) -> bool {
+        !self.barred.iter().any(|area| area.contains(place))
+    }
+
+    /// The points of the shortest way; at least one.
+    pub fn way(&self, from: Point, to: Point) -> Vec<Point> {
+        let along_streets = || {
+            let (from, to) = (self.access(from)?, self.access(to)?);
+            let (tree, edges) = (self.tree(from), &self.graph.edges);
+            let Some(mut crossing) = self.approach(&tree, from, to)?.1 else {
+                return Some(edges[from.edge].points(from.mark, to.mark));
+            };
+            let mut back = edges[to.edge].points(to.mark, edges[to.edge].mark_at(crossing));
+            while let Some(edge) = tree[crossing].1.map(|edge| &edges[edge]) {
+                let before = edge.other_end(crossing);
+                back.extend(edge.points(edge.mark_at(crossing), edge.mark_at(before)));
+                crossing = before;
+            }
+            back.extend(edges[from.edge].points(edges[from.edge].mark_at(crossing), from.mark));
+            back.reverse();
+            Some(back)
+        };
+        along_streets().unwrap_or_else(|| vec![from, to])
+    }
+
+    /// Metres from one of `places` to each of them. Each place comes with its [`Streets::access`].
+    pub(crate) fn distances_m(&self, places: &[(Point, Option<Access>)], from: usize) -> impl Iterator<Item = f64> {
+        let (origin, from) = places[from];
+        let tree = from.map(|from| self.tree(from)).unwrap_or_default();
+        places.iter().map(move |(place, to)| {
+            let along_streets = |(from, to)| Some(self.approach(&tree, from, to)?.0 + from.aside_m + to.aside_m);
+            let metres = from.zip(*to).filter(|_| *place != origin).and_then(along_streets);
+            metres.unwrap_or_else(|| DETOUR * origin.distance_m(*place))
+        })
+    }
+
+    pub(crate) fn edge_count(&self) -> usize {
+        self.graph.edges.len()
+    }
+
+    /// At the nearest mark; `None` if none is near.
+    pub(crate) fn access(&self, place: Point) -> Option<Access> {
+        let marks = &self.graph.marks;
+        let (south, north) = marks.split_at(marks.partition_point(|(mark, ..)| mark.latitude_e7 < place.latitude_e7));
+        let longitude_e7_m = LATITUDE_E7_M * place.latitude().to_radians().cos();
+        let (mut nearest, mut nearest_m) = (None, NEAR_MAX_M);
+        for side in [&mut south.iter().rev() as &mut dyn Iterator<Item = _>, &mut north.iter()] {
+            for &(point, edge, mark) in side {
+                let north_m = f64::from(point.latitude_e7.abs_diff(place.latitude_e7)) * LATITUDE_E7_M;
+                if north_m >= nearest_m {
+                    break;
+                }
+                let east_m = f64::from(point.longitude_e7.abs_diff(place.longitude_e7)) * longitude_e7_m;
+                let away_m = (north_m * north_m + east_m * east_m).sqrt();
+                if away_m < nearest_m {
+                    (nearest, nearest_m) = (Some((edge, mark)), away_m);
+                }
+            }
+        }
+        let (edge, mark) = nearest?;
+        let along_m = self.graph.edges[edge].marks[mark].1;
+        Some(Access { edge, mark, along_m, aside_m: (nearest_m - KERB_M).max(0.0) })
+    }
+
+    /// Both ends of an access's edge, with the metres to each.
+    fn exits(&self, access: Access) -> [(usize, f64); 2] {
+        let edge = &self.graph.edges[access.edge];
+        [(edge.ends[0], access.along_m), (edge.ends[1], edge.length_m - access.along_m)]
+    }
+
+    /// Dijkstra's algorithm.
+    fn tree(&self, from: Access) -> Tree {
+        let mut tree = vec![(f64::INFINITY, None); self.graph.meetings.len()];
+        // The bits of numbers that are not negative have the order of the numbers.
+        let mut open = BinaryHeap::new();
+        for (crossing, metres) in self.exits(from) {
+            tree[crossing].0 = metres.min(tree[crossing].0);
+            open.push(Reverse((metres.to_bits(), crossing)));
+        }
+        while let Some(Reverse((bits, crossing))) = open.pop() {
+            let metres = f64::from_bits(bits);
+            if metres > tree[crossing].0 {
+                continue;
+            }
+            for &number in &self.graph.meetings[crossing] {
+                let edge = &self.graph.edges[number];
+                let (end, further_m) = (edge.other_end(crossing), metres + edge.length_m * self.weights[number]);
+                if further_m < tree[end].0 {
+                    tree[end] = (further_m, Some(number));
+                    open.push(Reverse((further_m.to_bits(), end)));
+                }
+            }
+        }
+        tree
+    }
+
+    /// The metres of the shortest way, and its last crossing if it passes one. `None`: the streets are not connected.
+    fn approach(&self, tree: &Tree, from: Access, to: Access) -> Option<(f64, Option<usize>)> {
+        let direct = (from.edge == to.edge).then(|| ((from.along_m - to.along_m).abs(), None));
+        let around = self.exits(to).map(|(crossing, metres)| (tree[crossing].0 + metres, Some(crossing)));
+        direct.into_iter().chain(around).filter(|way| way.0.is_finite()).min_by(|one, other| one.0.total_cmp(&other.0))
+    }
+}
+
+impl Edge {
+    fn other_end(&self, crossing: usize) -> usize {
+        self.ends[usize::from(self.ends[0] == crossing)]
+    }
+
+    fn mark_at(&self, crossing: usize) -> usize {
+        if self.ends[0] == crossing { 0 } else { self.marks.len() - 1 }
+    }
+
+    /// From one mark to another, in either direction.
+    fn points(&self, from: usize, to: usize) -> Vec<Point> {
+        let points = self.marks[from.min(to)..=from.max(to)].iter().map(|(point, _)| *point);
+        if from <= to { points.collect() } else { points.rev().collect() }
+    }
+}
+
+/// The points of a line and more between them, each with the metres from the first.
+fn marks(line: &[Point]) -> Vec<(Point, f64)> {
+    let mut marks = vec![(line[0], 0.0)];
+    for &to in &line[1..] {
+        let (from, from_m) = marks[marks.len() - 1];
+        let length_m = from.distance_m(to);
+        let parts = (length_m / MARKS_APART_M).ceil().clamp(1.0, MARKS_MAX);
+        for share in (1..).map(|part| f64::from(part) / parts).take_while(|share| *share <= 1.0) {
+            let between = |degrees: fn(Point) -> f64| degrees(from) + share * (degrees(to) - degrees(from));
+            let point = Point::from_degrees(between(Point::latitude), between(Point::longitude));
+            marks.push((point.unwrap_or(to), from_m + share * length_m));
+        }
+    }
+    marks
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::at;
+
+    /// A square of a kilometre, and a street that is not connected to it.
+    fn streets() -> Streets {
+        let corners = [(0, 0), (1, 0), (1, 1), (0, 1), (3, 0), (4, 0)];
+        let corners = corners.map(|(east, north)| at(f64::from(east) * 1e3, f64::from(north) * 1e3));
+        Streets::new([[0_u8, 1], [2, 1], [2, 3], [3, 0], [4, 5]].map(|ends| Street {
+            crossings: ends.map(i64::from),
+            line: ends.map(|end| corners[usize::from(end)]).into(),
+        }))
+    }
+
+    /// Distance, and length of the way, in hundreds of metres.
+    fn measured(streets: &Streets, from: Point, to: Point) -> [f64; 2] {
+        let places = [from, to].map(|place| (place, streets.access(place)));
+        let way_m = streets.way(from, to).windows(2).map(|pair| pair[0].distance_m(pair[1])).sum();
+        [streets.distances_m(&places, 0).last().unwrap(), way_m].map(|metres: f64| (metres / 100.0).round())
+    }
+
+    #[test]
+    fn ways_follow_the_streets() {
+        assert_eq!(measured(&streets(), at(300.0, 5.0), at(200.0, 995.0)), [15.0; 2]);
+        assert_eq!(measured(&streets(), at(700.0, 5.0), at(300.0, -5.0)), [4.0; 2]);
+    }
+
+    #[test]
+    fn ways_lead_around_a_barred_area_and_out_of_it() {
+        let streets = streets().avoiding(&[Area::between(at(-50.0, 400.0), at(50.0, 600.0))]);
+        assert_eq!(measured(&streets, at(300.0, 0.0), at(200.0, 1_000.0)), [25.0; 2]);
+        assert_eq!(measured(&streets, at(0.0, 500.0), at(200.0, 1_000.0)), [7.0; 2]);
+    }
+
+    #[test]
+    fn without_streets_between_two_places_the_distance_is_estimated() {
+        assert_eq!(measured(&streets(), at(1_000.0, 0.0), at(3_000.0, 0.0)), [26.0, 20.0]);
+        assert_eq!(measured(&Streets::default(), at(0.0, 0.0), at(0.0, 1_000.0)), [13.0, 10.0]);
+    }
+}

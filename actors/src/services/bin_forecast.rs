@@ -1,0 +1,132 @@
+//! Forecasts when each bin is full, from its own history. The service `waste` plans its tours with that.
+
+use prost::Message;
+
+use super::rate::Rate;
+use crate::service::{DAY_S, District, HOUR_S, Heard, Service, seconds};
+use crate::value::Value;
+
+pub(super) const BIN: &str = "waste_container";
+
+/// Share of the volume a day, until a bin has a history: the median of 323 litter bins in Edinburgh, 2016 (City of
+/// Edinburgh Council, Open Government Licence v3.0).
+pub(super) const USUAL_RATE: f64 = 0.33;
+pub(super) const USUAL_DEVIATION: f64 = 0.2;
+const RATE_MIN: f64 = 0.005;
+
+/// Of three readings within this time the median counts, since bags and lids cause single wrong ones.
+pub(super) const SMOOTHED_S: f64 = 4.0 * HOUR_S;
+/// A sensor sees no growth above this level.
+const FULL: f64 = 0.98;
+
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct BinForecast {}
+
+/// Times are seconds since 1970.
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct Bin {
+    /// The last three at most.
+    #[prost(message, repeated, tag = "1")]
+    readings: Vec<Level>,
+    #[prost(message, optional, tag = "2")]
+    smoothed: Option<Level>,
+    /// For a day; it learns whole days, so that quiet nights are no surprise.
+    #[prost(message, required, tag = "3")]
+    rate: Rate,
+    /// Since the rate has last learnt.
+    #[prost(double, tag = "4")]
+    growth: f64,
+    #[prost(double, tag = "5")]
+    days: f64,
+    #[prost(double, tag = "6")]
+    emptied_s: f64,
+}
+
+#[derive(Clone, Copy, PartialEq, Message)]
+struct Level {
+    #[prost(double, tag = "1")]
+    share: f64,
+    #[prost(double, tag = "2")]
+    at_s: f64,
+}
+
+impl Service for BinForecast {
+    const FOLLOWS: &'static [(&'static str, &'static [&'static str])] = &[(BIN, &["fillingLevel"])];
+    type Item = Bin;
+
+    fn hear(&mut self, heard: &Heard<'_>, bin: &mut Bin) {
+        let Some(share) = heard.value.number() else { return };
+        let now = bin.smooth(Level { share, at_s: seconds(heard.observed) });
+        let Some(before) = bin.smoothed.replace(now) else {
+            (bin.rate, bin.emptied_s) = (Rate::assumed(USUAL_RATE, USUAL_DEVIATION, 0.5), now.at_s);
+            return;
+        };
+        let (growth, days) = (now.share - before.share, (now.at_s - before.at_s) / DAY_S);
+        let may_hide_emptying = days > 0.5 && days * bin.rate.mean > 0.5;
+        if growth < -(0.4 * before.share).max(0.1) {
+            bin.emptied_s = now.at_s;
+        } else if before.share < FULL && !may_hide_emptying {
+            (bin.growth, bin.days) = (bin.growth + growth, bin.days + days);
+        }
+        if bin.days >= 1.0 {
+            bin.rate.observe(std::mem::take(&mut bin.growth), std::mem::take(&mut bin.days));
+        }
+    }
+
+    fn tick(&mut self, district: &mut District<'_, Bin>) {
+        let mut filling_up = 0;
+        for device in district.devices(BIN) {
+            let Some(bin) = district.item(device) else { continue };
+            let Some((level, last)) = bin.smoothed.zip(bin.readings.last()) else { continue };
+            let rate = (bin.rate.mean.max(RATE_MIN) * 1e3).round() / 1e3;
+            let full_s = level.at_s + (1.0 - level.share) / rate * DAY_S;
+            filling_up += usize::from(full_s < seconds(district.now) + DAY_S);
+            for (attribute, number) in [
+                ("fullAt", full_s.round()),
+                ("fillingRate", rate),
+                ("fillingDeviation", bin.rate.deviation()),
+                ("forecastAt", last.at_s.round()),
+                ("dateLastEmptying", bin.emptied_s.round()),
+            ] {
+                district.derive(device, attribute, &Value::Number(number).rounded());
+            }
+        }
+        district.report("fullWithinADay", Value::count(filling_up));
+    }
+}
+
+impl Bin {
+    fn smooth(&mut self, reading: Level) -> Level {
+        self.readings.drain(..self.readings.len().saturating_sub(2));
+        self.readings.retain(|earlier| reading.at_s - earlier.at_s < SMOOTHED_S);
+        self.readings.push(reading);
+        let [first, middle, last] = self.readings[..] else { return reading };
+        Level { share: middle.share.clamp(first.share.min(last.share), first.share.max(last.share)), ..middle }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_cluster::Timestamp;
+
+    use super::*;
+    use crate::service::trial::{Trial, at};
+
+    #[test]
+    fn emptyings_wrong_readings_and_restarts_do_not_disturb_the_forecast() {
+        let mut city = Trial::<BinForecast>::new();
+        city.register("bin", BIN, at(0.0));
+        let start = city.now;
+        // It would be full after five days, and is emptied after four.
+        for hour in 0..=18 * 24 {
+            let level = if hour % 17 == 5 { 1.0 } else { f64::from(hour % 96) / 120.0 };
+            city.report("bin", "fillingLevel", level, Timestamp(start.0 + i64::from(hour) * 3_600_000_000));
+            if hour % 100 == 0 {
+                city.restart();
+            }
+        }
+        let day = |attribute| (city.derived("bin", attribute).unwrap() - seconds(start)) / DAY_S;
+        assert!((day("fullAt") - 21.0).abs() < 0.2, "{}", day("fullAt"));
+        assert!((day("dateLastEmptying") - 16.0).abs() < 0.1, "{}", day("dateLastEmptying"));
+    }
+}

@@ -1,0 +1,148 @@
+//! New tours from where the vehicles are, while they are searched for and until the crews have them.
+
+use kvarter_conventions::Point;
+use kvarter_routing::{Action, Planning, Problem, Step, Stop, Streets, Task, Tour, Vehicle};
+
+use super::{Crew, Errand, Errands, Roster, stop_id};
+use crate::service::HOUR_S;
+
+/// Stops in one search; the errands with the lowest prizes wait for a later one.
+const STOPS_MAX: usize = 3_000;
+/// What `stops` and `servedStops` of the kinds `tour` and `fleet_vehicle` can hold.
+const TOUR_BYTES_MAX: usize = 12_800;
+const TOUR_STOPS_MAX: usize = 200;
+
+/// A vehicle keeps its next stop if that is nearer than this time.
+const SETTLED_S: f64 = 180.0;
+/// For vehicles that do not report when their shift ends.
+const SHIFT_S: f64 = 8.0 * HOUR_S;
+/// Assumed.
+const UNLOAD_S: f64 = 600.0;
+
+pub(super) struct Draft {
+    pub(super) situation: u64,
+    search: Search,
+    /// By vehicle of the problem.
+    starts: Vec<Start>,
+    /// By task of the problem.
+    errands: Vec<Errand>,
+}
+
+enum Search {
+    Running(Box<Planning>),
+    Ended(Vec<Tour>),
+}
+
+struct Start {
+    vehicle: String,
+    /// The stop that it keeps.
+    next: Option<Stop>,
+    depot: Option<Point>,
+    at_s: f64,
+}
+
+impl Draft {
+    pub(super) fn new(
+        situation: u64,
+        roster: &Roster<'_>,
+        errands: &Errands<'_>,
+        streets: Streets,
+        speed_m_s: f64,
+    ) -> Self {
+        let mut errands = errands.clone();
+        for stop in roster.crews.iter().filter(|crew| crew.is_held).flat_map(|crew| &crew.ahead) {
+            errands.remove(&*stop.subject);
+        }
+        let longest =
+            errands.values().flat_map(|errand| &errand.stops).map(|(stop, _)| Stop::encode([stop]).len()).max();
+        let steps_max = (TOUR_BYTES_MAX / longest.unwrap_or(1)).min(TOUR_STOPS_MAX) - 2;
+        let (mut starts, mut vehicles) = (Vec::new(), Vec::new());
+        for (number, crew) in roster.crews.iter().enumerate() {
+            let mut vehicle = vehicle(crew, roster.now_s);
+            let carried = errands.values().filter(|errand| errand.carrier == Some(number));
+            vehicle.load -= carried.flat_map(|errand| &errand.stops).map(|(_, visit)| visit.load).sum::<f64>();
+            let next = crew.ahead.first().and_then(|stop| {
+                let errand = errands.get_mut(&*stop.subject).filter(|errand| !errand.stops.is_empty())?;
+                let visit = errand.stops[0].1;
+                let begin_s = visit.earliest_s.max(roster.now_s + crew.place.distance_m(visit.place) / speed_m_s);
+                (begin_s < roster.now_s + SETTLED_S).then(|| {
+                    (vehicle.place, vehicle.from_s) = (visit.place, begin_s + visit.stand_s);
+                    vehicle.load += visit.load;
+                    errand.carrier = Some(number);
+                    errand.stops.remove(0).0
+                })
+            });
+            starts.push(Start {
+                vehicle: crew.vehicle.name().to_owned(),
+                next,
+                depot: vehicle.depot,
+                at_s: roster.now_s,
+            });
+            vehicles.push(vehicle);
+        }
+        let has_crew = roster.crews.iter().any(|crew| crew.is_on_duty);
+        let is_open = |errand: &Errand| !errand.stops.is_empty() && (has_crew || errand.carrier.is_some());
+        let mut errands: Vec<Errand> = errands.into_values().filter(is_open).collect();
+        errands.sort_by(|one, other| other.prize_m.total_cmp(&one.prize_m));
+        errands.sort_by_key(|errand| errand.carrier.is_none());
+        errands.truncate(STOPS_MAX / errands.iter().map(|errand| errand.stops.len()).max().unwrap_or(1));
+        let task = |errand: &Errand| Task {
+            visits: errand.stops.iter().map(|(_, visit)| *visit).collect(),
+            prize_m: errand.prize_m,
+            vehicle: errand.carrier,
+        };
+        let tasks = errands.iter().map(task).collect();
+        let problem = Problem { streets, speed_m_s, unload_s: UNLOAD_S, steps_max, vehicles, tasks };
+        Self { situation, search: Search::Running(Box::new(Planning::new(problem))), starts, errands }
+    }
+
+    /// Searches for some milliseconds; returns whether there is more to do.
+    pub(super) fn advance(&mut self) -> bool {
+        if let Search::Running(planning) = &mut self.search
+            && let Some(tours) = planning.advance()
+        {
+            self.search = Search::Ended(tours);
+        }
+        !self.has_ended()
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        matches!(self.search, Search::Ended(_))
+    }
+
+    /// Gives the crews their tours. These may have stops that were served or withdrawn during the search.
+    pub(super) fn hand_out(&self, roster: &mut Roster<'_>) {
+        let Search::Ended(tours) = &self.search else { return };
+        for (start, tour) in self.starts.iter().zip(tours) {
+            let is_own = |crew: &&mut Crew<'_>| crew.vehicle.name() == start.vehicle && !crew.is_held;
+            let Some(crew) = roster.crews.iter_mut().find(is_own) else { continue };
+            let stop = |(number, step): (usize, &Step)| match *step {
+                Step::Visit { task, visit } => Some(self.errands[task].stops[visit].0.clone()),
+                Step::Unload => {
+                    let id = stop_id(&format!("unload {} {} {number}", start.vehicle, start.at_s));
+                    Some(Stop::new(id, Action::Unload, "", start.depot?))
+                }
+            };
+            let stops: Vec<Stop> =
+                start.next.iter().cloned().chain(tour.steps.iter().enumerate().filter_map(stop)).collect();
+            // A vehicle without work continues to its depot, or to where it is to wait.
+            if crew.ahead.is_empty() || stops.iter().chain(&crew.ahead).any(|stop| !stop.subject.is_empty()) {
+                (crew.ahead, crew.forecast) = (stops, Some((tour.length_m, tour.end_s)));
+            }
+        }
+    }
+}
+
+/// Without the goods of jobs. A crew that is not on duty has no time, so it only delivers what it has.
+fn vehicle(crew: &Crew<'_>, now_s: f64) -> Vehicle {
+    let collects = crew.vehicle.is("serviceProvided", "garbageCollection");
+    Vehicle {
+        place: crew.place,
+        from_s: now_s,
+        load: crew.vehicle.number("cargoVolume").filter(|_| collects).unwrap_or_default(),
+        until_s: if crew.is_on_duty { crew.until_s.unwrap_or(now_s + SHIFT_S) } else { now_s },
+        capacity: crew.vehicle.number("cargoVolumeCapacity").unwrap_or(f64::INFINITY),
+        depot: collects.then(|| crew.vehicle.location().unwrap_or(crew.place)),
+        barred: crew.barred.clone(),
+    }
+}

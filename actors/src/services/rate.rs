@@ -1,0 +1,51 @@
+//! Forecasts how much of something comes in a span of time, such as waste into a bin or jobs into a neighbourhood.
+
+use prost::Message;
+
+/// What came so many units of time ago counts a third of what comes now.
+const MEMORY: f64 = 14.0;
+
+/// Mean and variance of the amount in one unit of time.
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(super) struct Rate {
+    #[prost(double, tag = "1")]
+    pub(super) mean: f64,
+    #[prost(double, tag = "2")]
+    variance: f64,
+    /// Observed time, up to [`MEMORY`].
+    #[prost(double, tag = "3")]
+    weight: f64,
+}
+
+impl Rate {
+    /// An assumption that counts as much as observations over `span`.
+    pub(super) fn assumed(mean: f64, deviation: f64, span: f64) -> Self {
+        Self { mean, variance: deviation * deviation, weight: span }
+    }
+
+    /// `span` is above 0.
+    pub(super) fn observe(&mut self, amount: f64, span: f64) {
+        let (share, off) = (span / (self.weight + span), amount - self.mean * span);
+        self.mean += share * off / span;
+        self.variance = (1.0 - share) * (self.variance + share * off * off / span);
+        self.weight = (self.weight + span).min(MEMORY);
+    }
+
+    pub(super) fn deviation(self) -> f64 {
+        self.variance.sqrt()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rate_follows_what_has_come_lately() {
+        let mut rate = Rate::assumed(50.0, 1.0, 1.0);
+        (0..200).for_each(|day| rate.observe(if day % 2 == 0 { 8.0 } else { 12.0 }, 1.0));
+        assert!((rate.mean - 10.0).abs() < 0.1 && (rate.deviation() - 2.0).abs() < 0.1, "{rate:?}");
+        (0..50).for_each(|_| rate.observe(6.0, 2.0));
+        assert!((rate.mean - 3.0).abs() < 0.1, "{rate:?}");
+    }
+}

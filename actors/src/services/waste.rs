@@ -1,0 +1,194 @@
+//! Waste collection: sends trucks to the bins that may overflow before the next shift.
+//!
+//! The probability of an overflow, from `bin_forecast`, is the prize of a bin; `dispatch` finds the tours that collect
+//! the most prizes for their length. What no tour can do becomes a work order.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use kvarter_conventions::last_part;
+use kvarter_routing::{Action, Stop, Visit};
+use prost::Message;
+
+use super::bin_forecast::{BIN, SMOOTHED_S, USUAL_DEVIATION, USUAL_RATE};
+use super::dispatch::{Dispatcher, Errand, Errands, Roster, STREET, TOUR, VEHICLE, ZONE, stop_id};
+use crate::service::{CityService, CityTwin, DAY_S, HOUR_S, WholeCity, record_name};
+use crate::value::Value;
+
+const ORDER: &str = "work_order";
+/// The names of this service's work orders begin with it.
+const ORDER_PREFIX: &str = "waste-";
+const ORDERS_MAX: usize = 200;
+
+/// A truck reaches a bin this long after its shift has begun. Assumed.
+const REACHED_S: f64 = 3.0 * HOUR_S;
+/// Error of a sensor, as a share of the volume. Assumed.
+const LEVEL_DEVIATION: f64 = 0.04;
+/// Emptying a full bin spares a later detour of about this length, so a truck takes well-filled bins on its way.
+const LATER_DETOUR_M: f64 = 400.0;
+/// A bin that is worth less is not worth the crew's time.
+const PRIZE_MIN_M: f64 = 60.0;
+/// For bins that do not report theirs, litres.
+const USUAL_CAPACITY: f64 = 240.0;
+/// Bounds the stored state.
+const EMPTIED_MAX: usize = 4_500;
+
+#[derive(Message)]
+pub(crate) struct Waste {
+    #[prost(message, required, tag = "1")]
+    dispatcher: Dispatcher,
+    /// When crews emptied the bins whose sensors have not shown it yet: seconds since 1970, by a hash of the name.
+    #[prost(btree_map = "fixed32, float", tag = "2")]
+    emptied_s: BTreeMap<u32, f32>,
+    /// How often a truck has finished while full bins were left.
+    #[prost(uint64, tag = "3")]
+    further_tours: u64,
+}
+
+struct Bin<'a> {
+    twin: CityTwin<'a>,
+    /// Expected share of the volume now, which may be above 1.
+    level: f64,
+    /// Its growth in a day.
+    rate: f64,
+    /// Probability of an overflow before the next shift; 1 if it is due for another reason.
+    urgency: f64,
+}
+
+impl CityService for Waste {
+    const FOLLOWS: &'static [&'static str] = &[VEHICLE, BIN, ZONE, STREET];
+    const KEEPS: &'static [&'static str] = &[TOUR, ORDER];
+    const PERIOD: Duration = Duration::from_secs(10);
+
+    fn needs(&self, kind: &str) -> bool {
+        self.dispatcher.needs(kind)
+    }
+
+    fn period(&self) -> Duration {
+        self.dispatcher.period().unwrap_or(Self::PERIOD)
+    }
+
+    fn work(&mut self) -> bool {
+        self.dispatcher.work()
+    }
+
+    fn tick(&mut self, city: &mut WholeCity<'_>) {
+        let Some(mut roster) = self.dispatcher.roster(city, "garbageCollection") else { return };
+        self.note_emptyings(city, &roster);
+        let now_s = roster.now_s;
+        let shifts = roster.crews.iter().filter_map(|crew| crew.vehicle.number("nextShift"));
+        let next_s = shifts.filter(|next_s| *next_s > now_s + HOUR_S).reduce(f64::min).unwrap_or(now_s + DAY_S);
+        let days_max = city.setting("daysMax").unwrap_or(f64::INFINITY);
+        let bins: Vec<Bin<'_>> = city.twins(BIN).map(|bin| self.judge(bin, (now_s, next_s), days_max)).collect();
+        let errands = errands(city, &roster, &bins);
+        // A truck that has finished gets another tour if full bins are left.
+        if roster.crews.iter().any(|crew| crew.is_idle() && !crew.just_served.is_empty()) {
+            let planned = roster.planned();
+            self.further_tours +=
+                u64::from(bins.iter().any(|bin| bin.level >= 1.0 && !planned.contains_key(bin.twin.name())));
+        }
+        let known = bins.iter().filter(|bin| bin.twin.observed_s("fillingLevel").is_some()).count();
+        let occasion = (bins.len(), known, self.further_tours, (now_s / DAY_S).floor().to_bits());
+        if self.dispatcher.dispatch(city, &mut roster, &errands, occasion)
+            && roster.crews.iter().any(|it| it.is_on_duty)
+        {
+            keep_orders(city, &roster, &bins);
+        }
+        roster.publish(city);
+        city.report("plannedBins", Value::count(roster.planned().len()));
+        city.report("fullBins", Value::count(bins.iter().filter(|bin| bin.level >= 1.0).count()));
+    }
+}
+
+impl Waste {
+    fn note_emptyings(&mut self, city: &WholeCity<'_>, roster: &Roster<'_>) {
+        let unconfirmed = city.twins(BIN).filter_map(|bin| {
+            let (key, emptied_s) = self.emptied_s.get_key_value(&key(bin.name()))?;
+            let is_confirmed = bin.number("forecastAt").is_some_and(|at_s| at_s > f64::from(*emptied_s) + SMOOTHED_S);
+            (!is_confirmed).then_some((*key, *emptied_s))
+        });
+        let served = roster.crews.iter().flat_map(|crew| &crew.just_served).filter(|it| it.action == Action::Empty);
+        #[expect(clippy::cast_possible_truncation, reason = "to two minutes")]
+        let mut all: Vec<_> = unconfirmed.chain(served.map(|stop| (key(&stop.subject), roster.now_s as f32))).collect();
+        all.sort_by(|one, other| one.1.total_cmp(&other.1));
+        self.emptied_s = all.split_off(all.len().saturating_sub(EMPTIED_MAX)).into_iter().collect();
+    }
+
+    fn judge<'a>(&self, twin: CityTwin<'a>, (now_s, next_shift_s): (f64, f64), days_max: f64) -> Bin<'a> {
+        let rate = twin.number("fillingRate").unwrap_or(USUAL_RATE);
+        let emptied_s = self.emptied_s.get(&key(twin.name())).copied().map(f64::from);
+        let forecast = twin.number("forecastAt").zip(twin.number("fullAt"));
+        let (known_s, known) = emptied_s
+            .map(|at_s| (at_s, 0.0))
+            .or(forecast.map(|(at_s, full_s)| (at_s, 1.0 - rate * (full_s - at_s) / DAY_S)))
+            .or(twin.observed_s("fillingLevel").zip(twin.number("fillingLevel")))
+            // A bin of which nothing is known is visited.
+            .unwrap_or((now_s, 0.9));
+        let level = known + rate * (now_s - known_s).max(0.0) / DAY_S;
+        let days = (next_shift_s + REACHED_S - known_s).max(0.0) / DAY_S;
+        let deviation =
+            (twin.number("fillingDeviation").unwrap_or(USUAL_DEVIATION) * days.sqrt()).hypot(LEVEL_DEVIATION);
+        // The logistic function is within 0.01 of the normal distribution, and has longer tails, as waste has.
+        let overflow = 1.0 / (1.0 + (1.702 * (1.0 - known - rate * days) / deviation).exp());
+        let is_old = emptied_s.or(twin.number("dateLastEmptying")).is_some_and(|at_s| now_s - at_s > days_max * DAY_S);
+        let threshold = twin.setting("binFullnessThreshold").and_then(|percent| percent.as_ref().number());
+        let is_due = is_old || threshold.is_some_and(|percent| level * 100.0 >= percent);
+        // Emptying a bin that is nearly empty prevents no overflow.
+        let urgency = if is_due && level > 0.1 {
+            1.0
+        } else if level > 0.2 {
+            overflow
+        } else {
+            0.0
+        };
+        Bin { twin, level, rate, urgency }
+    }
+}
+
+fn errands<'a>(city: &WholeCity<'_>, roster: &Roster<'_>, bins: &[Bin<'a>]) -> Errands<'a> {
+    let [overflow_km, stand_s] = ["overflowDistance", "stopTime"].map(|name| city.setting(name).unwrap_or_default());
+    let planned = roster.planned();
+    let errand = |bin: &Bin<'a>| {
+        let (name, place) = (bin.twin.name(), bin.twin.location()?);
+        // A bin that stays full becomes worth any way in the end.
+        let prize_m = (overflow_km * 1e3 * bin.urgency + LATER_DETOUR_M * bin.level.min(1.0).powi(2))
+            * bin.level.max(1.0).powi(3);
+        let id =
+            planned.get(name).map_or_else(|| stop_id(&format!("empty {name} {}", roster.now_s)), |(stop, _)| stop.id);
+        let load = (bin.level + bin.rate * REACHED_S / DAY_S).min(1.0)
+            * bin.twin.number("binCapacity").unwrap_or(USUAL_CAPACITY);
+        let stops = vec![(Stop::new(id, Action::Empty, name, place), Visit::new(place, stand_s, load))];
+        let is_wanted = prize_m > PRIZE_MIN_M && !bin.twin.is("status", "burning");
+        is_wanted.then_some((name, Errand { stops, prize_m: (prize_m - PRIZE_MIN_M).min(1e6), carrier: None }))
+    };
+    bins.iter().filter_map(errand).collect()
+}
+
+/// Opens work orders for bins that need people, and withdraws those that are not needed any more.
+fn keep_orders(city: &mut WholeCity<'_>, roster: &Roster<'_>, bins: &[Bin<'_>]) {
+    let planned = roster.planned();
+    let needed = bins.iter().filter_map(|bin| {
+        let damage = ["dropped", "moved", "vandalized"].into_iter().find(|status| bin.twin.is("status", status));
+        let is_left = bin.level >= 1.0 && !planned.contains_key(bin.twin.name());
+        let cause = damage.or(is_left.then_some("full and on no tour"))?;
+        Some((record_name(&format!("{ORDER_PREFIX}{}", bin.twin.name())), (bin.twin, cause)))
+    });
+    let needed: BTreeMap<_, _> = needed.take(ORDERS_MAX).collect();
+    for (name, (bin, cause)) in &needed {
+        let description = Value::Text(format!("The bin {} is {cause}.", bin.name()).into());
+        let says = [("status", "open".into()), ("description", description), ("device", last_part(bin.name()).into())];
+        city.keep_record(ORDER, name, bin.location().map(Into::into), &says);
+    }
+    for name in city.twins(ORDER).filter(|order| order.is("status", "open")).map(|order| last_part(order.name())) {
+        if name.starts_with(ORDER_PREFIX) && !needed.contains_key(name) {
+            city.keep_record(ORDER, name, None, &[("status", "withdrawn".into())]);
+        }
+    }
+}
+
+fn key(bin: &str) -> u32 {
+    crc32fast::hash(bin.as_bytes())
+}
+
+#[cfg(test)]
+mod tests;

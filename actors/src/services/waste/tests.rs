@@ -1,0 +1,112 @@
+//! Which bins are on the tours, and what happens when trucks, sensors or nodes fail.
+
+use super::*;
+use crate::service::trial::WholeCityTrial;
+
+/// A truck, and bins by metres from its depot, level and rate.
+fn city(bins: &[(f64, f64, f64)]) -> WholeCityTrial<Waste> {
+    let mut city = WholeCityTrial::automatic();
+    city.vehicle("a/truck", "garbageCollection", 0.0);
+    for (number, (metres, level, rate)) in bins.iter().enumerate() {
+        let name = format!("b/{number}");
+        city.put(&name, BIN, *metres);
+        for (attribute, value) in [("fillingLevel", *level), ("fillingRate", *rate), ("fillingDeviation", 0.05)] {
+            city.report(&name, attribute, &Value::Number(value));
+        }
+    }
+    city
+}
+
+fn bins(city: &WholeCityTrial<Waste>, truck: &str) -> Vec<String> {
+    let mut bins: Vec<String> =
+        city.stops(truck).into_iter().map(|stop| stop.subject).filter(|it| !it.is_empty()).collect();
+    bins.sort();
+    bins
+}
+
+#[test]
+fn a_tour_has_the_bins_that_would_overflow_and_well_filled_ones_on_its_way() {
+    let mut city = city(&[(900.0, 0.5, 0.6), (-900.0, 0.7, 0.05), (400.0, 0.7, 0.05), (500.0, 0.2, 0.05)]);
+    city.plan();
+    assert_eq!(bins(&city, "a/truck"), ["b/0", "b/2"]);
+    assert_eq!(city.tour("a/truck").last().unwrap(), "Unload");
+}
+
+#[test]
+fn before_a_weekend_more_bins_are_due() {
+    for (days, due) in [(1.0, 0), (3.0, 1)] {
+        let mut city = city(&[(900.0, 0.4, 0.25)]);
+        city.report("a/truck", "nextShift", &Value::Number(city.clock_s() as f64 + days * DAY_S));
+        city.plan();
+        assert_eq!(bins(&city, "a/truck").len(), due);
+    }
+}
+
+#[test]
+fn another_truck_takes_what_is_left_when_one_drops_out() {
+    let causes: [fn(&mut WholeCityTrial<Waste>); 3] = [
+        |city| city.tell("a/truck", "serviceStatus", "broken"),
+        |city| city.now_s += 1_000,
+        |city| city.write("city/tour-a--truck", "status", &"cancelled".into()),
+    ];
+    for drop_out in causes {
+        let mut city = city(&[(300.0, 0.9, 0.5), (600.0, 0.9, 0.5), (900.0, 0.9, 0.5)]);
+        city.vehicle("c/spare", "garbageCollection", -900.0);
+        city.plan();
+        let mut left = bins(&city, "a/truck");
+        left.retain(|bin| *bin != city.stops("a/truck")[0].subject);
+        city.serve("a/truck", 1);
+        city.plan();
+        city.restart();
+        drop_out(&mut city);
+        city.drive("c/spare", -900.0);
+        city.plan();
+        assert_eq!((left.len(), bins(&city, "c/spare"), bins(&city, "a/truck")), (2, left, vec![]));
+    }
+}
+
+#[test]
+fn the_next_leader_continues_the_same_tour() {
+    let mut city = city(&[(300.0, 0.9, 0.5), (-600.0, 0.9, 0.5), (900.0, 0.9, 0.5)]);
+    city.plan();
+    let stops = city.stops("a/truck");
+    city.serve("a/truck", 2);
+    city.restart();
+    city.plan();
+    assert_eq!((city.stops("a/truck"), city.figure("plannedBins"), city.changes()), (stops, Some(1.0), 0));
+}
+
+#[test]
+fn a_silent_bin_is_emptied_by_its_forecast() {
+    let mut city = city(&[(900.0, 0.9, 0.3)]);
+    let is_emptied = [(); 7].map(|()| {
+        city.drive("a/truck", 0.0);
+        city.plan();
+        let is_planned = city.figure("plannedBins") == Some(1.0);
+        city.serve("a/truck", 2);
+        city.plan();
+        city.now_s += 86_400;
+        is_planned
+    });
+    assert!(is_emptied[0] && !is_emptied.windows(2).any(|days| days == [true; 2]), "{is_emptied:?}");
+    assert!(!is_emptied.windows(3).any(|days| days == [false; 3]), "{is_emptied:?}");
+}
+
+#[test]
+fn a_full_bin_that_no_truck_can_take_is_a_work_order_until_it_is_empty() {
+    let mut city = city(&[(300.0, 1.0, 0.1)]);
+    city.report("a/truck", "cargoVolumeCapacity", &Value::Number(100.0));
+    city.plan();
+    assert_eq!(city.content("city/waste-b-0", "description"), Some("The bin b/0 is full and on no tour.".into()));
+    city.report("b/0", "fillingLevel", &Value::Number(0.0));
+    city.plan();
+    assert_eq!(city.content("city/waste-b-0", "status"), Some("withdrawn".into()));
+}
+
+#[test]
+fn a_tour_of_bins_with_the_longest_names_fits_its_attribute() {
+    let mut city = city(&[]);
+    (0..90).for_each(|number| city.put(&format!("{:a<63}/{number:b<63}", ""), BIN, f64::from(number)));
+    city.plan();
+    assert!((60..90).contains(&bins(&city, "a/truck").len()));
+}

@@ -1,0 +1,75 @@
+//! Trucks and vans of a simulated town cross districts and shards. In the middle of their tours, the node that plans them
+//! is killed.
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use kvarter_conventions::district_of_short;
+use kvarter_simulator::{CityOptions, Dials, PlayOptions, Player, SimulatedKind, Speed, Steps, WatchedPart, World};
+use serde_json::Value as Json;
+
+use crate::fleet::{Fleet, PATIENCE};
+
+const KINDS: [SimulatedKind; 3] =
+    [SimulatedKind::FleetVehicle, SimulatedKind::WasteContainer, SimulatedKind::RoadSegment];
+
+/// The bins or the jobs that vehicles have yet to visit.
+fn ahead(town: &World, of_trucks: bool) -> BTreeSet<String> {
+    let stops = town.vehicles().iter().filter(|it| it.is_truck == of_trucks).flat_map(|vehicle| &vehicle.ahead);
+    stops.map(|stop| stop.subject.clone()).filter(|subject| !subject.is_empty()).collect()
+}
+
+async fn twin(fleet: &Fleet, name: &str) -> Json {
+    serde_json::from_str(&fleet.command(&["twin", "get", name, "--json"]).await).unwrap()
+}
+
+/// Waits until the vans have all jobs, and the service `waste` knows what its trucks have left.
+async fn agree(fleet: &Fleet, play: &mut Steps) {
+    let look = async || {
+        play.quiet(Duration::from_millis(50)).await.unwrap();
+        let (town, waste) = (play.world(), twin(fleet, "city/waste").await);
+        let figure = |name: &str| waste["reported"][name]["value"].clone();
+        let has_bins = figure("planning") == false && figure("plannedBins") == ahead(town, true).len();
+        let has_jobs = ahead(town, false) == town.jobs().iter().map(|job| job.name.clone()).collect();
+        (has_bins && has_jobs).then_some(())
+    };
+    fleet.eventually("services and vehicles agree", look).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_stop_is_lost_or_served_twice_when_the_leader_is_killed() {
+    let mut fleet = Fleet::start().await;
+    let at = |time: &str| format!("2025-03-03T{time}:00+01:00").parse().unwrap();
+    let start = at("06:00");
+    let part =
+        WatchedPart { name: "a".to_owned(), kinds: &KINDS, districts: 4, watched_from: start, watched_to: start };
+    let town = World::part(&CityOptions { dials: Dials::default(), ..CityOptions::default() }, &part, start);
+    let options = PlayOptions { speed: Speed::Max, gateways: 1, patience: PATIENCE };
+    let mut play = Box::pin(Player::prepare(fleet.client(), town, options)).await.unwrap().in_steps();
+    play.go_on(at("07:30")).await.unwrap();
+    for service in ["city/waste", "city/fleet"] {
+        fleet.automate(service).await;
+        fleet.command(&["twin", "set", service, "period=0.5"]).await;
+    }
+    let has_tours = async || {
+        play.quiet(Duration::from_millis(50)).await.unwrap();
+        ahead(play.world(), true).pop_first()
+    };
+    fleet.eventually("the trucks have tours", has_tours).await;
+    agree(&fleet, &mut play).await;
+    let (bins, jobs) = (ahead(play.world(), true), ahead(play.world(), false));
+    assert!(bins.iter().map(|bin| district_of_short(bin)).collect::<BTreeSet<_>>().len() > 2, "{bins:?}");
+
+    play.go_on(at("07:42")).await.unwrap();
+    assert!((1..bins.len()).contains(&ahead(play.world(), true).len()));
+    assert!(play.world().jobs().iter().any(|job| job.carrier.is_some()));
+    fleet.kill_leader_of_city_services().await;
+    for time in ["07:43", "08:00", "08:30", "09:00", "10:00"] {
+        play.go_on(at(time)).await.unwrap();
+        agree(&fleet, &mut play).await;
+    }
+    assert_eq!((play.world().fleet_figures().emptyings as usize, ahead(play.world(), true).len()), (bins.len(), 0));
+    for job in jobs {
+        let delivered = async || Some(twin(&fleet, &job).await).filter(|job| job["desired"]["status"] == "delivered");
+        assert_eq!(fleet.eventually("the job is delivered", delivered).await["desired"]["pickUps"], 1);
+    }
+}

@@ -1,0 +1,53 @@
+//! Writes the town's records to the cluster, without holding up the play.
+use kvarter_api::Client;
+use tokio::task::JoinSet;
+
+use super::PlayError;
+use crate::enroll::register;
+use crate::record::Record;
+use crate::world::World;
+
+pub(super) struct Publisher {
+    client: Client,
+    /// Written with the next new ones. The town's limit of open jobs bounds them.
+    failed: Vec<Record>,
+    /// One task at most. It returns its records if it has failed.
+    writing: JoinSet<Vec<Record>>,
+}
+
+impl Publisher {
+    pub(super) fn new(client: Client) -> Self {
+        Self { client, failed: Vec::new(), writing: JoinSet::new() }
+    }
+
+    /// Begins to write the new records of `world`, unless earlier ones are still being written.
+    pub(super) fn go_on(&mut self, world: &mut World) {
+        if let Some(failed) = self.writing.try_join_next() {
+            self.failed = failed.expect("a call does not panic and is not aborted");
+        }
+        let mut records = if self.is_idle() { world.take_records() } else { Vec::new() };
+        if records.is_empty() {
+            return;
+        }
+        records.append(&mut self.failed);
+        let client = self.client.clone();
+        self.writing.spawn(async move {
+            let Err(error) = publish(&client, &records).await else { return Vec::new() };
+            tracing::info!(%error, "records could not be written; they follow with the next ones");
+            records
+        });
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.writing.is_empty()
+    }
+}
+
+/// Idempotent.
+pub(super) async fn publish(client: &Client, records: &[Record]) -> Result<(), PlayError> {
+    register(client, records.iter().map(Record::registration).collect()).await?;
+    for record in records {
+        client.patch_desired(record.patch()).await?;
+    }
+    Ok(())
+}

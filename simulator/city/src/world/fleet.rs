@@ -1,0 +1,124 @@
+//! The vehicles, bins and jobs of a world, for measurements that dispatch them by other rules than a service's.
+use jiff::Timestamp;
+use kvarter_conventions::Point;
+use kvarter_routing::{Stop, Streets};
+
+use super::World;
+use crate::city::fleet::{FleetFigures, FleetVehicle, Job};
+use crate::measure::{Site, waste};
+use crate::replay::bins::RecordedBins;
+use crate::signal::SimulatedKind;
+
+#[derive(Clone, Debug)]
+pub struct SimulatedBin {
+    /// `{district}/{device}`
+    pub name: String,
+    pub place: Point,
+    /// Litres.
+    pub capacity: f64,
+    /// Share of it that people fill on a mean day.
+    pub rate: f64,
+}
+
+impl World {
+    /// The same world without vans and jobs. Its bins fill as the recorded ones did, if there are some.
+    #[must_use]
+    pub fn of_waste(mut self, recorded: Option<RecordedBins>) -> Self {
+        self.city.fleet.vehicles.retain(|vehicle| vehicle.is_truck);
+        self.city.recorded_bins = recorded;
+        self
+    }
+
+    pub fn vehicles(&self) -> &[FleetVehicle] {
+        &self.city.fleet.vehicles
+    }
+
+    /// As one of [`World::vehicles`] may use them.
+    pub fn streets(&self, vehicle: &FleetVehicle) -> &Streets {
+        self.city.fleet.streets(&self.city.plan, vehicle)
+    }
+
+    /// Those that are not delivered yet.
+    pub fn jobs(&self) -> &[Job] {
+        &self.city.fleet.jobs.open
+    }
+
+    pub fn bins(&mut self) -> Vec<SimulatedBin> {
+        let (sky, kind) = (self.city.sky(self.start), SimulatedKind::WasteContainer);
+        let plan = &self.city.plan;
+        let bin = |bin| SimulatedBin {
+            name: plan.name_of(kind, bin),
+            place: plan.place_of(kind, bin).point(),
+            capacity: waste::capacity(bin),
+            rate: waste::rate(&Site::new(&self.city, plan.device(kind, bin), self.start, &sky)),
+        };
+        (0..plan.count(kind)).map(bin).collect()
+    }
+
+    /// Gives stops to the vehicle with this index.
+    pub fn send(&mut self, vehicle: u32, stops: &[Stop], at: Timestamp) {
+        self.city.fleet.send(vehicle, &Stop::encode(stops), at);
+    }
+
+    /// Advances only the vehicles and what they serve, which is much faster than [`World::step`].
+    pub fn drive(&mut self, until: Timestamp) {
+        self.city.registers.extend(until, &self.city.course);
+        self.city.drive_fleet(until);
+    }
+
+    pub fn fleet_figures(&self) -> FleetFigures {
+        self.city.fleet.figures
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jiff::SignedDuration;
+    use kvarter_routing::{Action, StopId};
+
+    use super::*;
+    use crate::{CityOptions, Dials, Signal, WatchedPart};
+
+    fn at(hours: i64) -> Timestamp {
+        "2025-03-03T06:00:00Z".parse::<Timestamp>().unwrap() + SignedDuration::from_hours(hours)
+    }
+
+    fn town() -> World {
+        let kinds = &[SimulatedKind::WasteContainer, SimulatedKind::FleetVehicle];
+        let part = WatchedPart { name: "a".to_owned(), kinds, districts: 9, watched_from: at(0), watched_to: at(0) };
+        World::part(&CityOptions { dials: Dials::default(), ..CityOptions::default() }, &part, at(0))
+    }
+
+    #[test]
+    fn a_truck_needs_time_and_empties_each_bin_of_its_list_once() {
+        let mut town = town();
+        let stops = (0..).zip(town.bins()).map(|(id, bin)| Stop::new(StopId(id), Action::Empty, &bin.name, bin.place));
+        let (stops, mut readings) = (stops.collect::<Vec<_>>(), Vec::new());
+        for hour in 0..3 {
+            town.send(0, &stops, at(hour));
+            readings.clear();
+            town.step(at(hour + 1), &mut readings);
+        }
+        let figures = town.fleet_figures();
+        assert!(figures.emptyings == 40 && figures.driven_km > 3.0 && figures.worked_h > 0.8, "{figures:?}");
+        readings.retain(|reading| reading.signal == Signal::WasteContainerFillingLevel);
+        assert!(readings.len() == 40 && readings.iter().all(|it| it.value.number() < Some(0.25)), "{readings:?}");
+        town.drive(at(6 * 24));
+        assert!(town.fleet_figures().overflow_h > 1_000, "no fixed round has come");
+    }
+
+    #[test]
+    fn only_the_van_that_has_the_goods_delivers_them() {
+        for (van, delivered) in [(2, 1), (3, 0)] {
+            let mut town = town();
+            town.drive(at(2));
+            let job = town.jobs().iter().max_by_key(|job| job.due_s).unwrap().clone();
+            let later = at(2) + SignedDuration::from_mins(10);
+            town.send(2, &[Stop::new(StopId(1), Action::PickUp, &job.name, job.from.point())], at(2));
+            town.drive(later);
+            town.send(van, &[Stop::new(StopId(2), Action::Deliver, &job.name, job.to.point())], later);
+            town.drive(at(3));
+            assert_eq!(town.fleet_figures().delivered_in_time, delivered);
+        }
+    }
+}
