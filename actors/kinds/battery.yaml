@@ -54,6 +54,37 @@ attributes:
     writable: true
     interval_s: 300
     description: Power that was ordered; positive gives energy.
+  - number: 8
+    name: powerRating
+    type: number
+    unit: KWT
+    minimum: 0
+    maximum: 100000
+    description: Without it, half of its capacity in an hour.
+  - number: 9
+    name: stateOfChargeMin
+    type: number
+    unit: P1
+    minimum: 10
+    maximum: 50
+    writable: true
+    description: Services discharge it no further.
+  - number: 10
+    name: stateOfChargeMax
+    type: number
+    unit: P1
+    minimum: 50
+    maximum: 90
+    writable: true
+    description: Services charge it no further.
+  - number: 11
+    name: daysLeft
+    type: number
+    unit: DAY
+    minimum: 0
+    maximum: 365
+    derived: true
+    description: Until it is expected to fail, once it has drifted from its group; 365 when it is sound again.
 commands:
   - name: set_power
     description: Charges or discharges.

@@ -17,6 +17,7 @@ attributes:
     minimum: 0
     maximum: 100000
     interval_s: 600
+    weekly_profile: true
   - number: 3
     name: peopleCapacity
     type: integer
@@ -53,6 +54,39 @@ attributes:
     values: [unoccupied, occupied, boost]
     writable: true
     interval_s: 3600
+  - number: 8
+    name: airFlow
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+    writable: true
+    interval_s: 600
+    description: Percent of full ventilation, while the mode is occupied.
+  - number: 9
+    name: heatPumpPower
+    type: number
+    unit: KWT
+    minimum: 0
+    maximum: 100000
+    interval_s: 60
+    description: Electric power that its heat pump draws.
+  - number: 10
+    name: heatPumpRating
+    type: number
+    unit: KWT
+    minimum: 0
+    maximum: 100000
+    description: Electric power at full load.
+  - number: 11
+    name: heatPumpLimit
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+    writable: true
+    interval_s: 600
+    description: Percent of its rating that the heat pump may draw.
 commands:
   - name: set_temperature
     description: Sets the ordered indoor temperature.

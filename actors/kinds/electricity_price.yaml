@@ -8,3 +8,16 @@ attributes:
     interval_s: 900
     weekly_profile: true
     description: EUR/MWh; may be below zero.
+  - number: 2
+    name: comingPrices
+    type: list
+    bytes_max: 600
+    interval_s: 3600
+    description: Published prices of the hours after the one of this reading, EUR/MWh.
+  - number: 3
+    name: co2Intensity
+    type: number
+    minimum: 0
+    maximum: 2000
+    interval_s: 900
+    description: Grams for a kWh.

@@ -42,6 +42,16 @@ attributes:
     maximum: 100
     interval_s: 86400
     description: Charge of the sensor.
+  - number: 6
+    name: minutesLeft
+    type: number
+    unit: MIN
+    minimum: 0
+    maximum: 999
+    derived: true
+    description: Until it reaches dangerLevel at its present rise; 999 if that is later or never.
 alarms:
   - 'high_water high: currentLevel > alertLevel hysteresis 0.05 for 30s'
   - 'flood critical: currentLevel > dangerLevel hysteresis 0.05'
+  - 'rising medium: minutesLeft < 60 hysteresis 30'
+  - 'rising_fast high: minutesLeft < 30 hysteresis 30'

@@ -70,6 +70,14 @@ attributes:
     maximum: 500
     interval_s: 3600
     description: Supply voltage.
+  - number: 10
+    name: daysLeft
+    type: number
+    unit: DAY
+    minimum: 0
+    maximum: 365
+    derived: true
+    description: Until it is expected to fail, once it has drifted from its group; 365 when it is sound again.
 commands:
   - name: set_level
     description: Gives light at this level until the next order.

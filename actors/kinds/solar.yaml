@@ -40,6 +40,14 @@ attributes:
     writable: true
     interval_s: 300
     description: Curtailment (SunSpec WMaxLimPct), percent of nominal power.
+  - number: 6
+    name: daysLeft
+    type: number
+    unit: DAY
+    minimum: 0
+    maximum: 365
+    derived: true
+    description: Until it is expected to fail, once it has drifted from its group; 365 when it is sound again.
 commands:
   - name: set_power_limit
     description: Curtails the plant.

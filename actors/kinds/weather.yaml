@@ -76,3 +76,11 @@ attributes:
     minimum: 0
     maximum: 1000
     interval_s: 3600
+  - number: 11
+    name: precipitationForecast
+    type: number
+    unit: MMT
+    minimum: 0
+    maximum: 1000
+    interval_s: 3600
+    description: Expected in the next six hours.

@@ -15,6 +15,7 @@ pub(crate) use renewal::Renewal;
 /// Sources of the built-in kinds of devices.
 const BUILT_IN: &[&str] = &[
     include_str!("../kinds/air_quality.yaml"),
+    include_str!("../kinds/basin.yaml"),
     include_str!("../kinds/battery.yaml"),
     include_str!("../kinds/building.yaml"),
     include_str!("../kinds/bus.yaml"),
@@ -28,6 +29,8 @@ const BUILT_IN: &[&str] = &[
     include_str!("../kinds/flood_level.yaml"),
     include_str!("../kinds/garage.yaml"),
     include_str!("../kinds/heat_meter.yaml"),
+    include_str!("../kinds/heat_plant.yaml"),
+    include_str!("../kinds/heat_source.yaml"),
     include_str!("../kinds/luminaire.yaml"),
     include_str!("../kinds/noise.yaml"),
     include_str!("../kinds/parking_bay.yaml"),
@@ -39,8 +42,13 @@ const BUILT_IN: &[&str] = &[
     include_str!("../kinds/solar.yaml"),
     include_str!("../kinds/traffic_flow_sensor.yaml"),
     include_str!("../kinds/traffic_signal.yaml"),
+    include_str!("../kinds/transformer.yaml"),
     include_str!("../kinds/waste_container.yaml"),
+    include_str!("../kinds/water_gauge.yaml"),
     include_str!("../kinds/water_meter.yaml"),
+    include_str!("../kinds/water_pipe.yaml"),
+    include_str!("../kinds/water_pump.yaml"),
+    include_str!("../kinds/water_tank.yaml"),
     include_str!("../kinds/weather.yaml"),
 ];
 

@@ -11,7 +11,7 @@ const DOCUMENTS: &str = "../../actors/kinds";
 
 /// The kinds that simulated cities have, in the order in which their devices and signals are numbered. The results of a
 /// seed depend on these numbers. All other kinds follow by name, so a new document changes no city.
-const FIRST: [&str; 27] = [
+const FIRST: [&str; 35] = [
     "luminaire",
     "cabinet",
     "traffic_flow_sensor",
@@ -39,6 +39,14 @@ const FIRST: [&str; 27] = [
     "bus_stop",
     "fleet_vehicle",
     "sharing_station",
+    "transformer",
+    "heat_plant",
+    "heat_source",
+    "water_tank",
+    "water_pump",
+    "water_pipe",
+    "water_gauge",
+    "basin",
 ];
 
 /// Types of attributes that the simulator reports. Each names a variant of `Shape`.

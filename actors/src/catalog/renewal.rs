@@ -100,6 +100,7 @@ impl Kind {
             attribute.values.retain(|value| value != "spacesAvailable");
             (attribute.change_interval_s, attribute.change_max) = (0, 0.0);
             attribute.writable &= attribute.name != "cyclePhase";
+            attribute.weekly_profile &= attribute.name != "peopleOccupancy";
             if attribute.name == "heading" {
                 attribute.minimum = Some(0.0);
             }

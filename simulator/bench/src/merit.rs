@@ -3,13 +3,18 @@
 //!
 //! Start at [`Merit`]. Each service has a file that defines what is played and measured, such as `lighting`; the common
 //! part is here. Results come from the simulated world where possible, not from the service.
+mod buildings;
 mod buses;
 mod charging;
 mod dispatch;
 mod fleet;
+mod heating;
 mod lighting;
+mod lock_step;
+mod maintenance;
 mod parking;
 mod signals;
+mod transformer;
 mod waste;
 
 use std::fmt;
@@ -27,12 +32,16 @@ use tokio::time::{Instant, sleep};
 
 use crate::compare::Tell;
 use crate::page::{Page, Plot};
+pub use buildings::BuildingsPlan;
 pub use buses::BusesPlan;
 pub use charging::ChargingPlan;
 pub use fleet::FleetPlan;
+pub use heating::HeatingPlan;
 pub use lighting::LightingPlan;
+pub use maintenance::MaintenancePlan;
 pub use parking::ParkingPlan;
 pub use signals::SignalsPlan;
+pub use transformer::TransformerPlan;
 pub use waste::WastePlan;
 
 /// Without commands there is nothing to wait for within an hour.
@@ -48,6 +57,7 @@ const SETTLE_MAX: Duration = Duration::from_secs(120);
 const LOOK_PAUSE: Duration = Duration::from_millis(50);
 /// The district of services of the whole city.
 const CITY: &str = "city";
+const DAY: SignedDuration = SignedDuration::from_hours(24);
 const LANES: u32 = 3;
 const PATIENCE: Duration = Duration::from_secs(30);
 const NEWS_INTERVAL: Duration = Duration::from_secs(10);
@@ -70,6 +80,13 @@ pub struct Figure {
     pub unit: &'static str,
     /// One for each variant.
     pub values: Vec<f64>,
+}
+
+impl Figure {
+    /// The same result of each variant.
+    fn of<T: Copy>(name: &str, unit: &'static str, ways: &[T], result: impl Fn(T) -> f64) -> Self {
+        Self { name: name.to_owned(), unit, values: ways.iter().copied().map(result).collect() }
+    }
 }
 
 #[derive(Debug, thiserror::Error)]

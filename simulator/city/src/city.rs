@@ -20,6 +20,7 @@ pub(crate) mod scenario;
 pub(crate) mod setpoints;
 mod steering;
 pub(crate) mod traffic;
+pub(crate) mod utilities;
 
 use std::collections::BTreeSet;
 
@@ -46,6 +47,7 @@ use reports::{Delayed, Introductions, Restarting};
 use scenario::{Course, Scenario};
 use setpoints::{Account, Setpoints};
 use traffic::Traffic;
+use utilities::Utilities;
 
 /// The most recent skies, by minute.
 const SKIES: usize = 8;
@@ -68,6 +70,7 @@ pub(crate) struct SimulatedCity {
     pub(crate) traffic: Traffic,
     pub(crate) buses: Buses,
     pub(crate) fleet: Fleet,
+    pub(crate) utilities: Utilities,
     /// How bins fill, if not as the seed says.
     pub(crate) recorded_bins: Option<RecordedBins>,
     skies: [Option<(i64, Sky)>; SKIES],
@@ -109,6 +112,7 @@ impl SimulatedCity {
             } else {
                 Fleet::default()
             },
+            utilities: Utilities::new(&plan, signals, start),
             recorded_bins: None,
             skies: [None; SKIES],
             orders: 0,
@@ -125,6 +129,10 @@ impl SimulatedCity {
         self.accounts = Some((LightAccount::new(&self.plan, &districts, span), charging));
         self.played = Some(districts);
         self
+    }
+
+    pub(crate) fn report_only(&mut self, signals: &[Signal], from: Timestamp) {
+        self.beats = beats(&self.plan, signals, from);
     }
 
     /// Results for lamps and chargers before `until`, by district; empty if they are not recorded.
@@ -164,6 +172,7 @@ impl SimulatedCity {
         self.watch(due);
         self.registers.extend(due, &self.course);
         self.drive_fleet(due);
+        self.run_utilities(due);
         if self.delayed.due() == Some(due) {
             readings.extend(self.delayed.take());
         } else if self.introductions.due() == Some(due) {
@@ -257,17 +266,21 @@ impl SimulatedCity {
 
     /// Saves a device's accumulated amount before a command changes its rate.
     fn settle(&mut self, device: DeviceIndex, at: Timestamp) {
+        self.run_utilities(at);
         self.advance_charger(device, at);
         let sky = self.sky(at);
         let amount = Site::new(self, device, at, &sky).gathered();
         self.setpoints.settle(device, Account { at, amount });
     }
 
-    /// Only chargers have state that is carried from report to report.
+    /// Advances a charger, or those behind a transformer.
     fn advance_charger(&mut self, device: DeviceIndex, at: Timestamp) {
         let (kind, ordinal) = self.plan.role(device);
         if kind == SimulatedKind::EvCharger {
             self.chargers[ordinal as usize].advance(at);
+        } else if kind == SimulatedKind::Transformer {
+            let chargers = self.plan.in_district(SimulatedKind::EvCharger, District(ordinal));
+            chargers.for_each(|charger| self.chargers[charger as usize].advance(at));
         }
     }
 
@@ -418,6 +431,7 @@ fn echo(signal: Signal) -> impl Iterator<Item = Signal> {
         Signal::SolarPowerLimit => &[Signal::SolarActivePower],
         Signal::ElectricityMeterConnected => &[Signal::ElectricityMeterTotalActivePower],
         Signal::TrafficSignalCurrentTimePlan => &[Signal::TrafficSignalCycleLength],
+        Signal::WaterPumpRunning => &[Signal::WaterPumpFlow, Signal::WaterPumpActivePower],
         Signal::PumpSpeed => &[Signal::PumpFlow, Signal::PumpActivePower],
         _ => &[],
     };

@@ -31,6 +31,8 @@ pub(crate) enum Subject {
     Bus,
     Job,
     Rental,
+    Leak,
+    Ageing,
 }
 
 /// A source of random numbers for one purpose.

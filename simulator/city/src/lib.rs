@@ -30,6 +30,7 @@ pub use city::fleet::{FleetFigures, FleetVehicle, Job};
 pub use city::light::LightFigures;
 pub use city::preset::Preset;
 pub use city::scenario::Scenario;
+pub use city::utilities::UtilityFigures;
 pub use clock::{WorldClock, town_start, wall_clock};
 pub use device::DeviceIndex;
 pub use draw::mixed;

@@ -2,21 +2,23 @@
 //!
 //! There is one file for each part of the city, and no state here.
 mod buildings;
-mod lights;
+pub(crate) mod lights;
+mod networks;
 mod parking;
 mod power;
 mod roads;
 mod segments;
 mod sky;
+pub(crate) mod transformer;
 mod vehicles;
 pub(crate) mod waste;
 mod water;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use crate::causes::{Causes, Sky};
 use crate::city::SimulatedCity;
-use crate::city::plan::Ordinal;
+use crate::city::plan::{District, Ordinal};
 use crate::city::registers::Sum;
 use crate::city::setpoints::Account;
 use crate::device::DeviceIndex;
@@ -69,7 +71,14 @@ impl<'a> Site<'a> {
             SimulatedKind::ElectricityMeter => power::meter_value(self, signal),
             SimulatedKind::EvCharger => power::charger_value(self, signal),
             SimulatedKind::Solar => power::solar_value(self, signal),
-            SimulatedKind::ElectricityPrice => Some(rounded(self.causes.price)),
+            SimulatedKind::ElectricityPrice => Some(power::market_value(self, signal)),
+            SimulatedKind::Transformer => Some(transformer::transformer_value(self, signal)),
+            SimulatedKind::HeatPlant | SimulatedKind::HeatSource => networks::heat_value(self, signal),
+            SimulatedKind::WaterTank
+            | SimulatedKind::WaterPump
+            | SimulatedKind::WaterPipe
+            | SimulatedKind::WaterGauge => networks::water_value(self, signal),
+            SimulatedKind::Basin => networks::basin_value(self, signal),
             SimulatedKind::Battery => power::battery_value(self, signal),
             SimulatedKind::HeatMeter => buildings::heat_value(self, signal),
             SimulatedKind::WaterMeter => buildings::water_value(self, signal),
@@ -104,7 +113,6 @@ impl<'a> Site<'a> {
             SimulatedKind::Solar => power::generated_kwh(self),
             SimulatedKind::Battery => power::charge_kwh(self),
             SimulatedKind::WaterMeter => buildings::volume_m3(self),
-            SimulatedKind::Building => buildings::warmth(self),
             SimulatedKind::Garage => parking::cars(self),
             SimulatedKind::Pump => water::lowered_m(self),
             _ => 0.0,
@@ -126,7 +134,17 @@ impl<'a> Site<'a> {
         self.city.plan.partners(self.kind, self.ordinal, kind).map(move |ordinal| self.other(kind, ordinal))
     }
 
-    fn other(&self, kind: SimulatedKind, ordinal: Ordinal) -> Self {
+    pub(crate) fn district(&self) -> District {
+        self.city.plan.district(self.kind, self.ordinal)
+    }
+
+    /// The conditions at the same place, some time later.
+    fn later(&self, time: SignedDuration) -> Causes {
+        let (city, at) = (self.city, self.at + time);
+        Causes::of(&Sky::at(city.plan.seed, city.plan.centre, at), &city.course.effect(at, self.remoteness))
+    }
+
+    pub(crate) fn other(&self, kind: SimulatedKind, ordinal: Ordinal) -> Self {
         Self { device: self.city.plan.device(kind, ordinal), kind, ordinal, ..*self }
     }
 
@@ -170,7 +188,7 @@ impl<'a> Site<'a> {
         end + (account.amount - end) * (-self.hours_since(account.at) / inertia_h).exp()
     }
 
-    fn wanted(&self, signal: Signal) -> Option<Value> {
+    pub(crate) fn wanted(&self, signal: Signal) -> Option<Value> {
         self.city.setpoints.wanted(self.device, signal)
     }
 
@@ -179,7 +197,7 @@ impl<'a> Site<'a> {
         self.wanted(signal).unwrap_or_else(|| Value::Text("[]".into()))
     }
 
-    fn wanted_number(&self, signal: Signal) -> Option<f64> {
+    pub(crate) fn wanted_number(&self, signal: Signal) -> Option<f64> {
         self.wanted(signal)?.number()
     }
 

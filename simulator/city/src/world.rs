@@ -3,6 +3,7 @@
 //! A world uses no network and no real time; the `player` advances it.
 mod fleet;
 mod part;
+mod utilities;
 
 use std::path::Path;
 
@@ -92,10 +93,16 @@ impl CityOptions {
         let usual = self.preset.counts();
         let Some(map) = &self.streets else {
             let counts = self.devices.map_or(usual, |devices| usual.scaled(devices));
-            return Plan::new(name, self.seed, self.preset.centre(), counts).with_segments().with_fleet();
+            return Plan::new(name, self.seed, self.preset.centre(), counts)
+                .with_segments()
+                .with_fleet()
+                .with_utilities();
         };
         let counts = usual.scaled(self.devices.unwrap_or_else(|| usual.fitting(map.lamps())));
-        Plan::along(map.streets.as_ref().clone(), name, self.seed, map.centre, counts).with_segments().with_fleet()
+        Plan::along(map.streets.as_ref().clone(), name, self.seed, map.centre, counts)
+            .with_segments()
+            .with_fleet()
+            .with_utilities()
     }
 }
 

@@ -79,18 +79,15 @@ impl ChargingPlan {
 }
 
 fn figures(plays: &[ChargingFigures]) -> Vec<Figure> {
-    let figure = |name: &str, unit, of: fn(&ChargingFigures) -> f64| Figure {
-        name: name.to_owned(),
-        unit,
-        values: plays.iter().map(of).collect(),
-    };
     vec![
-        figure("energy", "kWh", |play| play.energy_kwh),
-        figure("price of it", "EUR/MWh", |play| play.cost_eur / play.energy_kwh.max(1e-9) * 1_000.0),
-        figure("highest power of a district", "kW", |play| play.peak_kw),
-        figure("cars that have left", "", |play| play.cars as f64),
-        figure("with less than they wanted", "", |play| play.cars_let_down as f64),
-        figure("delivered of what they wanted", "%", |play| play.got_kwh / play.wanted_kwh.max(1e-9) * 100.0),
+        Figure::of("energy", "kWh", plays, |play| play.energy_kwh),
+        Figure::of("price of it", "EUR/MWh", plays, |play| play.cost_eur / play.energy_kwh.max(1e-9) * 1_000.0),
+        Figure::of("highest power of a district", "kW", plays, |play| play.peak_kw),
+        Figure::of("cars that have left", "", plays, |play| play.cars as f64),
+        Figure::of("with less than they wanted", "", plays, |play| play.cars_let_down as f64),
+        Figure::of("delivered of what they wanted", "%", plays, |play| {
+            play.got_kwh / play.wanted_kwh.max(1e-9) * 100.0
+        }),
     ]
 }
 

@@ -55,17 +55,14 @@ impl FleetPlan {
             tried.into_iter().min_by(order).expect("the rule was tried")
         };
         let ways = [planned, best(&|rule| late(rule).max(late(planned))), best(&|rule| rule.driven_km)];
-        let figure = |name: &str, unit, of: fn(FleetFigures) -> f64| Figure {
-            name: name.to_owned(),
-            unit,
-            values: ways.map(of).into(),
-        };
         let mut figures = vec![
-            figure("distance", "km", |sum| sum.driven_km),
-            figure("late deliveries", "", late),
-            figure("stops in a zone that bars the van", "", |sum| sum.barred_stops.into()),
+            Figure::of("distance", "km", &ways, |sum| sum.driven_km),
+            Figure::of("late deliveries", "", &ways, late),
+            Figure::of("stops in a zone that bars the van", "", &ways, |sum| sum.barred_stops.into()),
         ];
-        figures.extend(self.sharing.then(|| figure("people at an empty station", "", |sum| sum.missed_rentals.into())));
+        figures.extend(
+            self.sharing.then(|| Figure::of("people at an empty station", "", &ways, |sum| sum.missed_rentals.into())),
+        );
         let vans = world.vehicles().iter().filter(|vehicle| !vehicle.is_truck).count();
         Ok(Merit {
             service: "fleet",

@@ -86,11 +86,6 @@ impl WastePlan {
                 plot.line(&format!("rounds of {intervals:?} days"), tried.iter().map(|(_, it)| (it.overflow_h, it.km)));
         }
         let rounds = tuned.into_iter().min_by(|one, other| one.km.total_cmp(&other.km)).expect("rounds were tried");
-        let figure = |name: &str, unit, of: fn(Score) -> f64| Figure {
-            name: name.to_owned(),
-            unit,
-            values: [planned, rounds].map(of).into(),
-        };
         Ok(Merit {
             service: "waste",
             played: format!(
@@ -102,10 +97,10 @@ impl WastePlan {
             ),
             ways: vec!["planned", "fixed rounds"],
             figures: vec![
-                figure("distance", "km", |score| score.km),
-                figure("overflows of all bins", "h", |score| score.overflow_h),
-                figure("work of crews", "h", |score| score.worked_h),
-                figure("emptyings", "", |score| score.emptyings),
+                Figure::of("distance", "km", &[planned, rounds], |score| score.km),
+                Figure::of("overflows of all bins", "h", &[planned, rounds], |score| score.overflow_h),
+                Figure::of("work of crews", "h", &[planned, rounds], |score| score.worked_h),
+                Figure::of("emptyings", "", &[planned, rounds], |score| score.emptyings),
             ],
             plots: vec![plot.line("planned", [(planned.overflow_h, planned.km)])],
         })

@@ -6,8 +6,10 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::complaints;
-use super::plan::{Ordinal, Plan};
+use super::plan::{Ordinal, Plan, UTILITIES};
 use crate::signal::{Signal, SimulatedKind};
+
+const SIZES_INTERVAL: SignedDuration = SignedDuration::from_mins(15);
 
 /// The regular reports of one kind at one interval.
 #[derive(Clone, Debug)]
@@ -116,6 +118,10 @@ fn interval(signal: Signal) -> SignedDuration {
         _ if signal.kind() == SimulatedKind::FleetVehicle && !signal.is_writable() => {
             Signal::FleetVehicleLocation.interval()
         }
+        // Services cannot begin without these sizes.
+        Signal::BatteryCapacity | Signal::BuildingHeatPumpRating => SIZES_INTERVAL,
+        _ if signal.kind() == SimulatedKind::WaterPipe => signal.interval(),
+        _ if UTILITIES.iter().any(|(kind, _)| *kind == signal.kind()) => signal.interval().min(SIZES_INTERVAL),
         _ => signal.interval(),
     }
 }

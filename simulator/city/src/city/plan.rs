@@ -36,6 +36,17 @@ const BUSES_PER_LINE: u32 = 5;
 const BINS_PER_TRUCK: u32 = 80;
 const LAMPS_PER_VAN: u32 = 1_100;
 const LAMPS_PER_STATION: u32 = 400;
+/// The devices of the networks that each district has.
+pub(crate) const UTILITIES: [(SimulatedKind, u32); 8] = [
+    (SimulatedKind::Transformer, 1),
+    (SimulatedKind::HeatPlant, 1),
+    (SimulatedKind::HeatSource, 2),
+    (SimulatedKind::WaterTank, 1),
+    (SimulatedKind::WaterPump, 1),
+    (SimulatedKind::WaterPipe, 7),
+    (SimulatedKind::WaterGauge, 5),
+    (SimulatedKind::Basin, 2),
+];
 
 /// Number of a device among those of its kind, from 0.
 pub(crate) type Ordinal = u32;
@@ -101,6 +112,19 @@ impl Plan {
         let counts = self.counts.with(SimulatedKind::FleetVehicle, self.trucks() + (lamps / LAMPS_PER_VAN).max(3));
         let counts = counts.with(SimulatedKind::SharingStation, (lamps / LAMPS_PER_STATION).max(8));
         Self { counts, firsts: firsts(&counts), ..self }
+    }
+
+    /// Adds the [`UTILITIES`], after all other devices.
+    pub(crate) fn with_utilities(self) -> Self {
+        let counts =
+            UTILITIES.iter().fold(self.counts, |counts, (kind, each)| counts.with(*kind, each * self.districts()));
+        Self { counts, firsts: firsts(&counts), ..self }
+    }
+
+    /// The devices of a kind of the preset in a district.
+    pub(crate) fn in_district(&self, kind: SimulatedKind, district: District) -> Range<Ordinal> {
+        let all = &self.town.positions[self.firsts[kind as usize] as usize..][..self.count(kind) as usize];
+        part_of(all, district, |position| self.town.districts[position.segment as usize])
     }
 
     /// The first so many vehicles of the fleet collect waste.
@@ -210,6 +234,12 @@ impl Plan {
             SimulatedKind::TrafficSignal => {
                 record.labelled("crossing", &self.town.signals[ordinal as usize].to_string())
             }
+            SimulatedKind::WaterPump | SimulatedKind::WaterGauge => {
+                record.labelled("tank", &format!("water-tank-{}", self.district(kind, ordinal).0))
+            }
+            SimulatedKind::Basin if ordinal.is_multiple_of(2) => {
+                record.labelled("downstream", &format!("basin-{}", ordinal + 1))
+            }
             _ => record,
         }
     }
@@ -299,7 +329,13 @@ impl Plan {
             // All have one depot, outside of the centre.
             SimulatedKind::FleetVehicle => middle(segments * 7 / 8),
             SimulatedKind::SharingStation => middle(scaled(ordinal, self.count(kind), segments).unwrap_or(0)),
-            _ => self.town.positions[self.device(kind, ordinal).as_usize()],
+            _ => self.town.positions.get(self.device(kind, ordinal).as_usize()).copied().unwrap_or_else(|| {
+                // Utilities are spread over their district, each kind at other streets.
+                let each = self.count(kind) / self.districts();
+                let own = part_of(&self.town.districts, District(ordinal / each), |district| *district);
+                let count = (own.end - own.start).max(1);
+                middle(own.start + (ordinal % each * count / each + kind as u32) % count)
+            }),
         }
     }
 
@@ -362,6 +398,12 @@ fn firsts(counts: &Counts) -> [u32; SimulatedKind::ALL.len()] {
         next += counts.of(kind);
         next - counts.of(kind)
     })
+}
+
+/// The indexes of a district's items; `all` are sorted by district.
+fn part_of<T>(all: &[T], district: District, of: impl Fn(&T) -> District) -> Range<u32> {
+    let before = |district| u32::try_from(all.partition_point(|item| of(item) < district)).expect("fewer than 2^32");
+    before(district)..before(District(district.0 + 1))
 }
 
 fn district_count(counts: &Counts) -> u32 {

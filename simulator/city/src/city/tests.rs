@@ -23,6 +23,7 @@ fn village(scenario: Option<&Scenario>) -> SimulatedCity {
 fn shown(city: &mut SimulatedCity, signal: Signal, at: Timestamp) -> Value {
     let device = city.plan.device(signal.kind(), 0);
     city.registers.extend(at, &city.course);
+    city.run_utilities(at);
     city.advance_charger(device, at);
     let sky = city.sky(at);
     Site::new(city, device, at, &sky).value(signal).unwrap()
@@ -101,7 +102,7 @@ fn a_charger_s_load_follows_its_limit() {
 fn a_building_follows_its_set_point_slowly() {
     let mut city = village(None);
     tell(&mut city, SimulatedKind::Building, "set_temperature", &[("setpoint", Argument::Number(26.0))], after(0));
-    let [soon, late] = [30, 24 * 60].map(|minutes| number(&mut city, Signal::BuildingTemperature, after(minutes)));
+    let [soon, late] = [10, 24 * 60].map(|minutes| number(&mut city, Signal::BuildingTemperature, after(minutes)));
     assert!(soon < 22.5 && late > 25.0, "{soon} {late}");
 }
 

@@ -1,13 +1,11 @@
 //! Heat and water of houses, and public buildings.
 use super::{Site, choice, rounded};
 use crate::city::registers::Sum;
+use crate::city::utilities::building::Building;
+use crate::city::utilities::heat::WATER_KWH;
 use crate::draw::Subject;
 use crate::signal::{Signal, Value};
 
-/// Mean heat of a house in kW, by the share of houses with less; the median is 16 MWh a year. Assumed.
-const HOUSE_KW: [(f64, f64); 5] = [(0.0, 0.5), (0.1, 0.9), (0.5, 1.8), (0.9, 3.5), (1.0, 20.0)];
-/// kWh that a cubic metre of water carries per degree.
-const WATER_KWH: f64 = 1.163;
 /// Mean water use of a household in litres a second: 100 m³ a year. Assumed, based on Danish use.
 const HOUSEHOLD_L_S: f64 = 100_000.0 / (365.0 * 86_400.0);
 /// One meter in this many measures a main, beginning with the first.
@@ -22,16 +20,13 @@ const LOST: f64 = 0.07;
 /// Share of meters with a leak, from those in alarm (HU Vand), and its size as a share of the use.
 const LEAKING: f64 = 0.01;
 const LEAK: f64 = 0.4;
-/// Hours until two thirds of a temperature change have happened in a building. Assumed.
-const INERTIA_H: f64 = 6.0;
 
 pub(super) fn heat_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
-    let mean_kw = site.build().of_quantiles(&HOUSE_KW);
+    let network = site.city.utilities.heat.get(&site.district().0)?;
+    let mean_kw = network.customer(site.ordinal).mean_kw;
     let energy_kwh = mean_kw * site.city.registers.since_fitted(Sum::Heat, site.at);
     let power_kw = mean_kw * Sum::Heat.rate(&site.causes) * site.noise(Signal::HeatMeterPower).around_one(0.15);
-    // The supply is hotter in cold weather: 65 degrees in summer, 85 in hard frost. Assumed.
-    let forward = (75.0 - site.causes.weather.temperature).clamp(65.0, 85.0);
-    let back = 36.0 + 8.0 * site.build().share();
+    let (forward, back) = network.temperatures_c(network.customer(site.ordinal), Sum::Heat.rate(&site.causes));
     Some(match signal {
         Signal::HeatMeterEnergy => rounded(energy_kwh),
         // With the mean temperature difference.
@@ -75,50 +70,29 @@ pub(super) fn volume_m3(site: &Site<'_>) -> f64 {
 }
 
 pub(super) fn building_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
-    let mut build = site.build();
-    let capacity = (build.between(50.0, 800.0)).round();
-    let share = (0.45 * site.causes.people * work(site)).min(1.0) * build.between(0.7, 1.0);
-    let people = (capacity * share).round();
-    let air = match ventilation(site) {
-        mode if mode == choice(Signal::BuildingVentilationMode, "boost") => 1.8,
-        mode if mode == choice(Signal::BuildingVentilationMode, "unoccupied") => 0.3,
-        _ => 1.0,
-    };
-    Some(match signal {
-        Signal::BuildingTemperature => rounded(warmth(site) + 0.1 * site.noise(signal).bell()),
-        Signal::BuildingPeopleOccupancy => rounded(people),
-        Signal::BuildingPeopleCapacity => rounded(capacity),
-        // Outdoor air, plus what people exhale, reduced by ventilation.
-        Signal::BuildingCo2 => rounded(420.0 + 700.0 * share / air),
-        Signal::BuildingActivePower => {
-            let heat = (warmth(site) - site.causes.weather.temperature).max(0.0) * 0.012 * capacity / 10.0;
-            let rest = capacity * (0.01 + 0.05 * share + 0.02 * air);
-            rounded(if site.causes.has_power { heat + rest } else { 0.0 })
+    let building = site.city.utilities.buildings.get(&site.ordinal)?;
+    let people = (building.places * building.occupancy(site)).round();
+    Some(rounded(match signal {
+        Signal::BuildingTemperature => building.rooms_c + 0.1 * site.noise(signal).bell(),
+        Signal::BuildingPeopleOccupancy => people,
+        Signal::BuildingPeopleCapacity => building.places,
+        Signal::BuildingCo2 => building.co2_ppm,
+        // Light and equipment. Assumed.
+        Signal::BuildingActivePower if site.causes.has_power => {
+            building.heat_pump_kw + building.fans_kw + 0.01 * (building.places + people)
         }
-        Signal::BuildingTemperatureSetpoint => rounded(setpoint(site)),
-        Signal::BuildingVentilationMode => ventilation(site),
+        Signal::BuildingActivePower => 0.0,
+        Signal::BuildingTemperatureSetpoint => Building::setpoint_c(site),
+        Signal::BuildingVentilationMode => {
+            let own = choice(signal, if people > 0.0 { "occupied" } else { "unoccupied" });
+            return Some(site.wanted(signal).unwrap_or(own));
+        }
+        Signal::BuildingAirFlow => site.wanted_number(signal).unwrap_or_else(|| building.air_flow(site)),
+        Signal::BuildingHeatPumpPower => building.heat_pump_kw,
+        Signal::BuildingHeatPumpRating => building.heat_pump_rating_kw(),
+        Signal::BuildingHeatPumpLimit => site.wanted_number(signal).unwrap_or(100.0),
         _ => return None,
-    })
-}
-
-/// Indoor temperature: it follows the set point slowly, and rises with hot weather.
-pub(super) fn warmth(site: &Site<'_>) -> f64 {
-    site.drawn_towards(setpoint(site), INERTIA_H, setpoint(site)).max(site.causes.weather.temperature - 1.0)
-}
-
-fn setpoint(site: &Site<'_>) -> f64 {
-    site.wanted_number(Signal::BuildingTemperatureSetpoint).unwrap_or(21.0)
-}
-
-fn ventilation(site: &Site<'_>) -> Value {
-    let own = if work(site) > 0.2 { "occupied" } else { "unoccupied" };
-    site.wanted(Signal::BuildingVentilationMode).unwrap_or(choice(Signal::BuildingVentilationMode, own))
-}
-
-/// Public buildings are used on workdays from seven to seventeen.
-fn work(site: &Site<'_>) -> f64 {
-    let local = site.causes.local;
-    if !local.is_weekend() && (7.0..17.0).contains(&local.hour) { 1.0 } else { 0.05 }
+    }))
 }
 
 pub(super) fn is_leaking(site: &Site<'_>) -> bool {

@@ -1,4 +1,8 @@
 //! Street lamps, and the cabinets that supply them.
+use std::ops::Range;
+
+use jiff::{SignedDuration, Timestamp};
+
 use super::{Site, choice, rounded};
 use crate::city::registers::Sum;
 use crate::draw::Subject;
@@ -16,6 +20,12 @@ const STREET_MINIMUM: f64 = 20.0;
 const FAILURES_A_DAY: f64 = 0.0001;
 /// Feeders of a cabinet; its lamps are distributed over them. Assumed.
 const FEEDERS: u32 = 4;
+/// Share of the lamps whose driver wears out within a span of days. It gets warmer by some degrees over some weeks, then
+/// fails, and is replaced after three days. Assumed.
+const AGEING: f64 = 0.04;
+const AGEING_SPAN_DAYS: u32 = 120;
+const AGEING_K: (f64, f64) = (8.0, 20.0);
+const REPLACED_AFTER: SignedDuration = SignedDuration::from_hours(72);
 const SUPPLY_V: f64 = 230.0;
 const COS_PHI: f64 = 0.95;
 
@@ -66,7 +76,7 @@ pub(super) fn lamp_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
         Signal::LuminairePowerRating => rounded(rating_w(site)),
         Signal::LuminaireMinimumLevel => rounded(minimum(site)),
         Signal::LuminaireLifetimePowerConsumption => rounded(energy_kwh(site)),
-        Signal::LuminaireTemperature => rounded(site.causes.weather.temperature + 0.4 * power_w(site)),
+        Signal::LuminaireTemperature => rounded(temperature_c(site)),
         Signal::LuminaireVoltage => rounded(supply_v(site, signal)),
         _ => return None,
     })
@@ -143,7 +153,28 @@ fn is_defective(site: &Site<'_>) -> bool {
     let day = site.causes.local.day;
     let month = day.div_euclid(30);
     let fails = |day| site.draw(Subject::Day, day).chance(FAILURES_A_DAY);
-    (month * 30..=day).any(fails)
+    (month * 30..=day).any(fails) || ageing(site).is_some_and(|span| site.at >= span.end)
+}
+
+/// From when to its failure a lamp wears out, if that has begun and it is not replaced yet.
+pub(crate) fn ageing(site: &Site<'_>) -> Option<Range<Timestamp>> {
+    let (span, shift) = (i64::from(AGEING_SPAN_DAYS), i64::from(site.ordinal % AGEING_SPAN_DAYS));
+    let first_day = (site.at.as_second() / 86_400 + shift) / span * span - shift;
+    let mut draw = site.draw(Subject::Ageing, first_day);
+    let day = |days: u32| Timestamp::from_second((first_day + i64::from(days)) * 86_400).ok();
+    let (begins, days) = draw.chance(AGEING).then(|| (draw.below(55), 15 + draw.below(45)))?;
+    Some(day(begins)?..day(begins + days)?).filter(|span| (span.start..span.end + REPLACED_AFTER).contains(&site.at))
+}
+
+/// Sensors and mountings differ by some degrees, sun and wind at a lamp from day to day. Assumed.
+fn temperature_c(site: &Site<'_>) -> f64 {
+    let mut build = site.build();
+    let own_k = 2.0 * build.bell() + 0.5 * site.draw(Subject::Temperature, site.causes.local.day).bell();
+    let wear = |span: Range<Timestamp>| {
+        site.at.duration_since(span.start).div_duration_f64(span.end.duration_since(span.start))
+    };
+    let worn = ageing(site).map(wear).filter(|worn| *worn < 1.0).unwrap_or(0.0);
+    site.causes.weather.temperature + 0.4 * power_w(site) + own_k + worn * worn * build.between(AGEING_K.0, AGEING_K.1)
 }
 
 fn supply_v(site: &Site<'_>, signal: Signal) -> f64 {

@@ -1,4 +1,6 @@
 //! Electricity: household meters, chargers, solar plants and batteries.
+use jiff::SignedDuration;
+
 use super::{Site, choice, rounded};
 use crate::city::registers::Sum;
 use crate::signal::{Signal, Value};
@@ -14,6 +16,19 @@ const SOLAR_YIELD: f64 = 0.85;
 /// Share of a solar roof's energy that is not used in the house. Assumed.
 const EXPORTED: f64 = 0.66;
 const PHASE_V: f64 = 230.0;
+
+pub(super) fn market_value(site: &Site<'_>, signal: Signal) -> Value {
+    match signal {
+        // The day-ahead market has published at least so many hours.
+        Signal::ElectricityPriceComingPrices => {
+            let prices = (1..=11).map(|hours| site.later(SignedDuration::from_hours(hours)).price.round());
+            Value::Text(serde_json::Value::from_iter(prices).to_string().into())
+        }
+        // Wind replaces fuel. Assumed.
+        Signal::ElectricityPriceCo2Intensity => rounded(200.0 - 170.0 * site.causes.weather.wind_power),
+        _ => rounded(site.causes.price),
+    }
+}
 
 pub(super) fn meter_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
     Some(match signal {
@@ -134,6 +149,9 @@ pub(super) fn battery_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
             choice(signal, status)
         }
         Signal::BatteryTemperature => rounded(18.0 + 12.0 * power_kw.abs() / capacity),
+        Signal::BatteryPowerRating => rounded(capacity / 2.0),
+        Signal::BatteryStateOfChargeMin => rounded(site.wanted_number(signal).unwrap_or(10.0)),
+        Signal::BatteryStateOfChargeMax => rounded(site.wanted_number(signal).unwrap_or(90.0)),
         Signal::BatteryCapacity => rounded(capacity),
         Signal::BatteryPowerSetpoint => rounded(site.wanted_number(signal).unwrap_or(0.0)),
         _ => return None,

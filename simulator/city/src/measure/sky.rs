@@ -1,4 +1,6 @@
 //! Weather, air and noise.
+use jiff::SignedDuration;
+
 use super::water::remembered_rain;
 use super::{Site, choice, rounded};
 use crate::signal::{Signal, Value};
@@ -15,6 +17,12 @@ pub(super) fn weather_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
         Signal::WeatherGustSpeed => rounded(weather.wind * (1.5 + 0.1 * noise.bell().abs())),
         // Of the ten minutes since the last report.
         Signal::WeatherPrecipitation => rounded(weather.rain / 6.0 * noise.around_one(0.2)),
+        // Forecasts are off by half of the amount. Assumed.
+        Signal::WeatherPrecipitationForecast => {
+            let quarters =
+                (0..24).map(|quarter| site.later(SignedDuration::from_mins(15 * quarter)).weather.rain / 4.0);
+            rounded(quarters.sum::<f64>() * noise.around_one(0.5))
+        }
         Signal::WeatherIlluminance => rounded((weather.illuminance * noise.around_one(0.1)).min(200_000.0)),
         Signal::WeatherSolarRadiation => rounded(weather.radiation * noise.around_one(0.05)),
         Signal::WeatherSnowHeight => {

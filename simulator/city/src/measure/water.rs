@@ -1,8 +1,7 @@
 //! Water levels during rain, and the pumps that lower them.
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 
 use super::{Site, choice, rounded};
-use crate::causes::Sky;
 use crate::signal::{Signal, SimulatedKind, Value};
 
 /// Rain of this many half hours affects the water level.
@@ -94,11 +93,8 @@ fn lifted_m3_h(pump: &Site<'_>) -> f64 {
 
 /// Millimetres of rain in the last hours that have not drained yet.
 pub(super) fn remembered_rain(site: &Site<'_>) -> f64 {
-    let Site { city, remoteness, .. } = *site;
     let half_hours = (0..REMEMBERED_HALF_HOURS).map(|ago| {
-        let moment: Timestamp = site.at - SignedDuration::from_mins(30 * i64::from(ago) + 15);
-        let sky = Sky::at(city.plan.seed, city.plan.centre, moment);
-        let rain = sky.weather.rain + city.course.effect(moment, remoteness).rain;
+        let rain = site.later(SignedDuration::from_mins(-30 * i64::from(ago) - 15)).weather.rain;
         rain / 2.0 * (-f64::from(ago) / RUN_OFF_HALF_HOURS).exp()
     });
     half_hours.sum()

@@ -32,7 +32,7 @@ const EVENTS_MAX: usize = 1_024;
 const QUIET: Duration = Duration::from_secs(1);
 
 pub(super) struct Stage {
-    world: World,
+    pub(super) world: World,
     catalog: SignalCatalog,
     seating: Seating,
     gateways: Vec<ActiveGateway>,
@@ -143,10 +143,6 @@ impl Stage {
     /// Whether everything up to `until` has been sent and has its outcome.
     pub(super) fn is_at(&self, until: Timestamp) -> bool {
         self.position >= until && self.publisher.is_idle() && self.gateways.iter().all(ActiveGateway::is_settled)
-    }
-
-    pub(super) fn world(&self) -> &World {
-        &self.world
     }
 
     /// When devices last received a command or desired value.

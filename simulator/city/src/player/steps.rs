@@ -46,7 +46,11 @@ impl Steps {
 
     /// The world as it is now.
     pub fn world(&self) -> &World {
-        self.stage.world()
+        &self.stage.world
+    }
+
+    pub fn world_mut(&mut self) -> &mut World {
+        &mut self.stage.world
     }
 
     /// Closes the streams in order.

@@ -60,10 +60,11 @@ impl World {
         self.city.fleet.send(vehicle, &Stop::encode(stops), at);
     }
 
-    /// Advances only the vehicles and what they serve, which is much faster than [`World::step`].
+    /// Advances vehicles, buildings and networks without any report, which is much faster than [`World::step`].
     pub fn drive(&mut self, until: Timestamp) {
         self.city.registers.extend(until, &self.city.course);
         self.city.drive_fleet(until);
+        self.city.run_utilities(until);
     }
 
     pub fn fleet_figures(&self) -> FleetFigures {

@@ -5,6 +5,7 @@ use jiff::SignedDuration;
 use proptest::prelude::*;
 
 use super::*;
+use crate::city::plan::UTILITIES;
 use crate::order::{LEVEL_ARGUMENT, SET_LEVEL};
 use crate::signal::Value;
 
@@ -82,6 +83,10 @@ fn a_city_goes_on_from_any_moment_as_if_it_had_run_before() {
     // Buses are on time at each start, vehicles at their depot, and stations as on the first day.
     let from_start =
         [SimulatedKind::RoadSegment, SimulatedKind::Bus, SimulatedKind::FleetVehicle, SimulatedKind::SharingStation];
+    // Stores of heat and water begin at their usual levels.
+    let from_start =
+        [&from_start[..], &UTILITIES.map(|(kind, _)| kind), &[SimulatedKind::Building, SimulatedKind::HeatMeter]]
+            .concat();
     let is_regular =
         |reading: &TimedReading| !from_start.contains(&reading.signal.kind()) && !after_start.contains(&reading.signal);
     let expected: Vec<_> =
@@ -128,11 +133,10 @@ fn a_city_of_a_million_devices_begins_at_once() {
     let million = CityOptions { preset: Preset::Aarhus, devices: Some(1_000_000), ..options(Dials::measured()) };
     let mut world = World::city(&million, start());
     let segments = million.device_count(SimulatedKind::RoadSegment);
-    let added = [SimulatedKind::BusStop, SimulatedKind::FleetVehicle, SimulatedKind::SharingStation];
-    assert_eq!(
-        world.device_count(),
-        1_000_000 + segments + added.map(|kind| world.city.plan.count(kind)).iter().sum::<u32>()
-    );
+    let added = [SimulatedKind::BusStop, SimulatedKind::FleetVehicle, SimulatedKind::SharingStation]
+        .into_iter()
+        .chain(UTILITIES.map(|(kind, _)| kind));
+    assert_eq!(world.device_count(), 1_000_000 + segments + added.map(|kind| world.city.plan.count(kind)).sum::<u32>());
     assert!((20_000..60_000).contains(&segments), "{segments}");
     let mut readings = Vec::new();
     world.step(start() + SignedDuration::from_secs(1), &mut readings);

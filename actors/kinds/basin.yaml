@@ -1,0 +1,65 @@
+name: basin
+description: A basin for storm water. Its label downstream names the basin into which it drains.
+source: terms of SWMM 5, with units as UN/CEFACT codes
+attributes:
+  - number: 1
+    name: volume
+    type: number
+    unit: MTQ
+    minimum: 0
+    maximum: 100000000
+    interval_s: 60
+  - number: 2
+    name: outflow
+    type: number
+    unit: MQH
+    minimum: 0
+    maximum: 10000000
+    interval_s: 60
+  - number: 3
+    name: opening
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+    writable: true
+    interval_s: 60
+    change_max: 60
+    description: Of its gate. A basin that does not report it is not controlled.
+  - number: 4
+    name: capacity
+    type: number
+    unit: MTQ
+    minimum: 1
+    maximum: 100000000
+  - number: 5
+    name: outflowMax
+    type: number
+    unit: MQH
+    minimum: 0
+    maximum: 10000000
+    description: What the stream below it may get, if that is limited.
+  - number: 6
+    name: retainedVolume
+    type: number
+    unit: MTQ
+    minimum: 0
+    maximum: 100000000
+    description: What it keeps in dry weather, such as a pond.
+  - number: 7
+    name: catchmentArea
+    type: number
+    unit: MTK
+    minimum: 0
+    description: Sealed area whose rain runs into it.
+  - number: 8
+    name: minutesLeft
+    type: number
+    unit: MIN
+    minimum: 0
+    maximum: 999
+    derived: true
+    description: Until it overflows at its present rise; 999 if that is later or never.
+alarms:
+  - 'rising medium: minutesLeft < 60 hysteresis 30'
+  - 'rising_fast high: minutesLeft < 30 hysteresis 30'

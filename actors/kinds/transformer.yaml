@@ -1,0 +1,21 @@
+name: transformer
+description: The transformer that feeds a district.
+source: no Smart Data Model; named as the other kinds, with units as UN/CEFACT codes
+attributes:
+  - number: 1
+    name: activePower
+    type: number
+    unit: KWT
+    minimum: -1000000
+    maximum: 1000000
+    interval_s: 60
+    description: Positive when the district takes energy.
+  - number: 2
+    name: powerRating
+    type: number
+    unit: KWT
+    minimum: 0
+    maximum: 1000000
+    description: Highest lasting load in either direction.
+alarms:
+  - 'overload high: activePower > powerRating for 5m'

@@ -1,0 +1,27 @@
+name: water_gauge
+description: Measures the pressure at a node of a water network, or the net inflow of the zone that has the node. Its label tank may name the tank that supplies it.
+source: terms of EPANET 2.2, with units as UN/CEFACT codes
+attributes:
+  - number: 1
+    name: pressure
+    type: number
+    unit: BAR
+    minimum: -1
+    maximum: 40
+    interval_s: 900
+  - number: 2
+    name: inflow
+    type: number
+    unit: MQH
+    minimum: -100000
+    maximum: 100000
+    interval_s: 900
+    description: Without what fills tanks or passes on to other zones.
+  - number: 3
+    name: node
+    type: integer
+    minimum: 0
+    description: As in water_pipe.
+alarms:
+  - 'low_pressure high: pressure < 2 hysteresis 0.2 for 15m'
+  - 'high_pressure medium: pressure > 8 hysteresis 0.2 for 15m'

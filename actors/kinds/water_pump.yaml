@@ -1,0 +1,25 @@
+name: water_pump
+description: A pump for drinking water. Its label tank names the tank that it fills; its label tariff names its own electricity_price, if it has one.
+source: terms of EPANET 2.2, with units as UN/CEFACT codes
+attributes:
+  - number: 1
+    name: running
+    type: boolean
+    writable: true
+    interval_s: 300
+    change_interval_s: 600
+  - number: 2
+    name: flow
+    type: number
+    unit: MQH
+    minimum: 0
+    maximum: 100000
+    interval_s: 300
+    description: A booster behind another pump of the same tank reports 0.
+  - number: 3
+    name: activePower
+    type: number
+    unit: KWT
+    minimum: 0
+    maximum: 10000
+    interval_s: 300

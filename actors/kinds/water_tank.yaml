@@ -1,0 +1,30 @@
+name: water_tank
+description: A tank or tower for drinking water.
+source: terms of EPANET 2.2, with units as UN/CEFACT codes
+attributes:
+  - number: 1
+    name: level
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+    interval_s: 300
+    description: Percent of its capacity.
+  - number: 2
+    name: capacity
+    type: number
+    unit: MTQ
+    minimum: 1
+    maximum: 10000000
+  - number: 3
+    name: levelMin
+    type: number
+    unit: P1
+    minimum: 20
+    maximum: 90
+    writable: true
+    description: What pressure and fire fighting need.
+safe_state:
+  levelMin: 50
+alarms:
+  - 'low high: level < 20 hysteresis 5'

@@ -1,0 +1,95 @@
+//! Measures the service for district heating against a heat curve, which is tuned on the judged days until it serves
+//! the customers as well. A crew repairs the installations that the service's work orders name.
+use clap::Args;
+use jiff::civil::date;
+use jiff::{SignedDuration, Timestamp};
+use kvarter_api::Client;
+use kvarter_simulator::{Preset, Signal, SimulatedKind, UtilityFigures, World, midnight};
+
+use super::lock_step::{LockStep, town};
+use super::{DAY, Figure, Merit, MeritError, city};
+use crate::compare::Tell;
+
+const KINDS: [SimulatedKind; 4] =
+    [SimulatedKind::HeatPlant, SimulatedKind::HeatMeter, SimulatedKind::HeatSource, SimulatedKind::Weather];
+const STEP: SignedDuration = SignedDuration::from_mins(15);
+
+/// What to play: the options of the command line.
+#[derive(Clone, Debug, PartialEq, Args)]
+pub struct HeatingPlan {
+    /// Seed of the town: the same seed builds the same town
+    #[arg(long, default_value_t = 11)]
+    pub seed: u64,
+    /// Days to judge from the end of February on, after five in which the service learns
+    #[arg(long, value_name = "N", default_value_t = 14, value_parser = clap::value_parser!(i32).range(1..=180))]
+    pub days: i32,
+}
+
+impl HeatingPlan {
+    /// Plays the days into the cluster of `client`.
+    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+        let from = midnight(date(2025, 2, 24));
+        let (start, until) = (from - DAY * 5, from + DAY * self.days);
+        let world = town(&city(Preset::Village, self.seed), &KINDS, start, [start; 2]);
+        let mut steps =
+            LockStep::begin(client, world.clone(), &[("district_heating", SimulatedKind::HeatPlant)], tell).await?;
+        steps.play(from - DAY, STEP).await?;
+        let orders: Vec<_> = steps.twins("work_order").await?.into_iter().filter_map(|order| order.device).collect();
+        let mut faulty = world.devices_of(SimulatedKind::HeatMeter);
+        faulty
+            .retain(|meter| orders.iter().any(|order| order.name.replace("cooling-", "") == world.device(*meter).name));
+        let mut repaired = world.clone();
+        for town in [&mut repaired, steps.play(from - DAY, STEP).await?] {
+            faulty.iter().for_each(|meter| town.repair(*meter));
+        }
+        steps.play(from, STEP).await?.take_utility_figures();
+        let controlled = steps.play(until, STEP).await?.take_utility_figures();
+        steps.end().await?;
+        tell.tell("heat curves are tuned");
+        let tuned = |world| tuned_curve(world, (from, until), controlled.undersupplied_h);
+        let ways = [controlled, tuned(&world), tuned(&repaired)];
+        Ok(Merit {
+            service: "district_heating",
+            played: format!("Seed {}: {} days; {} installations were repaired.", self.seed, self.days, faulty.len()),
+            ways: vec!["controlled", "heat curve", "heat curve, with the repairs"],
+            figures: vec![
+                Figure::of("heat lost", "kWh", &ways, |sum| sum.heat_lost_kwh),
+                Figure::of("supply", "°C", &ways, |sum| sum.supply_c_m3 / sum.heat_water_m3),
+                Figure::of("return", "°C", &ways, |sum| sum.return_c_m3 / sum.heat_water_m3),
+                Figure::of("time with an underserved customer", "%", &ways, |sum| {
+                    100.0 * sum.undersupplied_h / sum.supplied_h
+                }),
+            ],
+            plots: Vec::new(),
+        })
+    }
+}
+
+/// For each of several slopes, the lowest curve that is good enough; of these the one with the least loss.
+fn tuned_curve(world: &World, span: (Timestamp, Timestamp), undersupplied_max_h: f64) -> UtilityFigures {
+    let lowest = |slope: f64| {
+        let (mut low_c, mut high_c) = (60.0, 92.0);
+        for _ in 0..8 {
+            let middle_c = f64::midpoint(low_c, high_c);
+            let is_enough = curve(world.clone(), span, middle_c, slope).undersupplied_h <= undersupplied_max_h;
+            *if is_enough { &mut high_c } else { &mut low_c } = middle_c;
+        }
+        curve(world.clone(), span, high_c, slope)
+    };
+    let curves = [0.0, 0.25, 0.5, 1.0, 1.5].map(lowest).into_iter();
+    curves.min_by(|one, other| one.heat_lost_kwh.total_cmp(&other.heat_lost_kwh)).expect("curves were tried")
+}
+
+/// The supply has `floor_c`, and `slope` more for each degree of frost.
+fn curve(mut world: World, (from, until): (Timestamp, Timestamp), floor_c: f64, slope: f64) -> UtilityFigures {
+    let (plants, start) = (world.devices_of(SimulatedKind::HeatPlant), world.start());
+    for at in (0..).map(|steps| start + STEP * steps).take_while(|at| *at < until) {
+        if at == from {
+            world.take_utility_figures();
+        }
+        let supply_c = floor_c - slope * world.outdoor_c(at).min(0.0);
+        plants.iter().for_each(|plant| world.set(*plant, Signal::HeatPlantSupplySetpoint, supply_c));
+        world.drive(at + STEP);
+    }
+    world.take_utility_figures()
+}

@@ -1,0 +1,67 @@
+//! Measures how chargers, heat pumps and batteries share the transformers of a town, without services and with them.
+use clap::Args;
+use jiff::SignedDuration;
+use jiff::civil::date;
+use kvarter_api::Client;
+use kvarter_simulator::SimulatedKind::{Battery, Building, ElectricityPrice, EvCharger, Solar, Transformer, Weather};
+use kvarter_simulator::{ChargingFigures, Dials, Preset, midnight};
+
+use super::buildings::{DISCOMFORT, discomfort};
+use super::lock_step::{LockStep, town};
+use super::{DAY, Figure, Merit, MeritError, city};
+use crate::compare::Tell;
+
+const MINUTE: SignedDuration = SignedDuration::from_mins(1);
+
+/// What to play: the options of the command line.
+#[derive(Clone, Debug, PartialEq, Args)]
+pub struct TransformerPlan {
+    /// Seed of the town: the same seed builds the same town
+    #[arg(long, default_value_t = 11)]
+    pub seed: u64,
+    /// Days of winter to judge from a Monday on, after 14 in which the services learn
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(i32).range(1..=31))]
+    pub days: i32,
+    /// Let devices lose reports and fall silent for hours, as measured ones do
+    #[arg(long)]
+    pub faults: bool,
+}
+
+impl TransformerPlan {
+    /// Plays the days into the cluster of `client`.
+    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+        let (mut options, from) = (city(Preset::Village, self.seed), midnight(date(2025, 2, 3)));
+        if !self.faults {
+            options.dials = Dials::default();
+        }
+        let (kinds, until) =
+            (&[Transformer, Battery, Solar, EvCharger, Building, Weather, ElectricityPrice], from + DAY * self.days);
+        let mut alone = town(&options, kinds, from - DAY * 14, [from, until]);
+        let services = [("grid", Transformer), ("buildings", Building), ("charging", EvCharger)];
+        let mut steps = LockStep::begin(client, alone.clone(), &services, tell).await?;
+        steps.play(from - DAY * 7, MINUTE * 120).await?;
+        steps.play(from - DAY / 2, MINUTE * 30).await?;
+        steps.play(from - MINUTE * 30, MINUTE * 5).await?;
+        steps.play(from, MINUTE).await?.take_utility_figures();
+        let with = steps.play(until, MINUTE).await?.take_utility_figures();
+        let charged = steps.end().await?.charging;
+        let [_, without] = [from, until].map(|at| {
+            alone.step(at, &mut Vec::new());
+            alone.take_utility_figures()
+        });
+        let cars = [alone.figures(until).1, charged]
+            .map(|all| all.iter().fold(ChargingFigures::default(), ChargingFigures::with));
+        Ok(Merit {
+            service: "grid",
+            played: format!("Seed {}: four transformers, {} days, {} cars.", self.seed, self.days, cars[1].cars),
+            ways: vec!["without", "with"],
+            figures: vec![
+                Figure::of("overload", "min", &[without, with], |sum| sum.overloaded_min.into()),
+                Figure::of("highest load", "%", &[without, with], |sum| 100.0 * sum.loading_max),
+                Figure::of("delivered of what cars wanted", "%", &cars, |cars| 100.0 * cars.got_kwh / cars.wanted_kwh),
+                Figure::of(DISCOMFORT, "%", &[without, with], discomfort),
+            ],
+            plots: Vec::new(),
+        })
+    }
+}

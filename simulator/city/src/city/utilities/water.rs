@@ -1,0 +1,98 @@
+//! The water of a district: a pump fills a tank, from which a tree of mains supplies people and leaks. Rain runs into an
+//! upper basin, and from there into a lower one.
+//!
+//! Levels are volume balances. Mains lose pressure by the Hazen-Williams equation; gates follow Torricelli's law.
+use super::{STEP_H, STEP_S};
+use crate::city::registers::Sum;
+use crate::draw::{Draw, Subject};
+use crate::measure::Site;
+use crate::signal::{Signal, SimulatedKind, Value};
+
+pub(crate) const TANK_M3: f64 = 500.0;
+pub(crate) const PUMP_M3_H: f64 = 60.0;
+pub(crate) const USE_M3_H: f64 = 21.0;
+
+/// Main `n` leads from node `n / 2` to node `n`; node 0 is the tank. All nodes have the same use.
+pub(crate) const MAINS: u32 = 7;
+pub(crate) const MAIN_M: f64 = 400.0;
+pub(crate) const MAIN_MM: f64 = 100.0;
+pub(crate) const ROUGHNESS: f64 = 110.0;
+const LEAK_M3_H: f64 = 4.0;
+/// Share of the weeks in which a district has a leak.
+const LEAKY: f64 = 0.1;
+
+pub(crate) const BASIN_M3: f64 = 1_200.0;
+pub(crate) const CATCHMENT_M2: f64 = 30_000.0;
+/// Through the open gate of a full basin.
+const GATE_M3_S: f64 = 0.2;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Tank {
+    pub(crate) percent: f64,
+    is_pumping: bool,
+}
+
+impl Default for Tank {
+    fn default() -> Self {
+        Self { percent: 70.0, is_pumping: false }
+    }
+}
+
+impl Tank {
+    /// Without a desired value, level switches decide.
+    pub(crate) fn is_pumping(self, pump: &Site<'_>) -> bool {
+        let own = self.percent < if self.is_pumping { 90.0 } else { 60.0 };
+        pump.causes.has_power && pump.wanted(Signal::WaterPumpRunning).map_or(own, |it| it == Value::Boolean(true))
+    }
+
+    pub(super) fn step(&mut self, pump: &Site<'_>) {
+        self.is_pumping = self.is_pumping(pump);
+        let net_m3_h = PUMP_M3_H * f64::from(self.is_pumping) - flow_m3_h(pump, 1);
+        self.percent = (self.percent + 100.0 * net_m3_h * STEP_H / TANK_M3).clamp(0.0, 100.0);
+    }
+}
+
+/// The mains between a node and the tank.
+fn way(node: u32) -> impl Iterator<Item = u32> {
+    std::iter::successors(Some(node), |node| (*node > 1).then_some(node / 2))
+}
+
+/// The share of the district's use that passes a main.
+pub(crate) fn share(main: u32) -> f64 {
+    (1..=MAINS).flat_map(way).filter(|passed| *passed == main).count() as f64 / f64::from(MAINS)
+}
+
+/// Through a main of the district of `site`.
+pub(crate) fn flow_m3_h(site: &Site<'_>, main: u32) -> f64 {
+    let mut week = Draw::new(site.city.plan.seed, Subject::Leak, site.district().0, site.causes.local.day / 7);
+    let leaks = week.chance(LEAKY) && way(1 + week.below(MAINS)).any(|passed| passed == main);
+    USE_M3_H * Sum::Water.rate(&site.causes) * share(main) + LEAK_M3_H * f64::from(leaks)
+}
+
+/// Metres of water at a node.
+pub(crate) fn head_m(site: &Site<'_>, tank: Tank, node: u32) -> f64 {
+    let lost_m =
+        |main| 10.67 * MAIN_M * (flow_m3_h(site, main) / 3_600.0 / ROUGHNESS).powf(1.852) / (MAIN_MM / 1e3).powf(4.87);
+    (55.0 + 4.0 * tank.percent / 100.0 - way(node).map(lost_m).sum::<f64>()).max(0.0)
+}
+
+/// The upper one and the lower one.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Basins {
+    pub(crate) volumes_m3: [f64; 2],
+    pub(crate) outflows_m3_s: [f64; 2],
+}
+
+impl Basins {
+    pub(super) fn step(&mut self, upper: &Site<'_>) {
+        let mut from_above_m3 = 0.0;
+        for (index, basin) in [*upper, upper.other(SimulatedKind::Basin, upper.ordinal + 1)].iter().enumerate() {
+            let rain_m3 = basin.causes.weather.rain / 1_000.0 * CATCHMENT_M2 * STEP_H;
+            let held_m3 = (self.volumes_m3[index] + rain_m3 + from_above_m3).min(BASIN_M3);
+            let opening = basin.wanted_number(Signal::BasinOpening).unwrap_or(100.0) / 100.0;
+            from_above_m3 = (GATE_M3_S * opening * (held_m3 / BASIN_M3).sqrt() * STEP_S as f64).min(held_m3);
+            (self.volumes_m3[index], self.outflows_m3_s[index]) =
+                (held_m3 - from_above_m3, from_above_m3 / STEP_S as f64);
+        }
+    }
+}

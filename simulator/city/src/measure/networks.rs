@@ -1,0 +1,75 @@
+//! The devices of a district's networks for heat, drinking water and storm water. `city::utilities` has their state.
+use super::{Site, rounded};
+use crate::city::utilities::heat::HeatNetwork;
+use crate::city::utilities::water::{self, MAINS};
+use crate::signal::{Signal, SimulatedKind, Value};
+
+/// A factory has surplus heat of this temperature, for this share of the mean demand. A boiler adds the rest. Assumed.
+const SURPLUS_C: f64 = 62.0;
+const SURPLUS: f64 = 0.6;
+const BAR_M: f64 = 10.197;
+
+pub(super) fn heat_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
+    let network = site.city.utilities.heat.get(&site.district().0)?;
+    let of_source = |surplus: f64, boiler: f64| if site.ordinal.is_multiple_of(2) { surplus } else { boiler };
+    let wanted_kw =
+        site.other(SimulatedKind::HeatSource, 2 * site.district().0).wanted_number(Signal::HeatSourcePowerSetpoint);
+    let warm_enough = ((SURPLUS_C - network.return_c) / (network.supply_c() - network.return_c)).clamp(0.0, 1.0);
+    let surplus_kw = wanted_kw.unwrap_or(0.0).min(SURPLUS * network.mean_kw).min(warm_enough * network.power_kw);
+    Some(rounded(match signal {
+        Signal::HeatPlantSupplyTemperature => network.supply_c(),
+        Signal::HeatPlantReturnTemperature => network.return_c,
+        Signal::HeatPlantFlow => network.flow_m3_h,
+        Signal::HeatPlantFlowMax => network.flow_max_m3_h(),
+        Signal::HeatPlantPower => network.power_kw,
+        Signal::HeatPlantSupplySetpoint => HeatNetwork::setpoint_c(site),
+        Signal::HeatSourcePower => of_source(surplus_kw, network.power_kw - surplus_kw),
+        Signal::HeatSourceAvailablePower => of_source(SURPLUS, 4.0) * network.mean_kw,
+        Signal::HeatSourceTemperatureMax => of_source(SURPLUS_C, 110.0),
+        Signal::HeatSourceCost => of_source(10.0, 60.0),
+        Signal::HeatSourcePowerSetpoint => site.wanted_number(signal).unwrap_or(0.0),
+        _ => return None,
+    }))
+}
+
+pub(super) fn water_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
+    let tank = *site.city.utilities.tanks.get(&site.district().0)?;
+    // The first gauge measures the inflow, the others the pressure at the ends.
+    let (main, node) = (site.ordinal % MAINS + 1, [1, 4, 5, 6, 7][site.ordinal as usize % 5]);
+    Some(rounded(match signal {
+        Signal::WaterTankLevel => tank.percent,
+        Signal::WaterTankCapacity => water::TANK_M3,
+        Signal::WaterTankLevelMin => site.wanted_number(signal).unwrap_or(50.0),
+        Signal::WaterPumpRunning => return Some(Value::Boolean(tank.is_pumping(site))),
+        Signal::WaterPumpFlow => water::PUMP_M3_H * f64::from(tank.is_pumping(site)),
+        Signal::WaterPumpActivePower => 14.0 * f64::from(tank.is_pumping(site)),
+        Signal::WaterPipeStartNode => f64::from(main / 2),
+        Signal::WaterPipeEndNode => f64::from(main),
+        Signal::WaterPipeLength => water::MAIN_M,
+        Signal::WaterPipeDiameter => water::MAIN_MM,
+        Signal::WaterPipeRoughness => water::ROUGHNESS,
+        Signal::WaterPipeUsualFlow => water::USE_M3_H * water::share(main),
+        Signal::WaterPipeValve => return signal.choice("shutOff"),
+        Signal::WaterGaugeNode => f64::from(node),
+        Signal::WaterGaugeInflow if node == 1 => water::flow_m3_h(site, 1) * site.noise(signal).around_one(0.02),
+        Signal::WaterGaugePressure if node > 1 => {
+            (water::head_m(site, tank, node) + 0.05 * site.noise(signal).bell()) / BAR_M
+        }
+        _ => return None,
+    }))
+}
+
+pub(super) fn basin_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
+    let (basins, index) = (site.city.utilities.basins.get(&site.district().0)?, site.ordinal as usize % 2);
+    Some(rounded(match signal {
+        Signal::BasinVolume => basins.volumes_m3[index],
+        Signal::BasinOutflow => basins.outflows_m3_s[index] * 3_600.0,
+        Signal::BasinOpening => site.wanted_number(signal).unwrap_or(100.0),
+        Signal::BasinCapacity => water::BASIN_M3,
+        Signal::BasinOutflowMax => 250.0,
+        Signal::BasinCatchmentArea => water::CATCHMENT_M2,
+        // The upper one is a pond.
+        Signal::BasinRetainedVolume => [0.3, 0.0][index] * water::BASIN_M3,
+        _ => return None,
+    }))
+}
