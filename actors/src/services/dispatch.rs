@@ -141,7 +141,8 @@ impl Dispatcher {
         }
         let situation = situation.finish();
         let is_current = situation == self.planned_for && (steers || desk.draft.is_some());
-        if !is_current && desk.draft.as_ref().is_none_or(Draft::has_ended) {
+        // A search ends although errands change, which they may do all the time. Crews come and go rarely.
+        if !is_current && desk.draft.as_ref().is_none_or(|draft| draft.has_ended() || draft.crews != roster.on_duty()) {
             let speed_m_s = city.setting("speed").unwrap_or_default().max(1.0) / 3.6;
             desk.draft = Some(Draft::new(situation, roster, errands, desk.streets.clone(), speed_m_s));
         }

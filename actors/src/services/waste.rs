@@ -89,9 +89,7 @@ impl CityService for Waste {
         }
         let known = bins.iter().filter(|bin| bin.twin.observed_s("fillingLevel").is_some()).count();
         let occasion = (bins.len(), known, self.further_tours, (now_s / DAY_S).floor().to_bits());
-        if self.dispatcher.dispatch(city, &mut roster, &errands, occasion)
-            && roster.crews.iter().any(|it| it.is_on_duty)
-        {
+        if self.dispatcher.dispatch(city, &mut roster, &errands, occasion) && roster.on_duty() > 0 {
             keep_orders(city, &roster, &bins);
         }
         roster.publish(city);

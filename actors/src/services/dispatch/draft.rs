@@ -21,6 +21,8 @@ const UNLOAD_S: f64 = 600.0;
 
 pub(super) struct Draft {
     pub(super) situation: u64,
+    /// Those on duty.
+    pub(super) crews: usize,
     search: Search,
     /// By vehicle of the problem.
     starts: Vec<Start>,
@@ -80,8 +82,8 @@ impl Draft {
             });
             vehicles.push(vehicle);
         }
-        let has_crew = roster.crews.iter().any(|crew| crew.is_on_duty);
-        let is_open = |errand: &Errand| !errand.stops.is_empty() && (has_crew || errand.carrier.is_some());
+        let crews = roster.on_duty();
+        let is_open = |errand: &Errand| !errand.stops.is_empty() && (crews > 0 || errand.carrier.is_some());
         let mut errands: Vec<Errand> = errands.into_values().filter(is_open).collect();
         errands.sort_by(|one, other| other.prize_m.total_cmp(&one.prize_m));
         errands.sort_by_key(|errand| errand.carrier.is_none());
@@ -93,7 +95,7 @@ impl Draft {
         };
         let tasks = errands.iter().map(task).collect();
         let problem = Problem { streets, speed_m_s, unload_s: UNLOAD_S, steps_max, vehicles, tasks };
-        Self { situation, search: Search::Running(Box::new(Planning::new(problem))), starts, errands }
+        Self { situation, crews, search: Search::Running(Box::new(Planning::new(problem))), starts, errands }
     }
 
     /// Searches for some milliseconds; returns whether there is more to do.

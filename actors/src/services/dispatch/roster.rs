@@ -97,6 +97,10 @@ impl<'a> Roster<'a> {
         });
     }
 
+    pub(crate) fn on_duty(&self) -> usize {
+        self.crews.iter().filter(|crew| crew.is_on_duty).count()
+    }
+
     /// By bin or job, its last stop on a tour, and the crew.
     pub(crate) fn planned(&self) -> BTreeMap<&str, (&Stop, &Crew<'a>)> {
         let stops =
@@ -123,9 +127,11 @@ impl<'a> Roster<'a> {
     /// Writes the tours, sends them to the vehicles, and reports the figures about vehicles.
     pub(crate) fn publish(&self, city: &mut WholeCity<'_>) {
         self.crews.iter().for_each(|crew| crew.publish(city));
-        let count = |is: fn(&&Crew<'_>) -> bool| Value::count(self.crews.iter().filter(is).count());
-        city.report("vehiclesOnDuty", count(|crew| crew.is_on_duty));
-        city.report("vehiclesInBarredZones", count(|crew| !crew.may_enter(crew.place)));
+        city.report("vehiclesOnDuty", Value::count(self.on_duty()));
+        city.report(
+            "vehiclesInBarredZones",
+            Value::count(self.crews.iter().filter(|crew| !crew.may_enter(crew.place)).count()),
+        );
     }
 }
 
