@@ -39,5 +39,5 @@ attributes:
   - number: 7
     name: valve
     type: enum
-    values: [none, shutOff, pressureReducing]
-    description: A reducing valve holds the pressure at the end node.
+    values: [none, shutOff, pressureReducing, pump]
+    description: A reducing valve or a pump holds the pressure at the end node.

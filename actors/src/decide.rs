@@ -38,7 +38,7 @@ pub use guard::is_panic_told;
 pub(crate) use guard::{PanicIsolation, guarded};
 pub(crate) use readings::defective_devices;
 pub use services::STEP_PARTS_MAX;
-pub(crate) use services::{SERVICE_GONE_US, abandoned};
+pub(crate) use services::{SERVICE_GONE_US, abandoned, listed};
 
 /// Trace contexts in an entry.
 const TRACEPARENTS_MAX: usize = 8;

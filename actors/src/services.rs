@@ -4,20 +4,31 @@
 
 mod alarms;
 mod bin_forecast;
+mod buildings;
+mod change;
 mod charging;
 mod charging_budget;
 mod city_figures;
 mod congestion;
 mod dispatch;
+mod district_heating;
 mod fleet;
+mod flood;
+mod grid;
 mod hot_spots;
+mod leaks;
 mod lighting;
+mod maintenance;
 mod parking_guidance;
+mod prices;
 mod public_transport;
 mod rate;
 mod sharing;
 mod signals;
+mod storage;
+mod trim;
 mod waste;
+mod water_supply;
 
 use crate::service::{Named, Start, start, start_in_city};
 
@@ -68,11 +79,18 @@ macro_rules! services {
 services! {
     districts:
     bin_forecast::BinForecast,
+    buildings::Buildings,
     charging::Charging,
+    district_heating::DistrictHeating,
+    flood::Flood,
+    grid::Grid,
     hot_spots::HotSpots,
+    leaks::Leaks,
     lighting::Lighting,
+    maintenance::Maintenance,
     parking_guidance::ParkingGuidance,
     signals::Signals,
+    water_supply::WaterSupply,
     ;
     city:
     alarms::Alarms,

@@ -39,5 +39,12 @@ attributes:
     minimum: 0
     writable: true
     description: What the city leaves the district while the grid is short of power, also of what the sun gives; without it, nothing is held back.
+  - number: 22
+    name: transformerLimit
+    type: number
+    unit: KWT
+    minimum: 0
+    writable: true
+    description: What the transformer has left for the chargers; the service grid sets it.
 safe_state:
   connectionLimit: 100

@@ -330,7 +330,7 @@ fn advice(step: &message::StepService) -> String {
 }
 
 /// The first few of `count` parts, as far as they fit into a twin's text.
-fn listed(parts: impl Iterator<Item = String>, count: usize) -> String {
+pub(crate) fn listed(parts: impl Iterator<Item = String>, count: usize) -> String {
     const ROOM: usize = TEXT_BYTES_MAX - 32;
     let (mut text, mut left) = (String::new(), count);
     for part in parts {

@@ -4,7 +4,7 @@
 //! its steps. A step that is not committed ends the actor; its shard starts another one from the stored state. It is
 //! stopped by killing it, which is safe, since it only has copies of stored data.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,10 +25,10 @@ const ENTRIES_MAX: usize = 64;
 /// A turn ends after this time, so that due steps are stored.
 const TURN_MAX: Duration = Duration::from_secs(1);
 
-/// Pause between two reads of the feed: 100 ms for a service that decides once a minute. Waking one for each entry would
-/// cost more than reading it.
-fn look_pause<S: Service>() -> Duration {
-    (S::PERIOD / 600).max(Duration::from_millis(10))
+/// Pause between two reads of the feed: 100 ms for a service that decides once a minute or less often. Waking one for
+/// each entry would cost more than reading it. In a simulation, periods pass quickly, and it waits for each decision.
+fn look_pause<S: Service>(since_new_period: Duration) -> Duration {
+    (S::PERIOD / 600).clamp(Duration::from_millis(10), Duration::from_millis(100)).min(since_new_period / 8)
 }
 
 /// Existing entries are read within this time; if there are none, a burst has ended.
@@ -56,6 +56,9 @@ pub(crate) struct Running<S: Service> {
     inbox: Inbox,
     driver: Driver<S>,
     reader: FeedReader<ShardState>,
+    /// The distinct periods that districts are in, and when one was last added.
+    periods: BTreeSet<i64>,
+    new_period: Instant,
     /// By district.
     refusals: BTreeMap<Arc<str>, RefusalLog>,
 }
@@ -76,7 +79,15 @@ impl<S: Service> Actor for ServiceActor<S> {
         let driver = Driver::new(view.applied, known, ctx.ports.clock.now());
         let (reader, inbox) = (ctx.handle.feed(driver.position()), ctx.inbox(shard));
         myself.send_message(ServiceMessage::GoOn)?;
-        Ok(Running { ctx, inbox, driver, reader, refusals: BTreeMap::new() })
+        Ok(Running {
+            ctx,
+            inbox,
+            driver,
+            reader,
+            periods: BTreeSet::new(),
+            new_period: Instant::now(),
+            refusals: BTreeMap::new(),
+        })
     }
 
     async fn handle(
@@ -92,7 +103,7 @@ impl<S: Service> Actor for ServiceActor<S> {
                 Ok(Ok(entries)) => {
                     entries.iter().for_each(|entry| running.take(entry));
                     if entries.len() < ENTRIES_MAX {
-                        sleep(look_pause::<S>()).await;
+                        sleep(look_pause::<S>(running.new_period.elapsed())).await;
                     }
                 }
                 // Entries that cannot be read now cannot be read after a restart either.
@@ -133,6 +144,10 @@ impl<S: Service> Running<S> {
         let began = Instant::now();
         let (view, catalog) = (self.ctx.handle.view::<ShardState>(), self.ctx.catalog.borrow().clone());
         self.driver.settle(ServiceContext::new(&view.state, &catalog, &self.ctx.time_zone));
+        let before = std::mem::replace(&mut self.periods, self.driver.periods().collect());
+        if !self.periods.is_subset(&before) {
+            self.new_period = began;
+        }
         self.ctx.counters.add_service_time(S::KIND, began.elapsed());
     }
 

@@ -10,8 +10,8 @@ use prost::Message;
 use crate::kind::{Class, Kind};
 use crate::message;
 use crate::service::instance::Memory;
-use crate::service::weekly::Usual;
-use crate::service::{ServiceContext, named};
+use crate::service::weekly::{HOUR_US, Usual, local_us};
+use crate::service::{ServiceContext, named, seconds};
 use crate::state::wishes::{Place, Wish};
 use crate::value::Value;
 use crate::{DeviceNumber, Priority, TwinRef};
@@ -31,6 +31,8 @@ pub(crate) struct District<'a, I: Message + Default> {
     pub(super) records: Vec<message::DeviceRegistration>,
     pub(super) derived: BTreeMap<String, Vec<message::NamedValue>>,
     pub(super) figures: BTreeMap<&'static str, Value>,
+    pub(super) stored: Vec<(DeviceNumber, I)>,
+    pub(super) fallbacks: Vec<String>,
 }
 
 /// A device, with access to attributes by name.
@@ -52,6 +54,36 @@ impl<'a, I: Message + Default> District<'a, I> {
     /// The service's state for a device.
     pub(crate) fn item(&self, device: Device<'_>) -> Option<&'a I> {
         self.items.get(&device.twin.number()).map(|memory| &memory.item)
+    }
+
+    /// Replaces the service's state for a device, after this tick.
+    pub(crate) fn store(&mut self, device: Device<'_>, item: I) {
+        self.stored.push((device.twin.number(), item));
+    }
+
+    /// Seconds since 1970.
+    pub(crate) fn now_s(&self) -> f64 {
+        seconds(self.now)
+    }
+
+    pub(crate) fn in_hours(&self, hours: f64) -> Timestamp {
+        #[expect(clippy::cast_possible_truncation, reason = "saturates")]
+        Timestamp(self.now.0.saturating_add((hours * HOUR_US as f64) as i64))
+    }
+
+    /// Whole hours since 1970 in the city's time zone.
+    pub(crate) fn local_hour(&self) -> i64 {
+        local_us(self.now, self.ctx.time_zone).div_euclid(HOUR_US)
+    }
+
+    /// A reported number that is not older than this.
+    pub(crate) fn recent(&self, device: Device<'_>, attribute: &str, age_max_s: f64) -> Option<f64> {
+        device.number(attribute).filter(|_| device.observed_s(attribute) >= Some(self.now_s() - age_max_s))
+    }
+
+    /// Says in the service's attribute `fallback` what happens to a device for lack of readings.
+    pub(crate) fn fall_back(&mut self, device: Device<'_>, what: &str) {
+        self.fallbacks.push(format!("{} {what}", device.name()));
     }
 
     /// The usual value at `at` of an attribute whose readings the service processes; its kind must declare a weekly
@@ -95,10 +127,31 @@ impl<'a, I: Message + Default> District<'a, I> {
 
     /// The record `name` of the district. Its content consists of desired values, like those of a device.
     pub(crate) fn record(&self, name: &str) -> Option<Device<'a>> {
-        let ServiceContext { state, catalog, .. } = self.ctx;
-        let twin = state.device_named(&self.full(name))?;
-        let kind = catalog.kind(twin.kind()).filter(|kind| kind.class == Class::Record)?;
-        Some(Device { twin, kind })
+        self.twin(name).filter(|twin| twin.kind.class == Class::Record)
+    }
+
+    /// Any device, service or record of the district.
+    pub(crate) fn twin(&self, name: &str) -> Option<Device<'a>> {
+        let twin = self.ctx.state.device_named(&self.full(name))?;
+        Some(Device { twin, kind: self.ctx.catalog.kind(twin.kind())? })
+    }
+
+    /// The twin of the district that a label of `device` names.
+    pub(crate) fn linked(&self, device: Device<'_>, label: &str) -> Option<Device<'a>> {
+        self.twin(device.label(label)?)
+    }
+
+    /// Ensures that the work order `name` is open.
+    pub(crate) fn order_work(&mut self, name: &str, device: Device<'_>, task: &str) {
+        let says = [("status", "open"), ("description", task), ("device", device.name())];
+        self.keep_record("work_order", name, device, &says.map(|(attribute, text)| (attribute, text.into())));
+    }
+
+    /// Withdraws the work order `name`, if there is one.
+    pub(crate) fn withdraw_work(&mut self, name: &str) {
+        if let Some(order) = self.record(name) {
+            self.wish(order, "status", &"withdrawn".into());
+        }
     }
 
     /// Ensures that a record of `kind` with this content exists, at the location of `device`. Entries by people stay in
@@ -161,6 +214,19 @@ impl<'a> Device<'a> {
     /// Like `reported`, for numbers and integers.
     pub(crate) fn number(self, attribute: &str) -> Option<f64> {
         self.reported(attribute)?.as_ref().number()
+    }
+
+    /// When the reported value was observed, seconds since 1970.
+    pub(crate) fn observed_s(self, attribute: &str) -> Option<f64> {
+        let reported = self.twin.reported_attribute(self.kind.attribute_named(attribute)?.number)?;
+        Some(seconds(Timestamp(reported.observed_us)))
+    }
+
+    /// The desired number in force, or else the reported one, or else the kind's safe state.
+    pub(crate) fn setting(self, attribute: &str) -> Option<f64> {
+        let number = self.kind.attribute_named(attribute)?.number;
+        let desired = self.twin.desired().find(|wish| wish.attribute == number).map(|wish| &wish.value);
+        desired.or(self.reported(attribute)).or(self.kind.safe_state.get(attribute))?.as_ref().number()
     }
 
     /// The desired number with a higher priority than services have, if there is one.

@@ -61,10 +61,17 @@ impl<S: Service> Driver<S> {
         self.position
     }
 
+    /// The latest period in which the service has run in each district.
+    pub(crate) fn periods(&self) -> impl Iterator<Item = i64> {
+        self.instances.values().map(Instance::ticked_us)
+    }
+
     pub(crate) fn take(&mut self, index: LogIndex, facts: &message::Facts, ctx: ServiceContext<'_>, now: Timestamp) {
         for fact in facts.facts.iter().filter_map(|fact| fact.fact.as_ref()) {
             match fact {
-                fact::Fact::ReadingsReported(reported) => self.hear((index, facts.time_us), reported, ctx, now),
+                fact::Fact::ReadingsReported(reported) if !self.instances.is_empty() => {
+                    self.hear((index, facts.time_us), reported, ctx, now)
+                }
                 fact::Fact::DeviceRegistered(registered) => self.follow(index, registered, ctx, now),
                 fact::Fact::DeviceRetired(retired) => {
                     let device = DeviceNumber(retired.device);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use kvarter_cluster::{LogIndex, Timestamp};
 use prost::Message;
 
+use crate::decide::listed;
 use crate::kind::{Mode, READINGS_HEARD};
 use crate::message::{self, LogPosition, shard_request::Request};
 use crate::reading::Reading;
@@ -144,6 +145,10 @@ impl<S: Service> Instance<S> {
         &self.service
     }
 
+    pub(super) fn ticked_us(&self) -> i64 {
+        self.ticked_us
+    }
+
     pub(super) fn forget(&mut self, device: DeviceNumber) {
         self.devices.remove(&device);
         self.items.remove(&device);
@@ -217,9 +222,18 @@ impl<S: Service> Instance<S> {
             records: Vec::new(),
             derived: BTreeMap::new(),
             figures: BTreeMap::new(),
+            stored: Vec::new(),
+            fallbacks: Vec::new(),
         };
         self.service.tick(&mut district);
-        let District { wishes, records, derived, figures, .. } = district;
+        let District { wishes, records, derived, figures, stored, fallbacks, .. } = district;
+        for (device, item) in stored {
+            self.items.entry(device).or_default().item = item;
+            self.touched.insert(device);
+        }
+        if kind.attribute_named("fallback").is_some() {
+            self.figures.insert("fallback", Value::Text(listed(fallbacks.iter().cloned(), fallbacks.len()).into()));
+        }
         // Unstored decisions of earlier periods are replaced by the new ones.
         (self.wishes, self.records) = (wishes, records);
         self.derived.extend(derived);

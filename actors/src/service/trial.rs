@@ -21,6 +21,8 @@ pub(crate) fn at(metres: f64) -> Option<Point> {
     Some(Point { latitude_e7: 561_000_000 + north, longitude_e7: 102_000_000 })
 }
 
+type Labels<'a> = &'a [(&'a str, &'a str)];
+
 pub(crate) struct Trial<S: Service> {
     pub(crate) state: ShardState,
     pub(crate) log: Vec<message::Facts>,
@@ -47,6 +49,36 @@ impl<S: Service> Trial<S> {
             kind
         };
         Self::of(Catalog::built_in().kinds().map(automatic).collect())
+    }
+
+    /// In automatic mode at a full hour, with devices by name, kind and labels, all at one place.
+    pub(crate) fn with(devices: &[(&str, &str, Labels<'_>)]) -> Self {
+        let mut trial = Self::automatic();
+        trial.now.0 += 3_600_000_000 - trial.now.0 % 3_600_000_000;
+        for (name, kind, labels) in devices {
+            let (location, labels) = (
+                at(0.0).map(Into::into),
+                labels.iter().map(|(key, it)| ((*key).to_owned(), (*it).to_owned())).collect(),
+            );
+            trial.ask(samples::register([message::DeviceRegistration {
+                location,
+                labels,
+                ..samples::device(&format!("a/{name}"), kind)
+            }]));
+        }
+        trial.run();
+        trial
+    }
+
+    /// Some minutes later, devices report values, and then the service runs.
+    pub(crate) fn after(&mut self, minutes: i64, readings: &[(&str, &str, f64)]) {
+        let observed = Timestamp(self.now.0 + minutes * 60_000_000);
+        readings.iter().for_each(|(name, attribute, value)| self.observe_number(name, attribute, *value, observed));
+        self.run();
+    }
+
+    pub(crate) fn fallback(&self) -> &str {
+        self.reported("fallback").and_then(Value::text).unwrap_or_default()
     }
 
     fn of(catalog: Catalog) -> Self {
@@ -81,12 +113,18 @@ impl<S: Service> Trial<S> {
 
     /// Reports a value of a device, runs the service, and applies its decisions.
     pub(crate) fn report(&mut self, name: &str, attribute: &str, value: f64, observed: Timestamp) {
+        self.observe_number(name, attribute, value, observed);
+        self.run();
+    }
+
+    fn observe_number(&mut self, name: &str, attribute: &str, value: f64, observed: Timestamp) {
         let twin = self.state.device_named(&format!("a/{name}")).expect("a device");
         let kind = self.catalog.kind(twin.kind()).expect("a kind").clone();
         let attribute = kind.attribute_named(attribute).expect("an attribute");
         #[expect(clippy::cast_possible_truncation, reason = "a test's small counts")]
         let value = match attribute.value_type {
             ValueType::Integer => ValueRef::Integer(value as i64),
+            ValueType::Boolean => ValueRef::Boolean(value != 0.0),
             _ => ValueRef::Number(value),
         };
         self.observe(name, attribute.name.as_str(), value, observed);
@@ -95,6 +133,7 @@ impl<S: Service> Trial<S> {
     /// Reports a text of a device.
     pub(crate) fn say(&mut self, name: &str, attribute: &str, text: &str, observed: Timestamp) {
         self.observe(name, attribute, ValueRef::Text(text), observed);
+        self.run();
     }
 
     fn observe(&mut self, name: &str, attribute: &str, value: ValueRef<'_>, observed: Timestamp) {
@@ -110,7 +149,6 @@ impl<S: Service> Trial<S> {
         let reply = self.ask(Request::SubmitReadings(message::SubmitReadings { readings: Some(readings), ..submit }));
         let Reply::ReadingsSubmitted(submitted) = reply else { panic!("{reply:?}") };
         assert!(submitted.rejections.is_empty(), "{submitted:?}");
-        self.run();
     }
 
     /// Lets the service process all new facts, and commits due steps.

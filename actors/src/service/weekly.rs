@@ -7,7 +7,7 @@ use prost::Message;
 use crate::AttributeNumber;
 
 const HOURS: usize = 7 * 24;
-const HOUR_US: i64 = 3_600 * 1_000_000;
+pub(super) const HOUR_US: i64 = 3_600 * 1_000_000;
 
 /// Each value counts for at least one part in this many of its hour, so old ones are forgotten over some months.
 const MEMORY: u8 = 40;
@@ -104,7 +104,7 @@ impl WeeklyProfile {
 }
 
 /// Local time in a time zone, microseconds since the start of 1970 in local time.
-fn local_us(at: Timestamp, time_zone: &TimeZone) -> i64 {
+pub(super) fn local_us(at: Timestamp, time_zone: &TimeZone) -> i64 {
     let moment = jiff::Timestamp::from_microsecond(at.0).unwrap_or_default();
     at.0.saturating_add(i64::from(time_zone.to_offset(moment).seconds()) * 1_000_000)
 }

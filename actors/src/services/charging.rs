@@ -1,9 +1,9 @@
 //! Charging of cars within the limit of the district's connection, preferably with cheap or solar energy, and in time
 //! for each car's departure.
 
-use kvarter_cluster::Timestamp;
 use prost::Message;
 
+use super::prices::{PRICES, coming_prices};
 use crate::service::{Device, District, Heard, Service};
 use crate::value::{Value, ValueRef};
 
@@ -11,7 +11,6 @@ const CHARGER: &str = "ev_charger";
 const LIMIT: &str = "chargingLimit";
 const POWER: &str = "powerActiveImport";
 const STATE: &str = "chargingState";
-const PRICE: &str = "electricity_price";
 const SOLAR: &str = "solar";
 
 /// Lowest charging power of a car, watts: 6 A on one phase (IEC 61851-1).
@@ -38,9 +37,6 @@ const HEADROOM: f64 = 1.1;
 
 /// Expected number of cars per present car that want the same cheap hours. Assumed.
 const RIVALS: f64 = 2.0;
-
-/// Time in which today's difference from the usual price falls by two thirds, hours.
-const TODAY_H: f64 = 12.0;
 
 /// Totals so far.
 #[derive(Clone, PartialEq, Message)]
@@ -76,7 +72,7 @@ struct Car<'a> {
 
 impl Service for Charging {
     const FOLLOWS: &'static [(&'static str, &'static [&'static str])] =
-        &[(CHARGER, &[LIMIT, POWER, STATE]), (PRICE, &["price"]), (SOLAR, &[])];
+        &[(CHARGER, &[LIMIT, POWER, STATE]), PRICES, (SOLAR, &[])];
     type Item = Plugged;
 
     fn hear(&mut self, heard: &Heard<'_>, car: &mut Plugged) {
@@ -97,13 +93,14 @@ impl Service for Charging {
             |devices: &mut dyn Iterator<Item = Device<'_>>, name| devices.filter_map(|it| it.number(name)).sum();
         let power_w: f64 = number(&mut district.devices(CHARGER), POWER);
         let mut sun_w: f64 = 1_000.0 * number(&mut district.devices(SOLAR), "activePower");
-        let prices = coming_prices(district);
+        let prices = coming_prices(district, None);
         let hours = district.elapsed.as_secs_f64() / 3_600.0;
         self.energy_kwh += power_w / 1_000.0 * hours;
         self.cost_eur += power_w / 1e6 * hours * prices.first().copied().unwrap_or_default();
 
         let limit_w = 1_000.0 * district.setting("connectionLimit").unwrap_or_default() + sun_w;
-        let mut left_w = limit_w.min(1_000.0 * district.setting("budget").unwrap_or(f64::INFINITY));
+        let limits_kw = ["budget", "transformerLimit"].into_iter().filter_map(|name| district.setting(name));
+        let mut left_w = limits_kw.fold(limit_w, |left_w, limit_kw| left_w.min(1_000.0 * limit_kw));
         let mut cars = Vec::new();
         for charger in district.devices(CHARGER) {
             let Some(held_w) = charger.held(LIMIT) else {
@@ -170,21 +167,6 @@ fn car<'a>(district: &District<'a, Plugged>, charger: Device<'a>) -> Option<Car<
     Some(Car { charger, most_w, power_w, needed_h, slack_h: stays_h - needed_h })
 }
 
-/// The current price and the expected ones of the following 23 hours, EUR/MWh; empty if no prices are reported.
-fn coming_prices(district: &District<'_, Plugged>) -> Vec<f64> {
-    let Some((market, now)) = district.devices(PRICE).find_map(|market| Some((market, market.number("price")?))) else {
-        return Vec::new();
-    };
-    let usual = |hour: i64| {
-        let at = Timestamp(district.now.0 + hour * 3_600 * 1_000_000);
-        district.usual(market, "price", at).map(|usual| usual.mean)
-    };
-    let unusual = now - usual(0).unwrap_or(now);
-    #[expect(clippy::cast_precision_loss, reason = "a day has few hours")]
-    let expected = |hour: i64| usual(hour).map_or(now, |usual| usual + unusual * (-(hour as f64) / TODAY_H).exp());
-    std::iter::once(now).chain((1..24).map(expected)).collect()
-}
-
 /// Whether so few cheaper hours are expected before the car's departure that it needs this hour.
 fn is_cheap(prices: &[f64], car: &Car<'_>, crowding: f64) -> bool {
     let Some(now) = prices.first() else { return true };
@@ -197,10 +179,13 @@ fn is_cheap(prices: &[f64], car: &Car<'_>, crowding: f64) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_cluster::Timestamp;
+
     use super::*;
     use crate::Priority;
     use crate::message::{self, shard_request::Request};
     use crate::service::trial::{Trial, at};
+    use crate::services::prices::MARKET;
 
     const START_S: i64 = 1_766_271_600;
 
@@ -219,7 +204,7 @@ mod tests {
 
     fn street(chargers: &[&str]) -> Trial<Charging> {
         let mut street = Trial::automatic();
-        street.register("market", PRICE, at(0.0));
+        street.register("market", MARKET, at(0.0));
         chargers.iter().for_each(|name| street.register(name, CHARGER, at(0.0)));
         street
     }

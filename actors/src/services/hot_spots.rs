@@ -120,13 +120,11 @@ impl Service for HotSpots {
 
 /// Requests a check of a sensor by people, or withdraws the request.
 fn order_check(district: &mut District<'_, Day>, sensor: Device<'_>, is_needed: bool) {
-    let text = |text: &str| Value::Text(text.into());
     let order = format!("check-{:.57}", sensor.name());
     if is_needed {
-        let says = [("status", "open"), ("device", sensor.name()), ("description", WHY_CHECK)];
-        district.keep_record("work_order", &order, sensor, &says.map(|(name, says)| (name, text(says))));
-    } else if let Some(order) = district.record(&order) {
-        district.wish(order, "status", &text("withdrawn"));
+        district.order_work(&order, sensor, WHY_CHECK);
+    } else {
+        district.withdraw_work(&order);
     }
 }
 

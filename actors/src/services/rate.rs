@@ -2,6 +2,8 @@
 
 use prost::Message;
 
+use crate::service::mean;
+
 /// What came so many units of time ago counts a third of what comes now.
 const MEMORY: f64 = 14.0;
 
@@ -33,6 +35,35 @@ impl Rate {
 
     pub(super) fn deviation(self) -> f64 {
         self.variance.sqrt()
+    }
+
+    /// The mean, once something was observed.
+    pub(super) fn known(self) -> Option<f64> {
+        (self.weight > 0.0).then_some(self.mean)
+    }
+
+    /// Whether it has observed as much as it remembers.
+    pub(super) fn is_settled(self) -> bool {
+        self.weight >= MEMORY
+    }
+}
+
+/// A rate for each hour of the day. Hours are counted from any midnight.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct DailyRates {
+    #[prost(btree_map = "int64, message", tag = "1")]
+    hours: std::collections::BTreeMap<i64, Rate>,
+}
+
+impl DailyRates {
+    pub(super) fn observe(&mut self, hour: i64, rate: f64, span_h: f64) {
+        self.hours.entry(hour.rem_euclid(24)).or_default().observe(rate * span_h, span_h);
+    }
+
+    /// For an hour that was never seen, the mean of the others, or 0.
+    pub(super) fn at(&self, hour: i64) -> f64 {
+        let own = self.hours.get(&hour.rem_euclid(24)).map(|rate| rate.mean);
+        own.or_else(|| mean(self.hours.values().map(|rate| rate.mean))).unwrap_or(0.0)
     }
 }
 

@@ -119,7 +119,10 @@ fn interval(signal: Signal) -> SignedDuration {
             Signal::FleetVehicleLocation.interval()
         }
         // Services cannot begin without these sizes.
-        Signal::BatteryCapacity | Signal::BuildingHeatPumpRating => SIZES_INTERVAL,
+        Signal::BatteryCapacity
+        | Signal::BuildingHeatPumpRating
+        | Signal::FloodLevelAlertLevel
+        | Signal::FloodLevelDangerLevel => SIZES_INTERVAL,
         _ if signal.kind() == SimulatedKind::WaterPipe => signal.interval(),
         _ if UTILITIES.iter().any(|(kind, _)| *kind == signal.kind()) => signal.interval().min(SIZES_INTERVAL),
         _ => signal.interval(),

@@ -1,0 +1,25 @@
+name: maintenance
+class: service
+description: Finds devices that get warmer than the others of their group, and orders work before they fail.
+source: comparison within a group; cumulative sum
+headline: 'compares {watchedDevices} devices with their groups'
+attributes:
+  - number: 10
+    name: watchedDevices
+    type: integer
+    minimum: 0
+    description: Those in groups of at least ten, by kind and by the labels model and road_type.
+  - number: 11
+    name: driftingDevices
+    type: integer
+    minimum: 0
+  - number: 20
+    name: driftMax
+    type: number
+    unit: KEL
+    minimum: 1
+    maximum: 100
+    writable: true
+    description: A device that has got so much warmer is expected to fail.
+safe_state:
+  driftMax: 12

@@ -1,0 +1,92 @@
+//! The usual week and the last day of a gauge, and how pumps and tanks influence it (least squares).
+//!
+//! An hour is learnt when it is a day old, so that a leak is found before it becomes usual.
+
+use prost::Message;
+
+use super::Cholesky;
+
+pub(super) const HOURS: i64 = 24;
+const WEEK_H: i64 = 7 * 24;
+/// An hour of the week is known after so many weeks, and is the mean of about so many.
+const WEEKS: (u8, u8) = (3, 10);
+/// Share of the sums that an hour leaves.
+const KEPT: f64 = 0.9995;
+
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct Series {
+    /// By hour of the week.
+    #[prost(double, repeated, tag = "1")]
+    means: Vec<f64>,
+    #[prost(bytes = "vec", tag = "2")]
+    weeks: Vec<u8>,
+    /// By hour of the day; not a number where there was no reading.
+    #[prost(double, repeated, tag = "3")]
+    day: Vec<f64>,
+    /// Sums of its deviation times that of each influence.
+    #[prost(double, repeated, tag = "4")]
+    products: Vec<f64>,
+}
+
+impl Series {
+    /// Of an hour of the last day from the usual one, if that is known from so many weeks.
+    fn deviation(&self, hour: i64, weeks_min: u8) -> Option<f64> {
+        let off = self.day[slot(hour, HOURS)] - self.means[slot(hour, WEEK_H)];
+        (off.is_finite() && self.weeks[slot(hour, WEEK_H)] >= weeks_min).then_some(off)
+    }
+
+    fn learn(&mut self, hour: i64, influences: &[f64]) {
+        if let Some(off) = self.deviation(hour, 1) {
+            self.products.iter_mut().zip(influences).for_each(|(sum, other)| *sum = KEPT * *sum + off * other);
+        }
+        if let Some(off) = self.deviation(hour, 0) {
+            let slot = slot(hour, WEEK_H);
+            self.weeks[slot] = (self.weeks[slot] + 1).min(WEEKS.1);
+            self.means[slot] += off / f64::from(self.weeks[slot]);
+        }
+    }
+}
+
+/// Adds the `values` of an hour to `all`: so many gauges, then the influences. Returns for each gauge what is not
+/// explained in each hour of the last day.
+pub(super) fn advance(
+    all: &mut [&mut Series],
+    gauges: usize,
+    values: &[Option<f64>],
+    (before, hour): (i64, i64),
+    learns: bool,
+) -> Vec<Vec<Option<f64>>> {
+    let count = all.len() - gauges;
+    for series in all.iter_mut() {
+        series.means.resize(7 * 24, 0.0);
+        series.weeks.resize(7 * 24, 0);
+        series.day.resize(24, f64::NAN);
+        if series.products.len() != count {
+            series.products = vec![0.0; count];
+        }
+        (before + 1..hour).take(24).for_each(|missed| series.day[slot(missed, HOURS)] = f64::NAN);
+    }
+    let influences =
+        |all: &[&mut Series], hour| all[gauges..].iter().map(|it| it.deviation(hour, 0)).collect::<Option<Vec<f64>>>();
+    if let Some(influences) = influences(all, hour - HOURS).filter(|_| learns && hour > before) {
+        all.iter_mut().for_each(|series| series.learn(hour - HOURS, &influences));
+    }
+    all.iter_mut().zip(values).for_each(|(series, value)| series.day[slot(hour, HOURS)] = value.unwrap_or(f64::NAN));
+    let normal =
+        Cholesky::new(count, |one, other| all[gauges + one].products[other] * if one == other { 1.001 } else { 1.0 });
+    let day: Vec<_> =
+        (hour - HOURS + 1..=hour).map(|hour| (hour, influences(all, hour).map(|it| normal.whiten(it)))).collect();
+    let unexplained = |gauge: &&mut Series| {
+        let weights = normal.whiten(gauge.products.clone());
+        day.iter()
+            .map(|(hour, influences)| {
+                Some(gauge.deviation(*hour, WEEKS.0)? - super::fit::dot(&weights, influences.as_ref()?))
+            })
+            .collect()
+    };
+    all[..gauges].iter().map(unexplained).collect()
+}
+
+fn slot(hour: i64, period: i64) -> usize {
+    usize::try_from(hour.rem_euclid(period)).expect("below the period")
+}

@@ -1,0 +1,55 @@
+//! A main from a tank to node 1, with branches to the nodes 2 and 3.
+
+use super::*;
+use crate::service::trial::Trial;
+
+/// After so many weeks without a leak.
+fn town(pipes: &[(&str, f64, f64, f64)], weeks: i32) -> Trial<Leaks> {
+    let mut town = Trial::with(&[("meter", GAUGE, &[]), ("east", GAUGE, &[]), ("west", GAUGE, &[])]);
+    town.after(60, &[("meter", "node", 1.0), ("east", "node", 2.0), ("west", "node", 3.0)]);
+    for &(pipe, start, end, flow) in pipes {
+        town.register(pipe, PIPE, None);
+        let sizes = [
+            ("startNode", start),
+            ("endNode", end),
+            ("usualFlow", flow),
+            ("length", 500.0),
+            ("diameter", 100.0),
+            ("roughness", 100.0),
+        ];
+        town.after(60, &sizes.map(|(attribute, value)| (pipe, attribute, value)));
+        town.say(pipe, "valve", "shutOff", town.now);
+    }
+    assert_eq!(pass(&mut town, weeks * 7, 0.0, 0.0), None);
+    town
+}
+
+/// Days with a leak at node 3, and an error of the gauge there. Returns the text of the open work order.
+fn pass(town: &mut Trial<Leaks>, days: i32, leak_m3_h: f64, error_bar: f64) -> Option<String> {
+    let lost_bar = |m3_h: f64| 10.67 * 500.0 * (m3_h / 3_600.0 / 100.0).powf(1.852) / 0.1_f64.powf(4.87) / 10.197;
+    for hour in 0..days * 24 {
+        let used = 8.0 + 0.2 * f64::from(hour * hour % 13) / 13.0;
+        let at_fork = 5.0 - lost_bar(2.0 * used + leak_m3_h);
+        let (east, west) = (at_fork - lost_bar(used), at_fork - lost_bar(used + leak_m3_h) + error_bar);
+        town.after(
+            60,
+            &[("meter", "inflow", 2.0 * used + leak_m3_h), ("east", "pressure", east), ("west", "pressure", west)],
+        );
+    }
+    town.restart();
+    Some(town.wish(town.reported("workOrder")?.text()?, "description")?.text()?.to_owned())
+}
+
+#[test]
+fn a_leak_is_placed_with_its_valve_and_a_faulty_gauge_is_no_leak() {
+    let mut town = town(&[("main", 0.0, 1.0, 16.0), ("to-east", 1.0, 2.0, 8.0), ("to-west", 1.0, 3.0, 8.0)], 4);
+    let task = pass(&mut town, 2, 8.0, 0.0).unwrap();
+    assert!(task.ends_with("near node 3. The valves of these pipes cut it off: to-west."), "{task}");
+    assert_eq!(pass(&mut town, 3, 0.0, 0.0), None);
+    assert_eq!(pass(&mut town, 1, 0.0, -0.3), None);
+}
+
+#[test]
+fn without_a_map_the_night_flow_finds_a_leak() {
+    assert!(pass(&mut town(&[], 6), 5, 2.0, 0.0).unwrap().starts_with("The night flow"));
+}
