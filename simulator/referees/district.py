@@ -5,18 +5,23 @@ wishes. So a score does not depend on how fast the machine is.
 """
 
 import asyncio
+import json
+import os
+import signal
+import sys
 import uuid
 from collections.abc import AsyncIterator, Awaitable, Iterable, Mapping
 from contextlib import AsyncExitStack
 from datetime import datetime, timedelta
+from pathlib import Path
 from typing import Self, TypeAlias
 
 from kvarter import Client, Gateway, from_value
-from kvarter.v1 import service_pb2, service_pb2_grpc, twin_pb2, twin_pb2_grpc
+from kvarter.v1 import cluster_admin_pb2, cluster_admin_pb2_grpc, service_pb2, service_pb2_grpc, twin_pb2, twin_pb2_grpc
 from kvarter.value import Plain
 
 MINUTE = timedelta(minutes=1)
-LOOK_PAUSE_S = 0.02
+LOOK_PAUSE_S = 0.01
 STEP_MAX_S = 120.0
 TWINS_MAX = 1_000
 """Of one request."""
@@ -29,20 +34,21 @@ class District:
     """Use it as `async with`. Its devices stay registered."""
 
     def __init__(
-        self, client: Client, service: str, kinds: Mapping[str, str], *, period: timedelta = MINUTE, **settings: Plain
+        self, client: Client, service: str, kinds: Mapping[str, str], *, period: timedelta = MINUTE, labels: Mapping[str, Mapping[str, str]] | None = None, **settings: Plain
     ) -> None:
-        """`kinds` are those of the devices, by their names; `settings` those of the service.
+        """`kinds` and `labels` are those of the devices, by their names; `settings` those of the service.
 
         The service looks at its district whenever a `period` of the devices' time begins.
         """
         self.name = f"districts/referee-{uuid.uuid4().hex[:12]}"
         self._client, self._kinds, self._period, self._settings = client, kinds, period, settings
         self._service = self._full(service.replace("_", "-"))
+        self._labels, self._shard = labels or {}, 0
         self._reported = 1
         """Index in the shard's log of what was reported last."""
 
     async def __aenter__(self) -> Self:
-        await register(self._client, [twin_pb2.Device(name=self._full(it), kind=self._kinds[it]) for it in self._kinds])
+        await register(self._client, [twin_pb2.Device(name=self._full(it), kind=self._kinds[it], labels=self._labels.get(it)) for it in self._kinds])
         async with AsyncExitStack() as stack:
             self._gateway = await stack.enter_async_context(Gateway(self._client, map(self._full, self._kinds)))
             self._feed = aiter(self._client.feed([self.name]))
@@ -71,7 +77,7 @@ class District:
                 for fact in message.facts:
                     observed_us = fact.attribute_reported.observe_time.ToMicroseconds()
                     if fact.device == self._full(last) and observed_us == round(now.timestamp() * 1e6):
-                        self._reported = fact.position.index
+                        self._shard, self._reported = fact.position.shard, fact.position.index
                         return
 
     async def tell(self, now: datetime, readings: Mapping[str, Values]) -> None:
@@ -102,6 +108,22 @@ class District:
                 wishes[name] = {wish.attribute: from_value(wish.value) for wish in twin.desired}
         return wishes
 
+    async def twin(self, name: str) -> dict[str, Plain | None]:
+        """What a service reports or a record says, now that the service has seen all that was reported."""
+        await self._service_has_seen_all()
+        twin = await self._client.twin(self._full(name))
+        desired = {it.attribute: from_value(it.value) for it in twin.desired}
+        return desired | {it.attribute: from_value(it.value) for it in twin.reported}
+
+    async def kill_leader(self) -> None:
+        """Kills the node that runs the service, in the cluster of `kvarter dev`, which starts it again."""
+        status: cluster_admin_pb2.ClusterStatus = await self._client.call(
+            lambda node: cluster_admin_pb2_grpc.ClusterAdminStub(node).GetClusterStatus, cluster_admin_pb2.GetClusterStatusRequest(), is_repeatable=True
+        )
+        leader = next(shard.leader for shard in status.shards if shard.shard == self._shard)
+        os.kill(_process_of(leader), signal.SIGKILL)
+        print(f"node {leader} was killed", file=sys.stderr)
+
     async def _service_has_seen_all(self) -> None:
         request = service_pb2.GetServiceStateRequest(name=self._service)
         async with asyncio.timeout(STEP_MAX_S):
@@ -118,6 +140,11 @@ class District:
 
     def _full(self, name: str) -> str:
         return f"{self.name}/devices/{name}"
+
+
+def _process_of(node: int) -> int:
+    fleet = Path(os.environ.get("KVARTER_PROFILE", ".kvarter/dev/client.toml")).with_name("fleet.json")
+    return next(int(process["pid"]) for process in json.loads(fleet.read_text()) if process["id"] == node)
 
 
 async def register(client: Client, devices: list[twin_pb2.Device]) -> None:
