@@ -27,7 +27,9 @@ const TRAVEL_H: i64 = 2;
 /// Share of their flow that the pumps are planned with.
 const FLOW_USED: f64 = 0.9;
 /// Added to the supply; a request is a degree that the coldest customer has less than its reserve.
-const MARGIN: Trim = Trim { fall: 0.05, rise: 0.4, rise_max: 1.0, range: (-3.0, 10.0) };
+const MARGIN: Trim = Trim { fall: 0.02, rise: 0.15, rise_max: 1.0, range: (-3.0, 10.0) };
+/// Bypasses keep a flow up at which water loses no more. Assumed.
+const LOSS_MAX_K: f64 = 12.0;
 const RESERVE_K: f64 = 0.5;
 /// The coldest of so many customers is left out: its meter or its service pipe may be at fault.
 const IGNORED_EVERY: usize = 100;
@@ -71,14 +73,24 @@ impl Service for DistrictHeating {
 
     fn tick(&mut self, district: &mut District<'_, Installation>) {
         let Some(plant) = district.devices(PLANT).next() else { return };
-        let wanted_c = self.lowest_supply_c(district, plant).unwrap_or_else(|| {
+        let before_c = district.wished(plant, SETPOINT).or(plant.number(SETPOINT));
+        let by_customers_c = coldest_c(district).and_then(|coldest_c| {
+            self.lowest_supply_c(district, plant, coldest_c).or_else(|| {
+                district.fall_back(plant, "is silent, so its supply only rises when customers ask");
+                Some(
+                    before_c?
+                        + MARGIN.step(0.0, district.setting("customerTemperature")? + 2.0 * RESERVE_K - coldest_c),
+                )
+            })
+        });
+        let wanted_c = by_customers_c.unwrap_or_else(|| {
             let outdoor_c =
                 mean(district.devices("weather").filter_map(|it| district.recent(it, "temperature", 6.0 * HOUR_S)));
             let how = if outdoor_c.is_some() { "follows a heat curve" } else { "runs as in frost" };
-            district.fall_back(plant, &format!("{how}, since it or its customers are silent"));
+            district.fall_back(plant, &format!("{how}, since its customers are silent"));
             district.setting("fallbackTemperature").unwrap_or_default() - outdoor_c.unwrap_or(-10.0).min(0.0)
         });
-        if let Some(before_c) = plant.number(SETPOINT) {
+        if let Some(before_c) = before_c {
             let setpoint_c = ((wanted_c * 4.0).ceil() / 4.0).clamp(before_c - 1.0, before_c + 1.0).clamp(60.0, 95.0);
             district.wish_for(plant, SETPOINT, &Value::Number(setpoint_c), HOLD);
         }
@@ -88,16 +100,16 @@ impl Service for DistrictHeating {
 }
 
 impl DistrictHeating {
-    fn lowest_supply_c(&mut self, district: &District<'_, Installation>, plant: Device<'_>) -> Option<f64> {
+    fn lowest_supply_c(
+        &mut self,
+        district: &District<'_, Installation>,
+        plant: Device<'_>,
+        coldest_c: f64,
+    ) -> Option<f64> {
         let [supply_c, return_c, flow, power_kw] =
             [SUPPLY, RETURN, "flow", "power"].map(|it| district.recent(plant, it, RECENT_S));
         let (supply_c, return_c, flow, power_kw) =
             (supply_c?, return_c?, flow.filter(|it| *it > 0.0)?, power_kw?.max(1e-3));
-        // Water that stands still cools, whatever the plant does.
-        let drawing = district.devices(METER).filter(|meter| meter.number("flow") != Some(0.0));
-        let mut forwards_c: Vec<f64> = drawing.filter_map(|meter| district.recent(meter, FORWARD, RECENT_S)).collect();
-        forwards_c.sort_by(f64::total_cmp);
-        let coldest_c = *forwards_c.get(forwards_c.len() / IGNORED_EVERY)?;
         let (hour, promised_c) = (district.local_hour(), district.setting("customerTemperature")?);
         self.loss.observe((supply_c - coldest_c) * flow / 4.0, 0.25);
         self.power_kw.observe(hour, power_kw, 0.25);
@@ -108,10 +120,20 @@ impl DistrictHeating {
                 .number("flowMax")
                 .filter(|most| *most > 0.0)
                 .map(|most| return_c + change * power_kw / WATER_KWH / (FLOW_USED * most));
-            (promised_c + (self.loss.mean / (flow * change)).min(20.0) + self.margin_k).max(for_pumps_c.unwrap_or(0.0))
+            (promised_c + (self.loss.mean / (flow * change)).min(LOSS_MAX_K) + self.margin_k)
+                .max(for_pumps_c.unwrap_or(0.0))
         };
         (hour..=hour + TRAVEL_H).map(needed_c).reduce(f64::max)
     }
+}
+
+/// What the worst-placed customer gets.
+fn coldest_c(district: &District<'_, Installation>) -> Option<f64> {
+    // Water that stands still cools, whatever the plant does.
+    let drawing = district.devices(METER).filter(|meter| meter.number("flow") != Some(0.0));
+    let mut forwards_c: Vec<f64> = drawing.filter_map(|meter| district.recent(meter, FORWARD, RECENT_S)).collect();
+    forwards_c.sort_by(f64::total_cmp);
+    forwards_c.get(forwards_c.len() / IGNORED_EVERY).copied()
 }
 
 /// The cheapest first. Each heats the water on from where those before have left it, as far as it can.

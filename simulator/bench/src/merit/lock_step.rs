@@ -8,15 +8,20 @@ use kvarter_simulator::{
 };
 use tokio::time::Instant;
 
-use super::{LANES, MeritError, NEWS_INTERVAL, PATIENCE, end, mode, set};
+use super::{LANES, MeritError, NEWS_INTERVAL, PATIENCE, end, mode, service_of, set};
 use crate::compare::Tell;
 
-/// Services whose periods pass quickly answer within this real time. A later answer takes effect one step later.
-const QUIET: Duration = Duration::from_millis(50);
+/// A service takes no step while all its devices are silent.
+const STEP_MAX: Duration = Duration::from_millis(500);
+/// Devices get what a step has decided within this real time.
+const QUIET: Duration = Duration::from_millis(25);
 
 pub(super) struct LockStep<'a, T> {
     client: &'a Client,
     play: Steps,
+    /// The service that the play waits for, and its districts.
+    service: &'static str,
+    districts: Vec<String>,
     at: Timestamp,
     tell: &'a mut T,
     told: Instant,
@@ -34,7 +39,8 @@ pub(super) fn town(
 }
 
 impl<'a, T: Tell> LockStep<'a, T> {
-    /// Makes the services automatic, each in the districts that have devices of its kind.
+    /// Makes the services automatic, each in the districts that have devices of its kind. The first one has the
+    /// shortest period.
     pub(super) async fn begin(
         client: &'a Client,
         world: World,
@@ -43,21 +49,32 @@ impl<'a, T: Tell> LockStep<'a, T> {
     ) -> Result<Self, MeritError> {
         let (at, options) = (world.start(), PlayOptions { speed: Speed::Max, gateways: LANES, patience: PATIENCE });
         let play = Box::pin(Player::prepare(client, world, options)).await?.in_steps();
-        for (service, kind) in services {
-            let mut districts = play.world().district_names();
+        let mut districts = Vec::new();
+        for (service, kind) in services.iter().rev() {
+            districts = play.world().district_names();
             districts.retain(|district| {
                 play.world().devices().any(|it| it.kind == *kind && it.name.split('/').nth(1) == Some(district))
             });
             set(client, service, &districts, &[mode("automatic")]).await?;
         }
-        Ok(Self { client, play, at, tell, told: Instant::now() })
+        Ok(Self { client, play, service: services[0].0, districts, at, tell, told: Instant::now() })
     }
 
     /// Plays on in steps, after each of which devices get what the services have decided.
     pub(super) async fn play(&mut self, until: Timestamp, step: SignedDuration) -> Result<&mut World, MeritError> {
         while self.at < until {
             self.at = until.min(self.at + step);
+            let before = self.step_times().await?;
             self.play.go_on(self.at).await?;
+            let give_up = Instant::now() + STEP_MAX;
+            loop {
+                self.play.quiet(QUIET / 2).await?;
+                if self.step_times().await?.iter().zip(&before).all(|(now, before)| now != before)
+                    || Instant::now() > give_up
+                {
+                    break;
+                }
+            }
             self.play.quiet(QUIET).await?;
             if self.told.elapsed() >= NEWS_INTERVAL {
                 self.told = Instant::now();
@@ -65,6 +82,14 @@ impl<'a, T: Tell> LockStep<'a, T> {
             }
         }
         Ok(self.play.world_mut())
+    }
+
+    async fn step_times(&self) -> Result<Vec<Option<v1::ServiceActivity>>, MeritError> {
+        let mut times = Vec::new();
+        for district in &self.districts {
+            times.push(service_of(self.client, district, self.service).await?.activity);
+        }
+        Ok(times)
     }
 
     /// All twins of a kind in the town.

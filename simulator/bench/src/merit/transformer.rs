@@ -12,6 +12,8 @@ use super::{DAY, Figure, Merit, MeritError, city};
 use crate::compare::Tell;
 
 const MINUTE: SignedDuration = SignedDuration::from_mins(1);
+/// With 48 chargers, 24 buildings and 6 batteries.
+const DEVICES: u32 = 2_900;
 
 /// What to play: the options of the command line.
 #[derive(Clone, Debug, PartialEq, Args)]
@@ -19,7 +21,7 @@ pub struct TransformerPlan {
     /// Seed of the town: the same seed builds the same town
     #[arg(long, default_value_t = 11)]
     pub seed: u64,
-    /// Days of winter to judge from a Monday on, after 14 in which the services learn
+    /// Days of winter to judge from a Monday on, after eight in which the services learn
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(i32).range(1..=31))]
     pub days: i32,
     /// Let devices lose reports and fall silent for hours, as measured ones do
@@ -31,16 +33,17 @@ impl TransformerPlan {
     /// Plays the days into the cluster of `client`.
     pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
         let (mut options, from) = (city(Preset::Village, self.seed), midnight(date(2025, 2, 3)));
+        options.devices = Some(DEVICES);
         if !self.faults {
             options.dials = Dials::default();
         }
         let (kinds, until) =
             (&[Transformer, Battery, Solar, EvCharger, Building, Weather, ElectricityPrice], from + DAY * self.days);
-        let mut alone = town(&options, kinds, from - DAY * 14, [from, until]);
+        let mut alone = town(&options, kinds, from - DAY * 8, [from, until]);
         let services = [("grid", Transformer), ("buildings", Building), ("charging", EvCharger)];
         let mut steps = LockStep::begin(client, alone.clone(), &services, tell).await?;
-        steps.play(from - DAY * 7, MINUTE * 120).await?;
-        steps.play(from - DAY / 2, MINUTE * 30).await?;
+        steps.play(from - DAY, MINUTE * 60).await?;
+        steps.play(from - DAY / 2, MINUTE * 15).await?;
         steps.play(from - MINUTE * 30, MINUTE * 5).await?;
         steps.play(from, MINUTE).await?.take_utility_figures();
         let with = steps.play(until, MINUTE).await?.take_utility_figures();
@@ -59,6 +62,7 @@ impl TransformerPlan {
                 Figure::of("overload", "min", &[without, with], |sum| sum.overloaded_min.into()),
                 Figure::of("highest load", "%", &[without, with], |sum| 100.0 * sum.loading_max),
                 Figure::of("delivered of what cars wanted", "%", &cars, |cars| 100.0 * cars.got_kwh / cars.wanted_kwh),
+                Figure::of("delivered", "kWh", &cars, |cars| cars.got_kwh),
                 Figure::of(DISCOMFORT, "%", &[without, with], discomfort),
             ],
             plots: Vec::new(),
