@@ -30,6 +30,8 @@ const LATER_DETOUR_M: f64 = 400.0;
 const PRIZE_MIN_M: f64 = 60.0;
 /// For bins that do not report theirs, litres.
 const USUAL_CAPACITY: f64 = 240.0;
+/// A truck that has finished gets another tour if so many urgent bins are on none.
+const LEFT_MAX: usize = 10;
 /// Bounds the stored state.
 const EMPTIED_MAX: usize = 4_500;
 
@@ -40,7 +42,7 @@ pub(crate) struct Waste {
     /// When crews emptied the bins whose sensors have not shown it yet: seconds since 1970, by a hash of the name.
     #[prost(btree_map = "fixed32, float", tag = "2")]
     emptied_s: BTreeMap<u32, f32>,
-    /// How often a truck has finished while full bins were left.
+    /// How often a truck has finished while too many bins were left.
     #[prost(uint64, tag = "3")]
     further_tours: u64,
 }
@@ -81,11 +83,11 @@ impl CityService for Waste {
         let days_max = city.setting("daysMax").unwrap_or(f64::INFINITY);
         let bins: Vec<Bin<'_>> = city.twins(BIN).map(|bin| self.judge(bin, (now_s, next_s), days_max)).collect();
         let errands = errands(city, &roster, &bins);
-        // A truck that has finished gets another tour if full bins are left.
         if roster.crews.iter().any(|crew| crew.is_idle() && !crew.just_served.is_empty()) {
             let planned = roster.planned();
-            self.further_tours +=
-                u64::from(bins.iter().any(|bin| bin.level >= 1.0 && !planned.contains_key(bin.twin.name())));
+            let is_left =
+                |bin: &&Bin<'_>| bin.urgency > 0.9 && bin.level > 0.5 && !planned.contains_key(bin.twin.name());
+            self.further_tours += u64::from(bins.iter().filter(is_left).count() >= LEFT_MAX);
         }
         let known = bins.iter().filter(|bin| bin.twin.observed_s("fillingLevel").is_some()).count();
         let occasion = (bins.len(), known, self.further_tours, (now_s / DAY_S).floor().to_bits());

@@ -8,11 +8,11 @@ use kvarter_simulator::{
 };
 use tokio::time::Instant;
 
-use super::{LANES, MeritError, NEWS_INTERVAL, PATIENCE, end, mode, service_of, set};
+use super::{MeritError, NEWS_INTERVAL, PATIENCE, end, mode, service_of, set};
 use crate::compare::Tell;
 
 /// A service takes no step while all its devices are silent.
-const STEP_MAX: Duration = Duration::from_millis(500);
+const STEP_MAX: Duration = Duration::from_millis(300);
 /// Devices get what a step has decided within this real time.
 const QUIET: Duration = Duration::from_millis(25);
 
@@ -47,7 +47,7 @@ impl<'a, T: Tell> LockStep<'a, T> {
         services: &[(&'static str, SimulatedKind)],
         tell: &'a mut T,
     ) -> Result<Self, MeritError> {
-        let (at, options) = (world.start(), PlayOptions { speed: Speed::Max, gateways: LANES, patience: PATIENCE });
+        let (at, options) = (world.start(), PlayOptions { speed: Speed::Max, gateways: 1, patience: PATIENCE });
         let play = Box::pin(Player::prepare(client, world, options)).await?.in_steps();
         let mut districts = Vec::new();
         for (service, kind) in services.iter().rev() {
@@ -65,7 +65,8 @@ impl<'a, T: Tell> LockStep<'a, T> {
         while self.at < until {
             self.at = until.min(self.at + step);
             let before = self.step_times().await?;
-            self.play.go_on(self.at).await?;
+            // What devices answer must not begin the next period.
+            self.play.go_on(self.at - step / 20).await?;
             let give_up = Instant::now() + STEP_MAX;
             loop {
                 self.play.quiet(QUIET / 2).await?;

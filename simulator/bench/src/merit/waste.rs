@@ -120,7 +120,7 @@ impl WastePlan {
     }
 
     /// Each bin gets the longest interval in which it stays below `level` on average. Bins with the same interval are
-    /// emptied on the same days, which is shortest.
+    /// emptied on the same days.
     fn fixed_rounds(&self, mut world: World, bins: &[SimulatedBin], intervals: &[u32], level: f64) -> Score {
         let interval =
             |bin: &SimulatedBin| *intervals.iter().rfind(|days| bin.rate * f64::from(**days) <= level).unwrap_or(&1);
