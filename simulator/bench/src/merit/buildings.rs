@@ -29,7 +29,7 @@ pub struct BuildingsPlan {
 
 #[derive(Clone, Copy, Debug)]
 struct FixedHours {
-    /// Heating begins so many hours before the opening, and ends an hour before the closing.
+    /// Heating begins so many hours before the opening. In the last hour, rooms may cool as the service lets them.
     lead_h: i32,
     setback_c: f64,
     air_percent: f64,
@@ -47,9 +47,9 @@ impl BuildingsPlan {
         let learnt = steps.play(until, STEP).await?.take_utility_figures();
         steps.end().await?;
         let mut tried = Vec::new();
-        for lead_h in [1, 2, 3, 4, 6, 8] {
+        for lead_h in 1..=6 {
             tell.tell(&format!("fixed hours that begin {lead_h} h before the opening"));
-            for setback_c in [16.0, 18.0, 19.5] {
+            for setback_c in [16.0, 18.0] {
                 for air_percent in [60.0, 65.0, 70.0, 75.0, 80.0] {
                     let hours = FixedHours { lead_h, setback_c, air_percent };
                     tried.push((hours, hours.play(world.clone(), from, until)));
@@ -101,7 +101,7 @@ impl FixedHours {
                     Signal::BuildingTemperatureSetpoint,
                     if heats { COMFORT_C } else { self.setback_c },
                 );
-                let air_percent = if world.is_open(building, &coming[0]) { self.air_percent } else { 0.0 };
+                let air_percent = if is_open { self.air_percent } else { 0.0 };
                 world.set(building, Signal::BuildingAirFlow, air_percent);
             }
             world.drive(at + HOUR);
