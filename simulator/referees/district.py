@@ -34,7 +34,14 @@ class District:
     """Use it as `async with`. Its devices stay registered."""
 
     def __init__(
-        self, client: Client, service: str, kinds: Mapping[str, str], *, period: timedelta = MINUTE, labels: Mapping[str, Mapping[str, str]] | None = None, **settings: Plain
+        self,
+        client: Client,
+        service: str,
+        kinds: Mapping[str, str],
+        *,
+        period: timedelta = MINUTE,
+        labels: Mapping[str, Mapping[str, str]] | None = None,
+        **settings: Plain,
     ) -> None:
         """`kinds` and `labels` are those of the devices, by their names; `settings` those of the service.
 
@@ -48,7 +55,13 @@ class District:
         """Index in the shard's log of what was reported last."""
 
     async def __aenter__(self) -> Self:
-        await register(self._client, [twin_pb2.Device(name=self._full(it), kind=self._kinds[it], labels=self._labels.get(it)) for it in self._kinds])
+        await register(
+            self._client,
+            [
+                twin_pb2.Device(name=self._full(it), kind=self._kinds[it], labels=self._labels.get(it))
+                for it in self._kinds
+            ],
+        )
         async with AsyncExitStack() as stack:
             self._gateway = await stack.enter_async_context(Gateway(self._client, map(self._full, self._kinds)))
             self._feed = aiter(self._client.feed([self.name]))
@@ -118,7 +131,9 @@ class District:
     async def kill_leader(self) -> None:
         """Kills the node that runs the service, in the cluster of `kvarter dev`, which starts it again."""
         status: cluster_admin_pb2.ClusterStatus = await self._client.call(
-            lambda node: cluster_admin_pb2_grpc.ClusterAdminStub(node).GetClusterStatus, cluster_admin_pb2.GetClusterStatusRequest(), is_repeatable=True
+            lambda node: cluster_admin_pb2_grpc.ClusterAdminStub(node).GetClusterStatus,
+            cluster_admin_pb2.GetClusterStatusRequest(),
+            is_repeatable=True,
         )
         leader = next(shard.leader for shard in status.shards if shard.shard == self._shard)
         os.kill(_process_of(leader), signal.SIGKILL)

@@ -42,7 +42,9 @@ class Sewers:
         text = referee.packaged("pystorms", f"networks/{name}.inp").read_text(errors="replace")
         sections = dict(re.findall(r"^\[(\w+)\](.*?)(?=^\[|\Z)", re.sub(r";.*", "", text), re.M | re.S))
         rows = {name: [line.split() for line in body.splitlines() if line.strip()] for name, body in sections.items()}
-        sections["TIMESERIES"] = "\n".join(" ".join([*row[:-1], str(rain * float(row[-1]))]) for row in rows["TIMESERIES"])
+        sections["TIMESERIES"] = "\n".join(
+            " ".join([*row[:-1], str(rain * float(row[-1]))]) for row in rows["TIMESERIES"]
+        )
         file = Path(folder, "network.inp")
         file.write_text("".join(f"[{name}]\n{body}\n" for name, body in sections.items()))
         module = import_module(f"pystorms.scenarios.{name}")
@@ -77,14 +79,20 @@ class Sewers:
             lasted_s = self.now_s - before_s
             flooded = sum(rates[-1] for rates in log["flooding"].values())
             self.score.flooded += lasted_s * flooded
-            self.score.lost_elsewhere += lasted_s * sum(it.flooding for name, it in self._nodes.items() if name not in log["flooding"])
+            self.score.lost_elsewhere += lasted_s * sum(
+                it.flooding for name, it in self._nodes.items() if name not in log["flooding"]
+            )
             self.score.penalty += log["performance_measure"][-1]
             if self._limit:
                 self.score.over_limit += lasted_s * sum(max(it[-1] - self._limit, 0) for it in log["flow"].values())
         return self.score
 
     def readings(self, basin: str) -> Values:
-        seen = {"volume": self._nodes[basin].volume, "capacity": self.capacities[basin], "outflow": 3600 * abs(self._outlets[basin].flow)}
+        seen = {
+            "volume": self._nodes[basin].volume,
+            "capacity": self.capacities[basin],
+            "outflow": 3600 * abs(self._outlets[basin].flow),
+        }
         seen |= {"outflowMax": 3600 * self._limit} if self._limit else {}
         gate = {"opening": self.openings[basin]} if basin in self.openings else {}
         return {name: value * self._unit_m3 for name, value in seen.items()} | gate
@@ -124,7 +132,10 @@ def main() -> None:
     parser.add_argument("--rain", type=float, default=1.0, help="so many times the scenario's rain (1)")
     options = parser.parse_args()
     with ProcessPoolExecutor(2, max_tasks_per_child=1) as pool:
-        runs = {way: pool.submit(play, way, options.network, options.rain, kills=options.kill) for way in ("open gates", "kvarter")}
+        runs = {
+            way: pool.submit(play, way, options.network, options.rain, kills=options.kill)
+            for way in ("open gates", "kvarter")
+        }
         referee.show({way: [run.result()] for way, run in runs.items()}, as_json=options.json)
 
 

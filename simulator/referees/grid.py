@@ -34,12 +34,17 @@ class Homes:
         sys.modules["torch"] = sys.modules["torch.nn"] = MagicMock(Tensor=MagicMock, nn=MagicMock(Module=object))
         from citylearn.citylearn import CityLearnEnv
 
-        self._env = CityLearnEnv(f"citylearn_challenge_2022_phase_{phase}", central_agent=False, simulation_end_time_step=24 * days - 1)
+        self._env = CityLearnEnv(
+            f"citylearn_challenge_2022_phase_{phase}", central_agent=False, simulation_end_time_step=24 * days - 1
+        )
         self._env.reset()
         homes = self._env.buildings
         self.hours = range(1, 24 * days)
         self.batteries = [home.electrical_storage for home in homes]
-        self.loads_kw = [it.energy_simulation.non_shiftable_load - it.pv.get_generation(it.energy_simulation.solar_generation) for it in homes]
+        self.loads_kw = [
+            it.energy_simulation.non_shiftable_load - it.pv.get_generation(it.energy_simulation.solar_generation)
+            for it in homes
+        ]
         self.prices = [round(1e3 * float(price)) for price in homes[0].pricing.electricity_pricing]
         self.co2 = 1e3 * homes[0].carbon_intensity.carbon_intensity
         self.given_kw = [0.0] * len(homes)
@@ -54,14 +59,21 @@ class Homes:
         drawn_kw = [loads[hour] - given for loads, given in zip(self.loads_kw, self.given_kw, strict=True)]
         for home, battery in enumerate(self.batteries):
             seen[f"meter-{home}"] = {"totalActivePower": 1e3 * drawn_kw[home]}
-            seen[f"battery-{home}"] = {"activePower": self.given_kw[home], "stateOfCharge": 100 * battery.soc[hour - 1], "capacity": battery.capacity, "powerRating": battery.nominal_power}
+            seen[f"battery-{home}"] = {
+                "activePower": self.given_kw[home],
+                "stateOfCharge": 100 * battery.soc[hour - 1],
+                "capacity": battery.capacity,
+                "powerRating": battery.nominal_power,
+            }
         coming = json.dumps(self.prices[hour + 1 : hour + 24])
         seen["market"] = {"price": self.prices[hour], "comingPrices": coming, "co2Intensity": self.co2[hour]}
         return seen | {"transformer": {"activePower": sum(drawn_kw), "powerRating": 100}}
 
     def score(self) -> Score:
         figures = self._env.evaluate().query("level == 'district'").set_index("cost_function").value
-        return Score(*(100 * float(figures[it]) for it in ("cost_total", "carbon_emissions_total", "daily_peak_average")))
+        return Score(
+            *(100 * float(figures[it]) for it in ("cost_total", "carbon_emissions_total", "daily_peak_average"))
+        )
 
 
 def own_sun(homes: Homes) -> Score:

@@ -45,7 +45,12 @@ class Week:
     def __init__(self, seed: int, number: int) -> None:
         random, model = np.random.default_rng([seed, number]), wntr.network.WaterNetworkModel(str(FILE))
         times = model.options.time
-        times.duration, times.hydraulic_timestep, times.report_timestep, times.pattern_timestep = HOURS * 3600, 900, 900, 900
+        times.duration, times.hydraulic_timestep, times.report_timestep, times.pattern_timestep = (
+            HOURS * 3600,
+            900,
+            900,
+            900,
+        )
         for _, pattern in model.patterns():
             quarters = np.resize(pattern.multipliers, (4 * HOURS, 3)).mean(axis=1)
             pattern.multipliers = random.normal(quarters, 0.03 * abs(quarters))
@@ -121,7 +126,10 @@ async def kvarter(weeks: list[Week], *, kills: bool) -> Score:
         await district.tell(START - HOUR, described)
         for first in referee.progress(range(0, len(weeks) * HOURS, LOOK_H)):
             number, hours = first // HOURS, range(first, first + LOOK_H)
-            seen = [{device: {name: values[hour % HOURS]} for (device, name), values in weeks[number].hours.items()} for hour in hours]
+            seen = [
+                {device: {name: values[hour % HOURS]} for (device, name), values in weeks[number].hours.items()}
+                for hour in hours
+            ]
             await asyncio.gather(*(district.tell(START + HOUR * it, seen[it - first]) for it in hours))
             await district.report(START + HOUR * hours.stop, {"pipe-0": described["pipe-0"]})
             if kills and (SOUND_WEEKS + 1) * HOURS + weeks[SOUND_WEEKS + 1].leak_h in hours:

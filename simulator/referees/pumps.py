@@ -50,7 +50,11 @@ class Works:
         self._epanet = epanet = ENepanet()
         epanet.ENopen(FILE, "report", "")
         self.steps, self._days, self.score = range((days + 1) * DAY_STEPS), days, Score()
-        for parameter, seconds in ((EN.DURATION, len(self.steps) * STEP_S), (EN.HYDSTEP, STEP_S), (EN.REPORTSTEP, STEP_S)):
+        for parameter, seconds in (
+            (EN.DURATION, len(self.steps) * STEP_S),
+            (EN.HYDSTEP, STEP_S),
+            (EN.REPORTSTEP, STEP_S),
+        ):
             epanet.ENsettimeparam(parameter, seconds)
         for _ in range(0 if has_switches else epanet.ENgetcount(EN.CONTROLCOUNT)):
             epanet.ENdeletecontrol(1)
@@ -76,7 +80,11 @@ class Works:
         score.level_change -= mean(map(self.level, self.model.tank_name_list))
         while left_s > 0:
             epanet.ENrunH()
-            now = {(pump, it): epanet.ENgetlinkvalue(epanet.ENgetlinkindex(pump), it) for pump in PUMPS for it in (EN.FLOW, EN.ENERGY)}
+            now = {
+                (pump, it): epanet.ENgetlinkvalue(epanet.ENgetlinkindex(pump), it)
+                for pump in PUMPS
+                for it in (EN.FLOW, EN.ENERGY)
+            }
             low = sum(self._pressure(name) < 0 for name, node in self.model.junctions() if node.base_demand)
             lasted_s = epanet.ENnextH()
             left_s -= lasted_s or STEP_S
@@ -95,7 +103,10 @@ class Works:
             flow = 0 if pump == BOOSTER else 3.6 * self.means[pump, EN.FLOW]
             seen[name] = {"running": self.running[pump], "flow": flow, "activePower": self.means[pump, EN.ENERGY]}
             # The readings are of the step before.
-            seen[f"tariff-{name}"] = {"price": self.prices(pump, step)[0], "comingPrices": json.dumps(self.prices(pump, step - 1)[1:])}
+            seen[f"tariff-{name}"] = {
+                "price": self.prices(pump, step)[0],
+                "comingPrices": json.dumps(self.prices(pump, step - 1)[1:]),
+            }
         for tank, level_min in LEVELS_MIN.items():
             capacity = self.model.get_node(tank).get_volume(self.model.get_node(tank).max_level)
             seen[tank.lower()] = {"level": self.level(tank), "capacity": capacity, "levelMin": level_min}
@@ -146,7 +157,9 @@ def main() -> None:
         with chdir(folder):
             works = [Works(options.days, has_switches=True), Works(options.days), Works(options.days)]
         own = asyncio.run(kvarter(works[2], kills=options.kill))
-        referee.show({"switches": [switches(works[0])], "tariff": [tariff(works[1])], "kvarter": [own]}, as_json=options.json)
+        referee.show(
+            {"switches": [switches(works[0])], "tariff": [tariff(works[1])], "kvarter": [own]}, as_json=options.json
+        )
 
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@ from district import LOOK_PAUSE_S, STEP_MAX_S, register, stored
 from pyvrp import Model
 from pyvrp.stop import MaxRuntime
 
-from kvarter import KvarterError, Client, Gateway, from_value
+from kvarter import Client, Gateway, KvarterError, from_value
 from kvarter.v1 import twin_pb2, twin_pb2_grpc, value_pb2
 
 SERVICE = "city/waste"
@@ -84,7 +84,9 @@ async def kvarter(town: Town, client: Client) -> Score:
     for name, place in (bins | trucks).items():
         latitude, longitude = town.degrees(place)
         location = value_pb2.Point(latitude=latitude, longitude=longitude)
-        devices.append(twin_pb2.Device(name=name, kind="waste_container" if place else "fleet_vehicle", location=location))
+        devices.append(
+            twin_pb2.Device(name=name, kind="waste_container" if place else "fleet_vehicle", location=location)
+        )
     await register(client, devices)
     try:
         async with Gateway(client, bins | trucks) as gateway, asyncio.timeout(STEP_MAX_S):
@@ -92,7 +94,13 @@ async def kvarter(town: Town, client: Client) -> Score:
             await automate(client)
             began = time.monotonic()
             await stored(
-                gateway.report(truck, location=town.degrees(0), serviceProvided="garbageCollection", cargoVolumeCapacity=CAPACITY, serviceStatus="parked")
+                gateway.report(
+                    truck,
+                    location=town.degrees(0),
+                    serviceProvided="garbageCollection",
+                    cargoVolumeCapacity=CAPACITY,
+                    serviceStatus="parked",
+                )
                 for truck in trucks
             )
             way: list[int] = []

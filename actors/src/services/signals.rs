@@ -105,7 +105,6 @@ fn next_phase(now: Timestamp, signal: Device<'_>, junction: &Junction, lanes: &[
     if !is_seen || is_told { None } else { junction.choose(lanes) }
 }
 
-#[expect(clippy::cast_precision_loss, reason = "exact to a microsecond for 250 years")]
 fn items(value: ValueRef<'_>) -> Vec<serde_json::Value> {
     match value {
         ValueRef::Text(text) => serde_json::from_str(text).unwrap_or_default(),

@@ -96,11 +96,9 @@ impl FixedHours {
             let coming: Vec<LocalTime> = (0..=self.lead_h).map(|hours| LocalTime::of(at + HOUR * hours)).collect();
             for &building in &buildings {
                 let heats = coming[1..].iter().any(|local| world.is_open(building, local));
-                world.set(
-                    building,
-                    Signal::BuildingTemperatureSetpoint,
-                    if heats { COMFORT_C } else { self.setback_c },
-                );
+                let is_open = world.is_open(building, &coming[0]);
+                let unheated_c = if is_open { COMFORT_C - 0.3 } else { self.setback_c };
+                world.set(building, Signal::BuildingTemperatureSetpoint, if heats { COMFORT_C } else { unheated_c });
                 let air_percent = if is_open { self.air_percent } else { 0.0 };
                 world.set(building, Signal::BuildingAirFlow, air_percent);
             }
