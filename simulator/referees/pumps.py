@@ -1,7 +1,7 @@
-"""EPANET plays against the service `water_supply`: the network of Richmond in Yorkshire, with seven pumps and six tanks.
+"""EPANET plays against the service `water_supply`: the network of Richmond, with seven pumps and six tanks.
 
-The network comes with EPyT, and EPANET with WNTR. The first day does not count. `switches` are the level switches of the
-network's file; `tariff` keeps the tanks at 93 to 98 % in cheap hours, and at 60 to 70 % in dear ones.
+The network comes with EPyT, and EPANET with WNTR. The first day does not count. `switches` are the level switches of
+the network's file; `tariff` keeps the tanks at 93 to 98 % in cheap hours, and at 60 to 70 % in dear ones.
 """
 
 import asyncio

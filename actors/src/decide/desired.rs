@@ -175,7 +175,8 @@ impl Decider<'_> {
                 .reported_attribute(wish.attribute)
                 .is_some_and(|reported| wish.is_met_by(reported.value.as_ref().fingerprint())),
         };
-        twin.open_commands().next().is_some() || twin.desired().any(|wish| wish.is_renewed() || !is_brought_about(wish))
+        twin.open_commands().next().is_some()
+            || twin.desired().any(|wish| twin.wanted(wish).is_some_and(Wish::is_renewed) || !is_brought_about(wish))
     }
 
     /// The twin's version, including this batch's readings.

@@ -30,7 +30,7 @@ const FLOW_USED: f64 = 0.9;
 const MARGIN: Trim = Trim { fall: 0.02, rise: 0.15, rise_max: 1.0, range: (-3.0, 10.0) };
 /// Bypasses keep a flow up at which water loses no more. Assumed.
 const LOSS_MAX_K: f64 = 12.0;
-const RESERVE_K: f64 = 0.5;
+const RESERVE_K: f64 = 0.8;
 /// The coldest of so many customers is left out: its meter or its service pipe may be at fault.
 const IGNORED_EVERY: usize = 100;
 
@@ -212,7 +212,7 @@ mod tests {
             let next_c = city.wished("plant", SETPOINT).unwrap();
             assert!((std::mem::replace(&mut supply_c, next_c) - next_c).abs() <= 1.0);
         }
-        assert!((67.0..68.5).contains(&supply_c), "{supply_c}");
+        assert!((67.0..69.0).contains(&supply_c), "{supply_c}");
         assert_eq!(["cooling-bad", "cooling-far"].map(|order| city.wish(order, "status").is_some()), [true, false]);
         city.after(120, &plant(supply_c));
         assert_eq!(city.wished("plant", SETPOINT), Some(supply_c + 1.0));

@@ -227,10 +227,10 @@ fn outlook_of(twin: TwinRef<'_>) -> PendingDeliveries {
         deadline_us: command.deadline_us,
         traceparent: command.traceparent.clone(),
     });
-    let desired = twin.to_deliver().map(|wish| message::DesiredAttribute {
+    let desired = twin.to_deliver().map(|(wish, until_us)| message::DesiredAttribute {
         attribute: wish.attribute.to_message(),
         value: Some(wish.value.to_message()),
-        until_us: wish.until_us.unwrap_or_default(),
+        until_us: until_us.unwrap_or_default(),
         ..Default::default()
     });
     PendingDeliveries {

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use kvarter_conventions::Point;
 
+use crate::state::wishes::Bound;
 use crate::state::wishes::Wish;
 use crate::state::{ShardState, Stream, commands, page, recent, twins};
 use crate::value::Value;
-use crate::{AttributeNumber, Class, Description, DeviceNumber, StreamId, message};
+use crate::{AttributeNumber, Class, Description, DeviceNumber, Priority, StreamId, message};
 
 /// A device that is not retired.
 #[derive(Clone, Copy)]
@@ -125,8 +126,19 @@ impl<'a> TwinRef<'a> {
     }
 
     /// Desired values in force that the device must be sent: it does not report them, or it must know their new end.
-    pub(crate) fn to_deliver(self) -> impl Iterator<Item = &'a Wish> {
-        self.desired().filter(move |wish| wish.is_renewed() || !self.reports(wish))
+    /// Each comes with the time at which the device is to return to its own plan.
+    pub(crate) fn to_deliver(self) -> impl Iterator<Item = (&'a Wish, Option<i64>)> {
+        self.desired().filter_map(move |wish| {
+            let wanted = self.wanted(wish);
+            (wanted.is_some_and(Wish::is_renewed) || !self.reports(wish))
+                .then_some((wish, wanted.and_then(|it| it.until_us)))
+        })
+    }
+
+    /// A value in force, or the one that it limits. The end of a limit only says when the next change may come.
+    pub(crate) fn wanted(self, in_force: &Wish) -> Option<&'a Wish> {
+        let is_wanted = |wish: &&Wish| wish.bound == Bound::Exact && wish.priority != Priority::Limit;
+        self.wishes().iter().filter(is_wanted).find(|wish| wish.attribute == in_force.attribute)
     }
 
     fn reports(self, wish: &Wish) -> bool {

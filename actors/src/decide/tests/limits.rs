@@ -47,6 +47,23 @@ fn course(shard: &mut Shard, name: &str, seconds: &[i64]) -> Vec<Option<f64>> {
 }
 
 #[test]
+fn a_device_is_told_the_end_of_the_wanted_value_and_not_that_of_a_limit() {
+    for for_ms in [0, 3_600_000] {
+        let mut shard = shard();
+        shard.ask(set("a/pump", "speed", ValueRef::Number(0.0), Priority::Service));
+        let Request::PatchDesired(patch) = set("a/pump", "speed", ValueRef::Number(100.0), Priority::Operator) else {
+            panic!("no patch")
+        };
+        shard.ask(Request::PatchDesired(message::PatchDesired { for_ms, ..patch }));
+        let (wish, until_us) = shard.state.device_named("a/pump").unwrap().to_deliver().next().unwrap();
+        assert_eq!(
+            (wish.priority, until_us),
+            (Priority::Limit, (for_ms > 0).then_some(shard.now.0 + 3_600 * SECOND_US))
+        );
+    }
+}
+
+#[test]
 fn a_large_change_takes_effect_in_steps() {
     let mut shard = shard();
     shard.ask(set("a/pump", "speed", ValueRef::Number(0.0), Priority::Service));
