@@ -53,7 +53,8 @@ class Sewers:
         simulation = self._scenario.env.sim
         self._nodes = {node.nodeid: node for node in Nodes(simulation)}
         self._outlets = {link.inlet_node: link for link in Links(simulation)}
-        self._unit_m3, self._limit = (CUBIC_FOOT_M3, LIMIT_CFS) if name == "gamma" else (1.0, None)
+        self._unit_m3 = CUBIC_FOOT_M3 if name == "gamma" else 1.0
+        self._limit = LIMIT_CFS if name == "gamma" else None
         self.capacities = {}
         for basin, _, depth, _, _, curve, *_ in rows["STORAGE"]:
             depths, areas = np.array([row[-2:] for row in rows["CURVES"] if row[0] == curve], float).T

@@ -160,8 +160,7 @@ fn car<'a>(district: &District<'a, Plugged>, charger: Device<'a>) -> Option<Car<
     let is_hungry = ["EVConnected", "Charging", "SuspendedEVSE"].map(ValueRef::Text).contains(&state);
     let needed_kwh = charger.number("energyNeeded").unwrap_or(if is_hungry { UNKNOWN_CAR_KWH } else { 0.0 });
     let needed_h = 1_000.0 * needed_kwh / power_w;
-    #[expect(clippy::cast_precision_loss, reason = "microseconds of this century")]
-    let now_s = district.now.0 as f64 / 1e6;
+    let now_s = district.now_s();
     // Without a departure time the car may leave at any time.
     let stays_h = charger.number("departureTime").map_or(0.0, |departs_s| (departs_s - now_s) / 3_600.0);
     Some(Car { charger, most_w, power_w, needed_h, slack_h: stays_h - needed_h })

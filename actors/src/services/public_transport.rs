@@ -228,7 +228,7 @@ impl CityService for PublicTransport {
         for (figure, count) in
             [("arrivals", shown), ("buses", tours.len()), ("heldBuses", holds.len()), ("unknownTrips", unknown)]
         {
-            city.report(figure, Value::Integer(i64::try_from(count).unwrap_or(i64::MAX)));
+            city.report(figure, Value::count(count));
         }
         city.report("observedAt", Value::Number(f64::from(self.now_s)));
     }

@@ -1,5 +1,7 @@
 //! Forecasts how much of something comes in a span of time, such as waste into a bin or jobs into a neighbourhood.
 
+use std::collections::BTreeMap;
+
 use prost::Message;
 
 use crate::service::mean;
@@ -52,7 +54,7 @@ impl Rate {
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct DailyRates {
     #[prost(btree_map = "int64, message", tag = "1")]
-    hours: std::collections::BTreeMap<i64, Rate>,
+    hours: BTreeMap<i64, Rate>,
 }
 
 impl DailyRates {

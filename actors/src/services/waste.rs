@@ -12,7 +12,7 @@ use prost::Message;
 
 use super::bin_forecast::{BIN, SMOOTHED_S, USUAL_DEVIATION, USUAL_RATE};
 use super::dispatch::{Dispatcher, Errand, Errands, Roster, STREET, TOUR, VEHICLE, ZONE, stop_id};
-use crate::service::{CityService, CityTwin, DAY_S, HOUR_S, WholeCity, record_name};
+use crate::service::{CityService, CityTwin, DAY_S, HOUR_S, WholeCity, mean, record_name};
 use crate::value::Value;
 
 const ORDER: &str = "work_order";
@@ -25,7 +25,8 @@ const REACHED_S: f64 = 3.0 * HOUR_S;
 /// Error of a sensor, as a share of the volume. Assumed.
 const LEVEL_DEVIATION: f64 = 0.04;
 /// Emptying a full bin spares a later detour of about this length, so a truck takes well-filled bins on its way.
-const LATER_DETOUR_M: f64 = 400.0;
+/// Where bins fill more slowly than is usual, tours have fewer of them, and detours are up to so long. Tuned.
+const LATER_DETOUR_M: (f64, f64) = (400.0, 2_500.0);
 /// A bin that is worth less is not worth the crew's time.
 const PRIZE_MIN_M: f64 = 60.0;
 /// For bins that do not report theirs, litres.
@@ -148,11 +149,13 @@ impl Waste {
 fn errands<'a>(city: &WholeCity<'_>, roster: &Roster<'_>, bins: &[Bin<'a>]) -> Errands<'a> {
     let [overflow_km, stand_s] = ["overflowDistance", "stopTime"].map(|name| city.setting(name).unwrap_or_default());
     let planned = roster.planned();
+    let slowness = USUAL_RATE / mean(bins.iter().map(|bin| bin.rate)).unwrap_or(USUAL_RATE);
+    let later_m = (LATER_DETOUR_M.0 * slowness.powi(2)).clamp(LATER_DETOUR_M.0, LATER_DETOUR_M.1);
     let errand = |bin: &Bin<'a>| {
         let (name, place) = (bin.twin.name(), bin.twin.location()?);
         // A bin that stays full becomes worth any way in the end.
-        let prize_m = (overflow_km * 1e3 * bin.urgency + LATER_DETOUR_M * bin.level.min(1.0).powi(2))
-            * bin.level.max(1.0).powi(3);
+        let prize_m =
+            (overflow_km * 1e3 * bin.urgency + later_m * bin.level.min(1.0).powi(2)) * bin.level.max(1.0).powi(3);
         let id =
             planned.get(name).map_or_else(|| stop_id(&format!("empty {name} {}", roster.now_s)), |(stop, _)| stop.id);
         let load = (bin.level + bin.rate * REACHED_S / DAY_S).min(1.0)

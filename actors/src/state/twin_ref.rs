@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use kvarter_conventions::Point;
 
-use crate::state::wishes::Bound;
-use crate::state::wishes::Wish;
+use crate::state::wishes::{Bound, Wish};
 use crate::state::{ShardState, Stream, commands, page, recent, twins};
 use crate::value::Value;
 use crate::{AttributeNumber, Class, Description, DeviceNumber, Priority, StreamId, message};

@@ -7,7 +7,6 @@ use jiff::tz::TimeZone;
 use serde::de::DeserializeOwned;
 
 use crate::service::CityTwin;
-use crate::value::ValueRef;
 
 const DAY_S: i64 = 24 * 3_600;
 
@@ -106,7 +105,7 @@ impl Timetable {
 impl Pattern {
     /// With the id, start and block of each trip.
     fn read(record: CityTwin<'_>) -> Option<(Self, Vec<TripRow>)> {
-        if record.value("status").is_some_and(|status| status.as_ref() == ValueRef::Text("expired")) {
+        if record.is("status", "expired") {
             return None;
         }
         let pattern = Self {
@@ -168,10 +167,7 @@ pub(super) fn hash(text: &str) -> u32 {
 }
 
 fn text(record: CityTwin<'_>, attribute: &str) -> Option<String> {
-    match record.value(attribute)?.as_ref() {
-        ValueRef::Text(text) => Some(text.to_owned()),
-        _ => None,
-    }
+    Some(record.text(attribute)?.to_string())
 }
 
 fn list<T: DeserializeOwned>(record: CityTwin<'_>, attribute: &str) -> Option<T> {

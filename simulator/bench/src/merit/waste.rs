@@ -24,19 +24,19 @@ const LEARNING_DAYS: u32 = 8;
 const LOOKS: [i64; 6] = [355, 362, 450, 540, 660, 850];
 /// Sets of intervals in days that rounds may have. The last one is a multiple of all.
 const INTERVALS: [&[u32]; 2] = [&[1, 2, 4, 8], &[1, 2, 3, 4, 6, 12]];
-const BISECTIONS: usize = 7;
+const BISECTIONS: usize = 6;
 
 /// What to play: the options of the command line.
 #[derive(Clone, Debug, PartialEq, Args)]
 pub struct WastePlan {
     /// Devices that the whole city would have; one in 335 is a bin
-    #[arg(long, value_name = "N", default_value_t = 110_000, value_parser = clap::value_parser!(u32).range(500..))]
+    #[arg(long, value_name = "N", default_value_t = 60_000, value_parser = clap::value_parser!(u32).range(500..))]
     pub devices: u32,
     /// Seed of the city: the same seed builds the same city
     #[arg(long, default_value_t = 11)]
     pub seed: u64,
     /// Days to judge, after eight in which the service learns
-    #[arg(long, value_name = "N", default_value_t = 24, value_parser = clap::value_parser!(u32).range(1..=180))]
+    #[arg(long, value_name = "N", default_value_t = 12, value_parser = clap::value_parser!(u32).range(1..=180))]
     pub days: u32,
     /// Let bins fill as real ones did: a CSV file of emptyings (collected_local, site_id, fill_before_pct) or of readings
     /// (received_utc, node_eui, distance_reading)
@@ -51,6 +51,20 @@ struct Score {
     overflow_h: f64,
     worked_h: f64,
     emptyings: f64,
+}
+
+impl Score {
+    /// Between two, with overflows as near to these as can be. Rounds have whole days, so none has exactly as many.
+    fn towards(self, other: Self, overflow_h: f64) -> Self {
+        let share = ((overflow_h - self.overflow_h) / (other.overflow_h - self.overflow_h).max(1e-9)).clamp(0.0, 1.0);
+        let mixed = |of: fn(Self) -> f64| of(self) + share * (of(other) - of(self));
+        Self {
+            km: mixed(|it| it.km),
+            overflow_h: mixed(|it| it.overflow_h),
+            worked_h: mixed(|it| it.worked_h),
+            emptyings: mixed(|it| it.emptyings),
+        }
+    }
 }
 
 impl WastePlan {
@@ -80,12 +94,15 @@ impl WastePlan {
                 tokio::task::yield_now().await;
             }
             tried.sort_by(|one, other| one.0.total_cmp(&other.0));
-            // Of the two nearest, the one with more overflows.
-            tuned.extend(tried.iter().rfind(|(level, _)| *level <= high).map(|(_, score)| *score));
+            let more = tried.iter().rfind(|(level, _)| *level <= high).expect("levels were tried").1;
+            let fewer = tried.iter().find(|(level, _)| *level >= low).expect("levels were tried").1;
+            tuned.push([fewer.towards(more, planned.overflow_h), fewer, more]);
             plot =
                 plot.line(&format!("rounds of {intervals:?} days"), tried.iter().map(|(_, it)| (it.overflow_h, it.km)));
         }
-        let rounds = tuned.into_iter().min_by(|one, other| one.km.total_cmp(&other.km)).expect("rounds were tried");
+        let [equal, fewer, more] =
+            tuned.into_iter().min_by(|one, other| one[0].km.total_cmp(&other[0].km)).expect("rounds were tried");
+        let ways = [planned, equal, fewer, more];
         Ok(Merit {
             service: "waste",
             played: format!(
@@ -95,12 +112,12 @@ impl WastePlan {
                 world.vehicles().len(),
                 self.days
             ),
-            ways: vec!["planned", "fixed rounds"],
+            ways: vec!["planned", "fixed rounds, interpolated", "from", "to"],
             figures: vec![
-                Figure::of("distance", "km", &[planned, rounds], |score| score.km),
-                Figure::of("overflows of all bins", "h", &[planned, rounds], |score| score.overflow_h),
-                Figure::of("work of crews", "h", &[planned, rounds], |score| score.worked_h),
-                Figure::of("emptyings", "", &[planned, rounds], |score| score.emptyings),
+                Figure::of("distance", "km", &ways, |score| score.km),
+                Figure::of("overflows of all bins", "h", &ways, |score| score.overflow_h),
+                Figure::of("work of crews", "h", &ways, |score| score.worked_h),
+                Figure::of("emptyings", "", &ways, |score| score.emptyings),
             ],
             plots: vec![plot.line("planned", [(planned.overflow_h, planned.km)])],
         })

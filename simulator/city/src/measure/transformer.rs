@@ -21,7 +21,7 @@ pub(crate) fn load_kw(site: &Site<'_>) -> f64 {
 /// Assumed.
 pub(crate) fn rating_kw(site: &Site<'_>) -> f64 {
     let homes_kw = count(site, SimulatedKind::ElectricityMeter) * HOUSEHOLD_KW * 2.0;
-    (homes_kw + 0.038 * sum(site, Signal::BuildingPeopleCapacity) + count(site, SimulatedKind::EvCharger))
+    (homes_kw + 0.047 * sum(site, Signal::BuildingPeopleCapacity) + count(site, SimulatedKind::EvCharger))
         .max(10.0)
         .round()
 }
