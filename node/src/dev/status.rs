@@ -8,6 +8,10 @@ use kvarter_simulator::PlayStatus;
 
 use super::figures::ClusterFigures;
 
+/// Services are shown by turns, since a status that is taller than its terminal cannot be replaced.
+const PAGE_SERVICES: usize = 11;
+const PAGE_S: u64 = 8;
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Status {
     /// Since the program started.
@@ -81,7 +85,10 @@ impl Status {
                 grouped(cluster.commands_issued)
             ),
         );
-        for service in self.services() {
+        let services: Vec<String> = self.services().collect();
+        let page = usize::try_from(self.elapsed.as_secs() / PAGE_S).unwrap_or(0)
+            % services.len().div_ceil(PAGE_SERVICES).max(1);
+        for service in services.into_iter().skip(page * PAGE_SERVICES).take(PAGE_SERVICES) {
             row("service", service);
         }
         text
