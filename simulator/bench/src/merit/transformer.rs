@@ -61,8 +61,10 @@ impl TransformerPlan {
             figures: vec![
                 Figure::of("overload", "min", &[without, with], |sum| sum.overloaded_min.into()),
                 Figure::of("highest load", "%", &[without, with], |sum| 100.0 * sum.loading_max),
-                Figure::of("delivered of what cars wanted", "%", &cars, |cars| 100.0 * cars.got_kwh / cars.wanted_kwh),
-                Figure::of("delivered", "kWh", &cars, |cars| cars.got_kwh),
+                Figure::of("delivered to cars that stay long enough", "%", &cars, |cars| {
+                    100.0 * cars.got_of_possible_kwh / cars.possible_kwh
+                }),
+                Figure::of("delivered to all cars", "kWh", &cars, |cars| cars.got_kwh),
                 Figure::of(DISCOMFORT, "%", &[without, with], discomfort),
             ],
             plots: Vec::new(),

@@ -64,7 +64,7 @@ pub(crate) struct Session {
     /// Requested energy.
     pub(crate) energy_kwh: f64,
     /// Maximum power of the car in watts.
-    power_w: f64,
+    pub(crate) power_w: f64,
 }
 
 /// The state of one charger, carried from report to report.

@@ -29,6 +29,9 @@ pub struct ChargingFigures {
     pub cars: u64,
     pub wanted_kwh: f64,
     pub got_kwh: f64,
+    /// The same two for the cars whose stay is a quarter of an hour longer than they need.
+    pub possible_kwh: f64,
+    pub got_of_possible_kwh: f64,
     pub cars_let_down: u64,
 }
 
@@ -96,6 +99,12 @@ impl Watched {
             figures.cars += 1;
             figures.wanted_kwh += left.energy_kwh;
             figures.got_kwh += got_kwh;
+            let spare_h = left.leaves.duration_since(left.arrives).as_secs_f64() / 3_600.0
+                - 1_000.0 * left.energy_kwh / left.power_w.min(charger.rating_w);
+            if spare_h >= 0.25 {
+                figures.possible_kwh += left.energy_kwh;
+                figures.got_of_possible_kwh += got_kwh;
+            }
             figures.cars_let_down += u64::from(got_kwh < ENOUGH * left.energy_kwh);
         }
         self.car = car;
@@ -115,6 +124,8 @@ impl ChargingFigures {
             cars: self.cars + other.cars,
             wanted_kwh: self.wanted_kwh + other.wanted_kwh,
             got_kwh: self.got_kwh + other.got_kwh,
+            possible_kwh: self.possible_kwh + other.possible_kwh,
+            got_of_possible_kwh: self.got_of_possible_kwh + other.got_of_possible_kwh,
             cars_let_down: self.cars_let_down + other.cars_let_down,
         }
     }
