@@ -25,7 +25,7 @@ const CRATES: [Crate; 16] = [
     Crate {
         dir: "actors/routing",
         name: "kvarter-routing",
-        knows: &["kvarter-conventions", "kvarter-features"],
+        knows: &["kvarter-conventions"],
         never: &["tokio", "prost", "tonic"],
     },
     Crate { dir: "node/history", name: "kvarter-history", knows: &[], never: &["tokio", "prost", "tonic", "openraft"] },
@@ -198,8 +198,8 @@ fn a_library_is_built_once_whichever_crate_is_chosen() {
     // A library may have other features in build scripts, so both cases are checked.
     for edges in ["normal,dev", "normal,build,dev"] {
         let all = libraries(&root(), edges, &["--locked", "--workspace"]);
-        // Crates without dependencies on others are small, and are not built alone.
-        for one in CRATES.iter().filter(|one| !one.knows.is_empty()) {
+        // Crates that depend on no other, or only on the conventions, are small, and are not built alone.
+        for one in CRATES.iter().filter(|one| one.knows.iter().any(|name| *name != "kvarter-conventions")) {
             let chosen = libraries(&root(), edges, &["--locked", "--package", one.name]);
             let strange: Vec<_> = chosen.difference(&all).collect();
             assert!(

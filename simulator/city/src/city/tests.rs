@@ -217,18 +217,19 @@ fn bins_with_a_lower_threshold_are_emptied_sooner() {
 fn the_shipped_scenarios_are_valid_and_change_the_city() {
     let dir = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios");
     let mut names = Vec::new();
+    let trace = |scenario: Option<&Scenario>| {
+        let plan = Plan::new("village", 7, Preset::Village.centre(), Preset::Village.counts().scaled(100));
+        let mut city = SimulatedCity::new(plan, start(), &Signal::ALL, Dials::default(), scenario);
+        let mut readings = Vec::new();
+        while city.next_due().is_some_and(|due| due < after(23 * 60)) {
+            city.report_next(&mut readings);
+        }
+        readings
+    };
+    let usual = trace(None);
     for entry in std::fs::read_dir(dir).unwrap() {
         let scenario = Scenario::load(&entry.unwrap().path()).unwrap();
-        let trace = |scenario: Option<&Scenario>| {
-            let plan = Plan::new("village", 7, Preset::Village.centre(), Preset::Village.counts().scaled(100));
-            let mut city = SimulatedCity::new(plan, start(), &Signal::ALL, Dials::default(), scenario);
-            let mut readings = Vec::new();
-            while city.next_due().is_some_and(|due| due < after(23 * 60)) {
-                city.report_next(&mut readings);
-            }
-            readings
-        };
-        assert_ne!(trace(None), trace(Some(&scenario)), "{}", scenario.name);
+        assert_ne!(usual, trace(Some(&scenario)), "{}", scenario.name);
         names.push(scenario.name);
     }
     assert_eq!(names.len(), 6);
