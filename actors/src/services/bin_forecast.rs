@@ -63,10 +63,9 @@ impl Service for BinForecast {
         };
         let (growth, days) = (now.share - before.share, (now.at_s - before.at_s) / DAY_S);
         let may_hide_emptying = days > 0.5 && days * bin.rate.mean > 0.5;
-        // Other falls are noise, and cancel the rises that were noise.
-        if growth < -0.15 && now.share < 0.25 * before.share + days * bin.rate.mean {
+        if growth < -(0.4 * before.share).max(0.1) {
             bin.emptied_s = now.at_s;
-        } else if before.share.min(now.share) < FULL && !may_hide_emptying {
+        } else if before.share < FULL && !may_hide_emptying {
             (bin.growth, bin.days) = (bin.growth + growth, bin.days + days);
         }
         if bin.days >= 1.0 {
@@ -129,12 +128,5 @@ mod tests {
         let day = |attribute| (city.derived("bin", attribute).unwrap() - seconds(start)) / DAY_S;
         assert!((day("fullAt") - 21.0).abs() < 0.2, "{}", day("fullAt"));
         assert!((day("dateLastEmptying") - 16.0).abs() < 0.1, "{}", day("dateLastEmptying"));
-    }
-
-    #[test]
-    fn a_lid_that_hides_the_waste_for_hours_is_no_growth() {
-        let mut city = Trial::<BinForecast>::with(&[("bin", BIN, &[])]);
-        (0..20 * 24).for_each(|hour| city.after(60, &[("bin", "fillingLevel", if hour % 12 < 3 { 1.0 } else { 0.4 })]));
-        assert!(city.derived("bin", "fillingRate").unwrap() < 0.02);
     }
 }

@@ -25,10 +25,8 @@ const REACHED_S: f64 = 3.0 * HOUR_S;
 /// Error of a sensor, as a share of the volume. Assumed.
 const LEVEL_DEVIATION: f64 = 0.04;
 /// Emptying a full bin spares a later detour of about this length, so a truck takes well-filled bins on its way.
-const LATER_DETOUR_M: f64 = 400.0;
-/// Where bins fill slowly, one tour of many is shorter than daily tours of few. So tours look ahead by the whole days in
-/// which a mean bin fills by this share, and on the days between they take only what is urgent. Both are tuned.
-const ROUND_FILLING: f64 = 0.5;
+/// Where bins fill more slowly than is usual, tours have fewer of them, and detours are up to so long. Tuned.
+const LATER_DETOUR_M: (f64, f64) = (400.0, 2_500.0);
 /// A bin that is worth less is not worth the crew's time.
 const PRIZE_MIN_M: f64 = 60.0;
 /// For bins that do not report theirs, litres.
@@ -48,9 +46,6 @@ pub(crate) struct Waste {
     /// How often a truck has finished while too many bins were left.
     #[prost(uint64, tag = "3")]
     further_tours: u64,
-    /// The last day whose tours looked ahead, since 1970.
-    #[prost(double, tag = "4")]
-    round_day: f64,
 }
 
 struct Bin<'a> {
@@ -84,10 +79,11 @@ impl CityService for Waste {
         let Some(mut roster) = self.dispatcher.roster(city, "garbageCollection") else { return };
         self.note_emptyings(city, &roster);
         let now_s = roster.now_s;
-        let (next_s, later_m) = self.outlook(city, &roster);
+        let shifts = roster.crews.iter().filter_map(|crew| crew.vehicle.number("nextShift"));
+        let next_s = shifts.filter(|next_s| *next_s > now_s + HOUR_S).reduce(f64::min).unwrap_or(now_s + DAY_S);
         let days_max = city.setting("daysMax").unwrap_or(f64::INFINITY);
         let bins: Vec<Bin<'_>> = city.twins(BIN).map(|bin| self.judge(bin, (now_s, next_s), days_max)).collect();
-        let errands = errands(city, &roster, &bins, later_m);
+        let errands = errands(city, &roster, &bins);
         if roster.crews.iter().any(|crew| crew.is_idle() && !crew.just_served.is_empty()) {
             let planned = roster.planned();
             let is_left =
@@ -106,20 +102,6 @@ impl CityService for Waste {
 }
 
 impl Waste {
-    /// When the tours after today's begin, and the later detour that emptying a full bin today spares.
-    fn outlook(&mut self, city: &WholeCity<'_>, roster: &Roster<'_>) -> (f64, f64) {
-        let (now_s, shifts) = (roster.now_s, roster.crews.iter().filter_map(|crew| crew.vehicle.number("nextShift")));
-        let next_s = shifts.filter(|next_s| *next_s > now_s + HOUR_S).reduce(f64::min).unwrap_or(now_s + DAY_S);
-        let rate =
-            mean(city.twins(BIN).map(|bin| bin.number("fillingRate").unwrap_or(USUAL_RATE))).unwrap_or(USUAL_RATE);
-        let (day, round_days) = ((now_s / DAY_S).floor(), (ROUND_FILLING / rate).floor().clamp(1.0, 7.0));
-        if (day - self.round_day).abs() >= round_days && roster.on_duty() > 0 {
-            self.round_day = day;
-        }
-        let next_round_s = next_s.min(now_s + DAY_S) + (round_days - 1.0) * DAY_S;
-        if day == self.round_day { (next_s.max(next_round_s), LATER_DETOUR_M) } else { (next_s, 0.0) }
-    }
-
     fn note_emptyings(&mut self, city: &WholeCity<'_>, roster: &Roster<'_>) {
         let unconfirmed = city.twins(BIN).filter_map(|bin| {
             let (key, emptied_s) = self.emptied_s.get_key_value(&key(bin.name()))?;
@@ -164,9 +146,11 @@ impl Waste {
     }
 }
 
-fn errands<'a>(city: &WholeCity<'_>, roster: &Roster<'_>, bins: &[Bin<'a>], later_m: f64) -> Errands<'a> {
+fn errands<'a>(city: &WholeCity<'_>, roster: &Roster<'_>, bins: &[Bin<'a>]) -> Errands<'a> {
     let [overflow_km, stand_s] = ["overflowDistance", "stopTime"].map(|name| city.setting(name).unwrap_or_default());
     let planned = roster.planned();
+    let slowness = USUAL_RATE / mean(bins.iter().map(|bin| bin.rate)).unwrap_or(USUAL_RATE);
+    let later_m = (LATER_DETOUR_M.0 * slowness.powi(2)).clamp(LATER_DETOUR_M.0, LATER_DETOUR_M.1);
     let errand = |bin: &Bin<'a>| {
         let (name, place) = (bin.twin.name(), bin.twin.location()?);
         // A bin that stays full becomes worth any way in the end.
