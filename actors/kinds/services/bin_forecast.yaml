@@ -2,10 +2,10 @@ name: bin_forecast
 class: service
 description: Forecasts when each bin is full, from its own history.
 source: exponentially weighted mean and variance of the daily growth
-headline: 'expects {fullWithinADay} bins to be full within a day'
+headline: 'expects {fullByTomorrow} bins to be full within a day'
 attributes:
   - number: 10
-    name: fullWithinADay
+    name: fullByTomorrow
     type: integer
     minimum: 0
     description: Bins that are full within a day unless they are emptied.

@@ -149,9 +149,13 @@ impl<S: CityService> Running<S> {
                 list(city, home, kind, Listing::Own, &mut twins).await?;
             }
         }
-        // A city without twins of these kinds needs no such service.
+        // A city without twins of these kinds needs no such service. One that exists goes on, or it would count as gone.
         if twins.is_empty() && conditions.is_empty() {
-            return Ok(false);
+            let (Some(home), mut own) = (home, Vec::new()) else { return Ok(false) };
+            list(city, home, S::KIND, Listing::Followed, &mut own).await?;
+            if own.is_empty() {
+                return Ok(false);
+            }
         }
         let shard = self.ctx.cluster.assign_district(CITY).await.map_err(|error| crate::city::failure_of(&error))?;
         let name = service_name::<S>(CITY);

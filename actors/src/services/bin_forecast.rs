@@ -91,7 +91,7 @@ impl Service for BinForecast {
                 district.derive(device, attribute, &Value::Number(number).rounded());
             }
         }
-        district.report("fullWithinADay", Value::count(filling_up));
+        district.report("fullByTomorrow", Value::count(filling_up));
     }
 }
 
