@@ -72,7 +72,7 @@ attributes:
     type: number
     unit: SEC
     derived: true
-    description: Time of the last reading that the forecast uses, seconds since 1970.
+    description: Time of the level from which the forecast starts, seconds since 1970.
   - number: 12
     name: dateLastEmptying
     type: number

@@ -1,6 +1,6 @@
 name: waste
 class: service
-description: Sends trucks to the bins that may overflow before the next shift, on short tours.
+description: Sends trucks to the bins that may overflow before the next round, on short tours.
 source: prize-collecting tours, as in Wouda and others, arXiv 2409.13386
 headline: 'has {plannedBins} bins on the tours of its trucks'
 attributes:
@@ -58,7 +58,7 @@ attributes:
     minimum: 0
     maximum: 1000
     writable: true
-    description: The detour that one overflow less is worth.
+    description: The detour that it is worth to spare one bin a day of overflow.
   - number: 24
     name: daysMax
     type: number
@@ -70,5 +70,5 @@ safe_state:
   period: 10
   speed: 25
   stopTime: 60
-  overflowDistance: 5
+  overflowDistance: 8
   daysMax: 14

@@ -15,7 +15,10 @@ pub(super) const USUAL_DEVIATION: f64 = 0.2;
 const RATE_MIN: f64 = 0.005;
 
 /// Of three readings within this time the median counts, since bags and lids cause single wrong ones.
-pub(super) const SMOOTHED_S: f64 = 4.0 * HOUR_S;
+const SMOOTHED_S: f64 = 12.0 * HOUR_S;
+/// A fall is an emptying if it ends below this level, or by so much below the level from which growth is counted. Any
+/// other is the end of wrong readings, and takes back the growth that they showed.
+const EMPTIED: f64 = 0.25;
 /// A sensor sees no growth above this level.
 const FULL: f64 = 0.98;
 
@@ -63,7 +66,8 @@ impl Service for BinForecast {
         };
         let (growth, days) = (now.share - before.share, (now.at_s - before.at_s) / DAY_S);
         let may_hide_emptying = days > 0.5 && days * bin.rate.mean > 0.5;
-        if growth < -(0.4 * before.share).max(0.1) {
+        let is_low = now.share < EMPTIED + days * bin.rate.mean || bin.growth + growth < -EMPTIED;
+        if is_low && growth < -(0.4 * before.share).max(0.1) {
             bin.emptied_s = now.at_s;
         } else if before.share < FULL && !may_hide_emptying {
             (bin.growth, bin.days) = (bin.growth + growth, bin.days + days);
@@ -77,7 +81,7 @@ impl Service for BinForecast {
         let mut filling_up = 0;
         for device in district.devices(BIN) {
             let Some(bin) = district.item(device) else { continue };
-            let Some((level, last)) = bin.smoothed.zip(bin.readings.last()) else { continue };
+            let Some(level) = bin.smoothed else { continue };
             let rate = (bin.rate.mean.max(RATE_MIN) * 1e3).round() / 1e3;
             let full_s = level.at_s + (1.0 - level.share) / rate * DAY_S;
             filling_up += usize::from(full_s < seconds(district.now) + DAY_S);
@@ -85,7 +89,7 @@ impl Service for BinForecast {
                 ("fullAt", full_s.round()),
                 ("fillingRate", rate),
                 ("fillingDeviation", bin.rate.deviation()),
-                ("forecastAt", last.at_s.round()),
+                ("forecastAt", level.at_s.round()),
                 ("dateLastEmptying", bin.emptied_s.round()),
             ] {
                 district.derive(device, attribute, &Value::Number(number).rounded());
@@ -128,5 +132,17 @@ mod tests {
         let day = |attribute| (city.derived("bin", attribute).unwrap() - seconds(start)) / DAY_S;
         assert!((day("fullAt") - 21.0).abs() < 0.2, "{}", day("fullAt"));
         assert!((day("dateLastEmptying") - 16.0).abs() < 0.1, "{}", day("dateLastEmptying"));
+    }
+
+    #[test]
+    fn neither_a_covered_sensor_nor_one_that_never_reads_empty_changes_the_rate() {
+        let mut city = Trial::<BinForecast>::with(&[("bin", BIN, &[])]);
+        for hour in 0..30 * 24 {
+            let is_covered = (10..13).contains(&(hour % 144));
+            let level = if is_covered { 0.95 } else { 0.3 + f64::from(hour % 144) / 240.0 };
+            city.after(60, &[("bin", "fillingLevel", level)]);
+        }
+        let rate = city.derived("bin", "fillingRate").unwrap();
+        assert!((rate - 0.1).abs() < 0.01, "{rate}");
     }
 }

@@ -1,7 +1,7 @@
-//! Waste collection: sends trucks to the bins that may overflow before the next shift.
+//! Waste collection: sends trucks to the bins that may overflow before the next round.
 //!
-//! The probability of an overflow, from `bin_forecast`, is the prize of a bin; `dispatch` finds the tours that collect
-//! the most prizes for their length. What no tour can do becomes a work order.
+//! The probability of an overflow, from `bin_forecast` and summed over that time, is the prize of a bin; `dispatch` finds
+//! the tours that collect the most prizes for their length. What no tour can do becomes a work order.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use kvarter_conventions::last_part;
 use kvarter_routing::{Action, Stop, Visit};
 use prost::Message;
 
-use super::bin_forecast::{BIN, SMOOTHED_S, USUAL_DEVIATION, USUAL_RATE};
+use super::bin_forecast::{BIN, USUAL_DEVIATION, USUAL_RATE};
 use super::dispatch::{Dispatcher, Errand, Errands, Roster, STREET, TOUR, VEHICLE, ZONE, stop_id};
 use crate::service::{CityService, CityTwin, DAY_S, HOUR_S, WholeCity, mean, record_name};
 use crate::value::Value;
@@ -24,17 +24,25 @@ const ORDERS_MAX: usize = 200;
 const REACHED_S: f64 = 3.0 * HOUR_S;
 /// Error of a sensor, as a share of the volume. Assumed.
 const LEVEL_DEVIATION: f64 = 0.04;
-/// Emptying a full bin spares a later detour of about this length, so a truck takes well-filled bins on its way.
-/// Where bins fill more slowly than is usual, tours have fewer of them, and detours are up to so long. Tuned.
-const LATER_DETOUR_M: (f64, f64) = (400.0, 2_500.0);
+/// One tour to many bins is shorter than several tours to few. So rounds are as many days apart as a mean bin needs to
+/// fill by this share. Between them, trucks go only to bins that cannot wait. Tuned.
+const ROUND_FILLING: f64 = 0.27;
+const ROUND_DAYS_MAX: f64 = 7.0;
+/// Emptying a full bin spares a later detour of about this length, so a round takes well-filled bins on its way. Tuned.
+const LATER_DETOUR_M: f64 = 600.0;
+/// The probability of an overflow is summed over so many moments.
+const MOMENTS: u32 = 8;
 /// A bin that is worth less is not worth the crew's time.
 const PRIZE_MIN_M: f64 = 60.0;
 /// For bins that do not report theirs, litres.
 const USUAL_CAPACITY: f64 = 240.0;
-/// A truck that has finished gets another tour if so many urgent bins are on none.
+/// A truck that has finished gets another tour if so many bins, which would overflow for so long, are on none.
 const LEFT_MAX: usize = 10;
+const LEFT_DAYS: f64 = 0.25;
 /// Bounds the stored state.
 const EMPTIED_MAX: usize = 4_500;
+/// Of the stored times of emptyings.
+const RESOLUTION_S: f64 = 128.0;
 
 #[derive(Message)]
 pub(crate) struct Waste {
@@ -46,6 +54,9 @@ pub(crate) struct Waste {
     /// How often a truck has finished while too many bins were left.
     #[prost(uint64, tag = "3")]
     further_tours: u64,
+    /// Of the last round, since 1970.
+    #[prost(double, tag = "4")]
+    round_day: f64,
 }
 
 struct Bin<'a> {
@@ -54,8 +65,8 @@ struct Bin<'a> {
     level: f64,
     /// Its growth in a day.
     rate: f64,
-    /// Probability of an overflow before the next shift; 1 if it is due for another reason.
-    urgency: f64,
+    /// Expected time of overflow that emptying it now spares; at least 1 if it is due for another reason.
+    spared_days: f64,
 }
 
 impl CityService for Waste {
@@ -78,20 +89,19 @@ impl CityService for Waste {
     fn tick(&mut self, city: &mut WholeCity<'_>) {
         let Some(mut roster) = self.dispatcher.roster(city, "garbageCollection") else { return };
         self.note_emptyings(city, &roster);
-        let now_s = roster.now_s;
-        let shifts = roster.crews.iter().filter_map(|crew| crew.vehicle.number("nextShift"));
-        let next_s = shifts.filter(|next_s| *next_s > now_s + HOUR_S).reduce(f64::min).unwrap_or(now_s + DAY_S);
+        let (now_s, day) = (roster.now_s, (roster.now_s / DAY_S).floor());
+        let next_s = self.schedule_round(city, &roster, day);
         let days_max = city.setting("daysMax").unwrap_or(f64::INFINITY);
         let bins: Vec<Bin<'_>> = city.twins(BIN).map(|bin| self.judge(bin, (now_s, next_s), days_max)).collect();
-        let errands = errands(city, &roster, &bins);
+        let errands = errands(city, &roster, &bins, if day == self.round_day { LATER_DETOUR_M } else { 0.0 });
         if roster.crews.iter().any(|crew| crew.is_idle() && !crew.just_served.is_empty()) {
             let planned = roster.planned();
             let is_left =
-                |bin: &&Bin<'_>| bin.urgency > 0.9 && bin.level > 0.5 && !planned.contains_key(bin.twin.name());
+                |bin: &&Bin<'_>| bin.spared_days > LEFT_DAYS && bin.level > 0.5 && !planned.contains_key(bin.twin.name());
             self.further_tours += u64::from(bins.iter().filter(is_left).count() >= LEFT_MAX);
         }
         let known = bins.iter().filter(|bin| bin.twin.observed_s("fillingLevel").is_some()).count();
-        let occasion = (bins.len(), known, self.further_tours, (now_s / DAY_S).floor().to_bits());
+        let occasion = (bins.len(), known, self.further_tours, day.to_bits());
         if self.dispatcher.dispatch(city, &mut roster, &errands, occasion) && roster.on_duty() > 0 {
             keep_orders(city, &roster, &bins);
         }
@@ -102,10 +112,22 @@ impl CityService for Waste {
 }
 
 impl Waste {
+    /// Makes `day` that of a round if one is due and a crew can drive it. Returns when the next one begins.
+    fn schedule_round(&mut self, city: &WholeCity<'_>, roster: &Roster<'_>, day: f64) -> f64 {
+        let rate = mean(city.twins(BIN).map(|bin| bin.number("fillingRate").unwrap_or(USUAL_RATE)));
+        let days_apart = rate.map_or(1.0, |rate| (ROUND_FILLING / rate).round().clamp(1.0, ROUND_DAYS_MAX));
+        if !(0.0..days_apart).contains(&(day - self.round_day)) && roster.on_duty() > 0 {
+            self.round_day = day;
+        }
+        let shifts = roster.crews.iter().filter_map(|crew| crew.vehicle.number("nextShift"));
+        let shift_s = shifts.filter(|at_s| *at_s > roster.now_s + HOUR_S).reduce(f64::min).unwrap_or(roster.now_s + DAY_S);
+        shift_s + (self.round_day + days_apart - (shift_s / DAY_S).floor()).max(0.0) * DAY_S
+    }
+
     fn note_emptyings(&mut self, city: &WholeCity<'_>, roster: &Roster<'_>) {
         let unconfirmed = city.twins(BIN).filter_map(|bin| {
             let (key, emptied_s) = self.emptied_s.get_key_value(&key(bin.name()))?;
-            let is_confirmed = bin.number("forecastAt").is_some_and(|at_s| at_s > f64::from(*emptied_s) + SMOOTHED_S);
+            let is_confirmed = bin.number("forecastAt").is_some_and(|at_s| at_s > f64::from(*emptied_s) + RESOLUTION_S);
             (!is_confirmed).then_some((*key, *emptied_s))
         });
         let served = roster.crews.iter().flat_map(|crew| &crew.just_served).filter(|it| it.action == Action::Empty);
@@ -115,7 +137,7 @@ impl Waste {
         self.emptied_s = all.split_off(all.len().saturating_sub(EMPTIED_MAX)).into_iter().collect();
     }
 
-    fn judge<'a>(&self, twin: CityTwin<'a>, (now_s, next_shift_s): (f64, f64), days_max: f64) -> Bin<'a> {
+    fn judge<'a>(&self, twin: CityTwin<'a>, (now_s, next_round_s): (f64, f64), days_max: f64) -> Bin<'a> {
         let rate = twin.number("fillingRate").unwrap_or(USUAL_RATE);
         let emptied_s = self.emptied_s.get(&key(twin.name())).copied().map(f64::from);
         let forecast = twin.number("forecastAt").zip(twin.number("fullAt"));
@@ -126,36 +148,32 @@ impl Waste {
             // A bin of which nothing is known is visited.
             .unwrap_or((now_s, 0.9));
         let level = known + rate * (now_s - known_s).max(0.0) / DAY_S;
-        let days = (next_shift_s + REACHED_S - known_s).max(0.0) / DAY_S;
-        let deviation =
-            (twin.number("fillingDeviation").unwrap_or(USUAL_DEVIATION) * days.sqrt()).hypot(LEVEL_DEVIATION);
+        let deviation = twin.number("fillingDeviation").unwrap_or(USUAL_DEVIATION);
         // The logistic function is within 0.01 of the normal distribution, and has longer tails, as waste has.
-        let overflow = 1.0 / (1.0 + (1.702 * (1.0 - known - rate * days) / deviation).exp());
+        let overflow = |level: f64, days: f64| {
+            1.0 / (1.0 + (1.702 * (1.0 - level - rate * days) / (deviation * days.sqrt()).hypot(LEVEL_DEVIATION)).exp())
+        };
+        let reached_days = (now_s + REACHED_S - known_s).max(0.0) / DAY_S;
+        let step_days = (next_round_s - now_s) / DAY_S / f64::from(MOMENTS);
+        let moments = (0..MOMENTS).map(|moment| (f64::from(moment) + 0.5) * step_days);
+        let spared_days: f64 = moments.map(|days| (overflow(known, reached_days + days) - overflow(0.0, days)) * step_days).sum();
         let is_old = emptied_s.or(twin.number("dateLastEmptying")).is_some_and(|at_s| now_s - at_s > days_max * DAY_S);
         let threshold = twin.setting("binFullnessThreshold").and_then(|percent| percent.as_ref().number());
         let is_due = is_old || threshold.is_some_and(|percent| level * 100.0 >= percent);
-        // Emptying a bin that is nearly empty prevents no overflow.
-        let urgency = if is_due && level > 0.1 {
-            1.0
-        } else if level > 0.2 {
-            overflow
-        } else {
-            0.0
-        };
-        Bin { twin, level, rate, urgency }
+        // What a crew has just emptied is not visited again, however fast it fills.
+        let spared_days = if level > 0.1 { spared_days.max(f64::from(is_due)) } else { 0.0 };
+        Bin { twin, level, rate, spared_days }
     }
 }
 
-fn errands<'a>(city: &WholeCity<'_>, roster: &Roster<'_>, bins: &[Bin<'a>]) -> Errands<'a> {
+fn errands<'a>(city: &WholeCity<'_>, roster: &Roster<'_>, bins: &[Bin<'a>], later_m: f64) -> Errands<'a> {
     let [overflow_km, stand_s] = ["overflowDistance", "stopTime"].map(|name| city.setting(name).unwrap_or_default());
     let planned = roster.planned();
-    let slowness = USUAL_RATE / mean(bins.iter().map(|bin| bin.rate)).unwrap_or(USUAL_RATE);
-    let later_m = (LATER_DETOUR_M.0 * slowness.powi(2)).clamp(LATER_DETOUR_M.0, LATER_DETOUR_M.1);
     let errand = |bin: &Bin<'a>| {
         let (name, place) = (bin.twin.name(), bin.twin.location()?);
         // A bin that stays full becomes worth any way in the end.
         let prize_m =
-            (overflow_km * 1e3 * bin.urgency + later_m * bin.level.min(1.0).powi(2)) * bin.level.max(1.0).powi(3);
+            (overflow_km * 1e3 * bin.spared_days + later_m * bin.level.min(1.0).powi(2)) * bin.level.max(1.0).powi(3);
         let id =
             planned.get(name).map_or_else(|| stop_id(&format!("empty {name} {}", roster.now_s)), |(stop, _)| stop.id);
         let load = (bin.level + bin.rate * REACHED_S / DAY_S).min(1.0)

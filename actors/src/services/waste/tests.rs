@@ -26,7 +26,7 @@ fn bins(city: &WholeCityTrial<Waste>, truck: &str) -> Vec<String> {
 
 #[test]
 fn a_tour_has_the_bins_that_would_overflow_and_well_filled_ones_on_its_way() {
-    let mut city = city(&[(900.0, 0.5, 0.6), (-900.0, 0.7, 0.05), (400.0, 0.7, 0.05), (500.0, 0.1, 0.05)]);
+    let mut city = city(&[(900.0, 0.7, 0.7), (-900.0, 0.7, 0.05), (400.0, 0.7, 0.05), (500.0, 0.1, 0.05)]);
     city.plan();
     assert_eq!(bins(&city, "a/truck"), ["b/0", "b/2"]);
     assert_eq!(city.tour("a/truck").last().unwrap(), "Unload");
@@ -40,6 +40,22 @@ fn before_a_weekend_more_bins_are_due() {
         city.plan();
         assert_eq!(bins(&city, "a/truck").len(), due);
     }
+}
+
+#[test]
+fn slow_bins_are_emptied_in_rounds_and_between_these_only_if_they_cannot_wait() {
+    let mut city = city(&[(900.0, 0.9, 0.09), (400.0, 0.6, 0.09)]);
+    let planned = [(); 4].map(|()| {
+        city.drive("a/truck", 0.0);
+        for (bin, level) in [("b/0", 1.0), ("b/1", 0.5)] {
+            city.report(bin, "fillingLevel", &Value::Number(level));
+        }
+        city.restart();
+        city.plan();
+        city.now_s += 86_400;
+        bins(&city, "a/truck").len()
+    });
+    assert_eq!(planned, [2, 1, 1, 2]);
 }
 
 #[test]

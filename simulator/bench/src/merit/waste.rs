@@ -1,6 +1,7 @@
 //! Measures the service for waste against fixed rounds, which are tuned until bins overflow as much.
 //!
-//! The rounds know the true mean rate of each bin, give it an interval of its own, and have tours from the same search.
+//! The rounds know the true mean rate of each bin, give it an interval of its own or all the same, and have tours from the
+//! same search. The best mixture of two of them counts.
 use std::path::PathBuf;
 
 use clap::Args;
@@ -24,6 +25,8 @@ const LEARNING_DAYS: u32 = 8;
 const LOOKS: [i64; 6] = [355, 362, 450, 540, 660, 850];
 /// Sets of intervals in days that rounds may have. The last one is a multiple of all.
 const INTERVALS: [&[u32]; 2] = [&[1, 2, 4, 8], &[1, 2, 3, 4, 6, 12]];
+/// Rounds with one interval for all bins are tried up to so many days.
+const COMMON_DAYS_MAX: u32 = 6;
 const BISECTIONS: usize = 6;
 
 /// What to play: the options of the command line.
@@ -35,8 +38,8 @@ pub struct WastePlan {
     /// Seed of the city: the same seed builds the same city
     #[arg(long, default_value_t = 11)]
     pub seed: u64,
-    /// Days to judge, after eight in which the service learns
-    #[arg(long, value_name = "N", default_value_t = 12, value_parser = clap::value_parser!(u32).range(1..=180))]
+    /// Days to judge, after eight in which the service learns; every fixed round repeats after 24
+    #[arg(long, value_name = "N", default_value_t = 24, value_parser = clap::value_parser!(u32).range(1..=180))]
     pub days: u32,
     /// Let bins fill as real ones did: a CSV file of emptyings (collected_local, site_id, fill_before_pct) or of readings
     /// (received_utc, node_eui, distance_reading)
@@ -54,6 +57,14 @@ struct Score {
 }
 
 impl Score {
+    /// The shortest one with at most these overflows, or else with the fewest, and the two rounds that it consists of.
+    fn shortest_mixture(rounds: &[Self], overflow_h: f64) -> [Self; 3] {
+        let overflow_h = rounds.iter().map(|round| round.overflow_h).fold(f64::INFINITY, f64::min).max(overflow_h);
+        let fewer = rounds.iter().filter(|round| round.overflow_h <= overflow_h);
+        let mixtures = fewer.flat_map(|fewer| rounds.iter().map(|more| [fewer.towards(*more, overflow_h), *fewer, *more]));
+        mixtures.min_by(|one, other| one[0].km.total_cmp(&other[0].km)).expect("rounds were tried")
+    }
+
     /// Between two, with overflows as near to these as can be. Rounds have whole days, so none has exactly as many.
     fn towards(self, other: Self, overflow_h: f64) -> Self {
         let share = ((overflow_h - self.overflow_h) / (other.overflow_h - self.overflow_h).max(1e-9)).clamp(0.0, 1.0);
@@ -82,7 +93,7 @@ impl WastePlan {
         let planned = self.score(&figures.into_iter().step_by(LOOKS.len()).collect::<Vec<_>>());
         let (bins, mut plot) =
             (world.bins(), Plot::over("Distance and overflows", "hours of overflow a day", "km a day"));
-        let mut tuned = Vec::new();
+        let mut rounds = Vec::new();
         for intervals in INTERVALS {
             let (mut low, mut high, mut tried) = (0.0, 2.0, Vec::new());
             for _ in 0..BISECTIONS {
@@ -94,14 +105,20 @@ impl WastePlan {
                 tokio::task::yield_now().await;
             }
             tried.sort_by(|one, other| one.0.total_cmp(&other.0));
-            let more = tried.iter().rfind(|(level, _)| *level <= high).expect("levels were tried").1;
-            let fewer = tried.iter().find(|(level, _)| *level >= low).expect("levels were tried").1;
-            tuned.push([fewer.towards(more, planned.overflow_h), fewer, more]);
+            rounds.extend(tried.iter().map(|(_, score)| *score));
             plot =
                 plot.line(&format!("rounds of {intervals:?} days"), tried.iter().map(|(_, it)| (it.overflow_h, it.km)));
         }
-        let [equal, fewer, more] =
-            tuned.into_iter().min_by(|one, other| one[0].km.total_cmp(&other[0].km)).expect("rounds were tried");
+        for days in 1..=COMMON_DAYS_MAX {
+            tell.tell(&format!("fixed rounds to all bins, {days} days apart"));
+            let score = self.fixed_rounds(world.clone(), &bins, &[1, days], f64::INFINITY);
+            rounds.push(score);
+            if score.overflow_h > planned.overflow_h {
+                break;
+            }
+            tokio::task::yield_now().await;
+        }
+        let [equal, fewer, more] = Score::shortest_mixture(&rounds, planned.overflow_h);
         let ways = [planned, equal, fewer, more];
         Ok(Merit {
             service: "waste",
@@ -190,4 +207,15 @@ fn tours(world: &World, due: &[(&SimulatedBin, f64)]) -> Vec<Vec<Stop>> {
 /// All days that can be played have summer time.
 fn moment(day: u32, minute: i64) -> Timestamp {
     midnight(date(2025, 4, 7)) + SignedDuration::from_mins(i64::from(day) * 24 * 60 + minute)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_poor_round_with_the_same_overflows_does_not_hide_a_mixture_of_better_ones() {
+        let rounds = [(30.0, 4.0), (28.0, 24.0), (20.0, 44.0)].map(|(km, overflow_h)| Score { km, overflow_h, worked_h: 0.0, emptyings: 0.0 });
+        assert_eq!([0.0, 24.0, 90.0].map(|hours| Score::shortest_mixture(&rounds, hours)[0].km), [30.0, 25.0, 20.0]);
+    }
 }
