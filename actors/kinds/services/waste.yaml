@@ -70,5 +70,5 @@ safe_state:
   period: 10
   speed: 25
   stopTime: 60
-  overflowDistance: 8
+  overflowDistance: 6
   daysMax: 14

@@ -6,7 +6,7 @@ use kvarter_api::{Client, TwinSelection, v1};
 use kvarter_simulator::{CityOptions, FleetFigures, PlayOptions, Player, SimulatedKind, Speed, WatchedPart, World};
 use tokio::time::Instant;
 
-use super::{CITY, LANES, MeritError, NEWS_INTERVAL, PATIENCE, SETTLE_MAX, end, mode, service_of, set};
+use super::{CITY, MeritError, NEWS_INTERVAL, PATIENCE, SETTLE_MAX, end, mode, service_of, set};
 use crate::compare::Tell;
 
 const PERIOD: Duration = Duration::from_millis(50);
@@ -39,7 +39,8 @@ pub(super) async fn play(
             return Err(MeritError::OtherVehicles);
         }
     }
-    let options = PlayOptions { speed: Speed::Max, gateways: LANES, patience: PATIENCE };
+    // With several gateways, one vehicle is hours ahead of another during a step, which then counts as silent.
+    let options = PlayOptions { speed: Speed::Max, gateways: 1, patience: PATIENCE };
     let mut play = Box::pin(Player::prepare(client, world, options)).await?.in_steps();
     let (service, city) = (services[0], [CITY.to_owned()]);
     set(client, service, &city, &[("period", v1::value::Kind::Number(PERIOD.as_secs_f64()))]).await?;
