@@ -4,6 +4,7 @@
 //! Running times are learnt for each [`Stretch`] between two stops, from the buses of all lines. `timetable` reads which
 //! trip a bus runs, and which next.
 
+mod stretch;
 mod timetable;
 
 use std::collections::BTreeMap;
@@ -14,6 +15,7 @@ use serde_json::json;
 
 use crate::service::{CityHeard, CityService, CityTwin, WholeCity, mean};
 use crate::value::{Value, ValueRef};
+use stretch::{STAND_S, Stretch};
 use timetable::{Journey, Pattern, Timetable, hash};
 
 const BUS: &str = "bus";
@@ -36,10 +38,6 @@ const CHANGE_S: i64 = 10;
 const SEEN_AFTER_S: i64 = 5;
 /// A bus that is silent for longer is not predicted.
 const SILENT_MAX_S: i64 = 10 * 60;
-/// Time at a stop until it is learnt.
-const STAND_S: f32 = 14.0;
-/// Longer stands have other reasons than passengers.
-const STAND_MAX_S: f32 = 120.0;
 /// A bus turns at the end of its line in this time.
 const TURN_S: i64 = 60;
 
@@ -48,16 +46,9 @@ const REST: f32 = 0.1;
 /// A bus that leaves so long after its time was not held.
 const HELD_S: i64 = 20;
 
-/// What the latest buses have lost on a stretch is forgotten within this time.
-const RECENT_S: f32 = 2_400.0;
-/// Part of a new running time in the usual one, and in the recent one after a long and after a short time.
-const USUAL_GAIN: f32 = 0.04;
-const RECENT_GAIN: (f32, f32) = (0.5, 0.25);
 /// Part of a new running time in the slowness of the whole city, and how strongly that returns to 0.
 const SLOWNESS_GAIN: f32 = 0.01;
 const SLOWNESS_LOSS: f32 = 0.02;
-/// The shortest running time, seconds.
-const RUN_MIN_S: f32 = 10.0;
 
 /// Passengers need this time from one bus to the other.
 const CHANGE_BUS_S: i64 = 60;
@@ -120,20 +111,6 @@ struct Phase {
     did: Bus,
     #[prost(fixed32, tag = "3")]
     until_s: u32,
-}
-
-/// The way from one stop to the next, and the stand there. A small filter: the usual time, and how much the latest buses
-/// have differed from it.
-#[derive(Clone, Copy, Debug, PartialEq)]
-struct Stretch {
-    run_s: f32,
-    stand_s: f32,
-    /// The latest buses have taken longer by this part.
-    recent: f32,
-    /// Minutes since 1970, of which 16 bits are stored.
-    seen_min: u16,
-    /// Number of buses so far, up to 255.
-    count: u8,
 }
 
 /// A bus, and when it reaches the stops ahead.
@@ -424,81 +401,9 @@ fn connections(tours: &[Tour<'_>], now_s: i64) -> Vec<(usize, (usize, i64))> {
     tours.iter().enumerate().filter_map(wait).collect()
 }
 
-impl Stretch {
-    /// As the timetable has it.
-    fn new(journey: &Journey<'_>, place: usize) -> Self {
-        #[expect(clippy::cast_precision_loss, reason = "minutes")]
-        let planned_s = (journey.arrival_s(place) - journey.departure_s(place - 1)) as f32;
-        Self { run_s: (planned_s - STAND_S).max(RUN_MIN_S), stand_s: STAND_S, recent: 0.0, seen_min: 0, count: 0 }
-    }
-
-    /// Running time of a bus that leaves at `at_s`.
-    fn expected_s(self, slowness: f32, at_s: i64) -> f32 {
-        self.run_s * (1.0 + slowness) * (1.0 + self.recent * self.kept(at_s))
-    }
-
-    /// Part of what was recent that still holds.
-    fn kept(self, at_s: i64) -> f32 {
-        // The difference of two wrapped numbers.
-        let minutes = minute(at_s).wrapping_sub(self.seen_min);
-        (-60.0 * f32::from(minutes) / RECENT_S).exp()
-    }
-
-    /// Takes a running time, and returns by which part it was longer than expected.
-    fn observe(&mut self, lasted_s: f32, slowness: f32, at_s: i64) -> f32 {
-        let off = (lasted_s.max(RUN_MIN_S / 2.0) / (self.run_s * (1.0 + slowness)) - 1.0).clamp(-0.8, 1.5);
-        self.count = self.count.saturating_add(1);
-        let learnt = 1.0 + off * USUAL_GAIN.max(1.0 / f32::from(self.count));
-        self.run_s *= learnt;
-        // What has become usual is not recent.
-        let (off, kept) = ((1.0 + off) / learnt - 1.0, self.kept(at_s));
-        let before = self.recent * kept;
-        // The longer ago the last bus was, the more this one counts.
-        let gain = RECENT_GAIN.0 * (1.0 - kept * kept) + RECENT_GAIN.1 * kept * kept;
-        self.recent = before + gain * (off - before);
-        self.seen_min = minute(at_s);
-        off - before
-    }
-
-    fn observe_stand(&mut self, lasted_s: f32) {
-        let gain = USUAL_GAIN.max(1.0 / (f32::from(self.count) + 3.0));
-        self.stand_s += gain * (lasted_s.min(STAND_MAX_S) - self.stand_s);
-    }
-
-    /// From the highest bits: running time and stand in tenths of a second (16 and 12 bits), the recent part in
-    /// thousandths, above -2 (12 bits), time (16 bits), and count (8 bits).
-    fn pack(self) -> u64 {
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "clamped")]
-        let bits = |value: f32, count: u32| value.round().clamp(0.0, (1_u32 << count) as f32 - 1.0) as u64;
-        let times = bits(self.run_s * 10.0, 16) << 12 | bits(self.stand_s * 10.0, 12);
-        (times << 12 | bits((self.recent + 2.0) * 1_000.0, 12)) << 24
-            | u64::from(self.seen_min) << 8
-            | u64::from(self.count)
-    }
-
-    fn unpack(packed: u64) -> Self {
-        #[expect(clippy::cast_precision_loss, reason = "at most 16 bits")]
-        let bits = |place: u32, count: u32| (packed >> place & ((1 << count) - 1)) as f32;
-        #[expect(clippy::cast_possible_truncation, reason = "the lowest bits are wanted")]
-        Self {
-            run_s: bits(48, 16) / 10.0,
-            stand_s: bits(36, 12) / 10.0,
-            recent: bits(24, 12) / 1_000.0 - 2.0,
-            seen_min: (packed >> 8) as u16,
-            count: packed as u8,
-        }
-    }
-}
-
 /// Identifies the way to a stop of a trip from the one before.
 fn key_of(pattern: &Pattern, place: usize) -> u32 {
     hash(&format!("{} {}", pattern.stops[place - 1], pattern.stops[place]))
-}
-
-fn minute(at_s: i64) -> u16 {
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "only differences count")]
-    let minute = at_s.div_euclid(60) as u16;
-    minute
 }
 
 /// The items of a list.

@@ -1,7 +1,6 @@
 //! Two lines that meet, with a bus on each.
 
 use kvarter_cluster::Timestamp;
-use proptest::prelude::*;
 
 use super::*;
 use crate::service::trial::WholeCityTrial;
@@ -151,16 +150,4 @@ fn a_bus_without_a_known_trip_is_counted() {
     town.report("1", "eleven", 2, "STOPPED_AT", 40);
     town.city.tick();
     assert_eq!((town.city.figure("unknownTrips"), town.city.figure("buses")), (Some(1.0), Some(0.0)));
-}
-
-proptest! {
-    #[test]
-    fn a_stretch_is_stored_exactly_enough(
-        run_s in 10.0..3_000.0_f32, stand_s in 0.0..120.0_f32, recent in -0.8..1.5_f32, seen_min: u16, count: u8,
-    ) {
-        let read = Stretch::unpack(Stretch { run_s, stand_s, recent, seen_min, count }.pack());
-        prop_assert_eq!((read.seen_min, read.count), (seen_min, count));
-        prop_assert!((read.run_s - run_s).abs() < 0.06 && (read.stand_s - stand_s).abs() < 0.06);
-        prop_assert!((read.recent - recent).abs() < 0.001);
-    }
 }
