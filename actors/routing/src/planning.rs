@@ -20,6 +20,7 @@ use route::Route;
 /// Effort is about the number of distances that are read. This much takes a few milliseconds.
 const PART_EFFORT: usize = 2_000_000;
 const EFFORT_MAX: f64 = 1.5e9;
+const BRIEF_EFFORT_MAX: f64 = 2e7;
 const ROUNDS_PER_TASK: usize = 150;
 
 const NEIGHBOURS: usize = 60;
@@ -41,6 +42,7 @@ pub struct Planning {
     best: Solution,
     rounds: usize,
     effort: usize,
+    effort_max: f64,
     random: Xoshiro256PlusPlus,
 }
 
@@ -67,8 +69,15 @@ impl Planning {
             waiting,
             rounds: 0,
             effort: 0,
+            effort_max: EFFORT_MAX,
             random: Xoshiro256PlusPlus::seed_from_u64(0),
         }
+    }
+
+    /// Ends after some tens of milliseconds, with longer tours.
+    #[must_use]
+    pub fn brief(self) -> Self {
+        Self { effort_max: BRIEF_EFFORT_MAX, ..self }
     }
 
     /// Searches for a few milliseconds. Returns a tour for each vehicle once the search has ended.
@@ -77,7 +86,7 @@ impl Planning {
         let (vehicles, tasks) = (self.model.problem.vehicles.len(), self.model.nodes.len());
         while self.effort + prepared < end {
             let rounds = (self.rounds + 1) as f64 / (ROUNDS_PER_TASK * tasks + 1) as f64;
-            let progress = rounds.max(self.effort as f64 / EFFORT_MAX);
+            let progress = rounds.max(self.effort as f64 / self.effort_max);
             if vehicles == 0 {
                 return Some(Vec::new());
             } else if let Some(effort) = self.model.measure().or_else(|| self.find_neighbours()) {
@@ -85,7 +94,7 @@ impl Planning {
             } else if self.current.routes.is_empty() {
                 let empty = |vehicle| Route::new(&self.model, vehicle, <[_; 2]>::from(self.model.ends(vehicle)).into());
                 self.current.routes = (0..vehicles).map(empty).map(Arc::new).collect();
-            } else if let Some(task) = self.waiting.pop() {
+            } else if let Some(task) = self.next_waiting() {
                 self.current.insert(&self.model, task, 1.0, &mut self.effort);
             } else if self.best.routes.is_empty() {
                 self.best = self.current.clone();
@@ -105,6 +114,13 @@ impl Planning {
                 return tours;
             }
         }
+    }
+
+    /// A backlog of late tasks can use up the effort. Those with the lowest prizes are then left to a later search, unless
+    /// a vehicle has begun them.
+    fn next_waiting(&mut self) -> Option<usize> {
+        let has_effort = (self.effort as f64) < self.effort_max;
+        self.waiting.pop_if(|task| has_effort || self.model.problem.tasks[*task].vehicle.is_some())
     }
 
     /// Those of one more task. Returns the effort; `None` once all are known.

@@ -30,6 +30,10 @@ pub(super) const TOUR: &str = "tour";
 /// Streets are read again after as long as they have been unchanged, and after this time at the latest.
 const STREETS_AGE_MAX_S: f64 = 600.0;
 
+/// If more of the vehicles' time passes between two ticks, they are played back so fast that a thorough search would be
+/// out of date at its end.
+const TICK_MAX_S: f64 = 1_800.0;
+
 /// What is left to do for a bin or a job.
 #[derive(Clone)]
 pub(super) struct Errand {
@@ -63,6 +67,8 @@ struct Desk {
     streets_changed_s: f64,
     streets_read_s: f64,
     draft: Option<Draft>,
+    /// The vehicles' time in the last two ticks.
+    ticks_s: [f64; 2],
 }
 
 /// The twins that the next tick needs. Streets are many and rarely change.
@@ -102,6 +108,7 @@ impl Dispatcher {
             *desk = Desk { period: desk.period, ..Desk::default() };
             return None;
         }
+        desk.ticks_s = [desk.ticks_s[1], roster.now_s];
         let sight = desk.sight;
         if sight == Sight::All {
             let version = city.twins(STREET).map(CityTwin::version).sum();
@@ -144,7 +151,8 @@ impl Dispatcher {
         // A search ends although errands change, which they may do all the time. Crews come and go rarely.
         if !is_current && desk.draft.as_ref().is_none_or(|draft| draft.has_ended() || draft.crews != roster.on_duty()) {
             let speed_m_s = city.setting("speed").unwrap_or_default().max(1.0) / 3.6;
-            desk.draft = Some(Draft::new(situation, roster, errands, desk.streets.clone(), speed_m_s));
+            let is_brief = desk.ticks_s[1] - desk.ticks_s[0] > TICK_MAX_S;
+            desk.draft = Some(Draft::new(situation, roster, errands, desk.streets.clone(), speed_m_s, is_brief));
         }
         city.report("planning", Value::Boolean(!is_current));
         is_current

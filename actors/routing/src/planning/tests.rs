@@ -62,6 +62,18 @@ fn a_deadline_comes_before_a_shorter_way() {
 }
 
 #[test]
+fn a_backlog_of_late_jobs_does_not_prolong_a_search() {
+    let place = |number: i32| at(f64::from(number * 37 % 900), f64::from(number * 91 % 700));
+    let (tasks, vehicles) =
+        ((0..300).map(|number| job(place(number), place(number + 300), 1.0)).collect(), vec![van(); 3]);
+    let problem =
+        Problem { streets: Streets::default(), speed_m_s: 13.0, unload_s: 0.0, steps_max: 200, vehicles, tasks };
+    let mut planning = Planning::new(problem).brief();
+    let tours = (0..20).find_map(|_| planning.advance()).expect("it has ended");
+    assert!(tours.iter().all(|tour| tour.steps.len() > 20));
+}
+
+#[test]
 fn a_task_in_a_barred_area_goes_to_another_vehicle() {
     let near = Vehicle { barred: vec![Area::between(at(400.0, -50.0), at(600.0, 50.0))], ..van() };
     let tours = tours(&[near, Vehicle { place: at(9e3, 0.0), ..van() }], &[job(at(0.0, 0.0), at(500.0, 0.0), 1e4)]);

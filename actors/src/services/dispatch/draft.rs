@@ -50,6 +50,7 @@ impl Draft {
         errands: &Errands<'_>,
         streets: Streets,
         speed_m_s: f64,
+        is_brief: bool,
     ) -> Self {
         let mut errands = errands.clone();
         for stop in roster.crews.iter().filter(|crew| crew.is_held).flat_map(|crew| &crew.ahead) {
@@ -95,7 +96,9 @@ impl Draft {
         };
         let tasks = errands.iter().map(task).collect();
         let problem = Problem { streets, speed_m_s, unload_s: UNLOAD_S, steps_max, vehicles, tasks };
-        Self { situation, crews, search: Search::Running(Box::new(Planning::new(problem))), starts, errands }
+        let planning = Planning::new(problem);
+        let search = Search::Running(Box::new(if is_brief { planning.brief() } else { planning }));
+        Self { situation, crews, search, starts, errands }
     }
 
     /// Searches for some milliseconds; returns whether there is more to do.
