@@ -64,11 +64,22 @@ impl ReadingMark {
 }
 
 impl message::ReadingsReported {
-    /// The readings that services process: in range, and not older than the value in the twin.
-    pub(crate) fn good(&self) -> impl Iterator<Item = Reading<'_>> {
-        let marks = self.mark.iter().map(|mark| ReadingMark(*mark));
-        let marked = self.readings.iter().flat_map(message::Readings::iter).zip(marks);
-        marked.filter(|(_, mark)| !mark.is_late() && mark.quality() == 1).map(|(reading, _)| reading)
+    /// The readings that services process: in range, not older than the value in the twin, and of a device for which
+    /// `find` has something. Most are of other devices, so that is checked first, and once for a run of them.
+    pub(crate) fn good<T: Copy>(
+        &self,
+        find: impl Fn(DeviceNumber) -> Option<T>,
+    ) -> impl Iterator<Item = (T, Reading<'_>)> {
+        let devices = self.readings.as_ref().map_or(&[][..], |readings| &readings.device);
+        let mut last = (None, None);
+        devices.iter().zip(&self.mark).enumerate().filter_map(move |(row, (device, mark))| {
+            if last.0 != Some(*device) {
+                last = (Some(*device), find(DeviceNumber(*device)));
+            }
+            let mark = ReadingMark(*mark);
+            let found = last.1.filter(|_| !mark.is_late() && mark.quality() == 1)?;
+            Some((found, self.readings.as_ref()?.reading(row)?))
+        })
     }
 }
 

@@ -84,7 +84,7 @@ pub(crate) trait Named {
 
 /// A control loop over the devices of one district. The value itself is its stored state for the district.
 ///
-/// It uses event time, the latest observation of its devices, so that a replay at any speed has the same result. It may
+/// It uses event time, the latest observation of its devices, so that it also runs in a replay at any speed. It may
 /// read all twins in their current state. Its state is stored together with its decisions, so that each period counts
 /// once even after a crash.
 pub(crate) trait Service: Named + Message + Default + Send + 'static {

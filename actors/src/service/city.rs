@@ -5,6 +5,7 @@
 //! crash loses and repeats nothing. [`super::city_actor`] runs it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_cluster::{LogIndex, ShardId, Timestamp};
@@ -12,11 +13,11 @@ use kvarter_conventions::{district_of_short, last_part};
 use prost::Message;
 
 use crate::decide::accept_wish;
-use crate::kind::{Class, Mode};
+use crate::kind::{Class, Kind, Mode};
 use crate::message::{self, fact};
 use crate::service::{CityTwin, Named, named};
 use crate::value::{Value, ValueRef};
-use crate::{AttributeNumber, Catalog, Priority};
+use crate::{AttributeNumber, Catalog, DeviceNumber, Priority};
 
 /// Its desired values end after this time unless they are renewed.
 const HOLD_US: i64 = 10 * 60 * 1_000_000;
@@ -81,29 +82,40 @@ pub(super) struct CityMemory<S: Message + Default> {
     pub(super) positions: BTreeMap<u32, u64>,
 }
 
+/// Twins of one shard, each with its name and kind.
+pub(super) type HeardTwins = BTreeMap<DeviceNumber, (String, Arc<Kind>)>;
+
 impl<S: CityService> CityMemory<S> {
-    /// Processes an entry of a shard's feed. `twins` are those of the shard by number.
-    pub(super) fn take(
-        &mut self,
-        shard: ShardId,
-        (index, facts): (LogIndex, &message::Facts),
-        twins: &BTreeMap<u32, &message::Twin>,
-        catalog: &Catalog,
-    ) {
+    /// Those that have one of the attributes in [`CityService::HEARS`].
+    pub(super) fn heard_of(twins: &[message::Twin], catalog: &Catalog) -> HeardTwins {
+        let heard = twins.iter().filter_map(|twin| {
+            let kind =
+                catalog.kind(&twin.kind).filter(|kind| S::HEARS.iter().any(|it| kind.attribute_named(it).is_some()))?;
+            Some((DeviceNumber(twin.device), (twin.name.clone(), Arc::clone(kind))))
+        });
+        heard.collect()
+    }
+
+    /// Whether the twins must be listed again before this entry is processed.
+    pub(super) fn adds_twins(facts: &message::Facts) -> bool {
+        let mut facts = facts.facts.iter().filter_map(|fact| fact.fact.as_ref());
+        facts.any(|fact| matches!(fact, fact::Fact::DeviceRegistered(new) if S::FOLLOWS.contains(&new.kind.as_str())))
+    }
+
+    /// Processes an entry of a shard's feed.
+    pub(super) fn take(&mut self, shard: ShardId, (index, facts): (LogIndex, &message::Facts), twins: &HeardTwins) {
         self.positions.insert(shard.0, index.0);
         let reported = facts.facts.iter().filter_map(|fact| match &fact.fact {
             Some(fact::Fact::ReadingsReported(reported)) => Some(reported),
             _ => None,
         });
         for reported in reported {
-            for reading in reported.good() {
-                let twin = twins.get(&reading.device.0);
-                let kind = twin.and_then(|twin| catalog.kind(&twin.kind));
-                let number = AttributeNumber::from_message(reading.attribute);
-                let attribute = kind.zip(number).and_then(|(kind, number)| kind.attribute(number));
+            for ((device, kind), reading) in reported.good(|device| twins.get(&device)) {
+                let attribute =
+                    AttributeNumber::from_message(reading.attribute).and_then(|number| kind.attribute(number));
                 let attribute = attribute.filter(|attribute| S::HEARS.contains(&attribute.name.as_str()));
-                if let (Some(twin), Some(attribute), Some(value)) = (twin, attribute, reading.value) {
-                    let (device, observed) = (&*twin.name, Timestamp(reading.observed_us));
+                if let (Some(attribute), Some(value)) = (attribute, reading.value) {
+                    let observed = Timestamp(reading.observed_us);
                     self.service.hear(&CityHeard { device, attribute: &attribute.name, value, observed });
                 }
             }

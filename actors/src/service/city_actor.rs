@@ -4,6 +4,7 @@
 //! It runs on the leader of the first shard. If two run at once for a moment after a failover, one of their steps is
 //! refused.
 
+use std::collections::BTreeMap;
 use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,16 +14,16 @@ use kvarter_cluster::{LogIndex, ShardId};
 use kvarter_conventions::district_of_short;
 use prost::Message;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use crate::Criticality;
 use crate::city::{CallContext, CityFeed, Inner};
 use crate::conditions::of_cluster;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::request::RECORDS_VERSION;
-use crate::service::city::{CityMemory, CityService, WholeCity};
+use crate::service::city::{CityMemory, CityService, HeardTwins, WholeCity};
 use crate::service::{CityTwin, RefusalLog, ServiceMessage, service_name};
 use crate::shard::{ShardContext, ShardMessage};
+use crate::{Criticality, ShardState};
 
 /// The district of twins that belong to the whole city.
 const CITY: &str = "city";
@@ -50,6 +51,9 @@ const WORK_PAUSE: Duration = Duration::from_millis(2);
 /// Time for reading the feed of one shard. What is left is read in the next run.
 const READ_MAX: Duration = Duration::from_secs(10);
 
+/// Between two runs, local feeds are read at this interval, while even a busy shard still has the entries in memory.
+const LISTEN_INTERVAL: Duration = Duration::from_millis(500);
+
 pub(crate) struct CityServiceActor<S>(PhantomData<fn() -> S>);
 
 impl<S> Default for CityServiceActor<S> {
@@ -65,6 +69,8 @@ pub(crate) struct Running<S: CityService> {
     /// As it was stored at this position, but with the results of its computations since.
     memory: CityMemory<S>,
     stored: Option<message::LogPosition>,
+    /// The twins whose readings it processes, as of the last run.
+    heard: BTreeMap<ShardId, HeardTwins>,
 }
 
 impl<S: CityService> Actor for CityServiceActor<S> {
@@ -79,7 +85,7 @@ impl<S: CityService> Actor for CityServiceActor<S> {
     ) -> Result<Self::State, ActorProcessingErr> {
         myself.send_message(ServiceMessage::GoOn)?;
         let (refusals, memory) = (RefusalLog::default(), CityMemory::default());
-        Ok(Running { ctx, interval: FIRST_INTERVAL, refusals, memory, stored: None })
+        Ok(Running { ctx, interval: FIRST_INTERVAL, refusals, memory, stored: None, heard: BTreeMap::new() })
     }
 
     async fn handle(
@@ -88,7 +94,13 @@ impl<S: CityService> Actor for CityServiceActor<S> {
         ServiceMessage::GoOn: ServiceMessage,
         running: &mut Running<S>,
     ) -> Result<(), ActorProcessingErr> {
-        sleep(std::mem::replace(&mut running.interval, S::PERIOD)).await;
+        let due = Instant::now() + std::mem::replace(&mut running.interval, S::PERIOD);
+        while !running.heard.is_empty() && Instant::now() + LISTEN_INTERVAL < due {
+            sleep(LISTEN_INTERVAL).await;
+            running.listen().await;
+        }
+        running.heard.clear();
+        sleep_until(due).await;
         if let Some(city) = running.ctx.city.upgrade()
             && running.ctx.cluster.meta().version() >= RECORDS_VERSION
         {
@@ -124,13 +136,14 @@ impl<S: CityService> Running<S> {
             |twin: &message::Twin| catalog.kind(&twin.kind).is_some_and(|kind| CityTwin { twin, kind }.is_closed());
         let (mut twins, mut ends, mut conditions) = (Vec::new(), Vec::new(), Vec::new());
         for shard in self.ctx.cluster.meta().shards.keys() {
+            let mut listed = Vec::new();
             for kind in S::FOLLOWS {
                 if self.memory.service.needs(kind) {
-                    list(city, *shard, kind, Listing::Followed, &mut twins).await?;
+                    list(city, *shard, kind, Listing::Followed, &mut listed).await?;
                 }
             }
             // Older programs list these, too.
-            twins.retain(|twin| !is_closed(twin));
+            twins.extend(listed.into_iter().filter(|twin| !is_closed(twin)));
             ends.push((*shard, twins.len()));
             if S::SEES_CONDITIONS {
                 let read = Request::ReadConditions(message::ReadConditions {});
@@ -216,18 +229,32 @@ impl<S: CityService> Running<S> {
     async fn hear(&mut self, city: &Arc<Inner>, shard: ShardId, twins: &[message::Twin]) -> Result<(), Failure> {
         let end = Instant::now() + READ_MAX;
         let bounds = city.feed_bounds(shard, end).await?;
-        let catalog = self.ctx.catalog.borrow().clone();
-        let twins = twins.iter().map(|twin| (twin.device, twin)).collect();
+        let twins = CityMemory::<S>::heard_of(twins, &self.ctx.catalog.borrow());
         // A new service begins now. Entries that are gone were missed.
         let known = self.memory.positions.get(&shard.0).copied().unwrap_or(bounds.applied.0);
         let mut feed = CityFeed::new(Arc::clone(city), shard, LogIndex(known.max(bounds.first.0.saturating_sub(1))));
         while feed.position() < bounds.applied && Instant::now() < end {
             for entry in feed.next().await? {
-                self.memory.take(shard, (entry.index, &entry.facts), &twins, &catalog);
+                self.memory.take(shard, (entry.index, &entry.facts), &twins);
             }
         }
         self.memory.positions.insert(shard.0, feed.position().0);
+        self.heard.insert(shard, twins);
         Ok(())
+    }
+
+    /// Lets the service process the entries that this node has at hand. What is left is read in the next run.
+    async fn listen(&mut self) {
+        for (shard, twins) in &self.heard {
+            let Some((handle, known)) = self.ctx.cluster.shard(*shard).zip(self.memory.positions.get(&shard.0)) else {
+                continue;
+            };
+            let mut feed = handle.feed::<ShardState>(LogIndex(*known));
+            let Ok(Ok(entries)) = timeout(Duration::ZERO, feed.next(usize::MAX)).await else { continue };
+            for entry in entries.iter().take_while(|entry| !CityMemory::<S>::adds_twins(&entry.entry)) {
+                self.memory.take(*shard, (entry.index, &entry.entry), twins);
+            }
+        }
     }
 }
 

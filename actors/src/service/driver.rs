@@ -1,8 +1,9 @@
 //! Runs a service in all districts of a shard: assigns devices to instances, and collects due steps. Pure.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use fnv::FnvHashMap;
 use kvarter_cluster::{LogIndex, Timestamp};
 use kvarter_conventions::district_of_short;
 
@@ -16,8 +17,8 @@ type District = Arc<str>;
 
 pub(crate) struct Driver<S: Service> {
     instances: BTreeMap<District, Instance<S>>,
-    /// The district of each device that the service uses.
-    districts: HashMap<DeviceNumber, District>,
+    /// The district of each device that the service uses. Every service looks up every reading here.
+    districts: FnvHashMap<DeviceNumber, District>,
     /// Index up to which the log was read.
     position: LogIndex,
 }
@@ -25,7 +26,7 @@ pub(crate) struct Driver<S: Service> {
 impl<S: Service> Driver<S> {
     /// Continues from the shard's state at index `applied`.
     pub(crate) fn new(applied: LogIndex, ctx: ServiceContext<'_>, now: Timestamp) -> Self {
-        let mut driver = Self { instances: BTreeMap::new(), districts: HashMap::new(), position: applied };
+        let mut driver = Self { instances: BTreeMap::new(), districts: FnvHashMap::default(), position: applied };
         let mut by_district: BTreeMap<&str, BTreeMap<DeviceNumber, usize>> = BTreeMap::new();
         for twin in ctx.state.devices(DeviceNumber(0)) {
             if let Some(place) = place_of::<S>(twin.kind()) {
@@ -106,13 +107,12 @@ impl<S: Service> Driver<S> {
         ctx: ServiceContext<'_>,
         now: Timestamp,
     ) {
-        for mut reading in reported.good() {
+        for (district, mut reading) in reported.good(|device| self.districts.get(&device)) {
             if Reading::is_ahead(reading.observed_us, time_us) {
                 // A clock that is ahead must not affect the whole district.
                 reading.observed_us = time_us;
             }
-            let instance = self.districts.get(&reading.device).and_then(|district| self.instances.get_mut(district));
-            if let Some(instance) = instance.filter(|instance| instance.seen() < index) {
+            if let Some(instance) = self.instances.get_mut(district).filter(|instance| instance.seen() < index) {
                 instance.hear(&reading, ctx, now);
             }
         }

@@ -26,6 +26,10 @@ fn period_of<S: Service>(at_us: i64) -> i64 {
 /// After a longer gap in event time, what happened in it is unknown.
 const UNOBSERVED_MAX_US: i64 = 30 * MINUTE_US;
 
+/// A service that is behind runs only once in this much event time, to keep its sums and to learn. It would see later
+/// twins in the periods between, and later decisions would replace theirs.
+const CATCH_UP_US: i64 = 15 * MINUTE_US;
+
 /// Observations that are older than event time by more than this may mean that time was turned back, as for a replay.
 const TURNED_BACK_US: i64 = 6 * 60 * MINUTE_US;
 /// How long all observations must be so old. If event time is the current time, [`UNOBSERVED_MAX_US`]: clocks may be
@@ -157,7 +161,8 @@ impl<S: Service> Instance<S> {
 
     /// Processes a good reading of a device that the service uses.
     pub(super) fn hear(&mut self, reading: &Reading<'_>, ctx: ServiceContext<'_>, now: Timestamp) {
-        if period_of::<S>(reading.observed_us) > period_of::<S>(self.observed_us) {
+        let period_us = period_of::<S>(reading.observed_us);
+        if period_us > period_of::<S>(self.observed_us) && period_us > self.ticked_us.saturating_add(CATCH_UP_US) {
             // The previous period is complete.
             self.tick(ctx);
         }
@@ -171,9 +176,8 @@ impl<S: Service> Instance<S> {
                 (self.observed_us, self.ticked_us, self.old_since) = (reading.observed_us, i64::MIN, None);
             }
         }
-        let Some((kind, attributes)) = self.devices.get(&reading.device).map(|place| S::FOLLOWS[*place]) else {
-            return;
-        };
+        let followed = self.devices.get(&reading.device).map(|place| S::FOLLOWS[*place]);
+        let Some((kind, attributes)) = followed.filter(|(_, attributes)| !attributes.is_empty()) else { return };
         let attribute = AttributeNumber::from_message(reading.attribute)
             .and_then(|number| ctx.catalog.kind(kind)?.attribute(number))
             .filter(|attribute| attributes.contains(&attribute.name.as_str()));

@@ -117,7 +117,8 @@ impl<S: Service> Trial<S> {
         self.run();
     }
 
-    fn observe_number(&mut self, name: &str, attribute: &str, value: f64, observed: Timestamp) {
+    /// Reports a value of a device, which the service has yet to read.
+    pub(crate) fn observe_number(&mut self, name: &str, attribute: &str, value: f64, observed: Timestamp) {
         let twin = self.state.device_named(&format!("a/{name}")).expect("a device");
         let kind = self.catalog.kind(twin.kind()).expect("a kind").clone();
         let attribute = kind.attribute_named(attribute).expect("an attribute");

@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use kvarter_cluster::Timestamp;
 use prost::Message;
+use serde::de::DeserializeOwned;
 
-use crate::service::{Device, District, Heard, Service, mean, seconds};
+use crate::service::{Device, District, Heard, Service, seconds};
 use crate::services::signals::junction::{Junction, Lane, Passed};
 use crate::value::{Value, ValueRef};
 
@@ -59,9 +60,9 @@ impl Service for Signals {
     fn hear(&mut self, heard: &Heard<'_>, junction: &mut Junction) {
         match heard.attribute {
             PHASE => junction.set_phase(heard.value.number().unwrap_or_default(), seconds(heard.observed)),
-            SERVED => junction.set_phases(texts(heard.value)),
-            GREENS => junction.set_greens_min(&numbers(heard.value)),
-            COUNTS => junction.set_counts(&numbers(heard.value)),
+            SERVED => junction.set_phases(items(heard.value)),
+            GREENS => junction.set_greens_min(&items(heard.value)),
+            COUNTS => junction.set_counts(&items(heard.value)),
             // Signals report it last, so the others are of the same moment.
             _ => {
                 let passage = junction.observe(&lanes(heard.value), seconds(heard.observed));
@@ -105,43 +106,41 @@ fn next_phase(now: Timestamp, signal: Device<'_>, junction: &Junction, lanes: &[
     if !is_seen || is_told { None } else { junction.choose(lanes) }
 }
 
-fn items(value: ValueRef<'_>) -> Vec<serde_json::Value> {
-    match value {
-        ValueRef::Text(text) => serde_json::from_str(text).unwrap_or_default(),
-        _ => Vec::new(),
-    }
-}
-
-fn texts(value: ValueRef<'_>) -> Vec<String> {
-    items(value).iter().map(|item| item.as_str().unwrap_or_default().to_owned()).collect()
-}
-
-fn numbers(value: ValueRef<'_>) -> Vec<u64> {
-    items(value).iter().map(|item| item.as_u64().unwrap_or_default()).collect()
+/// An item of another type counts as empty or 0.
+fn items<T: DeserializeOwned + Default>(value: ValueRef<'_>) -> Vec<T> {
+    let ValueRef::Text(list) = value else { return Vec::new() };
+    serde_json::from_str(list).unwrap_or_else(|_mixed| {
+        let items: Vec<serde_json::Value> = serde_json::from_str(list).unwrap_or_default();
+        items.into_iter().map(|item| T::deserialize(item).unwrap_or_default()).collect()
+    })
 }
 
 /// Entries such as `0 b7`. What has no number is left out.
 fn lanes(value: ValueRef<'_>) -> Vec<Lane> {
-    let lane = |item: &serde_json::Value| {
-        let vehicles = item.as_str().unwrap_or_default().split(' ').filter_map(|vehicle| {
-            let (mark, arrival_s) = vehicle.split_at(vehicle.find(|sign: char| sign.is_ascii_digit())?);
-            Some((mark, arrival_s.parse::<u32>().ok()?))
-        });
-        let (marks, arrivals_s): (Vec<&str>, Vec<_>) = vehicles.unzip();
-        let weight = |mark: &&str| match *mark {
+    items::<String>(value).iter().map(|vehicles| lane(vehicles)).collect()
+}
+
+fn lane(vehicles: &str) -> Lane {
+    let vehicles = vehicles.split_ascii_whitespace().filter_map(|vehicle| {
+        let (mark, arrival_s) = vehicle.split_at(vehicle.find(|sign: char| sign.is_ascii_digit())?);
+        Some((mark, arrival_s.parse::<u32>().ok()?))
+    });
+    let mut sum = Lane { has_bicycles_alone: true, ..Lane::default() };
+    for (mark, arrival_s) in vehicles {
+        let weight = match mark {
             "b" => LATE_BUS,
             "e" => EMERGENCY_VEHICLE,
             _ => 1.0,
         };
-        let stop_s = |mark: &&str| if *mark == "r" { ROUTE_STOP_S } else { weight(mark) * STOP_S };
-        Lane {
-            arrivals_s,
-            weight: mean(marks.iter().map(weight)).unwrap_or(1.0),
-            stop_s: mean(marks.iter().map(stop_s)).unwrap_or(STOP_S),
-            has_bicycles_alone: !marks.is_empty() && marks.iter().all(|mark| ["c", "r"].contains(mark)),
-        }
-    };
-    items(value).iter().map(lane).collect()
+        sum.arrivals_s.push(arrival_s);
+        sum.weight += weight;
+        sum.stop_s += if mark == "r" { ROUTE_STOP_S } else { weight * STOP_S };
+        sum.has_bicycles_alone &= matches!(mark, "c" | "r");
+    }
+    match sum.arrivals_s.len() {
+        0 => Lane { weight: 1.0, stop_s: STOP_S, ..Lane::default() },
+        count => Lane { weight: sum.weight / count as f64, stop_s: sum.stop_s / count as f64, ..sum },
+    }
 }
 
 #[cfg(test)]

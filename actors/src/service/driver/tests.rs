@@ -19,6 +19,8 @@ struct Echo {
     heard: u64,
     #[prost(uint64, tag = "2")]
     minutes: u64,
+    #[prost(uint64, tag = "3")]
+    elapsed_s: u64,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -43,6 +45,7 @@ impl Service for Echo {
 
     fn tick(&mut self, district: &mut crate::service::District<'_, Level>) {
         self.minutes += 1;
+        self.elapsed_s += district.elapsed.as_secs();
         for lamp in district.devices("luminaire") {
             let level = district.item(lamp).map_or(0.0, |item| item.level);
             district.wish(lamp, "dimmingLevel", &Value::Number(level));
@@ -250,6 +253,18 @@ fn a_clock_that_is_ahead_does_not_take_the_district_with_it() {
     let seen = minutes(&trial);
     trial.report("lamp", "temperature", 40.0, minute(2));
     assert_eq!((kept(&trial), minutes(&trial)), (3, seen + 1));
+}
+
+#[test]
+fn a_service_that_is_behind_decides_less_often_but_misses_no_reading_and_no_time() {
+    let mut trial = lamp(Trial::automatic());
+    for number in (0..=70).chain([95]) {
+        trial.observe_number("lamp", "temperature", f64::from(number), minute(number.into()));
+    }
+    trial.run();
+    let echo = trial.driver.instances["a"].service();
+    assert_eq!((echo.heard, echo.minutes, echo.elapsed_s), (72, 7, 95 * 60));
+    assert_eq!(trial.wished("lamp", "dimmingLevel"), Some(95.0));
 }
 
 proptest::proptest! {

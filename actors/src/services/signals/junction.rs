@@ -217,7 +217,8 @@ impl Junction {
             }
         }
         let mut passage = Passage::default();
-        let usual_s = self.usual_s();
+        let has_passed = self.lanes.iter().any(|lane| lane.counted > lane.counted_before);
+        let usual_s = if has_passed { self.usual_s() } else { Vec::new() };
         let known_s = (self.known_s + elapsed_s).min(RATE_S);
         let is_flowing = now_s - self.phase_since_s >= FLOW_S + elapsed_s;
         for (number, (lane, seen)) in self.lanes.iter_mut().zip(seen).enumerate() {
