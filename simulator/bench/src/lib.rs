@@ -21,8 +21,8 @@ pub use load::{
     Bits, Ledger, Load, LoadError, LoadOutcome, LoadPlan, LoadProgress, LoadReport, PlanError, Serial, Turns,
 };
 pub use merit::{
-    BuildingsPlan, BusesPlan, ChargingPlan, FleetPlan, HeatingPlan, LightingPlan, MaintenancePlan, Merit, MeritError,
-    ParkingPlan, SignalsPlan, TransformerPlan, WastePlan,
+    BuildingsPlan, BusesPlan, ChargingPlan, CostPlan, FleetPlan, HeatingPlan, LightingPlan, MaintenancePlan, Merit,
+    MeritError, ParkingPlan, SignalsPlan, TransformerPlan, WastePlan,
 };
 pub use page::{Axis, Page, Plot};
 pub use resources::Usage;

@@ -6,6 +6,7 @@
 mod buildings;
 mod buses;
 mod charging;
+mod cost;
 mod dispatch;
 mod fleet;
 mod heating;
@@ -35,6 +36,7 @@ use crate::page::{Page, Plot};
 pub use buildings::BuildingsPlan;
 pub use buses::BusesPlan;
 pub use charging::ChargingPlan;
+pub use cost::CostPlan;
 pub use fleet::FleetPlan;
 pub use heating::HeatingPlan;
 pub use lighting::LightingPlan;
@@ -105,6 +107,10 @@ pub enum MeritError {
         "the cluster has vehicles already, for which the service would plan too: start one with `kvarter dev --idle --clean`"
     )]
     OtherVehicles,
+    #[error(
+        "the cluster has services already, whose modes this would change: start one with `kvarter dev --idle --clean`"
+    )]
+    OtherServices,
     #[error(transparent)]
     Bins(#[from] RecordedBinsError),
     #[error(transparent)]
@@ -196,15 +202,24 @@ async fn set(
     settings: &[(&'static str, v1::value::Kind)],
 ) -> Result<(), MeritError> {
     for district in districts {
-        let name = service_of(client, district, service).await?.device.unwrap_or_default().name;
-        let wish = |(attribute, kind): &(&'static str, v1::value::Kind)| v1::DesiredValue {
-            attribute: (*attribute).to_owned(),
-            value: Some(v1::Value { kind: Some(kind.clone()) }),
-            ..Default::default()
-        };
-        let set = settings.iter().map(wish).collect();
-        client.patch_desired(v1::PatchDesiredRequest { name, set, ..Default::default() }).await?;
+        set_twin(client, service_of(client, district, service).await?, settings).await?;
     }
+    Ok(())
+}
+
+async fn set_twin(
+    client: &Client,
+    twin: v1::Twin,
+    settings: &[(&'static str, v1::value::Kind)],
+) -> Result<(), MeritError> {
+    let name = twin.device.unwrap_or_default().name;
+    let wish = |(attribute, kind): &(&'static str, v1::value::Kind)| v1::DesiredValue {
+        attribute: (*attribute).to_owned(),
+        value: Some(v1::Value { kind: Some(kind.clone()) }),
+        ..Default::default()
+    };
+    let set = settings.iter().map(wish).collect();
+    client.patch_desired(v1::PatchDesiredRequest { name, set, ..Default::default() }).await?;
     Ok(())
 }
 

@@ -8,8 +8,8 @@ use clap::{Args, Subcommand};
 use super::ConnectionArgs;
 use super::measurement::{News, uninterrupted, write_file};
 use crate::merit::{
-    BuildingsPlan, BusesPlan, ChargingPlan, FleetPlan, HeatingPlan, LightingPlan, MaintenancePlan, ParkingPlan,
-    SignalsPlan, TransformerPlan, WastePlan,
+    BuildingsPlan, BusesPlan, ChargingPlan, CostPlan, FleetPlan, HeatingPlan, LightingPlan, MaintenancePlan,
+    ParkingPlan, SignalsPlan, TransformerPlan, WastePlan,
 };
 
 /// Measure the benefit of a service: simulate the same city with and without it
@@ -43,6 +43,10 @@ enum Measured {
     ///
     /// Simulates some days twice: with chargers that give all they can, and with chargers that the service controls.
     Charging(ChargingPlan),
+    /// What all services cost: stored readings a second when they are off, and when they are automatic
+    ///
+    /// Plays the town of `kvarter dev` as fast as it can. It takes some minutes, and needs a new cluster.
+    Cost(CostPlan),
     /// Fleets: distance and late deliveries of vans
     ///
     /// Compares the service with vans that drive to the nearest stop, with the best limit of jobs aboard. It takes some
@@ -84,6 +88,7 @@ impl MeritArgs {
             Measured::Buildings(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Buses(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Charging(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
+            Measured::Cost(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Fleet(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Heating(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Lighting(plan) => uninterrupted(plan.run(&client, &mut news)).await?,

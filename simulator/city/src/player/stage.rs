@@ -378,8 +378,12 @@ impl Stage {
         Ok(obedience)
     }
 
+    pub(super) fn totals(&self) -> StreamTotals {
+        self.gateways.iter().map(ActiveGateway::totals).sum()
+    }
+
     fn refresh_status(&mut self) {
-        self.status.totals = self.gateways.iter().map(ActiveGateway::totals).sum();
+        self.status.totals = self.totals();
         self.status.simulated = self.position;
         self.status.latency = self.latencies.summary();
     }

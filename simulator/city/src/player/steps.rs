@@ -35,6 +35,11 @@ impl Steps {
         self.stage.orders()
     }
 
+    /// Since the play began.
+    pub fn readings_stored(&self) -> u64 {
+        self.stage.totals().stored
+    }
+
     /// Waits until no command has arrived for `quiet` of real time. Returns the number since the play began.
     pub async fn quiet(&mut self, quiet: Duration) -> Result<u64, PlayEnded> {
         let begun = Instant::now();
