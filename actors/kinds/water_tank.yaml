@@ -24,7 +24,16 @@ attributes:
     maximum: 90
     writable: true
     description: What pressure and fire fighting need.
+  - number: 4
+    name: levelMax
+    type: number
+    unit: P1
+    minimum: 50
+    maximum: 99
+    writable: true
+    description: Services fill it no further, unless that is less than 5 points above levelMin.
 safe_state:
+  levelMax: 99
   levelMin: 50
 alarms:
   - 'low high: level < 20 hysteresis 5'

@@ -50,6 +50,7 @@ const BUILT_IN: &[&str] = &[
     include_str!("../kinds/water_pump.yaml"),
     include_str!("../kinds/water_tank.yaml"),
     include_str!("../kinds/weather.yaml"),
+    include_str!("../kinds/wind_turbine.yaml"),
 ];
 
 /// Sources of the built-in kinds of records.

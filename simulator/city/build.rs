@@ -11,7 +11,7 @@ const DOCUMENTS: &str = "../../actors/kinds";
 
 /// The kinds that simulated cities have, in the order in which their devices and signals are numbered. The results of a
 /// seed depend on these numbers. All other kinds follow by name, so a new document changes no city.
-const FIRST: [&str; 35] = [
+const FIRST: [&str; 36] = [
     "luminaire",
     "cabinet",
     "traffic_flow_sensor",
@@ -47,6 +47,7 @@ const FIRST: [&str; 35] = [
     "water_pipe",
     "water_gauge",
     "basin",
+    "wind_turbine",
 ];
 
 /// Types of attributes that the simulator reports. Each names a variant of `Shape`.
@@ -100,7 +101,7 @@ fn read(file: &Path) -> Result<Kind, String> {
         let value = value.trim();
         match (section, key) {
             (_, "name") => kind.name = value.to_owned(),
-            (_, "attributes" | "commands" | "safe_state" | "alarms") => section = key,
+            (_, "attributes" | "commands" | "safe_state" | "alarms" | "interlocks") => section = key,
             ("attributes", "  - number") => kind.attributes.push(Attribute::default()),
             ("attributes", _) => {
                 let attribute = kind.attributes.last_mut().ok_or_else(unknown)?;

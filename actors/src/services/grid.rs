@@ -1,4 +1,4 @@
-//! Grid balancing: runs the batteries, solar plants, heat pumps and chargers behind a transformer as one plant.
+//! Grid balancing: runs the batteries, sun, wind, heat pumps and chargers behind a transformer as one plant.
 //!
 //! Each quarter of an hour, a plan for a day weighs price, CO2 and the district's peak. Each minute, batteries make up
 //! for what differs from the plan, and the `guard` shares what the transformer can carry.
@@ -17,6 +17,8 @@ use crate::value::Value;
 
 const TRANSFORMER: &str = "transformer";
 const BATTERY: &str = "battery";
+const SOLAR: &str = "solar";
+const WIND: &str = "wind_turbine";
 const POWER: &str = "activePower";
 
 const PLAN_S: f64 = 900.0;
@@ -71,8 +73,15 @@ struct Battery<'a> {
 }
 
 impl Service for Grid {
-    const FOLLOWS: &'static [(&'static str, &'static [&'static str])] =
-        &[(TRANSFORMER, &[]), (BATTERY, &[]), ("solar", &[]), ("building", &[]), ("ev_charger", &[]), PRICES];
+    const FOLLOWS: &'static [(&'static str, &'static [&'static str])] = &[
+        (TRANSFORMER, &[]),
+        (BATTERY, &[]),
+        (SOLAR, &[]),
+        (WIND, &[]),
+        ("building", &[]),
+        ("ev_charger", &[]),
+        PRICES,
+    ];
     type Item = Site;
 
     fn hear(&mut self, _heard: &Heard<'_>, _site: &mut Site) {}

@@ -96,8 +96,9 @@ impl CityService for Waste {
         let errands = errands(city, &roster, &bins, if day == self.round_day { LATER_DETOUR_M } else { 0.0 });
         if roster.crews.iter().any(|crew| crew.is_idle() && !crew.just_served.is_empty()) {
             let planned = roster.planned();
-            let is_left =
-                |bin: &&Bin<'_>| bin.spared_days > LEFT_DAYS && bin.level > 0.5 && !planned.contains_key(bin.twin.name());
+            let is_left = |bin: &&Bin<'_>| {
+                bin.spared_days > LEFT_DAYS && bin.level > 0.5 && !planned.contains_key(bin.twin.name())
+            };
             self.further_tours += u64::from(bins.iter().filter(is_left).count() >= LEFT_MAX);
         }
         let known = bins.iter().filter(|bin| bin.twin.observed_s("fillingLevel").is_some()).count();
@@ -120,7 +121,8 @@ impl Waste {
             self.round_day = day;
         }
         let shifts = roster.crews.iter().filter_map(|crew| crew.vehicle.number("nextShift"));
-        let shift_s = shifts.filter(|at_s| *at_s > roster.now_s + HOUR_S).reduce(f64::min).unwrap_or(roster.now_s + DAY_S);
+        let shift_s =
+            shifts.filter(|at_s| *at_s > roster.now_s + HOUR_S).reduce(f64::min).unwrap_or(roster.now_s + DAY_S);
         shift_s + (self.round_day + days_apart - (shift_s / DAY_S).floor()).max(0.0) * DAY_S
     }
 
@@ -156,7 +158,8 @@ impl Waste {
         let reached_days = (now_s + REACHED_S - known_s).max(0.0) / DAY_S;
         let step_days = (next_round_s - now_s) / DAY_S / f64::from(MOMENTS);
         let moments = (0..MOMENTS).map(|moment| (f64::from(moment) + 0.5) * step_days);
-        let spared_days: f64 = moments.map(|days| (overflow(known, reached_days + days) - overflow(0.0, days)) * step_days).sum();
+        let spared_days: f64 =
+            moments.map(|days| (overflow(known, reached_days + days) - overflow(0.0, days)) * step_days).sum();
         let is_old = emptied_s.or(twin.number("dateLastEmptying")).is_some_and(|at_s| now_s - at_s > days_max * DAY_S);
         let threshold = twin.setting("binFullnessThreshold").and_then(|percent| percent.as_ref().number());
         let is_due = is_old || threshold.is_some_and(|percent| level * 100.0 >= percent);

@@ -20,9 +20,11 @@ const RUNNING: &str = "running";
 const HOLD: Duration = Duration::from_secs(1_800);
 const RECENT_S: f64 = 1_200.0;
 const STEP_H: f64 = 0.25;
-/// The plan stays so far above the lowest level, and below this highest one; percent.
+/// The plan stays so far above the lowest level, and has a band of at least this width; percent.
 const RESERVE: f64 = 2.0;
-const LEVEL_MAX: f64 = 99.0;
+const BAND_MIN: f64 = 3.0;
+/// From this level on, an inlet valve may throttle the pumps.
+const FULL: f64 = 99.0;
 /// Switching a pump counts as much as running it for this time.
 const SWITCH_H: f64 = 0.02;
 
@@ -82,10 +84,11 @@ impl Service for WaterSupply {
                 .filter(is_its)
                 .filter_map(|it| district.recent(it, "pressure", RECENT_S));
             let is_weak = pressures.any(|bar| Some(bar) < district.setting("pressureMin"));
-            let band = (device.setting("levelMin").unwrap_or_default() + RESERVE, LEVEL_MAX);
+            let low = device.setting("levelMin").unwrap_or_default() + RESERVE;
+            let high = device.setting("levelMax").unwrap_or(FULL).max(low + BAND_MIN);
             let prices = coming_prices(district, pumps.first().and_then(|pump| district.linked(*pump, "tariff")));
-            let planned = tank.plan(district, (band, capacity_m3), &prices, (running, pumps.len()));
-            let wanted = if is_weak && level < LEVEL_MAX - 5.0 { planned.max(running + 1) } else { planned };
+            let planned = tank.plan(district, ((low, high), capacity_m3), &prices, (running, pumps.len()));
+            let wanted = if is_weak && level < high - 5.0 { planned.max(running + 1) } else { planned };
             for (index, pump) in pumps.into_iter().enumerate() {
                 district.wish_for(pump, RUNNING, &Value::Boolean(index < wanted), HOLD);
             }
@@ -111,7 +114,7 @@ impl Tank {
         if hours > 0.0 && hours < 1.0 {
             self.use_m3_h.observe(hour, flow_m3_h - risen_m3 / hours, hours);
         }
-        if let Some(stage) = running.checked_sub(1).map(|index| &mut self.stages[index]).filter(|_| level < LEVEL_MAX) {
+        if let Some(stage) = running.checked_sub(1).map(|index| &mut self.stages[index]).filter(|_| level < FULL) {
             stage.flow_m3_h.observe(flow_m3_h, 1.0);
             stage.power_kw.observe(power_kw, 1.0);
         }
@@ -129,7 +132,7 @@ impl Tank {
         let stages: Vec<(f64, f64)> =
             std::iter::once((0.0, 0.0)).chain(known.map(|(flow, kw)| (flow, kw.max(1e-3)))).collect();
         // A number of pumps that has never run is tried when there is room.
-        if stages.len() <= pumps && self.level < high - 10.0 {
+        if stages.len() <= pumps && self.level < (high - 10.0).max(low) {
             return stages.len();
         }
         let Some(&(first_m3_h, first_kw)) = stages.get(1) else { return 0 };
@@ -167,6 +170,7 @@ mod tests {
             ("end", "water_gauge", of_tank),
             ("market", MARKET, &[]),
         ]);
+        city.after(0, &[("tank", "levelMax", 90.0)]);
         let (mut level, mut runs, mut dear_runs) = (70.0, 0.0, 0.0);
         let price = |hour: i32| if hour % 24 < 8 { 20.0 } else { 90.0 };
         for quarter in 1..2 * 96 + 80 {
@@ -181,7 +185,7 @@ mod tests {
             runs = f64::from(city.wish("pump", RUNNING) == Some(&Value::Boolean(true)));
             dear_runs += runs * f64::from(price(quarter / 4) > 20.0);
             level += (80.0 * runs - 20.0) / 40.0;
-            assert!((50.0..100.0).contains(&level), "{level}");
+            assert!((50.0..91.0).contains(&level), "{level}");
         }
         assert_eq!(dear_runs, 0.0);
         city.after(15, &[("end", "pressure", 1.0)]);

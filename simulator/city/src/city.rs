@@ -428,6 +428,7 @@ fn echo(signal: Signal) -> impl Iterator<Item = Signal> {
         Signal::EvChargerChargingLimit => &[Signal::EvChargerChargingState, Signal::EvChargerPowerActiveImport],
         Signal::EvChargerChargingState => &[Signal::EvChargerConnectorStatus, Signal::EvChargerPowerActiveImport],
         Signal::BatteryPowerSetpoint => &[Signal::BatteryActivePower, Signal::BatteryBatteryStatus],
+        Signal::WindTurbinePowerLimit => &[Signal::WindTurbineActivePower],
         Signal::SolarPowerLimit => &[Signal::SolarActivePower],
         Signal::ElectricityMeterConnected => &[Signal::ElectricityMeterTotalActivePower],
         Signal::TrafficSignalCurrentTimePlan => &[Signal::TrafficSignalCycleLength],

@@ -71,6 +71,7 @@ impl<'a> Site<'a> {
             SimulatedKind::ElectricityMeter => power::meter_value(self, signal),
             SimulatedKind::EvCharger => power::charger_value(self, signal),
             SimulatedKind::Solar => power::solar_value(self, signal),
+            SimulatedKind::WindTurbine => Some(power::wind_value(self, signal)),
             SimulatedKind::ElectricityPrice => Some(power::market_value(self, signal)),
             SimulatedKind::Transformer => Some(transformer::transformer_value(self, signal)),
             SimulatedKind::HeatPlant | SimulatedKind::HeatSource => networks::heat_value(self, signal),

@@ -4,7 +4,7 @@
 
 use prost::Message;
 
-use super::{Battery, HOLD, POWER, RECENT_S, Site};
+use super::{Battery, HOLD, POWER, RECENT_S, SOLAR, Site, WIND};
 use crate::service::{Device, District};
 use crate::value::Value;
 
@@ -133,13 +133,17 @@ fn move_batteries(
     sum_kw
 }
 
-/// Limits all solar plants alike, so that they give at most `room_kw` more than now.
+/// Limits sun and wind, so that they give at most `room_kw` more than now. Each gives way by its share of the power, and
+/// may rise by its share of the ratings.
 fn curtail(district: &mut District<'_, Site>, room_kw: f64) {
-    let sum = |attribute| district.devices("solar").filter_map(|plant| plant.number(attribute)).sum::<f64>();
-    let (power_kw, peak_kw) = (sum(POWER), sum("nominalPeakPowerGeneration"));
-    let percent =
-        if room_kw >= power_kw || peak_kw == 0.0 { 100.0 } else { (100.0 * (power_kw + room_kw) / peak_kw).floor() };
-    for plant in district.devices("solar") {
+    let plants = district.devices(SOLAR).chain(district.devices(WIND)).filter_map(|plant| {
+        Some((plant, plant.number(POWER)?.max(0.0), plant.number("nominalPeakPowerGeneration").filter(|kw| *kw > 0.0)?))
+    });
+    let plants: Vec<_> = plants.collect();
+    let (all_kw, peaks_kw) = plants.iter().fold((0.0, 0.0), |sum, (_, kw, peak_kw)| (sum.0 + kw, sum.1 + peak_kw));
+    for (plant, power_kw, peak_kw) in plants {
+        let share = if room_kw < 0.0 && all_kw > 0.0 { power_kw / all_kw } else { peak_kw / peaks_kw };
+        let percent = if room_kw >= all_kw { 100.0 } else { (100.0 * (power_kw + share * room_kw) / peak_kw).floor() };
         district.wish_for(plant, "powerLimit", &Value::Number(percent.clamp(0.0, 100.0)), HOLD);
     }
 }

@@ -1,4 +1,4 @@
-//! A transformer of 100 kW with a battery, a heat pump and a solar plant.
+//! A transformer of 100 kW with a battery, a heat pump, a solar plant and a wind turbine.
 
 use super::*;
 use crate::service::trial::Trial;
@@ -9,6 +9,7 @@ fn city() -> Trial<Grid> {
         ("store", BATTERY, &[]),
         ("hall", "building", &[]),
         ("roof", "solar", &[]),
+        ("mill", WIND, &[]),
         ("market", MARKET, &[]),
     ])
 }
@@ -53,4 +54,16 @@ fn the_sun_is_curtailed_only_when_the_battery_is_full() {
         city.wished("roof", "powerLimit").unwrap()
     });
     assert!(limits[0] >= 75.0 && limits[1] == 60.0, "{limits:?}");
+}
+
+#[test]
+fn at_night_the_wind_gets_all_that_the_transformer_can_take() {
+    let (mut city, peak) = (city(), "nominalPeakPowerGeneration");
+    minute(
+        &mut city,
+        -120.0,
+        90.0,
+        &[("roof", POWER, 0.0), ("roof", peak, 500.0), ("mill", POWER, 150.0), ("mill", peak, 150.0)],
+    );
+    assert_eq!(city.wished("mill", "powerLimit"), Some(80.0));
 }

@@ -248,6 +248,7 @@ export const da = {
     water_pump: "Vandpumper",
     water_pipe: "Vandledninger",
     water_gauge: "Tryk- og flowmålere",
+    wind_turbine: "Vindmøller",
     basin: "Regnvandsbassiner",
     buildings: "Bygningsstyring",
     district_heating: "Fjernvarme",

@@ -247,6 +247,7 @@ export const en = {
     water_pump: "Water pumps",
     water_pipe: "Water mains",
     water_gauge: "Water gauges",
+    wind_turbine: "Wind turbines",
     basin: "Storm basins",
     buildings: "Building control",
     district_heating: "District heating",

@@ -3,7 +3,9 @@ use clap::Args;
 use jiff::SignedDuration;
 use jiff::civil::date;
 use kvarter_api::Client;
-use kvarter_simulator::SimulatedKind::{Battery, Building, ElectricityPrice, EvCharger, Solar, Transformer, Weather};
+use kvarter_simulator::SimulatedKind::{
+    Battery, Building, ElectricityPrice, EvCharger, Solar, Transformer, Weather, WindTurbine,
+};
 use kvarter_simulator::{ChargingFigures, Dials, Preset, midnight};
 
 use super::buildings::{DISCOMFORT, discomfort};
@@ -37,8 +39,10 @@ impl TransformerPlan {
         if !self.faults {
             options.dials = Dials::default();
         }
-        let (kinds, until) =
-            (&[Transformer, Battery, Solar, EvCharger, Building, Weather, ElectricityPrice], from + DAY * self.days);
+        let (kinds, until) = (
+            &[Transformer, Battery, Solar, WindTurbine, EvCharger, Building, Weather, ElectricityPrice],
+            from + DAY * self.days,
+        );
         let mut alone = town(&options, kinds, from - DAY * 8, [from, until]);
         let services = [("grid", Transformer), ("buildings", Building), ("charging", EvCharger)];
         let mut steps = LockStep::begin(client, alone.clone(), &services, tell).await?;

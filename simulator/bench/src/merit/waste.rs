@@ -61,7 +61,8 @@ impl Score {
     fn shortest_mixture(rounds: &[Self], overflow_h: f64) -> [Self; 3] {
         let overflow_h = rounds.iter().map(|round| round.overflow_h).fold(f64::INFINITY, f64::min).max(overflow_h);
         let fewer = rounds.iter().filter(|round| round.overflow_h <= overflow_h);
-        let mixtures = fewer.flat_map(|fewer| rounds.iter().map(|more| [fewer.towards(*more, overflow_h), *fewer, *more]));
+        let mixtures =
+            fewer.flat_map(|fewer| rounds.iter().map(|more| [fewer.towards(*more, overflow_h), *fewer, *more]));
         mixtures.min_by(|one, other| one[0].km.total_cmp(&other[0].km)).expect("rounds were tried")
     }
 
@@ -215,7 +216,12 @@ mod tests {
 
     #[test]
     fn a_poor_round_with_the_same_overflows_does_not_hide_a_mixture_of_better_ones() {
-        let rounds = [(30.0, 4.0), (28.0, 24.0), (20.0, 44.0)].map(|(km, overflow_h)| Score { km, overflow_h, worked_h: 0.0, emptyings: 0.0 });
+        let rounds = [(30.0, 4.0), (28.0, 24.0), (20.0, 44.0)].map(|(km, overflow_h)| Score {
+            km,
+            overflow_h,
+            worked_h: 0.0,
+            emptyings: 0.0,
+        });
         assert_eq!([0.0, 24.0, 90.0].map(|hours| Score::shortest_mixture(&rounds, hours)[0].km), [30.0, 25.0, 20.0]);
     }
 }

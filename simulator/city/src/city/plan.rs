@@ -37,7 +37,7 @@ const BINS_PER_TRUCK: u32 = 80;
 const LAMPS_PER_VAN: u32 = 1_100;
 const LAMPS_PER_STATION: u32 = 400;
 /// The devices of the networks that each district has.
-pub(crate) const UTILITIES: [(SimulatedKind, u32); 8] = [
+pub(crate) const UTILITIES: [(SimulatedKind, u32); 9] = [
     (SimulatedKind::Transformer, 1),
     (SimulatedKind::HeatPlant, 1),
     (SimulatedKind::HeatSource, 2),
@@ -46,6 +46,7 @@ pub(crate) const UTILITIES: [(SimulatedKind, u32); 8] = [
     (SimulatedKind::WaterPipe, 7),
     (SimulatedKind::WaterGauge, 5),
     (SimulatedKind::Basin, 2),
+    (SimulatedKind::WindTurbine, 1),
 ];
 
 /// Number of a device among those of its kind, from 0.
@@ -121,8 +122,12 @@ impl Plan {
         Self { counts, firsts: firsts(&counts), ..self }
     }
 
-    /// The devices of a kind of the preset in a district.
+    /// The devices of a kind of the preset, or of the [`UTILITIES`], in a district.
     pub(crate) fn in_district(&self, kind: SimulatedKind, district: District) -> Range<Ordinal> {
+        if UTILITIES.iter().any(|(utility, _)| *utility == kind) {
+            let each = self.count(kind) / self.districts();
+            return district.0 * each..(district.0 + 1) * each;
+        }
         let all = &self.town.positions[self.firsts[kind as usize] as usize..][..self.count(kind) as usize];
         part_of(all, district, |position| self.town.districts[position.segment as usize])
     }

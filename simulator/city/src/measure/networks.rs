@@ -40,6 +40,7 @@ pub(super) fn water_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
         Signal::WaterTankLevel => tank.percent,
         Signal::WaterTankCapacity => water::TANK_M3,
         Signal::WaterTankLevelMin => site.wanted_number(signal).unwrap_or(50.0),
+        Signal::WaterTankLevelMax => site.wanted_number(signal).unwrap_or(99.0),
         Signal::WaterPumpRunning => return Some(Value::Boolean(tank.is_pumping(site))),
         Signal::WaterPumpFlow => water::PUMP_M3_H * f64::from(tank.is_pumping(site)),
         Signal::WaterPumpActivePower => 14.0 * f64::from(tank.is_pumping(site)),

@@ -1,4 +1,4 @@
-//! Electricity: household meters, chargers, solar plants and batteries.
+//! Electricity: household meters, chargers, solar plants, wind turbines and batteries.
 use jiff::SignedDuration;
 
 use super::{Site, choice, rounded};
@@ -16,6 +16,8 @@ const SOLAR_YIELD: f64 = 0.85;
 /// Share of a solar roof's energy that is not used in the house. Assumed.
 const EXPORTED: f64 = 0.66;
 const PHASE_V: f64 = 230.0;
+/// Of a small turbine on the low-voltage network. Assumed.
+const TURBINE_KW: f64 = 25.0;
 
 pub(super) fn market_value(site: &Site<'_>, signal: Signal) -> Value {
     match signal {
@@ -131,6 +133,16 @@ fn solar_limit_kw(site: &Site<'_>) -> f64 {
 /// From roofs to solar farms. Assumed.
 fn solar_peak_kw(site: &Site<'_>) -> f64 {
     if site.ordinal.is_multiple_of(20) { 500.0 } else { site.build().between(10.0, 60.0).round() }
+}
+
+pub(super) fn wind_value(site: &Site<'_>, signal: Signal) -> Value {
+    let limit = site.wanted_number(Signal::WindTurbinePowerLimit).unwrap_or(100.0);
+    rounded(match signal {
+        Signal::WindTurbineActivePower if !site.causes.has_power => 0.0,
+        Signal::WindTurbineActivePower => TURBINE_KW * site.causes.weather.wind_power.min(limit / 100.0),
+        Signal::WindTurbinePowerLimit => limit,
+        _ => TURBINE_KW,
+    })
 }
 
 pub(super) fn battery_value(site: &Site<'_>, signal: Signal) -> Option<Value> {

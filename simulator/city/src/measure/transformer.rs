@@ -14,7 +14,8 @@ pub(crate) fn load_kw(site: &Site<'_>) -> f64 {
     let homes_kw = count(site, SimulatedKind::ElectricityMeter) * HOUSEHOLD_KW * Sum::Household.rate(&site.causes);
     let drawn_kw =
         homes_kw + sum(site, Signal::BuildingActivePower) + sum(site, Signal::EvChargerPowerActiveImport) / 1e3;
-    drawn_kw - sum(site, Signal::SolarActivePower) - sum(site, Signal::BatteryActivePower)
+    let given = [Signal::SolarActivePower, Signal::WindTurbineActivePower, Signal::BatteryActivePower];
+    drawn_kw - given.into_iter().map(|signal| sum(site, signal)).sum::<f64>()
 }
 
 /// Enough for the peak of the homes and for the use of the buildings, but not for all heat pumps and cars at once.

@@ -1,0 +1,30 @@
+name: wind_turbine
+description: A wind turbine.
+source: the names of the kind solar, after Smart Data Models and SunSpec
+attributes:
+  - number: 1
+    name: activePower
+    type: number
+    unit: KWT
+    minimum: -1000
+    maximum: 100000
+    interval_s: 60
+    description: Power generated now; negative for its own use in a calm.
+  - number: 2
+    name: nominalPeakPowerGeneration
+    type: number
+    unit: KWT
+    minimum: 0
+    maximum: 100000
+    description: Rated power.
+  - number: 3
+    name: powerLimit
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+    writable: true
+    interval_s: 300
+    description: Curtailment, percent of rated power.
+safe_state:
+  powerLimit: 100
