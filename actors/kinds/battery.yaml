@@ -100,3 +100,6 @@ commands:
     hold_s: 3600
 safe_state:
   powerSetpoint: 0
+interlocks:
+  - 'powerSetpoint <= 0 while stateOfCharge <= 10'
+  - 'powerSetpoint >= 0 while stateOfCharge >= 90'

@@ -16,6 +16,7 @@ mod check;
 mod class;
 mod document;
 mod extension;
+mod interlock;
 mod shape;
 mod yaml;
 
@@ -25,6 +26,7 @@ pub(crate) use class::{ADVICE_NUMBER, READINGS_HEARD};
 pub use class::{Class, Mode};
 pub use document::DocumentError;
 pub(crate) use document::FORMAT;
+pub(crate) use interlock::Interlock;
 pub use yaml::YamlError;
 
 /// Up to here a double has every whole number.
@@ -36,7 +38,7 @@ const WHOLE_MAX: f64 = 9_007_199_254_740_992.0;
 #[macro_export]
 macro_rules! same_fields {
     (Kind: $then:ident!($($arguments:tt)*)) => {
-        $then!($($arguments)* name, description, source, headline, alarms, safe_after_s, closed, kept_days)
+        $then!($($arguments)* name, description, source, headline, alarms, interlocks, safe_after_s, closed, kept_days)
     };
     (Attribute: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, unit, minimum, maximum, values, writable, interval_s, tolerance, change_interval_s,
@@ -88,6 +90,9 @@ pub struct Kind {
     /// What people have to know about; one rule each, as `kind/alarm.rs` describes.
     #[serde(default)]
     pub alarms: Vec<String>,
+    /// Bounds of desired values that depend on what the device reports, as `kind/interlock.rs` describes.
+    #[serde(default)]
+    pub interlocks: Vec<String>,
     /// New devices of this kind are refused, and it is not listed; stored devices stay readable.
     #[serde(skip)]
     pub is_retired: bool,

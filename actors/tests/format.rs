@@ -435,6 +435,11 @@ fn a_limited_kind_has_the_bytes_that_it_always_had() {
 }
 
 #[test]
+fn a_kind_with_an_interlock_has_the_bytes_that_it_always_had() {
+    check_kind(&Kind { interlocks: vec!["power <= 0 while power >= 1".to_owned()], ..kind() }, "interlocked-kind.hex");
+}
+
+#[test]
 fn a_kind_has_the_bytes_that_it_always_had() {
     check_kind(&kind(), "kind.hex");
 }

@@ -110,6 +110,7 @@ impl Kind {
         }
         released.headline.clear();
         released.alarms.clear();
+        released.interlocks.clear();
         released.commands.retain(|command| stored.command(&command.name).is_some());
         released.commands.iter_mut().for_each(|command| command.hold_s = 0);
         if is_first {

@@ -8,7 +8,7 @@ use kvarter_conventions::CommandId;
 
 use crate::decide::services::STEP_PARTS_MAX;
 use crate::decide::{Decider, Effect};
-use crate::kind::{Attribute, CommandKind, Kind};
+use crate::kind::{Attribute, CommandKind, Interlock, Kind};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::request::HOLD_TIMES_VERSION;
 use crate::state::CommandState;
@@ -95,7 +95,7 @@ impl Decider<'_> {
         let hold_ms = kind.check_hold(order.action, hold_ms)?;
         if let Some(device) = self.scratch.device(order.device) {
             check_held(&kind, device, order)?;
-            check_limits(&kind, device, order)?;
+            check_limits(&kind, device, &self.tripped(&kind, order.device), order)?;
         }
         let timeout = if order.timeout.is_zero() { COMMAND_TIMEOUT_DEFAULT } else { order.timeout };
         if !(COMMAND_TIMEOUT_MIN..=COMMAND_TIMEOUT_MAX).contains(&timeout) {
@@ -280,23 +280,26 @@ fn sets<'k>(kind: &'k Kind, action: &str) -> impl Iterator<Item = (&'k String, &
 /// `HELD`: an attribute that the order sets has a desired value with a higher priority.
 fn check_held(kind: &Kind, device: TwinRef<'_>, order: &Order<'_>) -> Result<(), Failure> {
     let held = sets(kind, order.action).find_map(|(_, attribute)| {
-        let wish =
-            device.desired().find(|wish| wish.attribute == attribute.number && wish.priority < order.priority)?;
-        Some((attribute, wish))
+        let wish = device.desired().find(|wish| wish.attribute == attribute.number)?;
+        let wish = if wish.is_interlock() { device.wanted(wish)? } else { wish };
+        (wish.priority < order.priority).then_some((attribute, wish))
     });
     held.map_or(Ok(()), |(attribute, wish)| Err(Failure::held(device.name(), &attribute.name, wish)))
 }
 
-/// `INVALID`: the order changes an attribute by more than its kind allows at once.
-fn check_limits(kind: &Kind, device: TwinRef<'_>, order: &Order<'_>) -> Result<(), Failure> {
+/// `INVALID`: the order changes an attribute by more than its kind allows at once, or against an interlock.
+fn check_limits(kind: &Kind, device: TwinRef<'_>, tripped: &[Interlock<'_>], order: &Order<'_>) -> Result<(), Failure> {
     for (argument, attribute) in sets(kind, order.action) {
         let given = order.arguments.iter().find(|given| given.name == *argument);
         let wanted = given.and_then(|given| Value::from_message(given.value.as_ref()?));
+        let number = wanted.as_ref().and_then(|wanted| wanted.as_ref().number());
+        let mut own = tripped.iter().filter(|interlock| interlock.bound.attribute == attribute.number);
+        if let Some(broken) = number.and_then(|number| own.find(|interlock| !interlock.bound.is_met_by(number))) {
+            return Err(Failure::invalid("arguments", format!("an interlock applies now: `{}`", broken.text)));
+        }
         let before = device.reported_attribute(attribute.number).map(|reported| reported.value);
         let limited = before.zip(wanted.as_ref()).and_then(|(before, wanted)| attribute.limit(before, wanted));
-        if limited
-            .is_some_and(|(value, _)| Some(value.as_ref().number()) != wanted.as_ref().map(|it| it.as_ref().number()))
-        {
+        if limited.is_some_and(|(value, _)| value.as_ref().number() != number) {
             let text = format!(
                 "`{}` may change by {} in a minute: set the desired value",
                 attribute.name, attribute.change_max

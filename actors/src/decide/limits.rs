@@ -1,5 +1,5 @@
-//! What limits the desired value in force: bounds that somebody has set, and the limits of the kind for changes, which
-//! are the shortest time between them and the largest in a minute.
+//! What limits the desired value in force: bounds that somebody has set, the kind's interlocks, and its limits for
+//! changes, which are the shortest time between them and the largest in a minute.
 //!
 //! They hold for every change of the value in force: a setting, a command, a release or an end. Where the value must
 //! differ from the wanted one, it stands in the priority array with the priority [`Priority::Limit`]. So it is stored,
@@ -10,13 +10,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::decide::Decider;
-use crate::kind::{Attribute, Kind};
+use crate::kind::{Attribute, Interlock, Kind};
 use crate::request::LIMITS_VERSION;
 use crate::state::wishes::{Bound, Place, Wish, Wishes};
 use crate::value::{Value, ValueRef};
 use crate::{AttributeNumber, DeviceNumber, Priority, TwinRef};
 
 const HOLDER: &str = "limit";
+const INTERLOCK: &str = "interlock";
 const MINUTE_US: f64 = 60e6;
 
 /// A device whose last reading is older than this is played back from a recording or a simulator: that reading is its
@@ -30,14 +31,16 @@ impl Decider<'_> {
         let kind = kind.filter(|_| self.catalog.knows(LIMITS_VERSION)).and_then(|kind| self.kind(kind).ok());
         let Some((kind, twin)) = kind.zip(self.scratch.device(number)) else { return (Vec::new(), Vec::new()) };
         let is_plain = |wish: &Wish| wish.bound == Bound::Exact && wish.priority != Priority::Limit;
-        if !kind.attributes.iter().any(Attribute::is_limited) && twin.wishes().iter().chain(set).all(is_plain) {
+        let is_limited = !kind.interlocks.is_empty() || kind.attributes.iter().any(Attribute::is_limited);
+        if !is_limited && twin.wishes().iter().chain(set).all(is_plain) {
             return (Vec::new(), Vec::new());
         }
         let mut after = twin.twin.wishes.clone();
         ended.iter().for_each(|place| after.end(place));
         set.iter().for_each(|wish| after.put(wish.clone()));
         let changed = set.iter().map(|wish| wish.attribute).chain(ended.iter().map(|place| place.attribute));
-        let changed: BTreeSet<AttributeNumber> = changed.collect();
+        let changed: BTreeSet<_> = changed.chain(kind.parsed_interlocks().map(|it| it.bound.attribute)).collect();
+        let tripped = self.tripped(&kind, number);
         let now_us = self.time_of(twin);
         let (mut begun, mut over) = (Vec::new(), Vec::new());
         for attribute in changed {
@@ -48,13 +51,29 @@ impl Decider<'_> {
                 continue;
             }
             after.end(&place);
-            let limit = limit(&kind, twin, attribute, &after, now_us);
+            let limit = limit(&kind, twin, attribute, (&after, &tripped), now_us);
             if limit != known {
                 over.extend(known.filter(|_| limit.is_none()).map(|_| place));
                 begun.extend(limit);
             }
         }
         (begun, over)
+    }
+
+    /// Applies or lifts the interlocks of a device that has just reported.
+    pub(super) fn keep_interlocks(&mut self, number: DeviceNumber) {
+        let (begun, over) = self.limits_of(number, &[], &[]);
+        if !begun.is_empty() || !over.is_empty() {
+            self.change_wishes(number, &[], &[]);
+        }
+    }
+
+    /// The interlocks whose conditions a device meets, considering this batch's readings.
+    pub(super) fn tripped<'k>(&self, kind: &'k Kind, number: DeviceNumber) -> Vec<Interlock<'k>> {
+        let is_tripped = |Interlock { condition, .. }: &Interlock<'_>| {
+            self.latest(number, condition.attribute).is_some_and(|(_, bits)| condition.is_met_by(f64::from_bits(bits)))
+        };
+        kind.parsed_interlocks().filter(|_| self.catalog.knows(LIMITS_VERSION)).filter(is_tripped).collect()
     }
 
     fn time_of(&self, twin: TwinRef<'_>) -> i64 {
@@ -65,7 +84,13 @@ impl Decider<'_> {
 
 /// The value that must be in force instead of the wanted one; `None` if there is no need. `wishes` are the device's
 /// desired values after the change, without limits.
-fn limit(kind: &Kind, twin: TwinRef<'_>, number: AttributeNumber, wishes: &Wishes, now_us: i64) -> Option<Wish> {
+fn limit(
+    kind: &Kind,
+    twin: TwinRef<'_>,
+    number: AttributeNumber,
+    (wishes, tripped): (&Wishes, &[Interlock<'_>]),
+    now_us: i64,
+) -> Option<Wish> {
     let attribute = kind.attribute(number)?;
     let reported = twin.reported_attribute(number).map(|reported| reported.value);
     let before = twin.desired().find(|wish| wish.attribute == number).map(|wish| &wish.value).or(reported);
@@ -73,7 +98,13 @@ fn limit(kind: &Kind, twin: TwinRef<'_>, number: AttributeNumber, wishes: &Wishe
     // Without a wanted value the device follows its own plan, and only a bound that it violates matters.
     let goal = wanted.map(|wish| &wish.value).or(reported)?;
     let priority = wanted.map_or(Priority::Default, |wish| wish.priority);
-    let bounded = attribute.bounded(goal, wishes, priority);
+    let mut bounded = attribute.bounded(goal, wishes, priority);
+    for Interlock { bound, .. } in tripped.iter().filter(|it| it.bound.attribute == number) {
+        let sent = bounded.as_ref().map(|(value, _)| value).or(wanted.map(|wish| &wish.value));
+        if sent.and_then(|value| value.as_ref().number()).is_some_and(|number| !bound.is_met_by(number)) {
+            bounded = Some((Value::Number(bound.limit), INTERLOCK.into()));
+        }
+    }
     let (goal, holder) = bounded.as_ref().map_or((goal, None), |(value, holder)| (value, Some(Arc::clone(holder))));
     let step = before.filter(|_| wanted.is_some() || holder.is_some()).and_then(|before| attribute.limit(before, goal));
     let (value, until_us) = match step {
@@ -90,6 +121,13 @@ fn limit(kind: &Kind, twin: TwinRef<'_>, number: AttributeNumber, wishes: &Wishe
         until_us,
         tolerance: attribute.tolerance,
     })
+}
+
+impl Wish {
+    /// Whether only an interlock has put it in force, so that another value may follow at once.
+    pub(super) fn is_interlock(&self) -> bool {
+        self.priority == Priority::Limit && *self.holder == *INTERLOCK && self.until_us.is_none()
+    }
 }
 
 impl Attribute {

@@ -140,6 +140,7 @@ struct Valid<'r> {
     attribute: AttributeNumber,
     value: ValueRef<'r>,
     is_in_range: bool,
+    has_interlocks: bool,
 }
 
 impl Decider<'_> {
@@ -159,7 +160,7 @@ impl Decider<'_> {
         let mut marks = Vec::with_capacity(readings.len());
         let mut counts = [0u64; 5];
         let mut outcomes = Vec::with_capacity(readings.len());
-        let mut rejections = Vec::new();
+        let (mut rejections, mut interlocked) = (Vec::new(), BTreeSet::new());
         for reading in readings.iter() {
             let judged = match isolation {
                 PanicIsolation::Fast => self.judge(&reading),
@@ -171,6 +172,9 @@ impl Decider<'_> {
                     if outcome != Outcome::Duplicate {
                         accepted.push(reading.device, valid.attribute, reading.observed_us, valid.value);
                         marks.push(ReadingMark::new(valid.is_in_range, outcome == Outcome::Late).0);
+                    }
+                    if valid.has_interlocks {
+                        interlocked.insert(reading.device);
                     }
                     outcome
                 }
@@ -191,6 +195,7 @@ impl Decider<'_> {
             duplicate: counts[Outcome::Duplicate as usize],
             rejected: counts[Outcome::Rejected as usize],
         }));
+        interlocked.into_iter().for_each(|device| self.keep_interlocks(device));
         self.activate_departed(readings, begin);
         let totals = self.scratch.stream(id).map(|stream| stream.totals);
         let submitted = message::ReadingsSubmitted { outcomes, rejections, totals, index: THIS_ENTRY.0 };
@@ -263,7 +268,7 @@ impl Decider<'_> {
     }
 
     /// Time of an attribute's last observation and the fingerprint of its value, including this batch's readings.
-    fn latest(&self, device: DeviceNumber, attribute: AttributeNumber) -> Option<(i64, u64)> {
+    pub(super) fn latest(&self, device: DeviceNumber, attribute: AttributeNumber) -> Option<(i64, u64)> {
         if let Some(Latest { observation, .. }) = self.touched.get(&device).and_then(|it| it.latest(attribute)) {
             return Some((observation.observed_us, observation.fingerprint));
         }
@@ -334,5 +339,6 @@ fn validate<'r>(kind: Option<&Kind>, reading: &Reading<'r>, now_us: i64) -> Resu
     if !(CLOCK_MIN_US..=now_us.saturating_add(AHEAD_MAX_US)).contains(&reading.observed_us) {
         return Err(Rejection::AbsurdTime);
     }
-    Ok(Valid { attribute: number, value: checked.value, is_in_range: checked.is_in_range })
+    let has_interlocks = kind.is_some_and(|kind| !kind.interlocks.is_empty());
+    Ok(Valid { attribute: number, value: checked.value, is_in_range: checked.is_in_range, has_interlocks })
 }

@@ -7,13 +7,14 @@ use kvarter_conventions::unit_code;
 use crate::AttributeNumber;
 use crate::kind::ValueType::{Geometry, List, Text};
 use crate::kind::class::STATUS;
-use crate::kind::{AlarmRule, Attribute, Class, CommandKind, Kind, ValueType};
+use crate::kind::{AlarmRule, Attribute, Class, CommandKind, Interlock, Kind, ValueType};
 use crate::value::TEXT_BYTES_MAX;
 
 /// Attributes, commands or values of a kind. Keeps its document small.
 const ITEMS_MAX: usize = 256;
 
 const ALARMS_MAX: usize = 32;
+const INTERLOCKS_MAX: usize = 8;
 
 /// Longest description or source, bytes.
 const DESCRIPTION_BYTES_MAX: usize = 1024;
@@ -151,6 +152,19 @@ impl Kind {
             .or_else(|| self.closed_fault())
             .or_else(|| self.headline_fault())
             .or_else(|| self.alarms_fault())
+            .or_else(|| self.interlocks_fault())
+    }
+
+    fn interlocks_fault(&self) -> Option<(String, String)> {
+        if self.interlocks.len() > INTERLOCKS_MAX || self.interlocks.iter().any(|text| text.len() > TEXT_BYTES_MAX) {
+            return Some((
+                "interlocks".to_owned(),
+                format!("are at most {INTERLOCKS_MAX}, of {TEXT_BYTES_MAX} bytes each"),
+            ));
+        }
+        self.interlocks
+            .iter()
+            .find_map(|text| Some((format!("interlock `{text}`"), Interlock::parse(text, self).err()?)))
     }
 
     fn alarms_fault(&self) -> Option<(String, String)> {

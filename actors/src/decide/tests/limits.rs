@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::Priority;
+use crate::request::samples::argument;
 use crate::state::wishes::Bound;
 
 const SECOND_US: i64 = 1_000_000;
@@ -152,4 +153,37 @@ fn bounds_of_several_holders_apply_together_and_the_more_important_decides() {
         shard.ask(request);
         assert_eq!(in_force(&shard, "a/pump"), Some(speed));
     }
+}
+
+#[test]
+fn a_battery_rests_at_the_ends_of_its_band_whoever_asks() {
+    for (power, charges) in [(50.0, [11.0, 10.0, 9.0, 30.0]), (-50.0, [89.0, 90.0, 100.0, 5.0])] {
+        let mut shard = shard();
+        shard.ask(register([device("a/store", "battery")]));
+        shard.ask(set("a/store", "powerSetpoint", ValueRef::Number(power), Priority::Emergency));
+        let after = |(offset_us, charge)| {
+            shard.submit(&[(2, 1, offset_us, ValueRef::Number(charge))]);
+            in_force(&shard, "a/store").unwrap()
+        };
+        assert_eq!((0..).zip(charges).map(after).collect::<Vec<_>>(), [power, 0.0, 0.0, power]);
+    }
+}
+
+#[test]
+fn an_empty_battery_takes_only_a_command_to_charge() {
+    let mut shard = shard();
+    shard.ask(register([device("a/store", "battery")]));
+    shard.submit(&[(2, 1, 0, ValueRef::Number(8.0)), (2, 7, 0, ValueRef::Number(20.0))]);
+    assert_eq!(in_force(&shard, "a/store"), None, "it follows its own plan");
+    shard.ask(set("a/store", "powerSetpoint", ValueRef::Number(50.0), Priority::Operator));
+    assert_eq!(in_force(&shard, "a/store"), Some(0.0));
+    let order = |power, priority: Priority| {
+        let (arguments, priority) = (vec![argument("power", ValueRef::Number(power))], priority.to_message());
+        let command = dimming("a/store", "c", 0.0, 0);
+        Request::IssueCommand(message::IssueCommand { action: "set_power".into(), arguments, priority, ..command })
+    };
+    let refused = shard.refusal(order(5.0, Priority::Emergency));
+    assert_eq!(refused.message, "an interlock applies now: `powerSetpoint <= 0 while stateOfCharge <= 10`");
+    assert_eq!(shard.refusal(order(-5.0, Priority::Default)).reason(), FailureReason::Held);
+    assert!(matches!(shard.ask(order(-5.0, Priority::Operator)), Reply::CommandRead(_)));
 }

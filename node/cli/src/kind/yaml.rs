@@ -20,7 +20,7 @@ pub(crate) fn text(kind: &Kind) -> String {
         json["class"].to_string().to_lowercase(),
         list(kind.attributes.iter().map(attribute)),
         list(kind.commands.iter().map(command)),
-        fields(&["headline", "alarms", "safe_state", "safe_after_s", "closed", "kept_days"]).trim_end(),
+        fields(&["headline", "alarms", "interlocks", "safe_state", "safe_after_s", "closed", "kept_days"]).trim_end(),
     )
 }
 
