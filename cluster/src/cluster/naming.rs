@@ -14,7 +14,7 @@ use super::joining::{Told, fraction, learn};
 use super::{ClusterConfig, Core, InitialNode, StartError, Who};
 use crate::checkpoint::CheckpointStore;
 use crate::log::LogStore;
-use crate::meta::{NodeRecord, VERSION_NAMES};
+use crate::meta::NodeRecord;
 use crate::peer::{Peers, TlsRefused};
 use crate::ports::storage::off_threads;
 use crate::wire::meta_change::Change;
@@ -134,11 +134,9 @@ pub(super) async fn drop_what_is_left(log: &LogStore, checkpoints: &CheckpointSt
 pub(super) async fn tell_where(core: Arc<Core>) {
     let mut views = core.meta_view.subscribe();
     loop {
-        let is_wrong = {
-            let view = views.borrow_and_update();
-            let known = view.nodes.get(&core.node());
-            view.version() >= VERSION_NAMES && known.is_some_and(|known| !is_right(known, &core.config))
-        };
+        // The leader checks the cluster's version: this node's view does not advance while its address is wrong.
+        let is_wrong =
+            views.borrow_and_update().nodes.get(&core.node()).is_some_and(|known| !is_right(known, &core.config));
         if is_wrong {
             let described = wire::NodeDescribed { node: Some(core.peers.identity()) };
             match core.meta_door.change(Change::Described(described)).await {
