@@ -43,6 +43,8 @@ async fn no_stop_is_lost_or_served_twice_when_the_leader_is_killed() {
     let part =
         WatchedPart { name: "a".to_owned(), kinds: &KINDS, districts: 4, watched_from: start, watched_to: start };
     let town = World::part(&CityOptions { dials: Dials::default(), ..CityOptions::default() }, &part, start);
+    // The service would take a bin off its tour that a fixed round has emptied.
+    let town = town.without_fixed_rounds();
     let options = PlayOptions { speed: Speed::Max, gateways: 1, patience: PATIENCE };
     let mut play = Box::pin(Player::prepare(fleet.client(), town, options)).await.unwrap().in_steps();
     play.go_on(at("07:30")).await.unwrap();

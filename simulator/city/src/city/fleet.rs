@@ -92,8 +92,8 @@ impl Fleet {
     pub(crate) fn send(&mut self, ordinal: Ordinal, stops: &str, at: Timestamp) {
         let Some((vehicle, stops)) = self.vehicles.get_mut(ordinal as usize).zip(Stop::decode(stops)) else { return };
         if stops.iter().any(|stop| stop.action == Action::Empty) {
-            let paused = self.rounds_paused.filter(|(_, until)| *until >= at);
-            self.rounds_paused = Some((paused.map_or(at, |(from, _)| from), at + ROUNDS_PAUSE));
+            let (from, until) = self.rounds_paused.filter(|(_, until)| *until >= at).unwrap_or((at, at));
+            self.rounds_paused = Some((from, until.max(at + ROUNDS_PAUSE)));
         }
         vehicle.follow(stops);
     }

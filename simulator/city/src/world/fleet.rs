@@ -21,11 +21,18 @@ pub struct SimulatedBin {
 }
 
 impl World {
-    /// The same world without vans and jobs. Its bins fill as the recorded ones did, if there are some.
+    /// The same world without vans, jobs and fixed rounds. Its bins fill as the recorded ones did, if there are some.
     #[must_use]
     pub fn of_waste(mut self, recorded: Option<RecordedBins>) -> Self {
         self.city.fleet.vehicles.retain(|vehicle| vehicle.is_truck);
         self.city.recorded_bins = recorded;
+        self.without_fixed_rounds()
+    }
+
+    /// The same world, in which only simulated trucks empty bins from the start on.
+    #[must_use]
+    pub fn without_fixed_rounds(mut self) -> Self {
+        self.city.fleet.rounds_paused = Some((self.start, Timestamp::MAX));
         self
     }
 
@@ -106,6 +113,20 @@ mod tests {
         assert!(readings.len() == 40 && readings.iter().all(|it| it.value.number() < Some(0.25)), "{readings:?}");
         town.drive(at(6 * 24));
         assert!(town.fleet_figures().overflow_h > 1_000, "no fixed round has come");
+    }
+
+    #[test]
+    fn fixed_rounds_return_a_week_after_the_last_tour_unless_the_world_has_none() {
+        let overflows_h = [town(), town().without_fixed_rounds()].map(|mut town| {
+            let bin = town.bins().remove(0);
+            town.send(0, &[Stop::new(StopId(1), Action::Empty, &bin.name, bin.place)], at(0));
+            let [before, after] = [20 * 24, 20 * 24 + 1].map(|hours| {
+                town.drive(at(hours));
+                town.fleet_figures().overflow_h
+            });
+            after - before
+        });
+        assert!(overflows_h[0] < 10 && overflows_h[1] == 40, "{overflows_h:?}");
     }
 
     #[test]
