@@ -46,5 +46,11 @@ attributes:
     minimum: 0
     writable: true
     description: What the transformer has left for the chargers; the service grid sets it.
+  - number: 23
+    name: urgentPower
+    type: number
+    unit: KWT
+    minimum: 0
+    description: What the cars that cannot wait would draw; the service grid gives it before heat pumps that can wait.
 safe_state:
   connectionLimit: 100

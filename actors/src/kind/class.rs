@@ -31,7 +31,7 @@ impl Class {
 /// What a service is allowed to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
-    /// It does nothing.
+    /// It decides nothing, but keeps learning from readings.
     Off,
     /// It reports what it would do, and controls nothing.
     Advise,

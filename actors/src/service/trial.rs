@@ -131,6 +131,18 @@ impl<S: Service> Trial<S> {
         self.observe(name, attribute.name.as_str(), value, observed);
     }
 
+    /// Another service of the district runs in this mode, and reports a figure.
+    pub(crate) fn step_other(&mut self, kind: &str, mode: &str, (figure, value): (&str, f64)) {
+        let (name, figures) = (format!("a/{kind}"), vec![super::named(figure, &Value::Number(value))]);
+        let set_mode = samples::patch(&name, "mode", ValueRef::Text(mode), 0);
+        let step = message::StepService { name, kind: kind.to_owned(), figures, ..Default::default() };
+        // The first step registers it, and the second reports its mode.
+        for request in [Request::StepService(Box::new(step.clone())), set_mode, Request::StepService(Box::new(step))] {
+            let reply = self.ask(request);
+            assert!(!matches!(reply, Reply::Failure(_)), "{reply:?}");
+        }
+    }
+
     /// Reports a text of a device.
     pub(crate) fn say(&mut self, name: &str, attribute: &str, text: &str, observed: Timestamp) {
         self.observe(name, attribute, ValueRef::Text(text), observed);

@@ -70,6 +70,12 @@ struct Car<'a> {
     slack_h: f64,
 }
 
+impl Car<'_> {
+    fn is_urgent(&self) -> bool {
+        self.needed_h > 0.0 && self.slack_h < RESERVE_H
+    }
+}
+
 impl Service for Charging {
     const FOLLOWS: &'static [(&'static str, &'static [&'static str])] =
         &[(CHARGER, &[LIMIT, POWER, STATE]), PRICES, (SOLAR, &[])];
@@ -118,13 +124,14 @@ impl Service for Charging {
         let wanted_w: f64 = cars.iter().filter(|car| car.needed_h > 0.0).map(|car| car.power_w).sum();
         // If all waited for the same hours, each would need this much longer.
         let crowding = (RIVALS * wanted_w / left_w).max(1.0);
+        let urgent_w: f64 = cars.iter().filter(|car| car.is_urgent()).map(|car| car.most_w).sum();
         let (mut waiting, mut free) = (0, Vec::new());
         for car in cars {
             if car.needed_h == 0.0 {
                 free.push(car.charger);
                 continue;
             }
-            let is_now = car.slack_h < RESERVE_H || is_cheap(&prices, &car, crowding) || sun_w >= LEAST_W;
+            let is_now = car.is_urgent() || is_cheap(&prices, &car, crowding) || sun_w >= LEAST_W;
             let given_w = if is_now { car.most_w.min(left_w).floor() } else { 0.0 };
             let given_w = if given_w < LEAST_W { 0.0 } else { given_w };
             (left_w, sun_w) = (left_w - given_w, sun_w - given_w);
@@ -143,6 +150,7 @@ impl Service for Charging {
             district.report("averagePrice", Value::Number(self.cost_eur / self.energy_kwh * 1_000.0));
         }
         district.report("power", Value::Number(power_w / 1_000.0));
+        district.report("urgentPower", Value::Number(urgent_w / 1_000.0));
         district.report("waitingCars", Value::Integer(waiting));
     }
 }

@@ -1,10 +1,12 @@
-//! Shares what a transformer can carry: first the load that nobody controls, then heat pumps, cars, and batteries.
+//! Shares what a transformer can carry, in this order: the load that nobody controls, heat pumps of cold buildings with
+//! people, cars that cannot wait, the other heat pumps, the other cars, and batteries.
 //!
 //! The service `charging` applies its limit a minute later. So what is taken from cars goes to others only then.
 
 use prost::Message;
 
 use super::{Battery, HOLD, POWER, RECENT_S, SOLAR, Site, WIND};
+use crate::kind::Mode;
 use crate::service::{Device, District};
 use crate::value::Value;
 
@@ -18,6 +20,8 @@ const FORGOTTEN: f64 = 7e-5;
 const NEXT_CAR_KW: f64 = 11.0;
 const HEAT_PUMP_RISE: f64 = 0.2;
 const CARS_LIMIT: &str = "transformerLimit";
+/// A building that is further below its set point is cold.
+const COLD_K: f64 = 0.3;
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Guard {
@@ -33,6 +37,10 @@ struct HeatPump<'a> {
     power_kw: f64,
     rating_kw: f64,
     wanted_kw: f64,
+    /// How far its building is below the set point.
+    lack_k: f64,
+    /// People are there, and it is cold.
+    is_urgent: bool,
 }
 
 impl Guard {
@@ -56,28 +64,27 @@ impl Guard {
         }
         let free_kw = limit_kw - self.base_kw(load_kw.map(|load_kw| load_kw - cars_kw - heat_kw(|pump| pump.power_kw)));
 
-        let cars_wanted_kw = cars_kw + charging.map_or(0.0, |_| NEXT_CAR_KW);
+        let steering = charging.filter(|it| Mode::named(it.reported(Mode::ATTRIBUTE)) == Mode::Automatic);
+        let urgent_kw = steering.and_then(|charging| charging.number("urgentPower")).unwrap_or(0.0).ceil();
+        let cars_wanted_kw = cars_kw.max(urgent_kw) + charging.map_or(0.0, |_| NEXT_CAR_KW);
         let lacking_kw = heat_kw(|pump| pump.wanted_kw) + cars_wanted_kw - free_kw;
         let room_kw =
             free_kw + move_batteries(batteries, lacking_kw..=load_kw.unwrap_or(0.0) + limit_kw, |_| f64::INFINITY);
         // Where there is plenty, heat pumps are not limited at all.
         let is_plenty = heat_kw(|pump| pump.rating_kw) + 2.0 * cars_wanted_kw <= room_kw;
         let heat_of: fn(&HeatPump<'_>) -> f64 = if is_plenty { |pump| pump.rating_kw } else { |pump| pump.wanted_kw };
-        let mut promised_kw = cars_kw;
+        let urgent_kw = urgent_kw.min(room_kw - heat_kw(|pump| if pump.is_urgent { pump.wanted_kw } else { 0.0 }));
+        let taken_kw = cars_kw.max(urgent_kw);
+        let promised_kw = charging.and_then(|it| district.wished(it, CARS_LIMIT)).unwrap_or(0.0).max(taken_kw);
         if let Some(charging) = charging {
-            promised_kw = district.wished(charging, CARS_LIMIT).map_or(cars_kw, |limit_kw| limit_kw.max(cars_kw));
-            district.wish_for(
-                charging,
-                CARS_LIMIT,
-                &Value::Number((room_kw - heat_kw(heat_of)).max(0.0).floor()),
-                HOLD,
-            );
+            let limit_kw = (room_kw - heat_kw(heat_of)).max(urgent_kw).max(0.0).floor();
+            district.wish_for(charging, CARS_LIMIT, &Value::Number(limit_kw), HOLD);
         }
         let lacking_kw = heat_kw(heat_of) + promised_kw - free_kw;
         let given_kw = move_batteries(batteries, lacking_kw..=f64::INFINITY, |it| it.wanted_kw.max(it.power_kw));
         let mut left_kw = free_kw + given_kw - promised_kw;
         // Nothing that runs is stopped for power that cars are promised and do not take.
-        left_kw = left_kw.max(heat_kw(|pump| pump.power_kw).min(free_kw + given_kw - cars_kw));
+        left_kw = left_kw.max(heat_kw(|pump| pump.power_kw).min(free_kw + given_kw - taken_kw));
         for pump in &heat_pumps {
             let percent = (20.0 * heat_of(pump).min(left_kw).max(0.0) / pump.rating_kw).round() * 5.0;
             left_kw -= percent / 100.0 * pump.rating_kw;
@@ -98,23 +105,20 @@ impl Guard {
     }
 }
 
-/// Those that the service can limit, in the coldest building first.
+/// Those that the service can limit: urgent ones first, and then by how cold their buildings are.
 fn heat_pumps<'a>(district: &District<'a, Site>) -> Vec<HeatPump<'a>> {
     let heat_pump = |building: Device<'a>| {
         let power_kw = district.recent(building, "heatPumpPower", RECENT_S)?;
         let rating_kw =
             building.number("heatPumpRating").filter(|kw| *kw > 0.0 && building.held("heatPumpLimit").is_none())?;
-        Some(HeatPump {
-            building,
-            power_kw,
-            rating_kw,
-            wanted_kw: rating_kw.min(power_kw + HEAT_PUMP_RISE * rating_kw),
-        })
+        let temperatures = building.number("temperatureSetpoint").zip(building.number("temperature"));
+        let lack_k = temperatures.map_or(0.0, |(wanted_c, indoor_c)| wanted_c - indoor_c);
+        let is_urgent = lack_k > COLD_K && building.number("peopleOccupancy").is_none_or(|people| people > 0.0);
+        let wanted_kw = rating_kw.min(power_kw + HEAT_PUMP_RISE * rating_kw);
+        Some(HeatPump { building, power_kw, rating_kw, wanted_kw, lack_k, is_urgent })
     };
     let mut all: Vec<_> = district.devices("building").filter_map(heat_pump).collect();
-    let lack_k =
-        |pump: &HeatPump<'_>| Some(pump.building.number("temperatureSetpoint")? - pump.building.number("temperature")?);
-    all.sort_by(|one, other| lack_k(other).unwrap_or(0.0).total_cmp(&lack_k(one).unwrap_or(0.0)));
+    all.sort_by(|one, other| other.is_urgent.cmp(&one.is_urgent).then(other.lack_k.total_cmp(&one.lack_k)));
     all
 }
 

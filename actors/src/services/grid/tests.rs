@@ -46,6 +46,26 @@ fn the_battery_takes_an_overload_until_it_is_empty_and_then_the_heat_pump_gives_
 }
 
 #[test]
+fn cars_that_cannot_wait_come_before_a_heat_pump_unless_people_are_cold() {
+    for (mode, people, limits) in
+        [("automatic", 0.0, [22.0, 45.0]), ("automatic", 9.0, [0.0, 100.0]), ("advise", 0.0, [0.0, 100.0])]
+    {
+        let mut city = city();
+        city.step_other("charging", mode, ("urgentPower", 22.0));
+        let hall = [
+            ("heatPumpPower", 40.0),
+            ("heatPumpRating", 40.0),
+            ("temperature", 18.0),
+            ("temperatureSetpoint", 21.0),
+            ("peopleOccupancy", people),
+        ];
+        minute(&mut city, 90.0, 10.0, &hall.map(|(attribute, value)| ("hall", attribute, value)));
+        let wished = [city.wished("charging", "transformerLimit"), city.wished("hall", "heatPumpLimit")];
+        assert_eq!(wished, limits.map(Some), "{mode}, {people} people");
+    }
+}
+
+#[test]
 fn the_sun_is_curtailed_only_when_the_battery_is_full() {
     let roof = [("roof", POWER, 150.0), ("roof", "nominalPeakPowerGeneration", 200.0)];
     let limits = [50.0, 90.0].map(|charge| {
