@@ -133,6 +133,7 @@ impl Dispatcher {
         occasion: impl Hash,
     ) -> bool {
         let (desk, steers) = (&mut self.desk.0, city.mode() == Mode::Automatic);
+        let planned_before = self.planned_for;
         if let Some(draft) = desk.draft.take_if(|draft| draft.has_ended()) {
             draft.hand_out(roster);
             self.planned_for = draft.situation;
@@ -148,8 +149,10 @@ impl Dispatcher {
         }
         let situation = situation.finish();
         let is_current = situation == self.planned_for && (steers || desk.draft.is_some());
-        // A search ends although errands change, which they may do all the time. Crews come and go rarely.
-        if !is_current && desk.draft.as_ref().is_none_or(|draft| draft.has_ended() || draft.crews != roster.on_duty()) {
+        // Errands may change all the time. A search ends nevertheless, and the next one waits for a period, so that
+        // searches do not fill a processor. Crews come and go rarely.
+        let is_free = desk.draft.as_ref().is_none_or(|draft| draft.has_ended() || draft.crews != roster.on_duty());
+        if !is_current && is_free && self.planned_for == planned_before {
             let speed_m_s = city.setting("speed").unwrap_or_default().max(1.0) / 3.6;
             let is_brief = desk.ticks_s[1] - desk.ticks_s[0] > TICK_MAX_S;
             desk.draft = Some(Draft::new(situation, roster, errands, desk.streets.clone(), speed_m_s, is_brief));

@@ -34,6 +34,21 @@ fn a_job_shows_its_progress_across_restarts() {
 }
 
 #[test]
+fn the_search_for_a_job_that_came_during_another_waits_for_a_period() {
+    let mut city = city();
+    city.plan();
+    let periods = ["b/1", "b/2", "b/3"].map(|job| {
+        order(&mut city, job, 100.0, 2e3);
+        city.tick();
+        while city.service.work() {}
+        city.service.period()
+    });
+    assert_eq!(periods, [Duration::ZERO, Fleet::PERIOD, Duration::ZERO]);
+    city.plan();
+    assert_eq!(city.figure("plannedJobs"), Some(3.0));
+}
+
+#[test]
 fn jobs_share_a_vehicle_unless_one_would_be_late() {
     for (due_s, stops) in [(9_000, [4, 0]), (1_200, [2, 2])] {
         let mut city = city();
