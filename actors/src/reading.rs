@@ -64,21 +64,18 @@ impl ReadingMark {
 }
 
 impl message::ReadingsReported {
-    /// The readings that services process: in range, not older than the value in the twin, and of a device for which
-    /// `find` has something. Most are of other devices, so that is checked first, and once for a run of them.
-    pub(crate) fn good<T: Copy>(
-        &self,
-        find: impl Fn(DeviceNumber) -> Option<T>,
-    ) -> impl Iterator<Item = (T, Reading<'_>)> {
+    /// Each run of readings of one device, with those that services process: in range, and not older than the value in
+    /// the twin. Every service reads every run and skips most, which costs nothing for their readings.
+    pub(crate) fn good_runs(&self) -> impl Iterator<Item = (DeviceNumber, impl Iterator<Item = Reading<'_>>)> {
         let devices = self.readings.as_ref().map_or(&[][..], |readings| &readings.device);
-        let mut last = (None, None);
-        devices.iter().zip(&self.mark).enumerate().filter_map(move |(row, (device, mark))| {
-            if last.0 != Some(*device) {
-                last = (Some(*device), find(DeviceNumber(*device)));
-            }
-            let mark = ReadingMark(*mark);
-            let found = last.1.filter(|_| !mark.is_late() && mark.quality() == 1)?;
-            Some((found, self.readings.as_ref()?.reading(row)?))
+        let good = |row: usize| {
+            let mark = ReadingMark(*self.mark.get(row)?);
+            self.readings.as_ref().filter(|_| !mark.is_late() && mark.quality() == 1)?.reading(row)
+        };
+        let mut end = 0;
+        devices.chunk_by(u32::eq).map(move |run| {
+            end += run.len();
+            (DeviceNumber(run[0]), (end - run.len()..end).filter_map(good))
         })
     }
 }

@@ -109,8 +109,9 @@ impl<S: CityService> CityMemory<S> {
             Some(fact::Fact::ReadingsReported(reported)) => Some(reported),
             _ => None,
         });
-        for reported in reported {
-            for ((device, kind), reading) in reported.good(|device| twins.get(&device)) {
+        for (device, readings) in reported.flat_map(message::ReadingsReported::good_runs) {
+            let Some((device, kind)) = twins.get(&device) else { continue };
+            for reading in readings {
                 let attribute =
                     AttributeNumber::from_message(reading.attribute).and_then(|number| kind.attribute(number));
                 let attribute = attribute.filter(|attribute| S::HEARS.contains(&attribute.name.as_str()));

@@ -52,7 +52,7 @@ const WORK_PAUSE: Duration = Duration::from_millis(2);
 const READ_MAX: Duration = Duration::from_secs(10);
 
 /// Between two runs, local feeds are read at this interval, while even a busy shard still has the entries in memory.
-const LISTEN_INTERVAL: Duration = Duration::from_millis(500);
+const LISTEN_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(crate) struct CityServiceActor<S>(PhantomData<fn() -> S>);
 
@@ -243,14 +243,17 @@ impl<S: CityService> Running<S> {
         Ok(())
     }
 
-    /// Lets the service process the entries that this node has at hand. What is left is read in the next run.
+    /// Lets the service process the new entries of local replicas. What is left is read in the next run.
     async fn listen(&mut self) {
         for (shard, twins) in &self.heard {
             let Some((handle, known)) = self.ctx.cluster.shard(*shard).zip(self.memory.positions.get(&shard.0)) else {
                 continue;
             };
+            if handle.applied().0 <= *known {
+                continue;
+            }
             let mut feed = handle.feed::<ShardState>(LogIndex(*known));
-            let Ok(Ok(entries)) = timeout(Duration::ZERO, feed.next(usize::MAX)).await else { continue };
+            let Ok(Ok(entries)) = timeout(LISTEN_INTERVAL, feed.next(usize::MAX)).await else { continue };
             for entry in entries.iter().take_while(|entry| !CityMemory::<S>::adds_twins(&entry.entry)) {
                 self.memory.take(*shard, (entry.index, &entry.entry), twins);
             }

@@ -107,12 +107,14 @@ impl<S: Service> Driver<S> {
         ctx: ServiceContext<'_>,
         now: Timestamp,
     ) {
-        for (district, mut reading) in reported.good(|device| self.districts.get(&device)) {
-            if Reading::is_ahead(reading.observed_us, time_us) {
-                // A clock that is ahead must not affect the whole district.
-                reading.observed_us = time_us;
-            }
-            if let Some(instance) = self.instances.get_mut(district).filter(|instance| instance.seen() < index) {
+        for (device, readings) in reported.good_runs() {
+            let instance = self.districts.get(&device).and_then(|district| self.instances.get_mut(district));
+            let Some(instance) = instance.filter(|instance| instance.seen() < index) else { continue };
+            for mut reading in readings {
+                if Reading::is_ahead(reading.observed_us, time_us) {
+                    // A clock that is ahead must not affect the whole district.
+                    reading.observed_us = time_us;
+                }
                 instance.hear(&reading, ctx, now);
             }
         }

@@ -5,11 +5,12 @@
 mod fixed_plan;
 mod junction;
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use kvarter_cluster::Timestamp;
 use prost::Message;
-use serde::de::DeserializeOwned;
+use serde::Deserialize;
 
 use crate::service::{Device, District, Heard, Service, seconds};
 use crate::services::signals::junction::{Junction, Lane, Passed};
@@ -60,7 +61,7 @@ impl Service for Signals {
     fn hear(&mut self, heard: &Heard<'_>, junction: &mut Junction) {
         match heard.attribute {
             PHASE => junction.set_phase(heard.value.number().unwrap_or_default(), seconds(heard.observed)),
-            SERVED => junction.set_phases(items(heard.value)),
+            SERVED => junction.set_phases(items(heard.value).iter().map(|Text(lanes)| &**lanes)),
             GREENS => junction.set_greens_min(&items(heard.value)),
             COUNTS => junction.set_counts(&items(heard.value)),
             // Signals report it last, so the others are of the same moment.
@@ -106,8 +107,12 @@ fn next_phase(now: Timestamp, signal: Device<'_>, junction: &Junction, lanes: &[
     if !is_seen || is_told { None } else { junction.choose(lanes) }
 }
 
+/// An item of a list, which is copied only if it has escapes.
+#[derive(Default, Deserialize)]
+struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
+
 /// An item of another type counts as empty or 0.
-fn items<T: DeserializeOwned + Default>(value: ValueRef<'_>) -> Vec<T> {
+fn items<'a, T: Deserialize<'a> + Default>(value: ValueRef<'a>) -> Vec<T> {
     let ValueRef::Text(list) = value else { return Vec::new() };
     serde_json::from_str(list).unwrap_or_else(|_mixed| {
         let items: Vec<serde_json::Value> = serde_json::from_str(list).unwrap_or_default();
@@ -117,7 +122,7 @@ fn items<T: DeserializeOwned + Default>(value: ValueRef<'_>) -> Vec<T> {
 
 /// Entries such as `0 b7`. What has no number is left out.
 fn lanes(value: ValueRef<'_>) -> Vec<Lane> {
-    items::<String>(value).iter().map(|vehicles| lane(vehicles)).collect()
+    items(value).iter().map(|Text(vehicles)| lane(vehicles)).collect()
 }
 
 fn lane(vehicles: &str) -> Lane {
@@ -212,6 +217,7 @@ mod tests {
         assert!(!mixed.has_bicycles_alone && lane(r#"["c0 r12"]"#).has_bicycles_alone);
         assert!(lane(r#"["r12"]"#).stop_s > lane(r#"["c12"]"#).stop_s);
         assert!(lane(r#"[5]"#).arrivals_s.is_empty());
+        assert_eq!(lane(r#"["0\t7", 5]"#).arrivals_s, [0, 7]);
         assert!(lanes(ValueRef::Text("no list")).is_empty());
     }
 }

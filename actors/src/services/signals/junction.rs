@@ -176,9 +176,9 @@ impl Junction {
         }
     }
 
-    pub(super) fn set_phases(&mut self, lanes: Vec<String>) {
+    pub(super) fn set_phases<'a>(&mut self, lanes: impl ExactSizeIterator<Item = &'a str>) {
         self.set_phase_count(lanes.len());
-        self.phases.iter_mut().zip(lanes).for_each(|(phase, lanes)| phase.lanes = lanes);
+        self.phases.iter_mut().zip(lanes).for_each(|(phase, lanes)| lanes.clone_into(&mut phase.lanes));
     }
 
     /// Shortest greens by phase, seconds.
@@ -308,7 +308,7 @@ mod tests {
     fn play(seconds: u32, mut lanes: impl FnMut(u32) -> [Vec<u32>; 2]) -> Vec<u32> {
         let mut junction = Junction::default();
         junction.set_phase(1.0, 1_000.0);
-        junction.set_phases(vec!["20".to_owned(), "02".to_owned()]);
+        junction.set_phases(["20", "02"].into_iter());
         junction.set_counts(&[0, 0]);
         let decide = |second: u32| {
             let seen = lanes(second).map(|arrivals_s| Lane { arrivals_s, ..CARS });
@@ -335,7 +335,7 @@ mod tests {
     #[test]
     fn a_late_bus_is_worth_more_than_some_cars() {
         let mut junction = Junction::default();
-        junction.set_phases(vec!["20".to_owned(), "02".to_owned()]);
+        junction.set_phases(["20", "02"].into_iter());
         junction.set_counts(&[0, 0]);
         junction.set_phase(1.0, 1_000.0);
         let cars = Lane { arrivals_s: vec![1, 3, 5, 7], ..CARS };
@@ -356,7 +356,7 @@ mod tests {
             let group = Lane { arrivals_s: vec![9, 10, 10, 11], stop_s, has_bicycles_alone: true, ..CARS };
             let seen = [cars(), group];
             let mut junction = Junction::default();
-            junction.set_phases(vec!["20".to_owned(), "02".to_owned()]);
+            junction.set_phases(["20", "02"].into_iter());
             junction.set_counts(&[0, 0]);
             junction.set_phase(1.0, 1_000.0);
             junction.observe(&seen, 1_000.0);
@@ -369,7 +369,7 @@ mod tests {
     #[test]
     fn pedestrians_have_time_to_cross() {
         let mut junction = Junction::default();
-        junction.set_phases(vec!["20".to_owned(), "02".to_owned()]);
+        junction.set_phases(["20", "02"].into_iter());
         junction.set_greens_min(&[13, 6]);
         junction.set_counts(&[0, 0]);
         junction.set_phase(1.0, 1_000.0);
@@ -384,7 +384,7 @@ mod tests {
     #[test]
     fn a_lane_that_stays_green_loses_nothing_by_the_change() {
         let mut junction = Junction::default();
-        junction.set_phases(vec!["20".to_owned(), "22".to_owned()]);
+        junction.set_phases(["20", "22"].into_iter());
         junction.set_counts(&[0, 0]);
         junction.set_phase(1.0, 1_000.0);
         let seen = [vec![0; 10], vec![0]].map(|arrivals_s| Lane { arrivals_s, ..CARS });
@@ -413,7 +413,7 @@ mod tests {
         let mut junction = Junction::default();
         assert_eq!(junction.choose(&[]), None);
         junction.set_phase(3.0, 0.0);
-        junction.set_phases(vec!["x".to_owned()]);
+        junction.set_phases(["x"].into_iter());
         junction.observe(&[Lane { arrivals_s: vec![u32::MAX], ..CARS }], 50.0);
         assert_eq!(junction.choose(&[Lane::default()]), None, "the phase that shows is not described");
         junction.set_phase(1.0, 0.0);
