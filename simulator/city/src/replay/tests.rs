@@ -56,6 +56,15 @@ fn devices_are_the_reporting_segments_their_lamps_and_the_garages() {
 }
 
 #[test]
+fn garages_are_played_without_any_other_device() {
+    let recording = Recording::new(&[], &PARKING_ROWS[..1]);
+    let (mut world, mut readings) = (World::garages(recording.dir.path(), "a").unwrap(), Vec::new());
+    world.step("2014-09-02T00:00:00Z".parse().unwrap(), &mut readings);
+    assert_eq!(world.devices().map(|device| device.name).collect::<Vec<_>>(), ["districts/a/devices/g-norreport"]);
+    assert_eq!(readings.iter().filter_map(|reading| reading.value.number()).collect::<Vec<_>>(), [10.0, 65.0]);
+}
+
+#[test]
 fn columns_may_have_the_names_that_the_city_publishes() {
     let (city, published) = (Recording::new(&TRAFFIC_ROWS, &PARKING_ROWS), Recording::new(&[], &[]));
     let traffic = [

@@ -49,7 +49,8 @@ fn seeds(middles: &[Spot], load: &[f64], count: u32) -> Vec<usize> {
             seeds.push(segment);
         }
     }
-    seeds
+    // A town without devices is one district.
+    if seeds.is_empty() { vec![0] } else { seeds }
 }
 
 /// Position of a point on a Hilbert curve through squares of about 30 m.
