@@ -51,9 +51,9 @@ impl Value {
         if let Self::Text(text) = self { Some(text) } else { None }
     }
 
-    /// Rounds a number to three decimals.
+    /// Rounds a number to three decimals. Adding zero turns −0, which is also the sum of nothing, into 0.
     pub(crate) fn rounded(self) -> Self {
-        if let Self::Number(number) = self { Self::Number((number * 1e3).round() / 1e3) } else { self }
+        if let Self::Number(number) = self { Self::Number((number * 1e3).round() / 1e3 + 0.0) } else { self }
     }
 
     pub fn as_ref(&self) -> ValueRef<'_> {
@@ -170,5 +170,16 @@ impl<'de> serde::Deserialize<'de> for Value {
             Scalar::Number(number) => Self::Number(number),
             Scalar::Text(text) => Self::Text(text.into()),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rounded_number_is_never_minus_zero() {
+        let shown = [-0.0, -0.000_4, -0.001_4].map(|number| Value::Number(number).rounded().as_ref().number().unwrap());
+        assert_eq!(shown.map(|number| number.to_string()), ["0", "0", "-0.001"]);
     }
 }
