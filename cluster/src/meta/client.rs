@@ -153,13 +153,12 @@ impl MetaClient {
     ) -> Option<Result<T, Status>> {
         let attempts = async {
             loop {
-                let here = self.group.get().map(|group| *group.leadership().borrow());
-                let here = here.and_then(|here| Some((here.leader?, here.term)));
-                // No leader contacts a node with a new address, so its replica may follow one of an earlier term.
-                let claims = self.peers.leader(ShardId::META).into_iter().chain(here);
-                let answer = match claims.max_by_key(|(_, term)| *term) {
+                let group = self.group.get().and_then(|group| group.leadership().borrow().leader);
+                // No leader contacts a node with a new address, but the node can ask others for the leader.
+                let leader = group.or_else(|| Some(self.peers.leader(ShardId::META)?.0));
+                let answer = match leader {
                     None => Err(Status::unavailable("no leader is known")),
-                    Some((leader, _)) => ask(leader).await,
+                    Some(leader) => ask(leader).await,
                 };
                 match answer {
                     Err(status) if status.code() == Code::Unavailable => {

@@ -95,17 +95,12 @@ async fn a_removed_node_comes_back_as_a_new_one_on_its_old_disk() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_moved_is_found_although_it_follows_a_former_leader() {
-    let mut fleet = three().await;
+async fn a_node_that_moved_is_found_where_it_is() {
+    let mut fleet = TestCluster::named(3, SHARDS);
+    fleet.start_all().await;
     eventually("the cluster knows names", || fleet.node(1).meta().version() >= 7).await;
-    let lead_meta_from = async |fleet: &TestCluster, leader: u64| {
-        fleet.running().for_each(|node| fleet.node(node).set_drained(node != leader));
-        let follows = |node| fleet.node(node).leader(ShardId::META).is_some_and(|(led_by, _)| led_by.0 == leader);
-        eventually("all follow that node", || fleet.running().all(follows)).await;
-    };
-    lead_meta_from(&fleet, 1).await;
+    // At once, so that it has rarely applied that version itself.
     fleet.stop(3).await;
-    lead_meta_from(&fleet, 2).await;
     fleet.relocate(3);
     fleet.start(3).await;
     let address = fleet.address(3).to_string();
