@@ -104,3 +104,9 @@ attributes:
     type: boolean
     derived: true
     description: It has disagreed with its neighbours for hours, and is probably broken.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.

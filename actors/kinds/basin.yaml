@@ -105,6 +105,12 @@ attributes:
     maximum: 1000
     interval_s: 60
     description: Water level above its bottom. With volumeCurve, it replaces volume.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 alarms:
   - 'rising medium: minutesLeft < 60 hysteresis 30'
   - 'rising_fast high: minutesLeft < 30 hysteresis 30'

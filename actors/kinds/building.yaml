@@ -143,6 +143,12 @@ attributes:
         minimum: 0
         maximum: 24
     description: When it is in use, in the time zone of the city. A day may have several rows.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 commands:
   - name: set_temperature
     title: {en: Set temperature, da: Indstil temperatur}

@@ -120,3 +120,9 @@ attributes:
         unit: SEC
         time: true
     description: A trip (GTFS trip_id), and for each of its stops the earliest time to leave, seconds since 1970.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.

@@ -125,6 +125,12 @@ attributes:
     maximum: 500000
     property: true
     description: Below it the charger pauses; 1,380 W on one phase, 4,140 W on three.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 commands:
   - name: set_charging_limit
     title: {en: Set charging limit, da: Indstil ladegrænse}

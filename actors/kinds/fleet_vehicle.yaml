@@ -132,6 +132,12 @@ attributes:
         title: {en: ID, da: Id}
         type: integer
     description: Ids of the stops that it has served; all of its present list, and at least the last 20.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 alarms:
   - 'broken medium: serviceStatus = broken'
 alarm_titles:

@@ -59,6 +59,12 @@ attributes:
     maximum: 999
     derived: true
     description: Until it reaches dangerLevel at its present rise; 999 if that is later or never.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 alarms:
   - 'high_water high: currentLevel > alertLevel hysteresis 0.05 for 30s'
   - 'flood critical: currentLevel > dangerLevel hysteresis 0.05'

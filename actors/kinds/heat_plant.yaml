@@ -59,3 +59,9 @@ attributes:
     change_max: 1
     change_interval_s: 600
     description: Changes slowly, since pipes expand.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.

@@ -45,3 +45,9 @@ attributes:
     writable: true
     interval_s: 300
     description: Maximum heat output. It supplies less while the plant's supply is warm enough.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.

@@ -58,6 +58,12 @@ attributes:
     maximum: 10000000
     property: true
     description: The highest flow of its curve.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 commands:
   - name: set_speed
     title: {en: Set speed, da: Indstil hastighed}

@@ -29,3 +29,9 @@ attributes:
       scooter_standing: {en: Scooter, da: Løbehjul}
     interval_s: 300
     property: true
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.

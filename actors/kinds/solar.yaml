@@ -68,6 +68,12 @@ attributes:
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 commands:
   - name: set_power_limit
     title: {en: Set power limit, da: Indstil effektgrænse}

@@ -123,6 +123,12 @@ attributes:
     derived: true
     time: true
     description: When its level last fell, or else its first reading; seconds since 1970.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 alarms:
   - 'burning critical: status = burning'
 alarm_titles:

@@ -65,3 +65,9 @@ attributes:
         unit: MTR
     property: true
     description: The head that it adds at its nominal speed. A single row is its design point.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.

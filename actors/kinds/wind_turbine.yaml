@@ -31,5 +31,11 @@ attributes:
     writable: true
     interval_s: 300
     description: Curtailment, percent of rated power.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 safe_state:
   powerLimit: 100

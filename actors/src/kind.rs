@@ -17,11 +17,13 @@ mod check;
 mod class;
 mod document;
 mod extension;
+mod gain;
 mod input;
 mod interlock;
 mod meaning;
 mod personal;
 mod plausibility;
+mod reason;
 mod shape;
 mod summary;
 mod yaml;
@@ -46,7 +48,7 @@ const WHOLE_MAX: f64 = 9_007_199_254_740_992.0;
 macro_rules! same_fields {
     (Kind: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, description, source, headline, alarms, interlocks, safe_after_s, closed, kept_days,
-            title)
+            title, baseline)
     };
     (Attribute: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, unit, minimum, maximum, values, writable, interval_s, tolerance, change_interval_s,
@@ -116,6 +118,12 @@ pub struct Kind {
     /// For services: what they read from other twins.
     #[serde(default)]
     pub inputs: Vec<Input>,
+    /// For services: the templates of their reasons by code, as [`kvarter_control::StoredReason`] fills them in.
+    #[serde(default)]
+    pub reasons: BTreeMap<String, Title>,
+    /// For services with the attribute `gain`: what that is measured against.
+    #[serde(default)]
+    pub baseline: Title,
     /// New devices of this kind are refused, and it is not listed; stored devices stay readable.
     #[serde(skip)]
     pub is_retired: bool,

@@ -1,5 +1,7 @@
-//! Writes Rust code for kinds: a type for each kind, and for each attribute a constant and a method of `Twin`.
+//! Writes Rust code for kinds: a type for each kind, for each attribute a constant and a method of `Twin`, and for
+//! each reason a function.
 
+use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt::{self, Write as _};
 use std::path::PathBuf;
@@ -13,6 +15,13 @@ struct Kind {
     attributes: Vec<Attribute>,
     #[serde(default)]
     inputs: Vec<Input>,
+    #[serde(default)]
+    reasons: BTreeMap<String, Templates>,
+}
+
+#[derive(Deserialize)]
+struct Templates {
+    en: String,
 }
 
 #[derive(Deserialize)]
@@ -112,7 +121,34 @@ fn write_kind(code: &mut String, kind: &Kind) -> fmt::Result {
             write_enum(code, attribute)?;
         }
     }
+    if kind.attributes.iter().any(|attribute| attribute.name == "reason" && attribute.derived) {
+        writeln!(code, "impl Explained for super::{marker} {{}}")?;
+    }
+    if !kind.reasons.is_empty() {
+        writeln!(code, "pub mod reason {{ use super::Reason;")?;
+        for (name, templates) in &kind.reasons {
+            write_reason(code, &marker, name, &templates.en)?;
+        }
+        writeln!(code, "}}")?;
+    }
     writeln!(code, "}}")
+}
+
+/// A function whose parameters are the placeholders of the English template, in their order.
+fn write_reason(code: &mut String, marker: &str, name: &str, template: &str) -> fmt::Result {
+    let mut parameters = String::new();
+    let mut calls = String::new();
+    for (placeholder, _) in template.split('{').skip(1).filter_map(|rest| rest.split_once('}')) {
+        let (name, format) = placeholder.split_once(':').unwrap_or((placeholder, "0"));
+        let (rust_type, call) = match format {
+            "time" => ("crate::Time", format!("with_time({name:?}, r#{name})")),
+            "name" => ("&str", format!("with_name({name:?}, r#{name})")),
+            decimals => ("f64", format!("with_number({name:?}, r#{name}, {decimals})")),
+        };
+        write!(parameters, "r#{name}: {rust_type},")?;
+        write!(calls, ".{call}")?;
+    }
+    writeln!(code, "pub fn r#{name}({parameters}) -> Reason<crate::kinds::{marker}> {{ Reason::new({name:?}){calls} }}")
 }
 
 fn write_enum(code: &mut String, attribute: &Attribute) -> fmt::Result {

@@ -121,7 +121,7 @@ pub trait Controller: Send {
     /// Checks the inputs, lets the service decide, and releases the devices that it must not steer.
     fn decide(&mut self, ctx: &Context<'_>) -> Decisions;
     /// Between two decisions: releases the devices whose required inputs have failed since.
-    fn release_faulty(&self, ctx: &Context<'_>) -> Decisions;
+    fn release_faulty(&mut self, ctx: &Context<'_>) -> Decisions;
     fn finish_import(&mut self, ctx: &Context<'_>) -> Decisions;
     fn report_status(&mut self, ctx: &Context<'_>) -> Decisions;
 
@@ -241,16 +241,17 @@ impl<S: Service> Controller for Guarded<S> {
         let mut decisions = self.run(ctx, inspection.released.clone(), |service, scope| {
             service.decide(scope);
             release(ctx.twins, &scope.released, &mut scope.decisions);
-            explain(ctx, &inspection, scope);
+            scope.explain_releases();
+            report_fallback(ctx, &inspection, scope);
         });
         decisions.changed_items.extend(changed_items);
         decisions
     }
 
-    fn release_faulty(&self, ctx: &Context<'_>) -> Decisions {
+    fn release_faulty(&mut self, ctx: &Context<'_>) -> Decisions {
         let required: Vec<Input> = self.inputs.iter().filter(|input| input.required).cloned().collect();
         let inspection = Inspection::new(ctx.twins, &required, ctx.now);
-        let mut decisions = Decisions::default();
+        let mut decisions = self.run(ctx, inspection.released.clone(), |_, scope| scope.explain_releases());
         release(ctx.twins, &inspection.released, &mut decisions);
         decisions.metrics.insert(FALLBACK, inspection.fallback(ctx.service, []).as_str().into());
         decisions.problems = inspection.problems(ctx.service, ctx.clock);
@@ -298,7 +299,7 @@ fn release(twins: &dyn Twins, released: &BTreeSet<TwinId>, decisions: &mut Decis
 }
 
 /// Says in `fallback` what the service lacks. Released devices are also a problem, if it would have steered them.
-fn explain<S: Service>(ctx: &Context<'_>, inspection: &Inspection<'_>, scope: &mut Scope<'_, S>) {
+fn report_fallback<S: Service>(ctx: &Context<'_>, inspection: &Inspection<'_>, scope: &mut Scope<'_, S>) {
     let own = scope.left_out.iter().cloned().chain(scope.fallbacks.drain(..));
     let fallback = inspection.fallback(ctx.service, own);
     scope.decisions.metrics.insert(FALLBACK, fallback.as_str().into());

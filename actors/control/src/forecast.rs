@@ -60,6 +60,11 @@ impl Series {
         })
     }
 
+    /// The value at a time.
+    pub fn at(&self, time_s: f64) -> Option<f64> {
+        self.0.iter().find(|period| (period.begin_s..period.end_s).contains(&time_s)).map(|period| period.value)
+    }
+
     /// The sum of the amounts that are forecast for a span of time. `None`: the forecast has nothing for it.
     pub fn total(&self, begin_s: f64, end_s: f64) -> Option<f64> {
         let share = |(overlap_s, period): (f64, &Period)| period.value * overlap_s / (period.end_s - period.begin_s);

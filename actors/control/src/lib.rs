@@ -14,9 +14,11 @@ mod attribute;
 mod controller;
 mod decisions;
 mod forecast;
+mod gain;
 mod guard;
 mod input;
 mod plausibility;
+mod reason;
 mod scope;
 mod service;
 mod statistics;
@@ -33,9 +35,11 @@ pub use attribute::{Attribute, AttributeKey, Class, Kind, Numeric, Role, Text, T
 pub use controller::{Context, Controller, Definition};
 pub use decisions::{Change, Decisions, DesiredChange, NewRecord};
 pub use forecast::{Forecast, Series};
+pub use gain::{GAIN_METRICS, Gain, Gains, POSSIBLE_GAIN_METRICS};
 pub use guard::{Fault, Finding, Inspection, replay_time};
 pub use input::Input;
 pub use plausibility::{Plausibility, Previous};
+pub use reason::{Explained, REASON, Reason, StoredReason};
 pub use scope::Scope;
 pub use service::{Mode, Reach, Reading, STATE_BYTES_MAX, Service};
 pub use statistics::{mean, median};
@@ -48,13 +52,14 @@ pub use value::{TEXT_BYTES_MAX, Value, ValueRef, point_bits, point_from_bits};
 pub use weekly::Usual;
 
 /// The built-in kinds, generated from their documents. For the kind `water_tank` there are the type `WaterTank`, constants
-/// such as `water_tank::LEVEL`, and methods of its [`Twin`]s such as `level()`.
+/// such as `water_tank::LEVEL`, and methods of its [`Twin`]s such as `level()`. A service's reasons are functions
+/// such as `lighting::reason::daylight()`.
 #[allow(clippy::all, clippy::wildcard_imports, reason = "generated code")]
 pub mod kinds {
     use kvarter_conventions::Point;
 
     use crate::attribute::enumeration;
-    use crate::{Attribute, AttributeKey, Class, Kind, Role, Text, Twin, Type, ValueRef};
+    use crate::{Attribute, AttributeKey, Class, Explained, Kind, Reason, Role, Text, Twin, Type, ValueRef};
 
     include!(concat!(env!("OUT_DIR"), "/kinds.rs"));
 }

@@ -10,8 +10,9 @@ use crate::guard::relative_name;
 use crate::twin::{View, resolve};
 use crate::weekly::{HOUR_US, local_us};
 use crate::{
-    Attribute, Change, Class, Context, DAY_S, Decisions, DesiredChange, Forecast, HOUR_S, Kind, Mode, NewRecord,
-    Numeric, Reach, Service, Text, Time, Twin, TwinId, Type, Usual, Value, ValueRef,
+    Attribute, Change, Class, Context, DAY_S, Decisions, DesiredChange, Explained, Forecast, GAIN_METRICS, Gain, Gains,
+    HOUR_S, Kind, Mode, NewRecord, Numeric, POSSIBLE_GAIN_METRICS, REASON, Reach, Reason, Service, StoredReason, Text,
+    Time, Twin, TwinId, Type, Usual, Value, ValueRef,
 };
 
 /// The values of a city's service end after this time unless it renews them, since other shards do not see whether it
@@ -233,12 +234,66 @@ impl<S: Service> Scope<'_, S> {
         }
     }
 
-    /// Sets a derived attribute of a device. Only for services of a district.
+    /// Sets a derived attribute of a device, also while the service only advises.
     pub fn derive<K: Kind, T: Type>(&mut self, twin: Twin<'_, K>, attribute: Attribute<K, T>, value: T::Value<'_>) {
-        let known = self.view.twins.reported(twin.id, attribute.key.name);
-        if known.is_none_or(|known| known.value != T::write(value)) {
-            self.decisions.derived.entry(twin.full_name().to_owned()).or_default().push(attribute.with(value));
+        self.derive_value(twin.id, attribute.key.name, T::write(value));
+    }
+
+    fn derive_value(&mut self, id: TwinId, attribute: &'static str, value: ValueRef<'_>) {
+        let twins = self.view.twins;
+        let identity = twins.identity(id);
+        // A cluster that is being upgraded may still have the kinds of the older program.
+        if twins.role(identity.kind, attribute).is_none() {
+            return;
         }
+        let is_stored = twins.reported(id, attribute).is_some_and(|known| known.value == value);
+        let mut pending = self.decisions.derived.remove(identity.name).unwrap_or_default();
+        pending.retain(|(name, _)| *name != attribute);
+        if !is_stored {
+            pending.push((attribute, value.to_value()));
+        }
+        if !pending.is_empty() {
+            self.decisions.derived.insert(identity.name.to_owned(), pending);
+        }
+    }
+
+    /// Says why it has decided as it did for a twin. Each change is a reading of the twin, so the numbers of a reason
+    /// should not change much more often than the decision.
+    pub fn explain<K: Explained>(&mut self, twin: Twin<'_, K>, reason: Reason<S::Kind>) {
+        let stored = reason.stored(self.mode() != Mode::Automatic);
+        self.derive_value(twin.id, REASON, ValueRef::Text(&stored));
+    }
+
+    /// Replaces its reasons for the released twins.
+    pub(crate) fn explain_releases(&mut self) {
+        let twins = self.view.twins;
+        let released = Reason::<S::Kind>::released().stored(false);
+        let is_own = |value: ValueRef<'_>| match value {
+            ValueRef::Text(text) => StoredReason::parse(text).is_some_and(|reason| reason.service == S::Kind::NAME),
+            _ => false,
+        };
+        for id in self.released.clone() {
+            let pending = self.decisions.derived.get(twins.identity(id).name);
+            let has_new = pending.is_some_and(|values| values.iter().any(|(name, _)| *name == REASON));
+            if has_new || twins.reported(id, REASON).is_some_and(|known| is_own(known.value)) {
+                self.derive_value(id, REASON, ValueRef::Text(&released));
+            }
+        }
+    }
+
+    /// Publishes a plan in a derived list with the columns of a time and a number. Each value holds from its time until
+    /// the next. Values are rounded to one decimal, and those that repeat the previous one are left out.
+    pub fn publish_plan<K: Kind>(
+        &mut self,
+        twin: Twin<'_, K>,
+        attribute: Attribute<K, Text>,
+        plan: impl IntoIterator<Item = (Time, f64)>,
+    ) {
+        let round = |(time, value): (Time, f64)| [time.seconds().round(), (value * 10.0).round() / 10.0 + 0.0];
+        let mut rows: Vec<[f64; 2]> = plan.into_iter().map(round).collect();
+        rows.dedup_by_key(|row| row[1]);
+        let cells: Vec<String> = rows.iter().flatten().map(f64::to_string).collect();
+        self.derive(twin, attribute, &format!("[{}]", cells.join(",")));
     }
 
     /// Replaces the service's stored state about a device, after this run.
@@ -256,6 +311,23 @@ impl<S: Service> Scope<'_, S> {
 
     pub fn report_count(&mut self, metric: Attribute<S::Kind, i64>, count: usize) {
         self.decisions.metrics.insert(metric.key.name, Value::count(count));
+    }
+
+    /// Adds what it has gained since the last decision to its totals, and reports them. While it advises, `gain` is what
+    /// it would have gained, which has totals of its own.
+    pub fn count_gain(&mut self, totals: &mut Gains, gain: Gain) {
+        let (total, metrics) = match self.mode() {
+            Mode::Automatic => (totals.achieved.get_or_insert_default(), GAIN_METRICS),
+            Mode::Advise | Mode::Off => (totals.possible.get_or_insert_default(), POSSIBLE_GAIN_METRICS),
+        };
+        let is_finite = gain.parts().into_iter().flatten().all(f64::is_finite);
+        debug_assert!(is_finite, "{gain:?}");
+        if is_finite {
+            *total += gain;
+        }
+        for (metric, value) in metrics.into_iter().zip(total.parts()) {
+            self.decisions.metrics.extend(value.map(|value| (metric, Value::Number(value).rounded())));
+        }
     }
 
     /// Says how far it has learnt what it needs: "has learnt 4 of 21 days".

@@ -15,8 +15,9 @@ use kvarter_conventions::Point;
 
 use crate::twin::resolve;
 use crate::{
-    Attribute, AttributeKey, Context, Controller, Decisions, Definition, Forecast, Input, Kind, Mode, Numeric, Quality,
-    Reach, Reading, Role, Service, Time, TwinId, Twins, Type, UNOBSERVED_MAX, Value, ValueRef,
+    Attribute, AttributeKey, Context, Controller, Decisions, Definition, Forecast, GAIN_METRICS, Gain, Input, Kind,
+    Mode, Numeric, POSSIBLE_GAIN_METRICS, Quality, REASON, Reach, Reading, Reported, Role, Service, StoredReason, Time,
+    TwinId, Twins, Type, UNOBSERVED_MAX, Value, ValueRef,
 };
 use faults::Injection;
 pub use faults::SensorFault;
@@ -289,6 +290,32 @@ impl Harness {
     /// What the service reports about itself.
     pub fn metric<K: Kind, T: Type>(&self, attribute: Attribute<K, T>) -> Option<T::Value<'_>> {
         T::read(self.metrics.get(attribute.key.name)?.as_ref())
+    }
+
+    /// The English sentence of a twin's reason; empty if it has none.
+    pub fn reason(&self, name: &str) -> String {
+        let Some(Reported { value: ValueRef::Text(text), observed, .. }) = self.world.reported(self.id(name), REASON)
+        else {
+            return String::new();
+        };
+        let reason = StoredReason::parse(text).expect("a reason");
+        let mut sentences = reason.sentences(world::templates(&reason), observed, &self.time_zone);
+        sentences.remove("en").expect("an English template")
+    }
+
+    /// The total while the service was automatic.
+    pub fn gain(&self) -> Gain {
+        self.total(GAIN_METRICS)
+    }
+
+    /// The total while it advised.
+    pub fn possible_gain(&self) -> Gain {
+        self.total(POSSIBLE_GAIN_METRICS)
+    }
+
+    fn total(&self, metrics: [&str; 3]) -> Gain {
+        let [amount, eur, co2_kg] = metrics.map(|metric| self.metrics.get(metric)?.as_ref().number());
+        Gain { amount: amount.unwrap_or_default(), eur, co2_kg }
     }
 
     pub fn fallback(&self) -> &str {

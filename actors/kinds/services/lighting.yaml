@@ -4,6 +4,7 @@ class: service
 description: Dims each lamp of a district to the traffic beside it, daylight and its safe minimum.
 source: EN 13201-1 and EN 13201-2 in spirit
 headline: 'saved {energySaved} of electricity'
+baseline: {en: full light from dusk to dawn, da: fuldt lys fra skumring til daggry}
 attributes:
   - number: 10
     name: energySaved
@@ -35,6 +36,23 @@ attributes:
     maximum: 100
     writable: true
     description: No lamp is dimmed below this level at night, even if its own minimum is lower.
+  - number: 100
+    name: gain
+    title: {en: Electricity saved, da: Sparet el}
+    type: number
+    unit: KWH
+    summary: counter
+    description: From the lamps' levels and rated powers.
+reasons:
+  daylight:
+    en: Off, since there is daylight.
+    da: Slukket, da der er dagslys.
+  traffic:
+    en: '{level} % light is enough for the traffic nearby.'
+    da: '{level} % lys er nok til trafikken i nærheden.'
+  unknown_traffic:
+    en: Full light, since the traffic nearby is unknown.
+    da: Fuldt lys, da trafikken i nærheden er ukendt.
 safe_state:
   minimumLevel: 0
 inputs:
@@ -54,3 +72,11 @@ inputs:
   - kind: luminaire
     attribute: powerRating
     without: The lamp counts with 80 W.
+  - kind: electricity_price
+    attribute: price
+    age_max_s: 7500
+    without: The city's forecast gives the price. Without that, no money is counted.
+  - kind: electricity_price
+    attribute: co2Intensity
+    age_max_s: 7500
+    without: The city's forecast gives the intensity. Without that, no CO2 is counted.

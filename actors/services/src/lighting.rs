@@ -3,10 +3,13 @@
 
 use std::time::Duration;
 
+use kvarter_control::kinds::lighting::reason;
 use kvarter_control::kinds::{self, Luminaire, TrafficFlowSensor, lighting, luminaire, traffic_flow_sensor};
-use kvarter_control::{AttributeKey, HOUR_S, Kind as _, Reading, Scope, Service, Time, Twin, mean};
+use kvarter_control::{AttributeKey, Gains, HOUR_S, Kind as _, Mode, Reading, Scope, Service, Time, Twin, mean};
 use kvarter_conventions::{Point, Sun};
 use prost::Message;
+
+use crate::prices::electricity_saved;
 
 /// Lamps are on while the sun is below this, degrees. Light sensors of street lights switch at 35 to 70 lux (EN 13201-1
 /// leaves the value to the operator). Civil twilight gives about 40 lux at -3.5° under a clear sky, but under an
@@ -60,6 +63,8 @@ pub(crate) struct Lighting {
     /// Energy of lamps at full power whenever it is dark.
     #[prost(double, tag = "2")]
     baseline_kwh: f64,
+    #[prost(message, required, tag = "3")]
+    gains: Gains,
 }
 
 /// The traffic at a sensor, vehicles in five minutes.
@@ -110,6 +115,7 @@ impl Service for Lighting {
         let lamps = scope.all::<Luminaire>();
         let mut used_w = 0.0;
         let mut baseline_w = 0.0;
+        let mut advised_w = 0.0;
         for lamp in lamps.iter().copied() {
             // A lamp without a location counts as being in the dark: it is on, which is safe.
             let is_dark = lamp.place().is_none_or(|place| sun.elevation_deg(place) < DARK_BELOW_DEG);
@@ -122,11 +128,21 @@ impl Service for Lighting {
             let traffic = nearby(&roads, lamp.place());
             let target = if is_dark { dark_level(minimum(lamp).max(minimum_of_all), traffic, current) } else { 0.0 };
             scope.set(lamp, luminaire::DIMMING_LEVEL, target);
+            let reason = match traffic {
+                _ if !is_dark => reason::daylight(),
+                Some(_) => reason::traffic(target),
+                None => reason::unknown_traffic(),
+            };
+            scope.explain(lamp, reason);
+            advised_w += power_w * target / 100.0;
         }
         explain_full_light(scope, &lamps, &roads);
         let hours = scope.elapsed.as_secs_f64() / HOUR_S;
         self.used_kwh += used_w / 1_000.0 * hours;
         self.baseline_kwh += baseline_w / 1_000.0 * hours;
+        let saved_w = baseline_w - if scope.mode() == Mode::Automatic { used_w } else { advised_w };
+        let gain = electricity_saved(scope, saved_w / 1_000.0 * hours);
+        scope.count_gain(&mut self.gains, gain);
         scope.report(lighting::ENERGY_SAVED, self.baseline_kwh - self.used_kwh);
         scope.report(lighting::ENERGY_USED, self.used_kwh);
         scope.report_count(lighting::LAMPS, lamps.len());

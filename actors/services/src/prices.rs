@@ -5,7 +5,7 @@
 
 use kvarter_control::kinds::ElectricityPrice;
 use kvarter_control::kinds::electricity_price::{COMING_PRICES, PRICE};
-use kvarter_control::{AttributeKey, HOUR_S, Scope, Series, Service, Time, Twin, mean};
+use kvarter_control::{AttributeKey, Gain, HOUR_S, Scope, Series, Service, Time, Twin, mean};
 
 /// For `READS`: a service learns the usual prices from the readings that it processes.
 pub(crate) const PRICES: AttributeKey = PRICE.key;
@@ -29,6 +29,21 @@ pub(crate) fn coming_prices<S: Service>(scope: &Scope<'_, S>, market: Option<Twi
     let estimated = |hours: f64| Some(usual(hours)? + unusual * (-hours / TODAY_H).exp());
     let expected = |hours: u8| published.get(usize::from(hours) - 1).copied().or_else(|| estimated(hours.into()));
     std::iter::once(current).chain((1..24).map(|hours| expected(hours).unwrap_or(current))).collect()
+}
+
+/// The gain of not buying this energy now. The service needs `price` and `co2Intensity` of `electricity_price` among its
+/// inputs.
+pub(crate) fn electricity_saved<S: Service>(scope: &Scope<'_, S>, energy_kwh: f64) -> Gain {
+    let markets = scope.twins::<ElectricityPrice>();
+    let forecast = scope.forecast();
+    let now_s = scope.now.seconds();
+    let price = markets.iter().find_map(|market| market.price()).or_else(|| forecast.prices.at(now_s));
+    let co2 = markets.iter().find_map(|market| market.co2_intensity()).or_else(|| forecast.co2.at(now_s));
+    Gain {
+        amount: energy_kwh,
+        eur: price.map(|eur_per_mwh| energy_kwh * eur_per_mwh / 1_000.0),
+        co2_kg: co2.map(|grams_per_kwh| energy_kwh * grams_per_kwh / 1_000.0),
+    }
 }
 
 /// The published prices of the hours after the one of `now`.

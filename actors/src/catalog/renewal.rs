@@ -176,6 +176,8 @@ impl Kind {
         }
         released.title.clear();
         released.alarm_titles.clear();
+        released.reasons.clear();
+        released.baseline.clear();
         released.headline.clear();
         released.alarms.clear();
         released.interlocks.clear();

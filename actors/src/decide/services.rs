@@ -99,6 +99,9 @@ impl Decider<'_> {
         if self.scratch.service(&record).is_some_and(|last| *last.state >= *order && is_recent(last.stepped_us)) {
             return Ok(Reply::ServiceStepTaken(message::ServiceStepTaken::default()));
         }
+        // Twins that were retired since they were listed need no derived values.
+        let (derived, _) = self.derived(delivery)?;
+        self.record_derived(&derived, delivery.observed_us);
         self.push(fact::Fact::ServiceStepped(message::ServiceStepped {
             service: record,
             cursor_index: ServiceRecord::FENCE_INDEX,

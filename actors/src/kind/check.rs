@@ -171,6 +171,8 @@ impl Kind {
             .or_else(|| self.alarms_fault())
             .or_else(|| self.interlocks_fault())
             .or_else(|| self.inputs_fault())
+            .or_else(|| self.reasons_fault())
+            .or_else(|| self.baseline_fault())
             .or_else(|| self.plausibility_fault())
             .or_else(|| self.personal_fault())
     }

@@ -17,7 +17,7 @@ fn mode_title(mode: Mode) -> Title {
     }
 }
 
-fn title(english: &str, danish: &str) -> Title {
+pub(super) fn title(english: &str, danish: &str) -> Title {
     Title::from([("en".to_owned(), english.to_owned()), ("da".to_owned(), danish.to_owned())])
 }
 
@@ -166,6 +166,7 @@ impl Kind {
                 self.attributes.push(text);
             }
         }
+        self.complete_gains();
         let advise = || Value::Text(Mode::Advise.name().into());
         self.safe_state.entry(Mode::ATTRIBUTE.to_owned()).or_insert_with(advise);
     }

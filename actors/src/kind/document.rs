@@ -44,6 +44,7 @@ impl Kind {
             safe_state: self.safe_state.iter().map(|(name, value)| (name.clone(), value.to_message())).collect(),
             retired: self.is_retired,
             alarm_titles: titles_to_documents(&self.alarm_titles),
+            reasons: titles_to_documents(&self.reasons),
             class: self.class.to_message(),
             inputs: self.inputs.iter().map(input_to_document).collect(),
         }));
@@ -74,6 +75,7 @@ impl Kind {
             safe_state: safe_state,
             is_retired: document.retired,
             alarm_titles: titles_from_documents(&document.alarm_titles),
+            reasons: titles_from_documents(&document.reasons),
         }));
         Ok(kind.check()?)
     }

@@ -54,7 +54,8 @@ impl Kind {
         attempt(&|kind| {
             let merged = same_fields!(Kind: merge_fields!(base, kind, newer => Kind { ..kind.clone() }));
             let alarm_titles = merge_maps(&base.alarm_titles, &kind.alarm_titles, &newer.alarm_titles, |_| true);
-            *kind = Kind { alarms: kind.alarms.clone(), alarm_titles, ..merged };
+            let reasons = merge_maps(&base.reasons, &kind.reasons, &newer.reasons, |_| true);
+            *kind = Kind { alarms: kind.alarms.clone(), alarm_titles, reasons, ..merged };
         });
         attempt(&|kind| kind.inputs = merge_inputs(&base.inputs, &kind.inputs, &newer.inputs));
         (extended, refused)

@@ -12,7 +12,7 @@ use kvarter_control::{Value, ValueRef};
 /// A name for people, by language.
 pub type Title = BTreeMap<String, String>;
 
-const LANGUAGES_MAX: usize = 8;
+pub(super) const LANGUAGES_MAX: usize = 8;
 const COLUMNS_MAX: usize = 16;
 
 /// In [`Attribute::refers_to`].
@@ -21,8 +21,11 @@ const ANY_KIND: &str = "any";
 pub(super) const TITLE_FAULT: &str =
     "a title has at most 8 languages such as en and da, each with a text of 1 to 128 bytes";
 
+pub(super) fn is_language(code: &str) -> bool {
+    (2..=3).contains(&code.len()) && code.bytes().all(|byte| byte.is_ascii_lowercase())
+}
+
 pub(super) fn is_title(title: &Title) -> bool {
-    let is_language = |code: &str| (2..=3).contains(&code.len()) && code.bytes().all(|byte| byte.is_ascii_lowercase());
     title.len() <= LANGUAGES_MAX
         && title.iter().all(|(code, text)| is_language(code) && (1..=TITLE_BYTES_MAX).contains(&text.len()))
 }
@@ -147,6 +150,8 @@ impl Kind {
         let mut kind = self.clone();
         inherit_entries(&mut kind.title, &old.title);
         inherit_entries(&mut kind.alarm_titles, &old.alarm_titles);
+        inherit_entries(&mut kind.reasons, &old.reasons);
+        inherit_entries(&mut kind.baseline, &old.baseline);
         if kind.inputs.is_empty() {
             kind.inputs.clone_from(&old.inputs);
         }

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use kvarter_cluster::{LogIndex, ShardId, Timestamp};
-use kvarter_control::{Context, Decisions, Definition, Mode, Time, UNOBSERVED_MAX};
+use kvarter_control::{Context, Decisions, Definition, Mode, Time, UNOBSERVED_MAX, ValueRef};
 use kvarter_conventions::district_of_short;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::{oneshot, watch};
@@ -237,8 +237,8 @@ impl Running {
         let delivery = message::StepService { name: self.name.clone(), cursor, observed_us: now.0, ..elsewhere };
         let is_empty = delivery.wishes.is_empty() && delivery.releases.is_empty();
         let is_fenced = self.ctx.cluster.meta().version() >= DELIVERIES_VERSION;
-        let is_stored = !is_empty && is_fenced && self.is_automatic(&twins, &catalog);
-        self.memory.delivery = is_stored.then(|| delivery.clone());
+        let is_stored = !is_empty && is_fenced && self.mode(&twins, &catalog) == Mode::Automatic;
+        self.memory.delivery = is_stored.then(|| message::StepService { derived: Vec::new(), ..delivery.clone() });
         let state = self.memory.encode();
         let step = message::StepService {
             expected: stored.cursor,
@@ -246,7 +246,7 @@ impl Running {
             state: (*state != *stored.state).then(|| state.into()),
             ..step
         };
-        self.commit(city, home, step, &delivery).await
+        self.commit(city, home, step, delivery).await
     }
 
     /// Sends the desired values of the last step again if they may not have arrived, as after a crash.
@@ -259,7 +259,7 @@ impl Running {
         let Some(delivery) = self.memory.take_delivery(self.ctx.ports.clock.now()) else { return Ok(()) };
         let mut own = Vec::new();
         list(city, home, self.service.kind, Listing::Own, &mut own).await?;
-        if self.is_automatic(&own, catalog) {
+        if self.mode(&own, catalog) == Mode::Automatic {
             // If this fails too, the decision that follows finds the same difference, and reports a failure.
             drop(deliver(city, &self.ctx, &delivery).await);
         }
@@ -267,10 +267,10 @@ impl Running {
     }
 
     /// `twins` must include its own.
-    fn is_automatic(&self, twins: &[message::Twin], catalog: &Catalog) -> bool {
-        let Some(own) = twins.iter().rfind(|twin| twin.name == self.name) else { return false };
+    fn mode(&self, twins: &[message::Twin], catalog: &Catalog) -> Mode {
+        let Some(own) = twins.iter().rfind(|twin| twin.name == self.name) else { return Mode::Advise };
         let own = ListedTwins::new(std::slice::from_ref(own), catalog, &self.name);
-        own.content(kvarter_control::TwinId(0), Mode::ATTRIBUTE) == Mode::Automatic.name()
+        Mode::named(Some(ValueRef::Text(own.content(kvarter_control::TwinId(0), Mode::ATTRIBUTE))))
     }
 
     /// The twins of a shard that the service sees and needs, without closed records.
@@ -291,7 +291,8 @@ impl Running {
         Ok(twins)
     }
 
-    /// Returns the step without its cursors and state, and the desired values for other districts.
+    /// Returns the step without its cursors and state, and its delivery: the desired values for other districts, and all
+    /// derived values.
     fn decide(
         &mut self,
         twins: &[message::Twin],
@@ -299,6 +300,7 @@ impl Running {
         now: Timestamp,
     ) -> (message::StepService, message::StepService) {
         let began = Instant::now();
+        let mode = self.mode(twins, catalog);
         let twins = ListedTwins::new(twins, catalog, &self.name);
         let forecast = self.ctx.forecast.borrow().clone();
         let elapsed = Time(now.0).since(self.decided);
@@ -313,13 +315,16 @@ impl Running {
             forecast: &forecast,
         };
         let mut decisions = self.memory.controller.decide(&ctx);
+        if mode == Mode::Off {
+            decisions.derived.clear();
+        }
         decisions.metrics.extend(self.memory.controller.report_status(&ctx).metrics);
         if let Some(kind) = catalog.kind(self.service.kind) {
             step::fit_to_catalog(&mut decisions, kind, catalog);
         }
         self.ctx.counters.add_service_time(self.service.kind, began.elapsed());
 
-        let Decisions { desired, records, metrics, mut problems, losses, .. } = decisions;
+        let Decisions { desired, records, derived, metrics, mut problems, losses, .. } = decisions;
         if let Some((_, reason)) = self.undelivered.as_ref().filter(|(since, _)| since.elapsed() >= FAILING_MAX) {
             problems.push(format!("it cannot set desired values: {reason}"));
         }
@@ -328,7 +333,7 @@ impl Running {
         let (own, mut elsewhere): (Vec<_>, Vec<_>) =
             desired.into_iter().partition(|it| district_of_short(&it.twin) == CITY);
         let refused_elsewhere = step::remove_invalid(&mut elsewhere, &twins, catalog);
-        let elsewhere = step::with_desired(elsewhere);
+        let elsewhere = message::StepService { derived: step::derived(derived), ..step::with_desired(elsewhere) };
         let step = message::StepService {
             name: self.name.clone(),
             kind: self.service.kind.to_owned(),
@@ -348,7 +353,7 @@ impl Running {
         city: &Inner,
         home: ShardId,
         step: message::StepService,
-        delivery: &message::StepService,
+        mut delivery: message::StepService,
     ) -> Result<(), Failure> {
         let cursor = step.cursor;
         self.warnings.note(&self.name, Topic::Problem, step.problem());
@@ -359,7 +364,11 @@ impl Running {
         self.stored = cursor;
         self.skips_readings = false;
         self.interval = self.memory.controller.period();
-        let failure = if taken.steered { deliver(city, &self.ctx, delivery).await } else { None };
+        if !taken.steered {
+            delivery.wishes.clear();
+            delivery.releases.clear();
+        }
+        let failure = deliver(city, &self.ctx, &delivery).await;
         if failure.is_none() {
             self.memory.delivery = None;
         }

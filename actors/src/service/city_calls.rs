@@ -1,4 +1,4 @@
-//! The calls of city-wide services to shards: listing twins, and delivering desired values.
+//! The calls of city-wide services to shards: listing twins, and delivering desired and derived values.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -75,34 +75,50 @@ pub(super) fn unexpected(shard: ShardId) -> Failure {
     Failure::new(FailureReason::Unknown, format!("{shard} answered with the wrong type"))
 }
 
-/// Sends the desired values of a committed step to their shards, and returns why some were not set. A shard applies its
-/// part at once, only once, and not after a part of a later step.
+/// Sends the desired and derived values of a committed step to their shards, and returns why some were not set. A shard
+/// applies its part at once, only once, and not after a part of a later step.
 pub(super) async fn deliver(city: &Inner, ctx: &ShardContext, delivery: &message::StepService) -> Option<String> {
     let meta = ctx.cluster.meta();
-    let mut by_shard: BTreeMap<ShardId, Vec<&message::PatchDesired>> = BTreeMap::new();
+    let mut by_shard = BTreeMap::new();
+    let shard_of = |twin: &str| meta.districts.get(district_of_short(twin)).copied();
     for patch in delivery.releases.iter().chain(&delivery.wishes) {
-        if let Some(shard) = meta.districts.get(district_of_short(&patch.name)) {
-            by_shard.entry(*shard).or_default().push(patch);
-        }
+        let Some(shard) = shard_of(&patch.name) else { continue };
+        let part = part_with_room(by_shard.entry(shard).or_default(), delivery);
+        let list = if patch.set.is_empty() { &mut part.releases } else { &mut part.wishes };
+        list.push(patch.clone());
+    }
+    for derived in &delivery.derived {
+        let Some(shard) = shard_of(&derived.name) else { continue };
+        part_with_room(by_shard.entry(shard).or_default(), delivery).derived.push(derived.clone());
     }
     let is_fenced = meta.version() >= DELIVERIES_VERSION;
-    let deliveries = by_shard.into_iter().map(async |(shard, patches)| {
-        for (patches, ordinal) in patches.chunks(STEP_PARTS_MAX).zip(0..) {
-            let mut part = message::StepService {
-                name: delivery.name.clone(),
-                cursor: Some(LogPosition { ordinal, ..delivery.cursor.unwrap_or_default() }),
-                is_delivery: true,
-                ..Default::default()
-            };
-            for patch in patches {
-                let list = if patch.set.is_empty() { &mut part.releases } else { &mut part.wishes };
-                list.push(message::PatchDesired::clone(patch));
-            }
+    let deliveries = by_shard.into_iter().map(async |(shard, parts)| {
+        for part in parts {
             if is_fenced { deliver_part(city, shard, part).await? } else { patch_each(city, shard, part).await? }
         }
         Ok(())
     });
     join_all(deliveries).await.into_iter().filter_map(Result::err).min()
+}
+
+/// The last of a shard's parts of a delivery, or a new one if that is full.
+fn part_with_room<'a>(
+    parts: &'a mut Vec<message::StepService>,
+    delivery: &message::StepService,
+) -> &'a mut message::StepService {
+    let is_full =
+        |part: &message::StepService| part.releases.len() + part.wishes.len() + part.derived.len() >= STEP_PARTS_MAX;
+    if parts.last().is_none_or(is_full) {
+        let ordinal = u32::try_from(parts.len()).expect("a delivery has few parts");
+        parts.push(message::StepService {
+            name: delivery.name.clone(),
+            cursor: Some(LogPosition { ordinal, ..delivery.cursor.unwrap_or_default() }),
+            observed_us: delivery.observed_us,
+            is_delivery: true,
+            ..Default::default()
+        });
+    }
+    parts.last_mut().expect("there is one")
 }
 
 async fn deliver_part(city: &Inner, shard: ShardId, part: message::StepService) -> Result<(), String> {

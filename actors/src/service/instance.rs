@@ -62,6 +62,17 @@ struct Pending {
     is_due: bool,
 }
 
+impl Pending {
+    /// Later values replace earlier ones of the same attribute.
+    fn add_derived(&mut self, derived: BTreeMap<String, Vec<(&'static str, Value)>>) {
+        for (twin, values) in derived {
+            let pending = self.derived.entry(twin).or_default();
+            pending.retain(|(name, _)| values.iter().all(|(newer, _)| newer != name));
+            pending.extend(values);
+        }
+    }
+}
+
 pub(super) struct Instance {
     /// `{district}/{service}`
     name: String,
@@ -196,6 +207,7 @@ impl Instance {
         if has_first_problem || !decisions.desired.is_empty() {
             self.problems.add_standing(&decisions.problems);
             self.pending.desired = decisions.desired;
+            self.pending.add_derived(decisions.derived);
             self.pending.metrics.extend(decisions.metrics);
             self.pending.is_state_changed = true;
             self.pending.is_due = true;
@@ -255,7 +267,7 @@ impl Instance {
         let decisions = self.run(ctx, now, Duration::ZERO, |controller, ctx| controller.finish_import(ctx));
         self.has_current_status = false;
         if self.mode(ctx) != Mode::Off {
-            self.pending.derived.extend(decisions.derived);
+            self.pending.add_derived(decisions.derived);
             self.pending.metrics.extend(decisions.metrics);
         }
     }
@@ -277,7 +289,7 @@ impl Instance {
         // Unstored decisions of earlier periods are replaced by the new ones.
         self.pending.desired = decisions.desired;
         self.pending.records = decisions.records;
-        self.pending.derived.extend(decisions.derived);
+        self.pending.add_derived(decisions.derived);
         self.pending.metrics.extend(decisions.metrics);
         self.pending.is_state_changed = true;
         self.pending.is_due = true;
@@ -355,11 +367,7 @@ impl Instance {
         let desired_count = pending.desired.len().min(STEP_PARTS_MAX);
         let with_desired = step::with_desired(pending.desired.drain(..desired_count));
         let derived = std::iter::from_fn(|| pending.derived.pop_first()).take(STEP_PARTS_MAX - desired_count);
-        let derived = derived.map(|(name, values)| message::DeviceFigures {
-            name,
-            figures: values.iter().map(|(attribute, value)| step::named(attribute, value)).collect(),
-        });
-        let derived = derived.collect();
+        let derived = step::derived(derived);
         let only_stores = !pending.has_period;
         // What does not fit into this step follows in the next one, which is due at once.
         pending.is_due = !pending.desired.is_empty() || !pending.derived.is_empty();

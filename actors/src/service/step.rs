@@ -65,11 +65,21 @@ pub(super) fn registrations(records: Vec<NewRecord>) -> Vec<message::DeviceRegis
     records.into_iter().map(registration).collect()
 }
 
+pub(super) fn derived(
+    twins: impl IntoIterator<Item = (String, Vec<(&'static str, Value)>)>,
+) -> Vec<message::DeviceFigures> {
+    let of_twin = |(name, values): (String, Vec<(&str, Value)>)| message::DeviceFigures {
+        name,
+        figures: values.iter().map(|(attribute, value)| named(attribute, value)).collect(),
+    };
+    twins.into_iter().map(of_twin).collect()
+}
+
 pub(super) fn metrics(metrics: &BTreeMap<&'static str, Value>) -> Vec<message::NamedValue> {
     metrics.iter().map(|(name, value)| named(name, value)).collect()
 }
 
-pub(super) fn named(name: &str, value: &Value) -> message::NamedValue {
+fn named(name: &str, value: &Value) -> message::NamedValue {
     message::NamedValue { name: name.to_owned(), value: Some(value.to_message()), ..Default::default() }
 }
 

@@ -122,6 +122,7 @@ pub(super) fn kind(kind: &Kind) -> Json {
         "commands": kind.commands.iter().map(command_kind).collect::<Vec<_>>(),
         "safe_state": safe_state,
         "alarm_titles": titles(&kind.alarm_titles),
+        "reasons": titles(&kind.reasons),
         "class": without(kind.class().as_str_name(), "KIND_CLASS_"),
         "inputs": kind.inputs.iter().map(input).collect::<Vec<_>>(),
     ))

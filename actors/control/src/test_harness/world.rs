@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use crate::{
     Change, Decisions, Definition, Desired, Identity, Plausibility, Previous, Quality, Reach, Reported, Role,
-    TEXT_BYTES_MAX, Time, TwinId, Twins, Value, ValueRef, kinds,
+    StoredReason, TEXT_BYTES_MAX, Time, TwinId, Twins, Value, ValueRef, kinds,
 };
 
 #[derive(Default)]
@@ -57,6 +57,8 @@ struct KindDocument {
     safe_after_s: u32,
     #[serde(default)]
     closed: Vec<String>,
+    #[serde(default)]
+    reasons: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 #[derive(Default, Deserialize)]
@@ -71,6 +73,11 @@ struct AttributeDocument {
     derived: bool,
     refers_to: Vec<String>,
     plausible: Plausibility,
+}
+
+/// The templates of a reason, by language.
+pub(super) fn templates(reason: &StoredReason<'_>) -> Option<&'static BTreeMap<String, String>> {
+    KindDocument::named(reason.service).reasons.get(reason.code)
 }
 
 impl KindDocument {

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use kvarter_control::kinds::{Luminaire, TrafficFlowSensor, luminaire, traffic_flow_sensor};
+use kvarter_control::kinds::{
+    ElectricityPrice, Luminaire, TrafficFlowSensor, electricity_price, luminaire, traffic_flow_sensor,
+};
 use kvarter_control::test_harness::{Harness, SensorFault, at};
 
 use super::{Plant, SafetyRule};
@@ -37,6 +39,7 @@ impl Street {
         harness.set("lamp", luminaire::MINIMUM_LEVEL, MINIMUM_PERCENT);
         harness.set("lamp", luminaire::POWER_RATING, 60.0);
         harness.register::<TrafficFlowSensor>("loop", Some(at(50.0)));
+        harness.register::<ElectricityPrice>("market", None);
         Box::new(Self { level: 100.0, steps: 0, vehicles: PEAK })
     }
 }
@@ -50,6 +53,8 @@ impl Plant for Street {
         let trend = if self.steps <= 12 { PEAK + 3 - 3 * self.steps } else { self.steps - 5 };
         self.vehicles = trend.min(PEAK - self.steps % 2);
         harness.report("loop", traffic_flow_sensor::INTENSITY, self.vehicles);
+        harness.report("market", electricity_price::PRICE, 100.0);
+        harness.report("market", electricity_price::CO2_INTENSITY, 150.0);
     }
 
     fn check(&self, harness: &Harness) -> Result<(), String> {

@@ -23,6 +23,8 @@ pub(crate) fn text(kind: &Kind) -> String {
         list(kind.inputs.iter().map(|input| json::input(input).to_string())),
         fields(&[
             "headline",
+            "reasons",
+            "baseline",
             "alarms",
             "alarm_titles",
             "interlocks",

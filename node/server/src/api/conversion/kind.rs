@@ -19,6 +19,7 @@ pub fn to_public(kind: &Kind) -> v1::Kind {
         commands: kind.commands.iter().map(command_to_public).collect(),
         safe_state: safe_state.map(|(name, safe)| (name.clone(), value::to_public(safe.to_message()))).collect(),
         alarm_titles: titles_to_public(&kind.alarm_titles),
+        reasons: titles_to_public(&kind.reasons),
         inputs: kind.inputs.iter().map(input_to_public).collect(),
         class: match kind.class {
             Class::Device => v1::KindClass::Device,
@@ -86,6 +87,7 @@ pub fn from_public(kind: &v1::Kind) -> Result<Kind, Status> {
         commands: kind.commands.iter().enumerate().map(command).collect::<Result<_, Status>>()?,
         safe_state: kind.safe_state.iter().map(safe).collect::<Result<_, Status>>()?,
         alarm_titles: titles_from_public(&kind.alarm_titles),
+        reasons: titles_from_public(&kind.reasons),
         is_retired: false,
     })))
 }

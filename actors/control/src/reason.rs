@@ -1,0 +1,196 @@
+//! Why a service decided as it did: a code with its numbers, which the service's kind turns into a sentence.
+//!
+//! A twin stores it in its attribute `reason` as `lighting.traffic level=60 percent=48`. The template `traffic` of the
+//! kind `lighting` has the placeholders `{level}` and `{percent}`. A placeholder may have a format: `{flow:1}` has one
+//! decimal, `{full:time}` is a time, and `{garage:name}` is a text without spaces.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::marker::PhantomData;
+
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+
+use crate::{Kind, Time};
+
+/// The derived attribute that has a twin's reason.
+pub const REASON: &str = "reason";
+
+/// The code for a device that the framework has released. No kind needs a template for it.
+const RELEASED: &str = "released";
+
+/// The last word of the reasons of a service that only advises.
+const ADVICE: &str = "advice";
+
+/// A kind with the attribute `reason`.
+pub trait Explained: Kind {}
+
+/// A reason of the service with the kind `K`. The functions in the module `reason` of that kind create them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Reason<K> {
+    text: String,
+    kind: PhantomData<K>,
+}
+
+impl<K: Kind> Reason<K> {
+    pub(crate) fn new(code: &str) -> Self {
+        Self { text: format!("{}.{code}", K::NAME), kind: PhantomData }
+    }
+
+    pub(crate) fn released() -> Self {
+        Self::new(RELEASED)
+    }
+
+    /// Rounded here, so that a reason is stored again only if its sentence changes.
+    pub(crate) fn with_number(self, name: &str, number: f64, decimals: u8) -> Self {
+        let scale = 10f64.powi(decimals.into());
+        // Adding zero turns −0 into 0.
+        self.with(name, (number * scale).round() / scale + 0.0)
+    }
+
+    pub(crate) fn with_time(self, name: &str, time: Time) -> Self {
+        self.with(name, (time.seconds() / 60.0).round() * 60.0)
+    }
+
+    pub(crate) fn with_name(self, name: &str, text: &str) -> Self {
+        self.with(name, text.replace(char::is_whitespace, "_"))
+    }
+
+    fn with(mut self, name: &str, value: impl std::fmt::Display) -> Self {
+        write!(self.text, " {name}={value}").expect("a string grows");
+        self
+    }
+
+    /// As a twin stores it.
+    pub(crate) fn stored(self, is_advice: bool) -> String {
+        if is_advice { format!("{} {ADVICE}", self.text) } else { self.text }
+    }
+}
+
+/// The parts of a stored reason.
+#[derive(Debug, PartialEq, Eq)]
+pub struct StoredReason<'a> {
+    /// The name of the service's kind.
+    pub service: &'a str,
+    pub code: &'a str,
+    pub arguments: BTreeMap<&'a str, &'a str>,
+    /// The service only advised, so the decision had no effect.
+    pub is_advice: bool,
+}
+
+impl<'a> StoredReason<'a> {
+    /// `None`: the text does not begin with `service.code`.
+    pub fn parse(text: &'a str) -> Option<Self> {
+        let mut words = text.split(' ');
+        let (service, code) = words.next()?.split_once('.').filter(|(_, code)| !code.is_empty())?;
+        let arguments = words.filter_map(|word| word.split_once('=')).collect();
+        Some(Self { service, code, arguments, is_advice: text.rsplit(' ').next() == Some(ADVICE) })
+    }
+
+    /// The sentence in each language of `templates`, which are those of its code in the service's kind. Times on the
+    /// day of `observed` have no date.
+    pub fn sentences(
+        &self,
+        templates: Option<&BTreeMap<String, String>>,
+        observed: Time,
+        time_zone: &TimeZone,
+    ) -> BTreeMap<String, String> {
+        if self.code == RELEASED {
+            return BTreeMap::from([
+                ("en".into(), "The service leaves it out, since an input has failed or it ignores its orders.".into()),
+                ("da".into(), "Tjenesten udelader den, da et input har svigtet, eller den ikke følger ordrer.".into()),
+            ]);
+        }
+        let sentence = |(language, template): (&String, &String)| {
+            let is_danish = language == "da";
+            let prefix = match (self.is_advice, is_danish) {
+                (false, _) => "",
+                (true, false) => "Advice only: ",
+                (true, true) => "Kun anbefaling: ",
+            };
+            let mut sentence = prefix.to_owned();
+            let mut rest = template.as_str();
+            while let Some((before, placeholder, after)) = next_placeholder(rest) {
+                sentence.push_str(before);
+                sentence.push_str(&self.argument(placeholder, is_danish, observed, time_zone));
+                rest = after;
+            }
+            (language.clone(), sentence + rest)
+        };
+        templates.into_iter().flatten().map(sentence).collect()
+    }
+
+    /// A question mark if the reason lacks it, as one of an older program may.
+    fn argument(&self, placeholder: &str, is_danish: bool, observed: Time, time_zone: &TimeZone) -> String {
+        let (name, format) = placeholder.split_once(':').unwrap_or((placeholder, ""));
+        let text = self.arguments.get(name).and_then(|value| match format {
+            "time" => local_time(value.parse().ok()?, is_danish, observed, time_zone),
+            "name" => Some((*value).to_owned()),
+            _ if is_danish => Some(value.replace('.', ",")),
+            _ => Some((*value).to_owned()),
+        });
+        text.unwrap_or_else(|| "?".to_owned())
+    }
+}
+
+/// The text before the first placeholder, the content of its braces, and the text after it.
+fn next_placeholder(template: &str) -> Option<(&str, &str, &str)> {
+    let (before, rest) = template.split_once('{')?;
+    let (placeholder, after) = rest.split_once('}')?;
+    Some((before, placeholder, after))
+}
+
+fn local_time(seconds: i64, is_danish: bool, observed: Time, time_zone: &TimeZone) -> Option<String> {
+    let time = time_zone.to_datetime(Timestamp::from_second(seconds).ok()?);
+    let today = time_zone.to_datetime(Timestamp::from_microsecond(observed.0).ok()?).date();
+    let format = match (time.date() == today, is_danish) {
+        (true, false) => "%H:%M",
+        (true, true) => "%H.%M",
+        (false, false) => "%H:%M on %-d %B",
+        (false, true) => "%H.%M den %-d/%-m",
+    };
+    Some(time.strftime(format).to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kinds::Waste;
+    use crate::test_harness::START;
+
+    fn sentences(stored: &str) -> Vec<String> {
+        let templates = BTreeMap::from([
+            ("en".to_owned(), "{truck:name}: {rate:1} % a day, full at {full:time}.".to_owned()),
+            ("da".to_owned(), "{truck:name}: {rate:1} % om dagen, fuld kl. {full:time}.".to_owned()),
+        ]);
+        let zone = TimeZone::get("Europe/Copenhagen").unwrap();
+        StoredReason::parse(stored).unwrap().sentences(Some(&templates), START, &zone).into_values().collect()
+    }
+
+    fn reason(hours: f64) -> Reason<Waste> {
+        let reason = Reason::new("overflows").with_name("truck", "a/truck-1.b").with_number("rate", 19.26, 1);
+        reason.with_time("full", START.plus_seconds(hours * 3_600.0 + 10.0))
+    }
+
+    #[test]
+    fn a_reason_becomes_a_sentence_in_each_language_with_local_times() {
+        let stored = reason(17.0).stored(false);
+        assert_eq!(stored, "waste.overflows truck=a/truck-1.b rate=19.3 full=1767628800");
+        assert_eq!(
+            sentences(&stored),
+            ["a/truck-1.b: 19,3 % om dagen, fuld kl. 17.00.", "a/truck-1.b: 19.3 % a day, full at 17:00."]
+        );
+    }
+
+    #[test]
+    fn advice_says_that_it_had_no_effect_and_another_day_has_its_date() {
+        let english = &sentences(&reason(41.0).stored(true))[1];
+        assert_eq!(english, "Advice only: a/truck-1.b: 19.3 % a day, full at 17:00 on 6 January.");
+    }
+
+    #[test]
+    fn a_missing_or_damaged_argument_is_a_question_mark() {
+        assert_eq!(sentences("waste.overflows full=99999999999999999")[1], "?: ? % a day, full at ?.");
+        assert_eq!(StoredReason::parse("It is full."), None);
+    }
+}

@@ -1,0 +1,91 @@
+//! The counters of what a service has gained. Its kind declares `gain` and `baseline`, and gets the others.
+
+use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS};
+
+use crate::AttributeNumber;
+use crate::kind::class::title;
+use crate::kind::meaning::{TITLE_FAULT, is_title};
+use crate::kind::{Attribute, Class, Kind, Summary, ValueType};
+
+/// The number of the first counter that a kind gets, far from those that people choose.
+const FIRST_NUMBER: u16 = 4001;
+
+impl Kind {
+    fn gain(&self) -> Option<&Attribute> {
+        self.attributes.iter().find(|attribute| attribute.name == GAIN_METRICS[0] && attribute.is_numeric())
+    }
+
+    pub(super) fn complete_gains(&mut self) {
+        let Some(gain) = self.gain().filter(|_| !self.baseline.is_empty()) else { return };
+        let own_unit = gain.unit.clone();
+        let [_, money, co2] = GAIN_METRICS;
+        let [possible, possible_money, possible_co2] = POSSIBLE_GAIN_METRICS;
+        let counters = [
+            (
+                money,
+                "EUR",
+                title("Money saved", "Sparede penge"),
+                "The value of `gain`, at the times with known prices.",
+            ),
+            (co2, "KGM", title("CO2 saved", "Sparet CO2"), "The CO2 of `gain`, at the times with a known intensity."),
+            (
+                possible,
+                &own_unit,
+                title("Possible gain", "Mulig gevinst"),
+                "What `gain` would have been while it advised.",
+            ),
+            (possible_money, "EUR", title("Possible money saved", "Mulig besparelse"), "The value of `possibleGain`."),
+            (possible_co2, "KGM", title("Possible CO2 saved", "Mulig CO2-besparelse"), "The CO2 of `possibleGain`."),
+        ];
+        for ((name, unit, title, description), number) in counters.into_iter().zip(FIRST_NUMBER..) {
+            let counter = Attribute {
+                title,
+                unit: unit.to_owned(),
+                summary: Summary::Counter.name().to_owned(),
+                description: description.to_owned(),
+                ..Attribute::new(AttributeNumber(number), name, ValueType::Number)
+            };
+            if self.has_room_for(&counter) {
+                self.attributes.push(counter);
+            }
+        }
+    }
+
+    pub(super) fn baseline_fault(&self) -> Option<(String, String)> {
+        let has_gain = self.class == Class::Service && self.gain().is_some();
+        let reason = if !is_title(&self.baseline) {
+            TITLE_FAULT
+        } else if !self.baseline.is_empty() && !has_gain {
+            "belongs to a service with a number named `gain`"
+        } else {
+            return None;
+        };
+        Some(("baseline".to_owned(), reason.to_owned()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn kind(attribute: &str) -> Result<Kind, String> {
+        let attributes = format!("[{{number: 10, name: {attribute}, type: number, unit: km}}]");
+        let yaml = format!(
+            "{{name: k, class: service, description: d, source: s, baseline: {{en: rounds}}, attributes: {attributes}}}"
+        );
+        Kind::from_yaml(&yaml).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn a_service_with_a_baseline_gets_counters_for_money_co2_and_advice() {
+        let kind = kind("gain").unwrap();
+        let unit = |name| kind.attribute_named(name).unwrap().unit.as_str();
+        assert_eq!(GAIN_METRICS.map(unit), ["KMT", "EUR", "KGM"]);
+        assert_eq!(POSSIBLE_GAIN_METRICS.map(unit), ["KMT", "EUR", "KGM"]);
+    }
+
+    #[test]
+    fn a_baseline_needs_a_gain() {
+        assert!(kind("saved").unwrap_err().contains("a number named `gain`"));
+    }
+}

@@ -1,0 +1,98 @@
+//! The templates of a service's reasons, and the sentences that they give for the reasons of twins.
+
+use std::collections::BTreeSet;
+
+use jiff::tz::TimeZone;
+use kvarter_control::{REASON, StoredReason, TEXT_BYTES_MAX, Time};
+
+use crate::Catalog;
+use crate::kind::meaning::{LANGUAGES_MAX, is_language};
+use crate::kind::{Attribute, Class, Kind, Title, ValueType};
+
+/// Reasons of one kind. Keeps its document small.
+const REASONS_MAX: usize = 64;
+
+impl Attribute {
+    /// Whether its values are reasons of services.
+    pub fn is_reason(&self) -> bool {
+        self.name == REASON && self.derived && self.value_type == ValueType::Text
+    }
+}
+
+impl Catalog {
+    /// The sentences for a stored reason, by language; none if no kind has a template for it.
+    pub fn sentences(&self, reason: &str, observed_us: i64, time_zone: &TimeZone) -> Title {
+        let Some(reason) = StoredReason::parse(reason) else { return Title::new() };
+        let Some(service) = self.kind(reason.service) else { return Title::new() };
+        reason.sentences(service.reasons.get(reason.code), Time(observed_us), time_zone)
+    }
+}
+
+impl Kind {
+    pub(super) fn reasons_fault(&self) -> Option<(String, String)> {
+        if self.reasons.len() > REASONS_MAX || self.class != Class::Service && !self.reasons.is_empty() {
+            return Some(("reasons".to_owned(), format!("are at most {REASONS_MAX}, and only services have them")));
+        }
+        self.reasons.iter().find_map(|(code, templates)| {
+            Some((format!("reason `{code}`"), templates_fault(code, templates)?.to_owned()))
+        })
+    }
+}
+
+fn templates_fault(code: &str, templates: &Title) -> Option<&'static str> {
+    let fits = |(language, text): (&String, &String)| is_language(language) && text.len() <= TEXT_BYTES_MAX;
+    let variants: BTreeSet<_> = templates.values().map(|template| placeholders(template)).collect();
+    if !Kind::is_name(code) {
+        Some("its code must match [a-z][a-z0-9_]{0,62}")
+    } else if templates.len() > LANGUAGES_MAX || !templates.iter().all(fits) {
+        Some("has at most 8 languages such as en and da, each with a text of at most 256 bytes")
+    } else if variants.len() != 1 {
+        Some("needs a text, with the same placeholders in each language")
+    } else if !variants.iter().flatten().all(|placeholder| is_placeholder(placeholder)) {
+        Some("a placeholder is written as {level}, {flow:1}, {full:time} or {garage:name}")
+    } else {
+        None
+    }
+}
+
+/// The contents of a template's braces. That of an unclosed one is empty.
+fn placeholders(template: &str) -> BTreeSet<&str> {
+    template.split('{').skip(1).map(|rest| rest.split_once('}').map_or("", |(content, _)| content)).collect()
+}
+
+fn is_placeholder(content: &str) -> bool {
+    let (name, format) = content.split_once(':').unwrap_or((content, "0"));
+    Kind::is_name(name) && matches!(format, "0" | "1" | "2" | "3" | "time" | "name")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn templates_must_agree_on_valid_placeholders() {
+        for (reasons, fault) in [
+            ("{Low: {en: low}}", "its code must match"),
+            ("{low: {english: low}}", "languages such as en and da"),
+            ("{low: {}}", "needs a text"),
+            ("{low: {en: '{level} %', da: '{niveau} %'}}", "the same placeholders"),
+            ("{low: {en: '{level:percent}'}}", "a placeholder is written as"),
+            ("{low: {en: '{level'}}", "a placeholder is written as"),
+        ] {
+            let yaml =
+                format!("{{name: k, class: service, description: d, source: s, attributes: [], reasons: {reasons}}}");
+            let error = Kind::from_yaml(&yaml).expect_err(reasons).to_string();
+            assert!(error.contains(fault), "{error}");
+        }
+    }
+
+    #[test]
+    fn built_in_reasons_have_both_languages() {
+        let catalog = Catalog::built_in();
+        for (code, templates) in catalog.kinds().flat_map(|kind| &kind.reasons) {
+            assert_eq!(templates.keys().collect::<Vec<_>>(), ["da", "en"], "{code}");
+        }
+        assert_eq!(catalog.sentences("lighting.released", 0, &TimeZone::UTC).len(), 2);
+        assert!(catalog.sentences("lighting.unheard_of", 0, &TimeZone::UTC).is_empty());
+    }
+}
