@@ -74,7 +74,7 @@ impl Attribute {
         }
     }
 
-    fn is_numeric(&self) -> bool {
+    pub(super) fn is_numeric(&self) -> bool {
         matches!(self.value_type, ValueType::Number | ValueType::Integer)
     }
 }
