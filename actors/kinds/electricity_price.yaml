@@ -29,3 +29,22 @@ attributes:
     maximum: 2000
     interval_s: 900
     description: Grams for a kWh.
+  - number: 121
+    name: quarterPrices
+    title: {en: Prices of quarter hours, da: Kvarterspriser}
+    type: list
+    bytes_max: 3200
+    interval_s: 3600
+    columns:
+      - name: time
+        title: {en: Time, da: Tidspunkt}
+        type: integer
+        unit: SEC
+        time: true
+      - name: price
+        title: {en: Price (EUR/MWh), da: Pris (EUR/MWh)}
+        type: number
+      - name: tariff
+        title: {en: Tariffs in it (EUR/MWh), da: Heraf tariffer (EUR/MWh)}
+        type: number
+    description: Published prices of the coming quarter hours, and the part of each that exports do not earn.

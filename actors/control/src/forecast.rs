@@ -1,4 +1,4 @@
-//! The city's forecasts, from the record `city/forecast`. Each node keeps a copy.
+//! The city's forecasts and its terms for electricity, from the record `city/forecast`. Each node keeps a copy.
 
 use crate::HOUR_S;
 
@@ -13,7 +13,22 @@ pub struct Forecast {
     pub co2: Series,
     /// Millimetres in each period.
     pub precipitation: Series,
+    /// W/m² on a horizontal surface.
+    pub solar_radiation: Series,
+    pub tariffs: Tariffs,
+    /// EUR/MWh, for a city that knows no other price.
+    pub fixed_price: Option<f64>,
+    /// Grams for a kWh, likewise.
+    pub fixed_co2: Option<f64>,
+    /// The share of the price without tariffs that exported energy earns, 0 to 1.
+    pub export_share: f64,
+    /// What exported energy earns besides, EUR/MWh.
+    pub export_price: f64,
 }
+
+/// What is added to the price of bought energy: rows of an hour of the day and EUR/MWh, in the order of the hours.
+#[derive(Debug)]
+pub struct Tariffs(Vec<[f64; 2]>);
 
 /// Values for periods, in the order of time.
 #[derive(Debug, Default)]
@@ -28,15 +43,46 @@ struct Period {
 }
 
 impl Forecast {
-    pub const NONE: Self =
-        Self { prices: Series(Vec::new()), co2: Series(Vec::new()), precipitation: Series(Vec::new()) };
+    pub const NONE: Self = Self {
+        prices: Series(Vec::new()),
+        co2: Series(Vec::new()),
+        precipitation: Series(Vec::new()),
+        solar_radiation: Series(Vec::new()),
+        tariffs: Tariffs(Vec::new()),
+        fixed_price: None,
+        fixed_co2: None,
+        export_share: 0.0,
+        export_price: 0.0,
+    };
+}
+
+impl Tariffs {
+    pub fn decode(list: &str) -> Self {
+        let mut rows = decode_rows(list);
+        rows.sort_by(|one, other| one[0].total_cmp(&other[0]));
+        Self(rows)
+    }
+
+    /// EUR/MWh at an hour of the day. The last row holds over midnight until the first.
+    pub fn at(&self, hour: f64) -> f64 {
+        let row = self.0.iter().rfind(|row| row[0] <= hour).or(self.0.last());
+        row.map_or(0.0, |row| row[1])
+    }
+}
+
+fn decode_rows(list: &str) -> Vec<[f64; 2]> {
+    let cells: Vec<f64> = serde_json::from_str(list).unwrap_or_default();
+    cells.as_chunks::<2>().0.to_vec()
 }
 
 impl Series {
-    /// Reads rows of a time and a value. The last row lasts as long as the one before it, a single one an hour.
+    /// Reads a list with the columns of a time and a value.
     pub fn decode(list: &str) -> Self {
-        let cells: Vec<f64> = serde_json::from_str(list).unwrap_or_default();
-        let mut rows = cells.as_chunks::<2>().0.to_vec();
+        Self::new(decode_rows(list))
+    }
+
+    /// From rows of a time and a value. The last row lasts as long as the one before it, a single one an hour.
+    pub fn new(mut rows: Vec<[f64; 2]>) -> Self {
         rows.sort_by(|one, other| one[0].total_cmp(&other[0]));
         rows.dedup_by_key(|row| row[0]);
         let mut periods = Vec::with_capacity(rows.len());

@@ -34,7 +34,7 @@ mod weekly;
 pub use attribute::{Attribute, AttributeKey, Class, Kind, Numeric, Role, Text, Type};
 pub use controller::{Context, Controller, Definition};
 pub use decisions::{Change, Decisions, DesiredChange, NewRecord};
-pub use forecast::{Forecast, Series};
+pub use forecast::{Forecast, Series, Tariffs};
 pub use gain::{GAIN_METRICS, Gain, Gains, POSSIBLE_GAIN_METRICS};
 pub use guard::{Fault, Finding, Inspection, replay_time};
 pub use input::Input;

@@ -105,3 +105,53 @@ attributes:
         minimum: 0
         maximum: 2000
     description: Global radiation on a horizontal surface.
+  - number: 7
+    name: tariffs
+    title: {en: Tariffs, da: Tariffer}
+    type: list
+    bytes_max: 380
+    property: true
+    columns:
+      - name: from
+        title: {en: From, da: Fra}
+        type: number
+        unit: HUR
+        minimum: 0
+        maximum: 24
+      - name: tariff
+        title: {en: Tariff (EUR/MWh), da: Tarif (EUR/MWh)}
+        type: number
+    description: Added to the price of bought electricity, by the local time of day. The last row holds until the first.
+  - number: 8
+    name: fixedPrice
+    title: {en: Fixed price (EUR/MWh), da: Fast pris (EUR/MWh)}
+    type: number
+    minimum: 0
+    maximum: 10000
+    property: true
+    description: Price of electricity while no other is known, EUR/MWh. The tariffs are added to it.
+  - number: 9
+    name: fixedCo2Intensity
+    title: {en: Fixed CO2 intensity (g/kWh), da: Fast CO2-intensitet (g/kWh)}
+    type: number
+    minimum: 0
+    maximum: 2000
+    property: true
+    description: Grams of CO2 for a kWh of electricity while no other intensity is known.
+  - number: 10
+    name: exportShare
+    title: {en: Share of the price for exports, da: Andel af prisen ved salg}
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+    property: true
+    description: Exported electricity earns this share of the price without tariffs. Without it, 0.
+  - number: 11
+    name: exportPrice
+    title: {en: Fixed pay for exports (EUR/MWh), da: Fast betaling ved salg (EUR/MWh)}
+    type: number
+    minimum: -10000
+    maximum: 10000
+    property: true
+    description: What exported electricity earns besides its share of the price, EUR/MWh. A fee is negative. Without it, 0.

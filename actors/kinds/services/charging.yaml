@@ -113,3 +113,6 @@ inputs:
   - kind: electricity_price
     attribute: comingPrices
     without: The usual prices of the week are expected.
+  - kind: electricity_price
+    attribute: quarterPrices
+    without: Each quarter hour has the price of its hour.

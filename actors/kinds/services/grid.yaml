@@ -138,6 +138,9 @@ inputs:
     attribute: comingPrices
     without: The usual prices of the week are expected.
   - kind: electricity_price
+    attribute: quarterPrices
+    without: Each quarter hour has the price of its hour.
+  - kind: electricity_price
     attribute: co2Intensity
     age_max_s: 7200
     without: The city's forecast is used, and without it batteries ignore CO2.

@@ -1,10 +1,15 @@
 //! What electricity is expected to cost: as published, and beyond that as usual at that time of the week.
 //!
-//! A service that uses it has [`PRICES`] in its `READS`, and `price` and `comingPrices` of `electricity_price` among its
-//! inputs.
+//! Prices come from an `electricity_price` of the district, or else from the city's forecast, or else from its fixed
+//! price. The city's tariffs are added to each of them.
+//!
+//! A service that plans with prices has [`PRICES`] in its `READS`, and `price` and `comingPrices` of `electricity_price`
+//! among its inputs. For quarter hours it also needs `quarterPrices`.
+
+use std::time::Duration;
 
 use kvarter_control::kinds::ElectricityPrice;
-use kvarter_control::kinds::electricity_price::{COMING_PRICES, PRICE};
+use kvarter_control::kinds::electricity_price::{COMING_PRICES, PRICE, QUARTER_PRICES};
 use kvarter_control::{AttributeKey, Gain, HOUR_S, Scope, Series, Service, Time, Twin, mean};
 
 /// For `READS`: a service learns the usual prices from the readings that it processes.
@@ -13,22 +18,56 @@ pub(crate) const PRICES: AttributeKey = PRICE.key;
 /// Begins the text in `fallback` of a service for which [`coming_prices`] is empty.
 pub(crate) const NO_PRICES: &str = "no electricity prices are known";
 
+/// The period of the day-ahead market.
+pub(crate) const QUARTER: Duration = Duration::from_mins(15);
+
+/// Prices are given for a day.
+const QUARTERS: u32 = 96;
+const HOURS: u32 = 24;
+
 /// Time in which today's difference from the usual price falls by two thirds, hours.
 const TODAY_H: f64 = 12.0;
 
-/// The current price and those of the following 23 hours, EUR/MWh; empty if none is known. Without a `market`, of
-/// the district's first, or else from the city's forecast.
-pub(crate) fn coming_prices<S: Service>(scope: &Scope<'_, S>, market: Option<Twin<'_, ElectricityPrice>>) -> Vec<f64> {
-    let markets = market.map_or_else(|| scope.twins(), |market| vec![market]);
-    let Some((market, current)) = markets.into_iter().find_map(|market| Some((market, market.price()?))) else {
-        return for_a_day(&scope.forecast().prices, scope.now.seconds());
+type Market<'a> = Twin<'a, ElectricityPrice>;
+
+/// A price before the city's tariffs are added, EUR/MWh.
+#[derive(Clone, Copy)]
+struct Quote {
+    price: f64,
+    /// The part of it that is a tariff already.
+    tariff: f64,
+}
+
+/// What bought power costs now and in the following 23 hours, EUR/MWh; empty if that is unknown. Without a `market`,
+/// the district's first counts.
+pub(crate) fn coming_prices<S: Service>(scope: &Scope<'_, S>, market: Option<Market<'_>>) -> Vec<f64> {
+    let forecast = scope.forecast();
+    let prices = match priced(scope, market) {
+        Some((market, current)) => hourly(scope, market, current),
+        None => filled(forecast.prices.hourly_means(scope.now.seconds()).take(24).collect(), forecast.fixed_price),
     };
-    let published = published(market, scope.now);
-    let usual = |hours: f64| scope.usual(market, PRICE, scope.in_hours(hours)).map(|usual| usual.mean);
-    let unusual = current - usual(0.0).unwrap_or(current);
-    let estimated = |hours: f64| Some(usual(hours)? + unusual * (-hours / TODAY_H).exp());
-    let expected = |hours: u8| published.get(usize::from(hours) - 1).copied().or_else(|| estimated(hours.into()));
-    std::iter::once(current).chain((1..24).map(|hours| expected(hours).unwrap_or(current))).collect()
+    (0..HOURS).zip(prices).map(|(hours, price)| price + tariff(scope, scope.in_hours(hours.into()))).collect()
+}
+
+/// The same for the quarter hour of now and the following 95.
+pub(crate) fn coming_quarters<S: Service>(scope: &Scope<'_, S>, market: Option<Market<'_>>) -> Vec<f64> {
+    quotes(scope, market)
+        .into_iter()
+        .zip(quarters(scope.now))
+        .map(|(quote, at)| quote.price + tariff(scope, at))
+        .collect()
+}
+
+/// What exported power earns in the same quarter hours, EUR/MWh; empty if no price is known.
+pub(crate) fn export_quarters<S: Service>(scope: &Scope<'_, S>, market: Option<Market<'_>>) -> Vec<f64> {
+    let forecast = scope.forecast();
+    let pay = |quote: Quote| forecast.export_share * (quote.price - quote.tariff) + forecast.export_price;
+    quotes(scope, market).into_iter().map(pay).collect()
+}
+
+/// The beginnings of the quarter hour of `now` and of the following 95.
+pub(crate) fn quarters(now: Time) -> impl Iterator<Item = Time> {
+    (0..QUARTERS).map(move |count| now.floor(QUARTER).plus_seconds((QUARTER * count).as_secs_f64()))
 }
 
 /// The gain of not buying this energy now. The service needs `price` and `co2Intensity` of `electricity_price` among its
@@ -38,26 +77,70 @@ pub(crate) fn electricity_saved<S: Service>(scope: &Scope<'_, S>, energy_kwh: f6
     let forecast = scope.forecast();
     let now_s = scope.now.seconds();
     let price = markets.iter().find_map(|market| market.price()).or_else(|| forecast.prices.at(now_s));
+    let price = price.or(forecast.fixed_price).map(|price| price + tariff(scope, scope.now));
     let co2 = markets.iter().find_map(|market| market.co2_intensity()).or_else(|| forecast.co2.at(now_s));
     Gain {
         amount: energy_kwh,
         eur: price.map(|eur_per_mwh| energy_kwh * eur_per_mwh / 1_000.0),
-        co2_kg: co2.map(|grams_per_kwh| energy_kwh * grams_per_kwh / 1_000.0),
+        co2_kg: co2.or(forecast.fixed_co2).map(|grams_per_kwh| energy_kwh * grams_per_kwh / 1_000.0),
     }
 }
 
-/// The published prices of the hours after the one of `now`.
-fn published(market: Twin<'_, ElectricityPrice>, now: Time) -> Vec<f64> {
-    let hour = |time: Time| (time.seconds() / HOUR_S).floor();
-    let Some(observed) = market.observed(COMING_PRICES) else { return Vec::new() };
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
-    let past_hours = (hour(now) - hour(observed)) as usize;
-    market.cells(COMING_PRICES).iter().skip(past_hours).map_while(serde_json::Value::as_f64).collect()
+/// The values of a forecast for [`quarters`]. Those that it lacks get its mean, and if it has none, `fixed`.
+pub(crate) fn by_quarter(series: &Series, now: Time, fixed: Option<f64>) -> Vec<f64> {
+    filled(quarters(now).map(|at| series.at(at.max(now).seconds())).collect(), fixed)
 }
 
-/// The values of this hour and the following 23; empty if the forecast has none. Hours that it lacks get its mean.
-pub(crate) fn for_a_day(series: &Series, now_s: f64) -> Vec<f64> {
-    let values: Vec<_> = series.hourly_means(now_s).take(24).collect();
-    let Some(mean) = mean(values.iter().flatten().copied()) else { return Vec::new() };
-    values.into_iter().map(|value| value.unwrap_or(mean)).collect()
+/// Empty if there is neither a value nor `fixed`.
+fn filled(values: Vec<Option<f64>>, fixed: Option<f64>) -> Vec<f64> {
+    let Some(filler) = mean(values.iter().flatten().copied()).or(fixed) else { return Vec::new() };
+    values.into_iter().map(|value| value.unwrap_or(filler)).collect()
+}
+
+fn tariff<S: Service>(scope: &Scope<'_, S>, at: Time) -> f64 {
+    // Half a second later, so that a rounding error does not give the tariff that has just ended.
+    scope.forecast().tariffs.at(scope.hour_of_week(at.plus_seconds(0.5)) % 24.0)
+}
+
+/// The market that has a current price, and that price.
+fn priced<'a, S: Service>(scope: &Scope<'a, S>, market: Option<Market<'a>>) -> Option<(Market<'a>, f64)> {
+    let markets = market.map_or_else(|| scope.twins(), |market| vec![market]);
+    markets.into_iter().find_map(|market| Some((market, market.price()?)))
+}
+
+fn quotes<S: Service>(scope: &Scope<'_, S>, market: Option<Market<'_>>) -> Vec<Quote> {
+    let Some((market, current)) = priced(scope, market) else {
+        let forecast = scope.forecast();
+        let prices = by_quarter(&forecast.prices, scope.now, forecast.fixed_price);
+        return prices.into_iter().map(|price| Quote { price, tariff: 0.0 }).collect();
+    };
+    let cells: Vec<f64> = market.cells(QUARTER_PRICES).iter().map_while(serde_json::Value::as_f64).collect();
+    let column = |index: usize| Series::new(cells.as_chunks::<3>().0.iter().map(|row| [row[0], row[index]]).collect());
+    let prices = column(1);
+    let tariffs = by_quarter(&column(2), scope.now, Some(0.0));
+    let hourly = hourly(scope, market, current);
+    let quote = |(at, tariff): (Time, f64)| {
+        let price = prices.at(at.seconds()).unwrap_or(hourly[hours_between(scope.now, at)]);
+        Quote { price, tariff }
+    };
+    quarters(scope.now).zip(tariffs).map(quote).collect()
+}
+
+/// The current price and those of the following 24 hours.
+fn hourly<S: Service>(scope: &Scope<'_, S>, market: Market<'_>, current: f64) -> Vec<f64> {
+    let past_hours = market.observed(COMING_PRICES).map_or(0, |observed| hours_between(observed, scope.now));
+    let cells = market.cells(COMING_PRICES);
+    let mut published = cells.iter().skip(past_hours).map_while(serde_json::Value::as_f64).fuse();
+    let usual = |hours: f64| scope.usual(market, PRICE, scope.in_hours(hours)).map(|usual| usual.mean);
+    let unusual = current - usual(0.0).unwrap_or(current);
+    let estimated = |hours: f64| Some(usual(hours)? + unusual * (-hours / TODAY_H).exp());
+    let expected = |hours: u32| published.next().or_else(|| estimated(hours.into())).unwrap_or(current);
+    std::iter::once(current).chain((1..=HOURS).map(expected)).collect()
+}
+
+/// How many full hours begin after `earlier`, up to `later`.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
+fn hours_between(earlier: Time, later: Time) -> usize {
+    let hour = |time: Time| (time.seconds() / HOUR_S).floor();
+    (hour(later) - hour(earlier)) as usize
 }

@@ -8,8 +8,11 @@ use tokio::sync::watch;
 use super::{CallContext, Inner};
 use crate::message::{self, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::service::{CITY, ListedTwins};
-use kvarter_control::kinds::forecast::{CO2_INTENSITIES, PRECIPITATION, PRICES, STATUS, Status};
-use kvarter_control::{Forecast, Series, TwinId};
+use kvarter_control::kinds::forecast::{
+    CO2_INTENSITIES, EXPORT_PRICE, EXPORT_SHARE, FIXED_CO2_INTENSITY, FIXED_PRICE, PRECIPITATION, PRICES,
+    SOLAR_RADIATION, STATUS, Status, TARIFFS,
+};
+use kvarter_control::{Forecast, Series, Tariffs, TwinId, Twins as _};
 
 const KIND: &str = "forecast";
 const NAME: &str = "city/forecast";
@@ -50,10 +53,17 @@ impl Inner {
         if twin.kind != KIND || content(STATUS.key.name) == Status::Withdrawn.name() {
             return Some(Forecast::NONE);
         }
+        let number = |attribute| twins.desired(TwinId(0), attribute).in_force?.number();
         Some(Forecast {
             prices: Series::decode(content(PRICES.key.name)),
             co2: Series::decode(content(CO2_INTENSITIES.key.name)),
             precipitation: Series::decode(content(PRECIPITATION.key.name)),
+            solar_radiation: Series::decode(content(SOLAR_RADIATION.key.name)),
+            tariffs: Tariffs::decode(content(TARIFFS.key.name)),
+            fixed_price: number(FIXED_PRICE.key.name),
+            fixed_co2: number(FIXED_CO2_INTENSITY.key.name),
+            export_share: number(EXPORT_SHARE.key.name).map_or(0.0, |percent| percent / 100.0),
+            export_price: number(EXPORT_PRICE.key.name).unwrap_or(0.0),
         })
     }
 }

@@ -5,7 +5,7 @@ use kvarter_control::{HOUR_S, Scope, mean};
 
 use super::battery::Battery;
 use super::{Grid, PLAN_S, Site};
-use crate::prices::{NO_PRICES, coming_prices, for_a_day};
+use crate::prices::{NO_PRICES, by_quarter, coming_prices};
 use crate::rate::DailyRates;
 use crate::storage::{self, Choice};
 
@@ -59,7 +59,10 @@ impl Grid {
         };
         let co2 = match current_co2(scope) {
             Some(co2) => forecast(&mut self.co2, co2),
-            None => for_a_day(&scope.forecast().co2, scope.now.seconds()),
+            None => by_quarter(&scope.forecast().co2, scope.now, scope.forecast().fixed_co2)
+                .into_iter()
+                .step_by(4)
+                .collect(),
         };
         let mut district_kw = forecast(&mut self.load, load_kw);
         let costs = Costs::new(scope, &co2, &district_kw);
@@ -91,7 +94,8 @@ pub(super) fn report_missing_forecasts(scope: &mut Scope<'_, Grid>, batteries: &
     if coming_prices(scope, None).is_empty() {
         scope.report_fallback(&format!("{NO_PRICES}, so batteries ignore them"));
     }
-    let has_co2 = current_co2(scope).is_some() || !for_a_day(&scope.forecast().co2, scope.now.seconds()).is_empty();
+    let has_co2 = current_co2(scope).is_some()
+        || !by_quarter(&scope.forecast().co2, scope.now, scope.forecast().fixed_co2).is_empty();
     if !has_co2 && scope.setting(grid::CO2_WEIGHT) > Some(0.0) {
         scope.report_fallback("no `co2Intensity` is known, so batteries ignore it");
     }

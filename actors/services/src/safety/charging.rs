@@ -58,6 +58,7 @@ impl Plant for Street {
         harness.report("roof", solar::ACTIVE_POWER, self.solar_kw);
         harness.report("market", electricity_price::PRICE, 80.0);
         harness.report("market", electricity_price::COMING_PRICES, "[70,60]");
+        harness.report("market", electricity_price::QUARTER_PRICES, "[]");
         self.drawn_kw = 0.0;
         for name in CHARGERS {
             let limit_w = harness.in_force(name, ev_charger::CHARGING_LIMIT).unwrap_or(RATING_W);

@@ -130,6 +130,7 @@ impl Plant for District {
         harness.report("station", transformer::ACTIVE_POWER, self.load_kw);
         harness.report("market", electricity_price::PRICE, 80.0);
         harness.report("market", electricity_price::COMING_PRICES, "[70,60]");
+        harness.report("market", electricity_price::QUARTER_PRICES, "[]");
         harness.report("market", electricity_price::CO2_INTENSITY, 100.0);
     }
 
