@@ -54,11 +54,12 @@ pub(super) fn device(device: &Device) -> Json {
 
 pub(super) fn twin(twin: &Twin) -> Json {
     let reported = twin.reported.iter().map(|one| {
-        let report = json!({
+        let mut report = json!({
             "value": value(one.value.as_ref()),
             "observe_time": time(one.observe_time.as_ref()),
             "quality": quality(one.quality()),
         });
+        add_sentences(&mut report, &one.sentences);
         (one.attribute.clone(), report)
     });
     let connectivity = twin.connectivity.as_ref();
@@ -73,6 +74,13 @@ pub(super) fn twin(twin: &Twin) -> Json {
         "running": twin.activity.map(|activity| activity.running),
         "step_time": time(twin.activity.as_ref().and_then(|activity| activity.step_time.as_ref())),
     )
+}
+
+/// Only reasons have the field.
+pub(super) fn add_sentences(object: &mut Json, sentences: &BTreeMap<String, String>) {
+    if !sentences.is_empty() {
+        object["sentences"] = json!(sentences);
+    }
 }
 
 pub(super) fn desired(values: &[DesiredValue]) -> Json {
@@ -189,6 +197,7 @@ mod tests {
             value: Some(Value { kind: Some(value::Kind::Number(40.0)) }),
             observe_time: Some(Timestamp { seconds: 0, nanos: 500_000_000 }),
             quality: Quality::OutOfRange.into(),
+            ..ReportedAttribute::default()
         };
         let shown = twin(&Twin { reported: vec![reported], version: 3, ..Twin::default() });
         assert_eq!(shown["reported"]["level"]["value"], json!(40.0));

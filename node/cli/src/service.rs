@@ -1,6 +1,7 @@
 //! `kvarter service`: the control loops of the city. They are twins too.
 
 mod check;
+mod decision;
 mod evaluation;
 mod explanation;
 mod instance;
@@ -65,6 +66,20 @@ code is 1 if a required input is lacking, or if the named service does not run y
     Check {
         /// DISTRICT/SERVICE, or SERVICE for all districts
         service: Option<String>,
+    },
+    /// Show why a device does what it does: the decision of its service, the reason, and the plan
+    #[command(after_help = "\
+Examples:
+  kvarter service explain harbour/battery-1
+  kvarter service explain harbour/lamp-9 --json | jq .reason.sentences.da
+  kvarter twin history harbour/battery-1 reason           the earlier reasons
+
+A service gives reasons and plans also while it only advises. For a device without a reason, the command shows the \
+state of each service that uses devices of its kind.")]
+    Explain {
+        /// DISTRICT/DEVICE
+        #[arg(value_parser = DeviceName::from_typed)]
+        device: DeviceName,
     },
     /// Show the settings and reports of one service
     #[command(after_help = "\
@@ -132,6 +147,7 @@ impl Call for ServiceCommand {
                 }
             }
             Self::Check { service } => return check::run(service.as_deref(), client, output).await,
+            Self::Explain { device } => decision::explain(&device, client, output).await?,
             Self::Get { service } => twin::get(&service, std::time::Duration::ZERO, client, output).await?,
             Self::Set { service, settings } => {
                 set(&service, &settings, client, output).await?;

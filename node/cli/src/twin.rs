@@ -8,7 +8,7 @@ mod import;
 mod references;
 mod registry;
 mod retire;
-mod show;
+pub(crate) mod show;
 
 use std::io::{self, Write as _};
 use std::process::ExitCode;
@@ -200,13 +200,15 @@ pub(super) async fn kind_of(device: &DeviceName, client: &Client) -> Result<Kind
 }
 
 /// `command 5f3a of client:anna`
-fn holder(wish: &DesiredValue) -> String {
+pub(super) fn holder(wish: &DesiredValue) -> String {
     let holder = if wish.holder.is_empty() { "a former holder" } else { &wish.holder };
     if wish.caller.is_empty() { holder.to_owned() } else { format!("{holder} of {}", wish.caller) }
 }
 
 /// The fields of desired values that can name a person.
-fn authors<'a>(values: impl IntoIterator<Item = &'a mut DesiredValue>) -> impl Iterator<Item = &'a mut String> {
+pub(super) fn authors<'a>(
+    values: impl IntoIterator<Item = &'a mut DesiredValue>,
+) -> impl Iterator<Item = &'a mut String> {
     values.into_iter().flat_map(|value| [&mut value.holder, &mut value.caller])
 }
 
@@ -275,9 +277,11 @@ fn list_row(twin: &Twin, kinds: &[Kind], zone: &TimeZone, table: &mut Table) {
     let name = short(&device.name);
     let place = device.location.as_ref().map(value::place).unwrap_or_default();
     let attributes = kinds.iter().filter(|kind| kind.name == device.kind).flat_map(|kind| &kind.attributes);
-    let values = attributes.filter_map(|attribute| {
-        Some(format!("{}={}", attribute.name, show::brief(attribute, twin.value(&attribute.name)?, zone)))
-    });
+    let values = attributes
+        .filter(|attribute| attribute.name != kvarter_control::REASON || !attribute.derived)
+        .filter_map(|attribute| {
+            Some(format!("{}={}", attribute.name, show::brief(attribute, twin.value(&attribute.name)?, zone)))
+        });
     let values = values.collect::<Vec<_>>().join(" ");
     table.row([&name, &device.kind, &device.title(), &connected, &place, &labels(&device), &values]);
 }

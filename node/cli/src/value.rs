@@ -2,6 +2,8 @@
 
 mod typed;
 
+use std::collections::BTreeMap;
+
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Point, Value, ValueType, value};
 use kvarter_conventions::unit_symbol;
@@ -88,6 +90,11 @@ pub(super) fn display(value: Option<&Value>) -> String {
         Some(value::Kind::Point(point)) => place(point),
         None => String::new(),
     }
+}
+
+/// The sentence of a reason: in English, or else in any language. `None`: the value is no reason.
+pub(super) fn sentence(sentences: &BTreeMap<String, String>) -> Option<String> {
+    Some(sentences.get("en").or_else(|| sentences.values().next())?.replace(char::is_control, " "))
 }
 
 pub(super) fn place(point: &Point) -> String {

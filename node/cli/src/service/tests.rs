@@ -39,7 +39,7 @@ fn built_in() -> Vec<Kind> {
     catalog.kinds().map(|kind| kvarter_server::kind_to_public(kind)).collect()
 }
 
-fn kinds() -> Kinds {
+pub(super) fn kinds() -> Kinds {
     Kinds::new(built_in().into_iter().chain([filling()]))
 }
 
@@ -48,7 +48,7 @@ fn ago(seconds: i64) -> Option<prost_types::Timestamp> {
 }
 
 /// Registered 30 days ago.
-fn twin(name: &str, kind: &str, properties: &[(&str, Value)]) -> Twin {
+pub(super) fn twin(name: &str, kind: &str, properties: &[(&str, Value)]) -> Twin {
     let properties = properties.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();
     let device = Device { name: DeviceName::in_full(name), kind: kind.to_owned(), properties, ..Device::default() };
     Twin { device: Some(device), register_time: ago(30 * DAY_S), ..Twin::default() }
@@ -60,11 +60,12 @@ fn reporting(mut twin: Twin, attribute: &str, value: impl Into<Value>, age_s: i6
         value: Some(value.into()),
         observe_time: ago(age_s),
         quality: quality.into(),
+        ..ReportedAttribute::default()
     });
     twin
 }
 
-fn saying(twin: Twin, attribute: &str, value: impl Into<Value>) -> Twin {
+pub(super) fn saying(twin: Twin, attribute: &str, value: impl Into<Value>) -> Twin {
     reporting(twin, attribute, value, 0, Quality::Good)
 }
 

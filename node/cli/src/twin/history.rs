@@ -162,7 +162,7 @@ fn to_json(history: &TwinHistory) -> serde_json::Value {
     let state =
         |state: &HistoryState| json!({ "value": json::value(state.value.as_ref()), "duration_s": state.duration_s });
     let point = |point: &HistoryPoint| {
-        json!({
+        let mut shown = json!({
             "time": json::time(point.time.as_ref()),
             "value": json::value(point.value.as_ref()),
             "minimum": point.minimum,
@@ -174,7 +174,9 @@ fn to_json(history: &TwinHistory) -> serde_json::Value {
             "end_time": json::time(point.end_time.as_ref()),
             "increase": point.increase,
             "states": point.states.iter().map(state).collect::<Vec<_>>(),
-        })
+        });
+        json::add_sentences(&mut shown, &point.sentences);
+        shown
     };
     let event = |event: &HistoryEvent| {
         let (time, value) = (json::time(event.time.as_ref()), json::value(event.value.as_ref()));

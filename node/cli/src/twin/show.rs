@@ -72,7 +72,7 @@ async fn titles(
 }
 
 /// The lists of a twin as objects by column, with times in RFC 3339.
-fn rows_json(twin: &Twin, kind: &Kind) -> Json {
+pub(crate) fn rows_json(twin: &Twin, kind: &Kind) -> Json {
     let cell = |column: &Attribute, row: &Row| {
         let value = &row[&column.name];
         let time = value.time().and_then(|time| Timestamp::try_from(time).ok());
@@ -103,7 +103,7 @@ pub(super) fn brief(attribute: &Attribute, value: &Value, zone: &TimeZone) -> St
 }
 
 /// `capacity=1100 m³`, so that people see how a value was read.
-pub(super) fn assignment(kind: &Kind, name: &str, value: &Value, zone: &TimeZone) -> String {
+pub(crate) fn assignment(kind: &Kind, name: &str, value: &Value, zone: &TimeZone) -> String {
     let attribute = kind.attributes.iter().find(|attribute| attribute.name == name);
     let value = attribute.map(|attribute| format!("{} {}", brief(attribute, value, zone), unit(attribute)));
     format!("{name}={}", value.unwrap_or_default().trim_end())
@@ -111,6 +111,26 @@ pub(super) fn assignment(kind: &Kind, name: &str, value: &Value, zone: &TimeZone
 
 fn unit(attribute: &Attribute) -> &str {
     if attribute.time || attribute.unit == PIECES { "" } else { unit_symbol(&attribute.unit) }
+}
+
+/// The rows of a list, with their numbers. `titles` are those of the twins that they name.
+pub(crate) fn rows_table(list: &Attribute, rows: &[Row], titles: &BTreeMap<String, String>, zone: &TimeZone) -> Table {
+    let heading = |column: &Attribute| match unit(column) {
+        // A unit without a code is part of the title.
+        "" => column.title.get("en").filter(|title| title.ends_with(')')).unwrap_or(&column.name).clone(),
+        unit => format!("{} ({unit})", column.name),
+    };
+    let headings: Vec<String> = list.columns.iter().map(heading).collect();
+    let headings: Vec<&str> = ["#"].into_iter().chain(headings.iter().map(String::as_str)).collect();
+    let mut table = Table::new(&headings);
+    for (number, row) in (1_u32..).zip(rows) {
+        let cells = list.columns.iter().map(|column| {
+            let cell = brief(column, &row[&column.name], zone);
+            titles.get(&cell).map(|title| format!("{cell} ({title})")).unwrap_or(cell)
+        });
+        table.row_of([number.to_string()].into_iter().chain(cells));
+    }
+    table
 }
 
 struct Shown<'a> {
@@ -124,6 +144,7 @@ struct Shown<'a> {
 impl Shown<'_> {
     fn text(&self, age_ms: u32) -> String {
         let mut sections = vec![self.heading(age_ms)];
+        sections.extend(self.reason());
         if self.kind.class() == KindClass::Record {
             sections.push(self.content());
         } else {
@@ -155,6 +176,13 @@ impl Shown<'_> {
             lines.push(labels(&device));
         }
         lines.iter().map(|line| line.replace(char::is_control, " ")).collect::<Vec<_>>().join("\n")
+    }
+
+    fn reason(&self) -> Option<String> {
+        self.twin.reported.iter().find_map(|one| {
+            let sentence = value::sentence(&one.sentences)?;
+            Some(format!("reason, since {}:\n{sentence}", self.observed(one.observe_time?)))
+        })
     }
 
     fn has_only_properties(&self) -> bool {
@@ -205,7 +233,7 @@ impl Shown<'_> {
         let is_measured = |name: &str| self.attribute(name).is_none_or(|attribute| !attribute.property);
         let unit = |name: &str| self.attribute(name).map_or("", unit);
         let mut table = Table::new(&["ATTRIBUTE", "REPORTED", "UNIT", "QUALITY", "OBSERVED", "DESIRED"]);
-        for one in self.twin.reported.iter().filter(|one| is_measured(&one.attribute)) {
+        for one in self.twin.reported.iter().filter(|one| is_measured(&one.attribute) && one.sentences.is_empty()) {
             let name = &one.attribute;
             let quality = json::quality(one.quality()).to_lowercase();
             let observed = one.observe_time.map(|time| self.observed(time)).unwrap_or_default();
@@ -237,22 +265,7 @@ impl Shown<'_> {
     /// The rows of a list; the desired ones, if there are any.
     fn list(&self, list: &Attribute) -> Option<String> {
         let rows = list.rows(self.desired(&list.name).or_else(|| self.twin.value(&list.name))?)?;
-        let heading = |column: &Attribute| match unit(column) {
-            // A unit without a code is part of the title.
-            "" => column.title.get("en").filter(|title| title.ends_with(')')).unwrap_or(&column.name).clone(),
-            unit => format!("{} ({unit})", column.name),
-        };
-        let headings: Vec<String> = list.columns.iter().map(heading).collect();
-        let headings: Vec<&str> = ["#"].into_iter().chain(headings.iter().map(String::as_str)).collect();
-        let mut table = Table::new(&headings);
-        for (number, row) in (1_u32..).zip(&rows) {
-            let cells = list.columns.iter().map(|column| {
-                let cell = brief(column, &row[&column.name], self.zone);
-                self.titles.get(&cell).map(|title| format!("{cell} ({title})")).unwrap_or(cell)
-            });
-            table.row_of([number.to_string()].into_iter().chain(cells));
-        }
-        (!rows.is_empty()).then(|| format!("{}:\n{table}", list.name))
+        (!rows.is_empty()).then(|| format!("{}:\n{}", list.name, rows_table(list, &rows, &self.titles, self.zone)))
     }
 
     /// Who holds which value, and the open commands.

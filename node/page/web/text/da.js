@@ -166,6 +166,7 @@ export const da = {
   pointCount: (count) => of(count, "punkt", "punkter"),
   geometryHint: "Indsæt en GeoJSON-geometri",
 
+  why: "Hvorfor",
   reported: "Meldt",
   desired: "Ønsket",
   by: "af",

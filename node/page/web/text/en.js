@@ -165,6 +165,7 @@ export const en = {
   pointCount: (/** @type {number} */ count) => of(count, "point", "points"),
   geometryHint: "Paste a GeoJSON geometry",
 
+  why: "Why",
   reported: "Reported",
   desired: "Desired",
   by: "by",

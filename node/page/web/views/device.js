@@ -6,7 +6,7 @@ import { behindMs, deviceNow, present } from "../city.js";
 import { Heading, InlineForm, kindName, kinds, listTwins, usePolled, useRead, withCode } from "../parts.js";
 import { DeviceLink } from "../twins.js";
 import { html, useState } from "../vendor/preact.js";
-import { ageMs, duration, full, moment, short, t } from "../words.js";
+import { ageMs, duration, full, moment, short, t, translated } from "../words.js";
 import { Severity, Source } from "./alarms.js";
 import { Facts, Readings } from "./device/attributes.js";
 import { Commands } from "./device/commands.js";
@@ -67,8 +67,9 @@ export function DeviceView({ name }) {
   const attributes = kind?.attributes ?? [];
   const facts = attributes.filter((one) => isRecord || one.property);
   const readings = attributes.filter((one) => !facts.includes(one));
-  // The warnings of a service are above the table.
-  const tabled = readings.filter((one) => !(isService && WARNINGS.includes(one.name)));
+  const reason = twin?.reported?.find((one) => one.sentences);
+  // The reason, and the warnings of a service, are above the table.
+  const tabled = readings.filter((one) => one.name !== reason?.attribute && !(isService && WARNINGS.includes(one.name)));
   const reported = (twin?.reported ?? []).filter((one) => readings.some(({ name }) => name === one.attribute));
   // What a service derives is no sign of life.
   const own = reported.filter((one) => !readings.find(({ name }) => name === one.attribute)?.derived);
@@ -105,6 +106,7 @@ export function DeviceView({ name }) {
     </p>`)}
     ${twin && kind && html`
       ${isService ? html`<${Warnings} service=${twin} />` : html`<${ServiceProblems} twin=${twin} />`}
+      ${reason && html`<p><strong>${t().why}:</strong> ${translated(reason.sentences)}</p>`}
       <${Readings} twin=${twin} attributes=${tabled} heading=${isService ? t().figuresAndSettings : t().readings} device=${device} again=${again} />
       <${Facts} twin=${twin} attributes=${facts} heading=${isRecord ? t().details : t().properties} again=${again} />
       <${Referrers} name=${twin.device.name} />

@@ -60,7 +60,7 @@ function mainValue(kind, twin) {
   const attributes = (kind?.attributes ?? []).filter(({ type }) => !["VALUE_TYPE_POINT", "VALUE_TYPE_GEOMETRY"].includes(type));
   const candidates = attributes.map((attribute) => {
     const isIt = (/** @type {{attribute: string}} */ one) => one.attribute === attribute.name;
-    const reported = twin?.reported?.find(isIt);
+    const reported = twin?.reported?.find((one) => isIt(one) && !one.sentences);
     if (attribute.property) return { attribute, value: twin?.device.properties?.[attribute.name] ?? reported?.value };
     if (kind?.class === "KIND_CLASS_RECORD") return { attribute, value: twin?.desired?.find(isIt)?.value };
     return { attribute, value: reported?.value, observeTime: reported?.observeTime, quality: reported?.quality };

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use kvarter_access::{Identity, Permission, Rights, Role};
 use kvarter_actors::message::{self, Failure};
-use kvarter_actors::{CITY, CallContext, Catalog, City, Kind, check_may_register};
+use kvarter_actors::{CITY, CallContext, Catalog, City, Kind, TimeZone, check_may_register};
 use kvarter_cluster::{Ports, ShardId};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -114,6 +114,10 @@ impl Caller {
     /// Kinds describe no twin, so every caller with a role sees all.
     pub(crate) fn catalog(&self) -> Arc<Catalog> {
         self.node.city.catalog().borrow().clone()
+    }
+
+    pub(crate) fn time_zone(&self) -> &TimeZone {
+        self.node.city.time_zone()
     }
 
     pub(crate) async fn put_kind(&self, kind: Kind) -> Result<Kind, Status> {

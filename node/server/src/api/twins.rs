@@ -91,7 +91,7 @@ pub(super) async fn get(caller: &Caller, request: GetTwinRequest) -> Result<GetT
     let catalog = caller.catalog();
     // The twin contains the whole entry at `index`.
     let position = Some(Position { shard: shard.0, index, ordinal: conversion::ORDINAL_LAST });
-    Ok(GetTwinResponse { twin: Some(twin::to_public(found, &catalog)), position, age_ms })
+    Ok(GetTwinResponse { twin: Some(twin::to_public(found, &catalog, caller.time_zone())), position, age_ms })
 }
 
 pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Result<PatchDesiredResponse, Status> {

@@ -1,7 +1,7 @@
 //! Translates between kinds, searches and the public API. Pure.
 
 use kvarter_actors::message::{Failure, FailureReason};
-use kvarter_actors::{Attribute, Summary, ValueType};
+use kvarter_actors::{Attribute, Catalog, Summary, TimeZone, ValueType};
 use kvarter_api::v1::{self, HistoryEvent, HistoryPoint, HistoryState, TwinHistory, value::Kind};
 use kvarter_cluster::NodeId;
 use kvarter_history::{Aggregation, Found, Gap, Point, Row, State, Value};
@@ -15,7 +15,7 @@ pub(super) fn aggregation(attribute: Option<&Attribute>) -> Aggregation {
     let is_composite = matches!(attribute.value_type, ValueType::Point | ValueType::List | ValueType::Geometry);
     match attribute.summary() {
         Summary::Mean => Aggregation::Mean,
-        Summary::State if is_composite || attribute.bytes_max > 0 => Aggregation::Mean,
+        Summary::State if is_composite || attribute.bytes_max > 0 || attribute.is_reason() => Aggregation::Mean,
         Summary::State => Aggregation::State,
         Summary::Counter => Aggregation::Counter,
         Summary::Decibel => Aggregation::Decibel,
@@ -39,6 +39,16 @@ pub(super) fn history(found: &Found, attribute: Option<&Attribute>, begins_us: O
         out_of_range_count: found.out_of_range,
         uncertain_count: found.uncertain,
         ..TwinHistory::default()
+    }
+}
+
+/// Adds the sentences to the history of a reason.
+pub(super) fn add_sentences(history: &mut TwinHistory, found: &Found, catalog: &Catalog, time_zone: &TimeZone) {
+    let points = history.initial.iter_mut().chain(&mut history.points);
+    for (public, point) in points.zip(found.initial.iter().chain(&found.points)) {
+        if let Value::Text(reason) = &point.value {
+            public.sentences = catalog.sentences(reason, point.time_us, time_zone);
+        }
     }
 }
 
@@ -86,6 +96,7 @@ fn point(point: &Point) -> HistoryPoint {
         end_time: Some(timestamp(point.until_us)),
         increase: point.increase,
         states: point.states.iter().map(state).collect(),
+        ..HistoryPoint::default()
     }
 }
 

@@ -172,7 +172,12 @@ fn search(
     } else {
         search.summarize_periods(summary, &query.borders_us)?
     };
-    Ok(Some((answer::history(&found, attribute.as_ref(), begins_us), gaps)))
+    let mut history = answer::history(&found, attribute.as_ref(), begins_us);
+    if attribute.as_ref().is_some_and(Attribute::is_reason) {
+        let catalog = replica.city.catalog().borrow().clone();
+        answer::add_sentences(&mut history, &found, &catalog, replica.city.time_zone());
+    }
+    Ok(Some((history, gaps)))
 }
 
 /// The attribute in the kind of the registered device, or else of a retired one with its name. One that is personal

@@ -52,7 +52,7 @@ pub(super) fn lines(history: &TwinHistory, attribute: &Attribute, zone: &TimeZon
 
 fn without_points(history: &TwinHistory, attribute: &Attribute, zone: &TimeZone) -> Option<String> {
     if let Some(initial) = &history.initial {
-        let last = quantity(initial.value.as_ref(), attribute, zone);
+        let last = last_value(initial, attribute, zone);
         return Some(format!("no values in this time; the last one was {last} at {}", local(initial.time, zone)));
     }
     let first = history.first_time.map(|first| format!("; history begins at {}", local(Some(first), zone)));
@@ -61,7 +61,7 @@ fn without_points(history: &TwinHistory, attribute: &Attribute, zone: &TimeZone)
 }
 
 fn describe(point: &HistoryPoint, attribute: &Attribute, zone: &TimeZone) -> String {
-    let last = quantity(point.value.as_ref(), attribute, zone);
+    let last = last_value(point, attribute, zone);
     let mean = with_unit(point.mean, attribute);
     if point.uncertain {
         format!("{last}, uncertain")
@@ -111,6 +111,10 @@ fn event_line(event: &HistoryEvent, attribute: &Attribute, zone: &TimeZone) -> S
         _ => format!("sends {value}"),
     };
     format!("{}  - {who} {}", local(event.time, zone), what.trim_end())
+}
+
+fn last_value(point: &HistoryPoint, attribute: &Attribute, zone: &TimeZone) -> String {
+    value::sentence(&point.sentences).unwrap_or_else(|| quantity(point.value.as_ref(), attribute, zone))
 }
 
 fn quantity(value: Option<&Value>, attribute: &Attribute, zone: &TimeZone) -> String {

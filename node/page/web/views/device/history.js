@@ -4,7 +4,7 @@ import { behindMs, deviceNow } from "../../city.js";
 import { Badge, useRead } from "../../parts.js";
 import { place, refine } from "../../place.js";
 import { html, useEffect, useState } from "../../vendor/preact.js";
-import { moment, shown, t, titleOf } from "../../words.js";
+import { moment, shown, t, titleOf, translated } from "../../words.js";
 
 /** @typedef {import("../../types.js").Attribute} Attribute */
 
@@ -52,7 +52,7 @@ export function History({ name, attributes, device }) {
     ${kept && points.length === 0 && html`<p class="empty">${t().noHistory}</p>`}
     ${points.length > 0 && isCharted(attribute) && html`<${Chart} points=${points} attribute=${kept?.data.attribute ?? attribute} from=${kept?.begin ?? begin} to=${kept?.end ?? end} label=${`${titleOf(attribute)}, ${t().spans[span]}`} />`}
     ${kept?.data.uncertainCount && html`<p><${Badge} state="warning">${t().uncertainValues(Number(kept.data.uncertainCount))}<//></p>`}
-    ${points.length > 0 && !isCharted(attribute) && html`<ol class="events">${points.slice(-EVENTS_SHOWN).reverse().map((/** @type {any} */ point) => html`<li><time>${moment(Date.parse(point.time), deviceNow(device))}</time> ${shown(point.value, attribute)}</li>`)}</ol>`}
+    ${points.length > 0 && !isCharted(attribute) && html`<ol class="events">${points.slice(-EVENTS_SHOWN).reverse().map((/** @type {any} */ point) => html`<li><time>${moment(Date.parse(point.time), deviceNow(device))}</time> ${translated(point.sentences) ?? shown(point.value, attribute)}</li>`)}</ol>`}
     ${events.length > 0 && html`<h3>${t().events}</h3>
       <ol class="events">${events.map((/** @type {any} */ event) => html`<li><time>${moment(Date.parse(event.time))}</time> ${eventText(event, attribute)}</li>`)}</ol>`}
   </section>`;

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_actors::{AttributeNumber, Catalog, Description, Kind, Priority, Wish, message};
+use kvarter_actors::{
+    Attribute, AttributeNumber, Catalog, Description, Kind, Priority, TimeZone, Value, Wish, message,
+};
 use kvarter_api::v1;
 use kvarter_conventions::DeviceName;
 use tonic::Status;
@@ -18,12 +20,18 @@ const HOLD_TIME_MIN: Duration = Duration::from_secs(1);
 const HOLD_TIME_MAX: Duration = Duration::from_secs(366 * 24 * 3600);
 
 /// A twin with the attribute names from `catalog`.
-pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog) -> v1::Twin {
+pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, time_zone: &TimeZone) -> v1::Twin {
     let kind = catalog.kind(&twin.kind).map(AsRef::as_ref);
     let properties = kind.map(|kind| properties(&twin, kind)).unwrap_or_default();
     let device = Some(v1::Device { properties, ..device_to_public(&twin.name, &twin.kind, twin.description()) });
     let open_commands = twin.open_commands.iter().map(|command| name::command(&twin.name, &command.id)).collect();
+    let sentences = |reported: &message::ReportedAttribute| {
+        attribute(kind, reported.attribute).filter(|attribute| attribute.is_reason())?;
+        let reason = Value::from_message(reported.value.as_ref()?)?;
+        Some(catalog.sentences(reason.text()?, reported.observed_us, time_zone))
+    };
     let reported = |reported: message::ReportedAttribute| v1::ReportedAttribute {
+        sentences: sentences(&reported).unwrap_or_default(),
         attribute: attribute_name(kind, reported.attribute),
         value: reported.value.map(value::to_public),
         observe_time: Some(timestamp(reported.observed_us)),
@@ -101,8 +109,11 @@ pub(crate) fn priority_to_public(priority: u32) -> v1::Priority {
 /// The attribute's name, or its number while this node does not know a kind or extension that the shard's leader
 /// already knows.
 pub(crate) fn attribute_name(kind: Option<&Kind>, number: u32) -> String {
-    let attribute = AttributeNumber::from_message(number).and_then(|number| kind?.attribute(number));
-    attribute.map_or_else(|| format!("#{number}"), |attribute| attribute.name.clone())
+    attribute(kind, number).map_or_else(|| format!("#{number}"), |attribute| attribute.name.clone())
+}
+
+fn attribute(kind: Option<&Kind>, number: u32) -> Option<&Attribute> {
+    kind?.attribute(AttributeNumber::from_message(number)?)
 }
 
 /// A device to register, under `field` of the request. Its shard checks kind, labels and properties.
@@ -172,7 +183,7 @@ mod tests {
             open_commands: vec![message::Command { id: "a1".to_owned(), ..Default::default() }],
             ..Default::default()
         };
-        let public = to_public(twin, &catalog);
+        let public = to_public(twin, &catalog, &TimeZone::UTC);
         assert_eq!(public.device.expect("a device").name, "districts/c/devices/lamp-1");
         assert_eq!(public.reported[0].attribute, attribute.name);
         assert_eq!(public.reported[0].quality(), v1::Quality::OutOfRange);

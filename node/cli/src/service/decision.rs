@@ -1,0 +1,246 @@
+//! `kvarter service explain`: what is decided for a device, by whom, why, and what is planned for it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::ensure;
+use jiff::tz::TimeZone;
+use kvarter_api::v1::{DesiredValue, Kind, KindClass, Priority, ReportedAttribute, Twin, TwinFilter};
+use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
+use kvarter_control::{Mode, REASON, StoredReason};
+use kvarter_conventions::{district_of_short, short};
+use serde_json::{Value as Json, json};
+
+use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM};
+use super::snapshot::Kinds;
+use crate::output::Output;
+use crate::twin::show::{assignment, rows_json, rows_table};
+use crate::{json, subjects, time, twin, value};
+
+/// The derived list in which a service publishes its plan for a device.
+const PLAN: &str = "plan";
+
+pub(super) async fn explain(name: &DeviceName, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    let mut twin = client.twin(name, Duration::ZERO).await?.twin.unwrap_or_default();
+    let kinds = Kinds::new(client.kinds().await?);
+    let kind = kinds.named(kind_of(&twin)).cloned().unwrap_or_default();
+    ensure!(
+        kind.class() != KindClass::Service,
+        "`{0}` is a service: name one of its devices, or see `kvarter service get {0}`",
+        name.short()
+    );
+    let services = services(name, &twin, &kinds, client).await?;
+    let records = open_records(name, &kinds, client).await?;
+    if output.is_json() {
+        return Ok(output.json(&Decision { twin: &twin, kind: &kind, kinds: &kinds, services, records }.json())?);
+    }
+    let zone = time::shown_zone(client, *output).await;
+    let note = subjects::name_people(twin::authors(&mut twin.desired), client).await;
+    output.line(Decision { twin: &twin, kind: &kind, kinds: &kinds, services, records }.text(&zone))?;
+    Ok(note.map_or(Ok(()), |note| output.line(note))?)
+}
+
+fn kind_of(twin: &Twin) -> &str {
+    twin.device.as_ref().map_or("", |device| &device.kind)
+}
+
+fn name_of(twin: &Twin) -> String {
+    twin.device.as_ref().map(|device| short(&device.name)).unwrap_or_default()
+}
+
+fn reason_of(twin: &Twin) -> Option<&ReportedAttribute> {
+    twin.reported.iter().find(|reported| reported.attribute == REASON)
+}
+
+/// The service that gave the twin's reason. Without one, all of its district and of the city that use its kind.
+async fn services(name: &DeviceName, twin: &Twin, kinds: &Kinds, client: &Client) -> Result<Vec<Twin>, ApiError> {
+    let author = reason_of(twin).and_then(|reason| StoredReason::parse(reason.value.as_ref()?.text()?));
+    let is_concerned = |service: &Twin| {
+        let mut inputs = kinds.named(kind_of(service)).into_iter().flat_map(|kind| &kind.inputs);
+        let is_near = [name.district(), kvarter_actors::CITY].contains(&district_of_short(&name_of(service)));
+        match &author {
+            Some(reason) => is_near && reason.service == kind_of(service),
+            None => is_near && inputs.any(|input| input.kind == kind_of(twin)),
+        }
+    };
+    let mut services = client.services(None, Duration::ZERO).await?;
+    services.retain(is_concerned);
+    Ok(services)
+}
+
+/// The open records that refer to a device, such as its work orders or a vehicle's tours.
+async fn open_records(name: &DeviceName, kinds: &Kinds, client: &Client) -> Result<Vec<Twin>, ApiError> {
+    let filter = TwinFilter { refers_to: name.to_string(), ..TwinFilter::default() };
+    let selection = TwinSelection { class: KindClass::Record, filter, ..TwinSelection::default() };
+    let is_open = |record: &Twin| {
+        let status = record.value("status").and_then(|status| status.text());
+        kinds.named(kind_of(record)).is_some_and(|kind| kind.closed.iter().all(|closed| Some(&**closed) != status))
+    };
+    let mut records = client.twins(selection).collect().await?;
+    records.retain(is_open);
+    Ok(records)
+}
+
+struct Decision<'a> {
+    twin: &'a Twin,
+    kind: &'a Kind,
+    kinds: &'a Kinds,
+    services: Vec<Twin>,
+    records: Vec<Twin>,
+}
+
+impl Decision<'_> {
+    fn json(&self) -> Json {
+        let twin = json::twin(self.twin);
+        let service = |twin| {
+            let instance = Instance(twin);
+            json!({
+                "name": instance.name(),
+                "mode": instance.mode(),
+                "running": !instance.has_stopped(),
+                "problem": instance.text(PROBLEM),
+                "fallback": instance.text(FALLBACK),
+                "learning": instance.text(LEARNING),
+            })
+        };
+        json!({
+            "device": name_of(self.twin),
+            "reason": twin["reported"][REASON],
+            "desired": self.twin.desired.iter().map(json::wish).collect::<Vec<_>>(),
+            "plan": rows_json(self.twin, self.kind)[PLAN],
+            "services": self.services.iter().map(service).collect::<Vec<_>>(),
+            "records": self.records.iter().map(json::twin).collect::<Vec<_>>(),
+        })
+    }
+
+    fn text(&self, zone: &TimeZone) -> String {
+        let mut lines = vec![format!("{} ({})", name_of(self.twin), self.kind.name)];
+        lines.extend(self.reason(zone));
+        lines.extend(self.twin.desired.iter().filter_map(|desired| self.desired(desired, zone)));
+        lines.extend(self.services.iter().flat_map(|service| service_lines(Instance(service))));
+        if self.services.is_empty() {
+            lines.push("No service that you can see uses it: see `kvarter service check`.".to_owned());
+        }
+        let lines: Vec<String> = lines.iter().map(|line| line.replace(char::is_control, " ")).collect();
+        let mut sections = vec![lines.join("\n")];
+        sections.extend(self.plan(zone));
+        sections.extend(self.records.iter().map(|record| self.record(record, zone)));
+        sections.join("\n\n")
+    }
+
+    fn reason(&self, zone: &TimeZone) -> Vec<String> {
+        let Some(reason) = reason_of(self.twin) else {
+            return vec!["No service has given a reason for it.".to_owned()];
+        };
+        let sentence = value::sentence(&reason.sentences).unwrap_or_else(|| value::display(reason.value.as_ref()));
+        let since = reason.observe_time.map(|time| format!("  reason since {}", time::show_message(time, zone)));
+        [sentence].into_iter().chain(since).collect()
+    }
+
+    /// `None` for the content of a record.
+    fn desired(&self, desired: &DesiredValue, zone: &TimeZone) -> Option<String> {
+        let value = assignment(self.kind, &desired.attribute, desired.value.as_ref()?, zone);
+        let holder = twin::holder(desired);
+        let until = desired.until_time.map(|time| format!(" until {}", time::show_message(time, zone)));
+        let until = until.unwrap_or_default();
+        (self.kind.class() != KindClass::Record).then(|| match desired.priority() {
+            Priority::Operator | Priority::Emergency => {
+                format!("  {value} is set by {holder}{until}, which overrides any service")
+            }
+            _ => format!("  {value} is set by {holder}"),
+        })
+    }
+
+    fn plan(&self, zone: &TimeZone) -> Option<String> {
+        let list = self.kinds.attribute(&self.kind.name, PLAN)?;
+        let rows = list.rows(self.twin.value(PLAN)?).filter(|rows| !rows.is_empty())?;
+        Some(format!("plan; each row holds until the next:\n{}", rows_table(list, &rows, &BTreeMap::new(), zone)))
+    }
+
+    /// Its name, its description if it has one, and its lists.
+    fn record(&self, record: &Twin, zone: &TimeZone) -> String {
+        let description = record.value("description").and_then(|text| text.text());
+        let description = description.map(|text| format!(": {}", text.replace(char::is_control, " ")));
+        let mut lines = vec![format!("{} {}{}", kind_of(record), name_of(record), description.unwrap_or_default())];
+        for list in self.kinds.named(kind_of(record)).into_iter().flat_map(|kind| &kind.attributes) {
+            let rows = record.value(&list.name).and_then(|value| list.rows(value)).filter(|rows| !rows.is_empty());
+            lines.extend(rows.map(|rows| rows_table(list, &rows, &BTreeMap::new(), zone).to_string()));
+        }
+        lines.join("\n")
+    }
+}
+
+/// A service's mode, and what else limits its decisions.
+fn service_lines(service: Instance<'_>) -> Vec<String> {
+    let name = service.name();
+    let state = match service.mode() {
+        _ if service.has_stopped() => "is not running, so its last decision is out of date".to_owned(),
+        mode if mode == Mode::Off.name() => "is off, so it decides nothing".to_owned(),
+        mode if mode == Mode::Advise.name() => {
+            format!("only advises; `kvarter service set {name} automatic` lets it act")
+        }
+        mode => format!("is {mode}"),
+    };
+    let remarks = [PROBLEM, FALLBACK, LEARNING].into_iter();
+    let remarks = remarks.filter_map(|attribute| Some(format!("    {attribute}: {}", service.text(attribute)?)));
+    [format!("  {name} {state}")].into_iter().chain(remarks).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_api::v1::Value;
+
+    use super::*;
+    use crate::service::tests::{kinds, saying, twin};
+
+    fn text(device: &Twin, service: Twin, records: Vec<Twin>) -> String {
+        let kinds = kinds();
+        let kind = kinds.named(kind_of(device)).unwrap();
+        Decision { twin: device, kind, kinds: &kinds, services: vec![service], records }.text(&TimeZone::UTC)
+    }
+
+    fn lighting(mode: &str) -> Twin {
+        saying(twin("quay/lighting", "lighting", &[]), Mode::ATTRIBUTE, mode)
+    }
+
+    fn lamp() -> Twin {
+        let mut lamp = saying(twin("quay/lamp", "luminaire", &[]), REASON, "lighting.daylight");
+        lamp.reported[0].sentences = [("en".to_owned(), "Off, since there is daylight.".to_owned())].into();
+        lamp
+    }
+
+    #[test]
+    fn an_operators_value_is_named_as_overriding_the_reason() {
+        let mut lamp = lamp();
+        lamp.desired.push(DesiredValue {
+            attribute: "dimmingLevel".to_owned(),
+            value: Some(Value::from(93.0)),
+            priority: Priority::Operator.into(),
+            holder: "client:anna".to_owned(),
+            ..DesiredValue::default()
+        });
+        let expected = [
+            "quay/lamp (luminaire)",
+            "Off, since there is daylight.",
+            "  reason since 2027-01-15 08:00:00+00:00",
+            "  dimmingLevel=93 % is set by client:anna, which overrides any service",
+            "  quay/lighting is automatic",
+        ];
+        assert_eq!(text(&lamp, lighting("automatic"), Vec::new()), expected.join("\n"));
+    }
+
+    #[test]
+    fn without_a_reason_it_says_what_the_service_lacks() {
+        let service = saying(lighting("advise"), FALLBACK, "there is no traffic_flow_sensor");
+        let shown = text(&twin("quay/lamp", "luminaire", &[]), service, Vec::new());
+        assert!(shown.contains("No service has given a reason for it.\n  quay/lighting only advises"), "{shown}");
+        assert!(shown.ends_with("fallback: there is no traffic_flow_sensor"), "{shown}");
+    }
+
+    #[test]
+    fn the_reason_of_a_service_that_is_off_comes_with_that_fact_and_with_open_work() {
+        let order = saying(twin("quay/repair-lamp", "work_order", &[]), "description", "It runs 9 K warmer.");
+        let shown = text(&lamp(), lighting("off"), vec![order]);
+        assert!(shown.ends_with("is off, so it decides nothing\n\nwork_order quay/repair-lamp: It runs 9 K warmer."));
+    }
+}
