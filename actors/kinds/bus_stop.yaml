@@ -25,6 +25,12 @@ attributes:
         unit: SEC
         time: true
     description: For each of the next buses, soonest first, its line, destination, trip (GTFS trip_id), and time of arrival, seconds since 1970.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 safe_state:
   arrivals: '[]'
 safe_after_s: 600

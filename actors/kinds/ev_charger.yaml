@@ -125,12 +125,36 @@ attributes:
     maximum: 500000
     property: true
     description: Below it the charger pauses; 1,380 W on one phase, 4,140 W on three.
+  - number: 122
+    name: transformer
+    title: {en: Transformer, da: Transformer}
+    type: text
+    property: true
+    refers_to: [transformer]
+    description: The transformer or connection whose power it shares. Without one, it shares the district's `connectionLimit`.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}
     type: text
     derived: true
     description: Why its service decided as it did.
+  - number: 201
+    name: plan
+    title: {en: Charging plan, da: Ladeplan}
+    type: list
+    bytes_max: 1700
+    derived: true
+    columns:
+      - name: time
+        title: {en: From, da: Fra}
+        type: integer
+        unit: SEC
+        time: true
+      - name: power
+        title: {en: Charging power, da: Ladeeffekt}
+        type: number
+        unit: KWT
+    description: What its car is expected to draw from each time on; empty for a car that charges at once.
 commands:
   - name: set_charging_limit
     title: {en: Set charging limit, da: Indstil ladegrænse}

@@ -76,6 +76,12 @@ attributes:
     unit: C62
     minimum: 0
     derived: true
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 commands:
   - name: set_sign
     title: {en: Set sign, da: Indstil skilt}

@@ -68,6 +68,13 @@ attributes:
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
+  - number: 121
+    name: transformer
+    title: {en: Transformer, da: Transformer}
+    type: text
+    property: true
+    refers_to: [transformer]
+    description: The transformer that it is connected to. Needed only in a district with several.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}

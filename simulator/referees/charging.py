@@ -6,6 +6,7 @@ energy of Dutch charging stations and the prices of the Dutch day-ahead market.
 
 import asyncio
 import copy
+import sys
 import tempfile
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import redirect_stdout
@@ -55,7 +56,9 @@ class Score:
 class Site:
     """The chargers of one seed."""
 
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, *, has_departures: bool) -> None:
+        self.has_departures = has_departures
+        """Whether drivers say when they leave and what they need."""
         root = Path(ev2gym.__file__).parent
         # Its paths are relative to a checkout of its source.
         text = (root / "example_config_files/PublicPST.yaml").read_text().replace("./ev2gym/", f"{root}/")
@@ -131,14 +134,37 @@ def uncontrolled(site: Site) -> Limits:
     return dict.fromkeys(site.cars(), site.rating_kw)
 
 
-def least_laxity(site: Site) -> Limits:
-    """Who can wait least is first, with full power, until the transformer is full."""
-    wanting = [(number, car, min(site.rating_kw, car.max_ac_charge_power)) for number, car in site.cars().items()]
-    wanting = [it for it in wanting if needed_kwh(it[1]) > 0]
-    wanting.sort(key=lambda it: site.stay(it[1]) / timedelta(hours=1) - needed_kwh(it[1]) / it[2])
+def powers_kw(site: Site) -> Limits:
+    """What the cars that are not full can take."""
+    cars = site.cars().items()
+    return {number: min(site.rating_kw, car.max_ac_charge_power) for number, car in cars if needed_kwh(car) > 0}
+
+
+def in_order(site: Site, rank: Callable[[EV, float], float]) -> Limits:
+    """Cars get their full power until the transformer is full. `rank` gets a car and that power."""
+    cars, wanted_kw = site.cars(), powers_kw(site)
     limits, left_kw = Limits(), float(TRANSFORMER_KW)
-    for number, _, power_kw in wanting:
-        limits[number] = min(power_kw, left_kw)
+    for number in sorted(wanted_kw, key=lambda it: rank(cars[it], wanted_kw[it])):
+        limits[number] = min(wanted_kw[number], left_kw)
+        left_kw -= limits[number]
+    return limits
+
+
+def least_laxity(site: Site) -> Limits:
+    """The car with the least time to spare is first."""
+    return in_order(site, lambda car, power_kw: site.stay(car) / timedelta(hours=1) - needed_kwh(car) / power_kw)
+
+
+def first_come(site: Site) -> Limits:
+    return in_order(site, lambda car, _: car.time_of_arrival)
+
+
+def equal_shares(site: Site) -> Limits:
+    """All cars get the same power. What a slow car cannot take goes to the others."""
+    wanted_kw = powers_kw(site)
+    limits, left_kw = Limits(), float(TRANSFORMER_KW)
+    for number in sorted(wanted_kw, key=wanted_kw.__getitem__):
+        limits[number] = min(wanted_kw[number], left_kw / (len(wanted_kw) - len(limits)))
         left_kw -= limits[number]
     return limits
 
@@ -170,6 +196,8 @@ async def kvarter(site: Site, client: Client) -> Score:
             wishes = await district.wishes()
             limits = {number: kw(wishes[f"charger-{number}"]["chargingLimit"]) for number in limits}
             if not site.step(limits):
+                gain_eur = (await district.twin("charging")).get("gainMoney")
+                print(f"The service has counted a gain of {gain_eur} EUR against uncontrolled.", file=sys.stderr)
                 return site.score()
 
 
@@ -180,40 +208,44 @@ def kw(limit_w: Plain | None) -> float:
 
 def seen(site: Site, car: EV | None, limit_kw: float) -> Values:
     """What a charger reports of its car, and of the quarter of an hour before."""
+    power_w = 0.0 if car is None else float(car.current_energy) / STEP_H * 1_000
+    values: dict[str, Plain] = {"chargingLimit": limit_kw * 1_000}
+    if site.has_departures:
+        values["energyNeeded"] = 0.0 if car is None else needed_kwh(car)
     if car is None:
-        return {
-            "chargingLimit": limit_kw * 1_000,
-            "powerActiveImport": 0.0,
-            "chargingState": "Idle",
-            "energyNeeded": 0.0,
-        }
-    power_w = float(car.current_energy) / STEP_H * 1_000
-    return {
-        "chargingLimit": limit_kw * 1_000,
-        "powerRating": site.rating_kw * 1_000,
-        "departureTime": int((site.now + site.stay(car)).timestamp()),
-        "energyNeeded": needed_kwh(car),
-        "chargingState": "Charging" if power_w > 0 else "EVConnected",
-        "powerActiveImport": power_w,
-    }
+        return values | {"powerActiveImport": power_w, "chargingState": "Idle"}
+    if site.has_departures:
+        values["departureTime"] = int((site.now + site.stay(car)).timestamp())
+    state = "SuspendedEV" if needed_kwh(car) == 0 else "Charging" if power_w > 0 else "EVConnected"
+    return values | {"powerRating": site.rating_kw * 1_000, "chargingState": state, "powerActiveImport": power_w}
 
 
-WAYS = {"uncontrolled": alone(uncontrolled), "least laxity": alone(least_laxity), "kvarter": kvarter}
+WAYS = {
+    "uncontrolled": alone(uncontrolled),
+    "first come": alone(first_come),
+    "equal shares": alone(equal_shares),
+    "least laxity": alone(least_laxity),
+    "kvarter": kvarter,
+}
 
 
-async def play(seeds: Iterable[int]) -> dict[str, list[Score]]:
+async def play(seeds: Iterable[int], *, has_departures: bool) -> dict[str, list[Score]]:
     """The scores of each way, by seed."""
-    sites = [Site(seed) for seed in seeds]
+    sites = [Site(seed, has_departures=has_departures) for seed in seeds]
     async with Client.from_profile() as client:
         return {
             name: await asyncio.gather(*(way(copy.deepcopy(site), client) for site in sites))
             for name, way in WAYS.items()
+            if has_departures or name != "least laxity"
         }
 
 
 def main() -> None:
-    options = referee.parser(__doc__, seeds=10).parse_args()
-    referee.show(asyncio.run(play(range(1, options.seeds + 1))), as_json=options.json)
+    parser = referee.parser(__doc__, seeds=10)
+    parser.add_argument("--no-departures", action="store_true", help="drivers name neither a departure nor a need")
+    options = parser.parse_args()
+    scores = asyncio.run(play(range(1, options.seeds + 1), has_departures=not options.no_departures))
+    referee.show(scores, as_json=options.json)
 
 
 if __name__ == "__main__":

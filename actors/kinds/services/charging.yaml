@@ -4,6 +4,7 @@ class: service
 description: Keeps a district's chargers below the limit of their connection, charges when energy is cheap or the sun shines, and has each car ready when it leaves.
 source: OCPP 2.1 smart charging in spirit
 headline: 'delivered {energyCharged} to cars'
+baseline: {en: charging each car at once with full power, da: straks at lade hver bil med fuld effekt}
 attributes:
   - number: 10
     name: energyCharged
@@ -68,8 +69,71 @@ attributes:
     unit: KWT
     minimum: 0
     description: What the cars that cannot wait would draw; the service grid gives it before heat pumps that can wait.
+  - number: 24
+    name: earlyDepartureRisk
+    title: {en: Risk of an early departure, da: Risiko for tidlig afgang}
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 50
+    writable: true
+    description: Above 0, a car that names no departure may wait as if it left as early as this share of its charger's cars did.
+  - number: 100
+    name: gain
+    title: {en: Charging moved to cheaper times, da: Opladning flyttet til billigere tidspunkter}
+    type: number
+    unit: KWH
+    summary: counter
+    description: Energy that cost less than it would have without the car's delay, minus energy that cost more.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why the service charging_budget has given the district its budget.
+reasons:
+  urgent:
+    en: Charges with up to {power:1} kW, since the car has little time to spare before it leaves at {departure:time}.
+    da: Lader med op til {power:1} kW, da bilen kun har lidt tid tilovers før afgang kl. {departure:time}.
+  cheap:
+    en: Charges with up to {power:1} kW at {price} EUR/MWh, since too little cheaper power is left before {departure:time}.
+    da: Lader med op til {power:1} kW til {price} EUR/MWh, da der er for lidt billigere strøm tilbage før kl. {departure:time}.
+  sun:
+    en: Charges with up to {power:1} kW, using solar power that would earn only {price} EUR/MWh if it were exported.
+    da: Lader med op til {power:1} kW og bruger solstrøm, som kun ville indbringe {price} EUR/MWh ved salg.
+  at_once:
+    en: Charges at once with up to {power:1} kW, since no prices are known or a faulty charger may need the power later.
+    da: Lader straks med op til {power:1} kW, da priserne er ukendte, eller en defekt lader kan få brug for effekten senere.
+  cheaper:
+    en: Waits until {start:time} for {price} EUR/MWh instead of {current} EUR/MWh. The car leaves at {departure:time}.
+    da: Venter til kl. {start:time} på {price} EUR/MWh i stedet for {current} EUR/MWh. Bilen kører kl. {departure:time}.
+  usually_stays:
+    en: Waits until {start:time} for {price} EUR/MWh instead of {current} EUR/MWh. Cars here seldom leave before {departure:time}.
+    da: Venter til kl. {start:time} på {price} EUR/MWh i stedet for {current} EUR/MWh. Biler her kører sjældent før kl. {departure:time}.
+  connection_full:
+    en: Waits, since more urgent cars or other loads take all the power. The car is expected to leave at {departure:time}.
+    da: Venter, da biler med mere hast eller andet forbrug tager al effekten. Bilen ventes at køre kl. {departure:time}.
+  unknown_departure:
+    en: Charges at once with up to {power:1} kW, since the car may leave at any time.
+    da: Lader straks med op til {power:1} kW, da bilen kan køre når som helst.
+  turn:
+    en: Waits for its turn, since there is too little power to charge all cars at once.
+    da: Venter på sin tur, da der er for lidt effekt til at lade alle biler på én gang.
+  free:
+    en: No car needs energy. The next one can start with {power:1} kW.
+    da: Ingen bil mangler strøm. Den næste kan begynde med {power:1} kW.
+  free_paused:
+    en: No car needs energy. No power is kept for the next one, which waits for the next decision.
+    da: Ingen bil mangler strøm. Der er ikke afsat effekt til den næste, som venter på næste beslutning.
+  overridden:
+    en: '{power} kW are reserved for it, since an operator or an emergency has set its limit.'
+    da: Der er afsat {power} kW til den, da en operatør eller en nødsituation har sat dens grænse.
+  unconfirmed:
+    en: '{power} kW are reserved for it, since it is silent or has not followed its limit yet.'
+    da: Der er afsat {power} kW til den, da den er tavs eller endnu ikke har fulgt sin grænse.
 safe_state:
   connectionLimit: 100
+  earlyDepartureRisk: 0
 inputs:
   - kind: ev_charger
     attribute: chargingState
@@ -97,14 +161,24 @@ inputs:
     without: The car is assumed to need 10 kWh more.
   - kind: ev_charger
     attribute: departureTime
-    without: The car does not wait for cheaper hours.
+    without: The car charges at once with an equal share, unless `earlyDepartureRisk` lets it wait.
+  - kind: ev_charger
+    attribute: transformer
+    without: The charger shares `connectionLimit`.
+  - kind: transformer
+    attribute: powerRating
+    without: Its chargers share `connectionLimit`.
+  - kind: transformer
+    attribute: activePower
+    age_max_s: 1200
+    without: Its other load counts as the highest of the last weeks, or as 0 if it was never measured.
   - kind: solar
     attribute: activePower
     age_max_s: 900
     without: The plant adds nothing to the connection limit.
   - kind: solar
     attribute: nominalPeakPowerGeneration
-    without: Any power that the plant reports by day is believed.
+    without: Any power that the plant reports by day is believed, and no car waits for its power.
   - kind: electricity_price
     attribute: price
     # Prices may be hourly, and one report may be lost.
@@ -116,3 +190,7 @@ inputs:
   - kind: electricity_price
     attribute: quarterPrices
     without: Each quarter hour has the price of its hour.
+  - kind: electricity_price
+    attribute: co2Intensity
+    age_max_s: 7500
+    without: The city's forecast gives the intensity. Without that, no CO2 is counted.

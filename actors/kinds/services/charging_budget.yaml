@@ -20,6 +20,16 @@ attributes:
     minimum: 0
     writable: true
     description: Power that the city's chargers may draw together. With 0, only the districts' connections limit them.
+reasons:
+  unlimited:
+    en: The city sets no limit, since it has no budget for charging.
+    da: Byen sætter ingen grænse, da den ikke har et effektbudget til opladning.
+  share:
+    en: Gets {share} of the city's {budget} kW, by what its cars want.
+    da: Får {share} af byens {budget} kW ud fra bilernes behov.
+  reduced:
+    en: Gets only {share} of the city's {budget} kW, since districts that are not steered exceed their shares.
+    da: Får kun {share} af byens {budget} kW, da distrikter uden styring overskrider deres andele.
 safe_state:
   budget: 0
 inputs:

@@ -40,6 +40,37 @@ attributes:
     maximum: 95
     writable: true
     description: Supply temperature while no customer reports. It rises by one degree for each degree of frost.
+reasons:
+  customers:
+    en: Aims at {supply} °C, since the water loses about {loss} K on its way to the coldest customer, who must get {promised} °C.
+    da: Sigter mod {supply} °C, da vandet taber omkring {loss} K på vej til den koldeste kunde, som skal have {promised} °C.
+  pumps:
+    en: Aims at {supply} °C, since colder water would need more than the {flow} m³/h that the pumps are planned with.
+    da: Sigter mod {supply} °C, da koldere vand ville kræve mere end de {flow} m³/h, som pumperne er planlagt til.
+  heat_curve:
+    en: Aims at {supply} °C by a heat curve for {outdoor} °C outdoors, since no customer reports.
+    da: Sigter mod {supply} °C efter en varmekurve for {outdoor} °C udendørs, da ingen kunder melder.
+  lacks_readings:
+    en: The supply only rises, when customers ask, since the plant lacks readings. The coldest customer gets {coldest} °C.
+    da: Fremløbet stiger kun, når kunderne har brug for det, da værket mangler målinger. Den koldeste kunde får {coldest} °C.
+  unknown_setpoint:
+    en: Keeps its own supply temperature, since its set point is unknown.
+    da: Beholder sin egen fremløbstemperatur, da dets setpunkt er ukendt.
+  other_plant:
+    en: Is not steered, since the service steers only {plant:name} in this district.
+    da: Styres ikke, da tjenesten kun styrer {plant:name} i dette distrikt.
+  merit_order:
+    en: May give {power} kW as number {rank} by cost, of a demand of {demand} kW that may rise by half.
+    da: Må levere {power} kW som nummer {rank} efter pris, af et behov på {demand} kW, der kan stige med halvdelen.
+  not_needed:
+    en: Gives nothing, since cheaper sources heat the water as far as it could.
+    da: Leverer intet, da billigere kilder varmer vandet lige så højt op, som den kunne.
+  unlimited:
+    en: May give all that it can, since the plant's readings are missing or not trusted, or its supply has been too cold.
+    da: Må levere alt, hvad den kan, da værkets målinger mangler eller er upålidelige, eller fremløbet har været for koldt.
+  unavailable:
+    en: Gets no set point, since it has no power available.
+    da: Får intet setpunkt, da den ikke har effekt til rådighed.
 safe_state:
   customerTemperature: 60
   fallbackTemperature: 75

@@ -49,6 +49,25 @@ attributes:
     maximum: 100000
     writable: true
     description: Signs lead only to garages that are expected to have this many free places on arrival.
+reasons:
+  nearest:
+    en: Leads to {garage:name}, {distance} m away, the nearest open garage that is expected to have at least {room} free places.
+    da: Henviser til {garage:name}, {distance} m væk, det nærmeste åbne P-hus, som ventes at have mindst {room} ledige pladser.
+  most_room:
+    en: Leads to {garage:name}, which is expected to have the most free places. The distances are unknown.
+    da: Henviser til {garage:name}, som ventes at have flest ledige pladser. Afstandene er ukendte.
+  no_room:
+    en: Shows nothing, since no open garage with a sound count is expected to have {room} free places.
+    da: Viser intet, da intet åbent P-hus med en pålidelig tælling ventes at have {room} ledige pladser.
+  has_room:
+    en: Signs may lead here, since at least {room} places are expected to be free in 15 minutes.
+    da: Skilte må henvise hertil, da mindst {room} pladser ventes at være ledige om 15 minutter.
+  fills_up:
+    en: No sign leads here, since fewer than {room} places are expected to be free in 15 minutes.
+    da: Ingen skilte henviser hertil, da færre end {room} pladser ventes at være ledige om 15 minutter.
+  shut:
+    en: No sign leads here, since its status is closed or full.
+    da: Ingen skilte henviser hertil, da dets status er lukket eller fuldt.
 safe_state:
   roomAtLeast: 5
 inputs:

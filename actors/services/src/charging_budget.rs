@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use kvarter_control::kinds::charging_budget::reason;
 use kvarter_control::kinds::{self, Charging, charging, charging_budget};
 use kvarter_control::{Kind as _, Mode, Reach, Scope, Service, Twin};
 use prost::Message;
@@ -31,6 +32,9 @@ impl Service for ChargingBudget {
         scope.report(charging_budget::POWER, districts.iter().copied().map(power_kw).sum());
         let budget_kw = scope.setting(charging_budget::BUDGET).unwrap_or_default();
         if budget_kw <= 0.0 {
+            for district in districts {
+                scope.explain(district, reason::unlimited());
+            }
             return;
         }
         let all_wanted_kw: f64 = districts.iter().copied().map(wanted_kw).sum();
@@ -49,8 +53,10 @@ impl Service for ChargingBudget {
         }
         for district in districts {
             let cut = if district.mode() == Mode::Automatic { (excess_kw / steered_kw).min(1.0) } else { 0.0 };
-            let share_kw = (1.0 - cut) * fair_kw(district);
-            scope.set(district, charging::BUDGET, (share_kw / STEP_KW).floor() * STEP_KW);
+            let share_kw = ((1.0 - cut) * fair_kw(district) / STEP_KW).floor() * STEP_KW;
+            scope.set(district, charging::BUDGET, share_kw);
+            let reason = if cut > 0.0 { reason::reduced } else { reason::share };
+            scope.explain(district, reason(share_kw, budget_kw));
         }
     }
 }
@@ -94,6 +100,7 @@ mod tests {
         assert_eq!(city.metric(charging_budget::POWER), Some(44.0));
         city.configure(charging_budget::BUDGET, 50.0);
         assert_eq!(shares_kw(&mut city), [Some(45.0), Some(4.0)]);
+        assert_eq!(city.reason(DISTRICTS[0]), "Gets 45 of the city's 50 kW, by what its cars want.");
     }
 
     #[test]
@@ -103,6 +110,7 @@ mod tests {
         city.set_mode(DISTRICTS[1], Mode::Advise);
         city.report(DISTRICTS[1], charging::POWER, 29.5);
         assert_eq!(shares_kw(&mut city)[0], Some(20.0));
+        assert!(city.reason(DISTRICTS[0]).starts_with("Gets only 20 of the city's 50 kW"));
         assert!(city.fallback().starts_with("village/charging is not automatic"), "{}", city.fallback());
     }
 }

@@ -9,6 +9,7 @@ mod supply_sensor;
 
 use std::time::Duration;
 
+use kvarter_control::kinds::district_heating::reason;
 use kvarter_control::kinds::{self, HeatMeter, HeatPlant, Weather, district_heating, heat_meter, heat_plant};
 use kvarter_control::{AttributeKey, Kind as _, Mode, Reading, Scope, Service, Twin, first_of, mean};
 use prost::Message;
@@ -118,6 +119,9 @@ impl Service for DistrictHeating {
                 plants.len()
             ));
         }
+        for other in &plants[1..] {
+            scope.explain(*other, reason::other_plant(plant.name()));
+        }
         if let Some(fault) = self.supply_sensor.get_or_insert_default().check(plant) {
             scope.leave_out(plant, fault);
             sources::lift_all_limits(scope);
@@ -135,6 +139,7 @@ impl Service for DistrictHeating {
 impl DistrictHeating {
     fn set_supply(&mut self, scope: &mut Scope<'_, Self>, plant: Plant<'_>) {
         let Some(current_c) = plant.ordered(heat_plant::SUPPLY_SETPOINT).or(plant.supply_setpoint()) else {
+            scope.explain(plant, reason::unknown_setpoint());
             return scope.fall_back(plant, "keeps its own supply temperature, since its `supplySetpoint` is unknown");
         };
         let wanted_c = self.wanted_supply_c(scope, plant, current_c);
@@ -150,13 +155,14 @@ impl DistrictHeating {
             return lowest_c;
         }
         scope.fall_back(plant, "lacks readings, so its supply only rises when customers ask");
+        scope.explain(plant, reason::lacks_readings(coldest_c));
         current_c + MARGIN.step(0.0, promised_c + 2.0 * RESERVE_K - coldest_c)
     }
 
     /// Learns from the present state, and returns the supply that is enough until its water has arrived.
     fn lowest_supply_c(
         &mut self,
-        scope: &Scope<'_, Self>,
+        scope: &mut Scope<'_, Self>,
         plant: Plant<'_>,
         coldest_c: f64,
         promised_c: f64,
@@ -193,6 +199,11 @@ impl DistrictHeating {
         }
         let for_customers_c = target_c + loss_k + self.margin_k;
         let for_pumps_c = usable_m3_h.map_or(0.0, |usable| return_c + demand_max * power_kw / WATER_KWH / usable);
+        let reason = match usable_m3_h {
+            Some(usable_m3_h) if for_pumps_c > for_customers_c => reason::pumps(for_pumps_c, usable_m3_h),
+            _ => reason::customers(for_customers_c, for_customers_c - target_c, promised_c),
+        };
+        scope.explain(plant, reason);
         Some(for_customers_c.max(for_pumps_c))
     }
 
@@ -246,8 +257,11 @@ fn heat_curve_c(scope: &mut Scope<'_, DistrictHeating>, plant: Plant<'_>) -> f64
     let meters: Vec<&str> = scope.twins::<HeatMeter>().into_iter().map(Twin::name).collect();
     let names = if meters.is_empty() { String::new() } else { format!(" ({})", first_of(&meters, NAMES_MAX)) };
     scope.fall_back(plant, &format!("{how}, since its customers are silent{names}"));
-    let frost_k = -outdoor_c.unwrap_or(DEFAULT_OUTDOOR_C).min(0.0);
-    scope.setting(district_heating::FALLBACK_TEMPERATURE).unwrap_or_default() + frost_k
+    let outdoor_c = outdoor_c.unwrap_or(DEFAULT_OUTDOOR_C);
+    let frost_k = -outdoor_c.min(0.0);
+    let supply_c = scope.setting(district_heating::FALLBACK_TEMPERATURE).unwrap_or_default() + frost_k;
+    scope.explain(plant, reason::heat_curve(supply_c, outdoor_c));
+    supply_c
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use kvarter_control::kinds::garage::{OCCUPIED_SPOT_NUMBER, STATUS, Status};
+use kvarter_control::kinds::parking_guidance::reason;
 use kvarter_control::kinds::{
     self, Garage, ParkingBay, ParkingSign, garage, parking_bay, parking_guidance, parking_sign,
 };
@@ -121,6 +122,7 @@ impl Service for ParkingGuidance {
     }
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
+        let room_min = scope.setting(parking_guidance::ROOM_AT_LEAST).unwrap_or_default();
         let mut free = 0;
         let mut open = Vec::new();
         for garage in scope.twins::<Garage>() {
@@ -135,15 +137,18 @@ impl Service for ParkingGuidance {
             let free_now = free_of(places, counter.cars);
             let free_on_arrival = forecast(scope, garage, counter, places).unwrap_or(free_now);
             free += free_now;
-            if !is_shut {
+            let reason = if is_shut {
+                reason::shut()
+            } else if free_on_arrival < room_min {
+                reason::fills_up(room_min as f64)
+            } else {
                 open.push(Destination { garage, free: free_on_arrival });
-            }
+                reason::has_room(room_min as f64)
+            };
+            scope.explain(garage, reason);
         }
-        let room_min = scope.setting(parking_guidance::ROOM_AT_LEAST).unwrap_or_default();
-        open.retain(|destination| destination.free >= room_min);
         for sign in scope.twins::<ParkingSign>() {
-            let destination = nearest(sign, &open).map_or("", Twin::name);
-            scope.set(sign, parking_sign::DESTINATION, destination);
+            direct(scope, sign, &open, room_min as f64);
         }
 
         let bays = scope.twins::<ParkingBay>();
@@ -239,11 +244,25 @@ fn free_of(places: f64, cars: f64) -> i64 {
     (places - cars).max(0.0).round() as i64
 }
 
-/// The nearest garage with a known location, otherwise the one with the most free places.
-fn nearest<'a>(sign: Twin<'_, ParkingSign>, open: &[Destination<'a>]) -> Option<Twin<'a, Garage>> {
-    let located = open.iter().filter_map(|one| Some((sign.place()?.distance_m(one.garage.place()?), one)));
-    let nearest = located.min_by(|(one, _), (other, _)| one.total_cmp(other)).map(|(_, destination)| destination);
-    Some(nearest.or_else(|| open.iter().max_by_key(|destination| destination.free))?.garage)
+/// Leads to the nearest garage with a known location, otherwise to the one with the most free places.
+fn direct(
+    scope: &mut Scope<'_, ParkingGuidance>,
+    sign: Twin<'_, ParkingSign>,
+    open: &[Destination<'_>],
+    room_min: f64,
+) {
+    let located =
+        open.iter().filter_map(|one| Some((sign.place()?.distance_m(one.garage.place()?), one.garage.name())));
+    let (destination, reason) = if let Some((distance_m, name)) = located.min_by(|one, other| one.0.total_cmp(&other.0))
+    {
+        (name, reason::nearest(name, distance_m, room_min))
+    } else if let Some(emptiest) = open.iter().max_by_key(|destination| destination.free) {
+        (emptiest.garage.name(), reason::most_room(emptiest.garage.name()))
+    } else {
+        ("", reason::no_room(room_min))
+    };
+    scope.set(sign, parking_sign::DESTINATION, destination);
+    scope.explain(sign, reason);
 }
 
 #[cfg(test)]

@@ -12,10 +12,11 @@ mod stretch;
 mod timetable;
 mod tour;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kvarter_control::kinds::bus::{CURRENT_STATUS, CURRENT_STOP_SEQUENCE, CurrentStatus, DEPARTURES, TRIP_ID};
+use kvarter_control::kinds::public_transport::reason;
 use kvarter_control::kinds::{self, BusStop, public_transport};
 use kvarter_control::{AttributeKey, Kind as _, Reach, Reading, Scope, Service, Twin, mean};
 use prost::Message;
@@ -151,12 +152,13 @@ impl Service for PublicTransport {
         let mut tours = self.tours(scope, &timetable, &twins);
         let holds = connections::holds(&tours, self.now_s.into());
         for (index, hold) in &holds {
-            tours[*index].hold = Some(*hold);
+            tours[*index].hold = Some(hold.clone());
             tours[*index].visits = self.forecast(&tours[*index], &timetable);
         }
         for tour in &tours {
             scope.set(tour.bus, DEPARTURES, &tour.departures());
         }
+        explain_buses(scope, &tours, &twins);
         let shown = arrivals::show(scope, &tours, self.now_s.into());
         scope.report_count(public_transport::ARRIVALS, shown);
         scope.report_count(public_transport::BUSES, tours.len());
@@ -198,9 +200,9 @@ impl PublicTransport {
             }
             let journey = match timetable.journey(*twin, bus) {
                 Ok(journey) => journey,
-                Err(reason) => {
+                Err(cause) => {
                     unknown += 1;
-                    ambiguous.extend((reason == NoJourney::Ambiguous).then(|| twin.full_name()));
+                    ambiguous.extend((cause == NoJourney::Ambiguous).then(|| twin.full_name()));
                     continue;
                 }
             };
@@ -243,6 +245,18 @@ impl Bus {
         let planned_s = if place == 0 { 0 } else { journey.departure_s(place) - journey.departure_s(place - 1) };
         let due_s = (i64::from(self.stop_since_s) + planned_s).max(journey.departure_s(place));
         i64::from(self.seen_s) > due_s + STUCK_AFTER_S
+    }
+}
+
+fn explain_buses(scope: &mut Scope<'_, PublicTransport>, tours: &[Tour<'_>], twins: &BusTwins<'_>) {
+    let mut predicted = BTreeSet::new();
+    for tour in tours.iter().filter(|tour| !tour.visits.is_empty()) {
+        let held = tour.hold.as_ref().map(|hold| hold.reason.clone());
+        scope.explain(tour.bus, held.unwrap_or_else(|| reason::timetable(&tour.journey.pattern.line)));
+        predicted.insert(tour.bus.full_name());
+    }
+    for bus in twins.values().filter(|bus| !predicted.contains(bus.full_name())) {
+        scope.explain(*bus, reason::not_predicted());
     }
 }
 

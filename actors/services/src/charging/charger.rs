@@ -55,21 +55,21 @@ pub(super) struct Excess {
 pub(super) fn check(
     scope: &mut Scope<'_, Charging>,
     charger: Twin<'_, EvCharger>,
+    session: &mut Session,
     safe_w: f64,
     left_w: f64,
 ) -> Control {
     let power_w = charger.power_active_import().unwrap_or_default();
     let rating_w = charger.power_rating().unwrap_or(f64::INFINITY);
     let reserve = |limit_w: f64| Control::Unsteered { reserved_w: limit_w.min(rating_w).max(power_w) };
-    let excess = track_excess(scope, charger, safe_w);
+    let excess = track_excess(scope, charger, session, safe_w);
     if let Some(override_w) = charger.overridden(CHARGING_LIMIT) {
         // The others have the rest of the connection, so it must not draw more when the override ends.
         scope.set(charger, CHARGING_LIMIT, 0.0);
         return reserve(override_w);
     }
     // A charger that is out of reach keeps the limit that it has confirmed, or the power that it had.
-    let last_power_w = scope.item(charger).map_or(0.0, |session| session.power_w);
-    let kept_w = charger.charging_limit().unwrap_or(last_power_w);
+    let kept_w = charger.charging_limit().unwrap_or(session.power_w);
     // After its release, a charger that was steered keeps its last limit for a while, and then gets its safe state.
     let in_force_w = charger.charging_state().and(charger.setting(CHARGING_LIMIT)).unwrap_or_default();
     let released_w = kept_w.max(in_force_w).max(safe_w);
@@ -81,11 +81,11 @@ pub(super) fn check(
         match charger.charging_state() {
             // Many chargers send nothing while no car wants power.
             None | Some(ChargingState::Idle | ChargingState::SuspendedEv) => {
-                let ordered_w = probe(scope, charger, if safe_w <= left_w { safe_w } else { 0.0 });
+                let ordered_w = probe(scope, charger, session, if safe_w <= left_w { safe_w } else { 0.0 });
                 scope.set(charger, CHARGING_LIMIT, ordered_w);
                 return reserve(kept_w.max(ordered_w));
             }
-            Some(ChargingState::SuspendedEvse) if !fails_to_resume(scope, charger) => return Control::Steered,
+            Some(ChargingState::SuspendedEvse) if !fails_to_resume(scope, charger, session) => return Control::Steered,
             Some(_) => {}
         }
         scope.leave_out(charger, "has a car, but reports neither `chargingState` nor `powerActiveImport` any more");
@@ -141,18 +141,15 @@ fn last_report(charger: Twin<'_, EvCharger>) -> Option<Time> {
 
 /// The limit of a free charger that is silent. One that confirms a new limit will also report a car, and pauses until
 /// then. One that does not gets its safe state, with which a car can charge unseen.
-fn probe(scope: &mut Scope<'_, Charging>, charger: Twin<'_, EvCharger>, safe_w: f64) -> f64 {
+fn probe(scope: &mut Scope<'_, Charging>, charger: Twin<'_, EvCharger>, session: &mut Session, safe_w: f64) -> f64 {
     let Some(kept_w) = charger.charging_limit() else { return 0.0 };
-    let session = scope.item(charger).cloned().unwrap_or_default();
     let last_probe = session.probed_us.map(Time).filter(|probed| Some(*probed) > last_report(charger));
     let has_answered = last_probe.is_some() && charger.observed(CHARGING_LIMIT) > last_probe;
     if kept_w == 0.0 && (has_answered || safe_w == 0.0) {
         return 0.0;
     }
     let probed = if has_answered { scope.now } else { last_probe.unwrap_or(scope.now) };
-    if Some(probed) != last_probe {
-        scope.store(charger, Session { probed_us: Some(probed.0), ..session });
-    }
+    session.probed_us = Some(probed.0);
     if scope.mode() == Mode::Automatic && scope.now.since(probed) >= RESPONSE_MAX {
         scope.fall_back(charger, "is silent, so it gets its safe state");
         if (kept_w - safe_w).abs() >= RESEND_W {
@@ -166,18 +163,14 @@ fn probe(scope: &mut Scope<'_, Charging>, charger: Twin<'_, EvCharger>, safe_w: 
 }
 
 /// Whether a paused charger stays silent although it was given power. Until then it has nothing to report.
-fn fails_to_resume(scope: &mut Scope<'_, Charging>, charger: Twin<'_, EvCharger>) -> bool {
-    let session = scope.item(charger).cloned().unwrap_or_default();
+fn fails_to_resume(scope: &Scope<'_, Charging>, charger: Twin<'_, EvCharger>, session: &mut Session) -> bool {
     let unanswered = session.resumed_us.map(Time).filter(|resumed| Some(*resumed) > last_report(charger));
     let resumed = match charger.ordered(CHARGING_LIMIT) {
         Some(0.0) => None,
         Some(_) => unanswered.or(Some(scope.now)),
         None => unanswered,
     };
-    let resumed_us = resumed.map(|resumed| resumed.0);
-    if resumed_us != session.resumed_us {
-        scope.store(charger, Session { resumed_us, ..session });
-    }
+    session.resumed_us = resumed.map(|resumed| resumed.0);
     resumed.is_some_and(|resumed| scope.now.since(resumed) >= RESPONSE_MAX)
 }
 
@@ -186,17 +179,18 @@ fn exceeds(power_w: f64, limit_w: f64) -> bool {
 }
 
 /// Updates and returns the charger's stored excess.
-fn track_excess(scope: &mut Scope<'_, Charging>, charger: Twin<'_, EvCharger>, safe_w: f64) -> Option<Excess> {
-    let session = scope.item(charger)?;
+fn track_excess(
+    scope: &Scope<'_, Charging>,
+    charger: Twin<'_, EvCharger>,
+    session: &mut Session,
+    safe_w: f64,
+) -> Option<Excess> {
     let limit_w = charger.overridden(CHARGING_LIMIT).or(charger.ordered(CHARGING_LIMIT));
     let mut excess = session.excess.unwrap_or(Excess { since_us: scope.now.0, allowed_w: limit_w.unwrap_or(safe_w) });
     // A higher safe state does not end an excess: a slow car would stay below it without obeying.
     excess.allowed_w = excess.allowed_w.max(limit_w.unwrap_or_default());
     let power_w = charger.power_active_import().unwrap_or_default();
     let is_excessive = scope.mode() == Mode::Automatic && exceeds(power_w, excess.allowed_w);
-    let excess = is_excessive.then_some(excess);
-    if excess != session.excess {
-        scope.store(charger, Session { excess, ..session.clone() });
-    }
-    excess
+    session.excess = is_excessive.then_some(excess);
+    session.excess
 }

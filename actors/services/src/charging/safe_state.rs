@@ -1,8 +1,8 @@
 //! The limits that chargers have when they are released or the service is gone. Together they fit the connection
 //! without solar power.
 
+use kvarter_control::kinds::EvCharger;
 use kvarter_control::kinds::ev_charger::CHARGING_LIMIT;
-use kvarter_control::kinds::{EvCharger, charging};
 use kvarter_control::{Scope, Twin};
 
 use super::charger::{has_car, is_silent};
@@ -17,25 +17,25 @@ enum Rank {
     NeverReported,
 }
 
-/// Sets the safe state of each charger, and returns all chargers with it, watts. A limit below the lowest charging power
+/// Sets the safe state of each charger, and returns the chargers with it, watts. A limit below the lowest charging power
 /// is of no use, so as many as fit get that power, and the others pause.
-pub(super) fn divide<'a>(scope: &mut Scope<'a, Charging>, connection_w: f64) -> Vec<(Twin<'a, EvCharger>, f64)> {
-    let chargers = scope.all::<EvCharger>();
+pub(super) fn divide<'a>(
+    scope: &mut Scope<'a, Charging>,
+    chargers: &[Twin<'a, EvCharger>],
+    connection_w: f64,
+) -> Vec<(Twin<'a, EvCharger>, f64)> {
     let overridden_w: f64 = chargers.iter().filter_map(|charger| charger.overridden(CHARGING_LIMIT)).sum();
     let mut left_w = connection_w - overridden_w;
-    let mut shares: Vec<_> = chargers.into_iter().map(|charger| (charger, 0.0)).collect();
+    let mut shares: Vec<_> = chargers.iter().map(|charger| (*charger, 0.0)).collect();
     let mut ranked: Vec<_> = shares.iter_mut().collect();
     ranked.retain(|(charger, _)| charger.overridden(CHARGING_LIMIT).is_none());
     ranked.sort_by_key(|(charger, _)| rank(scope, *charger));
     let mut supplied = Vec::new();
-    let mut paused = 0;
     for (charger, share_w) in ranked {
         if power_min_w(*charger) <= left_w {
             *share_w = power_min_w(*charger);
             left_w -= *share_w;
             supplied.push((*charger, share_w));
-        } else {
-            paused += 1;
         }
     }
     let extra_w = (left_w / supplied.len().max(1) as f64).floor();
@@ -46,7 +46,6 @@ pub(super) fn divide<'a>(scope: &mut Scope<'a, Charging>, connection_w: f64) -> 
     for (charger, share_w) in shares.iter().copied() {
         scope.set_safe_state(charger, CHARGING_LIMIT, share_w);
     }
-    scope.report_count(charging::PAUSED_WHEN_RELEASED, paused);
     shares
 }
 

@@ -30,15 +30,19 @@ pub(super) struct Output {
     since_us: i64,
 }
 
-/// What all plants give: nothing at night or when frozen, and at most their peak power. Updates `outputs`.
-pub(super) fn total_kw(scope: &mut Scope<'_, Charging>, outputs: &mut BTreeMap<String, Output>) -> f64 {
+/// The plants that can be relied on, and what each gives: nothing at night, and at most its peak power. Updates `outputs`.
+pub(super) fn powers_kw<'a>(
+    scope: &mut Scope<'a, Charging>,
+    outputs: &mut BTreeMap<String, Output>,
+) -> Vec<(Twin<'a, Solar>, f64)> {
     let sun = Sun::at(scope.now.0);
     let previous = std::mem::take(outputs);
-    let mut total_kw = 0.0;
+    let mut powers_kw = Vec::new();
     for plant in scope.twins::<Solar>() {
         let is_night = plant.place().is_some_and(|place| sun.elevation_deg(place) < 0.0);
         let power_kw = plant.active_power().unwrap_or_default();
         if is_night || power_kw == 0.0 {
+            powers_kw.push((plant, 0.0));
             continue;
         }
         let measured = plant.observed(ACTIVE_POWER).unwrap_or_default();
@@ -49,9 +53,9 @@ pub(super) fn total_kw(scope: &mut Scope<'_, Charging>, outputs: &mut BTreeMap<S
             scope.fall_back(plant, "has reported the same `activePower` for 15 min, so chargers do not get it");
             continue;
         }
-        total_kw += power_kw.min(plant.nominal_peak_power_generation().unwrap_or(f64::INFINITY));
+        powers_kw.push((plant, power_kw.min(plant.nominal_peak_power_generation().unwrap_or(f64::INFINITY))));
     }
-    total_kw
+    powers_kw
 }
 
 /// The power of such a plant is constant, and there is too much of it.

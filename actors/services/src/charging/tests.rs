@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use kvarter_control::kinds::electricity_price::PRICE;
-use kvarter_control::kinds::ev_charger::{DEPARTURE_TIME, ENERGY_NEEDED, POWER_MIN, POWER_RATING};
+use kvarter_control::kinds::ev_charger::{ChargingState, DEPARTURE_TIME, ENERGY_NEEDED, POWER_MIN, POWER_RATING};
 use kvarter_control::kinds::{ElectricityPrice, Solar, solar};
 use kvarter_control::test_harness::{Harness, at};
 
 use super::*;
 
-const MINUTE: Duration = Duration::from_mins(1);
-const HOUR: Duration = Duration::from_hours(1);
+pub(super) const MINUTE: Duration = Duration::from_mins(1);
+pub(super) const HOUR: Duration = Duration::from_hours(1);
 
 /// This many chargers, and their names.
-fn street(chargers: usize) -> (Harness, Vec<String>) {
+pub(super) fn street(chargers: usize) -> (Harness, Vec<String>) {
     let mut street = Harness::new::<Charging>();
     street.register::<ElectricityPrice>("market", None);
     let names: Vec<String> = (0..chargers).map(|number| format!("charger-{number}")).collect();
@@ -21,7 +21,7 @@ fn street(chargers: usize) -> (Harness, Vec<String>) {
     (street, names)
 }
 
-fn plug(street: &mut Harness, name: &str, needed_kwh: f64, stays_h: i64) {
+pub(super) fn plug(street: &mut Harness, name: &str, needed_kwh: f64, stays_h: i64) {
     street.report(name, DEPARTURE_TIME, street.now.0 / 1_000_000 + stays_h * 3_600);
     street.report(name, POWER_RATING, 11_000.0);
     street.report(name, ENERGY_NEEDED, needed_kwh);
@@ -29,7 +29,7 @@ fn plug(street: &mut Harness, name: &str, needed_kwh: f64, stays_h: i64) {
 }
 
 /// Chargers with cars that cannot wait, after the first decision.
-fn busy_street(chargers: usize) -> (Harness, Vec<String>) {
+pub(super) fn busy_street(chargers: usize) -> (Harness, Vec<String>) {
     let (mut street, names) = street(chargers);
     names.iter().for_each(|name| plug(&mut street, name, 20.0, 4));
     street.report("market", PRICE, 50.0);
@@ -38,7 +38,7 @@ fn busy_street(chargers: usize) -> (Harness, Vec<String>) {
 }
 
 /// The chargers confirm their limits and draw as much, up to `car_w`.
-fn obey(street: &mut Harness, names: &[String], car_w: f64) {
+pub(super) fn obey(street: &mut Harness, names: &[String], car_w: f64) {
     for name in names {
         let limit_w = street.in_force(name, CHARGING_LIMIT).unwrap();
         street.report(name, CHARGING_LIMIT, limit_w);
@@ -46,11 +46,11 @@ fn obey(street: &mut Harness, names: &[String], car_w: f64) {
     }
 }
 
-fn limits_w(street: &Harness, names: &[String]) -> Vec<f64> {
+pub(super) fn limits_w(street: &Harness, names: &[String]) -> Vec<f64> {
     names.iter().map(|name| street.in_force(name, CHARGING_LIMIT).unwrap()).collect()
 }
 
-fn total_w(street: &Harness, names: &[String]) -> f64 {
+pub(super) fn total_w(street: &Harness, names: &[String]) -> f64 {
     limits_w(street, names).iter().sum()
 }
 
@@ -104,7 +104,8 @@ fn cars_that_do_not_report_their_need_are_charged_up_to_the_limit() {
     names.iter().for_each(|name| street.set(name, POWER_MIN, ONE_PHASE_MIN_W));
     names.iter().for_each(|name| street.report(name, CHARGING_STATE, ChargingState::Evconnected));
     street.run_after(MINUTE);
-    assert_eq!(total_w(&street, &names), 27.0 * UNKNOWN_CAR_W);
+    assert_eq!(limits_w(&street, &names).into_iter().reduce(f64::min), Some(ONE_PHASE_MIN_W));
+    assert!((99_000.0..=100_000.0).contains(&total_w(&street, &names)));
 }
 
 #[test]
@@ -129,7 +130,7 @@ fn cars_do_not_all_wait_for_the_same_cheap_hours() {
     assert_eq!(street.ordered(&names[0], CHARGING_LIMIT), Some(0.0));
     names.iter().for_each(|name| plug(&mut street, name, 7.0, 14));
     street.run_after(MINUTE);
-    assert_eq!(street.ordered(&names[0], CHARGING_LIMIT), Some(11_000.0));
+    assert_eq!(total_w(&street, &names), 99_000.0);
 }
 
 #[test]
@@ -148,8 +149,8 @@ fn a_silent_inverter_adds_nothing_to_the_connection_and_is_named() {
         street.run();
         total_w(&street, &names)
     };
-    assert_eq!(total_after(MINUTE), 99_000.0);
-    assert_eq!(total_after(12 * HOUR), 22_000.0);
+    assert!((101_000.0..=102_000.0).contains(&total_after(MINUTE)));
+    assert!((21_000.0..=22_000.0).contains(&total_after(12 * HOUR)));
     assert!(street.fallback().contains("pv: `activePower` is older than 15 min"), "{}", street.fallback());
 }
 

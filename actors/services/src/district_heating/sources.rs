@@ -1,6 +1,7 @@
 //! Shares the plant's demand among its sources, the cheapest first. A source's set point is the most that it may give.
 
 use kvarter_control::kinds::HeatSource;
+use kvarter_control::kinds::district_heating::reason;
 use kvarter_control::kinds::heat_source::POWER_SETPOINT;
 use kvarter_control::{Mode, Scope, Time, Twin};
 
@@ -47,6 +48,7 @@ impl DistrictHeating {
             // A source that is out of service needs no limit, and one whose sensor has failed must not get one.
             let Some(available_kw) = source.available_power().filter(|power| *power > 0.0) else {
                 scope.unset(source, POWER_SETPOINT);
+                scope.explain(source, reason::unavailable());
                 continue;
             };
             let share = source.temperature_max().map_or(1.0, |maximum_c| demand.share_up_to(maximum_c));
@@ -57,6 +59,13 @@ impl DistrictHeating {
                 loaded_kw += source.overridden(POWER_SETPOINT).unwrap_or(own_kw).min(available_kw);
             }
             scope.set_for(source, POWER_SETPOINT, own_kw.round(), HOLD);
+            let rank = (index + 1) as f64;
+            let reason = if own_kw.round() > 0.0 {
+                reason::merit_order(own_kw, rank, demand.power_kw)
+            } else {
+                reason::not_needed()
+            };
+            scope.explain(source, reason);
         }
     }
 }
@@ -80,8 +89,12 @@ fn lift_limits(scope: &mut Scope<'_, DistrictHeating>, sources: &[Twin<'_, HeatS
             Some(available_kw) => {
                 let limit_kw = available_kw.max(least_kw).min(SETPOINT_MAX_KW);
                 scope.set_for(source, POWER_SETPOINT, limit_kw.round(), HOLD);
+                scope.explain(source, reason::unlimited());
             }
-            None => scope.unset(source, POWER_SETPOINT),
+            None => {
+                scope.unset(source, POWER_SETPOINT);
+                scope.explain(source, reason::unavailable());
+            }
         }
     }
     if !sources.is_empty() {

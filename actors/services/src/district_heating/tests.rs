@@ -63,12 +63,15 @@ fn the_supply_falls_to_what_the_coldest_customer_needs_and_rises_when_customers_
         supply_c = next_c;
     }
     assert!((67.0..69.0).contains(&supply_c), "{supply_c}");
+    let reason = town.reason("plant");
+    assert!(reason.starts_with("Aims at 6") && reason.ends_with("coldest customer, who must get 60 °C."), "{reason}");
     assert_eq!(town.names::<WorkOrder>(), ["a/cooling-bad"]);
     town.advance(Duration::from_hours(2));
     report_plant(&mut town, supply_c);
     town.run();
     assert_eq!(town.ordered("plant", SUPPLY_SETPOINT), Some(supply_c + 1.0));
     assert!(town.fallback().starts_with("plant runs as in frost"));
+    assert!(town.reason("plant").starts_with("Aims at 85 °C by a heat curve for -10 °C"));
 }
 
 #[test]
@@ -76,6 +79,7 @@ fn surplus_heat_comes_first_as_far_as_it_is_warm_enough_and_the_demand_may_rise_
     let mut town = town_with_sources();
     town.report("boiler", AVAILABLE_POWER, 900.0);
     assert_eq!(setpoints(&mut town), [Some(450.0), Some(150.0)]);
+    assert!(town.reason("boiler").starts_with("May give 150 kW as number 2 by cost, of a demand of 400 kW"));
 }
 
 #[test]

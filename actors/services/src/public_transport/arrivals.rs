@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_control::Scope;
+use kvarter_control::kinds::public_transport::reason;
 use kvarter_control::kinds::{BusStop, bus_stop};
 use serde_json::{Value as Json, json};
 
@@ -46,6 +47,7 @@ pub(super) fn show(scope: &mut Scope<'_, PublicTransport>, tours: &[Tour<'_>], n
         }
         shown += rows.len();
         scope.set(stop, bus_stop::ARRIVALS, &text);
+        scope.explain(stop, if rows.is_empty() { reason::no_arrivals() } else { reason::arrivals() });
     }
     shown
 }

@@ -2,6 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_control::kinds::PublicTransport;
+use kvarter_control::kinds::public_transport::reason;
+use kvarter_control::{Reason, Time};
+use kvarter_conventions::last_part;
+
 use super::tour::{Tour, Visit};
 
 /// Passengers need this time from one bus to the other.
@@ -15,11 +20,12 @@ const NO_NEXT_S: i64 = 3_600;
 const CHANGING: f64 = 0.02;
 
 /// A bus waits for others.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(super) struct Hold {
     /// The stop's index in its trip.
     pub(super) place: usize,
     pub(super) until_s: i64,
+    pub(super) reason: Reason<PublicTransport>,
 }
 
 /// A visit at a stop, with its bus.
@@ -43,14 +49,20 @@ fn first_hold(tour: &Tour<'_>, calls: &BTreeMap<&str, Vec<Call<'_>>>, now_s: i64
     let last = tour.journey.pattern.stops.len() - 1;
     let of_trip = tour.visits.iter().take_while(|visit| visit.journey.trip == tour.journey.trip);
     of_trip.filter(|visit| visit.place < last && visit.has_pickup()).find_map(|visit| {
-        let wanted_s = wait_s(tour, visit, &calls[visit.stop()]).map(|wait_s| visit.ready_s + wait_s);
-        let until_s = wanted_s.max(promised_s(tour, visit.place, now_s))?;
-        Some(Hold { place: visit.place, until_s })
+        let wanted = longest_wait(tour, visit, &calls[visit.stop()]);
+        let until_s = wanted.map(|(wait_s, _)| visit.ready_s + wait_s).max(promised_s(tour, visit.place, now_s))?;
+        let stop = last_part(visit.stop());
+        let until = Time(0).plus_seconds(until_s as f64);
+        let reason = match wanted {
+            Some((_, line)) => reason::connection(stop, until, line),
+            None => reason::changing(stop, until),
+        };
+        Some(Hold { place: visit.place, until_s, reason })
     })
 }
 
-/// The longest wait at a stop that is worth it. `calls` are all visits of that stop.
-fn wait_s(tour: &Tour<'_>, visit: &Visit<'_>, calls: &[Call<'_>]) -> Option<i64> {
+/// The longest wait at a stop that is worth it, seconds, and the line that it is for. `calls` are all visits of that stop.
+fn longest_wait<'a>(tour: &Tour<'_>, visit: &Visit<'_>, calls: &[Call<'a>]) -> Option<(i64, &'a str)> {
     let is_follower = |other: &&Visit<'_>| {
         let is_same_way = other.line() == visit.line() && other.head_sign() == visit.head_sign();
         is_same_way && other.has_pickup() && other.leaves_s > visit.leaves_s
@@ -59,7 +71,7 @@ fn wait_s(tour: &Tour<'_>, visit: &Visit<'_>, calls: &[Call<'_>]) -> Option<i64>
     let next_s = followers.map(|follower| follower.leaves_s - visit.leaves_s).min();
     let wait_max_s = if next_s.is_some() { HOLD_MAX_S } else { HOLD_LAST_MAX_S };
     let feeders = calls.iter().filter(|call| call.visit.line() != visit.line() && call.visit.has_drop_off());
-    let waits_s = feeders.filter_map(|feeder| {
+    let waits = feeders.filter_map(|feeder| {
         let wait_s = feeder.visit.arrives_s + CHANGE_BUS_S - visit.ready_s;
         if !(1..=wait_max_s).contains(&wait_s) {
             return None;
@@ -68,9 +80,9 @@ fn wait_s(tour: &Tour<'_>, visit: &Visit<'_>, calls: &[Call<'_>]) -> Option<i64>
         let gained = CHANGING * feeder_occupancy * (next_s.unwrap_or(NO_NEXT_S) - wait_s) as f64;
         // A bus that does not count its passengers is not empty.
         let lost = tour.bus.occupancy().unwrap_or(feeder_occupancy) * wait_s as f64;
-        (gained > lost).then_some(wait_s)
+        (gained > lost).then_some((wait_s, feeder.visit.line()))
     });
-    waits_s.max()
+    waits.max()
 }
 
 /// The end of a wait that is nearly over. It stands, since passengers are on their way from the other bus.

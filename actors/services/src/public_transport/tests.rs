@@ -156,6 +156,9 @@ fn a_bus_waits_for_another_one_if_those_who_change_gain_more() {
     let waits_s = town.departures_s("a/bus-1")[2] - 240;
     assert!((60..=180).contains(&waits_s), "{waits_s}");
     assert_eq!(town.city.metric(public_transport::HELD_BUSES), Some(1));
+    let reason = town.city.reason("a/bus-1");
+    assert!(reason.starts_with("Waits at 3 until 12:0") && reason.contains("from line 2"), "{reason}");
+    assert!(town.city.reason("a/bus-2").starts_with("Leaves each stop of line 2"));
     // Nobody waits for seven minutes.
     let mut town = Town::new();
     town.report("1", "ten", 3, StoppedAt, 230);

@@ -59,7 +59,7 @@ impl<'a> Tour<'a> {
 
     /// Zero if it waits for nobody at this stop of its trip.
     fn held_until_s(&self, place: usize) -> i64 {
-        self.hold.filter(|hold| hold.place == place).map_or(0, |hold| hold.until_s)
+        self.hold.as_ref().filter(|hold| hold.place == place).map_or(0, |hold| hold.until_s)
     }
 
     /// Behind the timetable at its next stop; `None` before the trip begins.

@@ -1,0 +1,118 @@
+//! A car that needs energy: how much, how fast it can take it, and until when.
+
+use kvarter_control::kinds::ev_charger::{CHARGING_LIMIT, ChargingState, DEPARTURE_TIME};
+use kvarter_control::kinds::{EvCharger, charging};
+use kvarter_control::{HOUR_S, Mode, Scope, Time, Twin};
+
+use super::session::{Session, Visit};
+use super::{Charging, HEADROOM, UNKNOWN_CAR_W, power_min_w, rating_w, stays};
+
+/// Assumed need of a car that does not report it, until it has enough, kWh.
+const UNKNOWN_CAR_KWH: f64 = 10.0;
+
+/// Cars should be ready this long before they leave, hours: later ones may leave earlier. Assumed.
+pub(super) const RESERVE_H: f64 = 2.0;
+
+pub(super) struct Car<'a> {
+    pub(super) charger: Twin<'a, EvCharger>,
+    pub(super) visit: Visit,
+    /// The lowest and the highest limit that it may get.
+    pub(super) power_min_w: f64,
+    pub(super) power_max_w: f64,
+    /// The fraction of a limit that it can take.
+    usable: f64,
+    /// What it draws with the highest limit.
+    expected_w: f64,
+    pub(super) needed_kwh: f64,
+    /// As named or learnt. Without one, it may leave at any time.
+    pub(super) departure: Option<Time>,
+    /// Hours that it can wait and still get what it needs.
+    pub(super) slack_h: f64,
+    /// The decision.
+    pub(super) limit_w: f64,
+    /// For a car that waits for a lower price.
+    pub(super) postponed: Option<Postponed>,
+}
+
+/// The dearest part of a car's plan, which energy that is charged now would replace.
+#[derive(Clone, Copy)]
+pub(super) struct Postponed {
+    pub(super) until: Time,
+    /// By how much it is cheaper than now, EUR/MWh.
+    pub(super) saving: f64,
+}
+
+impl<'a> Car<'a> {
+    /// `None`: the charger has no car that needs energy.
+    pub(super) fn at(scope: &Scope<'_, Charging>, charger: Twin<'a, EvCharger>, session: &Session) -> Option<Self> {
+        let needed_kwh = match charger.charging_state()? {
+            ChargingState::Idle => return None,
+            ChargingState::SuspendedEv => charger.energy_needed()?,
+            _ => charger.energy_needed().unwrap_or(UNKNOWN_CAR_KWH),
+        };
+        if needed_kwh == 0.0 {
+            return None;
+        }
+        let mut car = Self {
+            charger,
+            visit: session.visit.unwrap_or_else(|| Visit::new(scope.now)),
+            power_min_w: power_min_w(charger),
+            power_max_w: rating_w(charger),
+            usable: session.usable(),
+            expected_w: session.power_w.max(UNKNOWN_CAR_W),
+            needed_kwh,
+            departure: None,
+            slack_h: 0.0,
+            limit_w: 0.0,
+            postponed: None,
+        };
+        if session.is_unrestricted {
+            car.power_max_w = car.power_max_w.min(car.power_min_w.max(HEADROOM * session.power_w / car.usable));
+            car.expected_w = session.power_w;
+        }
+        car.find_departure(scope, session);
+        car.add_delay(scope);
+        Some(car)
+    }
+
+    pub(super) fn is_urgent(&self) -> bool {
+        self.slack_h < RESERVE_H
+    }
+
+    /// What it is expected to draw with a limit, watts.
+    pub(super) fn drawn_w(&self, limit_w: f64) -> f64 {
+        (self.usable * limit_w).min(self.expected_w)
+    }
+
+    fn find_departure(&mut self, scope: &Scope<'_, Charging>, session: &Session) {
+        let expected_kw = self.expected_w / 1_000.0;
+        let slack_h = |departure: Time, kwh: f64| departure.since(scope.now).as_secs_f64() / HOUR_S - kwh / expected_kw;
+        let named = self.charger.number(DEPARTURE_TIME).map(|seconds| Time(0).plus_seconds(seconds));
+        if let Some(departure) = named.filter(|departure| *departure > scope.now) {
+            self.visit.has_named_departure = true;
+            self.departure = Some(departure);
+            self.slack_h = slack_h(departure, self.needed_kwh);
+            return;
+        }
+        if self.visit.has_named_departure {
+            return;
+        }
+        let risk = scope.setting(charging::EARLY_DEPARTURE_RISK).unwrap_or_default() / 100.0;
+        let Some(expected) = stays::expect(&session.stays, self.visit, scope.now, risk) else { return };
+        let needed_kwh = self.charger.energy_needed().unwrap_or(expected.needed_kwh);
+        if needed_kwh > 0.0 && slack_h(expected.departure, needed_kwh) >= RESERVE_H {
+            self.needed_kwh = needed_kwh;
+            self.departure = Some(expected.departure);
+            self.slack_h = slack_h(expected.departure, needed_kwh);
+        }
+    }
+
+    /// Adds the time that its limit has cost it since the last decision.
+    fn add_delay(&mut self, scope: &Scope<'_, Charging>) {
+        let Some(limit_w) = self.charger.ordered(CHARGING_LIMIT) else { return };
+        if scope.mode() == Mode::Automatic && limit_w < self.power_max_w.floor() {
+            let present = scope.elapsed.min(scope.now.since(Time(self.visit.arrived_us)));
+            self.visit.delay_h += (1.0 - limit_w / self.power_max_w) * present.as_secs_f64() / HOUR_S;
+        }
+    }
+}
