@@ -1,7 +1,7 @@
 //! Units of measurement: UN/CEFACT common codes (Recommendation 20), which are stored, and the symbols that users see.
 
 /// Codes with their symbols. If a code has several, the first one is shown.
-const UNITS: [(&str, &str); 53] = [
+const UNITS: [(&str, &str); 55] = [
     ("2N", "dB"),
     ("59", "ppm"),
     ("61", "ppb"),
@@ -14,6 +14,9 @@ const UNITS: [(&str, &str); 53] = [
     ("DAY", "d"),
     ("DD", "°"),
     ("E32", "l/h"),
+    // From ISO 4217, since Recommendation 20 has no currencies.
+    ("EUR", "EUR"),
+    ("EUR", "€"),
     ("FAH", "°F"),
     ("FOT", "ft"),
     ("G51", "l/s"),

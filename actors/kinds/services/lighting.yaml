@@ -41,7 +41,6 @@ attributes:
     title: {en: Electricity saved, da: Sparet el}
     type: number
     unit: KWH
-    summary: counter
     description: From the lamps' levels and rated powers.
 reasons:
   daylight:

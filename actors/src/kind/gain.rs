@@ -10,13 +10,17 @@ use crate::kind::{Attribute, Class, Kind, Summary, ValueType};
 /// The number of the first counter that a kind gets, far from those that people choose.
 const FIRST_NUMBER: u16 = 4001;
 
-impl Kind {
-    fn gain(&self) -> Option<&Attribute> {
-        self.attributes.iter().find(|attribute| attribute.name == GAIN_METRICS[0] && attribute.is_numeric())
-    }
+fn is_gain(attribute: &Attribute) -> bool {
+    attribute.name == GAIN_METRICS[0] && attribute.is_numeric()
+}
 
+impl Kind {
     pub(super) fn complete_gains(&mut self) {
-        let Some(gain) = self.gain().filter(|_| !self.baseline.is_empty()) else { return };
+        if self.baseline.is_empty() {
+            return;
+        }
+        let Some(gain) = self.attributes.iter_mut().find(|attribute| is_gain(attribute)) else { return };
+        Summary::Balance.name().clone_into(&mut gain.summary);
         let own_unit = gain.unit.clone();
         let [_, money, co2] = GAIN_METRICS;
         let [possible, possible_money, possible_co2] = POSSIBLE_GAIN_METRICS;
@@ -41,7 +45,7 @@ impl Kind {
             let counter = Attribute {
                 title,
                 unit: unit.to_owned(),
-                summary: Summary::Counter.name().to_owned(),
+                summary: Summary::Balance.name().to_owned(),
                 description: description.to_owned(),
                 ..Attribute::new(AttributeNumber(number), name, ValueType::Number)
             };
@@ -52,7 +56,7 @@ impl Kind {
     }
 
     pub(super) fn baseline_fault(&self) -> Option<(String, String)> {
-        let has_gain = self.class == Class::Service && self.gain().is_some();
+        let has_gain = self.class == Class::Service && self.attributes.iter().any(is_gain);
         let reason = if !is_title(&self.baseline) {
             TITLE_FAULT
         } else if !self.baseline.is_empty() && !has_gain {
@@ -82,6 +86,8 @@ mod tests {
         let unit = |name| kind.attribute_named(name).unwrap().unit.as_str();
         assert_eq!(GAIN_METRICS.map(unit), ["KMT", "EUR", "KGM"]);
         assert_eq!(POSSIBLE_GAIN_METRICS.map(unit), ["KMT", "EUR", "KGM"]);
+        let summary = |name| kind.attribute_named(name).unwrap().summary();
+        assert_eq!([GAIN_METRICS.map(summary), POSSIBLE_GAIN_METRICS.map(summary)], [[Summary::Balance; 3]; 2]);
     }
 
     #[test]

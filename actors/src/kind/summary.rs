@@ -16,6 +16,8 @@ pub enum Summary {
     Mean,
     /// A total, such as a meter's: its increase.
     Counter,
+    /// A total that may fall, such as a gain: its change.
+    Balance,
     /// Degrees on a circle.
     Direction,
     /// A sound level: the mean of its energy.
@@ -25,13 +27,14 @@ pub enum Summary {
 }
 
 impl Summary {
-    const ALL: [Self; 5] = [Self::Mean, Self::Counter, Self::Direction, Self::Decibel, Self::State];
+    const ALL: [Self; 6] = [Self::Mean, Self::Counter, Self::Balance, Self::Direction, Self::Decibel, Self::State];
 
     /// As in kinds.
     pub fn name(self) -> &'static str {
         match self {
             Self::Mean => "mean",
             Self::Counter => "counter",
+            Self::Balance => "balance",
             Self::Direction => "direction",
             Self::Decibel => "decibel",
             Self::State => "state",
@@ -66,7 +69,7 @@ impl Attribute {
 
     pub(super) fn summary_fault(&self) -> Option<&'static str> {
         if !self.summary.is_empty() && Summary::named(&self.summary).is_none() {
-            Some("summary must be mean, counter, direction, decibel or state")
+            Some("summary must be mean, counter, balance, direction, decibel or state")
         } else if !self.is_numeric() && self.summary() != Summary::State {
             Some("only numbers and integers can have a summary other than state")
         } else {
@@ -117,7 +120,7 @@ mod tests {
                 if attribute.time {
                     assert_eq!(attribute.summary(), Summary::State, "{place}");
                 } else if description.contains("since the service began") || description.contains("was fitted") {
-                    assert_eq!(attribute.summary(), Summary::Counter, "{place}");
+                    assert!(matches!(attribute.summary(), Summary::Counter | Summary::Balance), "{place}");
                 }
             }
         }

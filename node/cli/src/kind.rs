@@ -66,8 +66,9 @@ A property is a fact that people and imports set. Kinds, attributes and commands
 
 Units are symbols such as °C, %, kWh and m³/h, or UN/CEFACT common codes.
 
-`summary` says how history summarises an attribute: mean (over time), counter, direction, decibel or state. Without it, \
-type and unit decide: kWh is a counter, ° a direction, dB decibel, another number a mean, and all else a state.
+`summary` says how history summarises an attribute: mean (over time), counter, balance (a total that may fall), direction, \
+decibel or state. Without it, type and unit decide: kWh is a counter, ° a direction, dB decibel, \
+another number a mean, and all else a state.
 
 Once a kind has had a device, you can extend it but not change it, so that reported values stay readable. Built-in \
 kinds can only be extended; use them as examples: `kvarter kind get luminaire --yaml`.")]

@@ -61,14 +61,14 @@ impl<'a> Search<'a> {
 
     /// Each reading, or summaries of equal parts of the span.
     pub fn summarize(&self, query: Query) -> Result<Found, SearchError> {
-        let mut summarizer = Summarizer::new(query, self.reading_before(query)?);
+        let mut summarizer = Summarizer::new(query, self.row_before(query)?);
         self.scan(query.from_us..query.until_us, |row| summarizer.push(row))?;
         summarizer.finish(self.reading_after(query)?)
     }
 
     /// Summaries of the periods between `borders_us`, which must rise from the begin of the span to its end.
     pub fn summarize_periods(&self, query: Query, borders_us: &[i64]) -> Result<Found, SearchError> {
-        let mut periods = Periods::new(query, borders_us, self.reading_before(query)?);
+        let mut periods = Periods::new(query, borders_us, self.row_before(query)?);
         self.scan(query.from_us..query.until_us, |row| {
             periods.push(row);
             Ok(())
@@ -118,9 +118,11 @@ impl<'a> Search<'a> {
         Ok(batch)
     }
 
-    /// The last reading before the span, unless the device was retired in between.
-    fn reading_before(&self, query: Query) -> Result<Option<Row>, SearchError> {
-        let mut span = query.from_us.saturating_sub(NEIGHBOUR_DISTANCE_MAX_US)..query.from_us;
+    /// The last reading or retirement before the span.
+    fn row_before(&self, query: Query) -> Result<Option<Row>, SearchError> {
+        // A service's gain may rest for a whole season.
+        let distance_us = if query.aggregation == Aggregation::Balance { i64::MAX } else { NEIGHBOUR_DISTANCE_MAX_US };
+        let mut span = query.from_us.saturating_sub(distance_us)..query.from_us;
         let mut latest: Option<Row> = None;
         for source in self.sources().rev() {
             self.read(source, &span, |row| {
@@ -130,7 +132,7 @@ impl<'a> Search<'a> {
             })?;
             span.start = latest.as_ref().map_or(span.start, |latest| latest.time_us + 1);
         }
-        Ok(latest.filter(|row| row.event == Event::Reported))
+        Ok(latest)
     }
 
     /// For a counter, the first reading after the span, unless the device was retired in between.

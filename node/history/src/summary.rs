@@ -8,7 +8,7 @@ mod periods;
 
 use std::collections::VecDeque;
 
-use part::Part;
+use part::{Balance, Part};
 pub(crate) use periods::Periods;
 
 use crate::row::{Event, Row, Value};
@@ -32,6 +32,8 @@ pub enum Aggregation {
     Direction { minimum: f64 },
     /// Also [`Point::increase`].
     Counter,
+    /// Also [`Point::increase`], for a total that may fall. It changes at its readings, and is never reset.
+    Balance,
     /// Also [`Point::states`].
     State,
 }
@@ -77,7 +79,7 @@ pub struct Point {
     /// The time that the point summarises. For a counter, the time of its increase.
     pub from_us: i64,
     pub until_us: i64,
-    /// `None`: it is no counter, or there is no other reading to compare with.
+    /// `None`: it is neither a counter nor a balance, or there is no other reading to compare with.
     pub increase: Option<f64>,
     /// In the order of their first appearance; empty for a single reading.
     pub states: Vec<State>,
@@ -132,12 +134,15 @@ pub(crate) struct Summarizer {
     closed_us: i64,
     /// The reading whose value holds.
     held: Option<Row>,
+    balance: Balance,
     events_bytes: usize,
 }
 
 impl Summarizer {
-    /// `initial` is the last reading before the span.
-    pub(crate) fn new(query: Query, initial: Option<Row>) -> Self {
+    /// `before` is the last reading or retirement before the span.
+    pub(crate) fn new(query: Query, before: Option<Row>) -> Self {
+        let balance = Balance::new(query.aggregation, before.as_ref());
+        let initial = before.filter(|row| row.event == Event::Reported);
         Self {
             query,
             found: Found { initial: initial.as_ref().map(Point::of), ..Found::default() },
@@ -147,6 +152,7 @@ impl Summarizer {
             open: None,
             closed_us: query.from_us,
             held: initial,
+            balance,
             events_bytes: 0,
         }
     }
@@ -155,7 +161,10 @@ impl Summarizer {
     pub(crate) fn push(&mut self, row: Row) -> Result<(), SearchError> {
         match row.event {
             Event::Reported => return self.push_reading(row),
-            Event::Retired => self.end_held(row.time_us),
+            Event::Retired => {
+                self.end_held(row.time_us);
+                self.balance.set(&row);
+            }
             Event::Desired | Event::Released | Event::Command => {}
         }
         self.push_event(row);
@@ -195,7 +204,8 @@ impl Summarizer {
             // Parts without readings have no point, so this one gets their share of the increase.
             open.count_up(held, &reading, held.time_us.max(self.closed_us)..reading.time_us);
         }
-        open.add(&reading);
+        open.add(&reading, self.balance.change_to(&reading));
+        self.balance.set(&reading);
         self.held = Some(reading);
         Ok(())
     }
@@ -204,12 +214,14 @@ impl Summarizer {
         self.singles.take_if(|singles| singles.points.len() == self.query.points_max);
         let Some(singles) = &mut self.singles else { return Ok(()) };
         let mut point = Point::of(reading);
-        if let Some(held) = &self.held
-            && self.query.aggregation == Aggregation::Counter
-            && self.query.trusts(reading)
-        {
-            point.from_us = held.time_us.max(self.query.from_us);
-            point.increase = part::increase(held, reading, &(point.from_us..reading.time_us));
+        let from_us = self.held.as_ref().map_or(reading.time_us, |held| held.time_us.max(self.query.from_us));
+        point.increase = match (self.query.aggregation, &self.held) {
+            _ if !self.query.trusts(reading) => None,
+            (Aggregation::Counter, Some(held)) => part::increase(held, reading, &(from_us..reading.time_us)),
+            _ => self.balance.change_to(reading),
+        };
+        if point.increase.is_some() {
+            point.from_us = from_us;
         }
         singles.push(point)
     }

@@ -106,7 +106,7 @@ function stateName(value, attribute) {
 }
 
 /** @type {Record<string, typeof means | undefined>} */
-const DRAWINGS = { direction: directions, counter: rates, state: states };
+const DRAWINGS = { direction: directions, counter: rates, balance: rates, state: states };
 
 /** The width of an axis that has room for its longest label. @param {unknown} _ @param {(string | null)[] | null} labels */
 function axisWidth(_, labels) {
@@ -147,7 +147,7 @@ export function Chart({ points, attribute, from, to, label }) {
         return new Date(split * 1000).toLocaleString(t().locale, options);
       });
     const drawing = (DRAWINGS[attribute.summary ?? ""] ?? means)(points, attribute);
-    const hasValuesOnAxis = !["counter", "state"].includes(attribute.summary ?? "");
+    const hasValuesOnAxis = !["counter", "balance", "state"].includes(attribute.summary ?? "");
     const held = { stroke: colours.text, width: 1.5, dash: [4, 4], points: { show: false } };
     const plain = { stroke: "transparent", points: { show: false } };
     const chart = new uPlot(

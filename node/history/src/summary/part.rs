@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::{Aggregation, Point, Query, State};
-use crate::row::{Row, Value};
+use crate::row::{Event, Row, Value};
 
 /// Different values that a point names.
 const STATES_MAX: usize = 16;
@@ -49,7 +49,11 @@ impl Part {
         }
     }
 
-    pub(super) fn add(&mut self, reading: &Row) {
+    /// `change` is that of a balance.
+    pub(super) fn add(&mut self, reading: &Row, change: Option<f64>) {
+        if let Some(change) = change {
+            *self.point.increase.get_or_insert(0.0) += change;
+        }
         self.include(&reading.value, 0);
         self.cover(&(reading.time_us..reading.time_us));
         self.point.time_us = reading.time_us;
@@ -66,6 +70,9 @@ impl Part {
         self.include(&reading.value, held.end - held.start);
         if self.aggregation != Aggregation::Counter {
             self.cover(&held);
+        }
+        if self.aggregation == Aggregation::Balance {
+            self.point.increase.get_or_insert(0.0);
         }
     }
 
@@ -87,7 +94,9 @@ impl Part {
             Aggregation::Direction { minimum } => direction(self.sine_integral.atan2(self.integral), minimum),
             // The bounds remove rounding errors, so that the mean of equal values is that value.
             Aggregation::Decibel => (10.0 * mean.log10()).max(minimum).min(maximum),
-            Aggregation::Mean | Aggregation::Counter | Aggregation::State => mean.max(minimum).min(maximum),
+            Aggregation::Mean | Aggregation::Counter | Aggregation::Balance | Aggregation::State => {
+                mean.max(minimum).min(maximum)
+            }
         };
         Point { mean, ..self.point }
     }
@@ -112,7 +121,9 @@ impl Part {
                 self.sine_integral += number.to_radians().sin() * weight_us;
             }
             Aggregation::Decibel => self.integral += 10_f64.powf(number / 10.0) * weight_us,
-            Aggregation::Mean | Aggregation::Counter | Aggregation::State => self.integral += number * weight_us,
+            Aggregation::Mean | Aggregation::Counter | Aggregation::Balance | Aggregation::State => {
+                self.integral += number * weight_us
+            }
         }
         self.weight_us += weight_us;
     }
@@ -125,6 +136,32 @@ impl Part {
             states.push(State { value, duration_us: 0 });
         }
         states[index].duration_us += duration_us;
+    }
+}
+
+/// The last value of a balance. Services store only values that have changed, so nothing is interpolated.
+pub(super) struct Balance {
+    aggregation: Aggregation,
+    last: Option<f64>,
+}
+
+impl Balance {
+    pub(super) fn new(aggregation: Aggregation, before: Option<&Row>) -> Self {
+        let mut balance = Self { aggregation, last: None };
+        before.into_iter().for_each(|row| balance.set(row));
+        balance
+    }
+
+    /// Takes a reading or a retirement. The twin that follows a retired one begins at 0.
+    pub(super) fn set(&mut self, row: &Row) {
+        if self.aggregation == Aggregation::Balance {
+            self.last = if row.event == Event::Retired { Some(0.0) } else { row.value.number() };
+        }
+    }
+
+    /// `None`: the series is no balance, or has no earlier value.
+    pub(super) fn change_to(&self, reading: &Row) -> Option<f64> {
+        Some(reading.value.number()? - self.last?)
     }
 }
 

@@ -3,7 +3,7 @@
 //! Unlike equal parts of a span, a period without readings has a point too: with the value that holds, and with its own
 //! share of a counter's increase.
 
-use super::part::Part;
+use super::part::{Balance, Part};
 use super::{Found, Point, Points, Query};
 use crate::row::{Event, Row};
 use crate::search::SearchError;
@@ -16,18 +16,22 @@ pub(crate) struct Periods {
     parts: Vec<Option<Part>>,
     /// The reading whose value holds.
     held: Option<Row>,
+    balance: Balance,
     found: Found,
 }
 
 impl Periods {
-    /// `borders_us` rise from the begin of the span to its end. `initial` is the last reading before it.
-    pub(crate) fn new(query: Query, borders_us: &[i64], initial: Option<Row>) -> Self {
+    /// `borders_us` rise from the begin of the span to its end. `before` is the last reading or retirement before it.
+    pub(crate) fn new(query: Query, borders_us: &[i64], before: Option<Row>) -> Self {
+        let balance = Balance::new(query.aggregation, before.as_ref());
+        let initial = before.filter(|row| row.event == Event::Reported);
         Self {
             query,
             borders_us: borders_us.to_vec(),
             parts: std::iter::repeat_with(|| None).take(borders_us.len() - 1).collect(),
             found: Found { initial: initial.as_ref().map(Point::of), ..Found::default() },
             held: initial,
+            balance,
         }
     }
 
@@ -37,10 +41,15 @@ impl Periods {
             Event::Reported if !self.query.trusts(&row) => self.found.count_untrusted(&row),
             Event::Reported => {
                 self.end_held(row.time_us, Some(&row));
-                self.part(self.index_at(row.time_us), &row).add(&row);
+                let change = self.balance.change_to(&row);
+                self.part(self.index_at(row.time_us), &row).add(&row, change);
+                self.balance.set(&row);
                 self.held = Some(row);
             }
-            Event::Retired => self.end_held(row.time_us, None),
+            Event::Retired => {
+                self.end_held(row.time_us, None);
+                self.balance.set(&row);
+            }
             Event::Desired | Event::Released | Event::Command => {}
         }
     }

@@ -114,6 +114,30 @@ fn nothing_holds_or_counts_across_a_retirement() {
 }
 
 #[test]
+fn a_balance_may_fall_and_changes_only_at_its_readings() {
+    let gain = numbers([(-10, 100.0), (10, 110.0), (15, 5.0), (70, -20.0), (200, 50.0)]);
+    let changes = |points: Vec<Point>| points.iter().map(|point| point.increase).collect::<Vec<_>>();
+    let summarized = |points_max| changes(summarize(&gain, 100, points_max, Aggregation::Balance).unwrap().points);
+    assert_eq!(summarized(9), [10.0, -105.0, -25.0].map(Some));
+    assert_eq!(summarized(2), [-95.0, -25.0].map(Some));
+    assert_eq!(changes(periods(&gain, &[30, 60, 90], 100, Aggregation::Balance)), [-95.0, 0.0, -25.0, 0.0].map(Some));
+}
+
+#[test]
+fn a_balance_counts_from_its_first_value_and_from_zero_after_a_retirement() {
+    let change = |retired_minute| {
+        let mut gain = numbers([(0, 500.0), (10, 520.0), (50, 3.0), (55, 4.0)]);
+        gain.push(row(retired_minute, Event::Retired, Value::Text("lighting".into())));
+        gain.sort_by_key(|row| row.time_us);
+        let whole = summarize(&gain, 60, 1, Aggregation::Balance).unwrap().points[0].increase;
+        assert_eq!(periods(&gain, &[], 60, Aggregation::Balance)[0].increase, whole);
+        whole
+    };
+    assert_eq!(change(20), Some(24.0));
+    assert_eq!(change(-5), Some(4.0));
+}
+
+#[test]
 fn a_short_state_shows_with_its_duration() {
     let text = |is_open: bool| Value::Text(is_open.to_string().into());
     let door = (0..60).step_by(5).map(|minute| row(minute, Event::Reported, text((20..35).contains(&minute))));

@@ -145,8 +145,12 @@ pub(super) fn values(attribute: &Attribute, kinds_page: &str) -> String {
         (None, None) if unit.is_empty() => String::new(),
         (None, None) => format!(", {unit}"),
     };
-    let counter = if attribute.summary() == Summary::Counter { ", counter" } else { "" };
-    format!("{name}{}{counter}", range.trim_end())
+    let total = match attribute.summary() {
+        Summary::Counter => ", counter",
+        Summary::Balance => ", balance",
+        _ => "",
+    };
+    format!("{name}{}{total}", range.trim_end())
 }
 
 /// Title, description, and the rules for its values.

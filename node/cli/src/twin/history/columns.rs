@@ -26,6 +26,7 @@ enum Statistic {
     Minimum,
     Maximum,
     Consumption,
+    Change,
     Readings,
 }
 
@@ -61,7 +62,7 @@ impl Columns {
     pub(super) fn time_of(&self, point: &HistoryPoint, attribute: &Attribute) -> Option<jiff::Timestamp> {
         let begin = point.begin_time?;
         let age_s = begin.seconds - point.time?.seconds;
-        let is_known = if attribute.summary == Summary::Counter.name() {
+        let is_known = if [Summary::Counter.name(), Summary::Balance.name()].contains(&attribute.summary.as_str()) {
             point.increase.is_some()
         } else {
             attribute.interval_s == 0 || age_s <= INTERVALS * i64::from(attribute.interval_s)
@@ -133,6 +134,8 @@ impl Columns {
             &[Statistic::Last, Statistic::Readings]
         } else if is(Summary::Counter) {
             &[Statistic::Consumption, Statistic::Readings]
+        } else if is(Summary::Balance) {
+            &[Statistic::Change, Statistic::Readings]
         } else if is(Summary::Direction) {
             &[Statistic::Mean, Statistic::Readings]
         } else {
@@ -152,13 +155,13 @@ impl Columns {
             (Statistic::Minimum, ..) => writer.number(point.minimum),
             (Statistic::Maximum, ..) => writer.number(point.maximum),
             (Statistic::Readings, ..) => writer.number(point.count),
-            (Statistic::Consumption, _, Some(increase)) => writer.number(rounded(increase)),
+            (Statistic::Consumption | Statistic::Change, _, Some(increase)) => writer.number(rounded(increase)),
             (Statistic::Value | Statistic::Last, Some(value), _) => match value.number() {
                 Some(number) if !attribute.time => writer.number(number),
                 Some(_) => writer.text(&value::show(attribute, value, &self.zone)),
                 None => writer.text(&value::display(Some(value))),
             },
-            (Statistic::Consumption | Statistic::Value | Statistic::Last, ..) => writer.text(""),
+            (Statistic::Consumption | Statistic::Change | Statistic::Value | Statistic::Last, ..) => writer.text(""),
         }
     }
 }
@@ -174,6 +177,7 @@ impl Statistic {
             Self::Minimum => format!("{name} min"),
             Self::Maximum => format!("{name} max"),
             Self::Consumption => format!("{name} consumption"),
+            Self::Change => format!("{name} change"),
             Self::Readings => return format!("{name} readings"),
         };
         let unit = unit_symbol(&attribute.unit);

@@ -68,7 +68,8 @@ fn describe(point: &HistoryPoint, attribute: &Attribute, zone: &TimeZone) -> Str
     } else if attribute.time {
         last
     } else if let Some(increase) = point.increase {
-        format!("{}, meter at {last}", with_unit(increase, attribute))
+        let total = if attribute.summary == Summary::Balance.name() { "total" } else { "meter at" };
+        format!("{}, {total} {last}", with_unit(increase, attribute))
     } else if point.states.len() > 1 {
         let state = |state: &HistoryState| {
             let value =
@@ -85,11 +86,12 @@ fn describe(point: &HistoryPoint, attribute: &Attribute, zone: &TimeZone) -> Str
     }
 }
 
-/// A bar for each point: its increase for a counter, none for a state or a direction, otherwise its mean.
+/// A bar for each point: its increase for a counter or a balance, none for a state or a direction, otherwise its mean.
 fn bars(points: &[HistoryPoint], attribute: &Attribute) -> Vec<String> {
     let is = |summary: Summary| attribute.summary == summary.name();
-    let height = |point: &HistoryPoint| if is(Summary::Counter) { point.increase() } else { point.mean };
-    let (low, high) = if is(Summary::Counter) {
+    let is_total = is(Summary::Counter) || is(Summary::Balance);
+    let height = |point: &HistoryPoint| if is_total { point.increase() } else { point.mean };
+    let (low, high) = if is_total {
         (0.0, points.iter().map(height).fold(0.0, f64::max))
     } else {
         let low = points.iter().map(|point| point.minimum).fold(f64::INFINITY, f64::min);
