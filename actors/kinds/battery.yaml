@@ -122,12 +122,36 @@ attributes:
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
+  - number: 121
+    name: transformer
+    title: {en: Transformer, da: Transformer}
+    type: text
+    property: true
+    refers_to: [transformer]
+    description: The transformer that it is connected to. Needed only in a district with several.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}
     type: text
     derived: true
     description: Why its service decided as it did.
+  - number: 201
+    name: plan
+    title: {en: Plan, da: Plan}
+    type: list
+    bytes_max: 1000
+    derived: true
+    columns:
+      - name: time
+        title: {en: Time, da: Tidspunkt}
+        type: integer
+        unit: SEC
+        time: true
+      - name: power
+        title: {en: Power, da: Effekt}
+        type: number
+        unit: KWT
+    description: The power that is planned for the next 24 hours; positive gives energy.
 commands:
   - name: set_power
     title: {en: Set power, da: Indstil effekt}

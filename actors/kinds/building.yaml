@@ -143,6 +143,13 @@ attributes:
         minimum: 0
         maximum: 24
     description: When it is in use, in the time zone of the city. A day may have several rows.
+  - number: 121
+    name: transformer
+    title: {en: Transformer, da: Transformer}
+    type: text
+    property: true
+    refers_to: [transformer]
+    description: The transformer that it is connected to. Needed only in a district with several.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}

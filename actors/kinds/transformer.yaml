@@ -23,6 +23,12 @@ attributes:
     maximum: 1000000
     property: true
     description: Maximum continuous load in either direction.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 alarms:
   - 'overload high: activePower > powerRating for 5m'
 alarm_titles:

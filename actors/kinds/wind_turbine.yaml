@@ -31,6 +31,13 @@ attributes:
     writable: true
     interval_s: 300
     description: Curtailment, percent of rated power.
+  - number: 121
+    name: transformer
+    title: {en: Transformer, da: Transformer}
+    type: text
+    property: true
+    refers_to: [transformer]
+    description: The transformer that it is connected to. Needed only in a district with several.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}

@@ -3,7 +3,8 @@
 The data are those of the CityLearn Challenge 2022 (MIT). Scores are percent of what the homes have without batteries.
 CityLearn has hours, within which the load is constant. All ways see a new hour's load after one minute, in which the
 batteries go on as before. `own sun` stores what a home has left and gives what it lacks, between 10 and 90 % of charge
-as the service does.
+as the service does. `saved_eur` is the bill of `own sun` minus the own one, and `estimated_eur` is the same as the
+service counts it.
 """
 
 import asyncio
@@ -26,6 +27,8 @@ class Score:
     cost: float
     co2: float
     daily_peak: float
+    saved_eur: float
+    estimated_eur: float
 
 
 class Homes:
@@ -69,21 +72,26 @@ class Homes:
         seen["market"] = {"price": self.prices[hour], "comingPrices": coming, "co2Intensity": self.co2[hour]}
         return seen | {"transformer": {"activePower": sum(drawn_kw), "powerRating": 100}}
 
-    def score(self) -> Score:
+    def bill_eur(self) -> float:
+        """Exports earn nothing."""
+        return sum(max(float(cost), 0) for home in self._env.buildings for cost in home.net_electricity_consumption_cost)
+
+    def score(self, saved_eur: float = 0, estimated_eur: float = 0) -> Score:
         figures = self._env.evaluate().query("level == 'district'").set_index("cost_function").value
-        return Score(
-            *(100 * float(figures[it]) for it in ("cost_total", "carbon_emissions_total", "daily_peak_average"))
+        cost, co2, peak = (
+            100 * float(figures[it]) for it in ("cost_total", "carbon_emissions_total", "daily_peak_average")
         )
+        return Score(cost, co2, peak, saved_eur, estimated_eur)
 
 
-def own_sun(homes: Homes) -> Score:
+def own_sun(homes: Homes) -> None:
     for hour in homes.hours:
         bands = [[(it.soc[hour - 1] - bound) * it.capacity for bound in (0.9, 0.1)] for it in homes.batteries]
         homes.step([min(max(loads[hour], low), high) for loads, (low, high) in zip(homes.loads_kw, bands, strict=True)])
-    return homes.score()
 
 
-async def kvarter(homes: Homes, *, kills: bool) -> Score:
+async def kvarter(homes: Homes, *, kills: bool) -> float:
+    """Returns the money that the service says it has saved."""
     labels = {f"battery-{home}": {"meter": f"meter-{home}"} for home in range(len(homes.batteries))}
     kinds = {"transformer": "transformer", "market": "electricity_price"} | dict.fromkeys(labels, "battery")
     kinds |= {label["meter"]: "electricity_meter" for label in labels.values()}
@@ -95,7 +103,7 @@ async def kvarter(homes: Homes, *, kills: bool) -> Score:
                 await district.kill_leader()
             wishes = await district.wishes()
             homes.step([referee.number(wishes[battery]["powerSetpoint"]) for battery in labels])
-    return homes.score()
+        return referee.number((await district.twin("grid"))["gainMoney"])
 
 
 def main() -> None:
@@ -103,8 +111,11 @@ def main() -> None:
     parser.add_argument("--phase", type=int, choices=(1, 2, 3), default=1, help="which homes of the challenge (1)")
     parser.add_argument("--days", type=int, choices=range(2, 366), metavar="2..365", default=90, help="(90)")
     options = parser.parse_args()
-    own = asyncio.run(kvarter(Homes(options.phase, options.days), kills=options.kill))
-    referee.show({"own sun": [own_sun(Homes(options.phase, options.days))], "kvarter": [own]}, as_json=options.json)
+    steered, baseline = Homes(options.phase, options.days), Homes(options.phase, options.days)
+    estimated_eur = asyncio.run(kvarter(steered, kills=options.kill))
+    own_sun(baseline)
+    own = steered.score(baseline.bill_eur() - steered.bill_eur(), estimated_eur)
+    referee.show({"own sun": [baseline.score()], "kvarter": [own]}, as_json=options.json)
 
 
 if __name__ == "__main__":

@@ -138,6 +138,12 @@ mod tests {
     }
 
     #[test]
+    fn the_last_tariff_of_the_day_holds_until_the_first() {
+        let tariffs = Tariffs::decode("[17,130, 6,45, 21.5,15]");
+        assert_eq!([0.0, 6.0, 21.25, 23.0].map(|hour| tariffs.at(hour)), [15.0, 45.0, 130.0, 15.0]);
+    }
+
+    #[test]
     fn rain_is_summed_over_a_span_and_a_gap_is_not_filled() {
         let rain = Series::decode("[0,2, 3600,4, 90000,50]");
         assert_eq!(rain.total(1_800.0, 20_000.0), Some(5.0));

@@ -4,6 +4,7 @@ class: service
 description: Plans the batteries of a district by price, CO2 and peak, and shares its transformer among heat pumps, cars and batteries.
 source: dynamic programming over time and charge
 headline: 'has shifted {energyShifted} with batteries'
+baseline: {en: batteries that only store surplus solar power, da: 'batterier, der kun gemmer overskydende solstrøm'}
 attributes:
   - number: 10
     name: energyShifted
@@ -34,6 +35,95 @@ attributes:
     maximum: 100
     writable: true
     description: Weight of the squared load in the plan, relative to the price at the mean load.
+  - number: 100
+    name: gain
+    title: {en: Peak load avoided, da: Undgået spidslast}
+    type: number
+    unit: KWH
+    summary: counter
+    description: Less energy drawn above the mean load of each transformer than with simulated batteries that store surplus power.
+reasons:
+  charges_for_price:
+    en: Charges with {power:1} kW at {price} EUR/MWh, to discharge at {later:time} for {later_price} EUR/MWh.
+    da: Oplader med {power:1} kW til {price} EUR/MWh for at aflade kl. {later:time} til {later_price} EUR/MWh.
+  charges_from_surplus:
+    en: Charges with {power:1} kW from surplus power instead of exporting it, to discharge at {later:time}.
+    da: Oplader med {power:1} kW overskudsstrøm i stedet for at sælge den, for at aflade kl. {later:time}.
+  charges_for_co2:
+    en: Charges with {power:1} kW at {co2} g of CO2 for a kWh, to discharge at {later:time}, when {later_co2} g are expected.
+    da: Oplader med {power:1} kW ved {co2} g CO2 pr. kWh for at aflade kl. {later:time}, hvor der ventes {later_co2} g.
+  charges_for_peak:
+    en: Charges with {power:1} kW while the demand at its transformer is {load} kW, to lower a peak of {later_load} kW that is expected at {later:time}.
+    da: Oplader med {power:1} kW, mens forbruget ved transformeren er {load} kW, for at sænke en ventet spidslast på {later_load} kW kl. {later:time}.
+  charges_reserve:
+    en: Charges with {power:1} kW as a reserve for unexpected load and for the time after the plan, since energy is worth more then than now.
+    da: Oplader med {power:1} kW som reserve til uventet forbrug og tiden efter planen, da energien er mere værd der end nu.
+  discharges_for_price:
+    en: Discharges with {power:1} kW at {price} EUR/MWh, and recharges at {later:time} for {later_price} EUR/MWh.
+    da: Aflader med {power:1} kW til {price} EUR/MWh og genoplader kl. {later:time} til {later_price} EUR/MWh.
+  discharges_before_surplus:
+    en: Discharges with {power:1} kW, since it can recharge from surplus power at {later:time}.
+    da: Aflader med {power:1} kW, da det kan genoplade med overskudsstrøm kl. {later:time}.
+  discharges_for_co2:
+    en: Discharges with {power:1} kW at {co2} g of CO2 for a kWh, and recharges at {later:time}, when {later_co2} g are expected.
+    da: Aflader med {power:1} kW ved {co2} g CO2 pr. kWh og genoplader kl. {later:time}, hvor der ventes {later_co2} g.
+  discharges_for_peak:
+    en: Discharges with {power:1} kW to lower a peak of {load} kW at its transformer, and recharges at {later:time}, when {later_load} kW are expected.
+    da: Aflader med {power:1} kW for at sænke en spidslast på {load} kW ved transformeren og genoplader kl. {later:time}, hvor der ventes {later_load} kW.
+  discharges_spare:
+    en: Discharges with {power:1} kW, since no later hour of the plan has a better use for this energy.
+    da: Aflader med {power:1} kW, da ingen senere time i planen har bedre brug for energien.
+  keeps_for_price:
+    en: Rests at {price} EUR/MWh, and keeps its charge to discharge at {later:time} for {later_price} EUR/MWh.
+    da: Hviler ved {price} EUR/MWh og gemmer energien til afladning kl. {later:time} til {later_price} EUR/MWh.
+  keeps:
+    en: Rests, and keeps its charge until {later:time}, when it does more against cost, CO2 and peak load.
+    da: Hviler og gemmer energien til kl. {later:time}, hvor den gør mere mod udgift, CO2 og spidslast.
+  waits_for_price:
+    en: Rests at {price} EUR/MWh, and waits to charge at {later:time} for {later_price} EUR/MWh.
+    da: Hviler ved {price} EUR/MWh og venter med at oplade til kl. {later:time} til {later_price} EUR/MWh.
+  waits:
+    en: Rests, and waits to charge at {later:time}, which is no worse for cost, CO2 and peak load.
+    da: Hviler og venter med at oplade til kl. {later:time}, hvilket ikke er dårligere for udgift, CO2 og spidslast.
+  rests:
+    en: Rests, since no difference in price, CO2 or load within 24 hours pays for its losses and wear.
+    da: Hviler, da ingen forskel i pris, CO2 eller forbrug inden for 24 timer kan betale for tab og slid.
+  relieves:
+    en: Discharges more or charges less than planned, to keep the load of its transformer below {limit} kW.
+    da: Aflader mere eller oplader mindre end planlagt for at holde transformerens belastning under {limit} kW.
+  absorbs:
+    en: Charges more or discharges less than planned, to keep the export through its transformer below {limit} kW.
+    da: Oplader mere eller aflader mindre end planlagt for at holde eksporten gennem transformeren under {limit} kW.
+  overridden:
+    en: Follows an operator's set point of {power:1} kW instead of the plan.
+    da: Følger en operatørs setpunkt på {power:1} kW i stedet for planen.
+  lacks_input:
+    en: Rests, since an input is missing or too old. The service's attribute `fallback` names it.
+    da: Hviler, da et input mangler eller er for gammelt. Tjenestens attribut `fallback` nævner det.
+  no_transformer:
+    en: Is not steered, since its `transformer` names none of the district's transformers.
+    da: Styres ikke, da `transformer` ikke angiver en af distriktets transformere.
+  curtailed:
+    en: Limited to {percent} % of its peak power, to keep the export through its transformer below {limit} kW.
+    da: Begrænset til {percent} % af den installerede effekt for at holde eksporten gennem transformeren under {limit} kW.
+  not_curtailed:
+    en: Is not limited, since its transformer can carry the export.
+    da: Begrænses ikke, da transformeren kan bære eksporten.
+  cannot_curtail:
+    en: Is not limited, since its peak power or its transformer's power or rating is unknown.
+    da: Begrænses ikke, da den installerede effekt eller transformerens belastning eller mærkeeffekt er ukendt.
+  has_room:
+    en: No load has to give way, since the demand is below {limit} kW.
+    da: Intet forbrug må vige, da behovet er under {limit} kW.
+  is_shared:
+    en: The demand is near or above {limit} kW, so batteries help, and heat pumps and cars share what is left.
+    da: Behovet er nær eller over {limit} kW, så batterier hjælper, og varmepumper og biler deler resten.
+  exports_too_much:
+    en: The surplus is above {limit} kW, so batteries take what they can, and plants are limited.
+    da: Overskuddet er over {limit} kW, så batterier optager, hvad de kan, og anlæg begrænses.
+  unguarded:
+    en: Is not guarded, since its rated power is unknown.
+    da: Overvåges ikke, da mærkeeffekten er ukendt.
 safe_state:
   co2Weight: 0.5
   peakWeight: 1
@@ -74,6 +164,9 @@ inputs:
   - kind: battery
     attribute: meter
     without: The battery serves the whole district.
+  - kind: battery
+    attribute: transformer
+    without: With several transformers, the battery is not steered.
   - kind: electricity_meter
     attribute: totalActivePower
     # Most meters have no battery and report seldom, so the service checks the age itself.
@@ -100,10 +193,16 @@ inputs:
     attribute: peopleOccupancy
     age_max_s: 2700
     without: The building counts as occupied.
+  - kind: building
+    attribute: transformer
+    without: With several transformers, the heat pump is not limited.
   - kind: ev_charger
     attribute: powerActiveImport
     age_max_s: 300
     without: The charger counts as load that nobody controls.
+  - kind: ev_charger
+    attribute: transformer
+    without: With several transformers, the charger counts as load that nobody controls.
   - kind: charging
     attribute: urgentPower
     without: All heat pumps come before the cars.
@@ -118,6 +217,9 @@ inputs:
     attribute: powerLimit
     follows_within_s: 1800
     without: Only its power shows whether the plant follows its limit.
+  - kind: solar
+    attribute: transformer
+    without: With several transformers, the plant is not curtailed.
   - kind: wind_turbine
     attribute: activePower
     age_max_s: 300
@@ -129,6 +231,9 @@ inputs:
     attribute: powerLimit
     follows_within_s: 1800
     without: Only its power shows whether the plant follows its limit.
+  - kind: wind_turbine
+    attribute: transformer
+    without: With several transformers, the plant is not curtailed.
   - kind: electricity_price
     attribute: price
     # Prices may be hourly, and one report may be lost.

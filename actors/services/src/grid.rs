@@ -1,28 +1,32 @@
-//! Grid balancing: runs the batteries, solar plants, wind turbines, heat pumps and chargers behind a transformer as one
+//! Grid balancing: runs the batteries, solar plants, wind turbines, heat pumps and chargers behind each transformer as one
 //! plant.
 //!
-//! Each quarter of an hour, `plan` weighs price, CO2 and the district's peak for a day. Each minute, each `battery` makes
-//! up for what differs from the plan, `guard` shares what the transformer can carry, and `curtailment` limits what is
-//! fed back. `response` leaves out devices whose power does not follow their orders.
+//! Each quarter of an hour, `plan` weighs price, CO2 and the transformer's peak for a day, from the `outlook` and the
+//! expected `load`. Each minute, each `battery` makes up for what differs from the plan, `guard` shares what the
+//! transformer can carry, and `curtailment` limits what is fed back. `area` says which devices are behind a transformer,
+//! and `response` leaves out those whose power does not follow their orders. `purpose` and `gain` only report.
 
+mod area;
 mod battery;
 mod curtailment;
+mod gain;
 mod guard;
+mod load;
+mod outlook;
 mod plan;
+mod purpose;
 mod response;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kvarter_control::kinds::{self, Transformer, grid, transformer};
-use kvarter_control::{AttributeKey, HOUR_S, Kind as _, Scope, Service, Time, Twin};
+use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Scope, Service, Time};
 use prost::Message;
 
-use crate::prices::PRICES;
+use self::area::Area;
+use crate::prices::{PRICES, QUARTER};
 use crate::rate::DailyRates;
-
-/// Time between two plans, seconds.
-const PLAN_S: f64 = 900.0;
 
 /// Devices return to their local control when the service has not renewed their values for this long.
 const HOLD: Duration = Duration::from_mins(15);
@@ -30,31 +34,53 @@ const HOLD: Duration = Duration::from_mins(15);
 /// The service waits this long for a current reading of the transformer. A single reading is too old by then.
 const LATE_MAX: Duration = Duration::from_mins(5);
 
+/// The tags 1 to 4 and 7 are from the versions that knew one transformer; see [`Grid::take_single_station`].
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Grid {
-    /// Of the district without its batteries, kW.
-    #[prost(message, required, tag = "1")]
-    load: DailyRates,
-    /// Grams for a kWh.
-    #[prost(message, required, tag = "2")]
-    co2: DailyRates,
-    /// Time of the last plan, seconds since 1970.
+    #[prost(message, optional, tag = "1")]
+    single_load: Option<DailyRates>,
+    #[prost(message, optional, tag = "2")]
+    single_co2: Option<DailyRates>,
     #[prost(double, tag = "3")]
-    planned_s: f64,
-    #[prost(message, required, tag = "4")]
-    guard: guard::Guard,
+    single_planned_s: f64,
+    #[prost(message, optional, tag = "4")]
+    single_guard: Option<guard::Guard>,
     /// What batteries have given so far.
     #[prost(double, tag = "5")]
     shifted_kwh: f64,
     /// Since when the power of a device has not followed its order, microseconds since 1970, by its name.
     #[prost(btree_map = "string, sint64", tag = "6")]
     deviating_since_us: BTreeMap<String, i64>,
-    /// Since when the transformer's power has been older than a period, microseconds since 1970.
-    #[prost(sint64, optional, tag = "7")]
-    late_since_us: Option<i64>,
+    /// By the name of their transformer.
+    #[prost(btree_map = "string, message", tag = "8")]
+    stations: BTreeMap<String, Station>,
+    #[prost(message, required, tag = "9")]
+    gains: Gains,
 }
 
-/// The load that a battery serves: that of its own meter, or else a share of the district's.
+/// What is known about one transformer.
+#[derive(Clone, PartialEq, Message)]
+struct Station {
+    /// Without its batteries.
+    #[prost(message, required, tag = "1")]
+    load: DailyRates,
+    #[prost(message, required, tag = "2")]
+    sun: load::SunResponse,
+    #[prost(message, required, tag = "3")]
+    usual: outlook::Usual,
+    /// Time of the last plan, seconds since 1970.
+    #[prost(double, tag = "4")]
+    planned_s: f64,
+    #[prost(message, required, tag = "5")]
+    guard: guard::Guard,
+    /// Since when its power has been older than a period, microseconds since 1970.
+    #[prost(sint64, optional, tag = "6")]
+    late_since_us: Option<i64>,
+    #[prost(message, required, tag = "7")]
+    comparison: gain::Comparison,
+}
+
+/// The load that a battery serves: that of its own meter, or else a share of its transformer's.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Site {
     /// kW.
@@ -63,6 +89,13 @@ pub(crate) struct Site {
     /// What the site is to take from the grid until the next plan.
     #[prost(double, tag = "2")]
     planned_kw: f64,
+    /// By how much the load differs from the expected one, kW.
+    #[prost(message, required, tag = "3")]
+    error: DailyRates,
+    #[prost(message, required, tag = "4")]
+    sun: load::SunResponse,
+    #[prost(message, required, tag = "5")]
+    purpose: purpose::Purpose,
 }
 
 impl Service for Grid {
@@ -72,24 +105,57 @@ impl Service for Grid {
     const READS: &[AttributeKey] = &[PRICES];
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
-        let Some(transformer) = only_transformer(scope) else { return };
+        let areas = Area::all(scope);
         self.deviating_since_us = response::check(scope, &self.deviating_since_us);
+        area::report_unconnected(scope, &areas);
+        outlook::report_missing_forecasts(scope);
 
-        // Released batteries are part of the load that nobody controls.
-        let powers_kw: Vec<f64> = scope.twins::<kinds::Battery>().iter().filter_map(|it| it.active_power()).collect();
-        let discharge_kw: f64 = powers_kw.iter().map(|power_kw| power_kw.max(0.0)).sum();
+        let batteries = scope.twins::<kinds::Battery>();
+        let discharge_kw: f64 = batteries.iter().filter_map(|it| Some(it.active_power()?.max(0.0))).sum();
         self.shifted_kwh += discharge_kw * scope.elapsed.as_secs_f64() / HOUR_S;
         scope.report(grid::ENERGY_SHIFTED, self.shifted_kwh);
 
-        let mut load_kw = transformer.active_power().map(|drawn_kw| drawn_kw + powers_kw.iter().sum::<f64>());
+        let mut known = std::mem::take(&mut self.stations);
+        let mut gain = Gain::of(0.0);
+        for area in areas {
+            let name = area.transformer.name();
+            let mut station = known.remove(name).unwrap_or_else(|| self.take_single_station());
+            gain += station.decide(scope, area);
+            self.stations.insert(name.to_owned(), station);
+        }
+        scope.count_gain(&mut self.gains, gain);
+    }
+}
+
+impl Grid {
+    /// What an earlier version has learnt about the district's first transformer. Later calls give an empty station.
+    fn take_single_station(&mut self) -> Station {
+        self.single_planned_s = 0.0;
+        Station {
+            load: self.single_load.take().unwrap_or_default(),
+            usual: outlook::Usual::with_co2(self.single_co2.take().unwrap_or_default()),
+            guard: self.single_guard.take().unwrap_or_default(),
+            ..Station::default()
+        }
+    }
+}
+
+impl Station {
+    /// Returns the gain since its last decision.
+    fn decide<'a>(&mut self, scope: &mut Scope<'a, Grid>, area: Area<'a>) -> Gain {
+        let transformer = area.transformer;
+        let mut gain = Gain::of(0.0);
+        // Released batteries are part of the load that nobody controls.
+        let discharge_kw: f64 = area.twins::<kinds::Battery>(scope).iter().filter_map(|it| it.active_power()).sum();
+        let mut load_kw = transformer.active_power().map(|drawn_kw| drawn_kw + discharge_kw);
         // A reading from before the last decision does not fit those of the other devices.
         let measured = transformer.observed(transformer::ACTIVE_POWER).unwrap_or_default();
-        if scope.now.since(measured) <= Self::PERIOD {
+        if scope.now.since(measured) <= Grid::PERIOD {
             self.late_since_us = None;
         } else if load_kw.is_some() {
             let late_since = Time(*self.late_since_us.get_or_insert(scope.now.0));
             if scope.now.since(late_since) < LATE_MAX {
-                return;
+                return gain;
             }
             let name = transformer.name();
             scope.report_problem(format!(
@@ -98,27 +164,18 @@ impl Service for Grid {
             ));
             load_kw = None;
         }
-        let mut batteries = battery::usable(scope, load_kw);
-        let is_plan_due = (scope.now.seconds() / PLAN_S).floor() != (self.planned_s / PLAN_S).floor();
-        if let Some(load_kw) = load_kw
-            && is_plan_due
-        {
-            self.plan(scope, load_kw, &mut batteries);
+        let mut batteries = battery::usable(scope, area, load_kw);
+        if let Some(load_kw) = load_kw {
+            gain = self.comparison.advance(scope, load_kw, &batteries);
+            let is_new_quarter = scope.now.floor(QUARTER) != Time(0).plus_seconds(self.planned_s).floor(QUARTER);
+            if is_new_quarter || batteries.iter().any(|battery| battery.purpose.is_missing()) {
+                self.plan(scope, load_kw, &mut batteries);
+            }
         }
-        plan::report_missing_forecasts(scope, &batteries);
-        self.guard.share(scope, transformer, load_kw, &mut batteries);
-        batteries.iter().for_each(|battery| battery.order(scope));
+        self.guard.share(scope, area, load_kw, &mut batteries);
+        batteries.iter().for_each(|battery| battery.order(scope, area));
+        gain
     }
-}
-
-fn only_transformer<'a>(scope: &mut Scope<'a, Grid>) -> Option<Twin<'a, Transformer>> {
-    let transformers = scope.all::<Transformer>();
-    let first = *transformers.first()?;
-    if transformers.len() > 1 {
-        let name = first.name();
-        scope.report_problem(format!("only the transformer {name} is guarded; give each transformer its own district"));
-    }
-    Some(first)
 }
 
 #[cfg(test)]

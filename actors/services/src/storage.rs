@@ -1,7 +1,7 @@
 //! Plans when to fill and to empty a store, such as a battery or a tank: dynamic programming over time and level.
 
-/// The cost of the future is known at so many levels, and interpolated between them.
-const LEVELS: usize = 41;
+/// [`plan`] knows the cost of the future at so many levels.
+const PLAN_LEVELS: usize = 41;
 
 /// What can be done in one step. Levels are 0 at the lowest that is allowed, and 1 at the highest.
 #[derive(Clone, Copy)]
@@ -10,33 +10,60 @@ pub(crate) struct Choice {
     pub(crate) cost: f64,
 }
 
-/// The index of the best choice in each step, from `level` on. `worth` is that of a full store at the end. Where no choice
-/// keeps the level within its band, the plan stays as near to it as it can. Each step has at least one choice.
-pub(crate) fn plan(mut level: f64, steps: &[Vec<Choice>], worth: f64) -> Vec<usize> {
-    let excess_cost =
-        1e3 * steps.iter().flatten().fold(worth.abs().max(1e-9), |most, choice| most.max(choice.cost.abs()));
-    let level_of = |index: usize| index as f64 / (LEVELS - 1) as f64;
-    let best = |level: f64, choices: &[Choice], future: &[f64; LEVELS]| {
+/// The least cost from some time on, at evenly spaced levels. It is interpolated between them.
+#[derive(Clone, Copy)]
+pub(crate) struct Future<const LEVELS: usize> {
+    costs: [f64; LEVELS],
+    /// Of leaving the band by its whole width.
+    excess_cost: f64,
+}
+
+impl<const LEVELS: usize> Future<LEVELS> {
+    /// At the end of a plan, where a full store has this `worth`.
+    pub(crate) fn ending(worth: f64, excess_cost: f64) -> Self {
+        Self { costs: std::array::from_fn(|index| -worth * Self::level(index)), excess_cost }
+    }
+
+    /// The future a step earlier. The `cases` are equally likely, and the choice is made once the case is known.
+    pub(crate) fn before(&self, cases: &[Vec<Choice>]) -> Self {
+        let total = |level: f64| cases.iter().map(|choices| self.best(level, choices).1).sum::<f64>();
+        Self { costs: std::array::from_fn(|index| total(Self::level(index)) / cases.len() as f64), ..*self }
+    }
+
+    /// The index of the best choice in the step before this future, and its cost with the future's. Of equal choices, the
+    /// first.
+    pub(crate) fn best(&self, level: f64, choices: &[Choice]) -> (usize, f64) {
         let mut best = (0, f64::INFINITY);
         for (index, choice) in choices.iter().enumerate() {
             let reached = (level + choice.change).clamp(0.0, 1.0);
             let place = reached * (LEVELS - 1) as f64;
             #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "below the number of levels")]
             let below = (place as usize).min(LEVELS - 2);
-            let later = future[below] + (place - below as f64) * (future[below + 1] - future[below]);
-            let cost = choice.cost + excess_cost * (level + choice.change - reached).abs() + later;
+            let later = self.costs[below] + (place - below as f64) * (self.costs[below + 1] - self.costs[below]);
+            let cost = choice.cost + self.excess_cost * (level + choice.change - reached).abs() + later;
             if cost < best.1 {
                 best = (index, cost);
             }
         }
         best
-    };
-    let mut futures = vec![std::array::from_fn(|index| -worth * level_of(index))];
-    for choices in steps.iter().skip(1).rev() {
-        futures.push(std::array::from_fn(|index| best(level_of(index), choices, &futures[futures.len() - 1]).1));
     }
-    let choose = |(choices, future): (&Vec<Choice>, _)| {
-        let (index, _) = best(level, choices, future);
+
+    fn level(index: usize) -> f64 {
+        index as f64 / (LEVELS - 1) as f64
+    }
+}
+
+/// The index of the best choice in each step, from `level` on. `worth` is that of a full store at the end. Where no choice
+/// keeps the level within its band, the plan stays as near to it as it can. Each step has at least one choice.
+pub(crate) fn plan(mut level: f64, steps: &[Vec<Choice>], worth: f64) -> Vec<usize> {
+    let excess_cost =
+        1e3 * steps.iter().flatten().fold(worth.abs().max(1e-9), |most, choice| most.max(choice.cost.abs()));
+    let mut futures = vec![Future::<PLAN_LEVELS>::ending(worth, excess_cost)];
+    for choices in steps.iter().skip(1).rev() {
+        futures.push(futures[futures.len() - 1].before(std::slice::from_ref(choices)));
+    }
+    let choose = |(choices, future): (&Vec<Choice>, &Future<PLAN_LEVELS>)| {
+        let (index, _) = future.best(level, choices);
         level = (level + choices[index].change).clamp(0.0, 1.0);
         index
     };

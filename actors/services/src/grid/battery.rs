@@ -2,12 +2,22 @@
 
 use std::time::Duration;
 
-use kvarter_control::kinds::battery::{METER, POWER_SETPOINT};
+use kvarter_control::kinds::battery::{METER, PLAN, POWER_SETPOINT};
 use kvarter_control::kinds::electricity_meter::TOTAL_ACTIVE_POWER;
+use kvarter_control::kinds::grid::reason;
 use kvarter_control::kinds::{self, ElectricityMeter};
-use kvarter_control::{HOUR_S, Scope, Twin};
+use kvarter_control::{HOUR_S, Reason, Scope, Twin};
 
-use super::{Grid, HOLD, PLAN_S};
+use super::area::Area;
+use super::purpose::Purpose;
+use super::{Grid, HOLD, Site};
+use crate::prices::QUARTER;
+
+/// Efficiency of charging and of discharging, 0 to 1.
+pub(super) const EFFICIENCY: f64 = 0.92;
+
+/// The guard is given as the reason once it changes the power by this share of the rating.
+const NOTABLE_CHANGE: f64 = 0.02;
 
 /// The band of charge of a battery that has none of its own, percent. The kind's interlocks enforce the same.
 const CHARGE_MIN_PERCENT: f64 = 10.0;
@@ -29,13 +39,16 @@ pub(super) struct Battery<'a> {
     /// The share of that which it has.
     pub(super) level: f64,
     pub(super) power_kw: f64,
+    pub(super) purpose: Purpose,
+    /// What the plan asks for at the current load.
+    planned_kw: f64,
     pub(super) desired_kw: f64,
 }
 
-/// The batteries that can be planned. The others rest. `district_kw` is the load without batteries.
-pub(super) fn usable<'a>(scope: &mut Scope<'a, Grid>, district_kw: Option<f64>) -> Vec<Battery<'a>> {
-    let twins = scope.twins::<kinds::Battery>();
-    let share_kw = district_kw.map(|district_kw| district_kw / twins.len() as f64);
+/// The batteries that can be planned. The others rest. `load_kw` is the transformer's without batteries.
+pub(super) fn usable<'a>(scope: &mut Scope<'a, Grid>, area: Area<'a>, load_kw: Option<f64>) -> Vec<Battery<'a>> {
+    let twins = area.twins::<kinds::Battery>(scope);
+    let share_kw = load_kw.map(|load_kw| load_kw / twins.len() as f64);
     let mut batteries = Vec::new();
     for twin in twins {
         match Battery::read(scope, twin, share_kw) {
@@ -43,6 +56,8 @@ pub(super) fn usable<'a>(scope: &mut Scope<'a, Grid>, district_kw: Option<f64>) 
             Err(lacking) => {
                 scope.fall_back(twin, &format!("rests without {lacking}"));
                 scope.set_for(twin, POWER_SETPOINT, 0.0, HOLD);
+                scope.explain(twin, reason::lacks_input());
+                scope.publish_plan(twin, PLAN, []);
             }
         }
     }
@@ -51,6 +66,11 @@ pub(super) fn usable<'a>(scope: &mut Scope<'a, Grid>, district_kw: Option<f64>) 
 
 pub(super) fn rating_kw(battery: Twin<'_, kinds::Battery>) -> Option<f64> {
     battery.power_rating().or(battery.capacity().map(|capacity_kwh| capacity_kwh / DISCHARGE_H))
+}
+
+/// How fast the stored energy rises at this power.
+pub(super) fn stored_kw(discharge_kw: f64) -> f64 {
+    if discharge_kw > 0.0 { -discharge_kw / EFFICIENCY } else { -discharge_kw * EFFICIENCY }
 }
 
 impl<'a> Battery<'a> {
@@ -76,21 +96,51 @@ impl<'a> Battery<'a> {
         }
         let band_kwh = capacity_kwh * band / 100.0;
         let level = (charge - charge_min) / band;
-        let mut battery = Self { twin, load_kw, rating_kw, band_kwh, level, power_kw, desired_kw: 0.0 };
-        battery.desire(scope.item(twin).map_or(0.0, |site| load_kw - site.planned_kw));
+        let purpose = Purpose::default();
+        let mut battery =
+            Self { twin, load_kw, rating_kw, band_kwh, level, power_kw, purpose, planned_kw: 0.0, desired_kw: 0.0 };
+        if let Some(site) = scope.item(twin) {
+            battery.follow(site);
+        }
         Ok(battery)
+    }
+
+    /// Makes up for the difference between the site's load and the planned one. For that it neither exports nor buys
+    /// more than was planned, and a battery that is to rest does so.
+    pub(super) fn follow(&mut self, site: &Site) {
+        self.purpose = site.purpose;
+        let power_kw = site.purpose.discharge_kw().map_or(0.0, |planned_kw| {
+            let lowest_kw = planned_kw.min(self.load_kw).min(0.0);
+            let highest_kw = planned_kw.max(self.load_kw).max(0.0);
+            (self.load_kw - site.planned_kw).clamp(lowest_kw, highest_kw)
+        });
+        self.desire(power_kw);
+        self.planned_kw = self.desired_kw;
     }
 
     /// Takes on a power as far as it can keep it until the next plan. An operator's value stays.
     pub(super) fn desire(&mut self, power_kw: f64) {
-        let lasting_kw = |share: f64| (share * self.band_kwh * HOUR_S / PLAN_S).clamp(0.0, self.rating_kw);
+        let lasting_kw = |share: f64| (share * self.band_kwh * HOUR_S / QUARTER.as_secs_f64()).clamp(0.0, self.rating_kw);
         let possible_kw = power_kw.clamp(-lasting_kw(1.0 - self.level), lasting_kw(self.level));
         self.desired_kw = self.twin.overridden(POWER_SETPOINT).unwrap_or(possible_kw);
     }
 
-    /// Sets the desired power, in whole watts.
-    pub(super) fn order(&self, scope: &mut Scope<'_, Grid>) {
+    /// Sets the desired power, in whole watts, and says why.
+    pub(super) fn order(&self, scope: &mut Scope<'_, Grid>, area: Area<'_>) {
         scope.set_for(self.twin, POWER_SETPOINT, (self.desired_kw * 1_000.0).round() / 1_000.0, HOLD);
+        scope.explain(self.twin, self.reason(area));
+    }
+
+    fn reason(&self, area: Area<'_>) -> Reason<kinds::Grid> {
+        if let Some(power_kw) = self.twin.overridden(POWER_SETPOINT) {
+            return reason::overridden(power_kw);
+        }
+        let change_kw = self.desired_kw - self.planned_kw;
+        match area.limit_kw() {
+            Some(limit_kw) if change_kw > NOTABLE_CHANGE * self.rating_kw => reason::relieves(limit_kw),
+            Some(limit_kw) if change_kw < -NOTABLE_CHANGE * self.rating_kw => reason::absorbs(limit_kw),
+            _ => self.purpose.reason(),
+        }
     }
 }
 

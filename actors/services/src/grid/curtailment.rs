@@ -1,8 +1,10 @@
 //! Limits solar plants and wind turbines, so that what is fed back does not overload the transformer.
 
-use kvarter_control::kinds::{Solar, WindTurbine, solar, wind_turbine};
-use kvarter_control::{Scope, Twin};
+use kvarter_control::kinds::grid::reason;
+use kvarter_control::kinds::{self, Solar, WindTurbine, solar, wind_turbine};
+use kvarter_control::{Reason, Scope, Twin};
 
+use super::area::Area;
 use super::{Grid, HOLD};
 
 struct Plant<'a> {
@@ -19,21 +21,27 @@ enum PlantTwin<'a> {
     Wind(Twin<'a, WindTurbine>),
 }
 
-/// Lets all plants together give at most `room_kw` more than now.
-pub(super) fn limit(scope: &mut Scope<'_, Grid>, room_kw: f64) {
-    let solar = scope.twins().into_iter().map(PlantTwin::Solar);
-    let wind = scope.twins().into_iter().map(PlantTwin::Wind);
-    let plants = solar.chain(wind).filter_map(Plant::read);
+/// Lets the plants of an area together give so much that it exports at most its limit. `drawn_kw` is what the transformer
+/// is expected to carry with their present power.
+pub(super) fn limit<'a>(scope: &mut Scope<'a, Grid>, area: Area<'a>, drawn_kw: Option<f64>) {
+    let solar = area.twins(scope).into_iter().map(PlantTwin::Solar);
+    let wind = area.twins(scope).into_iter().map(PlantTwin::Wind);
+    let twins: Vec<_> = solar.chain(wind).collect();
+    // The plants that are limited below get another reason.
+    twins.iter().for_each(|twin| twin.explain(scope, reason::cannot_curtail()));
+    let Some((drawn_kw, limit_kw)) = drawn_kw.zip(area.limit_kw()) else { return };
+    let room_kw = drawn_kw + limit_kw;
+    let plants = twins.into_iter().filter_map(Plant::read);
     let (measured, unmeasured): (Vec<_>, Vec<_>) = plants.partition(|plant| plant.is_measured);
     // Plants without a reading may give nothing, so the others must make the whole cut. A rise is shared.
     let is_shared = room_kw > 0.0 && !measured.is_empty() && !unmeasured.is_empty();
     let group_room_kw = if is_shared { room_kw / 2.0 } else { room_kw };
-    limit_group(scope, &measured, group_room_kw);
-    limit_group(scope, &unmeasured, group_room_kw);
+    limit_group(scope, &measured, group_room_kw, limit_kw);
+    limit_group(scope, &unmeasured, group_room_kw, limit_kw);
 }
 
 /// Each plant gives way by its share of the power, and may rise by its share of the peak powers.
-fn limit_group(scope: &mut Scope<'_, Grid>, plants: &[Plant<'_>], room_kw: f64) {
+fn limit_group(scope: &mut Scope<'_, Grid>, plants: &[Plant<'_>], room_kw: f64, limit_kw: f64) {
     let total_kw: f64 = plants.iter().map(|plant| plant.power_kw).sum();
     let total_peak_kw: f64 = plants.iter().map(|plant| plant.peak_kw).sum();
     let has_ample_room = room_kw >= total_kw;
@@ -45,6 +53,17 @@ fn limit_group(scope: &mut Scope<'_, Grid>, plants: &[Plant<'_>], room_kw: f64) 
         match plant.twin {
             PlantTwin::Solar(twin) => scope.set_for(twin, solar::POWER_LIMIT, percent, HOLD),
             PlantTwin::Wind(twin) => scope.set_for(twin, wind_turbine::POWER_LIMIT, percent, HOLD),
+        }
+        let reason = if percent < 100.0 { reason::curtailed(percent, limit_kw) } else { reason::not_curtailed() };
+        plant.twin.explain(scope, reason);
+    }
+}
+
+impl PlantTwin<'_> {
+    fn explain(self, scope: &mut Scope<'_, Grid>, reason: Reason<kinds::Grid>) {
+        match self {
+            Self::Solar(twin) => scope.explain(twin, reason),
+            Self::Wind(twin) => scope.explain(twin, reason),
         }
     }
 }

@@ -2,18 +2,20 @@
 //! people, cars that cannot wait, the other heat pumps, the other cars, and batteries.
 //!
 //! The service `charging` applies its limit a minute later. So what is taken from cars goes to others only then.
+//!
+//! That limit is one for the district. With several transformers none is set: `charging` gives the cars what each
+//! transformer has left, and heat pumps take power from them in small steps.
 
 use kvarter_control::kinds::building::HEAT_PUMP_LIMIT;
 use kvarter_control::kinds::charging::TRANSFORMER_LIMIT;
-use kvarter_control::kinds::{Building, Charging, EvCharger, Transformer};
+use kvarter_control::kinds::grid::reason;
+use kvarter_control::kinds::{Building, Charging, EvCharger};
 use kvarter_control::{Kind as _, Mode, Scope, Twin};
 use prost::Message;
 
+use super::area::Area;
 use super::battery::Battery;
 use super::{Grid, HOLD, curtailment};
-
-/// Share of the rating that is given out. The rest is for what changes within a minute.
-const USABLE: f64 = 0.9;
 
 /// Devices report at different seconds, so the highest base load of this many minutes counts.
 const RECENT_MINUTES: usize = 3;
@@ -23,6 +25,10 @@ const PEAK_DECAY: f64 = 7e-5;
 
 /// Power that stays free for one more car, kW.
 const NEXT_CAR_KW: f64 = 11.0;
+
+/// Share of the limit that heat pumps may take from cars in advance, where `charging` follows the transformer's load. It is
+/// less than the rest up to the rating, in case the cars do not give way.
+const CARS_YIELD: f64 = 0.05;
 
 /// Heat pumps are not limited while the cars could take this many times what they want.
 const CARS_MARGIN: f64 = 2.0;
@@ -56,27 +62,33 @@ struct HeatPump<'a> {
     is_urgent: bool,
 }
 
-/// All chargers of the district.
+/// All chargers behind the transformer.
 struct Cars<'a> {
+    /// `None`: it gets no limit.
     service: Option<Twin<'a, Charging>>,
     power_kw: f64,
     /// What the cars that cannot wait would draw.
     urgent_kw: f64,
+    /// What they give up by themselves when other load rises.
+    yielding_kw: f64,
 }
 
 impl Guard {
-    /// `load_kw` is that of the district without its batteries.
-    pub(super) fn share(
+    /// `load_kw` is that of the transformer without its batteries.
+    pub(super) fn share<'a>(
         &mut self,
-        scope: &mut Scope<'_, Grid>,
-        transformer: Twin<'_, Transformer>,
+        scope: &mut Scope<'a, Grid>,
+        area: Area<'a>,
         load_kw: Option<f64>,
         batteries: &mut [Battery<'_>],
     ) {
-        let Some(rating_kw) = transformer.power_rating() else { return };
-        let limit_kw = USABLE * rating_kw;
-        let mut pumps = heat_pumps(scope);
-        let cars = Cars::read(scope);
+        let Some(limit_kw) = area.limit_kw() else {
+            scope.explain(area.transformer, reason::unguarded());
+            curtailment::limit(scope, area, None);
+            return;
+        };
+        let mut pumps = heat_pumps(scope, area);
+        let cars = Cars::read(scope, area, limit_kw);
         let heat_kw = total(&pumps, |pump| pump.power_kw);
         let base_kw = match load_kw {
             Some(load_kw) => self.observe(load_kw - cars.power_kw - heat_kw),
@@ -90,6 +102,9 @@ impl Guard {
         let discharge_kw = total(batteries, |battery| battery.desired_kw).min(discharge_max_kw).max(lacking_kw);
         let room_kw = free_kw + dispatch(batteries, discharge_kw, |_| f64::INFINITY);
 
+        let reason = if discharge_max_kw < 0.0 { reason::exports_too_much(limit_kw) } else if lacking_kw > 0.0 { reason::is_shared(limit_kw) } else { reason::has_room(limit_kw) };
+        scope.explain(area.transformer, reason);
+
         let urgent_heat_kw = total(&pumps, |pump| if pump.is_urgent { pump.wanted_kw } else { 0.0 });
         let urgent_cars_kw = cars.urgent_kw.min(room_kw - urgent_heat_kw);
         if total(&pumps, |pump| pump.rating_kw) + CARS_MARGIN * cars.wanted_kw() <= room_kw {
@@ -99,7 +114,7 @@ impl Guard {
         cars.limit(scope, (room_kw - heat_wanted_kw).max(urgent_cars_kw));
 
         // Cars may use their previous limit for another minute, so batteries do not reduce their power yet.
-        let taken_kw = cars.power_kw.max(urgent_cars_kw);
+        let taken_kw = (cars.power_kw - cars.yielding_kw).max(urgent_cars_kw);
         let promised_kw = cars.previous_limit_kw().max(taken_kw);
         let lacking_kw = heat_wanted_kw + promised_kw - free_kw;
         let discharge_kw = total(batteries, |battery| battery.desired_kw).max(lacking_kw);
@@ -109,9 +124,7 @@ impl Guard {
         let supply_kw = free_kw + discharge_kw;
         let running_kw = heat_kw.min(supply_kw - taken_kw);
         limit_heat_pumps(scope, &pumps, running_kw.max(supply_kw - promised_kw));
-        if let Some(load_kw) = load_kw {
-            curtailment::limit(scope, load_kw - discharge_kw + limit_kw);
-        }
+        curtailment::limit(scope, area, load_kw.map(|load_kw| load_kw - discharge_kw));
     }
 
     /// Processes a base load, and returns the highest of the last minutes.
@@ -129,12 +142,17 @@ fn total<T>(devices: &[T], power_kw: impl Fn(&T) -> f64) -> f64 {
 }
 
 impl<'a> Cars<'a> {
-    fn read(scope: &Scope<'a, Grid>) -> Self {
+    fn read(scope: &Scope<'a, Grid>, area: Area<'a>, limit_kw: f64) -> Self {
         let service = scope.find::<Charging>(Charging::NAME);
-        let power_w = total(&scope.all::<EvCharger>(), |charger| charger.power_active_import().unwrap_or_default());
+        let chargers = scope.all::<EvCharger>().into_iter().filter(|charger| area.contains(*charger));
+        let power_kw = chargers.filter_map(|charger| charger.power_active_import()).sum::<f64>() / 1_000.0;
         let automatic = service.filter(|service| service.mode() == Mode::Automatic);
+        if !area.is_whole_district {
+            let yielding_kw = if automatic.is_some() { power_kw.min(CARS_YIELD * limit_kw) } else { 0.0 };
+            return Self { service: None, power_kw, urgent_kw: 0.0, yielding_kw };
+        }
         let urgent_kw = automatic.and_then(|service| service.urgent_power()).unwrap_or_default();
-        Self { service, power_kw: power_w / 1_000.0, urgent_kw: urgent_kw.ceil() }
+        Self { service, power_kw, urgent_kw: urgent_kw.ceil(), yielding_kw: 0.0 }
     }
 
     fn wanted_kw(&self) -> f64 {
@@ -170,8 +188,8 @@ impl<'a> HeatPump<'a> {
 }
 
 /// Urgent ones first, and then by how cold their buildings are.
-fn heat_pumps<'a>(scope: &Scope<'a, Grid>) -> Vec<HeatPump<'a>> {
-    let mut pumps: Vec<_> = scope.twins().into_iter().filter_map(HeatPump::of).collect();
+fn heat_pumps<'a>(scope: &Scope<'a, Grid>, area: Area<'a>) -> Vec<HeatPump<'a>> {
+    let mut pumps: Vec<_> = area.twins(scope).into_iter().filter_map(HeatPump::of).collect();
     pumps.sort_by(|one, other| other.is_urgent.cmp(&one.is_urgent).then(other.deficit_k.total_cmp(&one.deficit_k)));
     pumps
 }

@@ -1,162 +1,239 @@
-//! Plans the power of each battery for a day, by price, CO2 and the district's peak.
+//! Plans the power of each battery for a day, by price, CO2 and the transformer's peak.
+//!
+//! Each later step has a low and a high load, and the battery is assumed to react once it knows which. So a plan keeps
+//! room for unexpected sun, and energy for unexpected load.
 
-use kvarter_control::kinds::{ElectricityPrice, grid};
-use kvarter_control::{HOUR_S, Scope, mean};
+use kvarter_control::kinds::battery::PLAN;
+use kvarter_control::kinds::grid;
+use kvarter_control::{HOUR_S, Scope};
 
-use super::battery::Battery;
-use super::{Grid, PLAN_S, Site};
-use crate::prices::{NO_PRICES, by_quarter, coming_prices};
-use crate::rate::DailyRates;
+use super::battery::{Battery, EFFICIENCY, stored_kw};
+use super::outlook::{Step, daily_mean};
+use super::purpose::{Moment, Purpose, Weighed};
+use super::{Grid, Site, Station, load};
+use crate::prices::QUARTER;
 use crate::storage::{self, Choice};
-
-/// Length of a plan.
-const HOURS: usize = 24;
 
 /// Each battery is planned against the plans of the others, so all are planned this many times.
 const ROUNDS: usize = 2;
 
-/// Efficiency of charging and of discharging, 0 to 1.
-const EFFICIENCY: f64 = 0.92;
-
-/// Share of an unusual load that is still there an hour later.
-const PERSISTENCE: f64 = 0.6;
-
 /// The cost of moving a kWh into or out of a battery, in mean prices.
-const WEAR: f64 = 0.1;
+const WEAR: f64 = 0.05;
 
-/// A plan chooses from this many powers in each direction.
-const POWER_STEPS: i32 = 12;
+/// The low and the high load differ from the expected one by this many mean errors.
+const SPREAD: f64 = 1.4;
+
+/// A plan chooses from this many powers in each direction, and for the present from more.
+const POWER_STEPS: u8 = 8;
+const PRESENT_POWER_STEPS: u8 = 24;
 
 /// Lower bound of the mean load by which the cost of peaks is divided, kW.
 const MEAN_LOAD_MIN_KW: f64 = 0.1;
 
+/// A battery can always rest, so no gain justifies leaving its band.
+const EXCESS_COST: f64 = 1e12;
+
+/// With the costs at each 5 % of the band.
+type Future = storage::Future<21>;
+
 /// Costs are in mean prices of a kWh.
-struct Costs {
-    /// Of a kWh in each hour, with its CO2.
-    energy: Vec<f64>,
-    /// Of the square of the district's load in kW, for an hour.
+struct Costs<'s> {
+    steps: &'s [Step],
+    /// Of a kWh in each step.
+    energy: Vec<EnergyCost>,
+    /// Of one more kWh, for each kW of the transformer's load.
     peak: f64,
     /// The worth of a kWh that is left at the end.
     stored: f64,
 }
 
-/// The hours of one battery.
-struct Schedule {
+struct EnergyCost {
+    price: f64,
+    export_price: f64,
+    co2: f64,
+}
+
+/// The steps of one battery.
+struct Schedule<'b, 'a> {
+    battery: &'b Battery<'a>,
     site: Site,
     load_kw: Vec<f64>,
     discharge_kw: Vec<f64>,
+    /// After the first step.
+    future: Future,
 }
 
-impl Grid {
-    /// Learns the current load, and sets what each battery and its site are to do until the next plan.
-    pub(super) fn plan(&mut self, scope: &mut Scope<'_, Self>, load_kw: f64, batteries: &mut [Battery<'_>]) {
-        let hour = scope.local_hour(scope.now);
-        let span_h = (scope.now.seconds() - self.planned_s).clamp(PLAN_S, HOUR_S) / HOUR_S;
-        self.planned_s = scope.now.seconds();
-        let forecast = |usual: &mut DailyRates, current: f64| {
-            usual.observe(hour, current, span_h);
-            extrapolate(usual, hour, current)
-        };
-        let co2 = match current_co2(scope) {
-            Some(co2) => forecast(&mut self.co2, co2),
-            None => by_quarter(&scope.forecast().co2, scope.now, scope.forecast().fixed_co2)
-                .into_iter()
-                .step_by(4)
-                .collect(),
-        };
-        let mut district_kw = forecast(&mut self.load, load_kw);
-        let costs = Costs::new(scope, &co2, &district_kw);
+/// The loads in one step, without the battery that is planned.
+#[derive(Clone, Copy)]
+struct Loads {
+    site_kw: f64,
+    transformer_kw: f64,
+}
 
-        let mut schedules = Vec::new();
-        for battery in batteries.iter() {
-            let mut site = scope.item(battery.twin).cloned().unwrap_or_default();
-            let load_kw = forecast(&mut site.load, battery.load_kw);
-            schedules.push(Schedule { site, load_kw, discharge_kw: vec![0.0; HOURS] });
+impl Station {
+    /// Learns the current load, and sets what each battery and its site are to do until the next plan.
+    pub(super) fn plan(&mut self, scope: &mut Scope<'_, Grid>, load_kw: f64, batteries: &mut [Battery<'_>]) {
+        let span_h = (scope.now.seconds() - self.planned_s).clamp(QUARTER.as_secs_f64(), HOUR_S) / HOUR_S;
+        self.planned_s = scope.now.seconds();
+        let steps = self.usual.look_ahead(scope, span_h);
+        let demand_kw = load::expect(&mut self.load, &mut self.sun, &steps, load_kw, span_h).load_kw;
+        let mean_kw = daily_mean(&steps, demand_kw.iter().map(|load_kw| load_kw.abs()));
+        let costs = Costs::new(scope, &steps, mean_kw);
+        self.comparison.set_terms(steps[0].terms, mean_kw);
+
+        let mut schedules: Vec<_> = batteries.iter().map(|it| Schedule::new(scope, it, &steps, span_h)).collect();
+        let mut transformer_kw = demand_kw.clone();
+        let rounds = ROUNDS.min(schedules.len());
+        for _ in 0..rounds {
+            schedules.iter_mut().for_each(|schedule| schedule.optimise(&costs, &mut transformer_kw));
         }
-        for _ in 0..ROUNDS.min(batteries.len()) {
-            for (battery, schedule) in batteries.iter().zip(&mut schedules) {
-                schedule.optimise(battery, &costs, &mut district_kw);
-            }
+        for _ in 0..rounds {
+            schedules.iter_mut().for_each(|schedule| schedule.refine_present(&costs, &mut transformer_kw));
         }
-        for (battery, Schedule { mut site, discharge_kw, .. }) in batteries.iter_mut().zip(schedules) {
-            battery.desire(discharge_kw[0]);
-            site.planned_kw = battery.load_kw - discharge_kw[0];
+        self.advise(&schedules, &costs, transformer_kw[0]);
+
+        let sites: Vec<Site> = schedules.into_iter().map(|it| it.publish(scope, &costs, &demand_kw)).collect();
+        for (battery, site) in batteries.iter_mut().zip(sites) {
+            battery.follow(&site);
             scope.store(battery.twin, site);
         }
     }
-}
 
-/// Says in `fallback` what the plans of the batteries have to ignore.
-pub(super) fn report_missing_forecasts(scope: &mut Scope<'_, Grid>, batteries: &[Battery<'_>]) {
-    if batteries.is_empty() {
-        return;
-    }
-    if coming_prices(scope, None).is_empty() {
-        scope.report_fallback(&format!("{NO_PRICES}, so batteries ignore them"));
-    }
-    let has_co2 = current_co2(scope).is_some()
-        || !by_quarter(&scope.forecast().co2, scope.now, scope.forecast().fixed_co2).is_empty();
-    if !has_co2 && scope.setting(grid::CO2_WEIGHT) > Some(0.0) {
-        scope.report_fallback("no `co2Intensity` is known, so batteries ignore it");
+    /// Tells the comparison what the batteries would do now with the charge that they would have by following advice.
+    fn advise(&mut self, schedules: &[Schedule<'_, '_>], costs: &Costs<'_>, mut transformer_kw: f64) {
+        for schedule in schedules {
+            let Some(simulated) = self.comparison.simulated(schedule.battery) else { continue };
+            transformer_kw += schedule.discharge_kw[0];
+            simulated.advised_kw = schedule.present_kw(costs, transformer_kw, simulated.advised_level);
+            transformer_kw -= simulated.advised_kw;
+        }
     }
 }
 
-fn current_co2(scope: &Scope<'_, Grid>) -> Option<f64> {
-    scope.twins::<ElectricityPrice>().into_iter().find_map(|market| market.co2_intensity())
-}
-
-/// The values from `hour` on: the usual ones, and a fading part of what is unusual now.
-fn extrapolate(usual: &DailyRates, hour: i64, current: f64) -> Vec<f64> {
-    let unusual = std::iter::successors(Some(current - usual.at(hour)), |unusual| Some(unusual * PERSISTENCE));
-    (hour..).zip(unusual).take(HOURS).map(|(hour, unusual)| usual.at(hour) + unusual).collect()
-}
-
-impl Costs {
-    fn new(scope: &Scope<'_, Grid>, co2: &[f64], district_kw: &[f64]) -> Self {
+impl<'s> Costs<'s> {
+    fn new(scope: &Scope<'_, Grid>, steps: &'s [Step], mean_kw: f64) -> Self {
         let co2_weight = scope.setting(grid::CO2_WEIGHT).unwrap_or_default();
         let peak_weight = scope.setting(grid::PEAK_WEIGHT).unwrap_or_default();
-        let prices = coming_prices(scope, None);
-        let mean_kw = mean(district_kw.iter().map(|load_kw| load_kw.abs())).unwrap_or_default();
+        let mean_price = daily_mean(steps, steps.iter().map(|step| step.terms.price.map_or(0.0, f64::abs)));
+        let mean_co2 = daily_mean(steps, steps.iter().map(|step| step.terms.co2.unwrap_or(0.0)));
+        let relative = |value: Option<f64>, mean: f64| if mean > 0.0 { Some(value? / mean) } else { None };
+        let energy = |step: &Step| EnergyCost {
+            price: relative(step.terms.price, mean_price).unwrap_or(1.0),
+            export_price: relative(step.terms.export_price, mean_price).unwrap_or(0.0),
+            co2: co2_weight * relative(step.terms.co2, mean_co2).unwrap_or(1.0),
+        };
         Self {
-            energy: relative(&prices).zip(relative(co2)).map(|(price, co2)| price + co2_weight * co2).collect(),
+            steps,
+            energy: steps.iter().map(energy).collect(),
             peak: peak_weight / mean_kw.max(MEAN_LOAD_MIN_KW),
             stored: (1.0 + co2_weight) * EFFICIENCY,
         }
     }
-}
 
-/// For each hour, as a multiple of the mean; 1 if there are none.
-fn relative(values: &[f64]) -> impl Iterator<Item = f64> {
-    let mean = mean(values.iter().map(|value| value.abs())).filter(|mean| *mean > 0.0);
-    (0..HOURS).map(move |hour| mean.map_or(1.0, |mean| values[hour] / mean))
-}
-
-impl Schedule {
-    /// Finds the cheapest powers. `district_kw` is the load with the schedules of all batteries, and is updated.
-    fn optimise(&mut self, battery: &Battery<'_>, costs: &Costs, district_kw: &mut [f64]) {
-        let choice = |hour: usize, discharge_kw: f64| {
-            // What is fed back earns nothing.
-            let bought_kw = (self.load_kw[hour] - discharge_kw).max(0.0);
-            let total_kw = (district_kw[hour] + self.discharge_kw[hour] - discharge_kw).max(0.0);
-            let taken_kwh = if discharge_kw > 0.0 { discharge_kw / EFFICIENCY } else { discharge_kw * EFFICIENCY };
-            let cost = costs.energy[hour] * bought_kw + costs.peak * total_kw * total_kw + WEAR * discharge_kw.abs();
-            Choice { change: -taken_kwh / battery.band_kwh, cost }
+    fn choices(&self, battery: &Battery<'_>, step: usize, loads: Loads, powers_kw: &[f64]) -> Vec<Choice> {
+        let energy = &self.energy[step];
+        let length_h = self.steps[step].length_h;
+        let choice = |discharge_kw: &f64| {
+            let site_kw = loads.site_kw - discharge_kw;
+            let drawn_kw = (loads.transformer_kw - discharge_kw).max(0.0);
+            let of_energy = site_kw * if site_kw > 0.0 { energy.price + energy.co2 } else { energy.export_price };
+            let of_peak = self.peak * drawn_kw * drawn_kw / 2.0;
+            let cost = length_h * (of_energy + of_peak + WEAR * discharge_kw.abs());
+            Choice { change: length_h * stored_kw(*discharge_kw) / battery.band_kwh, cost }
         };
-        let powers_kw: Vec<_> = self.load_kw.iter().map(|load_kw| candidates_kw(battery, *load_kw)).collect();
-        let choices = |hour: usize| powers_kw[hour].iter().map(|power_kw| choice(hour, *power_kw)).collect();
-        let steps: Vec<Vec<Choice>> = (0..HOURS).map(choices).collect();
-        let best = storage::plan(battery.level, &steps, costs.stored * battery.band_kwh);
-        for (hour, index) in best.into_iter().enumerate() {
-            let discharge_kw = powers_kw[hour][index];
-            district_kw[hour] += self.discharge_kw[hour] - discharge_kw;
-            self.discharge_kw[hour] = discharge_kw;
+        powers_kw.iter().map(choice).collect()
+    }
+}
+
+impl<'b, 'a> Schedule<'b, 'a> {
+    /// Learns the current load of the battery's site.
+    fn new(scope: &Scope<'_, Grid>, battery: &'b Battery<'a>, steps: &[Step], span_h: f64) -> Self {
+        let mut site = scope.item(battery.twin).cloned().unwrap_or_default();
+        let expected = load::expect(&mut site.load, &mut site.sun, steps, battery.load_kw, span_h);
+        site.error.observe(steps[0].hour, expected.unusual_kw.abs(), span_h);
+        let future = Future::ending(0.0, EXCESS_COST);
+        Self { battery, site, load_kw: expected.load_kw, discharge_kw: vec![0.0; steps.len()], future }
+    }
+
+    /// Finds the cheapest powers. `transformer_kw` is the load with the schedules of all batteries, and is updated.
+    fn optimise(&mut self, costs: &Costs<'_>, transformer_kw: &mut [f64]) {
+        let battery = self.battery;
+        let others_kw: Vec<f64> = transformer_kw.iter().zip(&self.discharge_kw).map(|(all, own)| all + own).collect();
+        let options = |step: usize, error_kw: f64| {
+            let loads = Loads { site_kw: self.load_kw[step] + error_kw, transformer_kw: others_kw[step] + error_kw };
+            let powers_kw = candidates_kw(battery, loads.site_kw, POWER_STEPS);
+            (costs.choices(battery, step, loads, &powers_kw), powers_kw)
+        };
+        let mut futures = vec![Future::ending(costs.stored * battery.band_kwh, EXCESS_COST)];
+        for step in (1..costs.steps.len()).rev() {
+            let error_kw = SPREAD * self.site.error.at(costs.steps[step].hour);
+            let cases = [-error_kw, error_kw].map(|error_kw| options(step, error_kw).0);
+            futures.push(futures[futures.len() - 1].before(&cases));
+        }
+        futures.reverse();
+        let mut level = battery.level.clamp(0.0, 1.0);
+        for (step, future) in futures.iter().enumerate() {
+            let (choices, powers_kw) = options(step, 0.0);
+            let (best, _) = future.best(level, &choices);
+            level = (level + choices[best].change).clamp(0.0, 1.0);
+            self.discharge_kw[step] = powers_kw[best];
+            transformer_kw[step] = others_kw[step] - powers_kw[best];
+        }
+        self.future = futures[0];
+    }
+
+    /// Chooses the power of the first step again, more finely and against the latest choices of the others.
+    fn refine_present(&mut self, costs: &Costs<'_>, transformer_kw: &mut [f64]) {
+        let others_kw = transformer_kw[0] + self.discharge_kw[0];
+        self.discharge_kw[0] = self.present_kw(costs, others_kw, self.battery.level);
+        transformer_kw[0] = others_kw - self.discharge_kw[0];
+    }
+
+    /// The best power of the first step. `transformer_kw` is the load without this battery.
+    fn present_kw(&self, costs: &Costs<'_>, transformer_kw: f64, level: f64) -> f64 {
+        let loads = Loads { site_kw: self.battery.load_kw, transformer_kw };
+        let powers_kw = candidates_kw(self.battery, loads.site_kw, PRESENT_POWER_STEPS);
+        let choices = costs.choices(self.battery, 0, loads, &powers_kw);
+        powers_kw[self.future.best(level.clamp(0.0, 1.0), &choices).0]
+    }
+
+    /// Publishes the plan, and returns the site with what it is to do. `demand_kw` is the load without all batteries.
+    fn publish(self, scope: &mut Scope<'_, Grid>, costs: &Costs<'_>, demand_kw: &[f64]) -> Site {
+        let begins = costs.steps.iter().map(|step| step.begin);
+        scope.publish_plan(self.battery.twin, PLAN, begins.zip(self.discharge_kw.iter().copied()));
+        let weighed: Vec<_> = demand_kw.iter().enumerate().map(|(step, kw)| self.weigh(costs, step, *kw)).collect();
+        Site { planned_kw: self.battery.load_kw - self.discharge_kw[0], purpose: Purpose::of(&weighed), ..self.site }
+    }
+
+    fn weigh(&self, costs: &Costs<'_>, step: usize, demand_kw: f64) -> Weighed {
+        let Step { begin, terms, .. } = costs.steps[step];
+        let energy = &costs.energy[step];
+        let discharge_kw = self.discharge_kw[step];
+        // Whether most of the battery's power changes what the site exports.
+        let is_exporting = self.load_kw[step] - discharge_kw / 2.0 < 0.0;
+        let moment = Moment {
+            time_us: begin.0,
+            discharge_kw,
+            price: if is_exporting { terms.export_price } else { terms.price }.unwrap_or_default(),
+            co2: terms.co2.unwrap_or_default(),
+            demand_kw,
+            is_exporting,
+        };
+        Weighed {
+            moment,
+            price: if is_exporting { energy.export_price } else { energy.price },
+            co2: if is_exporting { 0.0 } else { energy.co2 },
+            peak: costs.peak * demand_kw.max(0.0),
         }
     }
 }
 
-/// The powers that a plan chooses from: more small ones than large ones, and the one that meets the load.
-fn candidates_kw(battery: &Battery<'_>, load_kw: f64) -> Vec<f64> {
-    let shares = (-POWER_STEPS..=POWER_STEPS).map(|step| f64::from(step) / f64::from(POWER_STEPS));
-    let powers_kw = shares.map(|share| share * share.abs() * battery.rating_kw);
-    powers_kw.chain([load_kw.clamp(-battery.rating_kw, battery.rating_kw)]).collect()
+/// The powers that a plan chooses from: rest, more small powers than large ones, and the one that meets the load.
+fn candidates_kw(battery: &Battery<'_>, load_kw: f64, steps: u8) -> Vec<f64> {
+    let mut powers_kw = vec![0.0, load_kw.clamp(-battery.rating_kw, battery.rating_kw)];
+    for step in 1..=steps {
+        let power_kw = (f64::from(step) / f64::from(steps)).powi(2) * battery.rating_kw;
+        powers_kw.extend([power_kw, -power_kw]);
+    }
+    powers_kw
 }

@@ -1,16 +1,18 @@
 //! A transformer of 100 kW with a battery, a heat pump, a solar plant and a wind turbine.
 
-use kvarter_control::Mode;
 use kvarter_control::kinds::battery::POWER_SETPOINT;
 use kvarter_control::kinds::building::HEAT_PUMP_LIMIT;
 use kvarter_control::kinds::{
-    Building, Charging, ElectricityPrice, Solar, WindTurbine, battery, building, charging, electricity_price, solar,
+    Building, Charging, ElectricityPrice, EvCharger, Solar, WindTurbine, battery, building, charging, electricity_price, ev_charger, solar,
     wind_turbine,
 };
 use kvarter_control::test_harness::Harness;
+use kvarter_control::Mode;
 
 use super::*;
 use crate::prices::NO_PRICES;
+
+mod plans;
 
 const MINUTE: Duration = Duration::from_mins(1);
 
@@ -65,6 +67,8 @@ fn the_battery_takes_an_overload_until_it_is_empty_and_then_the_heat_pump_gives_
     city.report("hall", building::HEAT_PUMP_POWER, 40.0);
     assert!(minute(&mut city, 110.0, 50.0) >= Some(20.0));
     assert_eq!(city.ordered("hall", HEAT_PUMP_LIMIT), Some(100.0));
+    assert!(city.reason("store").ends_with("keep the load of its transformer below 90 kW."), "{}", city.reason("store"));
+    assert!(city.reason("station").starts_with("The demand is near or above 90 kW"), "{}", city.reason("station"));
     assert_eq!(minute(&mut city, 110.0, 10.0), Some(0.0));
     assert_eq!(city.ordered("hall", HEAT_PUMP_LIMIT), Some(50.0));
     city.restart();
@@ -112,6 +116,7 @@ fn at_night_the_wind_gets_all_that_the_transformer_can_take() {
     blow(&mut city);
     minute(&mut city, -120.0, 90.0);
     assert_eq!(city.ordered("mill", wind_turbine::POWER_LIMIT), Some(80.0));
+    assert!(city.reason("mill").starts_with("Limited to 80 % of its peak power"), "{}", city.reason("mill"));
 }
 
 #[test]
@@ -178,11 +183,42 @@ fn a_heat_pump_that_ignores_its_limit_is_left_out_and_tried_again_later() {
 }
 
 #[test]
-fn a_second_transformer_is_a_problem() {
+fn each_transformer_is_guarded_with_the_devices_that_name_it() {
     let mut city = city();
     city.register::<Transformer>("other", None);
-    minute(&mut city, 30.0, 50.0);
-    assert!(city.problem().starts_with("only the transformer station is guarded"), "{}", city.problem());
+    city.set("other", transformer::POWER_RATING, 50.0);
+    city.set("store", battery::TRANSFORMER, "station");
+    city.set("hall", building::TRANSFORMER, "other");
+    city.set("roof", solar::TRANSFORMER, "other");
+    city.report("hall", building::HEAT_PUMP_POWER, 40.0);
+    city.report("other", transformer::ACTIVE_POWER, 65.0);
+    assert_eq!(minute(&mut city, 30.0, 50.0), Some(0.0), "the battery cannot help the other transformer");
+    assert_eq!(city.ordered("hall", HEAT_PUMP_LIMIT), Some(50.0));
+    assert!(city.problem().starts_with("mill: left out, since `transformer` names none"), "{}", city.problem());
+
+    city.set("mill", wind_turbine::TRANSFORMER, "station");
+    city.report("other", transformer::ACTIVE_POWER, 64.0);
+    assert!(minute(&mut city, 110.0, 50.0) >= Some(20.0));
+    assert_eq!(city.problem(), "");
+}
+
+#[test]
+fn with_several_transformers_a_heat_pump_takes_power_from_cars_in_small_steps() {
+    let limits = [Mode::Automatic, Mode::Advise].map(|mode| {
+        let mut city = city();
+        city.register::<Transformer>("other", None);
+        city.register::<Charging>("charging", None);
+        city.set_mode("charging", mode);
+        city.register::<EvCharger>("charger", None);
+        city.set("charger", ev_charger::TRANSFORMER, "station");
+        city.set("hall", building::TRANSFORMER, "station");
+        city.report("charger", ev_charger::POWER_ACTIVE_IMPORT, 50_000.0);
+        city.report("hall", building::HEAT_PUMP_POWER, 0.0);
+        minute(&mut city, 90.0, 10.0);
+        assert_eq!(city.ordered("charging", charging::TRANSFORMER_LIMIT), None);
+        city.ordered("hall", HEAT_PUMP_LIMIT)
+    });
+    assert_eq!(limits, [Some(10.0), Some(0.0)]);
 }
 
 #[test]

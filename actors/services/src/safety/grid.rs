@@ -71,6 +71,11 @@ impl District {
         harness.register::<WindTurbine>("mill", None);
         harness.set("mill", wind_turbine::NOMINAL_PEAK_POWER_GENERATION, PEAK_KW);
         harness.register::<ElectricityPrice>("market", None);
+        harness.set("store", battery::TRANSFORMER, "station");
+        harness.set("hall", building::TRANSFORMER, "station");
+        harness.set("charger", ev_charger::TRANSFORMER, "station");
+        harness.set("roof", solar::TRANSFORMER, "station");
+        harness.set("mill", wind_turbine::TRANSFORMER, "station");
         Box::new(Self { minutes: 0, charge_kwh: BATTERY_KWH / 2.0, load_kw: 0.0, overloaded_minutes: 0 })
     }
 

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail, ensure};
 use jiff::ToSpan as _;
 use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
 use url::Url;
 
 use super::fetch::{Request, is_loopback};
@@ -25,6 +26,8 @@ const LATE_HOUR: i8 = 16;
 const MISSING_PAUSE_S: i64 = 10 * MINUTE_S;
 /// So many prices fit into `comingPrices`. The market publishes at most 35 hours ahead.
 const COMING_HOURS: i64 = 48;
+/// `quarterPrices` covers the hour of its reading and a day.
+const QUARTERS_S: i64 = HOUR_S + DAY_S;
 /// What is kept before the first time of a new answer.
 const PAST_S: i64 = DAY_S;
 
@@ -36,8 +39,9 @@ Examples:
   kvarter connect prices --provider entsoe --token-file token --area DK1 --district harbour
   kvarter connect prices --area DK1 --district harbour --try answer.json
 
-The twin DISTRICT/prices gets `price` and `co2Intensity` each quarter hour, and `comingPrices` each hour. A price is \
-the day-ahead price plus the named tariffs, in EUR/MWh without VAT. The district's services use it without a setting.";
+The twin DISTRICT/prices gets `price` and `co2Intensity` each quarter hour, and `comingPrices` and `quarterPrices` each \
+hour. A price is the day-ahead price plus the named tariffs, in EUR/MWh without VAT. The district's services use it \
+without a setting.";
 
 /// Read electricity prices, grid tariffs and CO2 from Energi Data Service, or prices from ENTSO-E
 #[derive(Debug, clap::Args)]
@@ -148,6 +152,16 @@ impl Prices {
         (1..=COMING_HOURS).map_while(|hours| hourly(hour_s + hours * HOUR_S)).collect()
     }
 
+    /// The rows of `quarterPrices` from `hour_s` on, for the quarter hours that have a price.
+    fn quarter_prices(&self, known: &KnownPrices, hour_s: i64) -> Vec<Json> {
+        let row = |time_s: i64| {
+            let price = self.price(known, time_s)?;
+            let tariff = price - known.day_ahead.get(&time_s)?;
+            Some([Json::from(time_s), Json::from(rounded(price, 2)), Json::from(rounded(tariff, 2))])
+        };
+        steps(hour_s, hour_s + QUARTERS_S, QUARTER_S).filter_map(row).flatten().collect()
+    }
+
     /// The first tariff that is missing in the time for which there are day-ahead prices.
     fn missing_tariff(&self, known: &KnownPrices, now_s: i64) -> Option<String> {
         let first_s = floor(now_s, QUARTER_S);
@@ -235,6 +249,7 @@ impl Provider for Prices {
         let coming = self.coming_prices(known, hour_s);
         if !fields.is_empty() || !coming.is_empty() {
             fields.push(field_at("comingPrices", coming, hour_s));
+            fields.push(field_at("quarterPrices", self.quarter_prices(known, hour_s), hour_s));
         }
         fields.extend(known.co2.get(&quarter_s).map(|grams| field_at("co2Intensity", *grams, quarter_s)));
         fields

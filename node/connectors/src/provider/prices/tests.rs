@@ -60,13 +60,17 @@ fn the_price_is_that_of_the_quarter_and_coming_prices_are_the_means_of_later_hou
         + &co2("2026-06-01T10:00", "2026-06-01T11:00");
     let (known, first_s) = prices.recorded(&answers).unwrap();
     assert_eq!(first_s, at("2026-06-01T10:00"));
+    let row = |number: i32| [json!(first_s + 900 * i64::from(number)), json!(f64::from(number) - 2.0), json!(0.0)];
+    let quarters: Vec<Json> = (0..12).flat_map(row).collect();
     let expected = [
         field_at("price", -1.0, at("2026-06-01T10:15")),
         field_at("comingPrices", [3.5, 7.5], at("2026-06-01T10:00")),
+        field_at("quarterPrices", quarters.clone(), at("2026-06-01T10:00")),
         field_at("co2Intensity", 104.0, at("2026-06-01T10:15")),
     ];
     assert_eq!(prices.fields(&known, at("2026-06-01T10:29:59")), expected);
-    assert_eq!(values(&prices, &known, "2026-06-01T12:59"), json!({ "price": 9.0, "comingPrices": [] }));
+    let last = json!({ "price": 9.0, "comingPrices": [], "quarterPrices": quarters[24..] });
+    assert_eq!(values(&prices, &known, "2026-06-01T12:59"), last);
     assert_eq!(values(&prices, &known, "2026-06-01T13:00"), json!({}), "an old price is not repeated");
 }
 
@@ -96,6 +100,7 @@ fn days_of_23_and_25_hours_are_complete_with_that_many_prices() {
         let coming = prices.coming_prices(&known, now_s);
         assert_eq!(coming.len(), hours);
         assert!(json!(coming).to_string().len() <= 600);
+        assert!(json!(prices.quarter_prices(&known, now_s)).to_string().len() <= 3_200);
         assert_eq!(prices.next_call_s(Dataset::DayAhead, &known, now_s + HOUR_S), at(next_call));
         assert!(prices.request(Dataset::DayAhead, now_s).url.as_str().contains(dates));
     }
@@ -114,8 +119,10 @@ fn tariffs_add_up_by_the_danish_clock_and_one_that_has_ended_leaves_no_price() {
     let day_ahead = day_ahead("2026-10-24T22:00", "2026-10-25T23:00", |_| Some(100.0));
     let (known, now_s) = prices.recorded(&format!("{day_ahead}\n{tariffs}")).unwrap();
     // The hour from 2 to 3 o'clock occurs twice.
-    let expected = json!({ "price": 111.0, "comingPrices": [111.0, 131.0, 131.0, 111.0, 111.0] });
-    assert_eq!(values(&prices, &known, "2026-10-24T22:00"), expected);
+    let first = values(&prices, &known, "2026-10-24T22:00");
+    assert_eq!(first["price"], 111.0);
+    assert_eq!(first["comingPrices"], json!([111.0, 131.0, 131.0, 111.0, 111.0]));
+    assert_eq!(first["quarterPrices"].as_array().unwrap()[..3], [json!(now_s), json!(111.0), json!(11.0)]);
     assert_eq!(values(&prices, &known, "2026-10-25T04:00"), json!({}));
     assert!(prices.lacks(&known, now_s)[0].contains("5790000705689:C is not known for 2026-10-25T04:00:00Z"));
     let mistyped = energinet(&["5790000705689:D"]).recorded(&tariffs.to_string());

@@ -1,0 +1,116 @@
+//! Compares the batteries behind a transformer with simulated ones that store their site's surplus, and give what it
+//! lacks.
+//!
+//! While the service advises, its own batteries are simulated too. What the guard and curtailment do is not counted.
+
+use std::collections::BTreeMap;
+
+use kvarter_control::{Gain, HOUR_S, Mode, Scope, Time};
+use prost::Message;
+
+use super::Grid;
+use super::battery::{Battery, EFFICIENCY, stored_kw};
+use super::outlook::Terms;
+
+/// A load is assumed to last until the next one is known, but not for longer, hours.
+const SPAN_MAX_H: f64 = 1.0;
+
+/// The situation at the last decision.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct Comparison {
+    #[prost(sint64, tag = "1")]
+    time_us: i64,
+    #[prost(message, required, tag = "2")]
+    terms: Terms,
+    /// Of the transformer without its batteries.
+    #[prost(double, tag = "3")]
+    load_kw: f64,
+    /// What the transformer carries above this is peak load.
+    #[prost(double, tag = "4")]
+    mean_kw: f64,
+    /// By the name of the real battery.
+    #[prost(btree_map = "string, message", tag = "5")]
+    batteries: BTreeMap<String, Simulated>,
+}
+
+/// Levels are as [`Battery::level`].
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(super) struct Simulated {
+    /// Of its site.
+    #[prost(double, tag = "1")]
+    load_kw: f64,
+    #[prost(double, tag = "2")]
+    baseline_level: f64,
+    /// If it had followed the advice.
+    #[prost(double, tag = "3")]
+    pub(super) advised_level: f64,
+    #[prost(double, tag = "4")]
+    pub(super) advised_kw: f64,
+}
+
+impl Comparison {
+    /// They hold from now on.
+    pub(super) fn set_terms(&mut self, terms: Terms, mean_kw: f64) {
+        self.terms = terms;
+        self.mean_kw = mean_kw;
+    }
+
+    pub(super) fn simulated(&mut self, battery: &Battery<'_>) -> Option<&mut Simulated> {
+        self.batteries.get_mut(battery.twin.name())
+    }
+
+    /// Moves the simulated batteries on to now, and returns the gain since the last call.
+    pub(super) fn advance(&mut self, scope: &Scope<'_, Grid>, load_kw: f64, batteries: &[Battery<'_>]) -> Gain {
+        let span_h = scope.now.since(Time(self.time_us)).as_secs_f64() / HOUR_S;
+        let is_observed = span_h > 0.0 && span_h <= SPAN_MAX_H;
+        let mut previous = std::mem::take(&mut self.batteries);
+        let mut gain = Gain::of(0.0);
+        let mut baseline_load_kw = self.load_kw;
+        let mut steered_load_kw = self.load_kw;
+        for battery in batteries {
+            let name = battery.twin.name();
+            let level = battery.level.clamp(0.0, 1.0);
+            let mut simulated = Simulated { baseline_level: level, advised_level: level, ..Simulated::default() };
+            if is_observed && let Some(known) = previous.remove(name) {
+                simulated = known;
+                let baseline_kw = discharge(battery, &mut simulated.baseline_level, known.load_kw, span_h);
+                let steered_kw = if scope.mode() == Mode::Automatic {
+                    simulated.advised_level = level;
+                    battery.power_kw
+                } else {
+                    discharge(battery, &mut simulated.advised_level, known.advised_kw, span_h)
+                };
+                gain += self.saved(span_h * (known.load_kw - baseline_kw), span_h * (known.load_kw - steered_kw));
+                baseline_load_kw -= baseline_kw;
+                steered_load_kw -= steered_kw;
+            }
+            self.batteries.insert(name.to_owned(), Simulated { load_kw: battery.load_kw, ..simulated });
+        }
+        gain.amount = span_h * (baseline_load_kw.max(self.mean_kw) - steered_load_kw.max(self.mean_kw));
+        self.time_us = scope.now.0;
+        self.load_kw = load_kw;
+        gain
+    }
+
+    /// The money and CO2 that a site saves by drawing `steered_kwh` instead of `baseline_kwh`. Exports are negative.
+    fn saved(&self, baseline_kwh: f64, steered_kwh: f64) -> Gain {
+        let unbought_kwh = baseline_kwh.max(0.0) - steered_kwh.max(0.0);
+        let exported_kwh = baseline_kwh.min(0.0) - steered_kwh.min(0.0);
+        let prices = self.terms.price.zip(self.terms.export_price);
+        Gain {
+            amount: 0.0,
+            eur: prices.map(|(price, export_price)| (unbought_kwh * price + exported_kwh * export_price) / 1_000.0),
+            co2_kg: self.terms.co2.map(|grams_per_kwh| unbought_kwh * grams_per_kwh / 1_000.0),
+        }
+    }
+}
+
+/// Runs a simulated battery for `span_h`, and returns the mean power that it could give of the wanted one.
+fn discharge(battery: &Battery<'_>, level: &mut f64, wanted_kw: f64, span_h: f64) -> f64 {
+    let band_kw = battery.band_kwh / span_h;
+    let discharge_max_kw = (*level * band_kw * EFFICIENCY).min(battery.rating_kw);
+    let charge_max_kw = ((1.0 - *level) * band_kw / EFFICIENCY).min(battery.rating_kw);
+    let power_kw = wanted_kw.min(discharge_max_kw).max(-charge_max_kw);
+    *level = (*level + stored_kw(power_kw) / band_kw).clamp(0.0, 1.0);
+    power_kw
+}

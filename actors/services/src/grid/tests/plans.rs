@@ -1,0 +1,107 @@
+//! What the battery plans for, how it says so, and what it gains.
+
+use kvarter_control::{Series, Tariffs};
+
+use super::*;
+use crate::grid::battery::stored_kw;
+
+/// The city a minute before midnight, with a fixed price of 100 EUR/MWh.
+fn priced_city() -> Harness {
+    let mut city = city();
+    city.advance(Duration::from_mins(24 * 60 - 1));
+    city.forecast.fixed_price = Some(100.0);
+    city
+}
+
+/// Runs a battery of 100 kWh that follows its orders through steps of an hour, and returns its charge in percent.
+fn follow(city: &mut Harness, mut charge: f64, loads_kw: impl IntoIterator<Item = f64>) -> f64 {
+    for load_kw in loads_kw {
+        let power_kw = city.in_force("store", POWER_SETPOINT).unwrap_or_default();
+        charge += stored_kw(power_kw);
+        // A load that never changes would count as frozen.
+        let flicker_kw = (city.now.seconds() / HOUR_S).floor() % 2.0 / 1_000.0;
+        city.report("station", transformer::ACTIVE_POWER, load_kw + flicker_kw - power_kw);
+        city.report("store", battery::ACTIVE_POWER, power_kw);
+        city.report("store", battery::STATE_OF_CHARGE, charge);
+        city.run();
+        city.advance(60 * MINUTE);
+    }
+    charge
+}
+
+#[test]
+fn a_battery_charges_before_the_evening_tariff_and_says_so() {
+    let mut city = priced_city();
+    city.forecast.tariffs = Tariffs::decode("[17,200, 21,10]");
+    assert!(minute(&mut city, 30.0, 10.0) < Some(0.0));
+    let reason = city.reason("store");
+    assert!(reason.ends_with("kW at 110 EUR/MWh, to discharge at 17:00 for 300 EUR/MWh."), "{reason}");
+    let plan: Vec<f64> = serde_json::from_str(city.reported("store", battery::PLAN).unwrap()).unwrap();
+    let discharge = plan.chunks(2).find(|row| row[1] > 0.0).unwrap();
+    assert_eq!(discharge[0], city.now.seconds() + 17.0 * HOUR_S);
+}
+
+#[test]
+fn a_battery_waits_for_a_cheap_quarter_of_an_hour() {
+    let mut city = priced_city();
+    city.configure(grid::PEAK_WEIGHT, 0.0);
+    let midnight_s = city.now.seconds() + 60.0;
+    let rows = [100.0, 100.0, -50.0, 100.0].into_iter().zip(0..);
+    let cells: Vec<f64> = rows.flat_map(|(price, count)| [midnight_s + 900.0 * f64::from(count), price, 0.0]).collect();
+    city.report("market", electricity_price::PRICE, 100.0);
+    city.report("market", electricity_price::QUARTER_PRICES, &format!("{cells:?}"));
+    assert_eq!(minute(&mut city, 30.0, 10.0), Some(0.0));
+    assert_eq!(city.reason("store"), "Rests at 100 EUR/MWh, and waits to charge at 00:30 for -50 EUR/MWh.");
+    city.advance(29 * MINUTE);
+    assert_eq!(minute(&mut city, 31.0, 10.0), Some(-50.0));
+}
+
+#[test]
+fn a_battery_exports_in_an_expensive_hour_only_if_exports_are_paid() {
+    let powers_kw = [0.0, 1.0].map(|share| {
+        let mut city = priced_city();
+        city.forecast.export_share = share;
+        let midnight_s = city.now.seconds() + 60.0;
+        let price = |hours: u8| [midnight_s + f64::from(hours) * HOUR_S, if hours == 0 { 900.0 } else { 50.0 }];
+        city.forecast.prices = Series::new((0..24).map(price).collect());
+        minute(&mut city, 10.0, 90.0).unwrap()
+    });
+    assert_eq!(powers_kw, [10.0, 50.0]);
+}
+
+#[test]
+fn a_battery_charges_from_the_grid_before_a_cloudy_day_but_not_before_a_sunny_one() {
+    const SUNNY: f64 = 800.0;
+    const CLOUDY: f64 = 50.0;
+    let radiation = |noon: f64, hour: u8| if (10..15).contains(&(hour % 24)) { noon } else { 0.0 };
+    let [before_clouds, before_sun] = [CLOUDY, SUNNY].map(|last_noon| {
+        let mut city = priced_city();
+        city.advance(MINUTE);
+        city.forecast.tariffs = Tariffs::decode("[6,100, 17,300, 22,0]");
+        let noons = [SUNNY, CLOUDY, SUNNY, CLOUDY, last_noon];
+        let at = |hour: u8| radiation(noons[usize::from(hour / 24)], hour);
+        let row = |hour: u8| [city.now.seconds() + f64::from(hour) * HOUR_S, at(hour)];
+        city.forecast.solar_radiation = Series::new((0..120).map(row).collect());
+        follow(&mut city, 10.0, (0..106).map(|hour| 20.0 - at(hour) / 16.0))
+    });
+    assert!(before_clouds > 70.0 && before_sun < 40.0, "{before_clouds} {before_sun}");
+}
+
+#[test]
+fn what_a_battery_would_gain_while_the_service_advises_is_what_it_gains() {
+    let [automatic, advising] = [Mode::Automatic, Mode::Advise].map(|mode| {
+        let mut city = priced_city();
+        city.advance(MINUTE);
+        city.set_mode("grid", mode);
+        city.forecast.tariffs = Tariffs::decode("[17,200, 21,0]");
+        city.forecast.fixed_co2 = Some(100.0);
+        follow(&mut city, 10.0, [30.0; 22]);
+        city
+    });
+    // Without sun the baseline rests. The band's 80 kWh cost 8.70 EUR and replace 22.08 EUR, with 13.4 kWh of losses.
+    for gain in [automatic.gain(), advising.possible_gain()] {
+        assert!((gain.eur.unwrap() - 13.38).abs() < 1.0, "{gain:?}");
+        assert!((gain.co2_kg.unwrap() + 1.34).abs() < 0.5, "{gain:?}");
+    }
+    assert_eq!(advising.gain().eur, None);
+}
