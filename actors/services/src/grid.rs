@@ -90,12 +90,12 @@ pub(crate) struct Site {
     #[prost(double, tag = "2")]
     planned_kw: f64,
     /// By how much the load differs from the expected one, kW.
-    #[prost(message, required, tag = "3")]
-    error: DailyRates,
-    #[prost(message, required, tag = "4")]
-    sun: load::SunResponse,
-    #[prost(message, required, tag = "5")]
-    purpose: purpose::Purpose,
+    #[prost(message, optional, tag = "3")]
+    error: Option<DailyRates>,
+    #[prost(message, optional, tag = "4")]
+    sun: Option<load::SunResponse>,
+    #[prost(message, optional, tag = "5")]
+    purpose: Option<purpose::Purpose>,
 }
 
 impl Service for Grid {
@@ -168,7 +168,7 @@ impl Station {
         if let Some(load_kw) = load_kw {
             gain = self.comparison.advance(scope, load_kw, &batteries);
             let is_new_quarter = scope.now.floor(QUARTER) != Time(0).plus_seconds(self.planned_s).floor(QUARTER);
-            if is_new_quarter || batteries.iter().any(|battery| battery.purpose.is_missing()) {
+            if is_new_quarter || batteries.iter().any(|battery| battery.purpose.is_none()) {
                 self.plan(scope, load_kw, &mut batteries);
             }
         }

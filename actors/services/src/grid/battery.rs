@@ -39,7 +39,8 @@ pub(super) struct Battery<'a> {
     /// The share of that which it has.
     pub(super) level: f64,
     pub(super) power_kw: f64,
-    pub(super) purpose: Purpose,
+    /// `None`: it has no plan yet.
+    pub(super) purpose: Option<Purpose>,
     /// What the plan asks for at the current load.
     planned_kw: f64,
     pub(super) desired_kw: f64,
@@ -96,9 +97,17 @@ impl<'a> Battery<'a> {
         }
         let band_kwh = capacity_kwh * band / 100.0;
         let level = (charge - charge_min) / band;
-        let purpose = Purpose::default();
-        let mut battery =
-            Self { twin, load_kw, rating_kw, band_kwh, level, power_kw, purpose, planned_kw: 0.0, desired_kw: 0.0 };
+        let mut battery = Self {
+            twin,
+            load_kw,
+            rating_kw,
+            band_kwh,
+            level,
+            power_kw,
+            purpose: None,
+            planned_kw: 0.0,
+            desired_kw: 0.0,
+        };
         if let Some(site) = scope.item(twin) {
             battery.follow(site);
         }
@@ -109,7 +118,7 @@ impl<'a> Battery<'a> {
     /// more than was planned, and a battery that is to rest does so.
     pub(super) fn follow(&mut self, site: &Site) {
         self.purpose = site.purpose;
-        let power_kw = site.purpose.discharge_kw().map_or(0.0, |planned_kw| {
+        let power_kw = site.purpose.and_then(Purpose::discharge_kw).map_or(0.0, |planned_kw| {
             let lowest_kw = planned_kw.min(self.load_kw).min(0.0);
             let highest_kw = planned_kw.max(self.load_kw).max(0.0);
             (self.load_kw - site.planned_kw).clamp(lowest_kw, highest_kw)
@@ -120,7 +129,8 @@ impl<'a> Battery<'a> {
 
     /// Takes on a power as far as it can keep it until the next plan. An operator's value stays.
     pub(super) fn desire(&mut self, power_kw: f64) {
-        let lasting_kw = |share: f64| (share * self.band_kwh * HOUR_S / QUARTER.as_secs_f64()).clamp(0.0, self.rating_kw);
+        let lasting_kw =
+            |share: f64| (share * self.band_kwh * HOUR_S / QUARTER.as_secs_f64()).clamp(0.0, self.rating_kw);
         let possible_kw = power_kw.clamp(-lasting_kw(1.0 - self.level), lasting_kw(self.level));
         self.desired_kw = self.twin.overridden(POWER_SETPOINT).unwrap_or(possible_kw);
     }
@@ -139,7 +149,7 @@ impl<'a> Battery<'a> {
         match area.limit_kw() {
             Some(limit_kw) if change_kw > NOTABLE_CHANGE * self.rating_kw => reason::relieves(limit_kw),
             Some(limit_kw) if change_kw < -NOTABLE_CHANGE * self.rating_kw => reason::absorbs(limit_kw),
-            _ => self.purpose.reason(),
+            _ => self.purpose.map_or_else(reason::rests, Purpose::reason),
         }
     }
 }

@@ -102,7 +102,13 @@ impl Guard {
         let discharge_kw = total(batteries, |battery| battery.desired_kw).min(discharge_max_kw).max(lacking_kw);
         let room_kw = free_kw + dispatch(batteries, discharge_kw, |_| f64::INFINITY);
 
-        let reason = if discharge_max_kw < 0.0 { reason::exports_too_much(limit_kw) } else if lacking_kw > 0.0 { reason::is_shared(limit_kw) } else { reason::has_room(limit_kw) };
+        let reason = if discharge_max_kw < 0.0 {
+            reason::exports_too_much(limit_kw)
+        } else if lacking_kw > 0.0 {
+            reason::is_shared(limit_kw)
+        } else {
+            reason::has_room(limit_kw)
+        };
         scope.explain(area.transformer, reason);
 
         let urgent_heat_kw = total(&pumps, |pump| if pump.is_urgent { pump.wanted_kw } else { 0.0 });

@@ -58,6 +58,8 @@ struct Schedule<'b, 'a> {
     battery: &'b Battery<'a>,
     site: Site,
     load_kw: Vec<f64>,
+    /// How far the low and the high load are from the expected one.
+    error_kw: Vec<f64>,
     discharge_kw: Vec<f64>,
     /// After the first step.
     future: Future,
@@ -126,7 +128,7 @@ impl<'s> Costs<'s> {
             steps,
             energy: steps.iter().map(energy).collect(),
             peak: peak_weight / mean_kw.max(MEAN_LOAD_MIN_KW),
-            stored: (1.0 + co2_weight) * EFFICIENCY,
+            stored: (1.0 + co2_weight + peak_weight) * EFFICIENCY,
         }
     }
 
@@ -149,10 +151,13 @@ impl<'b, 'a> Schedule<'b, 'a> {
     /// Learns the current load of the battery's site.
     fn new(scope: &Scope<'_, Grid>, battery: &'b Battery<'a>, steps: &[Step], span_h: f64) -> Self {
         let mut site = scope.item(battery.twin).cloned().unwrap_or_default();
-        let expected = load::expect(&mut site.load, &mut site.sun, steps, battery.load_kw, span_h);
-        site.error.observe(steps[0].hour, expected.unusual_kw.abs(), span_h);
+        let sun = site.sun.get_or_insert_default();
+        let expected = load::expect(&mut site.load, sun, steps, battery.load_kw, span_h);
+        let error = site.error.get_or_insert_default();
+        error.observe(steps[0].hour, expected.unusual_kw.abs(), span_h);
+        let error_kw = steps.iter().map(|step| SPREAD * error.at(step.hour)).collect();
         let future = Future::ending(0.0, EXCESS_COST);
-        Self { battery, site, load_kw: expected.load_kw, discharge_kw: vec![0.0; steps.len()], future }
+        Self { battery, site, load_kw: expected.load_kw, error_kw, discharge_kw: vec![0.0; steps.len()], future }
     }
 
     /// Finds the cheapest powers. `transformer_kw` is the load with the schedules of all batteries, and is updated.
@@ -166,7 +171,7 @@ impl<'b, 'a> Schedule<'b, 'a> {
         };
         let mut futures = vec![Future::ending(costs.stored * battery.band_kwh, EXCESS_COST)];
         for step in (1..costs.steps.len()).rev() {
-            let error_kw = SPREAD * self.site.error.at(costs.steps[step].hour);
+            let error_kw = self.error_kw[step];
             let cases = [-error_kw, error_kw].map(|error_kw| options(step, error_kw).0);
             futures.push(futures[futures.len() - 1].before(&cases));
         }
@@ -202,7 +207,11 @@ impl<'b, 'a> Schedule<'b, 'a> {
         let begins = costs.steps.iter().map(|step| step.begin);
         scope.publish_plan(self.battery.twin, PLAN, begins.zip(self.discharge_kw.iter().copied()));
         let weighed: Vec<_> = demand_kw.iter().enumerate().map(|(step, kw)| self.weigh(costs, step, *kw)).collect();
-        Site { planned_kw: self.battery.load_kw - self.discharge_kw[0], purpose: Purpose::of(&weighed), ..self.site }
+        Site {
+            planned_kw: self.battery.load_kw - self.discharge_kw[0],
+            purpose: Some(Purpose::of(&weighed)),
+            ..self.site
+        }
     }
 
     fn weigh(&self, costs: &Costs<'_>, step: usize, demand_kw: f64) -> Weighed {

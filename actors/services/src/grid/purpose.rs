@@ -10,9 +10,8 @@ const POWER_MIN_KW: f64 = 0.05;
 
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(super) struct Purpose {
-    /// `None`: the battery has no plan yet.
-    #[prost(message, optional, tag = "1")]
-    now: Option<Moment>,
+    #[prost(message, required, tag = "1")]
+    now: Moment,
     /// `None`: the plan has no step that answers the present one.
     #[prost(message, optional, tag = "2")]
     later: Option<Moment>,
@@ -67,10 +66,12 @@ enum Action {
 
 impl Moment {
     fn action(self) -> Action {
-        match self.discharge_kw {
-            ..-POWER_MIN_KW => Action::Charge,
-            POWER_MIN_KW.. => Action::Discharge,
-            _ => Action::Rest,
+        if self.discharge_kw.abs() < POWER_MIN_KW {
+            Action::Rest
+        } else if self.discharge_kw < 0.0 {
+            Action::Charge
+        } else {
+            Action::Discharge
         }
     }
 }
@@ -98,20 +99,16 @@ impl Purpose {
             Action::Discharge => Motive::between(now, later),
             Action::Charge | Action::Rest => Motive::between(later, now),
         });
-        Self { now: Some(now.moment), later: later.map(|later| later.moment), motive: motive.into() }
-    }
-
-    pub(super) fn is_missing(self) -> bool {
-        self.now.is_none()
+        Self { now: now.moment, later: later.map(|later| later.moment), motive: motive.into() }
     }
 
     /// The planned power; `None` if the battery is to rest.
     pub(super) fn discharge_kw(self) -> Option<f64> {
-        self.now.filter(|now| now.action() != Action::Rest).map(|now| now.discharge_kw)
+        (self.now.action() != Action::Rest).then_some(self.now.discharge_kw)
     }
 
     pub(super) fn reason(self) -> Reason<kinds::Grid> {
-        let now = self.now.unwrap_or_default();
+        let now = self.now;
         let power_kw = now.discharge_kw.abs();
         let later = self.later.unwrap_or_default();
         let at = Time(later.time_us);

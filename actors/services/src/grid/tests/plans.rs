@@ -84,7 +84,7 @@ fn a_battery_charges_from_the_grid_before_a_cloudy_day_but_not_before_a_sunny_on
         city.forecast.solar_radiation = Series::new((0..120).map(row).collect());
         follow(&mut city, 10.0, (0..106).map(|hour| 20.0 - at(hour) / 16.0))
     });
-    assert!(before_clouds > 70.0 && before_sun < 40.0, "{before_clouds} {before_sun}");
+    assert!(before_clouds > 50.0 && before_sun < 20.0, "{before_clouds} {before_sun}");
 }
 
 #[test]
