@@ -132,6 +132,113 @@ attributes:
         title: {en: ID, da: Id}
         type: integer
     description: Ids of the stops that it has served; all of its present list, and at least the last 20.
+  - number: 121
+    name: shiftStart
+    title: {en: Shift starts, da: Vagt begynder}
+    type: number
+    unit: HUR
+    minimum: 0
+    maximum: 23
+    property: true
+    description: Local time at which its daily shift begins. With it, a waste truck gets tours without reporting anything.
+  - number: 122
+    name: shiftEnd
+    title: {en: Shift ends, da: Vagt ophører}
+    type: number
+    unit: HUR
+    minimum: 1
+    maximum: 24
+    property: true
+    description: Local time at which it ends. Unless that is after shiftStart, the shift takes eight hours, and ends by midnight.
+  - number: 123
+    name: daysOff
+    title: {en: Days off, da: Fridage}
+    type: list
+    property: true
+    columns:
+      - name: day
+        title: {en: Day, da: Ugedag}
+        type: enum
+        values: [monday, tuesday, wednesday, thursday, friday, saturday, sunday]
+        value_titles:
+          monday: {en: Monday, da: Mandag}
+          tuesday: {en: Tuesday, da: Tirsdag}
+          wednesday: {en: Wednesday, da: Onsdag}
+          thursday: {en: Thursday, da: Torsdag}
+          friday: {en: Friday, da: Fredag}
+          saturday: {en: Saturday, da: Lørdag}
+          sunday: {en: Sunday, da: Søndag}
+    description: Days of the week without that shift.
+  - number: 124
+    name: wasteKinds
+    title: {en: Waste types, da: Fraktioner}
+    type: list
+    property: true
+    columns:
+      - name: kind
+        title: {en: Waste type, da: Fraktion}
+        type: enum
+        values: [organic, inorganic, glass, oil, plastic, metal, paper, batteries, electronics, hazardous, other]
+        value_titles:
+          organic: {en: Food waste, da: Madaffald}
+          inorganic: {en: Residual waste, da: Restaffald}
+          glass: {en: Glass, da: Glas}
+          oil: {en: Oil, da: Olie}
+          plastic: {en: Plastic, da: Plast}
+          metal: {en: Metal, da: Metal}
+          paper: {en: Paper, da: Papir}
+          batteries: {en: Batteries, da: Batterier}
+          electronics: {en: Electronics, da: Elektronik}
+          hazardous: {en: Hazardous waste, da: Farligt affald}
+          other: {en: Other, da: Andet}
+    description: The kinds of waste that a truck takes. Without any, it takes all.
+  - number: 125
+    name: compartments
+    title: {en: Compartments, da: Kamre}
+    type: integer
+    summary: state
+    minimum: 1
+    maximum: 11
+    property: true
+    description: Kinds of waste that a truck carries at once. Without it, one.
+  - number: 126
+    name: plannedTours
+    title: {en: Planned tours, da: Planlagte ture}
+    type: list
+    derived: true
+    columns:
+      - name: begin
+        title: {en: Departure, da: Afgang}
+        type: integer
+        unit: SEC
+        time: true
+      - name: end
+        title: {en: Done, da: Færdig}
+        type: integer
+        unit: SEC
+        time: true
+      - name: bins
+        title: {en: Bins, da: Beholdere}
+        type: integer
+      - name: length
+        title: {en: Length, da: Længde}
+        type: number
+        unit: KMT
+      - name: status
+        title: {en: Status, da: Status}
+        type: enum
+        values: [advice, forecast, binding]
+        value_titles:
+          advice: {en: Advice only, da: Kun anbefaling}
+          forecast: {en: Forecast, da: Prognose}
+          binding: {en: To be driven, da: Skal køres}
+        description: A truck that reports gets its stops when its shift begins, so its tour is a forecast.
+      - name: planned
+        title: {en: Planned, da: Planlagt}
+        type: integer
+        unit: SEC
+        time: true
+    description: A waste truck's tours of today and of the next working day. Their stops are the plannedEmptyings of the bins.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}

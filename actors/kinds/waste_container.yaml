@@ -123,6 +123,38 @@ attributes:
     derived: true
     time: true
     description: When its level last fell, or else its first reading; seconds since 1970.
+  - number: 121
+    name: plannedEmptyings
+    title: {en: Planned emptyings, da: Planlagte tømninger}
+    type: list
+    bytes_max: 400
+    derived: true
+    columns:
+      - name: time
+        title: {en: Time, da: Tidspunkt}
+        type: integer
+        unit: SEC
+        time: true
+      - name: vehicle
+        title: {en: Vehicle, da: Køretøj}
+        type: text
+        refers_to: [fleet_vehicle]
+      - name: level
+        title: {en: Expected fill level, da: Forventet fyldningsgrad}
+        type: integer
+        unit: P1
+      - name: unloading
+        title: {en: Unloading, da: Aflæsning}
+        type: integer
+        unit: SEC
+        time: true
+        description: When the truck is at its depot, if it unloads after this bin; otherwise 0.
+      - name: planned
+        title: {en: Planned, da: Planlagt}
+        type: integer
+        unit: SEC
+        time: true
+    description: Its stops on the tours of today and of the next working day.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}

@@ -125,6 +125,11 @@ impl<'a, S: Service> Scope<'a, S> {
         self.now.plus_seconds(hours * HOUR_S)
     }
 
+    /// The city's.
+    pub fn time_zone(&self) -> &'a jiff::tz::TimeZone {
+        self.ctx.time_zone
+    }
+
     /// Whole hours since 1970 in the city's time zone.
     pub fn local_hour(&self, at: Time) -> i64 {
         local_us(at, self.ctx.time_zone).div_euclid(HOUR_US)

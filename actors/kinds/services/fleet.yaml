@@ -4,6 +4,7 @@ class: service
 description: Gives jobs with time windows to vehicles, keeps these out of zones that bar them, and sends idle ones to where jobs usually come.
 source: pickup and delivery with time windows
 headline: 'has planned {plannedJobs} job(s)'
+baseline: {en: a separate trip of the nearest van for each job, da: en særskilt tur med nærmeste varebil for hver opgave}
 attributes:
   - number: 10
     name: plannedJobs
@@ -75,11 +76,56 @@ attributes:
     maximum: 3600
     writable: true
     description: Deliveries are planned this long before they are due.
+  - number: 24
+    name: kilometreCost
+    title: {en: Cost of a kilometre, da: Pris pr. kilometer}
+    type: number
+    unit: EUR
+    minimum: 0
+    maximum: 100
+    writable: true
+    description: Fuel, wear and the crew's time for a kilometre. The default is an assumption.
+  - number: 25
+    name: kilometreCo2
+    title: {en: CO2 of a kilometre, da: CO2 pr. kilometer}
+    type: number
+    unit: KGM
+    minimum: 0
+    maximum: 10
+    writable: true
+    description: The default assumes a little less than a tenth of a litre of diesel.
+  - number: 100
+    name: gain
+    title: {en: Driving saved, da: Sparet kørsel}
+    type: number
+    unit: KMT
+    description: Estimated from straight lines when a job is first planned, as the length of a separate trip, less its detour on the tour.
+reasons:
+  driving:
+    en: 'Has {jobs} job(s) on a tour of {length:1} km, which had the least driving and lateness, and should be done at {end:time}.'
+    da: 'Har {jobs} opgave(r) på en tur på {length:1} km, som gav mindst kørsel og forsinkelse, og ventes færdig kl. {end:time}.'
+  posted:
+    en: 'Has no job, and drives to wait where jobs usually begin at this time of day.'
+    da: 'Har ingen opgave og kører hen for at vente, hvor opgaver plejer at begynde på denne tid af døgnet.'
+  idle:
+    en: 'Has no job: none is waiting that it can take, or other vans do them with less driving.'
+    da: 'Har ingen opgave: ingen ventende opgave passer til den, eller andre biler klarer dem med mindre kørsel.'
+  held:
+    en: 'Keeps what a person has set for its tour.'
+    da: 'Beholder det, som en person har sat for dens tur.'
+  off_duty:
+    en: 'Gets no jobs, since it is off duty, silent or stalled.'
+    da: 'Får ingen opgaver, da den er ude af drift, tavs eller gået i stå.'
+  incomplete:
+    en: 'Gets no jobs until it reports `location` and `serviceStatus`.'
+    da: 'Får ingen opgaver, før den melder `location` og `serviceStatus`.'
 safe_state:
   period: 5
   speed: 25
   stopTime: 120
   margin: 300
+  kilometreCost: 1.5
+  kilometreCo2: 0.25
 # No input has an age, since the service counts ages in the time of its vehicles, which may be played back.
 inputs:
   - kind: fleet_vehicle
@@ -104,6 +150,15 @@ inputs:
   - kind: fleet_vehicle
     attribute: emissionClass
     without: The vehicle is kept out of low-emission zones.
+  - kind: fleet_vehicle
+    attribute: shiftStart
+    without: The vehicle is on duty until `availableUntil`, or at any time.
+  - kind: fleet_vehicle
+    attribute: shiftEnd
+    without: The shift takes eight hours.
+  - kind: fleet_vehicle
+    attribute: daysOff
+    without: The shift is on every day.
   - kind: road_segment
     attribute: location
     without: Tours do not use the segment. Without streets, distances are 1.3 times the straight line.

@@ -4,6 +4,7 @@ class: service
 description: Orders moves of shared bicycles and scooters from full stations to empty ones, as jobs for the service fleet.
 source: GBFS 3.0 (station_status)
 headline: 'plans to move {vehiclesToMove} vehicle(s)'
+baseline: {en: no moves between stations, da: ingen flytning mellem stationer}
 attributes:
   - number: 10
     name: vehiclesToMove
@@ -16,6 +17,31 @@ attributes:
     title: {en: Empty stations, da: Tomme stationer}
     type: integer
     minimum: 0
+  - number: 100
+    name: gain
+    title: {en: Additional rentals, da: Ekstra udlejninger}
+    type: number
+    unit: C62
+    description: Estimated from the counts, as the rentals at stations that would have been empty without the moves.
+reasons:
+  gets:
+    en: 'Has {available} vehicle(s) for {capacity} places, and gets {quantity} from {other:name}.'
+    da: 'Har {available} køretøj(er) til {capacity} pladser og får {quantity} fra {other:name}.'
+  gives:
+    en: 'Has {available} vehicle(s) for {capacity} places, and gives {quantity} to {other:name}.'
+    da: 'Har {available} køretøj(er) til {capacity} pladser og afgiver {quantity} til {other:name}.'
+  balanced:
+    en: 'Needs no move, since more than {percent} % of its places are taken, and more than as many are free.'
+    da: 'Behøver ingen flytning, da over {percent} % af pladserne er optaget, og over lige så mange er ledige.'
+  no_partner:
+    en: 'Has {available} vehicle(s) for {capacity} places, but no other station can exchange {quantity} or more with it now.'
+    da: 'Har {available} køretøj(er) til {capacity} pladser, men ingen anden station kan udveksle mindst {quantity} med den nu.'
+  settling:
+    en: 'Gets no other move until it has reported its count after the last one.'
+    da: 'Får ingen ny flytning, før den har meldt sit antal efter den seneste.'
+  incomplete:
+    en: 'Gets no moves, since it lacks a location or a `capacity`.'
+    da: 'Får ingen flytninger, da den mangler placering eller `capacity`.'
 inputs:
   - kind: sharing_station
     attribute: numVehiclesAvailable

@@ -4,6 +4,7 @@ class: service
 description: Sends trucks to the bins that may overflow before the next round, on short tours.
 source: prize-collecting tours, as in Wouda and others, arXiv 2409.13386
 headline: 'plans to empty {plannedBins} bin(s)'
+baseline: {en: fixed rounds, da: faste ruter}
 attributes:
   - number: 10
     name: plannedBins
@@ -33,6 +34,11 @@ attributes:
     title: {en: Planning, da: Planlægger}
     type: boolean
     description: Whether the service is planning new tours now.
+  - number: 15
+    name: planningAhead
+    title: {en: Planning ahead, da: Planlægger næste dag}
+    type: boolean
+    description: Whether the service is planning the tours of the next working day now.
   - number: 20
     name: period
     title: {en: Planning interval, da: Planlægningsinterval}
@@ -77,12 +83,126 @@ attributes:
     minimum: 1
     writable: true
     description: A bin that is more than a tenth full is emptied after this time.
+  - number: 25
+    name: planTime
+    title: {en: Time of the final plan, da: Tidspunkt for endelig plan}
+    type: number
+    unit: HUR
+    minimum: 0
+    maximum: 24
+    writable: true
+    description: From this local time on, new levels no longer change tomorrow's tours.
+  - number: 26
+    name: shareWork
+    title: {en: Share the work, da: Fordel arbejdet}
+    type: boolean
+    writable: true
+    description: Whether trucks get even shares of the work, if two or more have a `shiftStart`. That costs some kilometres.
+  - number: 27
+    name: roundDays
+    title: {en: Days between fixed rounds, da: Dage mellem faste ruter}
+    type: number
+    unit: DAY
+    minimum: 0
+    maximum: 60
+    writable: true
+    description: How often the town would empty all bins without the service. With 0, each bin gets an interval that suits its rate.
+  - number: 28
+    name: kilometreCost
+    title: {en: Cost of a kilometre, da: Pris pr. kilometer}
+    type: number
+    unit: EUR
+    minimum: 0
+    maximum: 100
+    writable: true
+    description: Fuel, wear and the crew's time for a kilometre. The default is an assumption.
+  - number: 29
+    name: kilometreCo2
+    title: {en: CO2 of a kilometre, da: CO2 pr. kilometer}
+    type: number
+    unit: KGM
+    minimum: 0
+    maximum: 10
+    writable: true
+    description: The default assumes half a litre of diesel.
+  - number: 100
+    name: gain
+    title: {en: Driving saved, da: Sparet kørsel}
+    type: number
+    unit: KMT
+    description: Estimated after each working day, as the length of fixed rounds from the same search, less that of the service's tours.
+reasons:
+  overflows:
+    en: 'Fills {rate} % a day, and would overflow at {full:time}; {truck:name} empties it at {at:time}.'
+    da: 'Fyldes {rate} % om dagen og ville løbe over kl. {full:time}; {truck:name} tømmer den kl. {at:time}.'
+  full:
+    en: 'Is full by its sensor or its forecast; {truck:name} empties it at {at:time}.'
+    da: 'Er fuld ifølge sensoren eller prognosen; {truck:name} tømmer den kl. {at:time}.'
+  threshold:
+    en: 'Is above its threshold of {percent} %; {truck:name} empties it at {at:time}.'
+    da: 'Er over sin tømningsgrænse på {percent} %; {truck:name} tømmer den kl. {at:time}.'
+  overdue:
+    en: 'Was last emptied more than {days} days ago; {truck:name} empties it at {at:time}.'
+    da: 'Blev senest tømt for mere end {days} dage siden; {truck:name} tømmer den kl. {at:time}.'
+  unknown_level:
+    en: 'Has reported no level that can be trusted; {truck:name} empties it at {at:time}.'
+    da: 'Har ikke meldt en troværdig fyldningsgrad; {truck:name} tømmer den kl. {at:time}.'
+  on_the_way:
+    en: 'Fills {rate} % a day and is expected to last until {full:time}, but was worth the detour when the tour was planned; {truck:name} empties it at {at:time}.'
+    da: 'Fyldes {rate} % om dagen og ventes at række til kl. {full:time}, men var omvejen værd, da turen blev planlagt; {truck:name} tømmer den kl. {at:time}.'
+  on_tour:
+    en: 'Is on the present tour of {truck:name}.'
+    da: 'Er med på den aktuelle tur for {truck:name}.'
+  can_wait:
+    en: 'Is on no tour: it fills {rate} % a day and is expected to last until {full:time}, so it can wait for a later round.'
+    da: 'Er ikke på en tur: den fyldes {rate} % om dagen og ventes at række til kl. {full:time}, så den kan vente til en senere runde.'
+  not_worth:
+    en: 'Is on no tour, although it fills {rate} % a day and may need emptying before the next round: when the tours were planned, it was not worth its detour by `overflowDistance`.'
+    da: 'Er ikke på en tur, selv om den fyldes {rate} % om dagen og måske skal tømmes før næste runde: da turene blev planlagt, var den ikke omvejen værd efter `overflowDistance`.'
+  shifts_full:
+    en: 'Is on no tour, although it may need emptying before the next round: the shifts of the trucks that could take it are full.'
+    da: 'Er ikke på en tur, selv om den måske skal tømmes før næste runde: vagterne er fyldt op for de biler, der kunne tage den.'
+  no_truck:
+    en: 'Is on no tour, since no truck takes `{waste:name}` waste, has room for its content and may drive there.'
+    da: 'Er ikke på en tur, da ingen bil tager fraktionen `{waste:name}`, har plads til indholdet og må køre dertil.'
+  no_shift:
+    en: 'Is on no tour, since no truck that could take it is on duty or has a shift on the next working day.'
+    da: 'Er ikke på en tur, da ingen bil, der kunne tage den, er i drift eller har vagt næste arbejdsdag.'
+  no_location:
+    en: 'Is on no tour, since it is registered without a location.'
+    da: 'Er ikke på en tur, da den er registreret uden placering.'
+  burning:
+    en: 'Is on no tour, since it has reported a fire within the last day.'
+    da: 'Er ikke på en tur, da den har meldt brand inden for det seneste døgn.'
+  driving:
+    en: 'Drives {length:1} km to bins that are due, and should be done at {end:time}.'
+    da: 'Kører {length:1} km til beholdere, der skal tømmes, og ventes færdig kl. {end:time}.'
+  planned_tour:
+    en: 'Empties {bins} bin(s) that are due on a tour of {length:1} km, which begins at {begin:time}.'
+    da: 'Tømmer {bins} beholder(e) på en tur på {length:1} km, der begynder kl. {begin:time}.'
+  idle:
+    en: 'Has no tour: the bins that it could take can wait, or other trucks empty them.'
+    da: 'Har ingen tur: de beholdere, den kunne tage, kan vente eller tømmes af andre biler.'
+  held:
+    en: 'Keeps what a person has set for its tour.'
+    da: 'Beholder det, som en person har sat for dens tur.'
+  off_duty:
+    en: 'Gets no stops, since it is off duty, silent or stalled, and has no shift on the next working day.'
+    da: 'Får ingen stop, da den er ude af drift, tavs eller gået i stå og ikke har vagt næste arbejdsdag.'
+  incomplete:
+    en: 'Gets no tours: it needs a registered location and `shiftStart`, or has to report `location` and `serviceStatus`.'
+    da: 'Får ingen ture: den skal have en registreret placering og `shiftStart` eller melde `location` og `serviceStatus`.'
 safe_state:
   period: 10
   speed: 25
   stopTime: 60
   overflowDistance: 6
   daysMax: 14
+  planTime: 18
+  shareWork: true
+  roundDays: 0
+  kilometreCost: 2.5
+  kilometreCo2: 1.3
 # No input has an age, since the service counts ages in the time of its vehicles, which may be played back.
 inputs:
   - kind: waste_container
@@ -97,6 +217,9 @@ inputs:
   - kind: waste_container
     attribute: binFullnessThreshold
     without: The bin is emptied when it may overflow.
+  - kind: waste_container
+    attribute: storedWasteKind
+    without: The bin counts as one for residual waste (`inorganic`).
   - kind: fleet_vehicle
     attribute: serviceProvided
     without: The vehicle gets no stops.
@@ -125,6 +248,21 @@ inputs:
   - kind: fleet_vehicle
     attribute: nextShift
     without: The next shift is assumed to begin a day from now.
+  - kind: fleet_vehicle
+    attribute: shiftStart
+    without: The vehicle gets tours only while it reports.
+  - kind: fleet_vehicle
+    attribute: shiftEnd
+    without: The shift takes eight hours.
+  - kind: fleet_vehicle
+    attribute: daysOff
+    without: The shift is on every day.
+  - kind: fleet_vehicle
+    attribute: wasteKinds
+    without: The truck takes all kinds of waste.
+  - kind: fleet_vehicle
+    attribute: compartments
+    without: The truck unloads before it takes another kind of waste.
   - kind: road_segment
     attribute: location
     without: Tours do not use the segment. Without streets, distances are 1.3 times the straight line.

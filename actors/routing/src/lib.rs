@@ -11,9 +11,9 @@ mod streets;
 
 pub use geometry::{Area, line_from_geojson};
 pub use planning::Planning;
-pub use problem::{Problem, Step, Task, Tour, Vehicle, Visit};
+pub use problem::{Arrival, Body, Problem, Step, Task, Tour, Vehicle, Visit};
 pub use stop::{Action, Stop, StopId};
-pub use streets::{Street, Streets};
+pub use streets::{DETOUR, Street, Streets};
 
 /// The point so many metres east and north of the place where the equator meets the prime meridian.
 #[cfg(test)]

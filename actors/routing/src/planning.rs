@@ -6,6 +6,7 @@
 
 mod model;
 mod route;
+mod sharing;
 
 use std::sync::Arc;
 
@@ -15,7 +16,7 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use crate::problem::{Problem, Tour};
 use model::Model;
-use route::Route;
+use route::{Insertion, Route};
 
 /// Effort is about the number of distances that are read. This much takes a few milliseconds.
 const PART_EFFORT: usize = 2_000_000;
@@ -43,6 +44,8 @@ pub struct Planning {
     rounds: usize,
     effort: usize,
     effort_max: f64,
+    /// The work is yet to be shared.
+    will_share: bool,
     random: Xoshiro256PlusPlus,
 }
 
@@ -62,7 +65,7 @@ impl Planning {
         waiting.sort_by(|one, other| tasks[*one].prize_m.total_cmp(&tasks[*other].prize_m));
         waiting.sort_by_key(|task| tasks[*task].vehicle.is_some());
         Self {
-            current: Solution { vehicles: vec![None; tasks.len()], ..Solution::default() },
+            current: Solution::default(),
             best: Solution::default(),
             model: Model::new(problem),
             neighbours: Vec::new(),
@@ -70,6 +73,7 @@ impl Planning {
             rounds: 0,
             effort: 0,
             effort_max: EFFORT_MAX,
+            will_share: false,
             random: Xoshiro256PlusPlus::seed_from_u64(0),
         }
     }
@@ -78,6 +82,13 @@ impl Planning {
     #[must_use]
     pub fn brief(self) -> Self {
         Self { effort_max: BRIEF_EFFORT_MAX, ..self }
+    }
+
+    /// Shares the work among the vehicles by the lengths of their shifts, unless that is a long way for little work. The
+    /// same tasks are served, and the search takes twice as long.
+    #[must_use]
+    pub fn shared(self) -> Self {
+        Self { will_share: true, ..self }
     }
 
     /// Searches for a few milliseconds. Returns a tour for each vehicle once the search has ended.
@@ -92,14 +103,17 @@ impl Planning {
             } else if let Some(effort) = self.model.measure().or_else(|| self.find_neighbours()) {
                 prepared += effort;
             } else if self.current.routes.is_empty() {
-                let empty = |vehicle| Route::new(&self.model, vehicle, <[_; 2]>::from(self.model.ends(vehicle)).into());
-                self.current.routes = (0..vehicles).map(empty).map(Arc::new).collect();
+                self.current = Solution::empty(&self.model);
             } else if let Some(task) = self.next_waiting() {
                 self.current.insert(&self.model, task, 1.0, &mut self.effort);
             } else if self.best.routes.is_empty() {
                 self.best = self.current.clone();
             } else if progress < 1.0 {
                 self.improve(HEAT.0 * (HEAT.1 / HEAT.0).powf(progress));
+            } else if self.will_share {
+                self.will_share = false;
+                self.begin_sharing();
+                return None;
             } else {
                 return Some(self.best.routes.iter().map(|route| route.tour(&self.model)).collect());
             }
@@ -202,6 +216,12 @@ impl Planning {
 }
 
 impl Solution {
+    fn empty(model: &Model) -> Self {
+        let route = |vehicle| Route::new(model, vehicle, <[_; 2]>::from(model.ends(vehicle)).into());
+        let routes = (0..model.problem.vehicles.len()).map(route).map(Arc::new).collect();
+        Self { routes, vehicles: vec![None; model.nodes.len()], prizes_m: 0.0 }
+    }
+
     fn cost_m(&self) -> f64 {
         self.routes.iter().map(|route| route.outcome.cost_m).sum::<f64>() - self.prizes_m
     }
@@ -216,11 +236,15 @@ impl Solution {
             }
         }
         if let Some((vehicle, insertion)) = best {
-            self.routes[vehicle] = Arc::new(self.routes[vehicle].with(model, task, insertion));
-            self.vehicles[task] = Some(vehicle);
-            self.prizes_m += own.prize_m;
+            self.assign(model, task, vehicle, insertion);
             *effort += 4 * self.routes[vehicle].nodes.len();
         }
+    }
+
+    fn assign(&mut self, model: &Model, task: usize, vehicle: usize, insertion: Insertion) {
+        self.routes[vehicle] = Arc::new(self.routes[vehicle].with(model, task, insertion));
+        self.vehicles[task] = Some(vehicle);
+        self.prizes_m += model.problem.tasks[task].prize_m;
     }
 }
 

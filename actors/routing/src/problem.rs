@@ -32,6 +32,29 @@ pub struct Vehicle {
     /// Where it unloads when it is full, and at the end. Without one, its tour ends with its last visit.
     pub depot: Option<Point>,
     pub barred: Vec<Area>,
+    pub body: Body,
+}
+
+/// Which kinds of goods a vehicle can carry. Each bit of a set is one kind.
+#[derive(Clone, Copy, Debug)]
+pub struct Body {
+    pub accepted: u32,
+    /// What it has until it first unloads.
+    pub aboard: u32,
+    /// Kinds that it can carry at once.
+    pub compartments: u32,
+}
+
+impl Body {
+    pub const ANY: Self = Self { accepted: u32::MAX, aboard: 0, compartments: u32::BITS };
+
+    pub fn accepts(self, kinds: u32) -> bool {
+        kinds & !self.accepted == 0
+    }
+
+    pub(crate) fn holds(self, kinds: u32) -> bool {
+        kinds.count_ones() <= self.compartments
+    }
 }
 
 /// What one vehicle does completely, or none does.
@@ -55,20 +78,32 @@ pub struct Visit {
     pub earliest_s: f64,
     /// A later vehicle is late, which counts as a long detour.
     pub latest_s: f64,
+    /// What it collects, as in [`Body`]; 0 if that needs no compartment.
+    pub kinds: u32,
 }
 
 impl Visit {
     /// A visit at any time.
     pub fn new(place: Point, stand_s: f64, load: f64) -> Self {
-        Self { place, stand_s, load, earliest_s: f64::NEG_INFINITY, latest_s: f64::INFINITY }
+        Self { place, stand_s, load, earliest_s: f64::NEG_INFINITY, latest_s: f64::INFINITY, kinds: 0 }
     }
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Tour {
     pub steps: Vec<Step>,
+    /// By step.
+    pub arrivals: Vec<Arrival>,
     pub length_m: f64,
     pub end_s: f64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Arrival {
+    /// When the step begins.
+    pub at_s: f64,
+    /// The way from the step before.
+    pub leg_m: f64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -19,7 +19,7 @@ const KERB_M: f64 = 30.0;
 /// Places further from all streets are not on the map.
 const NEAR_MAX_M: f64 = 500.0;
 /// Without streets between two places, the way is so many times the straight line. Assumed.
-const DETOUR: f64 = 1.3;
+pub const DETOUR: f64 = 1.3;
 /// A barred street counts as so many times its length, so that a vehicle which is on one still finds a way out.
 const BARRED: f64 = 20.0;
 /// A map that has no legal way to a place lacks some street. The way is then estimated with each metre against a

@@ -5,23 +5,27 @@
 
 mod draft;
 mod roster;
+mod search;
+mod shift;
 mod stalls;
 #[cfg(test)]
 pub(super) mod test_harness;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher as _};
 use std::time::Duration;
 
 use kvarter_control::kinds::fleet_vehicle::ServiceProvided;
 use kvarter_control::kinds::{FleetVehicle, RoadSegment, Zone};
-use kvarter_control::{Kind as _, Mode, Scope, Service, Twin, Unstored};
-use kvarter_routing::{Stop, StopId, Street, Streets, Visit, line_from_geojson};
+use kvarter_control::{Gain, Kind as _, Mode, Scope, Service, Twin, Unstored};
+use kvarter_routing::{Arrival, Stop, StopId, Street, Streets, Visit, line_from_geojson};
 use prost::Message;
 use xxhash_rust::xxh3::{Xxh3, xxh3_64, xxh3_64_with_seed};
 
-use draft::{Draft, STOPS_MAX};
-pub(super) use roster::{Crew, Roster};
+use draft::Draft;
+pub(super) use roster::{Crew, Roster, has_depot_and_shift, is_connected};
+pub(super) use search::{Conditions, STOPS_MAX, Search};
+pub(super) use shift::{Calendar, SHIFT_S, Shift, time};
 use stalls::Stalls;
 
 /// Streets are read again after as long as they have been unchanged, and after this time at the latest.
@@ -65,6 +69,8 @@ struct Session {
     speed_m_s: f64,
     streets: StreetCache,
     draft: Option<Draft>,
+    /// At the stops that crews have yet to serve.
+    arrivals: BTreeMap<StopId, Arrival>,
     stalls: Stalls,
     /// The vehicles' time in this run and in the one before.
     run_s: f64,
@@ -125,7 +131,7 @@ impl Dispatcher {
     ) -> Option<Roster<'a>> {
         let session = &mut self.session.0;
         let mut roster = Roster::read(scope, purpose);
-        if roster.crews.is_empty() || scope.mode() == Mode::Off {
+        if roster.vehicles.is_empty() || scope.mode() == Mode::Off {
             *session = Session { period: session.period, ..Session::default() };
             return None;
         }
@@ -149,6 +155,29 @@ impl Dispatcher {
         Some(roster)
     }
 
+    /// For the searches of this run.
+    pub(super) fn conditions(&self) -> Conditions {
+        let session = &self.session.0;
+        Conditions {
+            streets: session.streets.network.clone(),
+            speed_m_s: session.speed_m_s,
+            is_brief: session.run_s - session.previous_run_s > RUN_GAP_MAX_S,
+            shares_work: false,
+        }
+    }
+
+    /// When a stop should be reached. `None` after a failover, and for tours that people have set.
+    pub(super) fn arrival_s(&self, stop: &Stop) -> Option<f64> {
+        self.session.0.arrivals.get(&stop.id).map(|arrival| arrival.at_s)
+    }
+
+    /// The ways to the stops that were served since the last step. To be called before [`Self::dispatch`].
+    pub(super) fn driven_m(&self, roster: &Roster<'_>) -> f64 {
+        let arrivals = &self.session.0.arrivals;
+        let served = roster.crews.iter().flat_map(|crew| crew.just_served.iter().map(move |stop| (crew, stop)));
+        served.map(|(crew, stop)| arrivals.get(&stop.id).map_or(crew.mean_leg_m(), |arrival| arrival.leg_m)).sum()
+    }
+
     /// Brings the tours in line with `errands`, and plans again when `occasion` or the vehicles on duty have changed.
     /// Returns whether the tours are those for the present situation.
     pub(super) fn dispatch<S: Service>(
@@ -156,6 +185,7 @@ impl Dispatcher {
         scope: &mut Scope<'_, S>,
         roster: &mut Roster<'_>,
         errands: &Errands<'_>,
+        conditions: &Conditions,
         occasion: impl Hash,
     ) -> bool {
         let situation = self.situation(scope, roster, occasion);
@@ -163,7 +193,7 @@ impl Dispatcher {
         let steers = scope.mode() == Mode::Automatic;
         let planned_before = self.planned_for;
         if let Some(draft) = session.draft.take_if(|draft| draft.has_ended()) {
-            draft.hand_out(roster);
+            draft.hand_out(roster, &mut session.arrivals);
             self.planned_for = draft.situation;
             // No record keeps advice, so it is given again in each run.
             if !steers {
@@ -171,14 +201,14 @@ impl Dispatcher {
             }
         }
         roster.keep_only(errands);
+        let ahead: BTreeSet<StopId> = roster.crews.iter().flat_map(|crew| &crew.ahead).map(|stop| stop.id).collect();
+        session.arrivals.retain(|id, _| ahead.contains(id));
         let is_current = situation == self.planned_for && (steers || session.draft.is_some());
         // Errands may change all the time. A search ends nevertheless, and the next one waits for a period, so that
         // searches do not fill a processor. Crews come and go rarely.
         let is_free = session.draft.as_ref().is_none_or(|draft| draft.has_ended() || draft.crews != roster.on_duty());
         if !is_current && is_free && self.planned_for == planned_before {
-            let is_brief = session.run_s - session.previous_run_s > RUN_GAP_MAX_S;
-            let streets = session.streets.network.clone();
-            let draft = Draft::new(situation, roster, errands, streets, session.speed_m_s, is_brief);
+            let draft = Draft::new(situation, roster, errands, conditions);
             self.left_out = draft.left_out as u64;
             session.draft = Some(draft);
         }
@@ -193,6 +223,16 @@ impl Dispatcher {
 
     /// A hash of everything whose change needs new tours. It is stored, so its parts and their order must stay.
     fn situation<S: Service>(&self, scope: &Scope<'_, S>, roster: &Roster<'_>, occasion: impl Hash) -> u64 {
+        let mut hasher = self.hash_surroundings(scope, occasion);
+        for crew in roster.crews.iter().filter(|crew| crew.is_on_duty) {
+            crew.vehicle.full_name().hash(&mut hasher);
+            crew.until_s.map(f64::to_bits).hash(&mut hasher);
+        }
+        hasher.finish()
+    }
+
+    /// Begins a hash with `occasion`, the mode, the streets and the zones.
+    pub(super) fn hash_surroundings<S: Service>(&self, scope: &Scope<'_, S>, occasion: impl Hash) -> Xxh3 {
         let mut hasher = Xxh3::new();
         occasion.hash(&mut hasher);
         (scope.mode() == Mode::Automatic).hash(&mut hasher);
@@ -201,11 +241,7 @@ impl Dispatcher {
             zone.full_name().hash(&mut hasher);
             zone.version().hash(&mut hasher);
         }
-        for crew in roster.crews.iter().filter(|crew| crew.is_on_duty) {
-            crew.vehicle.full_name().hash(&mut hasher);
-            crew.until_s.map(f64::to_bits).hash(&mut hasher);
-        }
-        hasher.finish()
+        hasher
     }
 }
 
@@ -225,6 +261,12 @@ impl StreetCache {
     fn is_old(&self, clock_s: f64) -> bool {
         clock_s - self.read_s >= (self.read_s - self.changed_s).min(STREETS_AGE_MAX_S)
     }
+}
+
+/// The gain of driving so much less, with the settings for one kilometre.
+pub(super) fn driving_saved(metres: f64, kilometre_eur: Option<f64>, kilometre_co2_kg: Option<f64>) -> Gain {
+    let km = metres / 1e3;
+    Gain { amount: km, eur: kilometre_eur.map(|eur| eur * km), co2_kg: kilometre_co2_kg.map(|kg| kg * km) }
 }
 
 /// The same for the same words. It has 40 bits, which JSON numbers keep exactly.

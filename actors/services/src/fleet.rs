@@ -4,18 +4,19 @@
 //! written to the job's record.
 
 mod job;
+mod saving;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kvarter_control::kinds::fleet_vehicle::ServiceProvided;
 use kvarter_control::kinds::{self, FleetVehicle, Tour, Zone, fleet};
-use kvarter_control::{HOUR_S, Kind as _, Reach, Scope, Service, message};
+use kvarter_control::{Gains, HOUR_S, Kind as _, Mode, Reach, Reason, Scope, Service, message};
 use kvarter_conventions::Point;
 use kvarter_routing::{Action, Stop};
 use prost::Message;
 
-use crate::dispatch::{Crew, Dispatcher, Errands, Roster, stop_id};
+use crate::dispatch::{Crew, Dispatcher, Errands, Roster, driving_saved, is_connected, stop_id, time};
 use crate::rate::Rate;
 use job::Job;
 
@@ -43,6 +44,11 @@ pub(crate) struct Fleet {
     /// The hour whose jobs are being counted, since 1970.
     #[prost(double, tag = "3")]
     hour: f64,
+    /// The registration of the newest job whose gain is counted, microseconds since 1970.
+    #[prost(int64, tag = "4")]
+    counted_us: i64,
+    #[prost(message, required, tag = "5")]
+    gains: Gains,
 }
 
 /// The jobs that begin in one cell, in one part of the day.
@@ -95,9 +101,13 @@ impl Service for Fleet {
             jobs.iter().filter_map(|job| Some((job.twin.full_name(), job.errand(scope, &roster)?))).collect();
         let stops = errands.values().flat_map(|errand| &errand.stops).map(|(stop, _)| stop);
         let occasion = (Stop::encode(stops), (roster.now_s / REPLAN_S).floor().to_bits());
-        let is_current = self.dispatcher.dispatch(scope, &mut roster, &errands, occasion);
-        if is_current {
-            self.post_idle(&mut roster);
+        let conditions = self.dispatcher.conditions();
+        let is_current = self.dispatcher.dispatch(scope, &mut roster, &errands, &conditions, occasion);
+        let posted_m = if is_current { self.post_idle(&mut roster) } else { 0.0 };
+        self.count_gain(scope, &roster, &jobs, posted_m);
+        for vehicle in roster.vehicles.iter().copied() {
+            let crew = roster.crew(vehicle.full_name()).filter(|_| is_connected(vehicle));
+            scope.explain(vehicle, crew.map_or_else(fleet::reason::incomplete, explanation));
         }
         roster.publish(scope);
         let planned = roster.planned();
@@ -116,6 +126,20 @@ impl Service for Fleet {
 }
 
 impl Fleet {
+    /// Counts the jobs that are on a tour for the first time, and the straight ways of vans to where they are to wait.
+    fn count_gain(&mut self, scope: &mut Scope<'_, Self>, roster: &Roster<'_>, jobs: &[Job<'_>], posted_m: f64) {
+        let planned = roster.planned();
+        let twins = jobs.iter().map(|job| job.twin);
+        let new: Vec<_> =
+            twins.filter(|job| job.registered().0 > self.counted_us && planned.contains_key(job.full_name())).collect();
+        self.counted_us = new.iter().map(|job| job.registered().0).fold(self.counted_us, i64::max);
+        // Advice moves no van, so each run would count the same way again.
+        let posted_m = if scope.mode() == Mode::Automatic { posted_m } else { 0.0 };
+        let saved_m = saving::saved_m(roster, &new.iter().map(|job| job.full_name()).collect(), posted_m);
+        let gain = driving_saved(saved_m, scope.setting(fleet::KILOMETRE_COST), scope.setting(fleet::KILOMETRE_CO2));
+        scope.count_gain(&mut self.gains, gain);
+    }
+
     fn learn(&mut self, roster: &Roster<'_>) {
         let hour = (roster.now_s / HOUR_S).floor();
         if hour != self.hour {
@@ -150,8 +174,9 @@ impl Fleet {
     }
 
     /// Sends each idle vehicle to where it can expect most jobs, shared with those that wait there, if that is worth the
-    /// way.
-    fn post_idle(&self, roster: &mut Roster<'_>) {
+    /// way. Returns the sum of their straight ways.
+    fn post_idle(&self, roster: &mut Roster<'_>) -> f64 {
+        let mut posted_m = 0.0;
         let post = |crew: &Crew<'_>| match &crew.ahead[..] {
             [] if crew.is_on_duty => Some(cell(crew.place)),
             [stop] if stop.action == Action::Wait => Some(cell(stop.place)),
@@ -174,8 +199,21 @@ impl Fleet {
             if cell(place) != here && place.distance_m(crew.place) > POST_NEAR_M {
                 let id = stop_id(&format!("wait {} {}", crew.vehicle.full_name(), roster.now_s));
                 crew.ahead.push(Stop::new(id, Action::Wait, "", place));
+                posted_m += place.distance_m(crew.place);
             }
         }
+        posted_m
+    }
+}
+
+fn explanation(crew: &Crew<'_>) -> Reason<kinds::Fleet> {
+    let jobs = crew.ahead.iter().filter(|stop| stop.action == Action::Deliver).count();
+    match crew.expected() {
+        _ if crew.is_held => fleet::reason::held(),
+        Some(tour) if jobs > 0 => fleet::reason::driving(jobs as f64, tour.length_m / 1e3, time(tour.end_s)),
+        _ if !crew.is_on_duty => fleet::reason::off_duty(),
+        _ if crew.ahead.is_empty() => fleet::reason::idle(),
+        _ => fleet::reason::posted(),
     }
 }
 

@@ -3,9 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use kvarter_control::kinds::sharing::reason;
 use kvarter_control::kinds::sharing_station::{FormFactor, NUM_VEHICLES_AVAILABLE};
 use kvarter_control::kinds::{self, Job, SharingStation, job, sharing};
-use kvarter_control::{AttributeKey, HOUR_S, Kind as _, Reach, Reading, Scope, Service, Time, Twin, record_name};
+use kvarter_control::{
+    AttributeKey, Gain, Gains, HOUR_S, Kind as _, Reach, Reading, Reason, Scope, Service, Time, Twin, record_name,
+};
 use kvarter_conventions::Point;
 use prost::Message;
 
@@ -22,7 +25,7 @@ const SCOOTER_VOLUME: f64 = 150.0;
 /// A count that this many moves have not changed is frozen. Riders may undo one move between two reports.
 const UNNOTICED_MOVES_MAX: usize = 2;
 
-/// Further stations are not checked for frozen counts: each takes about 20 bytes of the stored state.
+/// Further stations are not checked for frozen counts: each takes up to 24 bytes of the stored state.
 const STATIONS_MAX: usize = 20_000;
 
 #[derive(Clone, PartialEq, Message)]
@@ -31,6 +34,11 @@ pub(crate) struct Sharing {
     #[prost(btree_map = "fixed32, message", tag = "1")]
     counts: BTreeMap<u32, Count>,
     // Tag 2 was a clock.
+    /// When the last move in [`Count::moved`] was delivered, seconds since 1970.
+    #[prost(double, tag = "3")]
+    delivered_s: f64,
+    #[prost(message, required, tag = "4")]
+    gains: Gains,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -40,10 +48,13 @@ struct Count {
     /// When it was first reported, seconds since 1970.
     #[prost(double, tag = "2")]
     since_s: f64,
+    /// How many fewer vehicles it would have without the moves.
+    #[prost(sint64, tag = "3")]
+    moved: i64,
 }
 
 struct Station<'a> {
-    name: &'a str,
+    twin: Twin<'a, SharingStation>,
     place: Point,
     has_scooters: bool,
     /// Vehicles beyond half of its places; negative if it has fewer.
@@ -63,12 +74,12 @@ impl Service for Sharing {
     fn on_reading(&mut self, reading: &Reading<'_>, (): &mut ()) {
         let Some(vehicles) = reading.get(NUM_VEHICLES_AVAILABLE) else { return };
         let key = key(reading.device);
-        let is_new = match self.counts.get(&key) {
-            Some(count) => count.vehicles != vehicles,
-            None => self.counts.len() < STATIONS_MAX,
-        };
-        if is_new {
-            self.counts.insert(key, Count { vehicles, since_s: reading.observed.seconds() });
+        if let Some(count) = self.counts.get_mut(&key) {
+            if count.vehicles != vehicles {
+                *count = Count { vehicles, since_s: reading.observed.seconds(), ..*count };
+            }
+        } else if self.counts.len() < STATIONS_MAX {
+            self.counts.insert(key, Count { vehicles, since_s: reading.observed.seconds(), moved: 0 });
         }
     }
 
@@ -76,6 +87,7 @@ impl Service for Sharing {
         let twins = scope.twins::<SharingStation>();
         self.check_room(scope, &twins);
         let latest = twins.iter().filter_map(|twin| twin.observed(NUM_VEHICLES_AVAILABLE)).max().unwrap_or_default();
+        self.note_deliveries(&scope.all::<Job>());
         let mut moving = 0;
         let mut moves: BTreeMap<&str, Vec<Twin<'_, Job>>> = BTreeMap::new();
         for job in scope.all::<Job>() {
@@ -87,6 +99,7 @@ impl Service for Sharing {
             }
         }
         let mut empty = 0;
+        let mut rentals = 0;
         let mut stations = Vec::new();
         for twin in twins {
             let Some(observed) = twin.observed(NUM_VEHICLES_AVAILABLE) else { continue };
@@ -99,11 +112,30 @@ impl Service for Sharing {
             // A station gets no other move until it has reported the result.
             let is_settled = moves.iter().all(|job| over_s(*job).is_some_and(|over_s| observed.seconds() > over_s));
             match Station::read(twin) {
-                Some(station) if is_settled => stations.push(station),
-                Some(_) => {}
-                None => scope.fall_back(twin, "needs a location and a `capacity` to get moves"),
+                Some(station) if is_settled => {
+                    rentals += self.additional_rentals(twin);
+                    let reason = if station.is_urgent {
+                        let [available, capacity] = filling(twin);
+                        reason::no_partner(available, capacity, MOVED_MIN as f64)
+                    } else {
+                        reason::balanced(RESERVE * 100.0)
+                    };
+                    scope.explain(twin, reason);
+                    stations.push(station);
+                }
+                Some(_) => {
+                    let open = moves
+                        .iter()
+                        .find(|job| job.status() != Some(job::Status::Cancelled) && over_s(**job).is_none());
+                    scope.explain(twin, open.and_then(|job| explain_move(twin, *job)).unwrap_or_else(reason::settling));
+                }
+                None => {
+                    scope.fall_back(twin, "needs a location and a `capacity` to get moves");
+                    scope.explain(twin, reason::incomplete());
+                }
             }
         }
+        scope.count_gain(&mut self.gains, Gain::of(rentals as f64));
         moving += order_moves(scope, stations, latest);
         scope.report(sharing::VEHICLES_TO_MOVE, moving);
         scope.report_count(sharing::EMPTY_STATIONS, empty);
@@ -111,6 +143,31 @@ impl Service for Sharing {
 }
 
 impl Sharing {
+    /// Adds the moves that were delivered since the last decision to their stations.
+    fn note_deliveries(&mut self, jobs: &[Twin<'_, Job>]) {
+        let known_s = self.delivered_s;
+        for job in jobs {
+            let Some(delivered_s) = job.delivered_at().filter(|at_s| *at_s > known_s) else { continue };
+            let (Some(from), Some(to)) = (job.from_station(), job.to_station()) else { continue };
+            let quantity = job.quantity().unwrap_or_default();
+            self.counts.entry(key(from)).and_modify(|count| count.moved -= quantity);
+            self.counts.entry(key(to)).and_modify(|count| count.moved += quantity);
+            self.delivered_s = self.delivered_s.max(delivered_s);
+        }
+    }
+
+    /// The rentals since the last call for which the station would have had no vehicle without the moves. Its count must
+    /// include all its moves.
+    fn additional_rentals(&mut self, station: Twin<'_, SharingStation>) -> i64 {
+        let Some(count) = self.counts.get_mut(&key(station.full_name())) else { return 0 };
+        let (Some(available), Some(capacity)) = (station.num_vehicles_available(), station.capacity()) else {
+            return 0;
+        };
+        let without_moves = available - count.moved;
+        count.moved = available - without_moves.clamp(0, capacity.max(available));
+        (-without_moves).max(0)
+    }
+
     fn is_frozen(&self, station: Twin<'_, SharingStation>, observed: Time, moves: &[Twin<'_, Job>]) -> bool {
         let Some(count) = self.counts.get(&key(station.full_name())) else { return false };
         let unchanged = count.since_s..observed.seconds();
@@ -136,7 +193,7 @@ impl<'a> Station<'a> {
         let available = twin.num_vehicles_available()?;
         let capacity = twin.capacity().filter(|capacity| *capacity > 0)?;
         Some(Self {
-            name: twin.full_name(),
+            twin,
             place: twin.place()?,
             has_scooters: twin.form_factor() == Some(FormFactor::ScooterStanding),
             surplus: available - capacity / 2,
@@ -157,6 +214,21 @@ impl<'a> Station<'a> {
         let fitting = (0..stations.len()).filter(|index| fits(&stations[*index]));
         fitting.min_by(|one, other| effort(&stations[*one]).total_cmp(&effort(&stations[*other])))
     }
+}
+
+/// The vehicles and the places of a station.
+fn filling(station: Twin<'_, SharingStation>) -> [f64; 2] {
+    [station.num_vehicles_available(), station.capacity()].map(|count| count.unwrap_or_default() as f64)
+}
+
+fn explain_move(station: Twin<'_, SharingStation>, job: Twin<'_, Job>) -> Option<Reason<kinds::Sharing>> {
+    let [available, capacity] = filling(station);
+    let quantity = job.number(job::QUANTITY)?;
+    Some(if job.to_station()? == station.full_name() {
+        reason::gets(available, capacity, quantity, job.from_station()?)
+    } else {
+        reason::gives(available, capacity, quantity, job.to_station()?)
+    })
 }
 
 /// When a move was over, seconds since 1970. One that people cancel counts until it was due, so that it is not ordered
@@ -194,10 +266,18 @@ fn order(scope: &mut Scope<'_, Sharing>, from: &Station<'_>, to: &Station<'_>, q
         job::DUE_AT.with(due_s),
         job::QUANTITY.with(quantity),
         job::VOLUME.with(volume * quantity as f64),
-        job::FROM_STATION.with(from.name),
-        job::TO_STATION.with(to.name),
+        job::FROM_STATION.with(from.twin.full_name()),
+        job::TO_STATION.with(to.twin.full_name()),
     ];
-    scope.keep_record::<Job>(&record_name(&format!("move {due_s} {}", to.name)), Some(from.place), &content);
+    scope.keep_record::<Job>(
+        &record_name(&format!("move {due_s} {}", to.twin.full_name())),
+        Some(from.place),
+        &content,
+    );
+    let [available, capacity] = filling(from.twin);
+    scope.explain(from.twin, reason::gives(available, capacity, quantity as f64, to.twin.full_name()));
+    let [available, capacity] = filling(to.twin);
+    scope.explain(to.twin, reason::gets(available, capacity, quantity as f64, from.twin.full_name()));
 }
 
 fn key(station: &str) -> u32 {
@@ -235,6 +315,29 @@ mod tests {
         let content = [job::FROM_STATION, job::TO_STATION, job::DESCRIPTION].map(|it| city.in_force(job, it).unwrap());
         assert_eq!(content, ["b/near", "a/empty", "Move 6 bicycles."]);
         assert_eq!(city.metric(sharing::VEHICLES_TO_MOVE), Some(6));
+        assert_eq!(city.reason("a/empty"), "Has 1 vehicle(s) for 20 places, and gets 6 from b/near.");
+        assert_eq!(city.reason("b/near"), "Has 16 vehicle(s) for 20 places, and gives 6 to a/empty.");
+        assert!(city.reason("a/half").starts_with("Needs no move"), "{}", city.reason("a/half"));
+    }
+
+    #[test]
+    fn only_rentals_that_would_have_found_the_station_empty_are_a_gain() {
+        let mut city = Harness::new::<Sharing>();
+        add_station(&mut city, "a/hill", 0.0, 2);
+        add_station(&mut city, "a/harbour", 900.0, 18);
+        city.run();
+        let job = city.names::<Job>().remove(0);
+        city.set(&job, job::DELIVERED_AT, city.now.seconds() + 1.0);
+        city.run();
+        let gains = [10, 8, 5, 5].map(|available| {
+            city.advance(Duration::from_mins(5));
+            city.report("a/hill", NUM_VEHICLES_AVAILABLE, available);
+            city.report("a/harbour", NUM_VEHICLES_AVAILABLE, 20 - available);
+            city.restart();
+            city.run();
+            city.gain().amount
+        });
+        assert_eq!(gains, [0.0, 0.0, 3.0, 3.0]);
     }
 
     #[test]

@@ -1,40 +1,42 @@
 //! Waste collection: sends trucks to the bins that may overflow before the next round.
 //!
 //! The probability of an overflow, from `bin_forecast` and summed over that time, is the prize of a bin; `dispatch` finds
-//! the tours that collect the most prizes for their length. What no tour can do becomes a work order.
+//! the tours that collect the most prizes for their length. `schedule` plans the next working day ahead, which is all that
+//! trucks without a gateway get. What no tour can do becomes a work order.
 
 mod bin;
+mod explanation;
+mod ledger;
+mod schedule;
+mod town;
+mod truck;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kvarter_control::kinds::fleet_vehicle::{NEXT_SHIFT, ServiceProvided};
 use kvarter_control::kinds::waste_container::{FILLING_LEVEL, Status};
 use kvarter_control::kinds::{self, FleetVehicle, Tour, WasteContainer, WorkOrder, Zone, waste, work_order};
-use kvarter_control::{DAY_S, HOUR_S, Kind as _, Reach, Scope, Service, Twin, mean, record_name};
-use kvarter_routing::{Action, Stop, Visit};
+use kvarter_control::{DAY_S, Gains, HOUR_S, Kind as _, Mode, Reach, Scope, Service, record_name};
+use kvarter_routing::{Action, Stop};
 use prost::Message;
 
-use crate::bin_forecast::USUAL_RATE;
-use crate::dispatch::{Dispatcher, Errand, Errands, Roster, stop_id};
+use crate::dispatch::{
+    Conditions, Crew, Dispatcher, Errand, Errands, Roster, STOPS_MAX, driving_saved, has_depot_and_shift, stop_id,
+};
 use crate::work_orders::{order_work, withdraw_work};
-use bin::{Bin, Horizon};
+use bin::{Bin, Horizon, Rules, bit};
+use explanation::Explanation;
+use ledger::Ledger;
+use schedule::Schedule;
+use town::Town;
+use truck::Truck;
 
 /// The names of this service's work orders begin with it.
 const ORDER_PREFIX: &str = "waste-";
 /// Open ones, since all records of the city share the room of one district.
 const ORDERS_MAX: usize = 200;
 
-/// One tour to many bins is shorter than several tours to few. So rounds are as many days apart as a mean bin needs to
-/// fill by this share. Between them, trucks go only to bins that cannot wait. Tuned.
-const ROUND_FILLING: f64 = 0.27;
-const ROUND_DAYS_MAX: f64 = 7.0;
-/// Emptying a full bin spares a later detour of about this length, so a round takes well-filled bins on its way. Tuned.
-const LATER_DETOUR_M: f64 = 600.0;
-/// A bin that is worth less is not worth the crew's time.
-const PRIZE_MIN_M: f64 = 60.0;
-/// More than any way in a town.
-const PRIZE_MAX_M: f64 = 1e6;
 /// A truck that has finished gets another tour if so many bins are on none that would overflow for so long, and are
 /// above this level.
 const LEFT_MAX: usize = 10;
@@ -43,8 +45,8 @@ const LEFT_LEVEL: f64 = 0.5;
 /// A bin that has not reported for longer is named as silent, as in `bin_forecast`. The kind cannot declare this age,
 /// since it is counted in the vehicles' time.
 const SILENT_MAX_S: f64 = 2.0 * DAY_S;
-/// Bounds the stored state, of which each takes 12 bytes.
-const EMPTIED_MAX: usize = 40_000;
+/// Bounds the stored state, of which each takes 12 bytes. The plans of two days take up to 132,000 more.
+const EMPTIED_MAX: usize = 30_000;
 /// Of the stored times of emptyings.
 const RESOLUTION_S: f64 = 128.0;
 
@@ -58,12 +60,18 @@ pub(crate) struct Waste {
     /// How often a truck has finished while too many bins were left.
     #[prost(uint64, tag = "3")]
     further_tours: u64,
-    /// Of the last round, since 1970.
+    /// Of the last round of connected trucks, since 1970.
     #[prost(double, tag = "4")]
     round_day: f64,
     /// Bins that needed a work order when the tours were last current.
     #[prost(uint64, tag = "5")]
     orders_needed: u64,
+    #[prost(message, required, tag = "6")]
+    schedule: Schedule,
+    #[prost(message, required, tag = "7")]
+    ledger: Ledger,
+    #[prost(message, required, tag = "8")]
+    gains: Gains,
 }
 
 impl Service for Waste {
@@ -80,92 +88,188 @@ impl Service for Waste {
     }
 
     fn period(&self) -> Duration {
-        self.dispatcher.period().unwrap_or(Self::PERIOD)
+        if self.schedule.is_searching() { Duration::ZERO } else { self.dispatcher.period().unwrap_or(Self::PERIOD) }
     }
 
+    /// Trucks may be waiting for the first search, and people for the second.
     fn compute(&mut self) -> bool {
-        self.dispatcher.compute()
+        self.dispatcher.compute() || self.schedule.compute() || self.ledger.compute()
     }
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         self.dispatcher.configure(scope.setting(waste::PERIOD), scope.setting(waste::SPEED));
-        let Some(mut roster) = self.dispatcher.roster(scope, ServiceProvided::GarbageCollection) else { return };
-        let day = (roster.now_s / DAY_S).floor();
-        let bins = self.evaluate_bins(scope, &roster, day);
-        let later_detour_m = if day == self.round_day { LATER_DETOUR_M } else { 0.0 };
-        let errands = errands(scope, &roster, &bins, later_detour_m);
-        self.further_tours += u64::from(needs_further_tour(&roster, &bins));
-
-        let reporting = bins.iter().filter(|bin| bin.twin.observed(FILLING_LEVEL).is_some()).count();
-        let occasion = (bins.len(), reporting, self.further_tours, day.to_bits());
-        let is_current = self.dispatcher.dispatch(scope, &mut roster, &errands, occasion);
-        if is_current && roster.on_duty() > 0 {
-            self.orders_needed = keep_orders(scope, &roster, &bins) as u64;
+        let Some(mut roster) = self.dispatcher.roster(scope, ServiceProvided::GarbageCollection) else {
+            self.schedule.end_search();
+            return;
+        };
+        self.schedule.begin_day(roster.calendar.day(roster.now_s));
+        let town = self.read_town(scope, &roster);
+        let horizon = self.schedule_round(&town, &roster);
+        self.count_gain(scope, &town, &roster, horizon);
+        let is_current = self.dispatch(scope, &town, &mut roster, horizon);
+        let is_planned = self.plan_ahead(scope, &town, &roster);
+        let has_sheets = self.schedule.plans().any(|plan| plan.binding_tours().next().is_some());
+        if is_current && (roster.on_duty() > 0 || (has_sheets && is_planned)) {
+            self.orders_needed = keep_orders(scope, &town, &self.bins_on_tours(&town, &roster)) as u64;
         }
         if self.orders_needed > ORDERS_MAX as u64 {
             let needed = self.orders_needed;
             scope.report_problem(format!("only {ORDERS_MAX} of {needed} damaged or full bins have a work order"));
         }
         roster.publish(scope);
+        self.schedule.publish(scope, &town);
+        // During a search, a bin without a tour has no reason yet.
+        if is_current && is_planned {
+            let dispatcher = &self.dispatcher;
+            Explanation { town: &town, roster: &roster, dispatcher, schedule: &self.schedule, horizon }.publish(scope);
+        }
         scope.report(waste::PLANNING, !is_current);
+        scope.report(waste::PLANNING_AHEAD, !is_planned);
         scope.report_count(waste::VEHICLES_ON_DUTY, roster.on_duty());
         scope.report_count(waste::VEHICLES_IN_BARRED_ZONES, roster.in_barred_zones());
-        scope.report_count(waste::PLANNED_BINS, roster.planned().len());
-        scope.report_count(waste::FULL_BINS, bins.iter().filter(|bin| bin.level >= 1.0).count());
+        scope.report_count(waste::PLANNED_BINS, self.bins_on_tours(&town, &roster).len());
+        scope.report_count(waste::FULL_BINS, town.bins.iter().filter(|bin| bin.level(town.now_s) >= 1.0).count());
     }
 }
 
 impl Waste {
-    fn evaluate_bins<'a>(&mut self, scope: &mut Scope<'a, Self>, roster: &Roster<'_>, day: f64) -> Vec<Bin<'a>> {
+    fn read_town<'a>(&mut self, scope: &mut Scope<'a, Self>, roster: &Roster<'a>) -> Town<'a> {
+        let is_automatic = scope.mode() == Mode::Automatic;
         let twins = scope.twins::<WasteContainer>();
-        self.note_emptyings(&twins, roster);
+        let mut bins: Vec<Bin<'a>> = twins.into_iter().map(|twin| Bin::read(twin, roster.now_s)).collect();
+        self.note_emptyings(&bins, roster);
         if self.emptied_s.len() == EMPTIED_MAX {
             scope.report_problem(format!(
                 "it remembers only {EMPTIED_MAX} emptyings that no sensor has confirmed, and may visit other bins twice"
             ));
         }
-        let horizon = Horizon {
-            now_s: roster.now_s,
-            next_round_s: self.schedule_round(&twins, roster, day),
-            days_max: scope.setting(waste::DAYS_MAX).unwrap_or(f64::INFINITY),
-        };
-        let mut bins = Vec::new();
-        for twin in twins {
-            if twin.observed(FILLING_LEVEL).is_some_and(|observed| roster.now_s - observed.seconds() > SILENT_MAX_S) {
-                scope.fall_back(twin, "has not reported `fillingLevel` for 2 days and is emptied by its forecast");
+        for bin in &mut bins {
+            if bin.twin.observed(FILLING_LEVEL).is_some_and(|observed| roster.now_s - observed.seconds() > SILENT_MAX_S)
+            {
+                scope.fall_back(bin.twin, "has not reported `fillingLevel` for 2 days and is emptied by its forecast");
             }
-            let emptied_s = self.emptied_s.get(&key(twin.full_name())).copied().map(f64::from);
-            bins.push(Bin::evaluate(twin, emptied_s, horizon));
+            if let Some(emptied_s) = self.emptied_s.get(&key(bin.twin.full_name())) {
+                *bin = bin.emptied(f64::from(*emptied_s));
+            }
         }
-        bins
+        let rules = Rules {
+            days_max: scope.setting(waste::DAYS_MAX).unwrap_or(f64::INFINITY),
+            overflow_day_m: scope.setting(waste::OVERFLOW_DISTANCE).unwrap_or_default() * 1e3,
+            stand_s: scope.setting(waste::STOP_TIME).unwrap_or_default(),
+        };
+        let mut conditions = self.dispatcher.conditions();
+        conditions.is_brief |= roster.is_playback;
+        // A crew with a fixed shift is paid for it in any case. Other trucks drive only if that is shorter.
+        let with_shifts = roster.vehicles.iter().filter(|vehicle| has_depot_and_shift(**vehicle)).count();
+        conditions.shares_work = with_shifts > 1 && scope.setting(waste::SHARE_WORK) == Some(true);
+        let trucks = roster.vehicles.iter().map(|vehicle| Truck::read(*vehicle, roster)).collect();
+        Town { now_s: roster.now_s, calendar: roster.calendar, is_automatic, rules, conditions, bins, trucks }
     }
 
-    /// Makes `day` that of a round if one is due and a crew can drive it. Returns when the next one begins.
-    fn schedule_round(&mut self, bins: &[Twin<'_, WasteContainer>], roster: &Roster<'_>, day: f64) -> f64 {
-        let rate = mean(bins.iter().map(|bin| bin.filling_rate().unwrap_or(USUAL_RATE)));
-        let days_apart = rate.map_or(1.0, |rate| (ROUND_FILLING / rate).round().clamp(1.0, ROUND_DAYS_MAX));
+    /// For connected trucks. Makes today the day of a round if one is due and a crew can drive it.
+    fn schedule_round(&mut self, town: &Town<'_>, roster: &Roster<'_>) -> Horizon {
+        let day = (town.now_s / DAY_S).floor();
+        let days_apart = town.days_between_rounds();
         if !(0.0..days_apart).contains(&(day - self.round_day)) && roster.on_duty() > 0 {
             self.round_day = day;
         }
-        let shifts_s = roster.crews.iter().filter_map(|crew| crew.vehicle.number(NEXT_SHIFT));
-        let next_shift_s = shifts_s.filter(|at_s| *at_s > roster.now_s + HOUR_S).reduce(f64::min);
-        let next_shift_s = next_shift_s.unwrap_or(roster.now_s + DAY_S);
+        let next_shift_s = |crew: &Crew<'_>| {
+            let mut fixed = (1..=7).filter_map(|days| town.calendar.fixed_shift(crew.vehicle, town.today() + days));
+            crew.vehicle.number(NEXT_SHIFT).or_else(|| Some(fixed.next()?.begin_s))
+        };
+        let shifts_s = roster.crews.iter().filter_map(next_shift_s);
+        let next_shift_s = shifts_s.filter(|at_s| *at_s > town.now_s + HOUR_S).reduce(f64::min);
+        let next_shift_s = next_shift_s.unwrap_or(town.now_s + DAY_S);
         let days_after_shift = self.round_day + days_apart - (next_shift_s / DAY_S).floor();
-        next_shift_s + days_after_shift.max(0.0) * DAY_S
+        let next_round_s = next_shift_s + days_after_shift.max(0.0) * DAY_S;
+        Horizon { begin_s: town.now_s, is_round: day == self.round_day, next_round_s }
     }
 
-    /// Remembers what crews have emptied, and forgets what a later forecast has confirmed.
-    fn note_emptyings(&mut self, bins: &[Twin<'_, WasteContainer>], roster: &Roster<'_>) {
-        let mut emptyings = Vec::new();
-        for bin in bins {
-            let Some((key, emptied_s)) = self.emptied_s.get_key_value(&key(bin.full_name())) else { continue };
-            if bin.forecast_at().is_none_or(|at_s| at_s <= f64::from(*emptied_s) + RESOLUTION_S) {
-                emptyings.push((*key, *emptied_s));
+    /// Gives connected trucks their stops. Returns whether these are the ones for the present situation.
+    fn dispatch(
+        &mut self,
+        scope: &mut Scope<'_, Self>,
+        town: &Town<'_>,
+        roster: &mut Roster<'_>,
+        horizon: Horizon,
+    ) -> bool {
+        let all_kinds = town.bins.iter().fold(0, |kinds, bin| kinds | bit(bin.waste_kind()));
+        for truck in &town.trucks {
+            let is_same = |crew: &&mut Crew<'_>| crew.vehicle.full_name() == truck.twin.full_name();
+            let Some(crew) = roster.crews.iter_mut().find(is_same) else { continue };
+            crew.body = truck.body;
+            // A truck does not report which kinds it has aboard.
+            if truck.twin.cargo_volume().is_some_and(|litres| litres > 0.0) {
+                crew.body.aboard = all_kinds & truck.body.accepted;
             }
         }
+        let on_sheets = self.schedule.sheets_of_today();
+        let bins: Vec<Bin<'_>> = town.bins.iter().filter(|bin| !on_sheets.contains_key(&bin.id)).copied().collect();
+        let errands = errands(roster, &bins, horizon, town.rules);
+        self.further_tours += u64::from(needs_further_tour(roster, &bins, horizon, town.rules));
+        let reporting = town.bins.iter().filter(|bin| bin.twin.observed(FILLING_LEVEL).is_some()).count();
+        let occasion = (town.bins.len(), reporting, self.further_tours, (town.now_s / DAY_S).floor().to_bits());
+        let conditions = Conditions { shares_work: town.conditions.shares_work, ..self.dispatcher.conditions() };
+        self.dispatcher.dispatch(scope, roster, &errands, &conditions, occasion)
+    }
+
+    /// Returns whether the tours of the next working day are those for the present situation.
+    fn plan_ahead(&mut self, scope: &mut Scope<'_, Self>, town: &Town<'_>, roster: &Roster<'_>) -> bool {
+        let plan_hour = scope.setting(waste::PLAN_TIME).unwrap_or_default();
+        let dispatched = roster.planned().into_keys().collect();
+        let surroundings = self.dispatcher.hash_surroundings(scope, ());
+        let is_planned = self.schedule.plan(town, plan_hour, &dispatched, self.round_day, surroundings);
+        if let Some(plan) = self.schedule.next.as_ref().filter(|plan| plan.left_out > 0) {
+            scope.report_problem(format!(
+                "the tours of the next working day leave out {} bins, since a search takes at most {STOPS_MAX} stops",
+                plan.left_out
+            ));
+        }
+        is_planned
+    }
+
+    fn count_gain(&mut self, scope: &mut Scope<'_, Self>, town: &Town<'_>, roster: &Roster<'_>, horizon: Horizon) {
+        let saved_m = self.ledger.begin_day(town);
+        let gain = driving_saved(saved_m, scope.setting(waste::KILOMETRE_COST), scope.setting(waste::KILOMETRE_CO2));
+        scope.count_gain(&mut self.gains, gain);
+        if town.is_automatic {
+            self.ledger.add_driven(self.dispatcher.driven_m(roster));
+        }
+        if town.bins.len() > STOPS_MAX {
+            scope.report_fallback(&format!("it counts no gain for more than {STOPS_MAX} bins"));
+        } else {
+            let round_days = scope.setting(waste::ROUND_DAYS).unwrap_or_default();
+            self.ledger.estimate(town, self.schedule.today.as_ref(), horizon, round_days);
+        }
+    }
+
+    /// The ids of the bins that connected trucks, or crews with sheets, have yet to empty.
+    fn bins_on_tours(&self, town: &Town<'_>, roster: &Roster<'_>) -> BTreeSet<u64> {
+        let dispatched = roster.planned();
+        let mut on_sheets = self.schedule.emptyings();
+        on_sheets.retain(|_, emptyings| emptyings.iter().any(|it| it.tour.is_sheet && it.is_ahead(town.now_s)));
+        let is_on_tour =
+            |bin: &&Bin<'_>| dispatched.contains_key(bin.twin.full_name()) || on_sheets.contains_key(&bin.id);
+        town.bins.iter().filter(is_on_tour).map(|bin| bin.id).collect()
+    }
+
+    /// Remembers what crews have emptied, by their reports or their sheets, and forgets what a later forecast has
+    /// confirmed or refuted.
+    fn note_emptyings(&mut self, bins: &[Bin<'_>], roster: &Roster<'_>) {
         #[expect(clippy::cast_possible_truncation, reason = "to two minutes")]
-        let now_s = roster.now_s as f32;
-        emptyings.extend(roster.just_served(Action::Empty).map(|stop| (key(&stop.subject), now_s)));
+        let rounded = |at_s: f64| at_s as f32;
+        let sheets = self.schedule.sheets_of_today();
+        let mut emptyings = Vec::new();
+        for bin in bins {
+            let key = key(bin.twin.full_name());
+            let by_sheet_s = sheets.get(&bin.id).copied().filter(|at_s| *at_s <= roster.now_s).map(rounded);
+            let known_s = self.emptied_s.get(&key).copied();
+            let Some(emptied_s) = by_sheet_s.into_iter().chain(known_s).reduce(f32::max) else { continue };
+            if bin.twin.forecast_at().is_none_or(|at_s| at_s <= f64::from(emptied_s) + RESOLUTION_S) {
+                emptyings.push((key, emptied_s));
+            }
+        }
+        emptyings.extend(roster.just_served(Action::Empty).map(|stop| (key(&stop.subject), rounded(roster.now_s))));
         emptyings.sort_by(|(_, one_s), (_, other_s)| one_s.total_cmp(other_s));
         let too_many = emptyings.len().saturating_sub(EMPTIED_MAX);
         self.emptied_s = emptyings.into_iter().skip(too_many).collect();
@@ -173,47 +277,40 @@ impl Waste {
 }
 
 /// Whether a truck has just finished while many urgent bins are on no tour.
-fn needs_further_tour(roster: &Roster<'_>, bins: &[Bin<'_>]) -> bool {
+fn needs_further_tour(roster: &Roster<'_>, bins: &[Bin<'_>], horizon: Horizon, rules: Rules) -> bool {
     if !roster.crews.iter().any(|crew| crew.is_idle() && !crew.just_served.is_empty()) {
         return false;
     }
     let planned = roster.planned();
-    let urgent = bins.iter().filter(|bin| bin.spared_days > LEFT_DAYS && bin.level > LEFT_LEVEL);
-    urgent.filter(|bin| !planned.contains_key(bin.twin.full_name())).count() >= LEFT_MAX
+    let is_urgent =
+        |bin: &&Bin<'_>| bin.spared_days(horizon, rules) > LEFT_DAYS && bin.level(roster.now_s) > LEFT_LEVEL;
+    bins.iter().filter(is_urgent).filter(|bin| !planned.contains_key(bin.twin.full_name())).count() >= LEFT_MAX
 }
 
-fn errands<'a>(scope: &Scope<'_, Waste>, roster: &Roster<'_>, bins: &[Bin<'a>], later_detour_m: f64) -> Errands<'a> {
-    let overflow_day_m = scope.setting(waste::OVERFLOW_DISTANCE).unwrap_or_default() * 1e3;
-    let stand_s = scope.setting(waste::STOP_TIME).unwrap_or_default();
+fn errands<'a>(roster: &Roster<'_>, bins: &[Bin<'a>], horizon: Horizon, rules: Rules) -> Errands<'a> {
     let planned = roster.planned();
     let mut errands = Errands::new();
     for bin in bins {
-        let Some(place) = bin.twin.place() else { continue };
-        let worth_m = overflow_day_m * bin.spared_days + later_detour_m * bin.level.min(1.0).powi(2);
-        // A bin that stays full becomes worth any way in the end.
-        let prize_m = worth_m * bin.level.max(1.0).powi(3);
-        if prize_m > PRIZE_MIN_M && !bin.is_burning(roster.now_s) {
-            let name = bin.twin.full_name();
-            let new_id = || stop_id(&format!("empty {name} {}", roster.now_s));
-            let id = planned.get(name).map_or_else(new_id, |(stop, _)| stop.id);
-            let stops = vec![(Stop::new(id, Action::Empty, name, place), Visit::new(place, stand_s, bin.load()))];
-            errands.insert(name, Errand { stops, prize_m: (prize_m - PRIZE_MIN_M).min(PRIZE_MAX_M), carrier: None });
-        }
+        let Some(task) = bin.task(horizon, rules) else { continue };
+        let name = bin.twin.full_name();
+        let new_id = || stop_id(&format!("empty {name} {}", roster.now_s));
+        let id = planned.get(name).map_or_else(new_id, |(stop, _)| stop.id);
+        let stops = task.visits.into_iter().map(|visit| (Stop::new(id, Action::Empty, name, visit.place), visit));
+        errands.insert(name, Errand { stops: stops.collect(), prize_m: task.prize_m, carrier: None });
     }
     errands
 }
 
 /// Opens work orders for bins that need people, and withdraws those that are not needed any more. Returns the number
 /// of such bins, including those beyond [`ORDERS_MAX`].
-fn keep_orders(scope: &mut Scope<'_, Waste>, roster: &Roster<'_>, bins: &[Bin<'_>]) -> usize {
-    let planned = roster.planned();
+fn keep_orders(scope: &mut Scope<'_, Waste>, town: &Town<'_>, on_tours: &BTreeSet<u64>) -> usize {
     let mut needed = 0;
     let mut ordered = Vec::new();
-    for bin in bins {
+    for bin in &town.bins {
         let name = bin.twin.full_name();
         let cause = match bin.twin.status() {
             Some(damage @ (Status::Dropped | Status::Moved | Status::Vandalized)) => damage.name(),
-            _ if bin.level >= 1.0 && !planned.contains_key(name) => "full and on no tour",
+            _ if bin.level(town.now_s) >= 1.0 && !on_tours.contains(&bin.id) => "full and on no tour",
             _ => continue,
         };
         needed += 1;

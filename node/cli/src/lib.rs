@@ -38,6 +38,7 @@ mod subjects;
 mod table;
 mod time;
 mod timetable;
+mod tour;
 mod twin;
 mod value;
 mod whoami;
@@ -92,6 +93,8 @@ enum Subject {
     Timetable(ClientCommand<timetable::TimetableCommand>),
     /// Show services, check their inputs, and set their mode: off, advise or automatic
     Service(ClientCommand<service::ServiceCommand>),
+    /// List the planned tours of waste trucks, and print a sheet for each driver
+    Tour(ClientCommand<tour::TourCommand>),
     Device(device::DeviceArguments),
     Connect(kvarter_connectors::ConnectArguments),
     /// Grant and revoke roles, and find out why somebody may or may not do something
@@ -132,6 +135,7 @@ impl Command {
             Subject::Import(command) => command.run(),
             Subject::Timetable(command) => command.run(),
             Subject::Service(command) => command.run(),
+            Subject::Tour(command) => command.run(),
             Subject::Device(arguments) => arguments.run(),
             Subject::Connect(arguments) => arguments.run().map_err(failure::explained_if_of_a_call),
             Subject::Role(command) => command.run(),

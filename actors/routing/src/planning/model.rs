@@ -17,6 +17,8 @@ pub(super) struct Model {
     pub(super) nodes: Vec<Range<usize>>,
     /// All tasks only collect something, at any time. Then a detour is the whole cost of an insertion.
     pub(super) is_plain: bool,
+    /// By vehicle, the metres that the square of its working seconds counts. Zero until the work is shared.
+    pub(super) strain: Vec<f64>,
     points: Vec<Point>,
     /// The first so many points, with their access to the streets.
     places: Vec<(Point, Option<Access>)>,
@@ -61,7 +63,8 @@ impl Model {
                 tables.push(Table { admits: admits.collect(), streets, metres: Vec::new(), inbound });
             }
         }
-        Self { problem, visits, nodes, is_plain, points, places: Vec::new(), tables, table_of }
+        let strain = vec![0.0; problem.vehicles.len()];
+        Self { problem, visits, nodes, is_plain, strain, points, places: Vec::new(), tables, table_of }
     }
 
     /// Finds some of the distances, and returns the effort; `None` once all are known.
@@ -111,7 +114,8 @@ impl Model {
     }
 
     pub(super) fn may_serve(&self, vehicle: usize, task: usize) -> bool {
-        let only = self.problem.tasks[task].vehicle;
-        only.map_or(self.tables[self.table_of[vehicle]].admits[task], |only| only == vehicle)
+        let own = &self.problem.tasks[task];
+        let is_accepted = self.problem.vehicles[vehicle].body.accepts(own.visits[0].kinds);
+        own.vehicle.map_or(is_accepted && self.tables[self.table_of[vehicle]].admits[task], |only| only == vehicle)
     }
 }

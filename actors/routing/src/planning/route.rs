@@ -1,7 +1,7 @@
 //! The nodes that one vehicle passes: what they cost, and where another task fits best.
 
 use super::model::Model;
-use crate::problem::{Step, Tour};
+use crate::problem::{Arrival, Step, Tour};
 
 /// A late visit counts as this detour, and each second of it as more. Assumed.
 const LATE_M: f64 = 5_000.0;
@@ -16,16 +16,25 @@ pub(super) struct Route {
     pub(super) outcome: Outcome,
     /// From each node to the next.
     legs_m: Vec<f32>,
-    /// For each trip, the index of its last node, and the load there.
-    trips: Vec<(usize, f64)>,
+    trips: Vec<Trip>,
+}
+
+/// A part of a route that ends with an unloading.
+#[derive(Clone, Copy, Default)]
+struct Trip {
+    /// Index of its last node.
+    last: usize,
+    /// This and the next: at its end.
+    load: f64,
+    kinds: u32,
 }
 
 #[derive(Clone, Copy, Default)]
 pub(super) struct Outcome {
     pub(super) length_m: f64,
-    /// With lateness and excess.
+    /// With lateness, excess and strain.
     pub(super) cost_m: f64,
-    end_s: f64,
+    pub(super) end_s: f64,
     /// For visits that must not begin yet.
     waited_s: f64,
 }
@@ -44,14 +53,18 @@ impl Route {
         nodes.dedup();
         nodes.extend(own.depot.map(|_| model.ends(vehicle).1));
         let legs_m = nodes.windows(2).map(|leg| model.metres(vehicle, leg[0])[leg[1]]).collect();
-        let (mut trips, mut load) = (Vec::new(), own.load);
-        for (index, node) in nodes.iter().enumerate().skip(1) {
-            match model.visits.get(*node) {
-                Some((visit, _)) => load += visit.load,
-                None => trips.push((index, std::mem::take(&mut load))),
+        let mut trips = Vec::new();
+        let mut trip = Trip { last: 0, load: own.load, kinds: own.body.aboard };
+        for (last, node) in nodes.iter().enumerate().skip(1) {
+            if let Some((visit, _)) = model.visits.get(*node) {
+                trip.load += visit.load;
+                trip.kinds |= visit.kinds;
+            } else {
+                trips.push(Trip { last, ..trip });
+                trip = Trip::default();
             }
         }
-        Self { vehicle, outcome: drive(model, vehicle, nodes.iter().copied()), nodes, legs_m, trips }
+        Self { vehicle, outcome: drive(model, vehicle, nodes.iter().copied(), |_| {}), nodes, legs_m, trips }
     }
 
     pub(super) fn with(&self, model: &Model, task: usize, insertion: Insertion) -> Self {
@@ -87,19 +100,26 @@ impl Route {
         let (own, visit) = (&problem.vehicles[self.vehicle], model.visits[node].0);
         let (to_node, from_node) = (model.metres_to(self.vehicle, node), model.metres(self.vehicle, node));
         let (spare_m, mut first, mut effort) = (self.spare_m(model, task), 0, 4 * self.trips.len());
-        for &(last, load) in &self.trips {
+        for &Trip { last, load, kinds } in &self.trips {
             let legs = std::mem::replace(&mut first, last)..last;
             let unload_s = if load > 0.0 || own.depot.is_none() { 0.0 } else { problem.unload_s };
             let spare_m = spare_m - unload_s * problem.speed_m_s;
-            if load + visit.load > own.capacity || spare_m < 0.0 {
+            if load + visit.load > own.capacity || !own.body.holds(kinds | visit.kinds) || spare_m < 0.0 {
                 continue;
             }
             effort += legs.len();
+            let mut shortest = Insertion { cost_m: f64::INFINITY, behind: [0; 2] };
             for leg in legs {
                 let cost_m = self.detour_m(to_node, from_node, leg);
-                if cost_m < best.cost_m && cost_m <= spare_m {
-                    *best = Insertion { cost_m, behind: [leg; 2] };
+                if cost_m < shortest.cost_m {
+                    shortest = Insertion { cost_m, behind: [leg; 2] };
                 }
+            }
+            let worked_s = self.outcome.end_s - own.from_s;
+            let added_s = shortest.cost_m / problem.speed_m_s + visit.stand_s + unload_s;
+            let cost_m = shortest.cost_m + model.strain[self.vehicle] * added_s * (2.0 * worked_s + added_s);
+            if cost_m < best.cost_m && shortest.cost_m <= spare_m {
+                *best = Insertion { cost_m, ..shortest };
             }
         }
         effort
@@ -125,7 +145,7 @@ impl Route {
                 // No insertion costs less than its detour.
                 if detour_m < best.cost_m.min(spare_m) {
                     effort += 3 * self.nodes.len();
-                    let outcome = drive(model, self.vehicle, self.nodes_with(model, task, [one, other]));
+                    let outcome = drive(model, self.vehicle, self.nodes_with(model, task, [one, other]), |_| {});
                     let cost_m = outcome.cost_m - self.outcome.cost_m;
                     if cost_m < best.cost_m {
                         *best = Insertion { cost_m, behind: [one, other] };
@@ -164,16 +184,25 @@ impl Route {
                 (own.depot.is_some() && is_needed).then_some(Step::Unload)
             }
         };
-        let steps = self.nodes.windows(2).enumerate().filter_map(step).collect();
-        Tour { steps, length_m: self.outcome.length_m, end_s: self.outcome.end_s }
+        let mut arrivals = Vec::new();
+        drive(model, self.vehicle, self.nodes.iter().copied(), |arrival| arrivals.push(arrival));
+        let legs = self.nodes.windows(2).enumerate().zip(arrivals);
+        let (steps, arrivals) = legs.filter_map(|(leg, arrival)| Some((step(leg)?, arrival))).unzip();
+        Tour { steps, arrivals, length_m: self.outcome.length_m, end_s: self.outcome.end_s }
     }
 }
 
-/// What happens when a vehicle passes `nodes`, of which the first is its start.
-fn drive(model: &Model, vehicle: usize, nodes: impl Iterator<Item = usize>) -> Outcome {
+/// What happens when a vehicle passes `nodes`, of which the first is its start. `arrive` is called for each other one.
+fn drive(
+    model: &Model,
+    vehicle: usize,
+    nodes: impl Iterator<Item = usize>,
+    mut arrive: impl FnMut(Arrival),
+) -> Outcome {
     let (problem, own) = (&model.problem, &model.problem.vehicles[vehicle]);
     let (mut before, mut at_s, mut load) = (model.ends(vehicle).0, own.from_s, own.load);
     let (mut length_m, mut late_m, mut excess, mut waited_s) = (0.0, 0.0, 0.0, 0.0);
+    let mut kinds = own.body.aboard;
     let pace_s_m = 1.0 / problem.speed_m_s;
     nodes.skip(1).for_each(|node| {
         let leg_m = f64::from(model.metres(vehicle, std::mem::replace(&mut before, node))[node]);
@@ -182,18 +211,25 @@ fn drive(model: &Model, vehicle: usize, nodes: impl Iterator<Item = usize>) -> O
         if let Some((visit, _)) = model.visits.get(node) {
             waited_s += (visit.earliest_s - at_s).max(0.0);
             at_s = at_s.max(visit.earliest_s);
+            arrive(Arrival { at_s, leg_m });
             if at_s > visit.latest_s {
                 late_m += LATE_M + LATE_M_S * (at_s - visit.latest_s);
             }
             at_s += visit.stand_s;
             load += visit.load;
+            kinds |= visit.kinds;
             if visit.load > 0.0 {
-                excess += (load - own.capacity).max(0.0);
+                excess += (load - own.capacity).max(0.0) + f64::from(!own.body.holds(kinds));
             }
-        } else if own.depot.is_some() && load > 0.0 {
-            (at_s, load) = (at_s + problem.unload_s, 0.0);
+        } else {
+            arrive(Arrival { at_s, leg_m });
+            kinds = 0;
+            if own.depot.is_some() && load > 0.0 {
+                (at_s, load) = (at_s + problem.unload_s, 0.0);
+            }
         }
     });
     excess += (at_s - own.until_s).max(0.0);
-    Outcome { length_m, cost_m: length_m + late_m + EXCESS_M * excess, end_s: at_s, waited_s }
+    let strain_m = model.strain[vehicle] * (at_s - own.from_s).powi(2);
+    Outcome { length_m, cost_m: length_m + late_m + EXCESS_M * excess + strain_m, end_s: at_s, waited_s }
 }

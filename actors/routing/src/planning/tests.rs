@@ -3,7 +3,7 @@
 use kvarter_conventions::Point;
 
 use super::*;
-use crate::{Area, Step, Street, Streets, Task, Vehicle, Visit, at};
+use crate::{Area, Body, Step, Street, Streets, Task, Vehicle, Visit, at};
 
 fn van() -> Vehicle {
     Vehicle {
@@ -14,6 +14,7 @@ fn van() -> Vehicle {
         capacity: 1e3,
         depot: None,
         barred: Vec::new(),
+        body: Body::ANY,
     }
 }
 
@@ -31,9 +32,13 @@ fn job(from: Point, to: Point, latest_s: f64) -> Task {
 }
 
 /// A vehicle needs 100 s for a straight kilometre.
-fn tours(vehicles: &[Vehicle], tasks: &[Task]) -> Vec<Tour> {
+fn planning(vehicles: &[Vehicle], tasks: &[Task]) -> Planning {
     let (streets, vehicles, tasks) = (Streets::default(), vehicles.to_vec(), tasks.to_vec());
-    Planning::new(Problem { streets, speed_m_s: 13.0, unload_s: 100.0, steps_max: 70, vehicles, tasks }).finish()
+    Planning::new(Problem { streets, speed_m_s: 13.0, unload_s: 100.0, steps_max: 70, vehicles, tasks })
+}
+
+fn tours(vehicles: &[Vehicle], tasks: &[Task]) -> Vec<Tour> {
+    planning(vehicles, tasks).finish()
 }
 
 fn tasks_of(tour: &Tour) -> Vec<usize> {
@@ -105,6 +110,13 @@ fn a_vehicle_finishes_what_it_has_begun_after_its_shift_and_begins_nothing() {
     let carried = Task { visits: vec![Visit::new(at(5e3, 0.0), 30.0, -1.0)], prize_m: 1e6, vehicle: Some(0) };
     let tasks = [carried, job(at(1e3, 0.0), at(2e3, 0.0), 1e4)];
     assert_eq!(tasks_of(&tours(&[Vehicle { until_s: 10.0, load: 1.0, ..van() }], &tasks)[0]), [0]);
+}
+
+#[test]
+fn a_tour_says_when_each_step_begins_and_how_far_it_is() {
+    let tour = tours(&[truck()], &[bin(at(1e3, 0.0), 1e6)]).remove(0);
+    let arrivals: Vec<_> = tour.arrivals.iter().map(|it| [it.at_s.round(), it.leg_m.round()]).collect();
+    assert_eq!(arrivals, [[100.0, 1_300.0], [230.0, 1_300.0]]);
 }
 
 #[test]

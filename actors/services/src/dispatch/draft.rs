@@ -1,25 +1,20 @@
 //! New tours from where the vehicles are, while they are searched for and until the crews have them.
 
-use kvarter_control::HOUR_S;
+use std::collections::BTreeMap;
+
 use kvarter_control::kinds::fleet_vehicle::ServiceProvided;
 use kvarter_conventions::Point;
-use kvarter_routing::{Action, Planning, Problem, Step, Stop, Streets, Task, Tour, Vehicle};
+use kvarter_routing::{Action, Arrival, Step, Stop, StopId, Task, Vehicle};
 
 use super::roster::Estimate;
-use super::{Crew, Errand, Errands, Roster, stop_id};
+use super::{Conditions, Crew, Errand, Errands, Roster, SHIFT_S, STOPS_MAX, Search, stop_id};
 
-/// Stops in one search; the errands with the lowest prizes wait for a later one.
-pub(super) const STOPS_MAX: usize = 3_000;
 /// What `stops` and `servedStops` of the kinds `tour` and `fleet_vehicle` can hold.
 const TOUR_BYTES_MAX: usize = 12_800;
 const TOUR_STOPS_MAX: usize = 200;
 
 /// A vehicle keeps its next stop if that is nearer than this time.
 const SETTLED_S: f64 = 180.0;
-/// For vehicles that do not report when their shift ends.
-const SHIFT_S: f64 = 8.0 * HOUR_S;
-/// Assumed.
-const UNLOAD_S: f64 = 600.0;
 
 pub(super) struct Draft {
     pub(super) situation: u64,
@@ -34,11 +29,6 @@ pub(super) struct Draft {
     errands: Vec<Errand>,
 }
 
-enum Search {
-    Running(Box<Planning>),
-    Ended(Vec<Tour>),
-}
-
 struct Start {
     vehicle: String,
     /// The stop that it keeps.
@@ -48,14 +38,7 @@ struct Start {
 }
 
 impl Draft {
-    pub(super) fn new(
-        situation: u64,
-        roster: &Roster<'_>,
-        errands: &Errands<'_>,
-        streets: Streets,
-        speed_m_s: f64,
-        is_brief: bool,
-    ) -> Self {
+    pub(super) fn new(situation: u64, roster: &Roster<'_>, errands: &Errands<'_>, conditions: &Conditions) -> Self {
         let mut errands = errands.clone();
         for stop in roster.crews.iter().filter(|crew| crew.is_held).flat_map(|crew| &crew.ahead) {
             errands.remove(&*stop.subject);
@@ -70,7 +53,7 @@ impl Draft {
             let carried = errands.values().filter(|errand| errand.carrier == Some(index));
             vehicle.load -= carried.flat_map(|errand| &errand.stops).map(|(_, visit)| visit.load).sum::<f64>();
             let next_errand = crew.ahead.first().and_then(|stop| errands.get_mut(&*stop.subject));
-            let next = next_errand.and_then(|errand| keep_if_near(errand, &mut vehicle, index, speed_m_s));
+            let next = next_errand.and_then(|errand| keep_if_near(errand, &mut vehicle, index, conditions.speed_m_s));
             let name = crew.vehicle.full_name().to_owned();
             starts.push(Start { vehicle: name, next, depot: vehicle.depot, at_s: roster.now_s });
             vehicles.push(vehicle);
@@ -89,29 +72,22 @@ impl Draft {
             vehicle: errand.carrier,
         };
         let tasks = errands.iter().map(task).collect();
-        let problem = Problem { streets, speed_m_s, unload_s: UNLOAD_S, steps_max, vehicles, tasks };
-        let planning = Planning::new(problem);
-        let search = Search::Running(Box::new(if is_brief { planning.brief() } else { planning }));
+        let search = Search::new(conditions, vehicles, tasks, steps_max);
         Self { situation, crews, left_out, search, starts, errands }
     }
 
     /// Searches for some milliseconds; returns whether there is more to do.
     pub(super) fn advance(&mut self) -> bool {
-        if let Search::Running(planning) = &mut self.search
-            && let Some(tours) = planning.advance()
-        {
-            self.search = Search::Ended(tours);
-        }
-        !self.has_ended()
+        self.search.advance()
     }
 
     pub(super) fn has_ended(&self) -> bool {
-        matches!(self.search, Search::Ended(_))
+        self.search.tours().is_some()
     }
 
     /// Gives the crews their tours. These may have stops that were served or withdrawn during the search.
-    pub(super) fn hand_out(&self, roster: &mut Roster<'_>) {
-        let Search::Ended(tours) = &self.search else { return };
+    pub(super) fn hand_out(&self, roster: &mut Roster<'_>, arrivals: &mut BTreeMap<StopId, Arrival>) {
+        let Some(tours) = self.search.tours() else { return };
         for (start, tour) in self.starts.iter().zip(tours) {
             let is_own = |crew: &&mut Crew<'_>| crew.vehicle.full_name() == start.vehicle && !crew.is_held;
             let Some(crew) = roster.crews.iter_mut().find(is_own) else { continue };
@@ -122,8 +98,12 @@ impl Draft {
                     Some(Stop::new(id, Action::Unload, "", start.depot?))
                 }
             };
-            let stops: Vec<Stop> =
-                start.next.iter().cloned().chain(tour.steps.iter().enumerate().filter_map(stop)).collect();
+            let mut stops: Vec<Stop> = start.next.iter().cloned().collect();
+            for (step, arrival) in tour.steps.iter().enumerate().zip(&tour.arrivals) {
+                let Some(stop) = stop(step) else { continue };
+                arrivals.insert(stop.id, *arrival);
+                stops.push(stop);
+            }
             // A vehicle without work continues to its depot, or to where it is to wait.
             if crew.ahead.is_empty() || stops.iter().chain(&crew.ahead).any(|stop| !stop.subject.is_empty()) {
                 crew.ahead = stops;
@@ -144,6 +124,7 @@ fn keep_if_near(errand: &mut Errand, vehicle: &mut Vehicle, index: usize, speed_
     vehicle.place = visit.place;
     vehicle.from_s = begin_s + visit.stand_s;
     vehicle.load += visit.load;
+    vehicle.body.aboard |= visit.kinds;
     errand.carrier = Some(index);
     let (stop, _) = errand.stops.remove(0);
     Some(stop)
@@ -160,5 +141,6 @@ fn vehicle(crew: &Crew<'_>, now_s: f64) -> Vehicle {
         capacity: crew.vehicle.cargo_volume_capacity().unwrap_or(f64::INFINITY),
         depot: collects.then(|| crew.vehicle.place().unwrap_or(crew.place)),
         barred: crew.barred.clone(),
+        body: crew.body,
     }
 }

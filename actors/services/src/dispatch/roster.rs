@@ -7,20 +7,25 @@ use kvarter_control::kinds::tour::{self, Status};
 use kvarter_control::kinds::{FleetVehicle, Tour, Zone};
 use kvarter_control::{DAY_S, Scope, Service, Time, Twin, listed, record_name};
 use kvarter_conventions::Point;
-use kvarter_routing::{Action, Area, Stop, StopId};
+use kvarter_routing::{Action, Area, Body, Stop, StopId};
 use serde_json::json;
 
-use super::Errands;
+use super::{Calendar, Errands};
 
 pub(crate) struct Roster<'a> {
     /// The vehicles' time, seconds since 1970: the cluster's clock, unless their reports are played back.
     pub(crate) now_s: f64,
-    pub(super) is_playback: bool,
+    pub(crate) is_playback: bool,
+    pub(crate) calendar: Calendar<'a>,
+    /// All with the service's purpose.
+    pub(crate) vehicles: Vec<Twin<'a, FleetVehicle>>,
+    /// Of those that have reported a location.
     pub(crate) crews: Vec<Crew<'a>>,
     /// Stops that were served lately, each with the index of its crew.
     pub(crate) served: BTreeMap<StopId, usize>,
     /// Vehicles whose stops or served stops do not decode.
     unreadable: Vec<&'a str>,
+    zones: Vec<EmissionZone>,
 }
 
 /// A vehicle with its tour.
@@ -30,11 +35,12 @@ pub(crate) struct Crew<'a> {
     /// It takes new stops.
     pub(crate) is_on_duty: bool,
     /// A person has set its tour, which stays as it is.
-    pub(super) is_held: bool,
+    pub(crate) is_held: bool,
     /// End of its shift.
     pub(super) until_s: Option<f64>,
     /// Zones that it must not enter.
     pub(super) barred: Vec<Area>,
+    pub(crate) body: Body,
     /// The stops that it has yet to serve.
     pub(crate) ahead: Vec<Stop>,
     /// Those that it has served since the last step.
@@ -42,15 +48,16 @@ pub(crate) struct Crew<'a> {
     /// Of a new tour.
     pub(super) estimate: Option<Estimate>,
     has_record: bool,
+    recorded_estimate: Option<Estimate>,
     /// The whole tour, as in the record.
     recorded: Vec<Stop>,
     served: BTreeSet<StopId>,
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Estimate {
-    pub(super) length_m: f64,
-    pub(super) end_s: f64,
+pub(crate) struct Estimate {
+    pub(crate) length_m: f64,
+    pub(crate) end_s: f64,
 }
 
 struct EmissionZone {
@@ -64,24 +71,29 @@ impl<'a> Roster<'a> {
         let mut vehicles = scope.twins::<FleetVehicle>();
         vehicles.retain(|vehicle| vehicle.service_provided() == Some(purpose));
         let playback = playback_time(&vehicles, scope.now);
-        let zones: Vec<EmissionZone> = scope.twins().into_iter().filter_map(EmissionZone::read).collect();
         let mut roster = Self {
             now_s: playback.unwrap_or(scope.now).seconds(),
             is_playback: playback.is_some(),
+            calendar: Calendar(scope.time_zone()),
+            vehicles: vehicles.clone(),
             crews: Vec::new(),
             served: BTreeMap::new(),
             unreadable: Vec::new(),
+            zones: scope.twins().into_iter().filter_map(EmissionZone::read).collect(),
         };
         for vehicle in vehicles {
-            if let Some(lack) = lack_of_reports(vehicle) {
+            let gets_sheets = purpose == ServiceProvided::GarbageCollection && has_depot_and_shift(vehicle);
+            if let Some(lack) = lack_of_reports(vehicle)
+                && !gets_sheets
+            {
                 scope.fall_back(vehicle, &format!("{lack} and gets no new stops"));
             }
-            roster.add(vehicle, scope.find(&tour_name(vehicle)), &zones);
+            roster.add(vehicle, scope.find(&tour_name(vehicle)));
         }
         roster
     }
 
-    fn add(&mut self, vehicle: Twin<'a, FleetVehicle>, record: Option<Twin<'a, Tour>>, zones: &[EmissionZone]) {
+    fn add(&mut self, vehicle: Twin<'a, FleetVehicle>, record: Option<Twin<'a, Tour>>) {
         let Some(place) = vehicle.last_known(fleet_vehicle::LOCATION) else { return };
         let is_cancelled = record.is_some_and(|record| record.status() == Some(Status::Cancelled));
         let set_by_person = vehicle.overridden(fleet_vehicle::STOPS);
@@ -100,9 +112,9 @@ impl<'a> Roster<'a> {
         let served = &known | &reported.unwrap_or_default();
         let is_just_served = |stop: &&Stop| served.contains(&stop.id) && !known.contains(&stop.id);
 
-        let until_s = vehicle.number(fleet_vehicle::AVAILABLE_UNTIL);
+        let until_s = vehicle.number(fleet_vehicle::AVAILABLE_UNTIL).or_else(|| self.end_of_fixed_shift(vehicle));
         let is_in_shift = until_s.is_none_or(|until_s| until_s > self.now_s);
-        let class = vehicle.emission_class().unwrap_or_default();
+        let barred = self.barred(vehicle);
         self.served.extend(served.iter().map(|id| (*id, self.crews.len())));
         self.crews.push(Crew {
             vehicle,
@@ -110,14 +122,33 @@ impl<'a> Roster<'a> {
             is_on_duty: is_working(vehicle) && is_in_shift && vehicle.location().is_some() && !is_held,
             is_held,
             until_s,
-            barred: zones.iter().filter(|zone| class < zone.class_min).map(|zone| zone.area.clone()).collect(),
+            barred,
+            body: Body::ANY,
             ahead: recorded.iter().filter(|stop| !served.contains(&stop.id)).cloned().collect(),
             just_served: recorded.iter().filter(is_just_served).cloned().collect(),
             estimate: None,
             has_record: record.is_some(),
+            recorded_estimate: record.and_then(Estimate::read),
             recorded,
             served,
         });
+    }
+
+    /// `None` if the vehicle has no such shift on any day. Outside of it, a time that has passed.
+    fn end_of_fixed_shift(&self, vehicle: Twin<'_, FleetVehicle>) -> Option<f64> {
+        vehicle.shift_start()?;
+        let shift = self.calendar.fixed_shift(vehicle, self.calendar.day(self.now_s));
+        Some(shift.filter(|shift| shift.begin_s <= self.now_s).map_or(0.0, |shift| shift.end_s))
+    }
+
+    /// The zones that a vehicle must not enter.
+    pub(crate) fn barred(&self, vehicle: Twin<'_, FleetVehicle>) -> Vec<Area> {
+        let class = vehicle.emission_class().unwrap_or_default();
+        self.zones.iter().filter(|zone| class < zone.class_min).map(|zone| zone.area.clone()).collect()
+    }
+
+    pub(crate) fn crew(&self, vehicle: &str) -> Option<&Crew<'a>> {
+        self.crews.iter().find(|crew| crew.vehicle.full_name() == vehicle)
     }
 
     pub(crate) fn on_duty(&self) -> usize {
@@ -183,6 +214,16 @@ impl Crew<'_> {
         self.is_on_duty && self.ahead.is_empty()
     }
 
+    /// Of its present tour, when that was planned.
+    pub(crate) fn expected(&self) -> Option<Estimate> {
+        self.estimate.or(self.recorded_estimate)
+    }
+
+    /// From one stop of its recorded tour to the next.
+    pub(super) fn mean_leg_m(&self) -> f64 {
+        self.recorded_estimate.map_or(0.0, |estimate| estimate.length_m / self.recorded.len().max(1) as f64)
+    }
+
     pub(crate) fn is_broken(&self) -> bool {
         self.vehicle.service_status() == Some(ServiceStatus::Broken)
     }
@@ -216,6 +257,12 @@ impl Crew<'_> {
     }
 }
 
+impl Estimate {
+    fn read(record: Twin<'_, Tour>) -> Option<Self> {
+        Some(Self { length_m: record.length()? * 1e3, end_s: record.expected_by()? })
+    }
+}
+
 impl EmissionZone {
     fn read(zone: Twin<'_, Zone>) -> Option<Self> {
         Some(Self { area: Area::from_geojson(zone.area()?)?, class_min: zone.emission_class_min()? })
@@ -228,6 +275,15 @@ fn playback_time(vehicles: &[Twin<'_, FleetVehicle>], clock: Time) -> Option<Tim
     let newest = vehicles.iter().max_by_key(|vehicle| vehicle.observed(fleet_vehicle::LOCATION))?;
     let observed = newest.observed(fleet_vehicle::LOCATION)?;
     (observed < clock.plus_seconds(-DAY_S) && observed < newest.registered()).then_some(observed)
+}
+
+/// Whether it has reported what a vehicle needs to get its stops through a gateway.
+pub(crate) fn is_connected(vehicle: Twin<'_, FleetVehicle>) -> bool {
+    lack_of_reports(vehicle).is_none()
+}
+
+pub(crate) fn has_depot_and_shift(vehicle: Twin<'_, FleetVehicle>) -> bool {
+    vehicle.place().is_some() && vehicle.shift_start().is_some()
 }
 
 fn lack_of_reports(vehicle: Twin<'_, FleetVehicle>) -> Option<&'static str> {

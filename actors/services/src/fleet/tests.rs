@@ -39,6 +39,25 @@ fn a_job_shows_its_progress_across_restarts() {
 }
 
 #[test]
+fn vans_say_why_they_drive_and_a_shared_way_is_counted_once_also_as_advice() {
+    for (mode, prefix) in [(Mode::Automatic, ""), (Mode::Advise, "Advice only: ")] {
+        let mut city = city();
+        city.set_mode("city/fleet", mode);
+        order(&mut city, "b/1", 1e3, 2e3);
+        order(&mut city, "b/2", 1e3, 2e3);
+        plan(&mut city);
+        city.restart();
+        plan(&mut city);
+        let reason =
+            "Has 2 job(s) on a tour of 2.6 km, which had the least driving and lateness, and should be done at 00:14.";
+        assert_eq!(city.reason("a/near"), format!("{prefix}{reason}"));
+        assert!(city.reason("a/far").contains("Has no job: "), "{}", city.reason("a/far"));
+        let gain = if mode == Mode::Automatic { city.gain() } else { city.possible_gain() };
+        assert!((gain.amount - 2.6).abs() < 0.01 && gain.eur.is_some_and(|eur| (eur - 3.9).abs() < 0.02), "{gain:?}");
+    }
+}
+
+#[test]
 fn the_search_for_a_job_that_came_during_another_waits_for_a_period() {
     let mut city = city();
     plan(&mut city);

@@ -27,6 +27,12 @@ impl Vehicle {
         harness.set(name, fleet_vehicle::SERVICE_PROVIDED, purpose);
         harness.set(name, fleet_vehicle::CARGO_VOLUME_CAPACITY, 5_000.0);
         harness.set(name, fleet_vehicle::EMISSION_CLASS, 6);
+        // The same hours as it reports, in Copenhagen's winter.
+        harness.set(name, fleet_vehicle::SHIFT_START, 1.0);
+        harness.set(name, fleet_vehicle::SHIFT_END, 15.0);
+        harness.set(name, fleet_vehicle::DAYS_OFF, "[]");
+        harness.set(name, fleet_vehicle::WASTE_KINDS, r#"["paper","inorganic"]"#);
+        harness.set(name, fleet_vehicle::COMPARTMENTS, 2);
         Self { name, place: at(metres), served: Vec::new(), load: 0.0 }
     }
 

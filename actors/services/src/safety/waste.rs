@@ -1,12 +1,15 @@
-//! Two bins and two trucks. The service `bin_forecast` runs on the readings that arrive.
+//! Two bins and two trucks, whose crews drive by sheets if they get no stops.
+//! The service `bin_forecast` runs on the readings that arrive.
 
 use std::time::Duration;
 
+use kvarter_control::HOUR_S;
 use kvarter_control::kinds::WasteContainer;
-use kvarter_control::kinds::fleet_vehicle::ServiceProvided;
-use kvarter_control::kinds::waste_container::{self, FILLING_LEVEL, Status};
+use kvarter_control::kinds::fleet_vehicle::{PLANNED_TOURS, ServiceProvided};
+use kvarter_control::kinds::waste_container::{self, FILLING_LEVEL, Status, StoredWasteKind};
 use kvarter_control::test_harness::{Harness, SensorFault, at};
 use kvarter_routing::Action;
+use serde_json::Value;
 
 use super::vehicle::{Vehicle, register_street};
 use super::{Plant, SafetyRule};
@@ -42,6 +45,7 @@ impl Town {
             harness.register::<WasteContainer>(name, Some(at(metres)));
             harness.set(name, waste_container::BIN_CAPACITY, CAPACITY_L);
             harness.set(name, waste_container::BIN_FULLNESS_THRESHOLD, 90.0);
+            harness.set(name, waste_container::STORED_WASTE_KIND, StoredWasteKind::Paper);
         }
         register_street(harness);
         let trucks = [("near", 0.0), ("far", -300.0)]
@@ -74,6 +78,16 @@ impl Town {
     }
 }
 
+/// Whether a sheet has the bin in the hour that has just passed.
+fn is_emptied_by_sheet(harness: &Harness, bin: &str) -> bool {
+    let list = harness.reported(bin, waste_container::PLANNED_EMPTYINGS).unwrap_or("[]");
+    let cells: Vec<Value> = serde_json::from_str(list).unwrap();
+    cells.chunks(5).any(|row| {
+        let tours = harness.reported(row[1].as_str().unwrap(), PLANNED_TOURS).unwrap();
+        tours.contains("binding") && (0.0..HOUR_S).contains(&(harness.now.seconds() - row[0].as_f64().unwrap()))
+    })
+}
+
 impl Plant for Town {
     fn step(&mut self, harness: &mut Harness) {
         harness.advance(Duration::from_hours(1));
@@ -88,6 +102,9 @@ impl Plant for Town {
             }
         }
         for (name, level) in &mut self.bins {
+            if is_emptied_by_sheet(harness, name) {
+                *level = 0.0;
+            }
             *level += GROWTH_AN_HOUR;
             harness.report(name, FILLING_LEVEL, level.min(1.0));
             harness.report(name, waste_container::STATUS, Status::Ok);

@@ -1,8 +1,10 @@
 //! How full a bin is by its sensor, its forecast and its last emptying, and how urgent it is to empty it.
 
 use kvarter_control::kinds::WasteContainer;
-use kvarter_control::kinds::waste_container::{FILLING_LEVEL, STATUS, Status};
+use kvarter_control::kinds::waste_container::{FILLING_LEVEL, STATUS, Status, StoredWasteKind};
 use kvarter_control::{DAY_S, HOUR_S, Twin};
+use kvarter_routing::{Task, Visit};
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::bin_forecast::{USUAL_DEVIATION, USUAL_RATE};
 
@@ -23,62 +25,144 @@ const EMPTY: f64 = 0.1;
 /// A fire keeps trucks away for this long after its last report, since it often destroys the sensor.
 const FIRE_MAX_S: f64 = DAY_S;
 
-/// The times for which bins are evaluated, seconds since 1970.
+/// Emptying a full bin spares a later detour of about this length, so a round takes well-filled bins on its way. Tuned.
+const LATER_DETOUR_M: f64 = 600.0;
+/// A bin that is worth less is not worth the crew's time.
+const PRIZE_MIN_M: f64 = 60.0;
+/// More than any way in a town.
+pub(super) const PRIZE_MAX_M: f64 = 1e6;
+
+/// The tours for which bins are evaluated. Times are seconds since 1970.
 #[derive(Clone, Copy)]
 pub(super) struct Horizon {
-    pub(super) now_s: f64,
+    pub(super) begin_s: f64,
+    pub(super) is_round: bool,
     pub(super) next_round_s: f64,
-    /// Longest time between two emptyings.
-    pub(super) days_max: f64,
 }
 
+/// The settings that concern bins.
+#[derive(Clone, Copy)]
+pub(super) struct Rules {
+    /// Longest time between two emptyings.
+    pub(super) days_max: f64,
+    /// The detour that a day of overflow is worth.
+    pub(super) overflow_day_m: f64,
+    pub(super) stand_s: f64,
+}
+
+#[derive(Clone, Copy)]
 pub(super) struct Bin<'a> {
     pub(super) twin: Twin<'a, WasteContainer>,
-    /// Expected share of the volume now, which may be above 1.
-    pub(super) level: f64,
-    /// Its growth in a day.
-    rate: f64,
-    /// Expected time of overflow that emptying it now spares; at least 1 if it is due for another reason.
-    pub(super) spared_days: f64,
+    /// A hash of its name.
+    pub(super) id: u64,
+    /// Growth in a day, as a share of the volume.
+    pub(super) rate: f64,
+    pub(super) deviation: f64,
+    /// Otherwise its level is assumed.
+    pub(super) is_known: bool,
+    pub(super) is_burning: bool,
+    known: Known,
+    last_emptying_s: Option<f64>,
 }
 
 /// The level from which a bin's growth is counted.
+#[derive(Clone, Copy)]
 struct Known {
     level: f64,
     at_s: f64,
 }
 
 impl<'a> Bin<'a> {
-    /// `emptied_s`: when a crew has emptied it, if its sensor has not shown that yet.
-    pub(super) fn evaluate(twin: Twin<'a, WasteContainer>, emptied_s: Option<f64>, horizon: Horizon) -> Self {
-        let now_s = horizon.now_s;
+    pub(super) fn read(twin: Twin<'a, WasteContainer>, now_s: f64) -> Self {
         let rate = twin.filling_rate().unwrap_or(USUAL_RATE);
-        let known = emptied_s
-            .map(|at_s| Known { level: 0.0, at_s })
-            .or_else(|| Known::from_forecast(twin, rate, now_s))
-            .or_else(|| Known::from_sensor(twin))
-            .unwrap_or(Known { level: UNKNOWN_LEVEL, at_s: now_s });
-        let level = known.level + rate * (now_s - known.at_s).max(0.0) / DAY_S;
-
-        let last_emptying_s = emptied_s.or(twin.date_last_emptying());
-        let is_old = last_emptying_s.is_some_and(|at_s| now_s - at_s > horizon.days_max * DAY_S);
-        let is_above_threshold = twin.bin_fullness_threshold().is_some_and(|percent| level * 100.0 >= percent);
-        let days_min = if is_old || is_above_threshold { 1.0 } else { 0.0 };
-        let deviation = twin.filling_deviation().unwrap_or(USUAL_DEVIATION);
-        let spared_days = if level > EMPTY { known.spared_days(rate, deviation, horizon).max(days_min) } else { 0.0 };
-        Self { twin, level, rate, spared_days }
+        let known = Known::from_forecast(twin, rate, now_s).or_else(|| Known::from_sensor(twin));
+        let has_recent_status = twin.observed(STATUS).is_some_and(|observed| now_s - observed.seconds() < FIRE_MAX_S);
+        Self {
+            twin,
+            id: xxh3_64(twin.full_name().as_bytes()),
+            rate,
+            deviation: twin.filling_deviation().unwrap_or(USUAL_DEVIATION),
+            is_known: known.is_some(),
+            is_burning: has_recent_status && twin.status() == Some(Status::Burning),
+            known: known.unwrap_or(Known { level: UNKNOWN_LEVEL, at_s: now_s }),
+            last_emptying_s: twin.date_last_emptying(),
+        }
     }
 
-    /// Its content when a truck reaches it, litres.
-    pub(super) fn load(&self) -> f64 {
-        let level = (self.level + self.rate * REACHED_S / DAY_S).min(1.0);
-        level * self.twin.bin_capacity().unwrap_or(USUAL_CAPACITY)
+    /// The same bin after an emptying that its sensor has not shown.
+    pub(super) fn emptied(self, at_s: f64) -> Self {
+        Self { known: Known { level: 0.0, at_s }, is_known: true, last_emptying_s: Some(at_s), ..self }
     }
 
-    pub(super) fn is_burning(&self, now_s: f64) -> bool {
-        let is_recent = self.twin.observed(STATUS).is_some_and(|observed| now_s - observed.seconds() < FIRE_MAX_S);
-        is_recent && self.twin.status() == Some(Status::Burning)
+    /// The same bin if its sensor reported the expected level at `at_s`.
+    pub(super) fn measured(self, at_s: f64) -> Self {
+        Self { known: Known { level: self.level(at_s), at_s }, ..self }
     }
+
+    /// Expected share of the volume, which may be above 1.
+    pub(super) fn level(&self, at_s: f64) -> f64 {
+        self.known.level + self.rate * (at_s - self.known.at_s).max(0.0) / DAY_S
+    }
+
+    /// When it has this level, if it is not emptied.
+    pub(super) fn reaches_s(&self, level: f64) -> f64 {
+        self.known.at_s + (level - self.known.level) / self.rate * DAY_S
+    }
+
+    pub(super) fn waste_kind(&self) -> StoredWasteKind {
+        self.twin.stored_waste_kind().unwrap_or(StoredWasteKind::Inorganic)
+    }
+
+    pub(super) fn is_overdue(&self, at_s: f64, rules: Rules) -> bool {
+        self.last_emptying_s.is_some_and(|emptied_s| at_s - emptied_s > rules.days_max * DAY_S)
+    }
+
+    /// Its threshold in percent, if it has reached that.
+    pub(super) fn reached_threshold(&self, at_s: f64) -> Option<f64> {
+        self.twin.bin_fullness_threshold().filter(|percent| self.level(at_s) * 100.0 >= *percent)
+    }
+
+    /// Whether it is expected to be full before a truck of the next round reaches it.
+    pub(super) fn would_overflow(&self, horizon: Horizon) -> bool {
+        self.level(horizon.next_round_s + REACHED_S) >= 1.0
+    }
+
+    /// Expected time of overflow that emptying it spares; at least 1 if it is due for another reason.
+    pub(super) fn spared_days(&self, horizon: Horizon, rules: Rules) -> f64 {
+        if self.level(horizon.begin_s) <= EMPTY {
+            return 0.0;
+        }
+        let is_due = self.is_overdue(horizon.begin_s, rules) || self.reached_threshold(horizon.begin_s).is_some();
+        self.known.spared_days(self.rate, self.deviation, horizon).max(if is_due { 1.0 } else { 0.0 })
+    }
+
+    /// `None` if it is not worth a stop, or no truck may come.
+    pub(super) fn task(&self, horizon: Horizon, rules: Rules) -> Option<Task> {
+        let level = self.level(horizon.begin_s);
+        let later_detour_m = if horizon.is_round { LATER_DETOUR_M } else { 0.0 };
+        let worth_m = rules.overflow_day_m * self.spared_days(horizon, rules) + later_detour_m * level.min(1.0).powi(2);
+        // A bin that stays full becomes worth any way in the end.
+        let prize_m = worth_m * level.max(1.0).powi(3) - PRIZE_MIN_M;
+        let visit = self.visit(self.reached_level(horizon), rules)?;
+        let task = Task { visits: vec![visit], prize_m: prize_m.min(PRIZE_MAX_M), vehicle: None };
+        (prize_m > 0.0 && !self.is_burning).then_some(task)
+    }
+
+    /// When a truck reaches it.
+    pub(super) fn reached_level(&self, horizon: Horizon) -> f64 {
+        self.level(horizon.begin_s) + self.rate * REACHED_S / DAY_S
+    }
+
+    /// Emptying it at this level. `None` if it has no location.
+    pub(super) fn visit(&self, level: f64, rules: Rules) -> Option<Visit> {
+        let litres = level.min(1.0) * self.twin.bin_capacity().unwrap_or(USUAL_CAPACITY);
+        Some(Visit { kinds: bit(self.waste_kind()), ..Visit::new(self.twin.place()?, rules.stand_s, litres) })
+    }
+}
+
+/// As a member of a set of kinds.
+pub(super) fn bit(kind: StoredWasteKind) -> u32 {
+    1 << kind as u32
 }
 
 impl Known {
@@ -95,7 +179,7 @@ impl Known {
         Some(Self { level: bin.filling_level()?, at_s: bin.observed(FILLING_LEVEL)?.seconds() })
     }
 
-    /// How much longer the bin is expected to overflow before the next round if it is not emptied now.
+    /// How much longer the bin is expected to overflow before the next round if it is not emptied on these tours.
     fn spared_days(&self, rate: f64, deviation: f64, horizon: Horizon) -> f64 {
         let overflow_probability = |level: f64, days: f64| {
             let room = 1.0 - level - rate * days;
@@ -103,8 +187,8 @@ impl Known {
             // The logistic function is within 0.01 of the normal distribution, and has longer tails, as waste has.
             1.0 / (1.0 + (1.702 * room / spread).exp())
         };
-        let reached_days = (horizon.now_s + REACHED_S - self.at_s).max(0.0) / DAY_S;
-        let step_days = (horizon.next_round_s - horizon.now_s) / DAY_S / f64::from(MOMENTS);
+        let reached_days = (horizon.begin_s + REACHED_S - self.at_s).max(0.0) / DAY_S;
+        let step_days = (horizon.next_round_s - horizon.begin_s) / DAY_S / f64::from(MOMENTS);
         let spared =
             |days: f64| overflow_probability(self.level, reached_days + days) - overflow_probability(0.0, days);
         (0..MOMENTS).map(|moment| spared((f64::from(moment) + 0.5) * step_days) * step_days).sum()

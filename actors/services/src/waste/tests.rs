@@ -9,6 +9,8 @@ use kvarter_control::test_harness::{Harness, START, at};
 use super::*;
 use crate::dispatch::test_harness::{add_vehicle, drive, plan, serve, stops, tour};
 
+mod sheets;
+
 const DAY: Duration = Duration::from_hours(24);
 
 /// A truck, and bins by metres from its depot, level and rate, at the beginning of a day in UTC.
@@ -39,6 +41,11 @@ fn a_tour_has_the_bins_that_would_overflow_and_well_filled_ones_on_its_way() {
     plan(&mut city);
     assert_eq!(bins(&city, "a/truck"), ["b/0", "b/2"]);
     assert_eq!(tour(&city, "a/truck").last().unwrap(), "Unload");
+    assert!(city.reason("b/0").starts_with("Fills 70 % a day, and would overflow at 12:00; truck empties it at 01:0"));
+    assert!(city.reason("b/2").contains("but was worth the detour"), "{}", city.reason("b/2"));
+    let waits = "Is on no tour: it fills 5 % a day and is expected to last until 01:00 on 23 January, so it can wait";
+    assert!(city.reason("b/3").starts_with(waits), "{}", city.reason("b/3"));
+    assert_eq!(city.reason("a/truck"), "Drives 2.3 km to bins that are due, and should be done at 01:18.");
 }
 
 #[test]
@@ -276,8 +283,9 @@ fn the_most_emptyings_fit_into_the_state_and_are_a_problem() {
     }
     city.run();
     city.run();
-    assert!(city.problem().starts_with("it remembers only 40000 emptyings"), "{}", city.problem());
-    assert!(city.service::<Waste>().encoded_len() < STATE_BYTES_MAX - 20_000);
+    assert!(city.problem().starts_with("it remembers only 30000 emptyings"), "{}", city.problem());
+    let plans_bytes = 2 * STOPS_MAX * 22;
+    assert!(city.service::<Waste>().encoded_len() + plans_bytes < STATE_BYTES_MAX - 20_000);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use jiff::tz::TimeZone;
-use kvarter_api::v1::{DesiredValue, Kind, KindClass, Priority, ReportedAttribute, Twin, TwinFilter};
+use kvarter_api::v1::{Attribute, DesiredValue, Kind, KindClass, Priority, ReportedAttribute, Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
 use kvarter_control::{Mode, REASON, StoredReason};
 use kvarter_conventions::{district_of_short, short};
@@ -17,7 +17,7 @@ use crate::output::Output;
 use crate::twin::show::{assignment, rows_json, rows_table};
 use crate::{json, subjects, time, twin, value};
 
-/// The derived list in which a service publishes its plan for a device.
+/// The derived list in which a service publishes its plan for a device. The names of other plans begin with it.
 const PLAN: &str = "plan";
 
 pub(super) async fn explain(name: &DeviceName, client: &Client, output: &mut Output) -> anyhow::Result<()> {
@@ -107,7 +107,7 @@ impl Decision<'_> {
             "device": name_of(self.twin),
             "reason": twin["reported"][REASON],
             "desired": self.twin.desired.iter().map(json::wish).collect::<Vec<_>>(),
-            "plan": rows_json(self.twin, self.kind)[PLAN],
+            "plan": rows_json(self.twin, self.kind)[self.plan_list().map_or(PLAN, |list| list.name.as_str())],
             "services": self.services.iter().map(service).collect::<Vec<_>>(),
             "records": self.records.iter().map(json::twin).collect::<Vec<_>>(),
         })
@@ -151,10 +151,16 @@ impl Decision<'_> {
         })
     }
 
+    fn plan_list(&self) -> Option<&Attribute> {
+        let is_plan = |list: &&Attribute| list.derived && !list.columns.is_empty() && list.name.starts_with(PLAN);
+        self.kind.attributes.iter().find(is_plan)
+    }
+
     fn plan(&self, zone: &TimeZone) -> Option<String> {
-        let list = self.kinds.attribute(&self.kind.name, PLAN)?;
-        let rows = list.rows(self.twin.value(PLAN)?).filter(|rows| !rows.is_empty())?;
-        Some(format!("plan; each row holds until the next:\n{}", rows_table(list, &rows, &BTreeMap::new(), zone)))
+        let list = self.plan_list()?;
+        let rows = list.rows(self.twin.value(&list.name)?).filter(|rows| !rows.is_empty())?;
+        let remark = if list.name == PLAN { "; each row holds until the next" } else { "" };
+        Some(format!("{}{remark}:\n{}", list.name, rows_table(list, &rows, &BTreeMap::new(), zone)))
     }
 
     /// Its name, its description if it has one, and its lists.

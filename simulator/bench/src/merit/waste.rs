@@ -8,7 +8,7 @@ use clap::Args;
 use jiff::civil::date;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
-use kvarter_routing::{Action, Planning, Problem, Step, Stop, StopId, Task, Vehicle, Visit};
+use kvarter_routing::{Action, Body, Planning, Problem, Step, Stop, StopId, Task, Vehicle, Visit};
 use kvarter_simulator::{
     CityOptions, FleetFigures, Preset, RecordedBins, SimulatedBin, SimulatedKind, World, midnight,
 };
@@ -184,7 +184,16 @@ impl WastePlan {
 fn tours(world: &World, due: &[(&SimulatedBin, f64)]) -> Vec<Vec<Stop>> {
     let truck = &world.vehicles()[0];
     let (place, capacity, until_s) = (truck.place, truck.capacity, (truck.shift.1 - truck.shift.0) * 3_600.0);
-    let vehicle = Vehicle { place, from_s: 0.0, load: 0.0, until_s, capacity, depot: Some(place), barred: Vec::new() };
+    let vehicle = Vehicle {
+        place,
+        from_s: 0.0,
+        load: 0.0,
+        until_s,
+        capacity,
+        depot: Some(place),
+        barred: Vec::new(),
+        body: Body::ANY,
+    };
     let task = |(bin, level): &(&SimulatedBin, f64)| Task {
         visits: vec![Visit::new(bin.place, 60.0, level * bin.capacity)],
         prize_m: 1e6,

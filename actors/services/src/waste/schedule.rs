@@ -1,0 +1,384 @@
+//! The tours of the next working day, which are planned from the day before, and kept until their day ends.
+//!
+//! They are published as derived attributes of trucks and bins. So they also exist while the service advises, and are
+//! never delivered to a truck. A connected truck gets its stops from `dispatch` on the day, with the levels of that day.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{Hash as _, Hasher};
+
+use kvarter_control::kinds::{fleet_vehicle, waste_container};
+use kvarter_control::{DAY_S, HOUR_S, Scope, Unstored};
+use kvarter_routing::{Step, Tour};
+use prost::Message;
+use serde_json::{Value, json};
+
+use super::Waste;
+use super::bin::{Bin, Horizon};
+use super::town::{DaySearch, Town};
+use crate::dispatch::time;
+
+/// The tours are planned again at this interval, up to the setting `planTime`. Each plan is a reading of its bins.
+const REPLAN_S: f64 = 6.0 * HOUR_S;
+/// A shift with less time left has no room for a further bin and the way to it. Assumed.
+const ROOM_MIN_S: f64 = 0.5 * HOUR_S;
+
+#[derive(Message)]
+pub(super) struct Schedule {
+    #[prost(message, optional, tag = "1")]
+    pub(super) today: Option<DayPlan>,
+    #[prost(message, optional, tag = "2")]
+    pub(super) next: Option<DayPlan>,
+    /// The last day that has begun with a plan for a round.
+    #[prost(int64, tag = "3")]
+    round_day: i64,
+    #[prost(message, required, tag = "4")]
+    draft: Unstored<Option<Draft>>,
+}
+
+/// Times are seconds since 1970.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct DayPlan {
+    /// Local, since 1970.
+    #[prost(int64, tag = "1")]
+    day: i64,
+    /// Hash of what it was planned for.
+    #[prost(fixed64, tag = "2")]
+    situation: u64,
+    #[prost(double, tag = "3")]
+    planned_s: f64,
+    /// It stays advice if the service becomes automatic on its day.
+    #[prost(bool, tag = "4")]
+    is_advice: bool,
+    /// This and the next two: as in [`Horizon`].
+    #[prost(double, tag = "5")]
+    begin_s: f64,
+    #[prost(bool, tag = "6")]
+    is_round: bool,
+    #[prost(double, tag = "7")]
+    next_round_s: f64,
+    /// One for each truck with a shift.
+    #[prost(message, repeated, tag = "8")]
+    pub(super) tours: Vec<PlannedTour>,
+    /// Bins for which the search had no room.
+    #[prost(uint64, tag = "9")]
+    pub(super) left_out: u64,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct PlannedTour {
+    #[prost(string, tag = "1")]
+    pub(super) truck: String,
+    /// The truck is not connected, so its crew drives by this tour.
+    #[prost(bool, tag = "2")]
+    pub(super) is_sheet: bool,
+    #[prost(double, tag = "3")]
+    pub(super) begin_s: f64,
+    #[prost(double, tag = "4")]
+    end_s: f64,
+    #[prost(double, tag = "5")]
+    shift_end_s: f64,
+    #[prost(double, tag = "6")]
+    pub(super) length_m: f64,
+    #[prost(message, repeated, tag = "7")]
+    pub(super) stops: Vec<PlannedStop>,
+}
+
+/// Up to 22 bytes. Times are seconds since its tour began.
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(super) struct PlannedStop {
+    #[prost(fixed64, tag = "1")]
+    bin: u64,
+    #[prost(uint32, tag = "2")]
+    after_s: u32,
+    #[prost(uint32, tag = "3")]
+    percent: u32,
+    /// If the truck unloads next.
+    #[prost(uint32, optional, tag = "4")]
+    unloading_s: Option<u32>,
+}
+
+/// A bin's stop in a plan.
+#[derive(Clone, Copy)]
+pub(super) struct Emptying<'a> {
+    pub(super) plan: &'a DayPlan,
+    pub(super) tour: &'a PlannedTour,
+    stop: PlannedStop,
+}
+
+/// A plan whose tours have no stops yet.
+struct Draft {
+    plan: DayPlan,
+    search: DaySearch,
+    /// As they are expected on its day: by id, the level when the first shift begins, and the rate.
+    levels: BTreeMap<u64, (f64, f64)>,
+}
+
+impl Schedule {
+    /// Makes the next plan today's once its day has begun.
+    pub(super) fn begin_day(&mut self, today: i64) {
+        if let Some(plan) = self.next.take_if(|plan| plan.day <= today) {
+            if plan.is_round {
+                self.round_day = plan.day;
+            }
+            self.today = Some(plan);
+        }
+        self.today.take_if(|plan| plan.day != today);
+    }
+
+    /// Plans the next working day again if that is due. Returns whether the plan is the one for the present situation.
+    ///
+    /// `dispatched`: the bins on the tours of connected trucks. `round_day`: the last round of these trucks.
+    pub(super) fn plan(
+        &mut self,
+        town: &Town<'_>,
+        plan_hour: f64,
+        dispatched: &BTreeSet<&str>,
+        round_day: f64,
+        mut surroundings: impl Hasher,
+    ) -> bool {
+        let Some((day, begin_s)) = town.working_day_from(town.today() + 1) else {
+            self.next = None;
+            self.end_search();
+            return true;
+        };
+        let plans_left = ((town.calendar.time_s(day - 1, plan_hour) - town.now_s) / REPLAN_S).ceil();
+        (day, whole(plans_left)).hash(&mut surroundings);
+        let situation = situation(town, day, surroundings);
+        let ended = self.draft.0.take_if(|draft| draft.search.search.tours().is_some());
+        // After a search, the next one waits for a period, so that searches do not fill a processor.
+        let is_free = ended.is_none() && self.draft.0.is_none();
+        if let Some(draft) = ended.filter(|draft| draft.plan.day == day) {
+            self.next = Some(draft.finish());
+        }
+        let is_current = self.next.as_ref().is_some_and(|plan| plan.situation == situation);
+        if !is_current && is_free {
+            let horizon = town.horizon(day, begin_s, round_day.max(self.round_day as f64));
+            let bins = self.after_today(town, dispatched);
+            self.draft.0 = Some(Draft::new(town, &bins, day, horizon, situation));
+        }
+        is_current
+    }
+
+    /// The bins as they will be once today's tours are driven.
+    fn after_today<'a>(&self, town: &Town<'a>, dispatched: &BTreeSet<&str>) -> Vec<Bin<'a>> {
+        let ahead = self.today.iter().flat_map(DayPlan::emptyings).filter(|(_, it)| it.is_ahead(town.now_s));
+        let ahead: BTreeMap<u64, Emptying<'_>> = ahead.collect();
+        let expected = |bin: &Bin<'a>| match ahead.get(&bin.id) {
+            Some(emptying) => bin.emptied(emptying.at_s()),
+            None if dispatched.contains(bin.twin.full_name()) => bin.emptied(town.now_s),
+            None => *bin,
+        };
+        town.bins.iter().map(expected).collect()
+    }
+
+    /// Searches for some milliseconds; returns whether there is more to do.
+    pub(super) fn compute(&mut self) -> bool {
+        self.draft.0.as_mut().is_some_and(|draft| draft.search.search.advance())
+    }
+
+    pub(super) fn end_search(&mut self) {
+        self.draft.0 = None;
+    }
+
+    pub(super) fn is_searching(&self) -> bool {
+        self.draft.0.is_some()
+    }
+
+    /// Today's first.
+    pub(super) fn plans(&self) -> impl Iterator<Item = &DayPlan> {
+        self.today.iter().chain(&self.next)
+    }
+
+    /// By the id of the bin, today's first.
+    pub(super) fn emptyings(&self) -> BTreeMap<u64, Vec<Emptying<'_>>> {
+        let mut emptyings: BTreeMap<u64, Vec<Emptying<'_>>> = BTreeMap::new();
+        for (bin, emptying) in self.plans().flat_map(DayPlan::emptyings) {
+            emptyings.entry(bin).or_default().push(emptying);
+        }
+        emptyings
+    }
+
+    /// By the id of the bin, when a crew empties it today by its sheet.
+    pub(super) fn sheets_of_today(&self) -> BTreeMap<u64, f64> {
+        let binding = self.today.iter().flat_map(DayPlan::emptyings).filter(|(_, emptying)| emptying.is_binding());
+        binding.map(|(bin, emptying)| (bin, emptying.at_s())).collect()
+    }
+
+    pub(super) fn publish(&self, scope: &mut Scope<'_, Waste>, town: &Town<'_>) {
+        let emptyings = self.emptyings();
+        for bin in &town.bins {
+            let cells: Vec<Value> = emptyings.get(&bin.id).into_iter().flatten().flat_map(Emptying::cells).collect();
+            if !cells.is_empty() || bin.twin.planned_emptyings().is_some() {
+                scope.derive(bin.twin, waste_container::PLANNED_EMPTYINGS, &Value::Array(cells).to_string());
+            }
+        }
+        let registered: BTreeSet<u64> = town.bins.iter().map(|bin| bin.id).collect();
+        for truck in &town.trucks {
+            let tours = self.tours_of(truck.twin.full_name());
+            let cells: Vec<Value> = tours.flat_map(|(plan, tour)| tour.cells(plan, &registered)).collect();
+            if !cells.is_empty() || truck.twin.planned_tours().is_some() {
+                scope.derive(truck.twin, fleet_vehicle::PLANNED_TOURS, &Value::Array(cells).to_string());
+            }
+        }
+    }
+
+    /// Today's first.
+    pub(super) fn tours_of<'a>(&'a self, truck: &'a str) -> impl Iterator<Item = (&'a DayPlan, &'a PlannedTour)> {
+        self.plans().filter_map(move |plan| Some((plan, plan.tours.iter().find(|tour| tour.truck == truck)?)))
+    }
+}
+
+impl DayPlan {
+    pub(super) fn horizon(&self) -> Horizon {
+        Horizon { begin_s: self.begin_s, is_round: self.is_round, next_round_s: self.next_round_s }
+    }
+
+    /// The tours that crews drive by their sheets.
+    pub(super) fn binding_tours(&self) -> impl Iterator<Item = &PlannedTour> {
+        self.tours.iter().filter(|tour| tour.is_binding(self))
+    }
+
+    /// Each with the id of its bin.
+    fn emptyings(&self) -> impl Iterator<Item = (u64, Emptying<'_>)> {
+        self.tours.iter().flat_map(move |tour| {
+            tour.stops.iter().map(move |stop| (stop.bin, Emptying { plan: self, tour, stop: *stop }))
+        })
+    }
+}
+
+impl PlannedTour {
+    pub(super) fn has_room(&self) -> bool {
+        self.shift_end_s - self.end_s >= ROOM_MIN_S
+    }
+
+    /// Whether some of it is yet to be driven. A connected truck gets other stops when its shift begins.
+    pub(super) fn is_ahead(&self, now_s: f64) -> bool {
+        now_s < if self.is_sheet { self.end_s } else { self.begin_s }
+    }
+
+    fn is_binding(&self, plan: &DayPlan) -> bool {
+        self.is_sheet && !plan.is_advice
+    }
+
+    /// Its row of `plannedTours`.
+    fn cells(&self, plan: &DayPlan, registered: &BTreeSet<u64>) -> [Value; 6] {
+        let status = match (plan.is_advice, self.is_sheet) {
+            (true, _) => "advice",
+            (false, false) => "forecast",
+            (false, true) => "binding",
+        };
+        let bins = self.stops.iter().filter(|stop| registered.contains(&stop.bin)).count();
+        let km = (self.length_m / 100.0).round() / 10.0;
+        [seconds(self.begin_s), seconds(self.end_s), json!(bins), json!(km), json!(status), seconds(plan.planned_s)]
+    }
+}
+
+impl Emptying<'_> {
+    pub(super) fn at_s(&self) -> f64 {
+        self.tour.begin_s + f64::from(self.stop.after_s)
+    }
+
+    pub(super) fn is_ahead(&self, now_s: f64) -> bool {
+        self.tour.is_ahead(now_s) && now_s < self.at_s()
+    }
+
+    pub(super) fn is_binding(&self) -> bool {
+        self.tour.is_binding(self.plan)
+    }
+
+    /// Its row of `plannedEmptyings`.
+    fn cells(&self) -> [Value; 5] {
+        let unloading_s = self.stop.unloading_s.map_or(0.0, |after_s| self.tour.begin_s + f64::from(after_s));
+        let truck = json!(self.tour.truck);
+        [seconds(self.at_s()), truck, json!(self.stop.percent), seconds(unloading_s), seconds(self.plan.planned_s)]
+    }
+}
+
+impl Draft {
+    fn new(town: &Town<'_>, bins: &[Bin<'_>], day: i64, horizon: Horizon, situation: u64) -> Self {
+        let mut tours = Vec::new();
+        let mut vehicles = Vec::new();
+        for truck in &town.trucks {
+            let Some(vehicle) = truck.shift(day).and_then(|shift| truck.vehicle(shift)) else { continue };
+            tours.push(PlannedTour {
+                truck: truck.twin.full_name().to_owned(),
+                is_sheet: !truck.is_connected,
+                begin_s: vehicle.from_s,
+                shift_end_s: vehicle.until_s,
+                ..PlannedTour::default()
+            });
+            vehicles.push(vehicle);
+        }
+        let tasks = bins.iter().filter_map(|bin| Some((bin.id, bin.task(horizon, town.rules)?))).collect();
+        let search = DaySearch::new(&town.conditions, vehicles, tasks);
+        let plan = DayPlan {
+            day,
+            situation,
+            planned_s: town.now_s,
+            is_advice: !town.is_automatic,
+            begin_s: horizon.begin_s,
+            is_round: horizon.is_round,
+            next_round_s: horizon.next_round_s,
+            tours,
+            left_out: search.left_out as u64,
+        };
+        let levels = bins.iter().map(|bin| (bin.id, (bin.level(horizon.begin_s), bin.rate))).collect();
+        Self { plan, search, levels }
+    }
+
+    fn finish(self) -> DayPlan {
+        let mut plan = self.plan.clone();
+        for (planned, found) in plan.tours.iter_mut().zip(self.search.search.tours().unwrap_or_default()) {
+            planned.end_s = found.end_s;
+            planned.length_m = found.length_m;
+            planned.stops = self.stops(found, planned.begin_s);
+        }
+        plan
+    }
+
+    fn stops(&self, tour: &Tour, begin_s: f64) -> Vec<PlannedStop> {
+        let mut stops: Vec<PlannedStop> = Vec::new();
+        for (step, arrival) in tour.steps.iter().zip(&tour.arrivals) {
+            let after_s = whole(arrival.at_s - begin_s);
+            if let Step::Visit { task, .. } = *step {
+                let bin = self.search.bins[task];
+                let (level, rate) = self.levels[&bin];
+                let level = level + rate * (arrival.at_s - self.plan.begin_s) / DAY_S;
+                stops.push(PlannedStop { bin, after_s, percent: whole(level.min(1.0) * 100.0), unloading_s: None });
+            } else if let Some(last) = stops.last_mut() {
+                last.unloading_s = Some(after_s);
+            }
+        }
+        stops
+    }
+}
+
+/// Completes a hash of everything whose change needs new tours for `day` at once. Levels are not part of it, except for
+/// a bin's first one.
+fn situation(town: &Town<'_>, day: i64, mut hasher: impl Hasher) -> u64 {
+    for bin in &town.bins {
+        let place = bin.twin.place().map(|place| [place.latitude_e7, place.longitude_e7]);
+        let has_level = bin.twin.observed(waste_container::FILLING_LEVEL).is_some();
+        (bin.id, place, bin.waste_kind(), has_level, bin.twin.forecast_at().is_some(), bin.is_burning)
+            .hash(&mut hasher);
+        [bin.twin.bin_capacity(), bin.twin.bin_fullness_threshold()].map(|it| it.map(f64::to_bits)).hash(&mut hasher);
+    }
+    for truck in &town.trucks {
+        truck.hash(day, &mut hasher);
+    }
+    let (rules, conditions) = (town.rules, &town.conditions);
+    [rules.days_max, rules.overflow_day_m, rules.stand_s, conditions.speed_m_s].map(f64::to_bits).hash(&mut hasher);
+    conditions.shares_work.hash(&mut hasher);
+    hasher.finish()
+}
+
+/// A cell with a time.
+fn seconds(at_s: f64) -> Value {
+    json!(time(at_s.round()).0 / 1_000_000)
+}
+
+/// 0 for a negative number.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
+fn whole(number: f64) -> u32 {
+    number.round() as u32
+}

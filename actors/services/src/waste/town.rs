@@ -1,0 +1,77 @@
+//! What one run of the service knows about the bins and the trucks.
+
+use kvarter_control::{DAY_S, mean};
+use kvarter_routing::{Task, Vehicle};
+
+use super::bin::{Bin, Horizon, Rules};
+use super::truck::Truck;
+use crate::dispatch::{Calendar, Conditions, STOPS_MAX, Search};
+
+/// One tour to many bins is shorter than several tours to few. So rounds are as many days apart as a mean bin needs to
+/// fill by this share. Between them, trucks go only to bins that cannot wait. Tuned.
+const ROUND_FILLING: f64 = 0.27;
+const ROUND_DAYS_MAX: f64 = 7.0;
+
+pub(super) struct Town<'a> {
+    /// Seconds since 1970.
+    pub(super) now_s: f64,
+    pub(super) calendar: Calendar<'a>,
+    pub(super) is_automatic: bool,
+    pub(super) rules: Rules,
+    /// For the searches that no truck waits for.
+    pub(super) conditions: Conditions,
+    pub(super) bins: Vec<Bin<'a>>,
+    pub(super) trucks: Vec<Truck<'a>>,
+}
+
+/// A search for the tours of trucks that start empty at their depots.
+pub(super) struct DaySearch {
+    pub(super) search: Search,
+    /// The ids of the bins, by task.
+    pub(super) bins: Vec<u64>,
+    /// Bins beyond [`STOPS_MAX`].
+    pub(super) left_out: usize,
+}
+
+impl Town<'_> {
+    pub(super) fn today(&self) -> i64 {
+        self.calendar.day(self.now_s)
+    }
+
+    pub(super) fn days_between_rounds(&self) -> f64 {
+        let rate = mean(self.bins.iter().map(|bin| bin.rate));
+        rate.map_or(1.0, |rate| (ROUND_FILLING / rate).round().clamp(1.0, ROUND_DAYS_MAX))
+    }
+
+    /// When the first shift of `day` begins.
+    pub(super) fn first_shift_s(&self, day: i64) -> Option<f64> {
+        self.trucks.iter().filter_map(|truck| truck.shift(day)).map(|shift| shift.begin_s).reduce(f64::min)
+    }
+
+    /// The first day with a shift in the week that begins with `day`, and when that shift begins.
+    pub(super) fn working_day_from(&self, day: i64) -> Option<(i64, f64)> {
+        (day..day + 7).find_map(|day| Some((day, self.first_shift_s(day)?)))
+    }
+
+    /// For the tours of `day`, if the last round was on `round_day`.
+    pub(super) fn horizon(&self, day: i64, begin_s: f64, round_day: f64) -> Horizon {
+        let days_apart = self.days_between_rounds();
+        let days_since_round = day as f64 - round_day;
+        let is_round = !(0.0..days_apart).contains(&days_since_round);
+        let days_ahead = if is_round { days_apart } else { days_apart - days_since_round };
+        let due_s = begin_s + days_ahead * DAY_S;
+        let next_round = self.working_day_from(self.calendar.day(due_s).max(day + 1));
+        Horizon { begin_s, is_round, next_round_s: next_round.map_or(due_s, |(_, at_s)| at_s) }
+    }
+}
+
+impl DaySearch {
+    /// Each task comes with the id of its bin.
+    pub(super) fn new(conditions: &Conditions, vehicles: Vec<Vehicle>, mut tasks: Vec<(u64, Task)>) -> Self {
+        tasks.sort_by(|(_, one), (_, other)| other.prize_m.total_cmp(&one.prize_m));
+        let left_out = tasks.len().saturating_sub(STOPS_MAX);
+        let (bins, tasks) = tasks.into_iter().take(STOPS_MAX).unzip();
+        // An unloading may follow each bin.
+        Self { search: Search::new(conditions, vehicles, tasks, 2 * STOPS_MAX), bins, left_out }
+    }
+}
