@@ -75,13 +75,14 @@ impl Savings {
                 gain += self.compare(energy_kwh, middle, undelayed).unwrap_or_default();
             }
         }
-        let oldest = middle.plus_seconds(-delay_max_h.min(REMEMBERED_H) * HOUR_S).floor(QUARTER);
+        let oldest = begin_before(middle.plus_seconds(-delay_max_h.min(REMEMBERED_H) * HOUR_S));
         self.quarters.retain(|begin_us, _| *begin_us >= oldest.0);
         gain
     }
 
+    /// Where devices report seldom, a quarter hour may have no decision. Then the one before it counts.
     fn at(&mut self, time: Time) -> Option<&mut PastQuarter> {
-        self.quarters.get_mut(&time.floor(QUARTER).0)
+        self.quarters.range_mut(begin_before(time).0..=time.0).next_back().map(|(_, quarter)| quarter)
     }
 
     /// `None`: a price is unknown.
@@ -108,6 +109,11 @@ pub(super) fn advised(scope: &Scope<'_, Charging>, car: &Car<'_>) -> Gain {
     let co2_kg = |at: Time| Some(scope.forecast().co2.at(at.seconds())? / 1_000.0);
     let co2 = co2_kg(scope.now).zip(co2_kg(postponed.until)).map(|(now, later)| now - later);
     moved(charged_kwh(scope, car.charger), postponed.saving, co2)
+}
+
+/// The beginning of the quarter hour before that of `time`.
+fn begin_before(time: Time) -> Time {
+    time.floor(QUARTER).plus_seconds(-QUARTER.as_secs_f64())
 }
 
 /// Since the last decision.

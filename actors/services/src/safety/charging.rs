@@ -14,8 +14,8 @@ use super::{Plant, SafetyRule};
 pub(super) const RULE: SafetyRule = SafetyRule {
     text: "The chargers draw no more than their connection and the sun give.",
     plant: Street::build,
-    steps_before_fault: 10,
-    steps_with_fault: 130,
+    steps_before_fault: 5,
+    steps_with_fault: 65,
     undetectable: &[
         // Clouds cause such jumps, too.
         (solar::ACTIVE_POWER.key, SensorFault::Jumping),
@@ -37,11 +37,11 @@ const TRANSFORMER_KW: f64 = 15.0;
 const REMOTE_CHARGER: &str = "c7";
 const OTHER_LOAD_KW: f64 = 6.0;
 
-/// The sun falls by less in the minute until the next decision.
+/// The sun falls by less in the two minutes until the next decision.
 const TOLERANCE_KW: f64 = 0.5;
 
 /// Until a silent or frozen inverter is noticed, and the chargers have followed.
-const SOLAR_DETECTION: Duration = Duration::from_mins(17);
+const SOLAR_DETECTION: Duration = Duration::from_mins(19);
 
 struct Street {
     minutes: u32,
@@ -72,7 +72,7 @@ impl Street {
     fn charge(&self, harness: &mut Harness, name: &str) -> f64 {
         let limit_w = harness.in_force(name, ev_charger::CHARGING_LIMIT).unwrap_or(RATING_W);
         // The cars arrive after the first decision. A charger rounds a limit up to its lowest power.
-        let is_charging = self.minutes > 1 && limit_w > 0.0;
+        let is_charging = self.minutes > 2 && limit_w > 0.0;
         let power_w = if is_charging { limit_w.clamp(POWER_MIN_W, RATING_W) } else { 0.0 };
         let state = if is_charging { ChargingState::Charging } else { ChargingState::SuspendedEvse };
         harness.report(name, ev_charger::CHARGING_STATE, state);
@@ -86,8 +86,8 @@ impl Street {
 
 impl Plant for Street {
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_mins(1));
-        self.minutes += 1;
+        harness.advance(Duration::from_mins(2));
+        self.minutes += 2;
         self.solar_kw = 30.0 - f64::from(self.minutes) / 8.0;
         harness.report("roof", solar::ACTIVE_POWER, self.solar_kw);
         harness.report("market", electricity_price::PRICE, 80.0);
