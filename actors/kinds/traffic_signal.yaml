@@ -122,6 +122,90 @@ attributes:
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
+  - number: 121
+    name: laneLayout
+    title: {en: Lanes and their loops, da: Kørespor og deres spoler}
+    type: list
+    bytes_max: 1280
+    property: true
+    columns:
+      - name: approach
+        title: {en: Approach, da: Tilfart}
+        type: integer
+        minimum: 1
+        maximum: 64
+        description: Lanes side by side have the same number.
+      - name: phases
+        title: {en: Phases with green, da: Faser med grønt}
+        type: text
+        description: The phases in which all its movements may go, as "1 3".
+      - name: partialPhases
+        title: {en: Phases with partial green, da: Faser med delvist grønt}
+        type: text
+        description: The phases in which only some of its movements may go.
+      - name: stopLoop
+        title: {en: Stop-line loop, da: Spole ved stoplinjen}
+        type: integer
+        minimum: 0
+        maximum: 255
+        description: Its row in loopStates, from 1; 0 is none.
+      - name: advanceLoop
+        title: {en: Advance loop, da: Fremskudt spole}
+        type: integer
+        minimum: 0
+        maximum: 255
+        description: The same. Lanes that branch after a loop share it.
+      - name: distance
+        title: {en: Distance of the advance loop, da: Afstand til fremskudt spole}
+        type: number
+        unit: MTR
+        minimum: 0
+        maximum: 300
+        description: From the stop line.
+      - name: speedLimit
+        title: {en: Speed limit, da: Hastighedsgrænse}
+        type: number
+        unit: KMH
+        minimum: 5
+        maximum: 130
+    description: A row for each incoming lane of a junction with induction loops. With it, the service signals uses loopStates in place of laneArrivals, laneCounts and phaseLanes.
+  - number: 122
+    name: loopStates
+    title: {en: Induction loops, da: Detektorspoler}
+    type: list
+    bytes_max: 1536
+    interval_s: 2
+    columns:
+      - name: count
+        title: {en: Vehicles, da: Køretøjer}
+        type: integer
+        minimum: 0
+      - name: occupied
+        title: {en: Occupied, da: Belagt}
+        type: boolean
+    description: For each loop, the vehicles that have reached it so far, and whether one is on it now (RSMP S0002).
+  - number: 123
+    name: crossingPhases
+    title: {en: Phases by pedestrian crossing, da: Faser pr. fodgængerfelt}
+    type: list
+    bytes_max: 192
+    property: true
+    columns:
+      - name: phases
+        title: {en: Phases with green, da: Faser med grønt}
+        type: text
+    description: For each pedestrian crossing, the phases in which it has green, as "1 3".
+  - number: 124
+    name: crossingCalls
+    title: {en: Pedestrian calls, da: Fodgængeranmeldelser}
+    type: list
+    bytes_max: 128
+    interval_s: 60
+    columns:
+      - name: called
+        title: {en: Button pressed, da: Der er trykket}
+        type: boolean
+    description: For each pedestrian crossing, whether its button was pressed since its last green. Reported on each change.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}

@@ -1,4 +1,4 @@
-"""A traffic signal in SUMO as a device: it reports what stands and comes, and shows the phase that is wished.
+"""A traffic signal in SUMO as a device: it reports what its radar sees, and shows the phase that is wished.
 
 It makes its own amber and clearance, and keeps its least green. So all controllers have the same safety times.
 """
@@ -69,12 +69,13 @@ class Signal:
         for movement, links in enumerate(libsumo.trafficlight.getControlledLinks(name)):
             for lane, out, _ in links:
                 self._exits.setdefault((lane, movement), set()).add(out)
-        self._lanes = sorted({lane for lane, _ in self._exits})
-        self._movements = {lane: [it for of, it in self._exits if of == lane] for lane in self._lanes}
+        self.lanes = sorted({lane for lane, _ in self._exits})
+        self._movements = {lane: [it for of, it in self._exits if of == lane] for lane in self.lanes}
         self._cars: dict[str, Car] = {}
-        self._in_lane: dict[str, list[str]] = {lane: [] for lane in self._lanes}
-        self._passed = dict.fromkeys(self._lanes, 0)
-        self._phase = 1
+        self._in_lane: dict[str, list[str]] = {lane: [] for lane in self.lanes}
+        self._passed = dict.fromkeys(self.lanes, 0)
+        self.phase = 1
+        """That shows green, or does so next."""
         self._green_since = self._decided = 0.0
         self._changes: list[tuple[float, str]] = []
         """States to come, and when."""
@@ -84,11 +85,25 @@ class Signal:
     def phases(self) -> range:
         return range(1, len(self._states) + 1)
 
+    @property
+    def green_phase(self) -> int:
+        """0 while it changes."""
+        return 0 if self._changes else self.phase
+
+    def green_s(self, now: float) -> float:
+        return now - self._green_since
+
+    def shares(self, lane: str) -> dict[int, float]:
+        """The share of a lane's movements that have green, by phase."""
+        movements = self._movements[lane]
+        greens = [sum(is_green(state[it]) for it in movements) for state in self._states]
+        return {phase: count / len(movements) for phase, count in zip(self.phases, greens, strict=True)}
+
     def see(self, cars: Mapping[str, Car]) -> None:
         """Takes the cars that are in sight in this second."""
         for lane, known in self._in_lane.items():
             self._passed[lane] += sum(car not in cars for car in known)
-        self._cars, self._in_lane = dict(cars), {lane: [] for lane in self._lanes}
+        self._cars, self._in_lane = dict(cars), {lane: [] for lane in self.lanes}
         far = []
         for name, car in cars.items():
             if (car.lane, car.movement) in self._exits:
@@ -97,7 +112,7 @@ class Signal:
                 far.append((name, car.movement))
         for name, movement in far:
             # It is not in a lane of its movement yet, and will take the emptiest.
-            lanes = [self._in_lane[lane] for lane in self._lanes if (lane, movement) in self._exits]
+            lanes = [self._in_lane[lane] for lane in self.lanes if (lane, movement) in self._exits]
             if lanes:
                 min(lanes, key=len).append(name)
 
@@ -105,7 +120,7 @@ class Signal:
         arrivals = [sorted(self._cars[car].arrival_s for car in cars) for cars in self._in_lane.values()]
         full = self._full_exits()
         return {
-            "cyclePhase": 0 if self._changes else self._phase,
+            "cyclePhase": self.green_phase,
             "phaseLanes": json.dumps(["".join(self._served(state, full)) for state in self._states]),
             "laneCounts": json.dumps(list(self._passed.values())),
             "laneArrivals": json.dumps([" ".join(map(str, of_lane)) for of_lane in arrivals]),
@@ -116,11 +131,11 @@ class Signal:
         if phase is not None:
             self._decided = now
         elif now - self._decided >= ALONE_AFTER_S:
-            is_over = now - self._green_since >= self._durations_s[self._phase - 1]
-            phase = self._phase % len(self._states) + 1 if is_over else None
-        if phase in (None, self._phase) or self._changes or now - self._green_since < GREEN_MIN_S:
+            is_over = now - self._green_since >= self._durations_s[self.phase - 1]
+            phase = self.phase % len(self._states) + 1 if is_over else None
+        if phase in (None, self.phase) or self._changes or now - self._green_since < GREEN_MIN_S:
             return
-        old, new = self._states[self._phase - 1], self._states[phase - 1]
+        old, new = self._states[self.phase - 1], self._states[phase - 1]
         ending = [is_green(before) and not is_green(after) for before, after in zip(old, new, strict=True)]
         staying = [before if is_green(before) else "r" for before in old]
         amber, clearance = (
@@ -128,7 +143,7 @@ class Signal:
         )
         self._set(amber)
         self._changes = [(now + AMBER_S, clearance), (now + AMBER_S + CLEARANCE_S, new)]
-        self._phase = phase
+        self.phase = phase
 
     def tick(self, now: float) -> None:
         while self._changes and now >= self._changes[0][0]:
@@ -144,9 +159,9 @@ class Signal:
             if rule.minus_exits:
                 exits = set().union(*(out for (_, it), out in self._exits.items() if is_green(state[it])))
                 score[phase] -= sum(map(libsumo.lane.getLastStepHaltingNumber, exits))
-        if score[self._phase] > 0:
-            score[self._phase] *= rule.lead
-        return max(score, key=lambda phase: (score[phase], phase == self._phase, -phase))
+        if score[self.phase] > 0:
+            score[self.phase] *= rule.lead
+        return max(score, key=lambda phase: (score[phase], phase == self.phase, -phase))
 
     def _served(self, state: str, full: set[str]) -> list[str]:
         """A digit for each lane: 2 if all its movements may go, 1 if some, 0 if none."""

@@ -5,25 +5,33 @@ ways have the same amber, clearance and least green:
   fixed plan    the signals' own
   actuated      SUMO's: a green stays while cars follow each other closely
   delay-based   SUMO's: a green stays while cars that lost time are in sight
+  kvarter       what the service wishes, every 2 s
+With radar, which sees each car within 150 m and where it will go:
   greedy        every 10 s the phase with most cars
   max pressure  the same, less the cars that stand behind the junction
   …, tuned      every 2 s, by the cars within 50 m; another phase needs more than twice the score
-  kvarter       what the service wishes, every 2 s
+With induction loops at the stop line and up to 80 m before it, which miss 3 % of the cars and count 1 % twice:
+  actuated, tuned  a green stays for up to 25 s while its loops count; phases without a call are skipped
+  greedy, tuned    every 2 s, by the cars between the loops; another phase needs more than three times as many
+With dead or stuck loops, those of the busiest junction's side roads fail after ten minutes. SUMO's own ways have
+detectors of their own, without errors.
 """
 
 import asyncio
 import json
 import os
 import sys
-from collections.abc import AsyncIterator, Iterable, Mapping
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
 import referee
 from district import District, Values
-from town import PERIOD_S, PROGRAMS, RULES, Score, maps
+from loop_rules import PERIOD_S
+from town import DETECTORS, WISHES, Score, baselines, maps
 
 from kvarter import Client
 from kvarter.value import Plain
@@ -38,72 +46,108 @@ SILENCE_MAX = 2 * PERIOD
 REPORTS_MAX = 100
 """Of those that wait for a cluster that does not answer; later ones are dropped."""
 LINE_BYTES_MAX = 1_000_000
+KVARTER = "kvarter"
 
 
-class Town:
-    """A town that waits for wishes every 2 s, see `town.py`."""
+@dataclass(frozen=True)
+class Case:
+    map: str
+    detectors: str
+    seeds: range
 
-    def __init__(self, process: asyncio.subprocess.Process) -> None:
-        assert process.stdin and process.stdout
-        self._stdin, self._stdout = process.stdin, process.stdout
+
+class Towns:
+    """A town for each seed. They wait for wishes every 2 s, see `town.py`.
+
+    They share a district and its steps, which saves time. The service steers each signal by itself.
+    """
+
+    def __init__(self, processes: Mapping[int, asyncio.subprocess.Process]) -> None:
+        self._processes = processes
+        self._names: dict[int, list[str]] = {}
+        """Of the signals, by seed."""
         self.now = MIDNIGHT
         self.signals: dict[str, Values] = {}
         """What they report now."""
-        self.score: Score | None = None
+        self.scores: list[Score] = []
         """When the hour is over."""
 
+    async def read_properties(self) -> dict[str, Values]:
+        """Of each signal. Call it first."""
+        properties: dict[str, Values] = {}
+        for seed, process in self._processes.items():
+            signals = await read_line(process)
+            self._names[seed] = [f"seed-{seed}-signal-{number}" for number in range(len(signals))]
+            properties |= zip(self._names[seed], signals, strict=True)
+        return properties
+
     async def look(self) -> None:
-        line: dict[str, Any] = json.loads(await self._stdout.readline())
-        if "now" in line:
-            self.now = MIDNIGHT + timedelta(seconds=line["now"])
-            self.signals = {f"signal-{number}": it for number, it in enumerate(line["signals"])}
-        else:
-            self.score = Score(**line)
+        self.signals = {}
+        for seed, process in self._processes.items():
+            line = await read_line(process)
+            if "now" in line:
+                self.now = MIDNIGHT + timedelta(seconds=line["now"])
+                self.signals |= zip(self._names[seed], line["signals"], strict=True)
+            else:
+                self.scores.append(Score(**line))
 
     async def show(self, phases: Mapping[str, Plain | None]) -> None:
         """Goes on until the next decision. Signals without a phase know that nobody has decided."""
-        self._stdin.write(json.dumps([phases.get(signal) for signal in self.signals]).encode() + b"\n")
+        for seed, process in self._processes.items():
+            assert process.stdin
+            process.stdin.write(json.dumps([phases.get(signal) for signal in self._names[seed]]).encode() + b"\n")
         await self.look()
 
 
+async def read_line(process: asyncio.subprocess.Process) -> Any:  # noqa: ANN401 - JSON
+    assert process.stdout
+    return json.loads(await process.stdout.readline())
+
+
 @asynccontextmanager
-async def open_town(name: str, seed: int, way: str) -> AsyncIterator[Town]:
+async def start_town(case: Case, seed: int, way: str) -> AsyncIterator[asyncio.subprocess.Process]:
     program = Path(__file__).with_name("town.py")
     pipe = asyncio.subprocess.PIPE
     process = await asyncio.create_subprocess_exec(
-        sys.executable, program, name, str(seed), way, stdin=pipe, stdout=pipe, limit=LINE_BYTES_MAX
+        sys.executable, program, case.map, str(seed), way, case.detectors, stdin=pipe, stdout=pipe, limit=LINE_BYTES_MAX
     )
     try:
-        town = Town(process)
-        await town.look()
-        yield town
+        yield process
     finally:
         if process.returncode is None:
             process.kill()
         await process.wait()
 
 
-async def kvarter(name: str, seed: int, client: Client, speed: float | None) -> Score:
+async def kvarter(case: Case, speed: float | None) -> list[Score]:
     """Plays in lock-step with the service, or freely with so many simulated seconds in one."""
-    async with open_town(name, seed, "wishes") as town:
-        kinds = dict.fromkeys([*town.signals, CLOCK], "traffic_signal")
+    async with Client.from_profile() as client, AsyncExitStack() as stack:
+        towns = Towns({seed: await stack.enter_async_context(start_town(case, seed, WISHES)) for seed in case.seeds})
+        properties = await towns.read_properties()
+        await towns.look()
+        kinds = dict.fromkeys([*towns.signals, CLOCK], "traffic_signal")
         async with District(client, "signals", kinds, period=PERIOD) as district:
-            await (play_freely(town, district, speed) if speed else play_in_lock_step(town, district))
-        assert town.score
-        return town.score
+            for signal, values in properties.items():
+                if values:
+                    await client.set_properties(f"{district.name}/devices/{signal}", **values)
+            await (play_freely(towns, district, speed) if speed else play_in_lock_step(towns, district))
+            gain = (await district.twin("signals")).get("gain")
+        if isinstance(gain, float):
+            print(f"The service estimates a gain of {gain / len(case.seeds):.1f} h for each seed.", file=sys.stderr)
+        return towns.scores
 
 
-async def play_in_lock_step(town: Town, district: District) -> None:
-    while not town.score:
-        await district.report(town.now, town.signals | {CLOCK: {"controlMode": "control"}})
+async def play_in_lock_step(towns: Towns, district: District) -> None:
+    while not towns.scores:
+        await district.report(towns.now, towns.signals | {CLOCK: {"controlMode": "control"}})
         wishes = await district.wishes()
-        await town.show({signal: wishes[signal].get("cyclePhase") for signal in town.signals})
+        await towns.show({signal: wishes[signal].get("cyclePhase") for signal in towns.signals})
 
 
-async def play_freely(town: Town, district: District, speed: float) -> None:
-    """The town never waits for the cluster: signals show what was wished last, and know when nobody listens to them."""
+async def play_freely(towns: Towns, district: District, speed: float) -> None:
+    """The towns never wait for the cluster: signals show what was wished last, and know when nobody listens to them."""
     phases: dict[str, Plain | None] = {}
-    stored, first = MIDNIGHT, town.now
+    stored, first = MIDNIGHT, towns.now
     clock = asyncio.get_running_loop().time
     begin = clock()
 
@@ -118,28 +162,30 @@ async def play_freely(town: Town, district: District, speed: float) -> None:
 
     async with asyncio.TaskGroup() as tasks:
         listening, reports = tasks.create_task(listen()), set[asyncio.Task[None]]()
-        while not town.score:
+        while not towns.scores:
             if len(reports) < REPORTS_MAX:
-                reports.add(task := tasks.create_task(report(town.now, town.signals)))
+                reports.add(task := tasks.create_task(report(towns.now, towns.signals)))
                 task.add_done_callback(reports.discard)
-            await asyncio.sleep(begin + (town.now - first).total_seconds() / speed - clock())
-            await town.show(phases if town.now - stored <= SILENCE_MAX else {})
+            await asyncio.sleep(begin + (towns.now - first).total_seconds() / speed - clock())
+            await towns.show(phases if towns.now - stored <= SILENCE_MAX else {})
         for task in (listening, *reports):
             task.cancel()
 
 
-async def play(name: str, seeds: Iterable[int], speed: float | None) -> dict[str, list[Score]]:
+async def play(case: Case, ways: Sequence[str], speed: float | None) -> dict[str, list[Score]]:
     """The scores of each way, by seed."""
     processors = asyncio.Semaphore(os.cpu_count() or 1)
 
     async def alone(seed: int, way: str) -> Score:
-        async with processors, open_town(name, seed, way) as town:
-            assert town.score
-            return town.score
+        async with processors, start_town(case, seed, way) as process:
+            return Score(**await read_line(process))
 
-    async with Client.from_profile() as client:
-        scores = {way: await asyncio.gather(*(alone(seed, way) for seed in seeds)) for way in (*PROGRAMS, *RULES)}
-        return scores | {"kvarter": await asyncio.gather(*(kvarter(name, seed, client, speed) for seed in seeds))}
+    async def of_way(way: str) -> list[Score]:
+        if way == KVARTER:
+            return await kvarter(case, speed)
+        return await asyncio.gather(*(alone(seed, way) for seed in case.seeds))
+
+    return {way: await of_way(way) for way in ways}
 
 
 def main() -> None:
@@ -148,6 +194,8 @@ def main() -> None:
     parser.add_argument(
         "--map", default="cologne8", choices=towns, help="the town; a last number is that of its signals (cologne8)"
     )
+    parser.add_argument("--detectors", default="radar", choices=DETECTORS, help="what the signals have (radar)")
+    parser.add_argument("--only", action="append", metavar="WAY", help="play only this way; may be repeated")
     parser.add_argument(
         "--free",
         type=float,
@@ -158,7 +206,11 @@ def main() -> None:
     options = parser.parse_args()
     if options.free is not None and not 1 <= options.free <= 60:
         parser.error("--free: from 1 to 60")
-    scores = asyncio.run(play(options.map, range(1, options.seeds + 1), options.free))
+    ways = [*baselines(options.detectors), KVARTER]
+    if not set(options.only or ways) <= set(ways):
+        parser.error(f"--only: with {options.detectors}, one of: {'; '.join(ways)}")
+    case = Case(options.map, options.detectors, range(1, options.seeds + 1))
+    scores = asyncio.run(play(case, options.only or ways, options.free))
     referee.show(scores, as_json=options.json)
 
 

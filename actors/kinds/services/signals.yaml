@@ -4,6 +4,7 @@ class: service
 description: Chooses at each junction the phase that minimises the wait of queued and approaching cars.
 source: own rule; least green and longest red as in BEK 426/2023, § 238
 headline: 'saved drivers {timeSaved} of waiting'
+baseline: {en: fixed signal plans that suit the traffic, da: 'faste signalprogrammer, der passer til trafikken'}
 attributes:
   - number: 10
     name: timeSaved
@@ -38,6 +39,75 @@ attributes:
     type: integer
     minimum: 0
     description: Traffic signals that report queued and approaching vehicles.
+  - number: 20
+    name: pedestrianWaitMax
+    title: {en: Longest wait of pedestrians, da: Længste ventetid for fodgængere}
+    type: number
+    unit: SEC
+    minimum: 15
+    maximum: 120
+    writable: true
+    description: A crossing gets green within this time after its button was pressed. The default is assumed.
+  - number: 21
+    name: timeValue
+    title: {en: Value of an hour of waiting (EUR), da: Værdi af en times ventetid (EUR)}
+    type: number
+    minimum: 0
+    maximum: 1000
+    writable: true
+    description: EUR for an hour that a vehicle waits. Without it no money is counted, since drivers' time is not in the town's budget.
+  - number: 100
+    name: gain
+    title: {en: Waiting time saved for drivers, da: Sparet ventetid for bilister}
+    type: number
+    unit: HUR
+    summary: counter
+    description: The wait that Webster's formula gives for the counted cars, minus the wait that the detectors show, at the signals that it controls.
+reasons:
+  least_delay:
+    en: 'Chose phase {phase} for the least total delay. Vehicles in its lanes: {vehicles}; in the others: {others}.'
+    da: 'Valgte fase {phase} for at få mindst samlet ventetid. Køretøjer i dens spor: {vehicles}; i de øvrige: {others}.'
+  minimum_green:
+    en: Kept phase {phase}, since its minimum green of {seconds} s was not over.
+    da: Beholdt fase {phase}, da dens mindste grøntid på {seconds} s ikke var gået.
+  late_bus:
+    en: Chose phase {phase} for a late bus in lane {lane}.
+    da: Valgte fase {phase} for en forsinket bus i spor {lane}.
+  emergency_vehicle:
+    en: Chose phase {phase} for an emergency vehicle in lane {lane}.
+    da: Valgte fase {phase} for et udrykningskøretøj i spor {lane}.
+  usual_flow:
+    en: Chose phase {phase} for the usual {flow} vehicles an hour in lane {lane}, whose detector is silent.
+    da: Valgte fase {phase} for de sædvanlige {flow} køretøjer i timen i spor {lane}, hvis detektor er tavs.
+  pedestrians:
+    en: Chose phase {phase} for pedestrians who had waited {seconds} s at crossing {crossing}.
+    da: Valgte fase {phase} for fodgængere, der havde ventet {seconds} s ved felt {crossing}.
+  long_wait:
+    en: Chose phase {phase}, since vehicles had waited {seconds} s for it.
+    da: Valgte fase {phase}, da køretøjer havde ventet {seconds} s på den.
+  lane_red:
+    en: Chose phase {phase}, since lane {lane} had had red for {seconds} s and must get green within 120 s.
+    da: Valgte fase {phase}, da spor {lane} havde haft rødt i {seconds} s og skal have grønt inden 120 s.
+  crossing_red:
+    en: Chose phase {phase}, since crossing {crossing} had had red for {seconds} s and must get green within 120 s.
+    da: Valgte fase {phase}, da fodgængerfelt {crossing} havde haft rødt i {seconds} s og skal have grønt inden 120 s.
+  no_detectors:
+    en: Runs its own plan, since it has neither radar nor loops with a layout.
+    da: Kører sit eget program, da det hverken har radar eller spoler med en sporplan.
+  no_traffic:
+    en: Runs its own plan, since its detectors report no traffic.
+    da: Kører sit eget program, da detektorerne ikke melder trafik.
+  not_in_operation:
+    en: Not controlled, since it is not in normal operation.
+    da: Styres ikke, da det ikke er i normal drift.
+  chosen_plan:
+    en: Runs plan {plan}, which an operator has chosen.
+    da: Kører program {plan}, som en operatør har valgt.
+  emergency_route:
+    en: Not controlled while emergency route {route} is in use.
+    da: Styres ikke, mens udrykningsrute {route} er i brug.
+safe_state:
+  pedestrianWaitMax: 40
 # None is required: a signal without detectors is sound, and runs its own plan.
 inputs:
   - kind: traffic_signal
@@ -48,6 +118,19 @@ inputs:
     attribute: laneCounts
     age_max_s: 30
     without: The signal runs its own plan.
+  - kind: traffic_signal
+    attribute: loopStates
+    age_max_s: 30
+    without: A signal with loops runs its own plan. A single lane that counts nothing gets green for its usual flow.
+  - kind: traffic_signal
+    attribute: laneLayout
+    without: The signal's loops are not used.
+  - kind: traffic_signal
+    attribute: crossingCalls
+    without: Each crossing gets green within 120 s.
+  - kind: traffic_signal
+    attribute: crossingPhases
+    without: A signal that reports pedestrian calls runs its own plan.
   - kind: traffic_signal
     attribute: cyclePhase
     # Signals may report it only when it changes, which it does within the longest red.

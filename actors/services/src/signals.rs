@@ -1,23 +1,31 @@
 //! Adaptive traffic signals: each junction shows the phase with which the cars that stand and come wait least.
 //!
-//! [`junction`] has the rule. This file reads what signals report, leaves out those that must not be steered, and sets
-//! the phase to show.
+//! [`junction`] has the rule, and [`loops`] estimates the vehicles where there is no radar. This file reads what signals
+//! report, leaves out those that must not be steered, and sets the phase to show.
 
+mod explanation;
 mod fixed_plan;
 mod junction;
+mod layout;
+mod loops;
 
 use std::borrow::Cow;
 use std::time::Duration;
 
+use kvarter_control::kinds::signals::reason;
 use kvarter_control::kinds::traffic_signal::{
-    CURRENT_TIME_PLAN, CYCLE_PHASE, ControlMode, FaultLevel, LANE_ARRIVALS, LANE_COUNTS, PHASE_LANES,
+    CROSSING_CALLS, CROSSING_PHASES, CURRENT_TIME_PLAN, CYCLE_PHASE, ControlMode, FaultLevel, LANE_ARRIVALS,
+    LANE_COUNTS, LANE_LAYOUT, LOOP_STATES, PHASE_LANES,
 };
 use kvarter_control::kinds::{self, TrafficSignal, signals};
-use kvarter_control::{AttributeKey, HOUR_S, Kind as _, Reading, Scope, Service, Time, Twin, first_of};
+use kvarter_control::{
+    AttributeKey, Gain, Gains, HOUR_S, Kind as _, Mode, Reading, Reason, Scope, Service, Time, Twin, first_of,
+};
 use prost::Message;
 use serde::Deserialize;
 
-use self::junction::{Junction, Lane, Passed};
+use self::junction::{Crossing, Junction, Lane, Passage, Passed, Priority};
+use self::loops::Loops;
 
 /// Without a new desired phase for this time, a signal returns to its own plan.
 const PHASE_HOLD: Duration = Duration::from_secs(30);
@@ -39,6 +47,9 @@ const ROUTE_STOP_S: f64 = 20.0;
 const LATE_BUS: f64 = 15.0;
 const EMERGENCY_VEHICLE: f64 = 200.0;
 
+/// While it advises, the service expects to save this share of the wait under a fixed plan. Assumed.
+const EXPECTED_SAVING: f64 = 0.3;
+
 /// Failed detectors that the alarm names. It counts the others.
 const NAMES_MAX: usize = 3;
 
@@ -52,6 +63,24 @@ pub(crate) struct Signals {
     /// Hours that cars stood less than with fixed plans, since the service began.
     #[prost(double, tag = "3")]
     saved_h: f64,
+    #[prost(message, required, tag = "6")]
+    gains: Gains,
+    /// Seconds that cars stood at controlled signals since the last decision, and that they would have with fixed plans.
+    #[prost(double, tag = "7")]
+    waited_s: f64,
+    #[prost(double, tag = "8")]
+    usual_s: f64,
+}
+
+/// What the detectors of a signal give.
+enum Sight {
+    /// It has none, and always runs its own plan.
+    NoDetectors,
+    /// Its readings are old for lack of traffic. It may report only on change.
+    Quiet,
+    /// Why it is left out; follows its name.
+    Failed(String),
+    Lanes(Vec<Lane>),
 }
 
 impl Service for Signals {
@@ -59,23 +88,17 @@ impl Service for Signals {
     type Item = Junction;
     const PERIOD: Duration = Duration::from_secs(2);
     const RUNS_WITH: &[&str] = &[TrafficSignal::NAME];
-    const READS: &[AttributeKey] = &[CYCLE_PHASE.key, PHASE_LANES.key, LANE_COUNTS.key, LANE_ARRIVALS.key];
+    const READS: &[AttributeKey] =
+        &[CYCLE_PHASE.key, CROSSING_CALLS.key, PHASE_LANES.key, LANE_COUNTS.key, LANE_ARRIVALS.key];
 
     fn on_reading(&mut self, reading: &Reading<'_>, junction: &mut Junction) {
         let now_s = reading.observed.seconds();
         if let Some(phase) = reading.get(CYCLE_PHASE) {
             junction.set_phase(u32::try_from(phase).unwrap_or_default(), now_s);
-        } else if let Some(phases) = reading.get(PHASE_LANES) {
-            junction.set_phases(items(phases).iter().map(|Text(lanes)| &**lanes));
-        } else if let Some(counts) = reading.get(LANE_COUNTS) {
-            junction.set_counts(&items(counts));
-        } else if let Some(arrivals) = reading.get(LANE_ARRIVALS) {
-            // Signals report it last, so the others are of the same moment.
-            let passage = junction.observe(&lanes(arrivals), now_s);
-            let kept = 0.5f64.powf(passage.elapsed_s / WAITING_HALF_LIFE_S);
-            self.cars.add(passage.cars, kept);
-            self.bicycles.add(passage.bicycles, kept);
-            self.saved_h += (passage.usual_s - passage.cars.waited_s) / HOUR_S;
+        } else if let Some(calls) = reading.get(CROSSING_CALLS) {
+            junction.set_calls(&calls_of(calls), now_s);
+        } else if junction.loops().is_none() {
+            self.on_radar_reading(reading, junction);
         }
     }
 
@@ -84,34 +107,43 @@ impl Service for Signals {
         let mut waiting = 0;
         let mut failed_detectors = Vec::new();
         for signal in scope.all::<TrafficSignal>() {
-            // A signal without detectors always runs its own plan.
-            let (Some(junction), Some(_)) = (scope.item(signal), signal.observed(LANE_ARRIVALS)) else { continue };
-            if is_quiet(signal, junction, scope.now) {
-                scope.fall_back(signal, "reports no traffic and runs its own plan");
-                scope.unset(signal, CYCLE_PHASE);
-                junctions += 1;
-                continue;
+            let mut junction = scope.item(signal).cloned().unwrap_or_default();
+            let sight = self.sight(signal, &mut junction, scope.now);
+            junction.is_controlled = false;
+            match sight {
+                Sight::NoDetectors => {
+                    if signal.observed(LOOP_STATES).is_some() {
+                        scope.fall_back(signal, "has no `laneLayout` for its loops and runs its own plan");
+                    }
+                    leave_alone(scope, signal, reason::no_detectors());
+                }
+                Sight::Quiet => {
+                    scope.fall_back(signal, "reports no traffic and runs its own plan");
+                    leave_alone(scope, signal, reason::no_traffic());
+                    junctions += 1;
+                }
+                Sight::Failed(cause) => scope.leave_out(signal, &format!("{cause} and runs its own plan")),
+                Sight::Lanes(lanes) => {
+                    junctions += 1;
+                    waiting += lanes.iter().map(Lane::standing).sum::<usize>();
+                    match check(signal, &junction, &lanes) {
+                        Err(fault) => scope.leave_out(signal, &format!("{fault} and is not controlled")),
+                        Ok(crossings) => {
+                            failed_detectors.extend(report_doubts(scope, signal, &junction));
+                            steer(scope, signal, &mut junction, &lanes, &crossings);
+                        }
+                    }
+                }
             }
-            let Some(lanes) = signal.lane_arrivals().map(lanes) else {
-                scope.leave_out(signal, "has stopped reporting `laneArrivals` and runs its own plan");
-                continue;
-            };
-            junctions += 1;
-            waiting += lanes.iter().map(Lane::standing).sum::<usize>();
-            if let Some(fault) = fault(signal, junction, &lanes) {
-                scope.leave_out(signal, &format!("{fault} and is not controlled"));
-                continue;
+            if scope.item(signal).unwrap_or(&Junction::default()) != &junction {
+                scope.store(signal, junction);
             }
-            for doubt in junction.doubts() {
-                scope.fall_back(signal, &doubt);
-            }
-            failed_detectors.extend(junction.failed_lanes().map(|lane| format!("{} lane {lane}", signal.name())));
-            steer(scope, signal, junction, &lanes);
         }
         if !failed_detectors.is_empty() {
             let names = first_of(&failed_detectors, NAMES_MAX);
             scope.report_problem(format!("{names}: the detector misses its traffic; have it checked"));
         }
+        self.count_gain(scope);
         scope.report(signals::TIME_SAVED, self.saved_h);
         scope.report_count(signals::JUNCTIONS, junctions);
         scope.report_count(signals::CARS_WAITING, waiting);
@@ -124,17 +156,89 @@ impl Service for Signals {
     }
 }
 
-/// Whether a lack of traffic explains old lanes or counts of a signal that is alive. It may report only on change.
-fn is_quiet(signal: Twin<'_, TrafficSignal>, junction: &Junction, now: Time) -> bool {
-    if signal.cycle_phase().is_none() || reported_fault(signal).is_some() {
-        return false;
+impl Signals {
+    fn on_radar_reading(&mut self, reading: &Reading<'_>, junction: &mut Junction) {
+        if let Some(phases) = reading.get(PHASE_LANES) {
+            junction.set_phases(items(phases).iter().map(|Text(lanes)| &**lanes));
+        } else if let Some(counts) = reading.get(LANE_COUNTS) {
+            junction.set_counts(&items(counts));
+        } else if let Some(arrivals) = reading.get(LANE_ARRIVALS) {
+            // Signals report it last, so the others are of the same moment.
+            let passage = junction.observe(&lanes(arrivals), reading.observed.seconds());
+            self.add(passage, junction);
+        }
     }
-    let occupied_since_s = junction.occupied_since_s;
-    if signal.lane_arrivals().is_none() {
-        return occupied_since_s.is_none();
+
+    fn add(&mut self, passage: Passage, junction: &Junction) {
+        let kept = 0.5f64.powf(passage.elapsed_s / WAITING_HALF_LIFE_S);
+        self.cars.add(passage.cars, kept);
+        self.bicycles.add(passage.bicycles, kept);
+        self.saved_h += (passage.usual_s - passage.cars.waited_s) / HOUR_S;
+        if junction.is_controlled {
+            self.waited_s += passage.cars.waited_s;
+            self.usual_s += passage.usual_s;
+        }
     }
-    let has_old_counts = signal.lane_counts().is_none() && signal.observed(LANE_COUNTS).is_some();
-    has_old_counts && occupied_since_s.is_none_or(|since_s| now.seconds() - since_s < UNCOUNTED_MAX_S)
+
+    fn sight(&mut self, signal: Twin<'_, TrafficSignal>, junction: &mut Junction, now: Time) -> Sight {
+        let layout = signal.cells(LANE_LAYOUT);
+        if !layout.is_empty() {
+            return self.loop_sight(signal, junction, &layout).unwrap_or_else(Sight::Failed);
+        }
+        if junction.loops().is_some() {
+            junction.forget_lanes();
+            return Sight::NoDetectors;
+        }
+        if signal.observed(LANE_ARRIVALS).is_none() {
+            return Sight::NoDetectors;
+        }
+        let occupied_since_s = junction.occupied_since_s;
+        let has_old_counts = signal.lane_counts().is_none() && signal.observed(LANE_COUNTS).is_some();
+        let has_little_traffic = occupied_since_s.is_none_or(|since_s| now.seconds() - since_s < UNCOUNTED_MAX_S);
+        match signal.lane_arrivals() {
+            None if is_alive(signal) && occupied_since_s.is_none() => Sight::Quiet,
+            None => Sight::Failed("has stopped reporting `laneArrivals`".to_owned()),
+            Some(_) if is_alive(signal) && has_old_counts && has_little_traffic => Sight::Quiet,
+            Some(arrivals) => Sight::Lanes(lanes(arrivals)),
+        }
+    }
+
+    /// Loops are read here and not on each reading, since they mean nothing without the properties of their signal.
+    fn loop_sight(
+        &mut self,
+        signal: Twin<'_, TrafficSignal>,
+        junction: &mut Junction,
+        layout: &[serde_json::Value],
+    ) -> Result<Sight, String> {
+        let layout = layout::lanes(layout)?;
+        let observed = signal.observed(LOOP_STATES).ok_or("has not reported `loopStates`")?;
+        if signal.loop_states().is_none() {
+            let is_quiet = is_alive(signal) && junction.occupied_since_s.is_none();
+            return if is_quiet { Ok(Sight::Quiet) } else { Err("has stopped reporting `loopStates`".to_owned()) };
+        }
+        let states = loops::states(&signal.cells(LOOP_STATES), &layout)?;
+        let phases = layout::phase_lanes(&layout, &layout::crossings(&signal.cells(CROSSING_PHASES))?);
+        junction.set_phases(phases.iter().map(String::as_str));
+        let (lanes, passage) = junction.observe_loops(&layout, &states, observed.seconds());
+        self.add(passage, junction);
+        Ok(Sight::Lanes(lanes))
+    }
+
+    /// While it advises, the detectors show the wait under the signals' own plans, and not under its control.
+    fn count_gain(&mut self, scope: &mut Scope<'_, Self>) {
+        let is_automatic = scope.mode() == Mode::Automatic;
+        let saved_s = if is_automatic { self.usual_s - self.waited_s } else { EXPECTED_SAVING * self.waited_s };
+        self.usual_s = 0.0;
+        self.waited_s = 0.0;
+        let hours = saved_s / HOUR_S;
+        let eur = scope.setting(signals::TIME_VALUE).map(|eur_per_hour| eur_per_hour * hours);
+        scope.count_gain(&mut self.gains, Gain { eur, ..Gain::of(hours) });
+    }
+}
+
+/// Whether it reports its phase and no fault, so that a lack of traffic can explain old readings of its detectors.
+fn is_alive(signal: Twin<'_, TrafficSignal>) -> bool {
+    signal.cycle_phase().is_some() && reported_fault(signal).is_none()
 }
 
 /// A fault that the signal itself reports.
@@ -146,23 +250,37 @@ fn reported_fault(signal: Twin<'_, TrafficSignal>) -> Option<String> {
     Some(format!("has the `faultLevel` {}", level.name()))
 }
 
-/// What is wrong with a signal, if it cannot be steered until somebody repairs it.
-fn fault(signal: Twin<'_, TrafficSignal>, junction: &Junction, lanes: &[Lane]) -> Option<String> {
+/// Returns the crossings of a sound signal, or else what somebody must repair before it can be steered.
+fn check(signal: Twin<'_, TrafficSignal>, junction: &Junction, lanes: &[Lane]) -> Result<Vec<Crossing>, String> {
     if let Some(fault) = reported_fault(signal) {
-        return Some(fault);
+        return Err(fault);
     }
     if paused_mode(signal).is_some() {
-        return None;
+        return Ok(Vec::new());
     }
+    let has_loops = junction.loops().is_some();
     let needed = [
         (CYCLE_PHASE.key, signal.cycle_phase().is_some()),
-        (PHASE_LANES.key, signal.phase_lanes().is_some()),
-        (LANE_COUNTS.key, signal.lane_counts().is_some()),
+        (PHASE_LANES.key, has_loops || signal.phase_lanes().is_some()),
+        (LANE_COUNTS.key, has_loops || signal.lane_counts().is_some()),
     ];
     if let Some((lacking, _)) = needed.iter().find(|(_, is_known)| !is_known) {
-        return Some(format!("has no current `{}`", lacking.name));
+        return Err(format!("has no current `{}`", lacking.name));
     }
-    junction.fault(lanes)
+    if let Some(fault) = junction.fault(lanes) {
+        return Err(fault);
+    }
+    junction.crossings(layout::crossings(&signal.cells(CROSSING_PHASES))?)
+}
+
+/// Says how lanes with doubtful detectors are served, and returns the names of the detectors that have failed.
+fn report_doubts(scope: &mut Scope<'_, Signals>, signal: Twin<'_, TrafficSignal>, junction: &Junction) -> Vec<String> {
+    for doubt in junction.doubts() {
+        scope.fall_back(signal, &doubt);
+    }
+    let lanes = junction.failed_lanes().map(|lane| format!("{} lane {lane}", signal.name()));
+    let loops = junction.loops().into_iter().flat_map(Loops::failed);
+    lanes.chain(loops.map(|number| format!("{} loop {number}", signal.name()))).collect()
 }
 
 /// The signal's operating state, unless it is in normal operation or reports none.
@@ -171,31 +289,46 @@ fn paused_mode(signal: Twin<'_, TrafficSignal>) -> Option<ControlMode> {
 }
 
 /// Sets the phase of a sound signal, or leaves it to its own control for a while.
-fn steer(scope: &mut Scope<'_, Signals>, signal: Twin<'_, TrafficSignal>, junction: &Junction, lanes: &[Lane]) {
+fn steer(
+    scope: &mut Scope<'_, Signals>,
+    signal: Twin<'_, TrafficSignal>,
+    junction: &mut Junction,
+    lanes: &[Lane],
+    crossings: &[Crossing],
+) {
     if let Some(mode) = paused_mode(signal) {
         scope.fall_back(signal, &format!("has the `controlMode` {} and is not controlled", mode.name()));
-        scope.unset(signal, CYCLE_PHASE);
-        return;
+        return leave_alone(scope, signal, reason::not_in_operation());
     }
-    let has_chosen_plan = signal.overridden(CURRENT_TIME_PLAN).is_some_and(|plan| plan > 0);
-    let has_emergency_route = signal.emergency_route().is_some_and(|route| route > 0);
-    if has_chosen_plan || has_emergency_route {
-        scope.unset(signal, CYCLE_PHASE);
-        return;
+    if let Some(route) = signal.emergency_route().filter(|route| *route > 0) {
+        return leave_alone(scope, signal, reason::emergency_route(route as f64));
+    }
+    if let Some(plan) = signal.overridden(CURRENT_TIME_PLAN).filter(|plan| *plan > 0) {
+        return leave_alone(scope, signal, reason::chosen_plan(plan as f64));
     }
     if junction.is_idle() {
         scope.fall_back(signal, "sees no vehicles and runs its own plan");
-        scope.unset(signal, CYCLE_PHASE);
-        return;
+        return leave_alone(scope, signal, reason::no_traffic());
     }
-    let junction = junction.with_greens_min(&items(signal.phase_green_min().unwrap_or_default()));
+    junction.set_greens_min(&items(signal.phase_green_min().unwrap_or_default()));
+    junction.is_controlled = !scope.is_released(signal);
     let is_seen = scope.now.seconds() - junction.seen_s() <= SEEN_MAX_S;
-    if is_seen && let Some(phase) = junction.choose(lanes) {
-        scope.set_for(signal, CYCLE_PHASE, phase.into(), PHASE_HOLD);
+    let wait_max_s = scope.setting(signals::PEDESTRIAN_WAIT_MAX).unwrap_or(f64::INFINITY);
+    if is_seen && let Some(choice) = junction.choose(lanes, crossings, wait_max_s) {
+        scope.set_for(signal, CYCLE_PHASE, choice.phase.into(), PHASE_HOLD);
+        explanation::explain(scope, signal, choice);
     }
-    if let Cow::Owned(changed) = junction {
-        scope.store(signal, changed);
-    }
+}
+
+/// Leaves a sound signal to its own control.
+fn leave_alone(scope: &mut Scope<'_, Signals>, signal: Twin<'_, TrafficSignal>, reason: Reason<kinds::Signals>) {
+    scope.unset(signal, CYCLE_PHASE);
+    scope.explain(signal, reason);
+}
+
+/// Whatever is not clearly free counts as a call, so that no pedestrian is overlooked.
+fn calls_of(list: &str) -> Vec<bool> {
+    items::<serde_json::Value>(list).iter().map(|call| *call != false && *call != 0).collect()
 }
 
 /// An item of a list, which is copied only if it has escapes.
@@ -220,20 +353,21 @@ fn lane(vehicles: &str) -> Lane {
         let (mark, arrival_s) = vehicle.split_at(vehicle.find(|sign: char| sign.is_ascii_digit())?);
         Some((mark, arrival_s.parse::<u32>().ok()?))
     });
-    let mut sum = Lane { has_bicycles_alone: true, ..Lane::default() };
+    let mut sum = Lane { weight: 0.0, stop_s: 0.0, has_bicycles_alone: true, ..Lane::EMPTY };
     for (mark, arrival_s) in vehicles {
-        let weight = match mark {
-            "b" => LATE_BUS,
-            "e" => EMERGENCY_VEHICLE,
-            _ => 1.0,
+        let (priority, weight) = match mark {
+            "b" => (Priority::LateBus, LATE_BUS),
+            "e" => (Priority::Emergency, EMERGENCY_VEHICLE),
+            _ => (Priority::Normal, 1.0),
         };
+        sum.priority = sum.priority.max(priority);
         sum.arrivals_s.push(arrival_s);
         sum.weight += weight;
         sum.stop_s += if mark == "r" { ROUTE_STOP_S } else { weight * STOP_S };
         sum.has_bicycles_alone &= matches!(mark, "c" | "r");
     }
     match sum.arrivals_s.len() {
-        0 => Lane { weight: 1.0, stop_s: STOP_S, ..Lane::default() },
+        0 => Lane::EMPTY,
         count => Lane { weight: sum.weight / count as f64, stop_s: sum.stop_s / count as f64, ..sum },
     }
 }

@@ -8,14 +8,13 @@ const LOST_S: f64 = 6.0;
 const CYCLE_MAX_S: f64 = 120.0;
 /// Above this load, the formula does not hold.
 const LOAD_MAX: f64 = 0.95;
+/// Load of a phase without traffic, so that the loads never add up to 0.
+const LOAD_MIN: f64 = 0.01;
 
 /// Seconds that a car of each lane waits on average. `shares` has the part of each lane that each phase serves, and
 /// `rates` the cars that come in a second. No green is shorter than that of its phase in `greens_min_s`.
 pub(super) fn waiting_s(shares: &[Vec<f64>], rates: &[f64], greens_min_s: &[f64]) -> Vec<f64> {
-    let load = |share: f64, rate: f64| if share > 0.0 { rate / SATURATION / share } else { 0.0 };
-    let of_phase =
-        |shares: &Vec<f64>| shares.iter().zip(rates).map(|(share, rate)| load(*share, *rate)).fold(0.01, f64::max);
-    let loads: Vec<f64> = shares.iter().map(of_phase).collect();
+    let loads = phase_loads(shares, rates);
     let sum: f64 = loads.iter().sum();
     let lost_s = LOST_S * loads.len() as f64;
     let best_s = ((1.5 * lost_s + 5.0) / (1.0 - sum.min(0.9))).min(CYCLE_MAX_S);
@@ -38,6 +37,20 @@ pub(super) fn waiting_s(shares: &[Vec<f64>], rates: &[f64], greens_min_s: &[f64]
     rates.iter().enumerate().map(of_lane).collect()
 }
 
+/// The share of the time for which each phase needs green. A lane is spread over the phases that serve it best.
+fn phase_loads(shares: &[Vec<f64>], rates: &[f64]) -> Vec<f64> {
+    let mut loads = vec![LOAD_MIN; shares.len()];
+    for (lane, rate) in rates.iter().enumerate() {
+        let of_lane = || shares.iter().map(|shares| shares.get(lane).copied().unwrap_or_default());
+        let best = of_lane().fold(0.0, f64::max);
+        let served: f64 = of_lane().filter(|share| *share == best).sum();
+        for (load, _) in loads.iter_mut().zip(of_lane()).filter(|(_, share)| *share == best && best > 0.0) {
+            *load = load.max(rate / SATURATION / served);
+        }
+    }
+    loads
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -52,5 +65,11 @@ mod tests {
         assert!(busy.iter().all(|waiting_s| waiting_s.is_finite()));
         let slow = waiting_s(&[vec![1.0, 0.0], vec![0.0, 1.0]], &[0.1, 0.1], &[30.0; 2]);
         assert!(slow[0] > waiting[0], "{slow:?}");
+    }
+
+    #[test]
+    fn a_phase_for_turning_cars_adds_no_load_for_lanes_that_another_phase_serves_fully() {
+        let shares = [vec![1.0, 0.0], vec![0.5, 0.0], vec![0.0, 1.0]];
+        assert_eq!(phase_loads(&shares, &[0.2, 0.1]), [0.4, LOAD_MIN, 0.2]);
     }
 }

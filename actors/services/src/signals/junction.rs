@@ -1,43 +1,35 @@
-//! The rule for one junction: some plans are played forward in a queue model, and the first step of the one with the
-//! least waiting is taken.
+//! What is known about one junction: its phases, and the traffic of its lanes by radar or by induction loops.
 //!
-//! Start at [`Junction::choose`]. The model is corrected by measurements: a lane that has green, but whose cars cannot
+//! [`choice`] has the rule, which plays plans forward in a queue model. The model is corrected by measurements: a lane that has green, but whose cars cannot
 //! leave, counts with its measured flow. Otherwise a phase with blocked cars would never end. The signal itself
 //! makes amber and clearance and keeps the least green; here they are only taken into account.
 //!
 //! Detectors may fail: [`guarantee`] gives each movement green whatever they see, and [`detector`] estimates the traffic
 //! that they miss.
 
+mod choice;
 mod detector;
 mod guarantee;
 mod model;
 
-use std::borrow::Cow;
-
 use prost::Message;
 
+pub(super) use self::choice::{Cause, Choice};
 use self::detector::{Detector, Sample};
-use self::model::{Model, Step};
-use super::fixed_plan;
+use super::layout::LaneLayout;
+use super::loops::{LoopState, Loops};
+use super::{STOP_S, fixed_plan};
 
 /// Amber and clearance between two phases, seconds (BEK 426/2023, § 238: amber 4 s).
 const CHANGE_S: u32 = 5;
 /// Shortest green, seconds (the same), if the signal reports none.
 const GREEN_MIN_S: u32 = 6;
 /// Between two cars that leave a lane, seconds.
-const HEADWAY_S: f64 = 1.8;
+pub(super) const HEADWAY_S: f64 = 1.8;
 /// The same for bicycles, of which two ride side by side.
 const BICYCLES_HEADWAY_S: f64 = 1.0;
 /// How far plans are played forward, seconds.
 const HORIZON_S: u32 = 80;
-/// For how long plans keep the present phase, seconds.
-const KEEPS_S: [u32; 5] = [0, 4, 8, 14, 22];
-/// For how long they keep the next one.
-const GREENS_S: [u32; 4] = [6, 10, 16, 24];
-/// So many plans are continued with another phase.
-const CONTINUED: usize = 4;
-/// A phase whose cars have waited for this long is next, seconds.
-const WAIT_MAX_S: f64 = 120.0;
 /// Flows are measured after this many seconds of green, and averaged over as many.
 const FLOW_S: f64 = 5.0;
 /// Arrivals are averaged over this many seconds. After so long without observations, all is measured anew.
@@ -73,6 +65,15 @@ pub(crate) struct Junction {
     /// Since when there has always been a vehicle in sight; `None` while the lanes are empty.
     #[prost(double, optional, tag = "20")]
     pub(super) occupied_since_s: Option<f64>,
+    /// `None`: it has radar.
+    #[prost(message, optional, tag = "21")]
+    loops: Option<Loops>,
+    /// Since when the button of each crossing has been pressed; 0 if it is not.
+    #[prost(double, repeated, tag = "22")]
+    calls_since_s: Vec<f64>,
+    /// The service controls it, or would if it did not only advise.
+    #[prost(bool, tag = "23")]
+    pub(super) is_controlled: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -118,7 +119,7 @@ struct Flow {
 }
 
 /// The cars that a signal sees in a lane.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(super) struct Lane {
     /// Seconds until each reaches the stop line; 0 for those that stand.
     pub(super) arrivals_s: Vec<u32>,
@@ -128,12 +129,37 @@ pub(super) struct Lane {
     pub(super) stop_s: f64,
     /// All of them are bicycles.
     pub(super) has_bicycles_alone: bool,
+    /// The highest among them.
+    pub(super) priority: Priority,
+    /// `None`: a radar sees them.
+    pub(super) loops: Option<LoopSight>,
 }
 
-/// A first change, and the least that cars lose with it.
-struct Plan {
-    first: Step,
-    cost: f64,
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Priority {
+    Normal,
+    LateBus,
+    Emergency,
+}
+
+/// What is certain about a lane whose vehicles are estimated from loops.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LoopSight {
+    /// The sum of the counts of its loops.
+    pub(super) counted: u64,
+    pub(super) is_at_line: bool,
+    /// Vehicles that arrive later have not reached the advance loop yet.
+    pub(super) travel_s: u32,
+}
+
+/// A pedestrian crossing.
+#[derive(Clone, Debug)]
+pub(super) struct Crossing {
+    /// The indexes of the phases in which it has green.
+    phases: Vec<usize>,
+    red_s: f64,
+    /// Time since its button was pressed, but at most since its last green: a button may be stuck.
+    waited_s: Option<f64>,
 }
 
 /// What happened since the last observation.
@@ -158,6 +184,15 @@ pub(super) struct Passed {
 }
 
 impl Lane {
+    pub(super) const EMPTY: Self = Self {
+        arrivals_s: Vec::new(),
+        weight: 1.0,
+        stop_s: STOP_S,
+        has_bicycles_alone: false,
+        priority: Priority::Normal,
+        loops: None,
+    };
+
     pub(super) fn standing(&self) -> usize {
         self.arrivals_s.iter().filter(|arrival_s| **arrival_s == 0).count()
     }
@@ -194,7 +229,7 @@ impl Flow {
 
     /// Compares the vehicles that have left during green with those that the model expects.
     fn measure_flow(&mut self, sample: &Sample<'_>) {
-        let has_queue = sample.seen.standing() > 0;
+        let has_queue = sample.seen.loops.map_or_else(|| sample.seen.standing() > 0, |loops| loops.is_at_line);
         let flow = if has_queue { (sample.passed * self.headway_s() / sample.elapsed_s).min(2.0) } else { 1.0 };
         let gain = (sample.elapsed_s / FLOW_S).min(1.0);
         self.flow = (self.flow + (flow - self.flow) * gain).min(1.0);
@@ -229,23 +264,77 @@ impl Junction {
         self.phases.iter_mut().zip(lanes).for_each(|(phase, lanes)| lanes.clone_into(&mut phase.lanes));
     }
 
-    /// With these shortest greens by phase, seconds. It is copied only if they are new.
-    pub(super) fn with_greens_min(&self, greens_min_s: &[f64]) -> Cow<'_, Self> {
-        let mut junction = Cow::Borrowed(self);
-        for (index, phase) in self.phases.iter().enumerate() {
+    /// The shortest green of each phase, seconds.
+    pub(super) fn set_greens_min(&mut self, greens_min_s: &[f64]) {
+        for (index, phase) in self.phases.iter_mut().enumerate() {
             let stated_s = greens_min_s.get(index).copied().unwrap_or_default();
             #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
-            let green_min_s = (stated_s.ceil() as u32).clamp(GREEN_MIN_S, HORIZON_S);
-            if green_min_s != phase.green_min_s {
-                junction.to_mut().phases[index].green_min_s = green_min_s;
-            }
+            let green_min_s = stated_s.ceil() as u32;
+            phase.green_min_s = green_min_s.clamp(GREEN_MIN_S, HORIZON_S);
         }
-        junction
     }
 
     pub(super) fn set_counts(&mut self, counts: &[u64]) {
         self.lanes.resize(counts.len(), Flow { flow: 1.0, ..Flow::default() });
         self.lanes.iter_mut().zip(counts).for_each(|(lane, counted)| lane.counted = *counted);
+    }
+
+    pub(super) fn set_calls(&mut self, calls: &[bool], now_s: f64) {
+        self.calls_since_s.resize(calls.len(), 0.0);
+        for (since_s, is_called) in self.calls_since_s.iter_mut().zip(calls) {
+            if !is_called {
+                *since_s = 0.0;
+            } else if *since_s == 0.0 {
+                *since_s = now_s;
+            }
+        }
+    }
+
+    /// The crossings that have green in these phases. An error follows the signal's name.
+    pub(super) fn crossings(&self, phases: Vec<Vec<usize>>) -> Result<Vec<Crossing>, String> {
+        if self.calls_since_s.len() > phases.len() {
+            return Err(format!("lacks crossing {} of `crossingCalls` in `crossingPhases`", phases.len() + 1));
+        }
+        if let Some(phase) = phases.iter().flatten().find(|phase| **phase >= self.phases.len()) {
+            return Err(format!("lacks phase {} of `crossingPhases` in `phaseLanes`", phase + 1));
+        }
+        let crossing = |(index, phases): (usize, Vec<usize>)| {
+            let red_s = phases.iter().map(|phase| self.phases[*phase].red_s).fold(f64::INFINITY, f64::min);
+            let since_s = self.calls_since_s.get(index).filter(|since_s| **since_s > 0.0);
+            let waited_s = since_s.map(|since_s| (self.seen_s - since_s).max(0.0).min(red_s));
+            Crossing { phases, red_s, waited_s }
+        };
+        Ok(phases.into_iter().enumerate().map(crossing).collect())
+    }
+
+    pub(super) fn loops(&self) -> Option<&Loops> {
+        self.loops.as_ref()
+    }
+
+    /// Forgets its lanes, when it gets another kind of detectors.
+    pub(super) fn forget_lanes(&mut self) {
+        self.loops = None;
+        self.lanes.clear();
+        self.seen_s = 0.0;
+    }
+
+    /// Learns from the `states` that its loops had at `now_s`, unless it knows them. Returns the estimated lanes, too.
+    pub(super) fn observe_loops(&mut self, layout: &[LaneLayout], states: &[LoopState], now_s: f64) -> (Vec<Lane>, Passage) {
+        let mut loops = self.loops.take().filter(|loops| loops.fits(layout, states)).unwrap_or_else(|| {
+            self.forget_lanes();
+            Loops::new(layout, states)
+        });
+        let elapsed_s = now_s - self.seen_s;
+        if !(0.0..RATE_S).contains(&elapsed_s) {
+            loops = Loops::new(layout, states);
+        } else if elapsed_s > 0.0 {
+            loops.observe(layout, states, self.current_index(), elapsed_s);
+        }
+        let seen = loops.lanes(layout);
+        self.set_counts(&loops.departures());
+        self.loops = Some(loops);
+        let passage = self.observe(&seen, now_s);
+        (seen, passage)
     }
 
     /// Learns from what stands and comes now. Phase, phases and counts are those of the same moment.
@@ -357,49 +446,13 @@ impl Junction {
     /// Why its readings are not good enough to steer it; follows the signal's name.
     pub(super) fn fault(&self, seen: &[Lane]) -> Option<String> {
         if self.phaseless_s > PHASELESS_MAX_S {
-            return Some("reports a `cyclePhase` that is not in `phaseLanes`".to_owned());
+            let attribute = if self.loops.is_some() { "laneLayout" } else { "phaseLanes" };
+            return Some(format!("reports a `cyclePhase` that is not in `{attribute}`"));
         }
         if seen.len() != self.lanes.len() {
             return Some("has different numbers of lanes in `laneArrivals` and `laneCounts`".to_owned());
         }
         self.detector_fault()
-    }
-
-    /// The phase to show now, from 1. `None`: it is changing, or unknown.
-    pub(super) fn choose(&self, lanes: &[Lane]) -> Option<u32> {
-        let current = self.current_index()?;
-        if self.seen_s - self.phase_since_s < f64::from(self.phases[current].green_min_s) {
-            return Some(self.phase);
-        }
-        let wanted = self.overdue_phase().unwrap_or_else(|| self.best_phase(current, lanes));
-        u32::try_from(guarantee::next_phase(self, current, wanted) + 1).ok()
-    }
-
-    /// The index of the phase whose cars have waited longest, if that is too long.
-    fn overdue_phase(&self) -> Option<usize> {
-        let phases = self.phases.iter().enumerate();
-        let (index, longest) = phases.min_by(|(_, one), (_, other)| one.served_s.total_cmp(&other.served_s))?;
-        (self.seen_s - longest.served_s >= WAIT_MAX_S).then_some(index)
-    }
-
-    /// The index of the phase with which the plan with the least waiting begins.
-    fn best_phase(&self, current: usize, lanes: &[Lane]) -> usize {
-        let model = Model::new(self, lanes, current);
-        let others = |phase: usize| (0..self.phases.len()).filter(move |other| *other != phase);
-        let steps = others(current).flat_map(|phase| KEEPS_S.map(|after_s| Step { after_s, phase }));
-        let mut plans: Vec<Plan> = steps.map(|first| Plan { first, cost: model.cost(current, &[first]) }).collect();
-        plans.sort_by(|one, other| one.cost.total_cmp(&other.cost));
-        plans.truncate(CONTINUED);
-        for plan in &mut plans {
-            for second in others(plan.first.phase).flat_map(|phase| GREENS_S.map(|after_s| Step { after_s, phase })) {
-                plan.cost = plan.cost.min(model.cost(current, &[plan.first, second]));
-            }
-        }
-        let cost_of_staying = model.cost(current, &[Step { after_s: HORIZON_S, phase: current }]);
-        match plans.iter().min_by(|one, other| one.cost.total_cmp(&other.cost)) {
-            Some(best) if best.cost < cost_of_staying && best.first.after_s == 0 => best.first.phase,
-            _ => current,
-        }
     }
 
     /// How long a car of each lane would stand with a fixed plan.

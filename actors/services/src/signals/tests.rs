@@ -1,10 +1,10 @@
 //! One signal with a phase for each of two lanes.
 
-use kvarter_control::kinds::traffic_signal::{CONTROL_MODE, FAULT_LEVEL, PHASE_GREEN_MIN};
+use kvarter_control::kinds::traffic_signal::{CONTROL_MODE, FAULT_LEVEL, PHASE_GREEN_MIN, REASON};
 use kvarter_control::test_harness::Harness;
 
 use super::*;
-use crate::safety::signals::{Crossing, MAIN, SIDE, SIGNAL};
+use crate::safety::signals::{Crossing, LOOP_SIGNAL, MAIN, SIDE, SIGNAL};
 
 fn junction() -> Harness {
     let mut town = Harness::new::<Signals>();
@@ -36,6 +36,7 @@ fn a_signal_shows_green_to_the_cars_that_stand() {
     assert_eq!(after(&mut town, 4, r#"["", "0 0 0"]"#), Some(1), "the least green is not over");
     assert_eq!(after(&mut town, 20, r#"["", "0 0 0"]"#), Some(2));
     assert_eq!(town.metric(signals::CARS_WAITING), Some(3));
+    assert!(town.reason(SIGNAL).starts_with("Chose phase 2 for the least total delay"), "{}", town.reason(SIGNAL));
     assert_eq!(after(&mut town, 30, r#"["0 0 0", ""]"#), Some(1));
 }
 
@@ -45,6 +46,7 @@ fn a_time_plan_that_somebody_has_chosen_stands() {
     after(&mut town, 4, r#"["", ""]"#);
     town.set(SIGNAL, CURRENT_TIME_PLAN, 2);
     assert_eq!(after(&mut town, 60, r#"["", "0 0 0"]"#), None);
+    assert_eq!(town.reason(SIGNAL), "Runs plan 2, which an operator has chosen.");
 }
 
 #[test]
@@ -188,4 +190,123 @@ fn cars_are_read_with_their_marks() {
     assert!(lane("[5]").arrivals_s.is_empty());
     assert_eq!(lane(r#"["0\t7", 5]"#).arrivals_s, [0, 7]);
     assert!(lanes("no list").is_empty());
+}
+
+#[test]
+fn loops_give_less_waiting_than_the_own_plan_and_a_gain() {
+    let play = |mode| {
+        let mut town = Harness::new::<Signals>();
+        town.set_mode(&town.name(), mode);
+        town.configure(signals::TIME_VALUE, 10.0);
+        let mut crossing = Crossing::with_loops(&mut town);
+        crossing.play(&mut town, Duration::from_mins(15));
+        assert_eq!(town.problem() + town.fallback(), "");
+        (town, crossing.roads.iter().map(|road| road.waited_s / HOUR_S).sum::<f64>())
+    };
+    let (automatic, waited_h) = play(Mode::Automatic);
+    let (advising, own_plan_h) = play(Mode::Advise);
+    assert!(waited_h < 0.8 * own_plan_h, "{waited_h} {own_plan_h}");
+    let gain = automatic.gain();
+    assert!(gain.amount > 0.0 && (gain.eur.unwrap() - 10.0 * gain.amount).abs() < 0.01, "{gain:?}");
+    assert_eq!(advising.gain().amount, 0.0);
+    let share = advising.possible_gain().amount / own_plan_h;
+    assert!((share - EXPECTED_SAVING).abs() < 0.05, "{share}");
+}
+
+#[test]
+fn a_signal_that_is_not_controlled_gains_nothing() {
+    let mut town = Harness::new::<Signals>();
+    let mut crossing = Crossing::new(&mut town);
+    town.set(SIGNAL, CURRENT_TIME_PLAN, 2);
+    crossing.play(&mut town, Duration::from_mins(2));
+    assert_ne!(town.metric(signals::TIME_SAVED), Some(0.0));
+    assert_eq!(town.gain(), Gain::of(0.0));
+}
+
+#[test]
+fn a_reason_changes_at_most_every_10_s_also_while_advice_is_not_followed() {
+    for mode in [Mode::Automatic, Mode::Advise] {
+        let mut town = Harness::new::<Signals>();
+        town.set_mode(&town.name(), mode);
+        let mut crossing = Crossing::with_loops(&mut town);
+        let mut times = Vec::new();
+        for _ in 0..150 {
+            crossing.play(&mut town, Signals::PERIOD);
+            times.push(town.observed(LOOP_SIGNAL, REASON).unwrap());
+        }
+        times.dedup();
+        let are_apart = times.windows(2).all(|pair| pair[1].since(pair[0]).as_secs() >= 10);
+        assert!(times.len() > 5 && are_apart, "{times:?}");
+    }
+}
+
+#[test]
+fn a_side_road_whose_loops_die_gets_green_for_its_usual_flow() {
+    let mut town = Harness::new::<Signals>();
+    let mut crossing = Crossing::with_loops(&mut town);
+    crossing.play(&mut town, Duration::from_mins(10));
+    crossing.roads[SIDE].is_dead = true;
+    crossing.play(&mut town, Duration::from_mins(20));
+    let [main, side] = &crossing.roads;
+    assert!(side.red_max_s <= 120 && main.queue_max <= 25 && side.queue_max <= 25, "{main:?} {side:?}");
+    assert_eq!(town.fallback(), "south lane 2 sees no new vehicles and gets green for its usual flow");
+    assert_eq!(town.problem(), "south lane 2: the detector misses its traffic; have it checked");
+}
+
+/// The seconds from a report of `calls` until a busy road is ordered to yield to a phase for pedestrians alone.
+fn pedestrians_wait_s(town: &mut Harness, calls: &str, arrivals: &str) -> Option<u32> {
+    town.report(SIGNAL, PHASE_LANES, r#"["2", "0"]"#);
+    town.set(SIGNAL, CROSSING_PHASES, r#"["2"]"#);
+    report(town, 1, "[0]", arrivals);
+    town.report(SIGNAL, CROSSING_CALLS, calls);
+    (1..70).map(|step| 2 * step).find(|second| {
+        town.advance(Signals::PERIOD);
+        report(town, 1, &format!("[{}]", if arrivals.contains('9') { *second } else { 0 }), &arrivals.replace('9', &(9 + second % 3).to_string()));
+        town.ordered(SIGNAL, CYCLE_PHASE) == Some(2)
+    })
+}
+
+const BUSY: &str = r#"["0 0 0 0 0 0 0 0 0 0 2 4 6 9"]"#;
+
+#[test]
+fn pedestrians_get_green_at_once_on_an_empty_road_and_in_time_on_a_busy_one() {
+    let mut town = junction();
+    let wait_s = pedestrians_wait_s(&mut town, "[true]", BUSY).unwrap();
+    assert_eq!(wait_s, 30, "their green follows within 10 s");
+    assert_eq!(town.reason(SIGNAL), "Chose phase 2 for pedestrians who had waited 30 s at crossing 1.");
+    assert_eq!(pedestrians_wait_s(&mut junction(), "[true]", r#"[""]"#), Some(6), "after the minimum green");
+}
+
+#[test]
+fn a_crossing_whose_button_is_dead_gets_green_within_120_s() {
+    let mut town = junction();
+    assert_eq!(pedestrians_wait_s(&mut town, "[false]", BUSY), Some(112));
+    let reason = "Chose phase 2, since crossing 1 had had red for 112 s and must get green within 120 s.";
+    assert_eq!(town.reason(SIGNAL), reason);
+}
+
+#[test]
+fn an_emergency_vehicle_goes_before_pedestrians_but_not_before_the_longest_red() {
+    assert_eq!(pedestrians_wait_s(&mut junction(), "[true]", r#"["0 0 0 0 e3 9"]"#), Some(112));
+}
+
+#[test]
+fn a_layout_that_does_not_fit_is_named_and_the_signal_is_left_out() {
+    let lane = r#"[1, "1", "", 1, 0, 0, 50]"#;
+    let cases = [
+        (r#"[1, "one", "", 1, 0, 0, 50]"#, "[0, false]", "[]", "needs phases such as \"1 3\" for lane 1"),
+        (r#"[1, "1", "", 1, 2, 80, 50]"#, "[0, false]", "[]", "lacks loop 2 of `laneLayout` in `loopStates`"),
+        (lane, "[0, false, 7]", "[]", "needs a count and true or false for each loop"),
+        (lane, "[0, false]", "[true]", "lacks crossing 1 of `crossingCalls` in `crossingPhases`"),
+    ];
+    for (layout, states, calls, problem) in cases {
+        let mut town = junction();
+        town.set(SIGNAL, LANE_LAYOUT, layout);
+        town.report(SIGNAL, CYCLE_PHASE, 1);
+        town.report(SIGNAL, LOOP_STATES, states);
+        town.report(SIGNAL, CROSSING_CALLS, calls);
+        town.run();
+        assert!(town.problem().contains(problem), "{}", town.problem());
+        assert_eq!(town.ordered(SIGNAL, CYCLE_PHASE), None);
+    }
 }

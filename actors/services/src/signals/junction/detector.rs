@@ -1,7 +1,7 @@
 //! Notices detectors that have failed, and estimates the traffic that they miss.
 //!
-//! A detector is *blind* if its picture does not change although vehicles must have come. Its lane then counts with its
-//! usual share of the junction's traffic, so that the estimate follows the time of day.
+//! A lane's detector is *blind* if its picture, or the counts of its loops, do not change although vehicles must have
+//! come. The lane then counts with its usual share of the junction's traffic, so that the estimate follows the time of day.
 
 use prost::Message;
 
@@ -17,8 +17,8 @@ const MISSED_FAILED: f64 = 40.0;
 const QUEUE_FULL: u32 = 15;
 /// The estimated queue is at most this long, vehicles: about a minute of green.
 const QUEUE_MAX: f64 = 30.0;
-/// A blind lane gets green for this multiple of its usual flow, since nobody sees what is left over. Assumed.
-const RESERVE: f64 = 1.25;
+/// A blind lane gets green for one standard deviation more than usually arrives in this time, seconds: about a cycle.
+const RESERVE_S: f64 = 60.0;
 /// A counter has failed when this many vehicles have left during green without a count.
 const UNCOUNTED_MAX: u32 = 20;
 /// A picture that is the same for this long, without a count, is no basis for steering, seconds: over two longest reds.
@@ -34,7 +34,7 @@ const SHARES_VEHICLES_MIN: f64 = 20.0;
 /// What is known about the detector of a lane.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Detector {
-    /// Of the vehicles in sight.
+    /// Of the vehicles in sight, or of the counts of the loops.
     #[prost(uint64, tag = "1")]
     fingerprint: u64,
     /// How long they have been the same.
@@ -76,27 +76,30 @@ pub(super) struct Sample<'a> {
 impl Detector {
     pub(super) fn observe(&mut self, sample: &Sample<'_>) {
         let cars = sample.seen.cars();
-        if sample.passed > 0.0 {
+        let loops = sample.seen.loops;
+        if sample.passed > 0.0 || loops.is_some() {
             self.uncounted = 0;
         } else if sample.green_share == 1.0 {
             self.uncounted = self.uncounted.saturating_add(sample.cars_before.saturating_sub(cars));
         }
-        let fingerprint = sample.seen.arrivals_s.iter().map(|arrival_s| u64::from(*arrival_s) + 1).sum();
+        let picture = || sample.seen.arrivals_s.iter().map(|arrival_s| u64::from(*arrival_s) + 1).sum();
+        let fingerprint = loops.map_or_else(picture, |loops| loops.counted);
         if fingerprint != self.fingerprint {
             *self = Self { fingerprint, usual: self.usual, uncounted: self.uncounted, ..Self::default() };
             return;
         }
         self.unchanged_s += sample.elapsed_s;
-        let is_inactive = sample.passed == 0.0 && sample.can_clear;
+        let is_inactive = sample.passed == 0.0 && sample.can_clear && loops.is_none();
         self.inactive_s = if is_inactive { self.inactive_s + sample.elapsed_s } else { 0.0 };
         let expected = sample.expected_rate * sample.elapsed_s;
         self.missed += match cars {
+            _ if loops.is_some() => expected,
             0 => expected.max(sample.passed),
             1..QUEUE_FULL => sample.passed,
             _ => 0.0,
         };
         let left = sample.green_share * sample.elapsed_s / sample.headway_s;
-        self.queue = (self.queue + RESERVE * expected - left).clamp(0.0, QUEUE_MAX);
+        self.queue = (self.queue + with_reserve(sample.expected_rate) * sample.elapsed_s - left).clamp(0.0, QUEUE_MAX);
     }
 
     pub(super) fn is_blind(&self) -> bool {
@@ -112,6 +115,11 @@ impl Detector {
     pub(super) fn queue(&self) -> f64 {
         self.queue
     }
+}
+
+/// Of a rate in vehicles a second. Nobody sees what random arrivals leave over in a blind lane.
+fn with_reserve(rate: f64) -> f64 {
+    rate + (rate / RESERVE_S).sqrt()
 }
 
 impl Junction {
@@ -143,7 +151,7 @@ impl Junction {
 
     /// Vehicles a second for which a blind lane gets green.
     pub(super) fn assumed_rate(&self, index: usize) -> f64 {
-        RESERVE * self.expected_rate(index)
+        with_reserve(self.expected_rate(index))
     }
 
     /// Whether no detector has seen a vehicle for long. The streets may be empty, or the detectors dead.
@@ -162,7 +170,8 @@ impl Junction {
             |detector: &&Detector| detector.missed >= MISSED_FAILED && detector.unchanged_s >= BLIND_MAX_S;
         let unseen: f64 = detectors().filter(is_long_blind).map(|detector| detector.usual).sum();
         let usual: f64 = detectors().map(|detector| detector.usual).sum();
-        (unseen > BLIND_SHARE_MAX * usual).then(|| "misses most of its traffic in `laneArrivals`".to_owned())
+        let attribute = if self.loops.is_some() { "loopStates" } else { "laneArrivals" };
+        (unseen > BLIND_SHARE_MAX * usual).then(|| format!("misses most of its traffic in `{attribute}`"))
     }
 
     /// The lanes whose detectors have certainly failed, from 1.

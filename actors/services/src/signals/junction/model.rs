@@ -1,20 +1,24 @@
-//! The queues of a junction, played forward with a plan: how much its cars lose.
+//! The queues of a junction, played forward with a plan: how much its road users lose.
 
 use std::iter;
 
-use super::{CHANGE_S, HEADWAY_S, HORIZON_S, Junction, Lane, Phase};
+use super::{CHANGE_S, Crossing, HEADWAY_S, HORIZON_S, Junction, Lane};
 use crate::signals::STOP_S;
 
 /// From the beginning of green until the first car has left, seconds.
 const START_S: u32 = 1;
-/// Cars that arrive later are not in sight yet, seconds: 150 m at 50 km/h.
-const SIGHT_S: usize = 11;
+/// Cars that arrive later are not in a radar's sight yet, seconds: 150 m at 50 km/h.
+const SIGHT_S: u32 = 11;
 /// The same for bicycles, at 20 km/h.
-const BICYCLES_SIGHT_S: usize = 27;
+const BICYCLES_SIGHT_S: u32 = 27;
 /// From this queue on, cars that arrive have to stop.
 const STANDS: f64 = 0.5;
 /// Smaller shares of a lane do not count.
 const SHARE_MIN: f64 = 0.02;
+/// An estimated vehicle in a blind lane counts as this many, since its queue may block other streets unseen. Tuned in SUMO.
+const BLIND_WEIGHT: f64 = 2.0;
+/// A pressed button counts as this many waiting cars. Assumed: others join the first pedestrian.
+const CALL_WEIGHT: f64 = 2.0;
 
 /// A change of a plan.
 #[derive(Clone, Copy, Debug)]
@@ -27,64 +31,75 @@ pub(super) struct Step {
 /// The queues of a junction in the time ahead.
 pub(super) struct Model<'a> {
     junction: &'a Junction,
-    /// For each second, the cars that reach the stop line of each lane.
-    arrivals: Vec<Vec<f64>>,
-    /// For each phase, the lanes that it serves, and how well.
-    served: Vec<Vec<(usize, f64)>>,
-    /// For each lane, how much the waiting of its cars counts.
-    weights: Vec<f64>,
-    /// The same for a vehicle that has to stop, in seconds of a car's waiting.
-    stops_s: Vec<f64>,
+    streams: Vec<Stream>,
+}
+
+/// The vehicles of a lane, or the pedestrians who wait at a crossing.
+struct Stream {
+    /// Those that reach the stop line in each second.
+    arrivals: [f64; HORIZON_S as usize],
+    /// How well each phase serves it, 0 to 1.
+    shares: Box<[f64]>,
+    headway_s: f64,
+    /// How much their waiting counts.
+    weight: f64,
+    /// The same for one that has to stop, in seconds of a car's waiting.
+    stop_s: f64,
+}
+
+impl Stream {
+    fn of_lane(junction: &Junction, lane: usize, seen: &Lane, current: usize) -> Self {
+        let known = &junction.lanes[lane];
+        let share = |phase: usize| {
+            let share = junction.phases[phase].share(lane) * if phase == current { known.flow } else { 1.0 };
+            if share > SHARE_MIN { share } else { 0.0 }
+        };
+        let shares = (0..junction.phases.len()).map(share).collect();
+        let headway_s = known.headway_s();
+        if known.detector.is_blind() {
+            let mut arrivals = [junction.assumed_rate(lane); _];
+            arrivals[0] += known.detector.queue();
+            // A frozen detector may keep showing an emergency vehicle.
+            return Self { arrivals, shares, headway_s, weight: BLIND_WEIGHT, stop_s: STOP_S };
+        }
+        let mut arrivals = [0.0; _];
+        let radar_sight_s = if known.is_cycle_track { BICYCLES_SIGHT_S } else { SIGHT_S };
+        let sight_s = seen.loops.map_or(radar_sight_s, |loops| loops.travel_s + 1);
+        arrivals[sight_s.min(HORIZON_S) as usize..].fill(known.rate.max(0.0));
+        for arrival_s in seen.arrivals_s.iter().filter(|arrival_s| **arrival_s < HORIZON_S) {
+            arrivals[*arrival_s as usize] += 1.0;
+        }
+        Self { arrivals, shares, headway_s, weight: seen.weight, stop_s: seen.stop_s }
+    }
+
+    fn of_call(junction: &Junction, crossing: &Crossing) -> Self {
+        let mut arrivals = [0.0; _];
+        arrivals[0] = 1.0;
+        let shares = (0..junction.phases.len()).map(|phase| f64::from(u8::from(crossing.phases.contains(&phase))));
+        Self { arrivals, shares: shares.collect(), headway_s: 1.0, weight: CALL_WEIGHT, stop_s: 0.0 }
+    }
 }
 
 impl<'a> Model<'a> {
-    pub(super) fn new(junction: &'a Junction, seen: &[Lane], current: usize) -> Self {
-        let lanes = junction.lanes.len().min(seen.len());
-        let seconds = usize::try_from(HORIZON_S).unwrap_or_default();
-        let mut arrivals = vec![vec![0.0; lanes]; seconds];
-        for (number, (seen, known)) in seen.iter().zip(&junction.lanes).enumerate() {
-            if known.detector.is_blind() {
-                let rate = junction.assumed_rate(number);
-                arrivals[0][number] = known.detector.queue();
-                arrivals.iter_mut().for_each(|second| second[number] += rate);
-                continue;
-            }
-            for arrival_s in &seen.arrivals_s {
-                let second = usize::try_from(*arrival_s).ok().and_then(|second| arrivals.get_mut(second));
-                second.into_iter().for_each(|second| second[number] += 1.0);
-            }
-            let sight_s = if known.is_cycle_track { BICYCLES_SIGHT_S } else { SIGHT_S };
-            arrivals.iter_mut().skip(sight_s).for_each(|second| second[number] += known.rate.max(0.0));
-        }
-        let of_phase = |(number, phase): (usize, &Phase)| {
-            let measured = |lane: usize| if number == current { junction.lanes[lane].flow } else { 1.0 };
-            let shares = (0..lanes).map(|lane| (lane, phase.share(lane) * measured(lane)));
-            shares.filter(|(_, share)| *share > SHARE_MIN).collect()
-        };
-        // A frozen detector may keep showing an emergency vehicle.
-        let is_blind = |lane: usize| junction.lanes[lane].detector.is_blind();
-        let weights = (0..lanes).map(|lane| if is_blind(lane) { 1.0 } else { seen[lane].weight }).collect();
-        let stops_s = (0..lanes).map(|lane| if is_blind(lane) { STOP_S } else { seen[lane].stop_s }).collect();
-        Self {
-            junction,
-            arrivals,
-            served: junction.phases.iter().enumerate().map(of_phase).collect(),
-            weights,
-            stops_s,
-        }
+    pub(super) fn new(junction: &'a Junction, seen: &[Lane], crossings: &[Crossing], current: usize) -> Self {
+        let lanes = seen.iter().enumerate().take(junction.lanes.len());
+        let lanes = lanes.map(|(lane, seen)| Stream::of_lane(junction, lane, seen, current));
+        let calls = crossings.iter().filter(|crossing| crossing.waited_s.is_some());
+        Self { junction, streams: lanes.chain(calls.map(|crossing| Stream::of_call(junction, crossing))).collect() }
     }
 
-    /// Seconds that all cars lose if `steps` follow `phase`, and then the phases with most cars.
+    /// Seconds that all lose if `steps` follow `phase`, and then the phases with most cars.
     pub(super) fn cost(&self, mut phase: usize, steps: &[Step]) -> f64 {
-        let mut queues = vec![0.0; self.arrivals.first().map_or(0, Vec::len)];
+        let streams = self.streams.as_slice();
+        let queues = &mut *vec![0.0; streams.len()];
         let mut steps = steps.iter().peekable();
         let mut before = phase;
         let mut closed_until_s = 0;
         let mut total = 0.0;
         let mut change_at_s = steps.peek().map_or(0, |step| step.after_s);
-        for (second, coming) in (0..).zip(&self.arrivals) {
+        for second in 0..HORIZON_S {
             if second >= change_at_s
-                && let Some(to) = steps.next().map(|step| step.phase).or_else(|| self.fullest(phase, &queues))
+                && let Some(to) = steps.next().map(|step| step.phase).or_else(|| self.fullest(phase, queues))
                 && to != phase
             {
                 before = phase;
@@ -93,36 +108,44 @@ impl<'a> Model<'a> {
                 closed_until_s = second + CHANGE_S + START_S;
                 change_at_s = second + CHANGE_S + green_s;
             }
-            iter::zip(&mut queues, coming).for_each(|(queue, coming)| *queue += coming);
-            for (lane, share) in &self.served[phase] {
+            // This loop takes most of the service's time, and iterators make it several times slower in a debug build.
+            let mut index = 0;
+            while index < streams.len() {
+                let stream = &streams[index];
+                let coming = stream.arrivals[second as usize];
                 // Lights that are green in both phases stay green during the change.
-                let share = if second >= closed_until_s { *share } else { share.min(self.share(before, *lane)) };
-                queues[*lane] = (queues[*lane] - share / self.junction.lanes[*lane].headway_s()).max(0.0);
-            }
-            for (lane, queue) in queues.iter().enumerate() {
-                total += queue * self.weights[lane];
-                if *queue > STANDS {
-                    total += coming[lane] * self.stops_s[lane];
+                let is_closed = second < closed_until_s && stream.shares[before] < stream.shares[phase];
+                let share = stream.shares[if is_closed { before } else { phase }];
+                let queue = queues[index] + coming - share / stream.headway_s;
+                queues[index] = if queue > 0.0 { queue } else { 0.0 };
+                total += queues[index] * stream.weight;
+                if queue > STANDS {
+                    total += coming * stream.stop_s;
                 }
+                index += 1;
             }
         }
         // What is left has to wait on.
-        let left = iter::zip(&queues, &self.weights);
-        total
-            + left.map(|(queue, weight)| weight * queue * (queue * HEADWAY_S / 2.0 + f64::from(CHANGE_S))).sum::<f64>()
-    }
-
-    fn share(&self, phase: usize, lane: usize) -> f64 {
-        self.served[phase].iter().find(|(of, _)| *of == lane).map_or(0.0, |(_, share)| *share)
+        let rest = |(queue, stream): (&f64, &Stream)| stream.weight * queue * (queue * HEADWAY_S / 2.0 + f64::from(CHANGE_S));
+        total + iter::zip(&*queues, streams).map(rest).sum::<f64>()
     }
 
     /// The phase that follows once all cars of `phase` have left.
     fn fullest(&self, phase: usize, queues: &[f64]) -> Option<usize> {
-        if self.served[phase].iter().map(|(lane, _)| queues[*lane]).sum::<f64>() >= 1.0 {
+        let mut remaining = 0.0;
+        let mut all = 0.0;
+        for (stream, queue) in iter::zip(&self.streams, queues) {
+            all += queue;
+            if stream.shares[phase] > 0.0 {
+                remaining += queue;
+            }
+        }
+        if remaining >= 1.0 || all < 1.0 {
             return None;
         }
-        let cars = |lanes: &Vec<(usize, f64)>| lanes.iter().map(|(lane, share)| queues[*lane] * share).sum::<f64>();
-        let fullest = self.served.iter().map(cars).enumerate().max_by(|one, other| one.1.total_cmp(&other.1));
+        let cars = |phase: usize| iter::zip(&self.streams, queues).map(|(stream, queue)| queue * stream.shares[phase]).sum();
+        let phases = (0..self.junction.phases.len()).map(cars).enumerate();
+        let fullest = phases.max_by(|one: &(usize, f64), other| one.1.total_cmp(&other.1));
         fullest.filter(|(_, cars)| *cars >= 1.0).map(|(phase, _)| phase)
     }
 }

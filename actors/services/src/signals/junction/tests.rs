@@ -4,7 +4,12 @@ use std::collections::BTreeSet;
 
 use super::*;
 
-const CARS: Lane = Lane { arrivals_s: Vec::new(), weight: 1.0, stop_s: 4.0, has_bicycles_alone: false };
+const CARS: Lane = Lane::EMPTY;
+
+/// At a junction without crossings.
+fn phase_for(junction: &Junction, seen: &[Lane]) -> Option<u32> {
+    Some(junction.choose(seen, &[], 0.0)?.phase)
+}
 
 /// Two lanes with a phase each, seen every 2 s; returns the phases chosen.
 fn play(seconds: u32, mut lanes: impl FnMut(u32) -> [Vec<u32>; 2]) -> Vec<u32> {
@@ -16,7 +21,7 @@ fn play(seconds: u32, mut lanes: impl FnMut(u32) -> [Vec<u32>; 2]) -> Vec<u32> {
         let seen = lanes(second).map(|arrivals_s| Lane { arrivals_s, ..CARS });
         let now_s = 1_000.0 + f64::from(second);
         junction.observe(&seen, now_s);
-        let phase = junction.choose(&seen).unwrap();
+        let phase = phase_for(&junction, &seen).unwrap();
         junction.set_phase(phase, now_s);
         phase
     };
@@ -46,7 +51,7 @@ fn a_late_bus_is_worth_more_than_some_cars() {
         let mut junction = junction.clone();
         junction.observe(&seen, 1_000.0);
         junction.observe(&seen, 1_010.0);
-        junction.choose(&seen)
+        phase_for(&junction, &seen)
     };
     assert_eq!((choice(1.0), choice(10.0)), (Some(1), Some(2)));
 }
@@ -63,7 +68,7 @@ fn bicycles_on_a_main_route_need_not_stop_for_a_few_cars() {
         junction.set_phase(1, 1_000.0);
         junction.observe(&seen, 1_000.0);
         junction.observe(&seen, 1_010.0);
-        junction.choose(&seen)
+        phase_for(&junction, &seen)
     };
     assert_eq!((choice(0.0), choice(20.0)), (Some(1), Some(2)));
 }
@@ -72,13 +77,13 @@ fn bicycles_on_a_main_route_need_not_stop_for_a_few_cars() {
 fn pedestrians_have_time_to_cross() {
     let mut junction = Junction::default();
     junction.set_phases(["20", "02"].into_iter());
-    let mut junction = junction.with_greens_min(&[12.5, 6.0]).into_owned();
+    junction.set_greens_min(&[12.5, 6.0]);
     junction.set_counts(&[0, 0]);
     junction.set_phase(1, 1_000.0);
-    let seen = [Lane::default(), Lane { arrivals_s: vec![0; 9], ..CARS }];
+    let seen = [CARS, Lane { arrivals_s: vec![0; 9], ..CARS }];
     let choices = [0.0, 6.0, 12.0, 13.0].map(|second| {
         junction.observe(&seen, 1_000.0 + second);
-        junction.choose(&seen)
+        phase_for(&junction, &seen)
     });
     assert_eq!(choices, [Some(1), Some(1), Some(1), Some(2)]);
 }
@@ -93,7 +98,7 @@ fn a_lane_that_stays_green_loses_nothing_by_the_change() {
     junction.observe(&seen, 1_000.0);
     junction.set_counts(&[3, 0]);
     junction.observe(&seen, 1_006.0);
-    assert_eq!(junction.choose(&seen), Some(2));
+    assert_eq!(phase_for(&junction, &seen), Some(2));
 }
 
 #[test]
@@ -113,13 +118,13 @@ fn a_green_whose_cars_cannot_leave_is_given_up() {
 #[test]
 fn malformed_readings_keep_the_phase() {
     let mut junction = Junction::default();
-    assert_eq!(junction.choose(&[]), None);
+    assert_eq!(phase_for(&junction, &[]), None);
     junction.set_phase(3, 0.0);
     junction.set_phases(["x"].into_iter());
     junction.observe(&[Lane { arrivals_s: vec![u32::MAX], ..CARS }], 50.0);
-    assert_eq!(junction.choose(&[Lane::default()]), None, "the phase that shows is not described");
+    assert_eq!(phase_for(&junction, &[CARS]), None, "the phase that shows is not described");
     junction.set_phase(1, 0.0);
-    assert_eq!(junction.choose(&[Lane::default()]), Some(1));
+    assert_eq!(phase_for(&junction, &[CARS]), Some(1));
 }
 
 /// The longest red of each lane, seconds, while only the first lane sees cars, and the phases that were shown.
@@ -148,7 +153,7 @@ fn play_beside_a_busy_lane(phases: &[&str]) -> (Vec<u32>, BTreeSet<u32>) {
         junction.set_phase(if second >= green_from { phase } else { 0 }, now_s);
         junction.set_counts(&counts);
         junction.observe(&seen, now_s);
-        if let Some(next) = junction.choose(&seen).filter(|next| *next != phase) {
+        if let Some(next) = phase_for(&junction, &seen).filter(|next| *next != phase) {
             phase = next;
             green_from = second + CHANGE_S;
         }
