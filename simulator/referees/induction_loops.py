@@ -98,7 +98,7 @@ def origin(connection: dict[str, str]) -> str:
 
 
 def find_feeders(connections: list[dict[str, str]]) -> dict[str, str]:
-    """The lane that leads to each lane, straight on if there is one. U-turns and junctions with signals do not count."""
+    """The lane that leads to each lane, straight on if possible. U-turns and junctions with signals do not count."""
     signalled = {it["via"].rsplit("_", 2)[0] for it in connections if "tl" in it and "via" in it}
     straight: dict[str, str] = {}
     turning: dict[str, str] = {}

@@ -62,7 +62,7 @@ attributes:
     type: number
     unit: HUR
     summary: counter
-    description: The wait that Webster's formula gives for the counted cars, minus the wait that the detectors show, at the signals that it controls.
+    description: The wait that Webster's formula gives for the counted cars, minus the wait that the detectors show, at the signals that it controls. While it advises, an assumed 30 % of the wait that the detectors show.
 reasons:
   least_delay:
     en: 'Chose phase {phase} for the least total delay. Vehicles in its lanes: {vehicles}; in the others: {others}.'

@@ -17,9 +17,11 @@ const KEPT: Duration = Duration::from_secs(10);
 pub(super) fn explain(scope: &mut Scope<'_, Signals>, signal: Twin<'_, TrafficSignal>, choice: Choice) {
     let is_advice = scope.mode() != Mode::Automatic;
     let stored = signal.get(REASON).and_then(StoredReason::parse).filter(|stored| stored.is_advice == is_advice);
+    // When it takes over, its first change may follow sooner.
+    let has_taken_over = !is_advice && stored.as_ref().is_some_and(|stored| stored.code == "minimum_green");
     let explained_phase = stored.and_then(|stored| stored.arguments.get("phase")?.parse::<u32>().ok());
     let is_recent = signal.observed(REASON).is_some_and(|observed| scope.now.since(observed) < KEPT);
-    if !explained_phase.is_some_and(|phase| phase == choice.phase || is_recent) {
+    if !explained_phase.is_some_and(|phase| phase == choice.phase || (is_recent && !has_taken_over)) {
         scope.explain(signal, reason_for(choice));
     }
 }

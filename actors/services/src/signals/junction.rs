@@ -319,7 +319,12 @@ impl Junction {
     }
 
     /// Learns from the `states` that its loops had at `now_s`, unless it knows them. Returns the estimated lanes, too.
-    pub(super) fn observe_loops(&mut self, layout: &[LaneLayout], states: &[LoopState], now_s: f64) -> (Vec<Lane>, Passage) {
+    pub(super) fn observe_loops(
+        &mut self,
+        layout: &[LaneLayout],
+        states: &[LoopState],
+        now_s: f64,
+    ) -> (Vec<Lane>, Passage) {
         let mut loops = self.loops.take().filter(|loops| loops.fits(layout, states)).unwrap_or_else(|| {
             self.forget_lanes();
             Loops::new(layout, states)

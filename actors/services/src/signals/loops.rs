@@ -122,7 +122,13 @@ impl Loops {
     }
 
     /// `phase` is the index of the one that shows green.
-    pub(super) fn observe(&mut self, layout: &[LaneLayout], states: &[LoopState], phase: Option<usize>, elapsed_s: f64) {
+    pub(super) fn observe(
+        &mut self,
+        layout: &[LaneLayout],
+        states: &[LoopState],
+        phase: Option<usize>,
+        elapsed_s: f64,
+    ) {
         let counted = self.loops.iter_mut().zip(states).map(|(known, state)| known.observe(*state, elapsed_s));
         let counted: Vec<f64> = counted.collect();
         let count_of = |index: Option<usize>| index.map_or(0.0, |index| counted[index]);
@@ -154,7 +160,8 @@ impl Loops {
 
     /// The share of its advance loop's vehicles that a lane gets: as at the stop lines, and even at first.
     fn split(&self, layout: &[LaneLayout], index: usize) -> f64 {
-        let sharing = self.queues.iter().zip(layout).filter(|(_, lane)| lane.advance_loop == layout[index].advance_loop);
+        let sharing =
+            self.queues.iter().zip(layout).filter(|(_, lane)| lane.advance_loop == layout[index].advance_loop);
         (self.queues[index].recent + 1.0) / sharing.map(|(queue, _)| queue.recent + 1.0).sum::<f64>()
     }
 

@@ -235,7 +235,7 @@ fn a_reason_changes_at_most_every_10_s_also_while_advice_is_not_followed() {
             times.push(town.observed(LOOP_SIGNAL, REASON).unwrap());
         }
         times.dedup();
-        let are_apart = times.windows(2).all(|pair| pair[1].since(pair[0]).as_secs() >= 10);
+        let are_apart = times[1..].windows(2).all(|pair| pair[1].since(pair[0]).as_secs() >= 10);
         assert!(times.len() > 5 && are_apart, "{times:?}");
     }
 }
@@ -261,7 +261,12 @@ fn pedestrians_wait_s(town: &mut Harness, calls: &str, arrivals: &str) -> Option
     town.report(SIGNAL, CROSSING_CALLS, calls);
     (1..70).map(|step| 2 * step).find(|second| {
         town.advance(Signals::PERIOD);
-        report(town, 1, &format!("[{}]", if arrivals.contains('9') { *second } else { 0 }), &arrivals.replace('9', &(9 + second % 3).to_string()));
+        report(
+            town,
+            1,
+            &format!("[{}]", if arrivals.contains('9') { *second } else { 0 }),
+            &arrivals.replace('9', &(9 + second % 3).to_string()),
+        );
         town.ordered(SIGNAL, CYCLE_PHASE) == Some(2)
     })
 }

@@ -26,17 +26,40 @@ pub(in crate::signals) struct Choice {
 /// Lanes and crossings are indexes, from 0.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(in crate::signals) enum Cause {
-    MinimumGreen { green_s: u32 },
+    MinimumGreen {
+        green_s: u32,
+    },
     /// With the vehicles in the lanes of the phase, and in the others.
-    LeastDelay { vehicles: u32, others: u32 },
-    LateBus { lane: usize },
-    EmergencyVehicle { lane: usize },
+    LeastDelay {
+        vehicles: u32,
+        others: u32,
+    },
+    LateBus {
+        lane: usize,
+    },
+    EmergencyVehicle {
+        lane: usize,
+    },
     /// The lane's detector is blind. `rate` is in vehicles a second.
-    UsualFlow { lane: usize, rate: f64 },
-    Pedestrians { crossing: usize, waited_s: f64 },
-    LongWait { waited_s: f64 },
-    LaneRed { lane: usize, red_s: f64 },
-    CrossingRed { crossing: usize, red_s: f64 },
+    UsualFlow {
+        lane: usize,
+        rate: f64,
+    },
+    Pedestrians {
+        crossing: usize,
+        waited_s: f64,
+    },
+    LongWait {
+        waited_s: f64,
+    },
+    LaneRed {
+        lane: usize,
+        red_s: f64,
+    },
+    CrossingRed {
+        crossing: usize,
+        red_s: f64,
+    },
 }
 
 /// A first change, and the least that cars lose with it.

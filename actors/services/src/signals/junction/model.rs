@@ -126,7 +126,8 @@ impl<'a> Model<'a> {
             }
         }
         // What is left has to wait on.
-        let rest = |(queue, stream): (&f64, &Stream)| stream.weight * queue * (queue * HEADWAY_S / 2.0 + f64::from(CHANGE_S));
+        let rest =
+            |(queue, stream): (&f64, &Stream)| stream.weight * queue * (queue * HEADWAY_S / 2.0 + f64::from(CHANGE_S));
         total + iter::zip(&*queues, streams).map(rest).sum::<f64>()
     }
 
@@ -143,7 +144,8 @@ impl<'a> Model<'a> {
         if remaining >= 1.0 || all < 1.0 {
             return None;
         }
-        let cars = |phase: usize| iter::zip(&self.streams, queues).map(|(stream, queue)| queue * stream.shares[phase]).sum();
+        let cars =
+            |phase: usize| iter::zip(&self.streams, queues).map(|(stream, queue)| queue * stream.shares[phase]).sum();
         let phases = (0..self.junction.phases.len()).map(cars).enumerate();
         let fullest = phases.max_by(|one: &(usize, f64), other| one.1.total_cmp(&other.1));
         fullest.filter(|(_, cars)| *cars >= 1.0).map(|(phase, _)| phase)
