@@ -1,11 +1,14 @@
-//! The commands of node/docs/guide/switch-on.md, and the supervision tree of a real cluster.
+//! The commands of node/docs/guide/switch-on.md and report.md, and the supervision tree of a real cluster.
 use std::process::Stdio;
 
+use kvarter_api::v1::service_steps_client::ServiceStepsClient;
+use kvarter_api::v1::{GetServiceStateRequest, StepServiceRequest};
 use serde_json::{Value as Json, json};
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
 use crate::fleet::{Fleet, PATIENCE, SHARDS, kvarter};
+use crate::trace::channel;
 
 const SERVICE: &str = "works/water-supply";
 
@@ -23,6 +26,41 @@ async fn succeed(fleet: &Fleet, command: &str, input: &str) -> String {
     let (has_succeeded, text) = run(fleet, command, input).await;
     assert!(has_succeeded, "{command}: {text}");
     text
+}
+
+/// A service of the town's own gains 30 EUR in December 2025 and loses 20 of them.
+async fn check_the_report(fleet: &Fleet) {
+    let dir = tempfile::tempdir().unwrap();
+    let kind = "{name: thrift, class: service, description: d, source: s, baseline: {en: waste}, \
+                attributes: [{number: 100, name: gain, type: number, unit: EUR}]}";
+    std::fs::write(dir.path().join("thrift.yaml"), kind).unwrap();
+    let dir = dir.path().display();
+    succeed(fleet, &format!("kind put {dir}/thrift.yaml"), "").await;
+    let mut steps = ServiceStepsClient::new(channel(fleet.config()).await);
+    let name = "districts/works/devices/thrift".to_owned();
+    for (day, total) in [("2025-11-20", 500.0_f64), ("2025-12-10", 530.0), ("2025-12-20", 510.0), ("2026-01-10", 0.0)] {
+        let step = async || {
+            let state = steps.get_service_state(GetServiceStateRequest { name: name.clone() }).await.ok()?.into_inner();
+            let request = StepServiceRequest {
+                name: name.clone(),
+                kind: "thrift".to_owned(),
+                expected: state.cursor,
+                cursor: state.cursor,
+                figures: [("gain".to_owned(), total.into())].into(),
+                observe_time: Some(format!("{day}T12:00:00Z").parse().unwrap()),
+                ..StepServiceRequest::default()
+            };
+            steps.step_service(request).await.ok()
+        };
+        fleet.eventually("the node knows the kind, and takes the step", step).await;
+    }
+    let command = format!("report --month 2025-12 --currency DKK --json --out {dir}/december.html");
+    let has_kroner = async || {
+        let report: Json = serde_json::from_str(&run(fleet, &command, "").await.1).ok()?;
+        (report["achieved"]["money"] == 74.604 && report["days_with_data"] == 2).then_some(())
+    };
+    fleet.eventually("the report has 10 EUR in kroner", has_kroner).await;
+    assert!(std::fs::read_to_string(format!("{dir}/december.html")).unwrap().contains("<strong>75 DKK</strong>"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -51,6 +89,8 @@ async fn a_check_leads_from_an_empty_cluster_to_a_ready_service_and_notices_a_fa
     let (is_ready, text) = run(&fleet, "service check works/water-supply --json", "").await;
     let check: Json = serde_json::from_str(&text).unwrap();
     assert_eq!((is_ready, &check["released"]), (false, &json!(["works/pump-1", "works/tower"])));
+
+    check_the_report(&fleet).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -12,9 +12,8 @@ use super::energinet::{TARIFFS, records};
 use super::fetch::Request;
 use super::series::{market_zone, timestamp};
 use crate::observation::{Refusal, quoted};
+use crate::unit::DKK_PER_EUR;
 
-/// The krone's central rate in ERM II.
-const DKK_PER_EUR: f64 = 7.46038;
 const KWH_PER_MWH: f64 = 1_000.0;
 const GLN_DIGITS: usize = 13;
 /// The charge type of tariffs. Subscriptions and fees are not for a kWh, and may have the same codes.

@@ -36,7 +36,7 @@ impl<'a> Pages<'a> {
     }
 
     /// A summary of each period between two `borders`.
-    pub(super) fn periods(client: &'a Client, device: &DeviceName, attribute: &str, borders: &'a [Timestamp]) -> Self {
+    pub(crate) fn periods(client: &'a Client, device: &DeviceName, attribute: &str, borders: &'a [Timestamp]) -> Self {
         let request =
             GetTwinHistoryRequest { name: device.to_string(), attribute: attribute.to_owned(), ..Default::default() };
         Self { client, request, borders }

@@ -1,0 +1,96 @@
+//! Bars as inline SVG: by day, and beside a row of a table. `page.css` has their colours. Pure.
+
+use super::page::escaped;
+use super::words::Words;
+
+/// The size of a plot by day and its margins, in pixels of a page that is as wide as A4.
+const WIDTH: f64 = 680.0;
+const HEIGHT: f64 = 150.0;
+const LEFT: f64 = 58.0;
+const TOP: f64 = 8.0;
+const BOTTOM: f64 = HEIGHT - 20.0;
+
+/// The share of a day's width that its bar fills.
+const BAR_SHARE: f64 = 0.72;
+
+/// The range of the values is divided into at most this many steps, before the axis is widened to whole steps.
+const STEPS: f64 = 4.0;
+
+/// A range of values that includes 0.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Scale {
+    pub(super) low: f64,
+    pub(super) high: f64,
+}
+
+impl Scale {
+    pub(super) fn of(values: impl Iterator<Item = f64> + Clone) -> Self {
+        let low = values.clone().fold(0.0, f64::min);
+        let high = values.fold(0.0, f64::max);
+        Self { low, high: if high > low { high } else { 1.0 } }
+    }
+
+    /// The scale with round ends, and the distance of its ticks: 1, 2 or 5 times a power of ten.
+    pub(super) fn rounded(self) -> (Self, f64) {
+        let least = (self.high - self.low) / STEPS;
+        let power = 10_f64.powf(least.log10().floor());
+        let step = power * [1.0, 2.0, 5.0].into_iter().find(|factor| factor * power >= least).unwrap_or(10.0);
+        (Self { low: (self.low / step).floor() * step, high: (self.high / step).ceil() * step }, step)
+    }
+
+    /// From 0 at `low` to 1 at `high`.
+    fn share(self, value: f64) -> f64 {
+        (value - self.low) / (self.high - self.low)
+    }
+}
+
+/// `values` has one item for each day that has begun, which is `None` without data.
+pub(super) fn by_day(words: Words<'_>, values: &[Option<f64>], unit: &str, label: &str) -> String {
+    let month = &words.report.month;
+    let (scale, step) = Scale::of(values.iter().flatten().copied()).rounded();
+    let y = |value: f64| BOTTOM - scale.share(value) * (BOTTOM - TOP);
+    let day_width = (WIDTH - LEFT) / f64::from(month.first.days_in_month());
+    let left = |day: i8| LEFT + f64::from(day - 1) * day_width;
+    let mut svg = format!(r#"<svg viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label="{}">"#, escaped(label));
+    for (day, _) in month.days().zip(values).filter(|(_, value)| value.is_none()) {
+        let x = left(day.day());
+        svg += &format!(r#"<rect class="gap" x="{x:.1}" y="{TOP}" width="{day_width:.1}" height="{}"/>"#, BOTTOM - TOP);
+    }
+    let decimals = (0..).zip([1.0, 0.1, 0.01, 0.001]).find(|(_, least)| step >= *least).map_or(4, |(count, _)| count);
+    let ticks =
+        (0..).map(|index| scale.low + f64::from(index) * step).take_while(|tick| *tick < scale.high + step / 2.0);
+    for tick in ticks {
+        let y = y(tick);
+        svg += &format!(r#"<path class="grid" d="M{LEFT} {y:.1}H{WIDTH}"/>"#);
+        svg += &format!(r#"<text class="tick" x="{}" y="{y:.1}">{}</text>"#, LEFT - 6.0, words.exactly(tick, decimals));
+    }
+    for (day, value) in month.days().zip(values) {
+        let Some(value) = *value else { continue };
+        let x = left(day.day()) + day_width * (1.0 - BAR_SHARE) / 2.0;
+        svg += &format!(
+            r#"<rect class="{}" x="{x:.1}" y="{:.1}" width="{:.1}" height="{:.1}"><title>{}: {}</title></rect>"#,
+            class(value),
+            y(value.max(0.0)),
+            day_width * BAR_SHARE,
+            (y(value) - y(0.0)).abs(),
+            words.date(day),
+            escaped(&words.quantity(Some(value), unit))
+        );
+    }
+    for day in 1..=month.first.days_in_month() {
+        svg += &format!(r#"<text x="{:.1}" y="{}">{day}</text>"#, left(day) + day_width / 2.0, HEIGHT - 5.0);
+    }
+    svg + &format!(r#"<path class="zero" d="M{LEFT} {:.1}H{WIDTH}"/></svg>"#, y(0.0))
+}
+
+/// A bar that fills a cell at the end of `scale`. Screen readers skip it, since its number is in the same row.
+pub(super) fn in_row(value: f64, scale: Scale) -> String {
+    let x = scale.share(value.min(0.0)) * 100.0;
+    let width = (scale.share(value) - scale.share(0.0)).abs() * 100.0;
+    let bar = format!(r#"<rect class="{}" x="{x:.1}%" width="{width:.1}%" height="100%"/>"#, class(value));
+    format!(r#"<svg aria-hidden="true">{bar}</svg>"#)
+}
+
+fn class(value: f64) -> &'static str {
+    if value < 0.0 { "loss" } else { "gain" }
+}
