@@ -94,13 +94,10 @@ enum Subject {
     Timetable(ClientCommand<timetable::TimetableCommand>),
     /// Show services, check their inputs, and set their mode: off, advise or automatic
     Service(ClientCommand<service::ServiceCommand>),
-<<<<<<< HEAD
     /// List the planned tours of waste trucks, and print a sheet for each driver
     Tour(ClientCommand<tour::TourCommand>),
-=======
     /// Write what the services gained in a month, as a page with plots and as CSV
     Report(report::ReportArguments),
->>>>>>> 0fcb16bb (Report what the services gained in a month, as a page and as CSV)
     Device(device::DeviceArguments),
     Connect(kvarter_connectors::ConnectArguments),
     /// Grant and revoke roles, and find out why somebody may or may not do something
@@ -141,11 +138,8 @@ impl Command {
             Subject::Import(command) => command.run(),
             Subject::Timetable(command) => command.run(),
             Subject::Service(command) => command.run(),
-<<<<<<< HEAD
             Subject::Tour(command) => command.run(),
-=======
             Subject::Report(arguments) => arguments.run(),
->>>>>>> 0fcb16bb (Report what the services gained in a month, as a page and as CSV)
             Subject::Device(arguments) => arguments.run(),
             Subject::Connect(arguments) => arguments.run().map_err(failure::explained_if_of_a_call),
             Subject::Role(command) => command.run(),
