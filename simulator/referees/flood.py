@@ -1,8 +1,12 @@
-"""SWMM plays against the service `flood`, in two networks of pystorms.
+"""SWMM plays against the service `flood`, in three networks of pystorms.
 
 `gamma` has eleven basins whose outflows are limited; its volumes are cubic feet. `zeta` is the combined sewer of
-Astlingen, with six tanks and four gates; its volumes are m³. `penalty` is the score of pystorms. Basins report each
-minute while one of them rises, and otherwise every five minutes.
+Astlingen, with six tanks and four gates. `theta` has two basins, which each get half of their stream's limit. The
+volumes of these two are m³. `penalty` is the score of pystorms, and `counted` the service's own estimate of how much
+less exceeds the limits than with open gates. With `own limit`, each gate holds its outflow just below the limit.
+
+Basins report each minute while one of them rises, and otherwise every five minutes. With `--noise`, they report a level
+instead of a volume. It has a noise of 5 mm, and has drifted by up to 2 cm. Outflows have a noise of 2 %.
 """
 
 import asyncio
@@ -18,14 +22,18 @@ from unittest.mock import patch
 
 import numpy as np
 import referee
-from district import District, Values
+from district import District
 from pyswmm import Links, Nodes
 
 from kvarter import Client
 
 START = datetime(2025, 4, 1, tzinfo=UTC)
 CUBIC_FOOT_M3 = 0.3048**3
-LIMIT_CFS = 4.0
+LIMITS = {"gamma": 4.0, "theta": 0.25}
+"""Of each basin's outflow, in the network's volume a second."""
+LEVEL_NOISE_M = 0.005
+LEVEL_DRIFT_M = 0.02
+FLOW_NOISE = 0.02
 
 
 @dataclass
@@ -35,10 +43,11 @@ class Score:
     """At the places that the scenario watches."""
     lost_elsewhere: float = 0.0
     penalty: float = 0.0
+    counted: float = 0.0
 
 
 class Sewers:
-    def __init__(self, name: str, rain: float, folder: str) -> None:
+    def __init__(self, name: str, rain: float, folder: str, *, has_noise: bool) -> None:
         text = referee.packaged("pystorms", f"networks/{name}.inp").read_text(errors="replace")
         sections = dict(re.findall(r"^\[(\w+)\](.*?)(?=^\[|\Z)", re.sub(r";.*", "", text), re.M | re.S))
         rows = [line.split() for line in sections["TIMESERIES"].splitlines() if line.strip()]
@@ -51,16 +60,19 @@ class Sewers:
         simulation = self._scenario.env.sim
         self._nodes = {node.nodeid: node for node in Nodes(simulation)}
         self._outlets = {link.inlet_node: link for link in Links(simulation)}
-        self._unit_m3 = CUBIC_FOOT_M3 if name == "gamma" else 1.0
-        self._limit = LIMIT_CFS if name == "gamma" else None
+        self.unit_m3 = CUBIC_FOOT_M3 if name == "gamma" else 1.0
+        self._limit = LIMITS.get(name)
         self.basins = {node.nodeid: f"basin-{node.nodeid.lower()}" for node in Nodes(simulation) if node.is_storage()}
         """With the names that the import gives them."""
-        self.openings = {Links(simulation)[gate].inlet_node: 100.0 for gate in self._scenario.config["action_space"]}
+        self._gates = [Links(simulation)[gate] for gate in self._scenario.config["action_space"]]
+        self.openings = {gate.inlet_node: 100.0 for gate in self._gates}
         self.minutes = range(int((simulation.end_time - simulation.start_time).total_seconds()) // 60)
         self.score, self.now_s = Score(), 0.0
+        self._random = np.random.default_rng(1)
+        self._drifts_m = {it: self._random.uniform(-LEVEL_DRIFT_M, LEVEL_DRIFT_M) for it in self.basins if has_noise}
 
     def volumes_m3(self) -> list[float]:
-        return [self._nodes[basin].volume * self._unit_m3 for basin in self.basins]
+        return [self._nodes[basin].volume * self.unit_m3 for basin in self.basins]
 
     def run(self, minute: int) -> Score:
         """Up to the first of SWMM's own steps that ends in this minute."""
@@ -76,14 +88,31 @@ class Sewers:
             )
             self.score.penalty += log["performance_measure"][-1]
             if self._limit:
-                self.score.over_limit += lasted_s * sum(max(it[-1] - self._limit, 0) for it in log["flow"].values())
+                self.score.over_limit += lasted_s * sum(max(it.flow - self._limit, 0) for it in self._gates)
         return self.score
 
-    def readings(self, basin: str) -> Values:
-        seen = {"volume": self._nodes[basin].volume, "outflow": 3600 * abs(self._outlets[basin].flow)}
-        seen |= {"outflowMax": 3600 * self._limit} if self._limit else {}
-        gate = {"opening": self.openings[basin]} if basin in self.openings else {}
-        return {name: value * self._unit_m3 for name, value in seen.items()} | gate
+    def readings(self, basin: str) -> dict[str, float]:
+        seen = {"outflow": 3600 * abs(self._outlets[basin].flow) * self.unit_m3}
+        if self._drifts_m:
+            level_m = self._nodes[basin].depth * self.unit_m3 ** (1 / 3) + self._drifts_m[basin]
+            seen["level"] = max(round(self._random.normal(level_m, LEVEL_NOISE_M), 3), 0.0)
+            seen["outflow"] *= self._random.normal(1, FLOW_NOISE)
+        else:
+            seen["volume"] = self._nodes[basin].volume * self.unit_m3
+        seen |= {"outflowMax": 3600 * self._limit * self.unit_m3} if self._limit else {}
+        return seen | ({"opening": self.openings[basin]} if basin in self.openings else {})
+
+
+def own_limit(sewers: Sewers) -> Score:
+    for minute in sewers.minutes:
+        sewers.run(minute)
+        for basin, opening in sewers.openings.items():
+            seen = sewers.readings(basin)
+            factor = 0.975 * seen["outflowMax"] / max(seen["outflow"], 1e-3)
+            # Small corrections are damped, since they may be noise.
+            damped = factor ** (1 / 3) if abs(factor - 1) < 3 * FLOW_NOISE else min(factor, 2)
+            sewers.openings[basin] = min(max(opening * damped, 0.2), 100)
+    return sewers.score
 
 
 async def kvarter(sewers: Sewers, *, kills: bool) -> Score:
@@ -105,26 +134,31 @@ async def kvarter(sewers: Sewers, *, kills: bool) -> Score:
                 await district.kill_leader()
             wishes = await district.wishes()
             sewers.openings = {it: referee.number(wishes[sewers.basins[it]]["opening"]) for it in sewers.openings}
+        sewers.score.counted = referee.number((await district.twin("flood")).get("gain", 0)) / sewers.unit_m3
     return sewers.score
 
 
-def play(way: str, network: str, rain: float, *, kills: bool) -> Score:
+def play(way: str, network: str, rain: float, *, has_noise: bool, kills: bool) -> Score:
     """SWMM runs once in a process, and writes to its standard output."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
     with tempfile.TemporaryDirectory() as folder:
-        sewers = Sewers(network, rain, folder)
-        return asyncio.run(kvarter(sewers, kills=kills)) if way == "kvarter" else sewers.run(sewers.minutes[-1])
+        sewers = Sewers(network, rain, folder, has_noise=has_noise)
+        if way == "kvarter":
+            return asyncio.run(kvarter(sewers, kills=kills))
+        return own_limit(sewers) if way == "own limit" else sewers.run(sewers.minutes[-1])
 
 
 def main() -> None:
     parser = referee.parser(__doc__, kills="when the first basin is about to overflow")
-    parser.add_argument("--network", choices=("gamma", "zeta"), default="gamma", help="(gamma)")
+    parser.add_argument("--network", choices=("gamma", "zeta", "theta"), default="gamma", help="(gamma)")
     parser.add_argument("--rain", type=float, default=1.0, help="so many times the scenario's rain (1)")
+    parser.add_argument("--noise", action="store_true", help="levels instead of volumes, with noise and drift")
     options = parser.parse_args()
+    ways = ["open gates", "own limit", "kvarter"] if options.network in LIMITS else ["open gates", "kvarter"]
     with ProcessPoolExecutor(2, max_tasks_per_child=1) as pool:
         runs = {
-            way: pool.submit(play, way, options.network, options.rain, kills=options.kill)
-            for way in ("open gates", "kvarter")
+            way: pool.submit(play, way, options.network, options.rain, has_noise=options.noise, kills=options.kill)
+            for way in ways
         }
         referee.show({way: [run.result()] for way, run in runs.items()}, as_json=options.json)
 
