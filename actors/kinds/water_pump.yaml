@@ -65,9 +65,35 @@ attributes:
         unit: MTR
     property: true
     description: The head that it adds at its nominal speed. A single row is its design point.
+  - number: 121
+    name: ratedFlow
+    title: {en: Rated flow, da: Nominelt flow}
+    type: number
+    unit: MQH
+    minimum: 0
+    maximum: 100000
+    property: true
+    description: What it lifts while it runs. It takes the place of flow for a pump without a flow meter. A booster has 0.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}
     type: text
     derived: true
     description: Why its service decided as it did.
+  - number: 201
+    name: plan
+    title: {en: Plan, da: Plan}
+    type: list
+    bytes_max: 2000
+    columns:
+      - name: time
+        title: {en: From, da: Fra}
+        type: integer
+        unit: SEC
+        time: true
+      - name: running
+        title: {en: Planned operation, da: Planlagt drift}
+        type: number
+        unit: P1
+    derived: true
+    description: When it is planned to run (100) and to rest (0) in the next 24 hours.

@@ -58,6 +58,20 @@ attributes:
         unit: MTQ
     property: true
     description: The volume at levels above its bottom, interpolated linearly.
+  - number: 121
+    name: pumpsMax
+    title: {en: Most pumps at a time, da: Højeste antal pumper i drift}
+    type: integer
+    summary: state
+    minimum: 1
+    property: true
+    description: Services run no more of its pumps together. Boosters count too.
+  - number: 200
+    name: reason
+    title: {en: Reason, da: Begrundelse}
+    type: text
+    derived: true
+    description: Why its service decided as it did.
 safe_state:
   levelMax: 99
   levelMin: 50

@@ -59,7 +59,8 @@ macro_rules! same_fields {
         $then!($($arguments)* name, description, sets, hold_s, title)
     };
     (Input: $then:ident!($($arguments:tt)*)) => {
-        $then!($($arguments)* kind, attribute, required, age_max_s, releases, follows_within_s, rounds_down_by, without)
+        $then!($($arguments)* kind, attribute, required, age_max_s, releases, follows_within_s, rounds_down_by,
+            alternative, without)
     };
     (Plausibility: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* unchanged_max_s, may_rest_at, change_max, never)

@@ -78,6 +78,17 @@ impl Input {
         let role = twins.role(&self.kind, &self.attribute)?;
         trusted_value(twins, id, &self.attribute, role, self.age_max_s, now).ok()
     }
+
+    /// Whether a twin has trusted values for its whole alternative. `inputs` give their maximum ages.
+    fn is_replaced(&self, twins: &dyn Twins, id: TwinId, inputs: &[Self], now: Time) -> bool {
+        let is_trusted = |attribute: &String| {
+            let declared = inputs.iter().find(|other| other.kind == self.kind && other.attribute == *attribute);
+            let age_max_s = declared.map_or(0, |other| other.age_max_s);
+            let role = twins.role(&self.kind, attribute);
+            role.is_some_and(|role| trusted_value(twins, id, attribute, role, age_max_s, now).is_ok())
+        };
+        !self.alternative.is_empty() && self.alternative.iter().all(is_trusted)
+    }
 }
 
 fn property<'a>(twins: &'a dyn Twins, id: TwinId, attribute: &str, role: Role) -> Option<ValueRef<'a>> {
@@ -100,7 +111,9 @@ impl<'a> Inspection<'a> {
             let ids = twins.of_kind(&input.kind);
             let mut faulty = Vec::new();
             for id in ids.iter().copied() {
-                if let Err(fault) = trusted_value(twins, id, &input.attribute, role, input.age_max_s, now) {
+                if let Err(fault) = trusted_value(twins, id, &input.attribute, role, input.age_max_s, now)
+                    && !input.is_replaced(twins, id, inputs, now)
+                {
                     inspection.findings.push(Finding { input, twin: Some(id), fault });
                     faulty.push(id);
                 }

@@ -25,6 +25,9 @@ pub struct Input {
     /// With `follows_within_s`: a device still follows if it rounds the desired value down by less than this.
     #[serde(default)]
     pub rounds_down_by: f64,
+    /// Attributes of the same twin that together take its place.
+    #[serde(default)]
+    pub alternative: Vec<String>,
     /// What happens without it, as a sentence.
     pub without: String,
 }

@@ -4,6 +4,7 @@ class: service
 description: Predicts the time until water overflows, controls the gates of basins, and runs storm pumps.
 source: real-time control by degree of filling
 headline: 'holds back {waterHeld} of rain'
+baseline: {en: gates that stay open, da: 'spjæld, der står åbne'}
 attributes:
   - number: 10
     name: waterHeld
@@ -16,6 +17,62 @@ attributes:
     title: {en: Fallback, da: Nøddrift}
     type: text
     description: How it handles missing readings; empty if none are missing.
+  - number: 100
+    name: gain
+    title: {en: Discharge above the permitted rate avoided, da: Undgået udledning over det tilladte}
+    type: number
+    unit: MTQ
+    summary: counter
+    description: From a model of each basin that has an outflowMax, with the same inflow and an open gate. Overflows are not counted.
+reasons:
+  unlimited:
+    en: The gate is open, since nothing limits the outflow.
+    da: Spjældet er åbent, da intet begrænser udløbet.
+  below_limit:
+    en: The gate is open, since the outflow is below the permitted {limit} m³/h.
+    da: Spjældet er åbent, da udløbet er under de tilladte {limit} m³/h.
+  at_limit:
+    en: Holds the outflow at the permitted {limit} m³/h, and is about {filling} % full.
+    da: Holder udløbet på de tilladte {limit} m³/h og er cirka {filling} % fuldt.
+  against_overflow:
+    en: Releases more than the permitted {limit} m³/h, since it would otherwise overflow within {minutes} minutes.
+    da: Udleder mere end de tilladte {limit} m³/h, da det ellers løber over inden for {minutes} minutter.
+  stays_empty:
+    en: The gate is open although only {limit} m³/h are permitted, since {capacity} m³ are too little to hold a cloudburst.
+    da: Spjældet er åbent, selv om kun {limit} m³/h er tilladt, da {capacity} m³ er for lidt til at rumme et skybrud.
+  retains:
+    en: Retains up to {volume} m³, since only {rain} mm of rain are forecast for the next six hours.
+    da: Tilbageholder op til {volume} m³, da der kun ventes {rain} mm regn de næste seks timer.
+  waits:
+    en: Holds water back, since {below:name} below it is fuller, at about {filling} %.
+    da: Holder vand tilbage, da {below:name} nedstrøms er mere fyldt, cirka {filling} %.
+  shares:
+    en: Is about {own} % full, and releases its share of what {below:name} can take, which is about {filling} % full.
+    da: Er cirka {own} % fuldt og udleder sin andel af det, som {below:name} kan modtage; det er cirka {filling} % fuldt.
+  open_without_readings:
+    en: The gate is open, since the volume or the outflow is unknown or implausible.
+    da: Spjældet er åbent, da vandmængden eller udløbet er ukendt eller usandsynligt.
+  no_warning:
+    en: There is no warning, since a reading or a property is missing or implausible.
+    da: Der varsles ikke, da en måling eller en egenskab mangler eller er usandsynlig.
+  rising:
+    en: At its present rise, the water reaches its limit at about {full:time}.
+    da: Med den nuværende stigning når vandet sin grænse cirka kl. {full:time}.
+  steady:
+    en: At its present rise, the water stays below its limit for more than {hours} hours.
+    da: Med den nuværende stigning holder vandet sig under sin grænse i mere end {hours} timer.
+  pumping:
+    en: Runs at {speed} %, since {station:name} is expected at {level:1} m in half an hour, and its warning level is {alert:2} m.
+    da: Kører med {speed} %, da {station:name} ventes at nå {level:1} m om en halv time, og varslingsniveauet er {alert:2} m.
+  low_water:
+    en: Follows its own control, since {station:name} stays well below its warning level of {alert:2} m.
+    da: Følger sin egen styring, da {station:name} holder sig et godt stykke under varslingsniveauet på {alert:2} m.
+  still_water:
+    en: Follows its own control, since the level at {station:name} is 0 or has not moved for an hour.
+    da: Følger sin egen styring, da vandstanden ved {station:name} er 0 eller har stået stille i en time.
+  no_station:
+    en: Follows its own control, since it has no station with a level, a warning level and a danger level.
+    da: Følger sin egen styring, da den ikke har en måler med vandstand, varslingsniveau og kritisk niveau.
 inputs:
   - kind: basin
     attribute: capacity
@@ -24,6 +81,7 @@ inputs:
   - kind: basin
     attribute: volume
     age_max_s: 300
+    alternative: [level, volumeCurve]
     without: Either `volume` or `level` with `volumeCurve` is needed. Without both, the gate opens and there is no warning.
   - kind: basin
     attribute: level

@@ -1,13 +1,16 @@
 //! Floods and cloudbursts: says how much time is left at each basin and level station, and runs storm pumps. Alarm rules
 //! of the kinds warn of the time left. `gates` steers the gates of basins, so that they share their free volume.
+//! `comparison` estimates what that gains.
 
+mod comparison;
 mod gates;
 mod trend;
 
 use std::time::Duration;
 
+use kvarter_control::kinds::flood::reason;
 use kvarter_control::kinds::{self, Basin, FloodLevel, Pump, Weather, basin, flood, flood_level, pump};
-use kvarter_control::{AttributeKey, Kind as _, Mode, Reading, Scope, Service, Twin};
+use kvarter_control::{AttributeKey, Gain, Gains, Kind as _, Mode, Reading, Reason, Scope, Service, Twin};
 use prost::Message;
 
 use gates::Storage;
@@ -37,8 +40,15 @@ const SPAN_MIN_M: f64 = 0.1;
 /// A level that does not move may be frozen. It steers a pump for this long, hours.
 const UNCHANGED_MAX_H: f64 = 1.0;
 
+/// A reason names the time of an overflow that is nearer than this, hours, rounded down to this step.
+const NAMED_AHEAD_H: f64 = 2.0;
+const NAMED_STEP: Duration = Duration::from_mins(5);
+
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Flood {}
+pub(crate) struct Flood {
+    #[prost(message, required, tag = "1")]
+    gains: Gains,
+}
 
 impl Service for Flood {
     type Kind = kinds::Flood;
@@ -56,7 +66,10 @@ impl Service for Flood {
         let mut held_m3 = 0.0;
         let mut storages = Vec::new();
         for basin in scope.all::<Basin>() {
-            let Some(capacity_m3) = basin.capacity() else { continue };
+            let Some(capacity_m3) = basin.capacity() else {
+                scope.explain(basin, reason::no_warning());
+                continue;
+            };
             let Some(trend) = volume_trend(scope, basin) else {
                 let lacks_curve = basin.level().is_some();
                 let cause = if lacks_curve { "it has a `level` but no `volumeCurve`" } else { "its volume is unknown" };
@@ -68,7 +81,9 @@ impl Service for Flood {
                 continue;
             }
             held_m3 += trend.value;
-            scope.derive(basin, basin::MINUTES_LEFT, trend.minutes_until(capacity_m3));
+            let minutes_left = trend.minutes_until(capacity_m3);
+            scope.derive(basin, basin::MINUTES_LEFT, minutes_left);
+            scope.explain(basin, outlook(scope, minutes_left));
             match Storage::new(basin, &trend, !scope.is_released(basin)) {
                 Some(_) if trend.flow_jumps.is_erratic() => open_gate(scope, basin, "its `outflow` is erratic"),
                 Some(storage) => storages.push(storage),
@@ -82,10 +97,15 @@ impl Service for Flood {
                 scope.fall_back(storage.twin, "retains no water, since its volume may be frozen");
             }
             match storage.next_opening(&storages, rain_mm) {
-                Some(opening) => scope.set_for(storage.twin, basin::OPENING, opening, HOLD),
+                Some((opening, reason)) => {
+                    scope.set_for(storage.twin, basin::OPENING, opening, HOLD);
+                    scope.explain(storage.twin, reason);
+                }
                 None => scope.unset(storage.twin, basin::OPENING),
             }
         }
+        let avoided_m3 = comparison::avoided_m3(scope, &storages);
+        scope.count_gain(&mut self.gains, Gain::of(avoided_m3));
         scope.twins::<FloodLevel>().into_iter().for_each(|station| warn(scope, station));
         scope.twins::<Pump>().into_iter().for_each(|pump| run_pump(scope, pump));
         scope.report(flood::WATER_HELD, held_m3.round());
@@ -100,6 +120,9 @@ fn volume_trend(scope: &mut Scope<'_, Flood>, basin: Twin<'_, Basin>) -> Option<
         Some(volume_m3) => (volume_m3, basin.observed(basin::VOLUME)?),
         None => (volume_at(basin, basin.level()?)?, basin.observed(basin::LEVEL)?),
     };
+    if basin.volume().is_none() && basin.observed(basin::VOLUME).is_some() {
+        scope.fall_back(basin, "is steered by its `level`, since its `volume` has failed");
+    }
     if trend.is_before(observed) {
         trend.observe(volume_m3, observed);
     }
@@ -127,10 +150,12 @@ fn volume_at(basin: Twin<'_, Basin>, level_m: f64) -> Option<f64> {
 /// An open gate is the state of a basin without control. `cause` follows "since".
 fn open_gate(scope: &mut Scope<'_, Flood>, basin: Twin<'_, Basin>, cause: &str) {
     if basin.observed(basin::OPENING).is_none() {
+        scope.explain(basin, reason::no_warning());
         return scope.fall_back(basin, &format!("gets no warning, since {cause}"));
     }
     let what = format!("has its gate open, since {cause}");
     scope.set_for(basin, basin::OPENING, 100.0, HOLD);
+    scope.explain(basin, reason::open_without_readings());
     scope.fall_back(basin, &what);
     if scope.mode() == Mode::Automatic {
         scope.report_problem(format!("{} {what}", basin.name()));
@@ -146,10 +171,21 @@ fn coming_rain_mm(scope: &Scope<'_, Flood>) -> Option<f64> {
 }
 
 fn warn(scope: &mut Scope<'_, Flood>, station: Twin<'_, FloodLevel>) {
-    if let Some(danger_m) = station.danger_level()
-        && let Some(trend) = level_trend(scope, station)
-    {
-        scope.derive(station, flood_level::MINUTES_LEFT, trend.minutes_until(danger_m));
+    let (Some(danger_m), Some(trend)) = (station.danger_level(), level_trend(scope, station)) else {
+        return scope.explain(station, reason::no_warning());
+    };
+    let minutes_left = trend.minutes_until(danger_m);
+    scope.derive(station, flood_level::MINUTES_LEFT, minutes_left);
+    scope.explain(station, outlook(scope, minutes_left));
+}
+
+/// The reason of a station, or of a basin without a gate.
+fn outlook(scope: &Scope<'_, Flood>, minutes_left: f64) -> Reason<kinds::Flood> {
+    let hours = minutes_left / 60.0;
+    if hours > NAMED_AHEAD_H {
+        reason::steady(NAMED_AHEAD_H)
+    } else {
+        reason::rising(scope.in_hours(hours).floor(NAMED_STEP))
     }
 }
 
@@ -161,20 +197,29 @@ fn level_trend(scope: &Scope<'_, Flood>, station: Twin<'_, FloodLevel>) -> Optio
 fn run_pump(scope: &mut Scope<'_, Flood>, pump: Twin<'_, Pump>) {
     let Some(station) = scope.linked(pump, pump::STATION).or_else(|| nearest_station(scope, pump)) else {
         scope.unset(pump, pump::SPEED);
+        scope.explain(pump, reason::no_station());
         return scope.fall_back(pump, "is not controlled, since it has no `station`");
     };
     let left_alone = |fault: &str| format!("is left to its own control, since {} {fault}", station.name());
     let (Some(alert_m), Some(danger_m)) = (station.alert_level(), station.danger_level()) else {
         scope.unset(pump, pump::SPEED);
+        scope.explain(pump, reason::no_station());
         return scope.fall_back(pump, &left_alone("lacks `alertLevel` or `dangerLevel`"));
     };
     let Some(trend) = level_trend(scope, station) else {
+        scope.explain(pump, reason::no_station());
         return scope.leave_out(pump, &left_alone("has no `currentLevel`"));
     };
     let soon_m = trend.value + trend.smoothed_rise.max(0.0) * PUMP_AHEAD_H;
     let share = (1.0 + (soon_m - alert_m) / (danger_m - alert_m).max(SPAN_MIN_M)).clamp(0.0, 1.0);
     let speed = (100.0 * share / SPEED_STEP_PERCENT).round() * SPEED_STEP_PERCENT;
     let may_be_dead = trend.value == 0.0 || trend.unchanged_h >= UNCHANGED_MAX_H;
+    let reason = match speed {
+        _ if may_be_dead => reason::still_water(station.name()),
+        0.0 => reason::low_water(station.name(), alert_m),
+        _ => reason::pumping(speed, station.name(), soon_m, alert_m),
+    };
+    scope.explain(pump, reason);
     // A dry well and still water read like a dead sensor. Only a running pump shows that it is one.
     if may_be_dead && pump.speed().is_some_and(|speed| speed > 0.0) {
         scope.leave_out(pump, &left_alone(&format!("reads an implausible `currentLevel` of {} m", trend.value)));

@@ -2,10 +2,11 @@
 //!
 //! Each hour, `comparison` compares the last day of each gauge with its usual week (`series`). A lasting rise of a
 //! zone's night flow is a leak. With a map of the pipes (`survey`, `network`), the pattern of all gauges finds it sooner,
-//! and places it (`fit`).
+//! and places it (`fit`). `drift` keeps drifting gauges from looking like a leak.
 
 mod cholesky;
 mod comparison;
+mod drift;
 mod elimination;
 mod fit;
 mod imported;
@@ -95,13 +96,12 @@ impl Service for Leaks {
             scope.report_problem(format!("it {limit}"));
         }
         let hour = self.begin_hour(scope.local_hour(scope.now) - 1);
-        let comparison = comparison::compare(scope, &gauges, hour);
-
         let survey = Survey::new(&scope.twins(), &gauges);
         if !survey.left_out.is_empty() {
             scope.report_problem(format!("its map is incomplete: {}", first_of(&survey.left_out, 3)));
         }
         self.network.0.update(&survey.pipes, &survey.gauges, survey.nodes.len());
+        let comparison = comparison::compare(scope, &gauges, &self.network.0, hour);
         let score_min = if was_leaking { OVER_SCORE } else { FOUND_SCORE };
         let fit = fit::fit(&self.network.0, comparison.deviations, score_min);
         for gauge in fit.faulty_gauges {
@@ -118,11 +118,14 @@ impl Service for Leaks {
             && self.hour <= self.first_hour + PLACED_H
         {
             self.place(leak, &survey);
-        } else if let Some(zone) = comparison.rising_zone
+        } else if let Some((zone, excess_m3_h)) = comparison.rising_zone
             && !was_leaking
         {
             zone.name().clone_into(&mut self.device);
-            "The night flow of this zone has risen for days: look for a leak.".clone_into(&mut self.task);
+            self.task = format!(
+                "The night flow of this zone has risen for days, and is {excess_m3_h:.1} m³/h above the usual one: look for \
+                 a leak."
+            );
         }
         self.keep_work_order(scope);
     }
@@ -175,7 +178,11 @@ impl Leaks {
     fn place(&mut self, leak: Leak, survey: &Survey<'_>) {
         let network = &self.network.0;
         survey.twins[network.pipe_at(leak.node)].name().clone_into(&mut self.device);
-        self.task = format!("A leak of about {:.1} m³/h near node {}.", leak.flow_m3_h, survey.nodes[leak.node]);
+        self.task = format!(
+            "A leak of about {:.1} m³/h near node {}. The last day of the gauges shows it with {:.1} standard deviations; \
+             {FOUND_SCORE} open a work order.",
+            leak.flow_m3_h, survey.nodes[leak.node], leak.score
+        );
         let valves: Vec<&str> =
             network.valves_around(leak.node).iter().map(|pipe| survey.twins[*pipe].name()).collect();
         if !valves.is_empty() {

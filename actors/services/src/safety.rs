@@ -165,7 +165,8 @@ fn check_fault(service: &Definition, rule: &SafetyRule, input: &Input, fault: Se
     let twin = harness.faulty_twin().ok_or("the plant does not report this input")?;
     let text = harness.fallback();
     let is_named = text.contains(twin) && text.contains(&input.attribute);
-    if !is_named && (input.required || fault == SensorFault::Stale) {
+    let is_essential = input.required && input.alternative.is_empty();
+    if !is_named && (is_essential || fault == SensorFault::Stale) {
         return Err(format!("`fallback` does not name it: {text:?}"));
     }
     Ok(())

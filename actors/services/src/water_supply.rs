@@ -1,31 +1,36 @@
 //! Drinking water: fills each tank in the cheapest hours that keep its level within its band.
 //!
-//! The pumps of a tank start by their `startOrder`, and then by name. `tank` learns what they lift and what customers
-//! use, and notices sensors that contradict each other. `plan` chooses the number of pumps.
+//! `tank` learns what the pumps lift and what customers use, and notices sensors that contradict each other. `plan` chooses
+//! the number of pumps, and `station` the pumps. `reasons` explains the choice, and `comparison` estimates what it gains.
 
+mod comparison;
 mod plan;
+mod reasons;
+mod station;
 mod tank;
 
 use std::time::Duration;
 
+use kvarter_control::kinds::water_supply::reason;
 use kvarter_control::kinds::{self, WaterGauge, WaterPump, WaterTank, water_gauge, water_pump, water_supply};
-use kvarter_control::{AttributeKey, Kind as _, Scope, Service, Twin};
+use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Reason, Scope, Service, Twin};
 use prost::Message;
 
 use crate::prices::{PRICES, coming_prices};
 use plan::{Band, Situation};
+use station::{Station, is_running};
 use tank::Tank;
 
 /// A pump returns to its own level switches two periods after the last decision.
 const HOLD: Duration = Duration::from_mins(30);
 
-/// Low pressure starts another pump only this far below the top of the band, percent.
-const PRESSURE_ROOM_PERCENT: f64 = 5.0;
-
 type Pump<'a> = Twin<'a, WaterPump>;
 
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct WaterSupply {}
+pub(crate) struct WaterSupply {
+    #[prost(message, required, tag = "1")]
+    gains: Gains,
+}
 
 impl Service for WaterSupply {
     type Kind = kinds::WaterSupply;
@@ -35,18 +40,29 @@ impl Service for WaterSupply {
     const READS: &[AttributeKey] = &[PRICES];
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
+        let elapsed_h = scope.elapsed.as_secs_f64() / HOUR_S;
+        let mut gain = Gain::default();
         for twin in scope.all::<WaterTank>() {
             let mut tank = scope.item(twin).cloned().unwrap_or_default();
+            let pumps = pumps_of(scope, twin);
+            tank.running_hours = station::count_hours(&tank.running_hours, &pumps, elapsed_h);
             if scope.is_released(twin) {
-                tank.skip_level(twin, &pumps_of(scope, twin), scope.local_hour(scope.now));
+                tank.skip_level(twin, &pumps, scope.local_hour(scope.now));
+            } else if pumps.is_empty() {
+                scope.fall_back(twin, "has no pump: set `tank` of its pumps");
+                scope.explain(twin, reason::no_pump());
             } else {
-                steer(scope, twin, &mut tank);
+                check_sensors(scope, twin, &mut tank, &pumps);
+                gain += steer(scope, twin, &mut tank, &pumps).unwrap_or_default();
             }
             scope.store(twin, tank);
         }
-        for pump in scope.twins::<WaterPump>() {
-            if scope.linked::<_, WaterTank>(pump, water_pump::TANK).is_none() {
-                scope.unset(pump, water_pump::RUNNING);
+        scope.count_gain(&mut self.gains, gain);
+        for pump in scope.all::<WaterPump>() {
+            if scope.is_released(pump) {
+                scope.publish_plan(pump, water_pump::PLAN, []);
+            } else if scope.linked::<_, WaterTank>(pump, water_pump::TANK).is_none() {
+                leave_to_switches(scope, pump, reason::no_tank());
                 scope.fall_back(pump, "is not controlled, since its `tank` names no tank");
             }
         }
@@ -70,74 +86,89 @@ impl Service for WaterSupply {
     }
 }
 
-fn steer(scope: &mut Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, tank: &mut Tank) {
-    let mut pumps = pumps_of(scope, twin);
-    if pumps.is_empty() {
-        return scope.fall_back(twin, "has no pump: set `tank` of its pumps");
-    }
-    tank.check_silence(&pumps, scope.now);
-    tank.check_flows(twin, &pumps);
-    tank.observe_level(twin, &pumps, scope.local_hour(scope.now));
+/// Learns from the readings, and leaves out the tank or the pumps whose readings contradict each other.
+fn check_sensors(scope: &mut Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, tank: &mut Tank, pumps: &[Pump<'_>]) {
+    tank.check_silence(pumps, scope.now);
+    tank.check_flows(twin, pumps);
+    tank.observe_level(twin, pumps, scope.local_hour(scope.now));
+    tank.check_emergency(twin, pumps);
     if let Some(fault) = tank.level_fault() {
         scope.leave_out(twin, &format!("{fault}, so its pumps follow their own switches"));
-        return pumps.into_iter().for_each(|pump| scope.unset(pump, water_pump::RUNNING));
+        return pumps.iter().for_each(|pump| leave_to_switches(scope, *pump, reason::tank_fault(twin.name())));
     }
     for pump in pumps.iter().copied() {
-        if tank.is_silent(pump) {
+        if tank.is_silent(pump) && pump.flow().is_none() {
+            scope.leave_out(pump, "does not answer its order, and is left to its own switches");
+        } else if tank.is_silent(pump) {
             scope.leave_out(pump, "should run but reports no `flow`, and is left to its own switches");
         } else if tank.lifts_nothing(pump) {
             scope.leave_out(pump, "runs without `flow`, and is left to its own switches");
-        } else if is_running(pump) && pump.flow() == Some(0.0) && pump.active_power() == Some(0.0) {
+        } else if is_running(pump) && station::flow_m3_h(pump) == Some(0.0) && pump.active_power() == Some(0.0) {
             scope.fall_back(pump, "reports `running`, but neither flow nor power");
         } else if tank.has_stopped_reporting(pump, scope.now) {
             scope.fall_back(pump, "is at rest, and no longer reports its `flow`");
+        } else if pump.flow().is_none() && pump.rated_flow().is_some() && pump.observed(water_pump::FLOW).is_some() {
+            scope.fall_back(pump, "counts with its `ratedFlow`, since its `flow` has failed");
         }
-    }
-    pumps.retain(|pump| !scope.is_released(*pump));
-    tank.observe_pumps(&pumps);
-    let wanted = wanted_pumps(scope, twin, tank, &pumps);
-    for (index, pump) in pumps.into_iter().enumerate() {
-        scope.set_for(pump, water_pump::RUNNING, index < wanted, HOLD);
     }
 }
 
-/// How many of the `pumps` are to run. The level comes first, then the pressure, and then the price.
-fn wanted_pumps(scope: &Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, tank: &Tank, pumps: &[Pump<'_>]) -> usize {
-    let (Some(level), Some(capacity_m3)) = (twin.level(), twin.capacity()) else { return 0 };
-    let band = Band::of(twin);
-    if level >= band.high {
-        return 0;
+fn leave_to_switches(scope: &mut Scope<'_, WaterSupply>, pump: Pump<'_>, reason: Reason<kinds::WaterSupply>) {
+    scope.unset(pump, water_pump::RUNNING);
+    scope.explain(pump, reason);
+    scope.publish_plan(pump, water_pump::PLAN, []);
+}
+
+/// Returns the gain since the last decision; `None` if the tank is released or not learnt yet.
+fn steer(
+    scope: &mut Scope<'_, WaterSupply>,
+    twin: Twin<'_, WaterTank>,
+    tank: &mut Tank,
+    pumps: &[Pump<'_>],
+) -> Option<Gain> {
+    if scope.is_released(twin) {
+        return None;
     }
-    if level < band.emergency {
-        return pumps.len();
-    }
-    let running = pumps.iter().filter(|pump| is_running(**pump)).count();
+    let station = Station::new(scope, twin, pumps, &tank.running_hours);
+    tank.observe_pumps(&station.steered);
     let tariff = pumps.first().and_then(|pump| scope.linked(*pump, water_pump::TARIFF));
     let situation = Situation {
         now: scope.now,
         local_hour: scope.local_hour(scope.now),
-        level,
-        capacity_m3,
-        band,
+        level: twin.level()?,
+        capacity_m3: twin.capacity()?,
+        band: Band::of(twin),
         prices: coming_prices(scope, tariff),
-        pumps: pumps.len(),
-        running,
+        pumps: station.available(),
+        running: station.steered.iter().filter(|pump| is_running(**pump)).count(),
+        has_low_pressure: has_low_pressure(scope, twin),
     };
-    let planned = situation.plan(tank);
-    let has_room = level < band.high - PRESSURE_ROOM_PERCENT;
-    if has_room && has_low_pressure(scope, twin) { planned.max(running + 1) } else { planned }
+    let plan = situation.plan(tank);
+    let orders = station.orders(plan.pumps());
+    for (index, pump) in station.steered.iter().copied().enumerate() {
+        scope.set_for(pump, water_pump::RUNNING, orders[index], HOLD);
+        let reason = if orders[index] {
+            reasons::for_running(scope, &situation, &plan)
+        } else {
+            reasons::for_resting(&situation, &plan, &station, index)
+        };
+        scope.explain(pump, reason);
+        let row = |(step, pumps): (usize, &usize)| {
+            let runs = if step == 0 { orders[index] } else { index < *pumps };
+            (situation.time_of(step), 100.0 * f64::from(runs))
+        };
+        scope.publish_plan(pump, water_pump::PLAN, plan.steps.iter().enumerate().map(row));
+    }
+    scope.explain(twin, reason::band(situation.band.minimum, situation.band.high, situation.pumps as f64));
+    comparison::gain(scope, situation, tank, &station.steered)
 }
 
-/// In the order in which they start, with the released ones.
+/// By `startOrder` and name, with the released ones.
 fn pumps_of<'a>(scope: &Scope<'a, WaterSupply>, tank: Twin<'_, WaterTank>) -> Vec<Pump<'a>> {
     let mut pumps = scope.all::<WaterPump>();
     pumps.retain(|pump| pump.refers_to(water_pump::TANK, tank));
     pumps.sort_by_key(|pump| (pump.start_order().unwrap_or(i64::MAX), pump.name()));
     pumps
-}
-
-fn is_running(pump: Pump<'_>) -> bool {
-    pump.running() == Some(true)
 }
 
 fn has_low_pressure(scope: &Scope<'_, WaterSupply>, tank: Twin<'_, WaterTank>) -> bool {

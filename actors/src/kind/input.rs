@@ -55,6 +55,12 @@ impl Kind {
         if input.follows_within_s > 0 && !attribute.writable {
             return Err("only a writable attribute has follows_within_s".to_owned());
         }
+        for name in &input.alternative {
+            let is_declared = self.inputs.iter().any(|other| other.kind == input.kind && other.attribute == *name);
+            if !is_declared || *name == input.attribute {
+                return Err(format!("its alternative `{name}` must be another input of the kind `{}`", input.kind));
+            }
+        }
         for released in &input.releases {
             let Some((kind, reference)) = released.split_once('.') else {
                 find_kind(released)?;
@@ -83,6 +89,8 @@ fn form_fault(input: &Input) -> Option<&'static str> {
         Some("`without` must say what happens without it, in at most 512 bytes")
     } else if input.releases.len() > RELEASES_MAX || !input.releases.iter().all(is_well_formed) {
         Some("`releases` has at most 16 entries, each `KIND` or `KIND.REFERENCE`")
+    } else if input.alternative.len() > INPUTS_MAX {
+        Some("`alternative` has at most 64 entries")
     } else if !input.releases.is_empty() && !input.required {
         Some("only a required input releases devices")
     } else if !(0.0..f64::INFINITY).contains(&input.rounds_down_by) {
@@ -127,6 +135,7 @@ inputs:
             ("water_pump.tank", "water_pump.basin", "`water_pump` has no attribute `basin`"),
             ("water_pump.tank", "water_tank.level", "does not refer to a `water_tank`"),
             ("required: true", "required: true, follows_within_s: 60", "only a writable attribute"),
+            ("required: true", "required: true, alternative: [capacity]", "must be another input"),
             ("required: true", "required: true, rounds_down_by: -1", "a number of at least 0"),
             ("required: true", "required: true, rounds_down_by: 5", "needs `follows_within_s`"),
         ] {

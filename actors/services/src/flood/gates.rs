@@ -1,7 +1,8 @@
 //! Steers the gates of basins by their degree of filling. Flows are m³/h, and fillings 0 to 1.
 
-use kvarter_control::Twin;
-use kvarter_control::kinds::{Basin, basin};
+use kvarter_control::kinds::flood::reason;
+use kvarter_control::kinds::{Basin, Flood, basin};
+use kvarter_control::{Reason, Twin};
 
 use super::trend::{Jumps, Trend};
 
@@ -15,6 +16,19 @@ const FULL_SOON_H: f64 = 1.0 / 6.0;
 /// while its inflow is above this share of the limit.
 const SMALL_H: f64 = 4.0;
 const BUSY: f64 = 0.9;
+
+/// That is not worth it if the open gate of the full basin passes more than this multiple of the limit.
+const OPEN_FLOW_FACTOR_MAX: f64 = 10.0;
+
+/// A correction of the opening by less than this share may come from the flow meter's noise. This share of it is made.
+const NOISE_SHARE: f64 = 0.08;
+const DAMPING: f64 = 1.0 / 3.0;
+
+/// A gate that is this near to its order has followed it, and reports a rounded value, percent.
+const ROUNDING_PERCENT: f64 = 0.5;
+
+/// The step of the fillings in reasons, percent.
+const NAMED_STEP_PERCENT: f64 = 10.0;
 
 /// A limited outflow stops when the basin below is fuller by this share.
 const FULLER: f64 = 0.05;
@@ -49,15 +63,17 @@ const THROTTLED_PERCENT: f64 = 90.0;
 /// Below this filling, volume and outflow may really jump.
 const STEADY_FILLING: f64 = 0.4;
 
+/// Below this filling, the outflow says little about that of a fuller basin.
+const FILLING_MIN: f64 = 0.005;
+
 /// A basin whose volume and outflow are known.
 pub(super) struct Storage<'a> {
     pub(super) twin: Twin<'a, Basin>,
-    capacity_m3: f64,
+    pub(super) volume: Trend,
+    pub(super) capacity_m3: f64,
     filling: f64,
-    /// Of the volume.
-    unchanged_h: f64,
     inflow: f64,
-    outflow: f64,
+    pub(super) outflow: f64,
     /// `None` if it has none that can be steered.
     gate: Option<Gate>,
     limit: Option<f64>,
@@ -75,7 +91,8 @@ impl Gate {
     fn of(basin: Twin<'_, Basin>) -> Option<Self> {
         let reported = basin.opening()?;
         // No order closes a gate, so 0 is a rounded value or a dead sensor.
-        let opening = if reported > 0.0 { reported } else { basin.ordered(basin::OPENING).unwrap_or_default() };
+        let is_followed = |order: &f64| reported == 0.0 || (order - reported).abs() <= ROUNDING_PERCENT;
+        let opening = basin.ordered(basin::OPENING).filter(is_followed).unwrap_or(reported);
         Some(Self { opening, open_flow: 100.0 * basin.outflow()?.max(1e-3) / opening.max(OPENING_MIN_PERCENT) })
     }
 }
@@ -102,9 +119,9 @@ impl<'a> Storage<'a> {
         let outflow = twin.outflow()?;
         Some(Self {
             twin,
+            volume: *volume,
             capacity_m3,
             filling: volume.value / capacity_m3,
-            unchanged_h: volume.unchanged_h,
             inflow: outflow + volume.rise,
             outflow,
             gate: if is_steered { Gate::of(twin) } else { None },
@@ -113,46 +130,81 @@ impl<'a> Storage<'a> {
     }
 
     /// Percent; `None` without a gate.
-    pub(super) fn next_opening(&self, all: &[Self], rain_mm: Option<f64>) -> Option<f64> {
+    pub(super) fn next_opening(&self, all: &[Self], rain_mm: Option<f64>) -> Option<(f64, Reason<Flood>)> {
         let gate = self.gate?;
-        let mut opening = 100.0 * self.wanted_flow(all, rain_mm) / gate.open_flow;
-        if self.stays_empty() {
-            opening = 100.0;
-        } else if self.limit.is_some() {
+        let (flow, reason) = self.wanted_flow(all, rain_mm);
+        let mut opening = 100.0 * flow / gate.open_flow;
+        if (opening - gate.opening).abs() < NOISE_SHARE * gate.opening {
+            opening = gate.opening + DAMPING * (opening - gate.opening);
+        } else if self.limit.is_some() && !self.stays_empty() {
             // A gate's flow is not proportional to its opening, and too much does harm.
             opening = opening.min(2.0 * gate.opening.max(1.0));
         }
         let reachable = opening.clamp(gate.opening - MOVE_MAX_PERCENT, gate.opening + MOVE_MAX_PERCENT);
-        Some((reachable.clamp(OPENING_MIN_PERCENT, 100.0) * 10.0).round() / 10.0)
+        Some(((reachable.clamp(OPENING_MIN_PERCENT, 100.0) * 10.0).round() / 10.0, reason))
+    }
+
+    /// What it would release with its gate open if it held this volume. The flow grows with the root of the depth.
+    pub(super) fn open_flow_at(&self, volume_m3: f64) -> f64 {
+        let open_flow = self.gate.map_or(self.outflow, |gate| gate.open_flow);
+        open_flow * (volume_m3.max(0.0) / self.capacity_m3 / self.filling.max(FILLING_MIN)).sqrt()
+    }
+
+    pub(super) fn has_gate(&self) -> bool {
+        self.gate.is_some()
     }
 
     /// Whether only a volume that may be frozen asks for a closed gate.
     pub(super) fn may_be_stuck_closed(&self, rain_mm: Option<f64>) -> bool {
         let unchanged_max_h = if rain_mm > Some(0.0) { UNCHANGED_IN_RAIN_MAX_H } else { UNCHANGED_DRY_MAX_H };
-        self.gate.is_some() && self.has_room_to_retain(rain_mm) && self.unchanged_h > unchanged_max_h
+        self.gate.is_some() && self.has_room_to_retain(rain_mm) && self.volume.unchanged_h > unchanged_max_h
     }
 
     fn has_room_to_retain(&self, rain_mm: Option<f64>) -> bool {
         self.filling * self.capacity_m3 < self.retained_m3(rain_mm)
     }
 
-    fn drains_into(&self, other: &Self) -> bool {
+    pub(super) fn drains_into(&self, other: &Self) -> bool {
         self.twin.refers_to(basin::DOWNSTREAM, other.twin)
     }
 
     fn stays_empty(&self) -> bool {
-        self.limit.is_some_and(|limit| self.capacity_m3 < SMALL_H * limit && self.inflow > BUSY * limit)
+        let Some(limit) = self.limit else { return false };
+        let has_small_gate = self.open_flow_at(self.capacity_m3) < OPEN_FLOW_FACTOR_MAX * limit;
+        self.capacity_m3 < SMALL_H * limit && self.inflow > BUSY * limit && has_small_gate
     }
 
-    fn wanted_flow(&self, all: &[Self], rain_mm: Option<f64>) -> f64 {
+    fn wanted_flow(&self, all: &[Self], rain_mm: Option<f64>) -> (f64, Reason<Flood>) {
+        let permitted = self.twin.outflow_max().unwrap_or_default();
+        if self.stays_empty() {
+            return (f64::INFINITY, reason::stays_empty(permitted, self.capacity_m3));
+        }
         if self.has_room_to_retain(rain_mm) && !self.may_be_stuck_closed(rain_mm) {
-            return 0.0;
+            return (0.0, reason::retains(self.retained_m3(rain_mm), rain_mm.unwrap_or_default().ceil()));
         }
         let below = all.iter().find(|other| self.drains_into(other));
-        let Some(limit) = self.limit else { return below.map_or(f64::INFINITY, |below| self.share_of(below, all)) };
+        let Some(limit) = self.limit else {
+            let Some(below) = below else { return (f64::INFINITY, reason::unlimited()) };
+            let reason = reason::shares(self.named_filling(), below.twin.name(), below.named_filling());
+            return (self.share_of(below, all), reason);
+        };
         let against_overflow = self.inflow - (1.0 - self.filling) * self.capacity_m3 / FULL_SOON_H;
+        if against_overflow > limit {
+            return (against_overflow, reason::against_overflow(permitted, 60.0 * FULL_SOON_H));
+        }
         let share = below.map_or(1.0, |below| (1.0 + (self.filling - below.filling) / FULLER).clamp(0.0, 1.0));
-        if against_overflow > limit { against_overflow } else { share * limit }
+        let flow = share * limit;
+        let reason = match below {
+            _ if self.gate.is_some_and(|gate| gate.open_flow <= flow) => reason::below_limit(permitted),
+            Some(below) if share < 1.0 => reason::waits(below.twin.name(), below.named_filling()),
+            _ => reason::at_limit(permitted, self.named_filling()),
+        };
+        (flow, reason)
+    }
+
+    /// Percent.
+    fn named_filling(&self) -> f64 {
+        (100.0 * self.filling / NAMED_STEP_PERCENT).round() * NAMED_STEP_PERCENT
     }
 
     /// What a pond may keep. Without a forecast that is nothing, since rain may come at any time.

@@ -63,9 +63,14 @@ fn a_gate_keeps_its_limit_holds_water_for_a_fuller_basin_and_opens_before_an_ove
     town.set("east", basin::OUTFLOW_MAX, 80.0);
     let openings = [(500.0, 100.0), (500.0, 800.0), (700.0, 800.0)].map(|(own_m3, below_m3)| {
         pass(&mut town, MINUTE, &[("east", own_m3), ("low", below_m3)]);
-        town.ordered("east", OPENING).unwrap()
+        (town.ordered("east", OPENING).unwrap(), town.reason("east"))
     });
-    assert_eq!(openings, [39.0, 0.2, 100.0]);
+    let expected = [
+        (39.0, "Holds the outflow at the permitted 80 m³/h, and is about 50 % full."),
+        (0.2, "Holds water back, since low below it is fuller, at about 80 %."),
+        (100.0, "Releases more than the permitted 80 m³/h, since it would otherwise overflow within 10 minutes."),
+    ];
+    assert_eq!(openings, expected.map(|(opening, reason)| (opening, reason.to_owned())));
 }
 
 #[test]
@@ -126,6 +131,9 @@ fn rising_water_has_its_time_left_and_starts_the_pump_before_the_alert() {
         (brook.reported("brook", flood_level::MINUTES_LEFT).unwrap(), speed)
     });
     assert_eq!([seen[1], seen[4]], [(999.0, None), (31.0, Some(100.0))]);
+    assert_eq!(brook.reason("brook"), "At its present rise, the water reaches its limit at about 01:20.");
+    let reason = "Runs at 100 %, since brook is expected at 1.4 m in half an hour, and its warning level is 1 m.";
+    assert_eq!(brook.reason("pump"), reason);
 }
 
 #[test]
@@ -193,5 +201,56 @@ fn a_pond_whose_volume_and_outflow_are_stuck_does_not_keep_its_gate_closed() {
         }
         assert_eq!(town.ordered("low", OPENING), Some(100.0));
         assert!(town.fallback().contains("low retains no water, since its volume may be frozen"));
+    }
+}
+
+/// Rain of 600 m³/h falls for an hour on a basin that may release 200. Its flow meter is off by this share, upwards and
+/// downwards in turn. Returns what exceeds the limit, m³.
+fn excess_of_shower(town: &mut Harness, noise: f64) -> f64 {
+    town.set("low", basin::OUTFLOW_MAX, 200.0);
+    town.set("low", basin::VOLUME_CURVE, "[2,1000]");
+    let mut volume_m3: f64 = 0.0;
+    let mut excess_m3 = 0.0;
+    for minute in 0..240 {
+        let opening = town.in_force("low", OPENING).unwrap_or(100.0);
+        let outflow = 10.0 * opening * (volume_m3 / 1_000.0).sqrt();
+        let inflow = if minute < 60 { 600.0 } else { 0.0 };
+        volume_m3 = (volume_m3 + (inflow - outflow) / 60.0).max(0.0);
+        excess_m3 += (outflow - 200.0).max(0.0) / 60.0;
+        town.advance(MINUTE);
+        town.report("low", basin::LEVEL, volume_m3 / 500.0);
+        town.report("low", OUTFLOW, outflow * (1.0 + noise * if minute % 2 == 0 { 1.0 } else { -1.0 }));
+        town.report("low", OPENING, opening);
+        town.run();
+    }
+    excess_m3
+}
+
+#[test]
+fn the_gain_is_near_the_true_difference_from_an_open_gate_also_while_it_advises() {
+    let mut advised = town();
+    advised.set_mode("flood", Mode::Advise);
+    let mut steered = town();
+    let avoided_m3 = excess_of_shower(&mut advised, 0.0) - excess_of_shower(&mut steered, 0.0);
+    assert!(avoided_m3 > 100.0, "{avoided_m3}");
+    for gain in [steered.gain(), advised.possible_gain()] {
+        assert!((gain.amount / avoided_m3 - 1.0).abs() < 0.1, "{gain:?} for {avoided_m3}");
+    }
+}
+
+#[test]
+fn the_noise_of_a_flow_meter_does_not_drive_the_outflow_above_its_limit() {
+    let [exact_m3, noisy_m3] = [0.0, 0.04].map(|noise| excess_of_shower(&mut town(), noise));
+    assert!(noisy_m3 < exact_m3 + 1.0, "{noisy_m3} for {exact_m3}");
+}
+
+#[test]
+fn a_small_basin_stays_empty_in_rain_unless_its_open_gate_far_exceeds_the_limit() {
+    for (volume_m3, stays_empty) in [(100.0, true), (10.0, false)] {
+        let mut town = town();
+        town.set("low", basin::CAPACITY, 300.0);
+        town.set("low", basin::OUTFLOW_MAX, 90.0);
+        pass(&mut town, MINUTE, &[("low", volume_m3)]);
+        assert_eq!(town.ordered("low", OPENING) == Some(100.0), stays_empty);
     }
 }

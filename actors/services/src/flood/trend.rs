@@ -3,6 +3,8 @@
 use kvarter_control::{HOUR_S, Time};
 use prost::Message;
 
+use super::comparison::Counterpart;
+
 /// The rise for warnings is smoothed over this time, hours.
 const SMOOTHED_H: f64 = 0.15;
 
@@ -75,6 +77,8 @@ pub(crate) struct Trend {
     pub(super) flow_jumps: Jumps,
     #[prost(double, tag = "10")]
     recent_rise: f64,
+    #[prost(message, optional, tag = "11")]
+    pub(super) counterpart: Option<Counterpart>,
 }
 
 impl Trend {

@@ -4,8 +4,10 @@ use kvarter_control::kinds::{WaterGauge, WaterPump, WaterTank, water_gauge};
 use kvarter_control::{Scope, Twin, mean};
 use prost::Message;
 
+use super::drift::{self, Drift};
 use super::fit::Deviation;
 use super::imported::Imported;
+use super::network::Network;
 use super::series::{self, DAY_H, Day, Hour, Series};
 use super::{INFLUENCES_MAX, Leaks, days_to_learn, hour_of, is_inflow};
 use crate::change::{Means, Rise};
@@ -38,6 +40,12 @@ pub(crate) struct Record {
     night_flow: Rise,
     #[prost(message, optional, tag = "6")]
     pub(super) imported: Option<Imported>,
+    /// Of a gauge, once it is evaluated.
+    #[prost(message, optional, tag = "7")]
+    drift: Option<Drift>,
+    /// By how much the last night's flow was above the usual one.
+    #[prost(double, tag = "8")]
+    night_excess_m3_h: f64,
 }
 
 /// The device of a [`Record`].
@@ -84,11 +92,16 @@ impl<'a> Sensor<'a> {
 pub(super) struct Comparison<'a> {
     /// Of the gauges that have enough readings.
     pub(super) deviations: Vec<Deviation>,
-    /// The meter of a zone whose night flow has risen.
-    pub(super) rising_zone: Option<Twin<'a, WaterGauge>>,
+    /// The meter of a zone whose night flow has risen, and by how much, m³/h.
+    pub(super) rising_zone: Option<(Twin<'a, WaterGauge>, f64)>,
 }
 
-pub(super) fn compare<'a>(scope: &mut Scope<'a, Leaks>, gauges: &[Twin<'a, WaterGauge>], hour: Hour) -> Comparison<'a> {
+pub(super) fn compare<'a>(
+    scope: &mut Scope<'a, Leaks>,
+    gauges: &[Twin<'a, WaterGauge>],
+    network: &Network,
+    hour: Hour,
+) -> Comparison<'a> {
     let mut sensors: Vec<_> = gauges.iter().copied().map(Sensor::Gauge).collect();
     sensors.extend(used_influences(scope));
     let mut records = add_hour(scope, &sensors, gauges, hour);
@@ -103,13 +116,22 @@ pub(super) fn compare<'a>(scope: &mut Scope<'a, Leaks>, gauges: &[Twin<'a, Water
             record.evaluate_night(&day, hour.learns);
         }
         if record.night_flow.is_found() {
-            comparison.rising_zone.get_or_insert(gauge);
+            comparison.rising_zone.get_or_insert((gauge, record.night_excess_m3_h));
         }
         match record.deviation(index, &day) {
             Some(deviation) => comparison.deviations.push(deviation),
             None if has_learnt => name_unused(scope, gauge),
             None => {}
         }
+    }
+    let known = |record: &Record| record.drift.unwrap_or_else(Drift::unknown);
+    let mut drifts: Vec<Drift> = records[..gauges.len()].iter().map(known).collect();
+    drift::correct(network, &mut drifts, &mut comparison.deviations, hour);
+    for deviation in &comparison.deviations {
+        records[deviation.gauge].drift.get_or_insert_default();
+    }
+    for (record, drift) in records.iter_mut().zip(drifts) {
+        record.drift = record.drift.and(Some(drift));
     }
     for (sensor, record) in sensors.into_iter().zip(records) {
         sensor.store(scope, record);
@@ -187,6 +209,7 @@ impl Record {
 
     fn evaluate_night(&mut self, day: &Day, learns: bool) {
         let Some(excess_m3_h) = mean(day.hours.iter().rev().take(NIGHT_HOURS).flatten().copied()) else { return };
+        self.night_excess_m3_h = excess_m3_h;
         // Twice that of the nights, since use differs from week to week, too.
         let deviation_m3_h = 2.0 * self.nights.deviation().max(NIGHT_DEVIATION_MIN_M3_H);
         let is_settled = self.nights.is_settled();

@@ -18,10 +18,10 @@ const LIKELIHOOD_MIN: f64 = 1e-3;
 const BASELINE_UNCERTAINTY: f64 = 1.2;
 
 /// Share by which the map is wrong about what a leak does to a gauge. Assumed.
-const MAP_ERROR: f64 = 0.08;
+pub(super) const MAP_ERROR: f64 = 0.08;
 
 /// A gauge that deviates alone with this score is ignored.
-const FAULTY_SCORE: f64 = 5.0;
+pub(super) const FAULTY_SCORE: f64 = 5.0;
 
 /// Of a gauge's last day from its usual one.
 pub(super) struct Deviation {
@@ -36,6 +36,7 @@ pub(super) struct Leak {
     /// The node around which it most probably is.
     pub(super) node: usize,
     pub(super) flow_m3_h: f64,
+    pub(super) score: f64,
 }
 
 pub(super) struct Fit {
@@ -121,5 +122,5 @@ fn best_place(network: &Network, leaks: &[Explanation], best_score: f64) -> Opti
         }
     }
     let node = (0..chances.len()).max_by(|one, other| chances[*one].total_cmp(&chances[*other]))?;
-    Some(Leak { node, flow_m3_h: leaks[node].size })
+    Some(Leak { node, flow_m3_h: leaks[node].size, score: best_score })
 }

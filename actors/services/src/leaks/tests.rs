@@ -94,7 +94,8 @@ fn hours_ago(town: &Harness, hours: i64) -> Time {
 fn a_leak_is_placed_with_its_valve_and_a_faulty_gauge_is_no_leak() {
     let mut town = town(28, SOUND);
     let task = pass(&mut town, 2, LEAK).unwrap();
-    assert!(task.ends_with("near node 3. The valves of these pipes isolate it: to-west."), "{task}");
+    assert!(task.contains("m³/h near node 3. The last day of the gauges shows it with "), "{task}");
+    assert!(task.ends_with("5.5 open a work order. The valves of these pipes isolate it: to-west."), "{task}");
     assert_eq!(pass(&mut town, 3, SOUND), None);
     assert_eq!(pass(&mut town, 1, Scene { error_bar: -0.3, ..SOUND }), None);
 }
@@ -195,7 +196,8 @@ fn the_influence_of_a_pump_is_learnt_from_an_import_of_any_length() {
 fn without_a_map_the_night_flow_finds_a_leak() {
     let mut town = town_without_map();
     assert_eq!(pass(&mut town, 42, SOUND), None);
-    assert!(pass(&mut town, 5, Scene { leak_m3_h: 2.0, ..SOUND }).unwrap().starts_with("The night flow"));
+    let task = pass(&mut town, 5, Scene { leak_m3_h: 2.0, ..SOUND }).unwrap();
+    assert!(task.starts_with("The night flow of this zone has risen for days, and is 2."), "{task}");
 }
 
 #[test]

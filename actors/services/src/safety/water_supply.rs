@@ -35,6 +35,7 @@ impl Works {
         harness.set("tower", water_tank::CAPACITY, CAPACITY_M3);
         harness.set("tower", water_tank::LEVEL_MIN, 45.0);
         harness.set("tower", water_tank::LEVEL_MAX, 90.0);
+        harness.set("tower", water_tank::PUMPS_MAX, 2);
         harness.register::<ElectricityPrice>("market", None);
         harness.register::<WaterGauge>("hill", None);
         harness.set("hill", water_gauge::TANK, "tower");
@@ -43,6 +44,7 @@ impl Works {
             harness.set(pump, water_pump::TANK, "tower");
             harness.set(pump, water_pump::TARIFF, "market");
             harness.set(pump, water_pump::START_ORDER, order);
+            harness.set(pump, water_pump::RATED_FLOW, 1.1 * PUMP_M3_H);
         }
         Box::new(Self { level: 60.0, switches: [false; 2], steps: 0 })
     }
@@ -69,6 +71,7 @@ impl Plant for Works {
         let price = |hour: u32| if hour % 24 < 6 { 20.0 } else { 90.0 };
         let coming: Vec<f64> = (hour + 1..hour + 24).map(price).collect();
         harness.report("market", electricity_price::PRICE, price(hour));
+        harness.report("market", electricity_price::CO2_INTENSITY, 2.0 * price(hour));
         harness.report("market", electricity_price::COMING_PRICES, &format!("{coming:?}"));
     }
 

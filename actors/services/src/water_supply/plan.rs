@@ -22,6 +22,9 @@ const EMERGENCY_PERCENT: f64 = 5.0;
 /// A number of pumps that has never run is tried only this far below the top of the band, percent.
 const TRIAL_ROOM_PERCENT: f64 = 10.0;
 
+/// Low pressure starts another pump only this far below the top of the band, percent.
+const PRESSURE_ROOM_PERCENT: f64 = 5.0;
+
 /// Switching a pump costs as much as running it for this time, hours.
 const SWITCH_H: f64 = 0.02;
 
@@ -29,6 +32,7 @@ const SWITCH_H: f64 = 0.02;
 #[derive(Clone, Copy)]
 pub(super) struct Band {
     pub(super) emergency: f64,
+    pub(super) minimum: f64,
     low: f64,
     pub(super) high: f64,
 }
@@ -38,10 +42,10 @@ impl Band {
         let minimum = tank.level_min().unwrap_or_default();
         let low = minimum + RESERVE_PERCENT;
         let high = tank.level_max().unwrap_or(FULL_PERCENT).max(low + WIDTH_MIN_PERCENT);
-        Self { emergency: minimum - EMERGENCY_PERCENT, low, high }
+        Self { emergency: minimum - EMERGENCY_PERCENT, minimum, low, high }
     }
 
-    fn width(self) -> f64 {
+    pub(super) fn width(self) -> f64 {
         self.high - self.low
     }
 }
@@ -59,27 +63,82 @@ pub(super) struct Situation {
     /// Those that can be steered, and how many of them run.
     pub(super) pumps: usize,
     pub(super) running: usize,
+    pub(super) has_low_pressure: bool,
+}
+
+/// What has decided the first step of a plan.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Cause {
+    Full,
+    Emergency,
+    LowPressure,
+    Trial,
+    Price,
+}
+
+pub(super) struct Plan {
+    /// The number of pumps in each step from now on; at least one step.
+    pub(super) steps: Vec<usize>,
+    pub(super) cause: Cause,
+}
+
+impl Plan {
+    /// How many are to run now.
+    pub(super) fn pumps(&self) -> usize {
+        self.steps[0]
+    }
 }
 
 impl Situation {
-    /// How many pumps are to run now.
-    pub(super) fn plan(&self, tank: &Tank) -> usize {
+    /// The level comes first, then the pressure, and then the price.
+    pub(super) fn plan(&self, tank: &Tank) -> Plan {
         let lifts = tank.lifts(self.pumps);
+        let mut steps = self.cheapest(tank, &lifts);
         let untried = lifts.len();
-        let has_room = self.level < (self.band.high - TRIAL_ROOM_PERCENT).max(self.band.low);
-        if untried <= self.pumps && has_room {
-            return untried;
-        }
-        let Some(first_pump) = lifts.get(1) else { return 0 };
-        let usual_price = mean(self.prices.iter().copied()).unwrap_or(1.0);
+        let has_room_for_trial = self.level < (self.band.high - TRIAL_ROOM_PERCENT).max(self.band.low);
+        let is_trial = untried <= self.pumps && has_room_for_trial;
+        let planned = if is_trial { untried } else { steps[0] };
+        let needs_pressure = self.has_low_pressure && self.level < self.band.high - PRESSURE_ROOM_PERCENT;
+        let (pumps, cause) = if self.level >= self.band.high {
+            (0, Cause::Full)
+        } else if self.level < self.band.emergency {
+            (self.pumps, Cause::Emergency)
+        } else if needs_pressure && planned <= self.running {
+            (self.pumps.min(self.running + 1), Cause::LowPressure)
+        } else if is_trial {
+            (planned, Cause::Trial)
+        } else {
+            (planned, Cause::Price)
+        };
+        steps[0] = pumps;
+        Plan { steps, cause }
+    }
+
+    /// The beginning of a step.
+    pub(super) fn time_of(&self, step: usize) -> Time {
+        self.now.plus_seconds(step as f64 * STEP_H * HOUR_S)
+    }
+
+    pub(super) fn price_of(&self, step: usize) -> Option<f64> {
+        self.prices.get((self.past_steps() + step) / STEPS_AN_HOUR).copied()
+    }
+
+    pub(super) fn mean_price(&self) -> f64 {
+        mean(self.prices.iter().copied()).unwrap_or(1.0)
+    }
+
+    /// The number of pumps in each step, of those whose `lifts` are known.
+    fn cheapest(&self, tank: &Tank, lifts: &[Lift]) -> Vec<usize> {
+        let Some(first_pump) = lifts.get(1) else { return vec![0] };
+        let usual_price = self.mean_price();
         let switch_cost = SWITCH_H * first_pump.power_kw * usual_price.abs();
-        let mut steps = self.steps(tank, &lifts);
+        let mut steps = self.steps(tank, lifts);
         for (pumps, choice) in steps[0].iter_mut().enumerate() {
             choice.cost += pumps.abs_diff(self.running) as f64 * switch_cost;
         }
         let full_band_worth = usual_price * first_pump.power_kw * self.band_m3() / first_pump.flow_m3_h.max(1e-3);
         let filling = (self.level - self.band.low) / self.band.width();
-        storage::plan(filling, &steps, full_band_worth)[0]
+        storage::plan(filling, &steps, full_band_worth)
     }
 
     /// For each step from now on, the effect of each number of pumps.
@@ -94,9 +153,13 @@ impl Situation {
             };
             steps.extend(std::iter::repeat_n(lifts.iter().map(choice).collect(), STEPS_AN_HOUR));
         }
+        steps.split_off(self.past_steps())
+    }
+
+    /// Of the present hour.
+    fn past_steps(&self) -> usize {
         let past_h = self.now.seconds() % HOUR_S / HOUR_S;
-        let past_steps = (1..STEPS_AN_HOUR).filter(|step| *step as f64 * STEP_H <= past_h).count();
-        steps.split_off(past_steps)
+        (1..STEPS_AN_HOUR).filter(|step| *step as f64 * STEP_H <= past_h).count()
     }
 
     fn band_m3(&self) -> f64 {

@@ -7,7 +7,10 @@ use kvarter_control::kinds::{WaterTank, water_pump, water_tank};
 use kvarter_control::{HOUR_S, Time, Twin};
 use prost::Message;
 
-use super::{Pump, is_running};
+use super::Pump;
+use super::comparison::Counterpart;
+use super::plan::Band;
+use super::station::{self, is_running, take_turns};
 use crate::rate::{DailyRates, Rate};
 
 /// From this level on, an inlet valve may throttle the pumps, percent.
@@ -39,6 +42,10 @@ const FLOW_AGE_MAX: Duration = Duration::from_mins(20);
 
 /// A pump that has a new flow in so many periods at rest in a row does not report only on change.
 const RESTING_REPORTS_MIN: u32 = 4;
+
+/// If `pumpsMax` keeps a pump from running and no meter shows that the others lift water, a tank in an emergency may fall
+/// this far, percent.
+const EMERGENCY_FALL_PERCENT: f64 = 5.0;
 
 /// Energy of a pump without a power meter, kWh for a cubic metre: 70 m of head at an efficiency of two thirds. Assumed.
 const DEFAULT_KWH_M3: f64 = 0.3;
@@ -76,6 +83,17 @@ pub(crate) struct Tank {
     /// By the pump's name: periods in a row in which it has reported at rest, up to [`RESTING_REPORTS_MIN`].
     #[prost(btree_map = "string, uint32", tag = "11")]
     resting_reports: BTreeMap<String, u32>,
+    /// By the pump's name: its recent running hours.
+    #[prost(btree_map = "string, double", tag = "12")]
+    pub(super) running_hours: BTreeMap<String, f64>,
+    #[prost(message, optional, tag = "13")]
+    pub(super) counterpart: Option<Counterpart>,
+    /// The highest level of the present emergency, percent.
+    #[prost(double, optional, tag = "14")]
+    emergency_level: Option<f64>,
+    /// It stays so until the emergency ends.
+    #[prost(bool, tag = "15")]
+    keeps_falling: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -109,6 +127,22 @@ pub(super) struct Lift {
     pub(super) power_kw: f64,
 }
 
+impl Lift {
+    /// What the `pumps` do now.
+    pub(super) fn of(pumps: &[Pump<'_>]) -> Self {
+        let power_kw =
+            |pump: &Pump<'_>| pump.active_power().or_else(|| Some(station::flow_m3_h(*pump)? * DEFAULT_KWH_M3));
+        Self {
+            flow_m3_h: pumps.iter().copied().filter_map(station::flow_m3_h).sum(),
+            power_kw: pumps.iter().filter_map(power_kw).sum(),
+        }
+    }
+}
+
+fn has_flow(pump: Pump<'_>) -> bool {
+    station::flow_m3_h(pump).is_some_and(|flow| flow > 0.0)
+}
+
 fn has_recent_flow(pump: Pump<'_>, now: Time) -> bool {
     pump.observed(water_pump::FLOW).is_some_and(|observed| now.since(observed) <= FLOW_AGE_MAX)
 }
@@ -118,10 +152,13 @@ impl Tank {
         self.knows_use() && self.stages.first().is_some_and(|stage| stage.flow_m3_h.known().is_some())
     }
 
-    /// Why its level cannot be trusted, after its name.
+    /// Why its pumps are better left to their own switches, after its name.
     pub(super) fn level_fault(&self) -> Option<&'static str> {
         if self.is_frozen {
             return Some("has a frozen `level`");
+        }
+        if self.keeps_falling {
+            return Some("keeps falling with as many pumps as `pumpsMax` allows");
         }
         (self.offset != 0.0).then_some("has a `level` that has jumped")
     }
@@ -147,10 +184,16 @@ impl Tank {
         self.silent_pumps.iter().any(|name| name == pump.name())
     }
 
-    /// A pump at rest may report only on change, so its silence counts once it should run.
+    /// A pump at rest may report only on change, so its silence counts once it should run. Without a flow meter, it
+    /// counts while the pump differs from its order.
     pub(super) fn check_silence(&mut self, pumps: &[Pump<'_>], now: Time) {
         let is_silent = |pump: &&Pump<'_>| {
             let order = pump.overridden(water_pump::RUNNING).or(pump.ordered(water_pump::RUNNING));
+            if pump.flow().is_none() && pump.rated_flow().is_some() {
+                let should_report = order.is_some_and(|order| order != is_running(**pump)) || self.is_silent(**pump);
+                let is_old = |observed| now.since(observed) > FLOW_AGE_MAX;
+                return should_report && pump.observed(water_pump::RUNNING).is_some_and(is_old);
+            }
             let should_run = is_running(**pump) || order == Some(true) || self.is_silent(**pump);
             should_run && pump.observed(water_pump::FLOW).is_some_and(|observed| now.since(observed) > FLOW_AGE_MAX)
         };
@@ -169,21 +212,36 @@ impl Tank {
         self.resting_reports.get(pump.name()) == Some(&RESTING_REPORTS_MIN) && !has_recent_flow(pump, now)
     }
 
-    /// Counts the periods in which pumps run without flow. Behind a pump that lifts water, that is a booster.
+    /// Counts the periods in which pumps run without flow. After a pump that lifts water, that is a booster, unless
+    /// the two take turns.
     pub(super) fn check_flows(&mut self, twin: Twin<'_, WaterTank>, pumps: &[Pump<'_>]) {
         let is_full = twin.level().is_some_and(|level| level >= FULL_PERCENT);
-        let mut may_be_booster = false;
         let mut counts = BTreeMap::new();
-        for pump in pumps.iter().copied() {
-            let has_flow = pump.flow().is_some_and(|flow| flow > 0.0);
-            let is_suspect = is_running(pump) && pump.flow().is_some() && !is_full && !may_be_booster;
+        for (index, pump) in pumps.iter().copied().enumerate() {
+            let may_lift =
+                |other: Pump<'_>| has_flow(other) || (is_running(other) && station::flow_m3_h(other).is_none());
+            let may_be_booster = pumps[..index].iter().any(|other| may_lift(*other) && !take_turns(*other, pump));
+            let is_suspect = is_running(pump) && station::flow_m3_h(pump).is_some() && !is_full && !may_be_booster;
             let periods = self.periods_without_flow.get(pump.name()).map_or(1, |periods| periods + 1);
-            if !has_flow && (is_suspect || self.lifts_nothing(pump)) && periods <= RETRY_PERIODS {
+            if !has_flow(pump) && (is_suspect || self.lifts_nothing(pump)) && periods <= RETRY_PERIODS {
                 counts.insert(pump.name().to_owned(), periods);
             }
-            may_be_booster |= has_flow || (is_running(pump) && pump.flow().is_none());
         }
         self.periods_without_flow = counts;
+    }
+
+    /// Notices a pump that may lift nothing, and that keeps the standby pump from running.
+    pub(super) fn check_emergency(&mut self, twin: Twin<'_, WaterTank>, pumps: &[Pump<'_>]) {
+        if self.level >= Band::of(twin).emergency || pumps.len() <= station::pumps_max(twin) {
+            self.emergency_level = None;
+            self.keeps_falling = false;
+            return;
+        }
+        let highest = self.emergency_level.unwrap_or_default().max(self.level);
+        self.emergency_level = Some(highest);
+        let is_seen_lifting = |pump: &Pump<'_>| pump.flow() > Some(0.0) && !self.is_silent(*pump);
+        let is_supplied = pumps.iter().any(is_seen_lifting);
+        self.keeps_falling |= !is_supplied && self.level < highest - EMERGENCY_FALL_PERCENT;
     }
 
     /// Keeps the balance while the level is implausible, so that an offset is noticed when it is plausible again.
@@ -242,12 +300,11 @@ impl Tank {
     }
 
     fn add_to_balance(&mut self, pumps: &[Pump<'_>], local_hour: i64, hours: f64) {
-        let flow_m3_h: f64 = pumps.iter().filter_map(|pump| pump.flow()).sum();
-        let is_unmetered = |pump: &Pump<'_>| pump.flow().is_none() && pump.running() != Some(false);
+        let is_unmetered = |pump: &Pump<'_>| station::flow_m3_h(*pump).is_none() && pump.running() != Some(false);
         let has_suspect =
             pumps.iter().any(|pump| is_running(*pump) && self.periods_without_flow.contains_key(pump.name()));
         self.balance.hours += hours;
-        self.balance.pumped_m3 += flow_m3_h * hours;
+        self.balance.pumped_m3 += Lift::of(pumps).flow_m3_h * hours;
         self.balance.used_m3 += self.use_m3_h.at(local_hour) * hours;
         self.balance.lacks_flow |= has_suspect || !self.silent_pumps.is_empty() || pumps.iter().any(is_unmetered);
     }
@@ -265,14 +322,13 @@ impl Tank {
     /// Learns what the running ones of the steered `pumps` lift and draw.
     pub(super) fn observe_pumps(&mut self, pumps: &[Pump<'_>]) {
         let running = pumps.iter().filter(|pump| is_running(**pump)).count();
-        let flow_m3_h: f64 = pumps.iter().filter_map(|pump| pump.flow()).sum();
+        let Lift { flow_m3_h, power_kw } = Lift::of(pumps);
         if running == 0 || flow_m3_h == 0.0 || self.level >= FULL_PERCENT {
             return;
         }
-        let power_kw = |pump: &Pump<'_>| pump.active_power().or_else(|| Some(pump.flow()? * DEFAULT_KWH_M3));
         self.stages.resize(running.max(self.stages.len()), Stage::default());
         let stage = &mut self.stages[running - 1];
         stage.flow_m3_h.observe(flow_m3_h, 1.0);
-        stage.power_kw.observe(pumps.iter().filter_map(power_kw).sum(), 1.0);
+        stage.power_kw.observe(power_kw, 1.0);
     }
 }

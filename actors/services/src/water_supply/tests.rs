@@ -1,5 +1,6 @@
 //! A tank of 500 m³ with two pumps of 50 m³/h.
 
+use kvarter_control::Mode;
 use kvarter_control::kinds::water_pump::{ACTIVE_POWER, FLOW, RUNNING};
 use kvarter_control::kinds::water_tank::{self, CAPACITY, LEVEL};
 use kvarter_control::kinds::{ElectricityPrice, electricity_price};
@@ -82,6 +83,7 @@ fn a_tank_is_filled_in_cheap_hours_stays_in_its_band_and_answers_low_pressure() 
     works.report("end", water_gauge::PRESSURE, 1.0);
     works.run_after(WaterSupply::PERIOD);
     assert_eq!(works.ordered("pump", RUNNING), Some(true));
+    assert_eq!(works.reason("pump"), "Runs at any price, since a gauge reads less than 2 bar.");
 }
 
 #[test]
@@ -275,4 +277,143 @@ fn an_offset_that_first_drives_the_level_to_the_end_of_its_range_is_not_trusted_
         operate(&mut works, level, 4, |level| level + offset);
         assert_eq!(works.problem().split(',').next(), Some(problem));
     }
+}
+
+/// A tank of 1,000 m³ and a use of 20 m³/h. Its pump lifts 80 m³/h with 16 kW, and has level switches at 75 and 99 %.
+/// Power costs 20 EUR/MWh before 8 o'clock, and else 90.
+struct Tariffed {
+    works: Harness,
+    level: f64,
+    is_running: bool,
+    quarter: i32,
+    cost_eur: f64,
+}
+
+impl Tariffed {
+    fn new(mode: Mode) -> Self {
+        let mut works = works(&["pump"]);
+        works.set_mode("water-supply", mode);
+        works.register::<ElectricityPrice>("market", None);
+        works.set("tank", CAPACITY, 1_000.0);
+        Self { works, level: 80.0, is_running: true, quarter: 0, cost_eur: 0.0 }
+    }
+
+    fn operate(&mut self, quarters: i32) {
+        let price = |hour: i32| if hour % 24 < 8 { 20.0 } else { 90.0 };
+        for _ in 0..quarters {
+            let hour = self.quarter / 4;
+            let coming: Vec<f64> = (hour + 1..hour + 24).map(price).collect();
+            self.works.report("market", electricity_price::COMING_PRICES, &format!("{coming:?}"));
+            self.works.report("market", electricity_price::PRICE, price(hour));
+            self.works.report("tank", LEVEL, self.level);
+            report_pump(&mut self.works, "pump", self.is_running, 80.0 * f64::from(self.is_running));
+            self.works.run();
+            let is_switched_on = self.level < if self.is_running { 99.0 } else { 75.5 };
+            self.is_running = self.works.in_force("pump", RUNNING).unwrap_or(is_switched_on);
+            self.level += (80.0 * f64::from(self.is_running) - 20.0) / 40.0;
+            self.cost_eur += 4.0 * f64::from(self.is_running) * price(hour) / 1_000.0;
+            self.quarter += 1;
+            self.works.advance(WaterSupply::PERIOD);
+        }
+    }
+}
+
+#[test]
+fn a_pump_has_its_reason_and_its_plan() {
+    let mut town = Tariffed::new(Mode::Automatic);
+    town.operate(2);
+    assert_eq!(town.works.reason("pump"), "Runs at 20 EUR/MWh, since the mean of the next 24 hours is 67 EUR/MWh.");
+    assert_eq!(town.works.reason("tank"), "Is kept between 50 and 99 %, with up to 1 of its pumps at a time.");
+    town.operate(46);
+    let reason = town.works.reason("pump");
+    assert!(reason.starts_with("Off at 90 EUR/MWh, since the water lasts until its start at 0"), "{reason}");
+    assert!(reason.ends_with(" on 6 January, at 20 EUR/MWh."), "{reason}");
+    let plan: Vec<f64> = serde_json::from_str(town.works.reported("pump", water_pump::PLAN).unwrap()).unwrap();
+    assert_eq!([plan[1], plan[3]], [0.0, 100.0]);
+    assert!((12.25..20.25).contains(&((plan[2] - plan[0]) / HOUR_S)), "{plan:?}");
+}
+
+#[test]
+fn the_gain_is_near_the_true_difference_from_level_switches_also_while_it_advises() {
+    let [mut steered, mut advised] = [Mode::Automatic, Mode::Advise].map(Tariffed::new);
+    steered.operate(2 * 96);
+    advised.operate(2 * 96);
+    let saved_eur = advised.cost_eur - steered.cost_eur;
+    assert!(saved_eur > 5.0, "{saved_eur}");
+    for gain in [steered.works.gain(), advised.works.possible_gain()] {
+        assert!((gain.eur.unwrap() / saved_eur - 1.0).abs() < 0.1 && gain.amount > 50.0, "{gain:?} for {saved_eur}");
+    }
+}
+
+/// The pumps have the same `startOrder` and a `ratedFlow` of 60 m³/h, and only one may run.
+fn duty_and_standby() -> Harness {
+    let mut works = works(&PUMPS);
+    works.set("tank", water_tank::PUMPS_MAX, 1);
+    for pump in PUMPS {
+        works.set(pump, water_pump::START_ORDER, 1);
+        works.set(pump, water_pump::RATED_FLOW, 60.0);
+    }
+    works
+}
+
+/// A period in which the pumps follow their orders, and report only that.
+fn pass_without_meters(works: &mut Harness, level: f64) -> [Option<bool>; 2] {
+    works.advance(WaterSupply::PERIOD);
+    for (pump, order) in PUMPS.into_iter().zip(orders(works)) {
+        works.report(pump, RUNNING, order == Some(true));
+    }
+    works.report("tank", LEVEL, level);
+    works.run();
+    orders(works)
+}
+
+#[test]
+fn pumps_without_meters_keep_the_band_and_take_turns_without_running_together() {
+    let mut works = duty_and_standby();
+    let mut level = 70.0;
+    let mut periods = [0, 0];
+    for period in 0..2 * 96 {
+        let runs = pass_without_meters(&mut works, level).map(|order| order == Some(true));
+        assert_ne!(runs, [true; 2]);
+        periods = [0, 1].map(|index| periods[index] + i32::from(runs[index]));
+        // They lift a sixth less than their rating.
+        level += (50.0 * f64::from(runs.contains(&true)) - 20.0) / 20.0;
+        assert!((50.0..100.5).contains(&level) && works.problem().is_empty(), "{level} in period {period}");
+    }
+    assert!(periods.iter().all(|periods| (25..55).contains(periods)), "{periods:?}");
+}
+
+#[test]
+fn a_pump_that_never_rests_hands_over_after_a_day_and_stops_before_the_other_starts() {
+    let mut works = duty_and_standby();
+    let mut seen: Vec<_> = (0..110)
+        .map(|period| pass_without_meters(&mut works, 30.0 + f64::from(period % 2)).map(Option::unwrap))
+        .collect();
+    assert_eq!(seen[96], [true, false]);
+    seen.dedup();
+    assert_eq!(seen, [[true, false], [false, false], [false, true]]);
+    assert_eq!(works.reason("p1"), "Off, since at most 1 of the tank's pumps may run together.");
+}
+
+#[test]
+fn a_pump_that_an_operator_runs_counts_against_the_limit() {
+    let mut works = duty_and_standby();
+    works.set("p2", RUNNING, true);
+    assert_eq!(pass_without_meters(&mut works, 30.0)[0], Some(false));
+}
+
+#[test]
+fn a_tank_that_keeps_falling_under_an_unmetered_duty_pump_is_left_to_the_switches() {
+    let mut works = duty_and_standby();
+    let orders = [44.0, 42.0, 40.0, 38.0, 41.0, 46.0].map(|level| pass_without_meters(&mut works, level));
+    assert_eq!(orders.map(|orders| orders == [None; 2]), [false, false, false, true, true, false]);
+}
+
+#[test]
+fn the_standby_pump_takes_over_from_an_unmetered_one_that_does_not_answer() {
+    let mut works = duty_and_standby();
+    pass_without_meters(&mut works, 60.0);
+    pass_with_only(&mut works, "p2", 59.0);
+    assert_eq!(pass_with_only(&mut works, "p2", 58.0), [None, Some(true)]);
+    assert_eq!(works.problem(), "p1 does not answer its order, and is left to its own switches");
 }

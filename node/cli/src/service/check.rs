@@ -12,7 +12,7 @@ use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_control::{Reach, Time};
 use kvarter_conventions::{district_of_short, last_part};
 
-use super::evaluation::{Evaluation, Service};
+use super::evaluation::{Evaluation, Service, is_needed};
 use super::explanation::{Detail, Explanation};
 use super::instance::{Instance, service_name};
 use super::snapshot::{Kinds, Snapshot};
@@ -70,7 +70,7 @@ pub(super) async fn warning(name: &str, client: &Client, output: Output) -> anyh
     let overview = Overview::read(client).await?;
     let selections = [overview.select(name, client).await?];
     let [(service, _)] = &selections;
-    if !service.inputs.iter().any(|input| input.required) {
+    if !service.inputs.iter().any(is_needed) {
         return Ok(None);
     }
     let evaluations = overview.evaluate(&selections, client).await?.remove(0);

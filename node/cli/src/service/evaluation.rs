@@ -112,7 +112,7 @@ impl<'a> Evaluation<'a> {
 
     /// It has a twin, and lacks nothing that is required.
     pub(super) fn is_ready(&self) -> bool {
-        self.instance.is_some() && self.inputs.iter().all(|state| !state.input.required || state.lacks.is_empty())
+        self.instance.is_some() && self.inputs.iter().all(|state| !is_needed(state.input) || state.lacks.is_empty())
     }
 
     pub(super) fn json(&self, kinds: &Kinds) -> Json {
@@ -147,6 +147,11 @@ impl<'a> Evaluation<'a> {
         }
         shown
     }
+}
+
+/// Whether a service is not ready without the input, or else its alternative.
+pub(super) fn is_needed(input: &Input) -> bool {
+    input.required || !input.alternative.is_empty()
 }
 
 /// The twins whose reference names no twin that the service sees, as after a typing error.
@@ -213,7 +218,7 @@ fn fault_code(fault: Fault) -> &'static str {
 }
 
 fn input_json(input: &Input) -> Json {
-    crate::json::fields!(input: kind, attribute, required, age_max_s, without)
+    crate::json::fields!(input: kind, attribute, required, age_max_s, alternative, without)
 }
 
 fn input_from_public(input: &v1::Input) -> Input {

@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 use kvarter_control::{Fault, Input, first_of};
 use kvarter_conventions::district_of_short;
 
-use super::evaluation::{Evaluation, InputState, Lack, Service, registration, remedy};
+use super::evaluation::{Evaluation, InputState, Lack, Service, is_needed, registration, remedy};
 use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM, REFUSED, modes, service_name};
 use super::snapshot::Kinds;
 use crate::table::Table;
@@ -83,7 +83,7 @@ impl Explanation<'_> {
         }
     }
 
-    /// Whether devices should report inputs, and none does. Inputs that replace each other are all optional.
+    /// Whether devices should report inputs, and none does.
     fn lacks_all_readings(&self) -> bool {
         let states = || self.evaluations.iter().flat_map(|evaluation| &evaluation.inputs);
         let measured = || states().filter(|state| state.input.age_max_s > 0);
@@ -97,7 +97,7 @@ impl Explanation<'_> {
             return format!("{name} does not run yet");
         }
         let lacking = |required: bool| {
-            let inputs = self.service.inputs.iter().enumerate().filter(|(_, input)| input.required == required);
+            let inputs = self.service.inputs.iter().enumerate().filter(|(_, input)| is_needed(input) == required);
             inputs.filter(|(index, _)| self.lacks(*index).next().is_some()).count()
         };
         let has_problem = instances.iter().any(|instance| instance.text(PROBLEM).is_some());
@@ -145,7 +145,7 @@ impl Explanation<'_> {
     fn faults(&self, required: bool) -> Vec<String> {
         let mut lines = Vec::new();
         let mut absent = BTreeSet::new();
-        for (index, input) in self.service.inputs.iter().enumerate().filter(|(_, input)| input.required == required) {
+        for (index, input) in self.service.inputs.iter().enumerate().filter(|(_, input)| is_needed(input) == required) {
             let mut by_fault: BTreeMap<Fault, Vec<&Lack>> = BTreeMap::new();
             for lack in self.lacks(index) {
                 by_fault.entry(lack.fault).or_default().push(lack);
@@ -179,7 +179,7 @@ impl Explanation<'_> {
         for (index, input) in inputs() {
             if is_absent(index) && named.insert(&input.kind) {
                 lines.push(format!("there is no {}", input.kind));
-                let is_optional = inputs().all(|(_, other)| other.kind != input.kind || !other.required);
+                let is_optional = inputs().all(|(_, other)| other.kind != input.kind || !is_needed(other));
                 lines.extend(is_optional.then(|| format!("  {}", input.without)));
                 lines.push(format!("  {}", registration(self.service, self.only_name(), &input.kind)));
             }
@@ -255,7 +255,7 @@ fn with_article(noun: &str) -> String {
 }
 
 pub(super) fn need(input: &Input) -> &'static str {
-    if input.required { "required" } else { "optional" }
+    if is_needed(input) { "required" } else { "optional" }
 }
 
 pub(super) fn age_max(input: &Input) -> String {

@@ -209,13 +209,20 @@ fn a_service_without_a_twin_says_how_it_starts() {
 }
 
 #[test]
-fn a_service_whose_devices_never_reported_is_not_called_ready() {
+fn a_basin_is_ready_with_its_volume_or_with_its_level_and_a_curve() {
     let basin = twin("dike/basin", "basin", &[("capacity", 500.0.into())]);
-    let checked = |basin| check(kinds().named("flood").unwrap(), &[vec![twin("dike/flood", "flood", &[]), basin]]).0;
-    let silent = checked(basin.clone());
-    assert!(silent.starts_with("dike/flood (advise): has its required inputs, but no current reading\n"), "{silent}");
-    let reporting = checked(saying(basin, "volume", 20.0));
-    assert!(reporting.starts_with("dike/flood (advise): ready"), "{reporting}");
+    let with_curve = twin("dike/basin", "basin", &[("capacity", 500.0.into()), ("volumeCurve", "[1,500]".into())]);
+    let checked = |basin| check(kinds().named("flood").unwrap(), &[vec![twin("dike/flood", "flood", &[]), basin]]);
+    for lacking in [with_curve.clone(), saying(basin.clone(), "level", 0.2)] {
+        let (text, json) = checked(lacking);
+        assert!(text.starts_with("dike/flood (advise): lacks 1 required input\n"), "{text}");
+        assert_eq!(json["ready"], false);
+    }
+    for reporting in [saying(basin, "volume", 20.0), saying(with_curve, "level", 0.2)] {
+        let (text, json) = checked(reporting);
+        assert!(text.starts_with("dike/flood (advise): ready"), "{text}");
+        assert_eq!(json["ready"], true);
+    }
 }
 
 #[test]

@@ -70,6 +70,10 @@ fn input(input: &Input) -> [String; 5] {
         (true, true) => "required".to_owned(),
         (true, false) => format!("required, also for {}", codes(&input.releases, ", ")),
     };
+    let need = match input.alternative.as_slice() {
+        [] => need,
+        others => format!("required, or else {}", codes(others, " with ")),
+    };
     let age_max = if input.age_max_s == 0 { "any".to_owned() } else { duration(input.age_max_s) };
     let follows = if input.follows_within_s == 0 { String::new() } else { duration(input.follows_within_s) };
     [format!("[`{kind}.{attribute}`]({KINDS_PAGE}#{kind})"), need, age_max, follows, input.without.clone()]
