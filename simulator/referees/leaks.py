@@ -1,14 +1,21 @@
-"""EPANET plays against the service `leaks`: L-Town, the network of BattLeDIM, with 905 pipes and 33 pressure gauges.
+"""EPANET plays against the service `leaks`, in two networks that come with EPyT.
+
+`l-town` is the network of BattLeDIM, with 905 pipes and 33 pressure gauges. `kl` has 1,274 pipes and one reservoir. Its
+file has neither gauges nor patterns, so it gets 20 gauges at every 47th node, and the pattern of L-Town's homes.
 
 After six sound weeks, every second one has a leak of 1 to 8 l/s at a random node. Use varies by 10 % for each customer
 and week, and by 3 % for all in each quarter of an hour; gauges by 5 cm. A leak is placed if the work order is within
 300 m along the pipes a day after the alarm. `night flow` is an alarm at three standard deviations of the inflow from 2
 to 4 o'clock.
+
+With `--drift`, each pressure gauge drifts at its own rate, with a standard deviation of 5 mm a week, and also wanders by
+2.5 mm in a week.
 """
 
 import asyncio
 import re
 import tempfile
+from copy import deepcopy
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from statistics import median
@@ -21,8 +28,8 @@ from district import District
 
 from kvarter import Client
 
-FILE = referee.packaged("epyt", "networks/L-TOWN.inp")
-GAUGES = re.findall(r"^\s*(\S+).*PRESSURE SENSOR", FILE.read_text(errors="replace"), re.M)
+L_TOWN = referee.packaged("epyt", "networks/L-TOWN.inp")
+FILES = {"l-town": L_TOWN, "kl": referee.packaged("epyt", "networks/asce-tf-wdst/KL.inp")}
 PUMP = "pump-pump-1"
 TANK = "tank-t1"
 START = datetime(2025, 3, 30, 22, tzinfo=UTC)
@@ -33,6 +40,9 @@ SOUND_WEEKS = 6
 LEAKS = 12
 LOOK_H = 12
 BAR_M = 10.197
+DRIFT_M = 0.005
+WANDER_M = 0.0025
+"""Both in a week."""
 
 
 @dataclass
@@ -43,9 +53,25 @@ class Score:
     hours_to_find: float
 
 
+class Network:
+    def __init__(self, name: str) -> None:
+        self.file, self.is_l_town = str(FILES[name]), name == "l-town"
+        self.model = wntr.network.WaterNetworkModel(self.file)
+        if self.is_l_town:
+            self.gauges = re.findall(r"^\s*(\S+).*PRESSURE SENSOR", L_TOWN.read_text(errors="replace"), re.M)
+            self.meters = "town=n54,hill=n1"
+            return
+        self.gauges = self.model.junction_name_list[::47]
+        self.meters = f"town={self.gauges[0]}"
+        homes = wntr.network.WaterNetworkModel(str(L_TOWN)).get_pattern("P-Residential").multipliers
+        self.model.add_pattern("homes", homes / homes.mean())
+        for _, node in self.model.junctions():
+            node.demand_timeseries_list[0].pattern_name = "homes"
+
+
 class Week:
-    def __init__(self, seed: int, number: int) -> None:
-        random, model = np.random.default_rng([seed, number]), wntr.network.WaterNetworkModel(str(FILE))
+    def __init__(self, network: Network, seed: int, number: int) -> None:
+        random, model = np.random.default_rng([seed, number]), deepcopy(network.model)
         times = model.options.time
         times.duration, times.hydraulic_timestep, times.report_timestep, times.pattern_timestep = (
             HOURS * 3600,
@@ -67,19 +93,32 @@ class Week:
         with tempfile.TemporaryDirectory() as folder:
             results = wntr.sim.EpanetSimulator(model).run_sim(file_prefix=f"{folder}/week")
         flows, heads = 3600 * results.link["flowrate"][:-1], results.node["pressure"][:-1]
-        quarters = {(f"gauge-{it}", "pressure"): random.normal(heads[it], 0.05) / BAR_M for it in GAUGES} | {
-            ("town", "inflow"): random.normal(flows["PRV-1"] + flows["PRV-2"] - flows["PUMP_1"], 0.5),
-            ("hill", "inflow"): random.normal(flows["PUMP_1"] - 3600 * results.node["demand"]["T1"][:-1], 2.5),
-            (PUMP, "flow"): abs(flows["PUMP_1"]),
-            (TANK, "level"): 25 * heads["T1"],
-        }
+        quarters = {(f"gauge-{it}", "pressure"): random.normal(heads[it], 0.05) / BAR_M for it in network.gauges}
+        if network.is_l_town:
+            quarters |= {
+                ("town", "inflow"): random.normal(flows["PRV-1"] + flows["PRV-2"] - flows["PUMP_1"], 0.5),
+                ("hill", "inflow"): random.normal(flows["PUMP_1"] - 3600 * results.node["demand"]["T1"][:-1], 2.5),
+                (PUMP, "flow"): abs(flows["PUMP_1"]),
+                (TANK, "level"): 25 * heads["T1"],
+            }
+        else:
+            drawn = results.node["demand"][model.reservoir_name_list[0]][:-1]
+            quarters["town", "inflow"] = random.normal(-3600 * drawn, 2.5)
         self.hours = {key: np.reshape(np.array(values), (HOURS, 4)).mean(axis=1) for key, values in quarters.items()}
 
 
-def score(weeks: list[Week], alarms: dict[int, str]) -> Score:
+def add_drift(weeks: list[Week], seed: int) -> None:
+    random = np.random.default_rng(seed)
+    for key in (key for key in weeks[0].hours if key[1] == "pressure"):
+        steps_m = random.normal(random.normal(0, DRIFT_M) / HOURS, WANDER_M / HOURS**0.5, len(weeks) * HOURS)
+        for week, offsets_m in zip(weeks, np.split(steps_m.cumsum(), len(weeks)), strict=True):
+            week.hours[key] += offsets_m / BAR_M
+
+
+def score(network: Network, weeks: list[Week], alarms: dict[int, str]) -> Score:
     """`alarms` have the node of each, by the hours since the start."""
-    model = wntr.network.WaterNetworkModel(str(FILE))
-    pipes = nx.Graph((it.start_node_name, it.end_node_name, {"m": getattr(it, "length", 1)}) for _, it in model.links())
+    links = network.model.links()
+    pipes = nx.Graph((it.start_node_name, it.end_node_name, {"m": getattr(it, "length", 1)}) for _, it in links)
     delays_h: dict[Week, int] = {}
     placed = false_alarms = 0
     for hours, node in sorted(alarms.items()):
@@ -92,16 +131,17 @@ def score(weeks: list[Week], alarms: dict[int, str]) -> Score:
     return Score(len(delays_h), placed, false_alarms, median(delays_h.values() or [HOURS]))
 
 
-def night_flow(weeks: list[Week]) -> Score:
-    inflows = np.array([week.hours["town", "inflow"] + week.hours["hill", "inflow"] for week in weeks])
+def night_flow(network: Network, weeks: list[Week]) -> Score:
+    inflows = np.array([sum(values for key, values in week.hours.items() if key[1] == "inflow") for week in weeks])
     nights = inflows.reshape(-1, 7, 24)[:, :, 2:4].mean(axis=2)
     limits = nights[:SOUND_WEEKS].mean(axis=0) + 3 * nights[:SOUND_WEEKS].var(axis=0, ddof=1).mean() ** 0.5
-    return score(weeks, {24 * int(day) + 4: "" for day in np.flatnonzero(nights > limits)})
+    return score(network, weeks, {24 * int(day) + 4: "" for day in np.flatnonzero(nights > limits)})
 
 
-async def kvarter(weeks: list[Week], *, kills: bool) -> Score:
-    kinds = {device: "water_gauge" for device, _ in weeks[0].hours} | {PUMP: "water_pump", TANK: "water_tank"}
-    model = ["epanet", str(FILE), "--gauges", ",".join(GAUGES), "--meters", "town=n54,hill=n1"]
+async def kvarter(network: Network, weeks: list[Week], *, kills: bool) -> Score:
+    kinds = {device: "water_tank" if device == TANK else "water_gauge" for device, _ in weeks[0].hours}
+    kinds[PUMP] = "water_pump"
+    model = ["epanet", network.file, "--gauges", ",".join(network.gauges), "--meters", network.meters]
     alarms = {}
     async with Client.from_profile() as client, District(client, "leaks", kinds, model=model) as district:
         for first in referee.progress(range(0, len(weeks) * HOURS, LOOK_H)):
@@ -120,15 +160,23 @@ async def kvarter(weeks: list[Week], *, kills: bool) -> Score:
                 # The service corrects the place for one day.
                 node = re.search(r"node (\w+)", str((await district.twin(str(service["workOrder"])))["description"]))
                 alarms[hours.stop - round(referee.number(service["hoursKnown"]))] = node[1] if node else ""
-    return score(weeks, alarms)
+    return score(network, weeks, alarms)
 
 
 def main() -> None:
-    options = referee.parser(__doc__, seeds=1, kills="when the first leak has begun").parse_args()
-    numbers = range(SOUND_WEEKS + 2 * LEAKS)
-    years = [[Week(seed, number) for number in referee.progress(numbers)] for seed in range(1, options.seeds + 1)]
-    own = [asyncio.run(kvarter(weeks, kills=options.kill)) for weeks in years]
-    referee.show({"night flow": list(map(night_flow, years)), "kvarter": own}, as_json=options.json)
+    parser = referee.parser(__doc__, seeds=1, kills="when the first leak has begun")
+    parser.add_argument("--network", choices=FILES, default="l-town", help="(l-town)")
+    parser.add_argument("--drift", action="store_true", help="pressure gauges drift")
+    options = parser.parse_args()
+    network = Network(options.network)
+    scores: dict[str, list[Score]] = {"night flow": [], "kvarter": []}
+    for seed in range(1, options.seeds + 1):
+        weeks = [Week(network, seed, number) for number in referee.progress(range(SOUND_WEEKS + 2 * LEAKS))]
+        if options.drift:
+            add_drift(weeks, seed)
+        scores["night flow"].append(night_flow(network, weeks))
+        scores["kvarter"].append(asyncio.run(kvarter(network, weeks, kills=options.kill)))
+    referee.show(scores, as_json=options.json)
 
 
 if __name__ == "__main__":

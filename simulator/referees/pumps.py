@@ -1,7 +1,14 @@
-"""EPANET plays against the service `water_supply`: the network of Richmond, with seven pumps and six tanks.
+"""EPANET plays against the service `water_supply`, in two networks that come with EPyT.
 
-The network comes with EPyT, and EPANET with WNTR. The first day does not count. `switches` are the level switches of
-the network's file; `tariff` keeps the tanks at 93 to 98 % in cheap hours, and at 60 to 70 % in dear ones.
+`richmond` has seven pumps and six tanks. `c-town` has eleven pumps, which fill five of its seven tanks. They take turns,
+at most two of a tank run together, and all pay the tariff of Richmond's main station.
+
+The first day does not count. `switches` are the level switches of the network's file. `tariff` keeps the tanks at 93 to
+98 % in cheap hours, and at 60 to 70 % in dear ones; a standby pump starts 15 points lower. `counted_a_day` is the
+service's own estimate of what it saves over level switches.
+
+With `--noise`, `tariff` and the service see levels with a noise of 0.5 points, which drift by up to 2 points during the
+run. Flows and powers have a noise of 2 %.
 """
 
 import asyncio
@@ -15,23 +22,56 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from statistics import mean
 
+import numpy as np
 import referee
 import wntr
-from district import District, Values
+from district import District, Values, run_kvarter
 from wntr.epanet.toolkit import ENepanet
 from wntr.epanet.util import EN
 
 from kvarter import Client
 
-FILE = str(referee.packaged("epyt", "networks/exeter-benchmarks/Richmond_skeleton.inp"))
 START = datetime(2025, 4, 1, tzinfo=UTC)
 STEP_S = 900
 DAY_STEPS = 96
-PUMPS = {pump: f"pump-{pump.lower()}" for pump in ("2A", "3A", "1A", "4B", "5C", "6D", "7F")}
-"""With the names that the import gives them. The letter is the tank."""
-BOOSTER = "3A"
-LEVELS_MIN = {"A": 50, "B": 46, "C": 46, "D": 60, "F": 48}
-"""Percent. The highest customers of D need more than the others."""
+LEVEL_NOISE = 0.5
+LEVEL_DRIFT = 2.0
+METER_NOISE = 0.02
+STANDBY_LOWER = 15
+TOGETHER_MAX = 2
+
+
+@dataclass
+class Network:
+    file: str
+    pumps: dict[str, list[str]]
+    """By tank."""
+    levels_min: dict[str, int]
+    """Percent, of the tanks that count for `lowest_tank`."""
+    booster: str = ""
+    takes_turns: bool = False
+
+
+RICHMOND = Network(
+    str(referee.packaged("epyt", "networks/exeter-benchmarks/Richmond_skeleton.inp")),
+    {"A": ["2A", "3A", "1A"], "B": ["4B"], "C": ["5C"], "D": ["6D"], "F": ["7F"]},
+    # The highest customers of D need more than the others.
+    {"A": 50, "B": 46, "C": 46, "D": 60, "E": 50, "F": 48},
+    booster="3A",
+)
+C_TOWN = Network(
+    str(referee.packaged("epyt", "networks/asce-tf-wdst/Battle of the Calibration Networks System.inp")),
+    {
+        "T1": ["PU1", "PU2", "PU3"],
+        "T3": ["PU4", "PU5"],
+        "T4": ["PU7", "PU6"],
+        "T5": ["PU8", "PU9"],
+        "T7": ["PU10", "PU11"],
+    },
+    dict.fromkeys(("T1", "T3", "T4", "T5", "T7"), 50),
+    takes_turns=True,
+)
+NETWORKS = {"richmond": RICHMOND, "c-town": C_TOWN}
 
 
 @dataclass
@@ -42,34 +82,54 @@ class Score:
     lowest_tank: float = 100.0
     level_change: float = 0.0
     starts_a_day: float = 0.0
+    counted_a_day: float = 0.0
 
 
 class Works:
-    def __init__(self, days: int, *, has_switches: bool = False) -> None:
-        self.model = wntr.network.WaterNetworkModel(FILE)
+    def __init__(self, network: Network, days: int, *, has_noise: bool, has_switches: bool = False) -> None:
+        self.network, self.model = network, wntr.network.WaterNetworkModel(network.file)
+        self.pumps = {pump: f"pump-{pump.lower()}" for pumps in network.pumps.values() for pump in pumps}
+        """With the names that the import gives them."""
+        self._tariffs = wntr.network.WaterNetworkModel(RICHMOND.file)
+        self._noise, self._random = float(has_noise), np.random.default_rng(1)
+        self._drifts = {tank: self._random.uniform(-LEVEL_DRIFT, LEVEL_DRIFT) for tank in network.pumps}
         self._epanet = epanet = ENepanet()
-        epanet.ENopen(FILE, "report", "")
-        self.steps, self._days, self.score = range((days + 1) * DAY_STEPS), days, Score()
+        epanet.ENopen(network.file, "report", "")
+        self.steps, self.days, self.score = range((days + 1) * DAY_STEPS), days, Score()
         for parameter, seconds in (
             (EN.DURATION, len(self.steps) * STEP_S),
             (EN.HYDSTEP, STEP_S),
             (EN.REPORTSTEP, STEP_S),
         ):
             epanet.ENsettimeparam(parameter, seconds)
-        for _ in range(0 if has_switches else epanet.ENgetcount(EN.CONTROLCOUNT)):
-            epanet.ENdeletecontrol(1)
+        links = [epanet.ENgetlinkindex(pump) for pump in self.pumps]
+        for link in links:
+            epanet.ENsetlinkvalue(link, EN.INITSTATUS, 0)
+        for control in range(0 if has_switches else epanet.ENgetcount(EN.CONTROLCOUNT), 0, -1):
+            if epanet.ENgetcontrol(control)["linkindex"] in links:
+                epanet.ENdeletecontrol(control)
         epanet.ENopenH()
         epanet.ENinitH(0)
-        self.running = dict.fromkeys(PUMPS, False)
+        self.running = dict.fromkeys(self.pumps, False)
         self.means: dict[tuple[str, int], float] = defaultdict(float)
         """Of the last step, by pump and quantity."""
 
     def level(self, tank: str) -> float:
         return min(max(100 * self._pressure(tank) / float(self.model.get_node(tank).max_level), 0), 100)
 
+    def seen_level(self, tank: str, step: int) -> float:
+        error = self._random.normal(self._drifts[tank] * step / len(self.steps), LEVEL_NOISE)
+        return min(max(self.level(tank) + self._noise * error, 0), 100)
+
+    def rated_flow(self, pump: str) -> float:
+        """The middle point of its curve, m³/h."""
+        points = self.model.get_link(pump).get_pump_curve().points
+        return 0.0 if pump == self.network.booster else 3600 * float(points[len(points) // 2][0])
+
     def prices(self, pump: str, step: int) -> list[float]:
-        """Of the next 24 hours. The file has a tariff for 5C, but does not assign it."""
-        day = self.model.get_pattern(self.model.get_link(pump).energy_pattern or "HHTariff").multipliers
+        """Of the next 24 hours. Richmond's file has a tariff for 5C, but does not assign it."""
+        name = self.model.get_link(pump).energy_pattern or ("HHTariff" if pump == "5C" else "CBTariff")
+        day = self._tariffs.get_pattern(name).multipliers
         return [round(float(day[(step // 4 + ahead) % 24]), 4) for ahead in range(24)]
 
     def step(self, step: int, running: dict[str, bool]) -> None:
@@ -82,7 +142,7 @@ class Works:
             epanet.ENrunH()
             now = {
                 (pump, it): epanet.ENgetlinkvalue(epanet.ENgetlinkindex(pump), it)
-                for pump in PUMPS
+                for pump in self.pumps
                 for it in (EN.FLOW, EN.ENERGY)
             }
             low = sum(self._pressure(name) < 0 for name, node in self.model.junctions() if node.base_demand)
@@ -91,24 +151,34 @@ class Works:
             score.low_pressure_h += low * lasted_s / 3600
             for key, value in now.items():
                 self.means[key] += max(value, 0) * lasted_s / STEP_S
-        before, self.running = self.running, running or {pump: self.means[pump, EN.ENERGY] > 0 for pump in PUMPS}
-        score.starts_a_day += sum(self.running[pump] > before[pump] for pump in PUMPS) / self._days
-        score.cost_a_day += sum(self.means[it, EN.ENERGY] * self.prices(it, step)[0] for it in PUMPS) / 4 / self._days
-        score.lowest_tank = min(score.lowest_tank, *map(self.level, self.model.tank_name_list))
+        before, self.running = self.running, running or {pump: self.means[pump, EN.ENERGY] > 0 for pump in self.pumps}
+        score.starts_a_day += sum(self.running[pump] > before[pump] for pump in self.pumps) / self.days
+        score.cost_a_day += (
+            sum(self.means[it, EN.ENERGY] * self.prices(it, step)[0] for it in self.pumps) / 4 / self.days
+        )
+        score.lowest_tank = min(score.lowest_tank, *map(self.level, self.network.levels_min))
         score.level_change += mean(map(self.level, self.model.tank_name_list))
 
-    def readings(self, step: int) -> dict[str, Values]:
+    def readings(self, step: int, *, has_meters: bool) -> dict[str, Values]:
         seen: dict[str, Values] = {}
-        for pump, name in PUMPS.items():
-            flow = 0 if pump == BOOSTER else 3.6 * self.means[pump, EN.FLOW]
-            seen[name] = {"running": self.running[pump], "flow": flow, "activePower": self.means[pump, EN.ENERGY]}
+        for pump, name in self.pumps.items():
+            flow, power = (
+                self.means[pump, it] * self._random.normal(1, self._noise * METER_NOISE) for it in (EN.FLOW, EN.ENERGY)
+            )
+            lift = {"flow": 0 if pump == self.network.booster else 3.6 * flow}
+            seen[name] = {
+                "running": self.running[pump],
+                "activePower": power,
+                **(lift if has_meters else {"ratedFlow": self.rated_flow(pump)}),
+            }
             # The readings are of the step before.
             seen[f"tariff-{name}"] = {
                 "price": self.prices(pump, step)[0],
                 "comingPrices": json.dumps(self.prices(pump, step - 1)[1:]),
             }
-        for tank, level_min in LEVELS_MIN.items():
-            seen[f"tank-{tank.lower()}"] = {"level": self.level(tank), "levelMin": level_min}
+        for tank in self.network.pumps:
+            level_min = self.network.levels_min[tank]
+            seen[f"tank-{tank.lower()}"] = {"level": self.seen_level(tank, step), "levelMin": level_min}
         return seen
 
     def _pressure(self, node: str) -> float:
@@ -122,43 +192,73 @@ def switches(works: Works) -> Score:
 
 
 def tariff(works: Works) -> Score:
-    def runs(pump: str, prices: list[float]) -> bool:
+    def runs(pump: str, rank: int, level: float, prices: list[float]) -> bool:
         band = (93, 98) if prices[0] < mean(prices) else (60, 70)
-        return works.level(pump[1]) < band[works.running[pump]]
+        if not works.network.takes_turns:
+            return level < band[works.running[pump]]
+        return rank < TOGETHER_MAX and level < band[works.running[pump]] - rank * STANDBY_LOWER
 
     for step in works.steps:
-        works.step(step, {pump: runs(pump, works.prices(pump, step)) for pump in PUMPS})
+        running = {}
+        for tank, pumps in works.network.pumps.items():
+            level = works.seen_level(tank, step)
+            running |= {pump: runs(pump, rank, level, works.prices(pump, step)) for rank, pump in enumerate(pumps)}
+        works.step(step, running)
     return works.score
 
 
-async def kvarter(works: Works, *, kills: bool) -> Score:
-    labels = {name: {"tariff": f"tariff-{name}"} for name in PUMPS.values()}
-    kinds = {f"tank-{tank.lower()}": "water_tank" for tank in LEVELS_MIN} | dict.fromkeys(labels, "water_pump")
+async def let_take_turns(works: Works, district: District) -> None:
+    for tank, pumps in works.network.pumps.items():
+        name = f"tank-{tank.lower()}"
+        await run_kvarter("twin", "set", f"{district.name}/devices/{name}", f"pumpsMax={TOGETHER_MAX}")
+        for pump in pumps:
+            twin = f"{district.name}/devices/{works.pumps[pump]}"
+            await run_kvarter("twin", "set", twin, f"tank={name}", "startOrder=1")
+
+
+async def kvarter(works: Works, *, has_meters: bool, kills: bool) -> Score:
+    async def counted() -> float:
+        """The service takes prices to be of a MWh, and the tariffs are of a kWh."""
+        return 1000 * referee.number((await district.twin("water-supply")).get("gainMoney", 0)) / works.days
+
+    labels = {name: {"tariff": f"tariff-{name}"} for name in works.pumps.values()}
+    kinds = {f"tank-{tank.lower()}": "water_tank" for tank in works.network.pumps} | dict.fromkeys(labels, "water_pump")
     kinds |= {label["tariff"]: "electricity_price" for label in labels.values()}
     async with (
         Client.from_profile() as client,
-        District(client, "water_supply", kinds, labels=labels, model=["epanet", FILE]) as district,
+        District(client, "water_supply", kinds, labels=labels, model=["epanet", works.network.file]) as district,
     ):
+        if works.network.takes_turns:
+            await let_take_turns(works, district)
         for step in referee.progress(works.steps):
-            await district.report(START + timedelta(seconds=step * STEP_S), works.readings(step))
+            await district.report(START + timedelta(seconds=step * STEP_S), works.readings(step, has_meters=has_meters))
+            if step == DAY_STEPS:
+                works.score.counted_a_day -= await counted()
             if kills and step == 2 * DAY_STEPS - 1:
                 await district.kill_leader()
             wishes = await district.wishes()
-            works.step(step, {pump: bool(wishes[name]["running"]) for pump, name in PUMPS.items()})
+            works.step(step, {pump: bool(wishes[name]["running"]) for pump, name in works.pumps.items()})
+        works.score.counted_a_day += await counted()
     return works.score
 
 
 def main() -> None:
     parser = referee.parser(__doc__, kills="at the end of the dear hours, when the tanks are lowest")
     parser.add_argument("--days", type=int, choices=range(1, 181), metavar="1..180", default=7, help="(7)")
+    parser.add_argument("--network", choices=NETWORKS, default="richmond", help="(richmond)")
+    parser.add_argument("--noise", action="store_true", help="sensors with noise and drift")
+    parser.add_argument("--no-meters", action="store_true", help="pumps have a rated flow instead of a flow meter")
     options = parser.parse_args()
     warnings.filterwarnings("ignore", "Not all curves were used")
     logging.getLogger("wntr").setLevel(logging.ERROR)
     # EPANET makes its files where it is opened.
     with tempfile.TemporaryDirectory() as folder:
         with chdir(folder):
-            works = [Works(options.days, has_switches=True), Works(options.days), Works(options.days)]
-        own = asyncio.run(kvarter(works[2], kills=options.kill))
+            works = [
+                Works(NETWORKS[options.network], options.days, has_noise=options.noise, has_switches=has_switches)
+                for has_switches in (True, False, False)
+            ]
+        own = asyncio.run(kvarter(works[2], has_meters=not options.no_meters, kills=options.kill))
         referee.show(
             {"switches": [switches(works[0])], "tariff": [tariff(works[1])], "kvarter": [own]}, as_json=options.json
         )

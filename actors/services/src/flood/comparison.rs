@@ -8,7 +8,6 @@ use prost::Message;
 
 use super::Flood;
 use super::gates::Storage;
-use super::trend::Trend;
 
 /// How the counterpart differs from the real basin.
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -44,7 +43,9 @@ pub(super) fn avoided_m3(scope: &mut Scope<'_, Flood>, storages: &[Storage<'_>])
             extra_excess_m3 += (outflow.max(limit) - storage.outflow.max(limit)) * hours;
         }
         if Some(own) != storage.volume.counterpart {
-            scope.store(storage.twin, Trend { counterpart: Some(own), ..storage.volume });
+            let mut trend = storage.volume;
+            trend.counterpart = Some(own);
+            scope.store(storage.twin, trend);
         }
     }
     if is_open { extra_excess_m3 } else { -extra_excess_m3 }
