@@ -8,8 +8,8 @@ and week, and by 3 % for all in each quarter of an hour; gauges by 5 cm. A leak 
 300 m along the pipes a day after the alarm. `night flow` is an alarm at three standard deviations of the inflow from 2
 to 4 o'clock.
 
-With `--drift`, each pressure gauge drifts at its own rate, with a standard deviation of 5 mm a week, and also wanders by
-2.5 mm in a week.
+With `--drift`, each pressure gauge drifts at its own rate, with a standard deviation of 5 mm a week, and also
+wanders by 2.5 mm in a week.
 """
 
 import asyncio

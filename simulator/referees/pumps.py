@@ -1,7 +1,8 @@
 """EPANET plays against the service `water_supply`, in two networks that come with EPyT.
 
-`richmond` has seven pumps and six tanks. `c-town` has eleven pumps, which fill five of its seven tanks. They take turns,
-at most two of a tank run together, and all pay the tariff of Richmond's main station.
+`richmond` has seven pumps and six tanks. `c-town` has eleven pumps, which fill five of its seven tanks. They take
+turns, at most two of a tank run together, and all pay the tariff of Richmond's main station. Its file has no demands,
+so each junction away from the pumps gets 0.4 l/s with the pattern of Richmond's homes.
 
 The first day does not count. `switches` are the level switches of the network's file. `tariff` keeps the tanks at 93 to
 98 % in cheap hours, and at 60 to 70 % in dear ones; a standby pump starts 15 points lower. `counted_a_day` is the
@@ -39,6 +40,7 @@ LEVEL_DRIFT = 2.0
 METER_NOISE = 0.02
 STANDBY_LOWER = 15
 TOGETHER_MAX = 2
+JUNCTION_L_S = 0.4
 
 
 @dataclass
@@ -90,11 +92,11 @@ class Works:
         self.network, self.model = network, wntr.network.WaterNetworkModel(network.file)
         self.pumps = {pump: f"pump-{pump.lower()}" for pumps in network.pumps.values() for pump in pumps}
         """With the names that the import gives them."""
-        self._tariffs = wntr.network.WaterNetworkModel(RICHMOND.file)
+        self._richmond = wntr.network.WaterNetworkModel(RICHMOND.file)
         self._noise, self._random = float(has_noise), np.random.default_rng(1)
         self._drifts = {tank: self._random.uniform(-LEVEL_DRIFT, LEVEL_DRIFT) for tank in network.pumps}
         self._epanet = epanet = ENepanet()
-        epanet.ENopen(network.file, "report", "")
+        epanet.ENopen(self._with_demands(), "report", "")
         self.steps, self.days, self.score = range((days + 1) * DAY_STEPS), days, Score()
         for parameter, seconds in (
             (EN.DURATION, len(self.steps) * STEP_S),
@@ -109,6 +111,7 @@ class Works:
             if epanet.ENgetcontrol(control)["linkindex"] in links:
                 epanet.ENdeletecontrol(control)
         epanet.ENopenH()
+        self._customers = [name for name, node in self.model.junctions() if node.base_demand]
         epanet.ENinitH(0)
         self.running = dict.fromkeys(self.pumps, False)
         self.means: dict[tuple[str, int], float] = defaultdict(float)
@@ -129,7 +132,7 @@ class Works:
     def prices(self, pump: str, step: int) -> list[float]:
         """Of the next 24 hours. Richmond's file has a tariff for 5C, but does not assign it."""
         name = self.model.get_link(pump).energy_pattern or ("HHTariff" if pump == "5C" else "CBTariff")
-        day = self._tariffs.get_pattern(name).multipliers
+        day = self._richmond.get_pattern(name).multipliers
         return [round(float(day[(step // 4 + ahead) % 24]), 4) for ahead in range(24)]
 
     def step(self, step: int, running: dict[str, bool]) -> None:
@@ -145,7 +148,7 @@ class Works:
                 for pump in self.pumps
                 for it in (EN.FLOW, EN.ENERGY)
             }
-            low = sum(self._pressure(name) < 0 for name, node in self.model.junctions() if node.base_demand)
+            low = sum(self._pressure(name) < 0 for name in self._customers)
             lasted_s = epanet.ENnextH()
             left_s -= lasted_s or STEP_S
             score.low_pressure_h += low * lasted_s / 3600
@@ -180,6 +183,19 @@ class Works:
             level_min = self.network.levels_min[tank]
             seen[f"tank-{tank.lower()}"] = {"level": self.seen_level(tank, step), "levelMin": level_min}
         return seen
+
+    def _with_demands(self) -> str:
+        """The file to simulate."""
+        if self.network is not C_TOWN:
+            return self.network.file
+        homes = self._richmond.get_pattern("domestic").multipliers
+        self.model.add_pattern("homes", homes / homes.mean())
+        stations = {node for _, pump in self.model.pumps() for node in (pump.start_node, pump.end_node)}
+        for node in (node for _, node in self.model.junctions() if node not in stations):
+            node.demand_timeseries_list.clear()
+            node.add_demand(JUNCTION_L_S / 1000, "homes")
+        wntr.network.write_inpfile(self.model, "demands.inp")
+        return "demands.inp"
 
     def _pressure(self, node: str) -> float:
         return float(self._epanet.ENgetnodevalue(self._epanet.ENgetnodeindex(node), EN.PRESSURE))
