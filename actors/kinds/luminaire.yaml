@@ -111,6 +111,26 @@ attributes:
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
+  - number: 131
+    name: switchOnCount
+    title: {en: Times switched on, da: Antal tændinger}
+    type: integer
+    unit: C62
+    summary: counter
+    minimum: 0
+    maximum: 4294967295
+    interval_s: 86400
+    description: How often the light source has started, by the driver's counter.
+  - number: 132
+    name: errorCount
+    title: {en: Errors, da: Antal fejl}
+    type: integer
+    unit: C62
+    summary: counter
+    minimum: 0
+    maximum: 4294967295
+    interval_s: 86400
+    description: Failure conditions that the driver has counted, such as thermal shutdowns and open circuits.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}

@@ -60,9 +60,19 @@ attributes:
     type: boolean
     derived: true
     description: It has disagreed with its neighbours for hours, and is probably broken.
+  - number: 131
+    name: unusuallyHigh
+    title: {en: Unusually loud, da: Usædvanlig meget støj}
+    type: boolean
+    derived: true
+    description: For two hours it has been above a limit and far above its usual level, unlike most sensors of its district.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}
     type: text
     derived: true
     description: Why its service decided as it did.
+alarms:
+  - 'episode low: unusuallyHigh = true'
+alarm_titles:
+  episode: {en: Unusually loud, da: Usædvanlig meget støj}

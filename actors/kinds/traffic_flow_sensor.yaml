@@ -72,9 +72,47 @@ attributes:
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
+  - number: 131
+    name: jam
+    title: {en: Jam, da: Kø}
+    type: enum
+    values: [none, usual, unusual, widespread]
+    value_titles:
+      none: {en: No jam, da: Ingen kø}
+      usual: {en: Usual jam, da: Sædvanlig kø}
+      unusual: {en: Unusual jam, da: Usædvanlig kø}
+      widespread: {en: One of many unusual jams, da: En af mange usædvanlige køer}
+    derived: true
+    description: Whether traffic has stayed slow, and whether that is usual at this time of day.
+  - number: 132
+    name: jams
+    title: {en: Latest jams, da: Seneste køer}
+    type: list
+    bytes_max: 1000
+    derived: true
+    columns:
+      - name: detected
+        title: {en: Detected, da: Opdaget}
+        type: integer
+        unit: SEC
+        time: true
+      - name: lastSlow
+        title: {en: Last slow report, da: Sidste langsomme måling}
+        type: integer
+        unit: SEC
+        time: true
+      - name: lowestSpeed
+        title: {en: Lowest speed, da: Laveste hastighed}
+        type: number
+        unit: KMH
+    description: The last 24 jams, the oldest first.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}
     type: text
     derived: true
     description: Why its service decided as it did.
+alarms:
+  - 'unusual_jam low: jam = unusual'
+alarm_titles:
+  unusual_jam: {en: Unusual jam, da: Usædvanlig kø}

@@ -24,6 +24,48 @@ attributes:
     title: {en: Most congested road, da: Mest belastede vej}
     type: text
     description: The traffic flow sensor on the slowest of them; empty when there is none.
+  - number: 13
+    name: jammedRoads
+    title: {en: Jams, da: Køer}
+    type: integer
+    minimum: 0
+    description: Roads on which enough vehicles have been that slow to rule out chance.
+  - number: 14
+    name: widespreadJams
+    title: {en: Jams with a shared alarm, da: Køer med fælles alarm}
+    type: integer
+    minimum: 0
+    description: Unusual jams that began while there were more than `alarmsMax`.
+  - number: 20
+    name: alarmsMax
+    title: {en: Most alarms for single jams, da: Højeste antal alarmer for enkelte køer}
+    type: integer
+    minimum: 0
+    maximum: 1000
+    writable: true
+    description: While there are more unusual jams, new ones share one alarm of the service.
+reasons:
+  flowing:
+    en: No jam, since traffic has not stayed below 40 % of its free-flow speed.
+    da: Ingen kø, da trafikken ikke har holdt sig under 40 % af hastigheden på fri vej.
+  empty:
+    en: No jam, since the road is empty.
+    da: Ingen kø, da vejen er tom.
+  unknown:
+    en: Not evaluated, since the speed is missing, old or implausible.
+    da: Ikke vurderet, da hastigheden mangler, er gammel eller usandsynlig.
+  usual_jam:
+    en: 'Jam since {since:time}, down to {speed} km/h from about {free} km/h. No alarm, since it had one at this time on {days} of the last 14 days.'
+    da: 'Kø siden kl. {since:time}, ned til {speed} km/t fra omkring {free} km/t. Ingen alarm, da der var kø på denne tid på {days} af de seneste 14 dage.'
+  unusual_jam:
+    en: 'Jam since {since:time}, down to {speed} km/h from about {free} km/h. That is unusual at this time of day.'
+    da: 'Kø siden kl. {since:time}, ned til {speed} km/t fra omkring {free} km/t. Det er usædvanligt på denne tid af dagen.'
+safe_state:
+  alarmsMax: 5
+alarms:
+  - 'widespread_jams medium: widespreadJams > 0'
+alarm_titles:
+  widespread_jams: {en: Many unusual jams, da: Mange usædvanlige køer}
 # The service checks ages itself, against the latest reading, so that it also works in a replay.
 inputs:
   - kind: traffic_flow_sensor

@@ -81,12 +81,73 @@ attributes:
     unit: GQ
     minimum: 1
     writable: true
+  - number: 25
+    name: nightNoiseLimit
+    title: {en: Noise limit at night, da: Støjgrænse om natten}
+    type: number
+    unit: '2N'
+    minimum: 1
+    maximum: 150
+    writable: true
+    description: Replaces `noiseLimit` at night. Above 45 dB outside of bedrooms, sleep is disturbed (WHO 1999).
+  - number: 26
+    name: nightFrom
+    title: {en: Night begins, da: Natten begynder}
+    type: integer
+    unit: HUR
+    minimum: 0
+    maximum: 23
+    writable: true
+    description: Hour of the day, in the city's time zone.
+  - number: 27
+    name: nightUntil
+    title: {en: Night ends, da: Natten slutter}
+    type: integer
+    unit: HUR
+    minimum: 0
+    maximum: 23
+    writable: true
+    description: If it equals `nightFrom`, there is no night limit.
+  - number: 30
+    name: widespreadEpisode
+    title: {en: Unusually high in the district, da: Usædvanlig højt i bydelen}
+    type: boolean
+    description: For two hours, at least half of three or more sensors have been above a limit and far above their usual level.
+reasons:
+  no_hot_spot:
+    en: 'No hot spot: above a limit in {hours} of the last 24 hours, which is less than {hours_min}.'
+    da: 'Ikke et belastet sted: over en grænse i {hours} af de seneste 24 timer, hvilket er under {hours_min}.'
+  hot_spot:
+    en: 'Hot spot: above a limit in {hours} of the last 24 hours, most often that for {measure:name}.'
+    da: 'Belastet sted: over en grænse i {hours} af de seneste 24 timer, oftest grænsen for {measure:name}.'
+  noise_episode:
+    en: 'Unusually loud for this place and time: {level} dB in an hour with a limit of {limit} dB.'
+    da: 'Usædvanlig meget støj for stedet og tidspunktet: {level} dB i en time med en grænse på {limit} dB.'
+  air_episode:
+    en: 'Unusually polluted for this place and time: {level} µg/m³ of {measure:name} in an hour, with a limit of {limit} µg/m³.'
+    da: 'Usædvanlig forurenet for stedet og tidspunktet: {level} µg/m³ {measure:name} i en time, med en grænse på {limit} µg/m³.'
+  suspect:
+    en: 'Probably defective: its {measure:name} was far from that of both neighbours in {hours} of the last 24 hours, and did not rise and fall with it.'
+    da: 'Formentlig defekt: {measure:name} lå langt fra begge naboers i {hours} af de seneste 24 timer og steg og faldt ikke med deres.'
+  still_suspect:
+    en: Probably still defective, since it has too few readings to show otherwise.
+    da: Formentlig stadig defekt, da der er for få målinger til at vise andet.
+  unknown:
+    en: Not evaluated, since its readings are missing, old or implausible.
+    da: Ikke vurderet, da målingerne mangler, er gamle eller usandsynlige.
+alarms:
+  - 'widespread_episode low: widespreadEpisode = true'
+alarm_titles:
+  widespread_episode: {en: Unusual noise or air pollution in a district, da: Usædvanlig støj eller luftforurening i en bydel}
 safe_state:
   hoursAtLeast: 8
   noiseLimit: 55
   no2Limit: 25
   pm10Limit: 45
   pm25Limit: 15
+  nightNoiseLimit: 45
+  nightFrom: 22
+  nightUntil: 7
 inputs:
   - kind: noise
     attribute: LAeq

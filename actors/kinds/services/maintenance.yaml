@@ -25,14 +25,59 @@ attributes:
     maximum: 100
     writable: true
     description: A device is expected to fail when its temperature has drifted this far above its group.
+  - number: 21
+    name: powerDriftMax
+    title: {en: Change of power at failure, da: Effektændring ved svigt}
+    type: number
+    unit: P1
+    minimum: 1
+    maximum: 100
+    writable: true
+    description: A lamp is expected to fail when it draws this much more or less than it used to at the same level. Assumed.
+  - number: 22
+    name: extraStartsMax
+    title: {en: Extra starts a day at failure, da: Ekstra tændinger om dagen ved svigt}
+    type: number
+    minimum: 1
+    maximum: 10000
+    writable: true
+    description: A lamp is expected to fail when it switches on this many more times a day than it used to. Assumed.
+  - number: 23
+    name: extraErrorsMax
+    title: {en: Extra errors a day at failure, da: Ekstra fejl om dagen ved svigt}
+    type: number
+    minimum: 1
+    maximum: 10000
+    writable: true
+    description: A lamp is expected to fail when it counts this many more errors a day than it used to. Assumed.
 safe_state:
   driftMax: 12
+  powerDriftMax: 10
+  extraStartsMax: 10
+  extraErrorsMax: 10
 inputs:
   - kind: luminaire
     attribute: temperature
     # Many lamps have no power by day.
     age_max_s: 86400
-    without: The device is not compared with its group.
+    without: The lamp is compared by its other signals.
+  - kind: luminaire
+    attribute: activePower
+    age_max_s: 86400
+    without: The lamp is compared by its other signals, and is not found when it is dark.
+  - kind: luminaire
+    attribute: dimmingLevel
+    age_max_s: 86400
+    without: The lamp's power is not used.
+  - kind: luminaire
+    attribute: switchOnCount
+    # Counters are often read once a day.
+    age_max_s: 180000
+    without: The lamp is compared by its other signals.
+  - kind: luminaire
+    attribute: errorCount
+    age_max_s: 180000
+    without: The lamp is compared by its other signals.
   - kind: battery
     attribute: temperature
     # Whole days are compared.

@@ -1,60 +1,45 @@
-//! Predictive maintenance: finds the device that gets warmer than it was, compared with the others of its group.
+//! Predictive maintenance: finds the device whose temperature, power, starts or errors drift from those of its group.
 //!
 //! Each day, the group's median takes out weather and use, and a device's own past takes out its make and place. What is
-//! left is its drift. Devices with the same cause share one work order. A silent or frozen thermometer has no readings
-//! for the day, so it neither drifts nor moves the median.
+//! left is its drift, which `trend` follows. Devices with the same cause share one work order. A silent or frozen sensor
+//! has no readings for the day, so it neither drifts nor moves the median.
+
+mod health;
+mod power;
+mod trend;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_control::kinds::{self, Battery, Luminaire, Solar, battery, luminaire, maintenance, solar};
+use kvarter_control::kinds::work_order::{self, Status};
+use kvarter_control::kinds::{self, Battery, Luminaire, Solar, WorkOrder, battery, luminaire, maintenance, solar};
 use kvarter_control::{
-    Attribute, AttributeKey, Kind, Reading, Scope, Service, Text, Time, Twin, first_of, median, record_name,
+    Attribute, AttributeKey, Kind, Reading, Scope, Service, Text, Twin, first_of, median, record_name,
 };
 use kvarter_conventions::Point;
 use prost::Message;
 
-use crate::change::{Means, Rise};
-use crate::rate::Rate;
 use crate::work_orders::{order_work_at, withdraw_work};
+use health::{Finding, Health, day_of};
+use trend::{DAYS, SOUND_DAYS, Signal, Trend};
 
 /// Those that fit into the text of a work order.
-const DEVICES_NAMED: usize = 20;
-const DAY_US: i64 = 86_400_000_000;
+const DEVICES_NAMED: usize = 15;
 
 /// The median of fewer devices follows single ones.
 const GROUP_MIN: usize = 10;
-/// A day counts if a device has this share of the readings that is usual in its group.
+/// A day's temperature counts if a device has this share of the readings that is usual in its group.
 const COMPLETE: f64 = 0.85;
-/// Days before a device is evaluated, and days from which the speed of its drift is taken.
-const DAYS: usize = 10;
-/// Smaller differences between days are noise, however steady a device has been.
-const DEVIATION_MIN_K: f64 = 0.3;
 /// The standard deviation of a normal distribution, in its median absolute deviations.
 const DEVIATION_PER_MEDIAN: f64 = 1.48;
-/// A device with fewer days left gets a work order. One that is sound has the most.
+/// A device with fewer days left gets a work order.
 const ORDER_DAYS: f64 = 30.0;
-const SOUND_DAYS: f64 = 365.0;
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Maintenance {
     /// Since 1970.
     #[prost(int64, tag = "1")]
     evaluated_day: i64,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct Health {
-    #[prost(message, required, tag = "1")]
-    days: Means,
-    /// How far it is usually above its group.
-    #[prost(message, required, tag = "2")]
-    norm: Rate,
-    /// Of the last days.
-    #[prost(double, repeated, tag = "3")]
-    drifts_k: Vec<f64>,
-    #[prost(message, required, tag = "4")]
-    rise: Rise,
 }
 
 /// What one run finds in the devices of all kinds.
@@ -64,21 +49,28 @@ struct Survey<'a> {
     ended_day: Option<i64>,
     watched: usize,
     learnt_days: usize,
-    /// By common cause. Empty for a cause whose devices are sound again.
-    drifting: BTreeMap<&'a str, Vec<Drifting<'a>>>,
+    /// By work order. Empty for one whose devices are sound again.
+    drifting: BTreeMap<String, Vec<Drifting<'a>>>,
 }
 
 struct Drifting<'a> {
     name: &'a str,
     place: Option<Point>,
-    days_left: f64,
+    finding: Finding,
 }
 
-/// A device's readings of one day.
-struct DayMean<'a, K> {
-    device: Twin<'a, K>,
-    health: &'a Health,
-    mean_c: f64,
+struct Device<'a, K> {
+    twin: Twin<'a, K>,
+    health: Health,
+    /// At least one of its signals can be trusted.
+    is_reporting: bool,
+}
+
+/// A device's readings of one signal on one day.
+struct DayValue<'a> {
+    health: &'a mut Health,
+    trend: Trend,
+    value: f64,
     readings: f64,
 }
 
@@ -87,11 +79,21 @@ impl Service for Maintenance {
     type Item = Health;
     const PERIOD: Duration = Duration::from_hours(1);
     const RUNS_WITH: &[&str] = &[Luminaire::NAME, Battery::NAME, Solar::NAME];
-    const READS: &[AttributeKey] = &[luminaire::TEMPERATURE.key, battery::TEMPERATURE.key, solar::TEMPERATURE.key];
+    const READS: &[AttributeKey] = &[
+        luminaire::TEMPERATURE.key,
+        luminaire::SWITCH_ON_COUNT.key,
+        luminaire::ERROR_COUNT.key,
+        battery::TEMPERATURE.key,
+        solar::TEMPERATURE.key,
+    ];
 
     fn on_reading(&mut self, reading: &Reading<'_>, health: &mut Health) {
-        if let Some(temperature_c) = reading.value().number() {
-            health.days.add(day_of(reading.observed), temperature_c);
+        if let Some(count) = reading.number(luminaire::SWITCH_ON_COUNT) {
+            health.add_count(Signal::Starts, reading.observed, count);
+        } else if let Some(count) = reading.number(luminaire::ERROR_COUNT) {
+            health.add_count(Signal::Errors, reading.observed, count);
+        } else if let Some(temperature_c) = reading.value().number() {
+            health.add(Signal::Temperature, reading.observed, temperature_c);
         }
     }
 
@@ -100,191 +102,138 @@ impl Service for Maintenance {
         let ended_day = (yesterday != self.evaluated_day).then_some(yesterday);
         self.evaluated_day = yesterday;
         let mut survey = Survey { ended_day, ..Survey::default() };
-        survey.add_kind(scope, luminaire::TEMPERATURE, luminaire::DAYS_LEFT, luminaire::UPSTREAM);
-        survey.add_kind(scope, battery::TEMPERATURE, battery::DAYS_LEFT, battery::UPSTREAM);
-        survey.add_kind(scope, solar::TEMPERATURE, solar::DAYS_LEFT, solar::UPSTREAM);
+        let mut lamps = devices(scope, luminaire::TEMPERATURE);
+        for Device { twin, health, is_reporting } in &mut lamps {
+            health.sample_power(*twin);
+            *is_reporting |= twin.active_power().and(twin.dimming_level()).is_some();
+            *is_reporting |= twin.switch_on_count().or(twin.error_count()).is_some();
+        }
+        survey.add_kind(scope, lamps, luminaire::DAYS_LEFT, luminaire::UPSTREAM);
+        let batteries = devices(scope, battery::TEMPERATURE);
+        survey.add_kind(scope, batteries, battery::DAYS_LEFT, battery::UPSTREAM);
+        let plants = devices(scope, solar::TEMPERATURE);
+        survey.add_kind(scope, plants, solar::DAYS_LEFT, solar::UPSTREAM);
 
         scope.report_count(maintenance::WATCHED_DEVICES, survey.watched);
         scope.report_count(maintenance::DRIFTING_DEVICES, survey.drifting.values().map(Vec::len).sum());
         if survey.watched == 0 {
-            scope.report_learning(&format!("has no group of {GROUP_MIN} devices that report their temperature"));
+            scope.report_learning(&format!("has no group of {GROUP_MIN} devices that report a signal of wear"));
         } else {
             scope.report_learning(&format!("has learnt {} of {DAYS} days", survey.learnt_days));
         }
-        for (cause, drifting) in survey.drifting {
-            keep_order(scope, cause, drifting);
+        for (order, drifting) in survey.drifting {
+            keep_order(scope, &order, drifting);
         }
     }
+}
+
+/// A device whose work order people have closed is learnt anew, since it may have been replaced.
+fn devices<'a, K: Kind>(scope: &Scope<'a, Maintenance>, temperature: Attribute<K, f64>) -> Vec<Device<'a, K>> {
+    let device = |twin: Twin<'a, K>| {
+        let health = scope.item(twin).filter(|health| health.order.is_empty() || !is_closed(scope, &health.order));
+        Device { twin, health: health.cloned().unwrap_or_default(), is_reporting: twin.get(temperature).is_some() }
+    };
+    scope.twins::<K>().into_iter().map(device).collect()
 }
 
 impl<'a> Survey<'a> {
     fn add_kind<K: Kind>(
         &mut self,
         scope: &mut Scope<'a, Maintenance>,
-        temperature: Attribute<K, f64>,
+        devices: Vec<Device<'a, K>>,
         days_left: Attribute<K, f64>,
         upstream: Attribute<K, Text>,
     ) {
-        let limit_k = scope.setting(maintenance::DRIFT_MAX).unwrap_or_default();
         let mut groups = BTreeMap::<_, Vec<_>>::new();
-        for device in scope.twins::<K>() {
-            let Some(health) = scope.item(device) else { continue };
-            groups.entry([device.label("model"), device.label("road_type")]).or_default().push(device);
-            self.learnt_days = self.learnt_days.max(health.drifts_k.len());
-            // A device that falls silent while it drifts keeps its work order: it may have failed.
-            let estimate = health.days_left(limit_k);
-            if estimate.is_some() || device.get(days_left).is_some() {
-                scope.derive(device, days_left, estimate.unwrap_or(SOUND_DAYS));
-                let cause = device.get(upstream).or(device.label("street")).unwrap_or(device.name());
-                let drifting =
-                    estimate.map(|days_left| Drifting { name: device.name(), place: device.place(), days_left });
-                self.drifting.entry(cause).or_default().extend(drifting);
-            }
+        for device in devices {
+            groups.entry([device.twin.label("model"), device.twin.label("road_type")]).or_default().push(device);
         }
-        for group in groups.values() {
-            let reporting = group.iter().filter(|device| device.get(temperature).is_some()).count();
+        for group in groups.values_mut() {
+            let reporting = group.iter().filter(|device| device.is_reporting).count();
             if reporting >= GROUP_MIN {
                 self.watched += reporting;
             }
             if let Some(day) = self.ended_day {
-                evaluate_day(scope, group, day);
+                Signal::ALL.into_iter().for_each(|signal| evaluate_day(group, signal, day));
+            }
+        }
+        let limits = Signal::ALL.map(|signal| scope.setting(signal.limit()).unwrap_or(f64::INFINITY));
+        for Device { twin, mut health, .. } in groups.into_values().flatten() {
+            self.learnt_days = self.learnt_days.max(health.learnt_days());
+            // A device that falls silent while it drifts keeps its work order: it may have failed.
+            let finding = health.finding(limits);
+            if finding.is_some() || twin.get(days_left).is_some() {
+                scope.derive(twin, days_left, finding.as_ref().map_or(SOUND_DAYS, |finding| finding.days_left));
+                let mut order = health.order.clone();
+                if order.is_empty() {
+                    order = order_name(scope, twin.get(upstream).or(twin.label("street")).unwrap_or(twin.name()));
+                }
+                if finding.is_some() {
+                    health.order.clone_from(&order);
+                }
+                let drifting = finding.map(|finding| Drifting { name: twin.name(), place: twin.place(), finding });
+                self.drifting.entry(order).or_default().extend(drifting);
+            }
+            if health != *scope.item(twin).unwrap_or(&Health::default()) {
+                scope.store(twin, health);
             }
         }
     }
 }
 
-fn evaluate_day<'a, K: Kind>(scope: &mut Scope<'a, Maintenance>, group: &[Twin<'a, K>], day: i64) {
-    let day_mean = |device: &Twin<'a, K>| {
-        let health = scope.item(*device)?;
-        let (mean_c, readings) = health.days.of(day)?;
-        Some(DayMean { device: *device, health, mean_c, readings: readings.into() })
-    };
-    let mut means: Vec<DayMean<'a, K>> = group.iter().filter_map(day_mean).collect();
-    let usual_readings = median(means.iter().map(|own| own.readings)).unwrap_or_default();
-    means.retain(|own| own.readings >= COMPLETE * usual_readings);
-    if means.len() < GROUP_MIN {
+fn evaluate_day<K>(group: &mut [Device<'_, K>], signal: Signal, day: i64) {
+    let mut values = Vec::new();
+    for Device { health, .. } in group {
+        let trend = health.trend(signal);
+        if let Some((mean, readings)) = trend.days.of(day) {
+            let readings = f64::from(readings);
+            let value = if signal.is_counted() { mean * readings } else { mean };
+            values.push(DayValue { health, trend, value, readings });
+        }
+    }
+    if signal == Signal::Temperature {
+        // It differs between day and night.
+        let usual_readings = median(values.iter().map(|own| own.readings)).unwrap_or_default();
+        values.retain(|own| own.readings >= COMPLETE * usual_readings);
+    }
+    if values.len() < GROUP_MIN {
         return;
     }
-    let unexplained_c = || means.iter().map(|own| own.mean_c - own.health.norm.mean);
-    let group_c = median(unexplained_c()).unwrap_or_default();
-    let distances_k = unexplained_c().map(|own_c| (own_c - group_c).abs());
-    let spread_k = DEVIATION_PER_MEDIAN * median(distances_k).unwrap_or_default();
-    for own in means {
-        let mut health = own.health.clone();
-        health.observe(own.mean_c - group_c, spread_k);
-        scope.store(own.device, health);
+    let unexplained = || values.iter().map(|own| own.value - own.trend.norm.mean);
+    let common = median(unexplained()).unwrap_or_default();
+    let spread = DEVIATION_PER_MEDIAN * median(unexplained().map(|own| (own - common).abs())).unwrap_or_default();
+    for DayValue { health, mut trend, value, .. } in values {
+        trend.observe(signal, value - common, spread);
+        health.set_trend(signal, trend);
     }
 }
 
-fn keep_order(scope: &mut Scope<'_, Maintenance>, cause: &str, mut drifting: Vec<Drifting<'_>>) {
-    let order = record_name(&format!("wear {cause}"));
-    drifting.sort_by(|one, other| one.days_left.total_cmp(&other.days_left));
-    let Some(first) = drifting.first() else { return withdraw_work(scope, &order) };
-    if first.days_left < ORDER_DAYS {
-        let describe = |device: &Drifting<'_>| format!("{} ({} days left)", device.name, device.days_left);
+fn is_closed(scope: &Scope<'_, Maintenance>, order: &str) -> bool {
+    let status = scope.find::<WorkOrder>(order).and_then(|order| order.get(work_order::STATUS));
+    matches!(status, Some(Status::Done | Status::Dismissed))
+}
+
+/// An order that people have closed stays so until it is retired, so the next one for its cause gets a number.
+fn order_name(scope: &Scope<'_, Maintenance>, cause: &str) -> String {
+    let mut order = record_name(&format!("wear {cause}"));
+    let mut number = 1;
+    while is_closed(scope, &order) {
+        number += 1;
+        order = record_name(&format!("wear {cause} {number}"));
+    }
+    order
+}
+
+fn keep_order(scope: &mut Scope<'_, Maintenance>, order: &str, mut drifting: Vec<Drifting<'_>>) {
+    drifting.sort_by(|one, other| one.finding.days_left.total_cmp(&other.finding.days_left));
+    let Some(first) = drifting.first() else { return withdraw_work(scope, order) };
+    if first.finding.days_left < ORDER_DAYS {
+        let describe = |device: &Drifting<'_>| format!("{} ({})", device.name, device.finding.text);
         let devices: Vec<String> = drifting.iter().map(describe).collect();
-        let task = format!("Getting warmer than their group: {}.", first_of(&devices, DEVICES_NAMED));
-        order_work_at(scope, &order, first.name, first.place, &task);
+        let task = format!("Wearing out or failed: {}.", first_of(&devices, DEVICES_NAMED));
+        order_work_at(scope, order, first.name, first.place, &task);
     }
-}
-
-impl Health {
-    /// Takes how far a day's mean was above the group, and the standard deviation of that in the group.
-    fn observe(&mut self, above_group_k: f64, spread_k: f64) {
-        let deviation_k = spread_k.max(self.norm.deviation()).max(DEVIATION_MIN_K);
-        let mut drift_k = above_group_k - self.norm.mean;
-        self.drifts_k.push(drift_k);
-        if self.drifts_k.len() > DAYS {
-            self.drifts_k.remove(0);
-            self.rise.observe(drift_k / deviation_k);
-            // A day on which it was off, or its sensor stuck, must not change what is usual.
-            drift_k = drift_k.clamp(-2.0 * deviation_k, 2.0 * deviation_k);
-        }
-        if !self.rise.is_suspected() {
-            self.norm.observe(self.norm.mean + drift_k, 1.0);
-        }
-    }
-
-    /// By the median of the slopes between all pairs of days (Theil and Sen); `None` while it is sound.
-    fn days_left(&self, limit_k: f64) -> Option<f64> {
-        if !self.rise.is_found() {
-            return None;
-        }
-        let mut slopes = Vec::new();
-        for (day, earlier_k) in self.drifts_k.iter().enumerate() {
-            for (days, later_k) in (1..).zip(&self.drifts_k[day + 1..]) {
-                slopes.push((later_k - earlier_k) / f64::from(days));
-            }
-        }
-        let slope = median(slopes.into_iter())?.max(f64::MIN_POSITIVE);
-        let room_k = limit_k - self.drifts_k.last()?;
-        Some((room_k / slope).clamp(0.0, SOUND_DAYS - 1.0).round())
-    }
-}
-
-fn day_of(time: Time) -> i64 {
-    time.0 / DAY_US
 }
 
 #[cfg(test)]
-mod tests {
-    use kvarter_control::kinds::{WorkOrder, work_order};
-    use kvarter_control::test_harness::Harness;
-
-    use super::*;
-
-    fn street(lamps: u8) -> Harness {
-        let mut street = Harness::new::<Maintenance>();
-        for lamp in 0..lamps {
-            street.register::<Luminaire>(&format!("lamp-{lamp}"), None);
-            street.label(&format!("lamp-{lamp}"), "upstream", "box");
-        }
-        street
-    }
-
-    fn next_day(street: &mut Harness, lamps: u8, temperature_c: impl Fn(u8) -> f64) {
-        street.advance(Duration::from_hours(24));
-        for lamp in 0..lamps {
-            street.report(&format!("lamp-{lamp}"), luminaire::TEMPERATURE, temperature_c(lamp));
-        }
-        street.run();
-        street.restart();
-    }
-
-    #[test]
-    fn drifting_lamps_share_an_order_while_a_heat_wave_and_a_warm_make_cause_none() {
-        let mut street = street(12);
-        street.advance(Duration::from_hours(12));
-        for day in 0..46 {
-            let weather_c = f64::from(day % 2) + 15.0 * f64::from(day > 15);
-            let worn_k = |lamp| if lamp < 2 && day < 40 { 0.5 * f64::from(day - 25).max(0.0) } else { 0.0 };
-            next_day(&mut street, 12, |lamp| 3.0 * f64::from(lamp) + weather_c + worn_k(lamp));
-            match day {
-                5 => assert_eq!(street.learning(), "has learnt 4 of 10 days"),
-                25 => assert_eq!(street.metric(maintenance::DRIFTING_DEVICES), Some(0)),
-                39 => assert_eq!(
-                    street.in_force("wear-box", work_order::DESCRIPTION),
-                    Some("Getting warmer than their group: lamp-0 (12 days left), lamp-1 (12 days left).")
-                ),
-                _ => {}
-            }
-        }
-        assert_eq!(street.in_force("wear-box", work_order::STATUS), Some(work_order::Status::Withdrawn));
-        assert_eq!(street.reported("lamp-0", luminaire::DAYS_LEFT), Some(365.0));
-    }
-
-    #[test]
-    fn frozen_thermometers_make_no_work_order_for_their_neighbours_or_for_themselves() {
-        // In a warm spell the sound lamps seem to drift from a frozen majority, and in a cold one a frozen lamp does.
-        for (frozen, change_k) in [(13, 1.0), (1, -1.0)] {
-            let mut street = street(24);
-            for day in 0..35 {
-                let weather_c = |day: i32| 20.0 + 0.1 * f64::from(day % 2) + change_k * f64::from(day - 15).max(0.0);
-                next_day(&mut street, 24, |lamp| weather_c(if lamp < frozen { day.min(15) } else { day }));
-            }
-            assert_eq!(street.names::<WorkOrder>(), [""; 0]);
-            assert_eq!(street.metric(maintenance::WATCHED_DEVICES), Some(24 - i64::from(frozen)));
-            assert!(street.fallback().starts_with("lamp-0") && street.fallback().contains("`temperature` is frozen"));
-        }
-    }
-}
+mod tests;

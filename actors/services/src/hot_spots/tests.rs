@@ -1,4 +1,4 @@
-//! Hot spots, suspect sensors, and sensors that fail.
+//! Hot spots, episodes, suspect sensors, and sensors that fail.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -9,6 +9,7 @@ use kvarter_control::kinds::noise::LAEQ;
 use kvarter_control::kinds::work_order::{STATUS, Status};
 use kvarter_control::test_harness::{Harness, SensorFault, at};
 
+use super::day::DAY_H;
 use super::*;
 
 /// A name, and its value in each hour.
@@ -45,20 +46,81 @@ fn a_sensor_above_the_limit_for_long_enough_is_a_hot_spot() {
     let street = street(
         LAEQ,
         &[
-            ("road", |hour| if hour < 10 { 62.0 } else { 50.0 }),
-            ("motorway", |hour| if hour < 9 { 68.0 } else { 50.0 }),
-            ("school", |hour| if hour < 3 { 70.0 } else { 50.0 }),
+            ("road", |hour| if hour < 10 { 62.0 } else { 40.0 }),
+            ("motorway", |hour| if hour < 9 { 68.0 } else { 40.0 }),
+            ("school", |hour| if hour < 3 { 70.0 } else { 40.0 }),
         ],
     );
     let hours = ["road", "motorway", "school"].map(|name| street.reported(name, noise::HOURS_ABOVE_LIMIT));
     assert_eq!(hours, [Some(10), Some(9), Some(3)]);
     assert_eq!(street.metric(hot_spots::HOT_SPOTS), Some(2));
     assert_eq!(street.metric(hot_spots::WORST_HOT_SPOT), Some("motorway"));
+    assert_eq!(street.reason("road"), "Hot spot: above a limit in 10 of the last 24 hours, most often that for LAeq.");
+    assert_eq!(street.reason("school"), "No hot spot: above a limit in 3 of the last 24 hours, which is less than 8.");
+}
+
+#[test]
+fn the_night_has_its_own_noise_limit_in_local_time() {
+    // The first hour that is played begins at 01:00.
+    let mut street = street(LAEQ, &[("bar", |_| 50.0), ("bakery", |hour| if hour == 5 { 50.0 } else { 40.0 })]);
+    assert_eq!(street.reported("bar", noise::HOURS_ABOVE_LIMIT), Some(9));
+    assert_eq!(street.reported("bakery", noise::HOURS_ABOVE_LIMIT), Some(1));
+    street.configure(hot_spots::NIGHT_UNTIL, 6);
+    street.run_after(Duration::from_mins(1));
+    assert_eq!(street.reported("bakery", noise::HOURS_ABOVE_LIMIT), Some(0));
+}
+
+/// Traffic, as a factor.
+fn rhythm(hour: i64) -> f64 {
+    if hour % DAY_H < 6 { 0.5 } else { 1.0 }
+}
+
+#[test]
+fn a_polluted_street_that_rises_and_falls_with_its_clean_neighbours_is_a_hot_spot() {
+    let clean = |hour| 12.0 * rhythm(hour);
+    let street = street(NO2, &[("park", clean), ("canyon", |hour| 120.0 * rhythm(hour)), ("yard", clean)]);
+    assert_eq!(street.metric(hot_spots::SUSPECT_SENSORS), Some(0));
+    assert_eq!(street.metric(hot_spots::WORST_HOT_SPOT), Some("canyon"));
+}
+
+#[test]
+fn a_street_that_is_loud_every_day_has_no_episode_but_a_party_of_two_hours_has() {
+    let party = |hour| if hour == 26 || (47..50).contains(&hour) { 58.0 } else { 42.0 };
+    let sensors: [Levels; 3] = [("ring", |_| 70.0), ("yard", party), ("park", |_| 42.0)];
+    let mut street = street(LAEQ, &sensors);
+    let mut episodes = Vec::new();
+    for hour in 25..54 {
+        play(&mut street, LAEQ, &sensors, hour..hour + 1);
+        let high = ["ring", "yard"].into_iter().filter(|name| street.reported(name, noise::UNUSUALLY_HIGH) == Some(true));
+        episodes.extend(high.map(|name| (name, hour)));
+        if hour == 49 {
+            let why = "Unusually loud for this place and time: 58 dB in an hour with a limit of 45 dB.";
+            assert_eq!(street.reason("yard"), why);
+        }
+    }
+    // Until it has learnt its first day, the ring is compared with the limit.
+    assert_eq!(episodes, [("ring", 25), ("yard", 49), ("yard", 50), ("yard", 51)]);
+}
+
+#[test]
+fn smog_is_one_episode_of_the_district() {
+    let smog = |hour| if hour < 30 { 20.0 } else { 70.0 };
+    let sensors: [Levels; 3] = [("one", smog), ("two", smog), ("three", smog)];
+    let mut street = street(NO2, &sensors);
+    assert_eq!(street.metric(hot_spots::WIDESPREAD_EPISODE), Some(false));
+    play(&mut street, NO2, &sensors, 25..34);
+    assert_eq!(street.metric(hot_spots::WIDESPREAD_EPISODE), Some(true));
+    assert_eq!(street.reported("one", air_quality::UNUSUALLY_HIGH), Some(false));
 }
 
 #[test]
 fn a_sensor_that_disagrees_with_its_neighbours_for_hours_is_suspect_and_no_hot_spot() {
-    let sensors: [Levels; 4] = [("one", |_| 30.0), ("broken", |_| 900.0), ("two", |_| 35.0), ("three", |_| 30.0)];
+    let sensors: [Levels; 4] = [
+        ("one", |hour| 30.0 * rhythm(hour)),
+        ("broken", |hour| 900.0 + 30.0 * rhythm(hour)),
+        ("two", |hour| 35.0 * rhythm(hour)),
+        ("three", |hour| 30.0 * rhythm(hour)),
+    ];
     let mut street = row::<AirQuality>(&sensors);
     street.set_mode(&street.name(), kvarter_control::Mode::Advise);
     play(&mut street, NO2, &sensors, 0..DAY_H + 1);
@@ -66,12 +128,13 @@ fn a_sensor_that_disagrees_with_its_neighbours_for_hours_is_suspect_and_no_hot_s
     assert_eq!(street.names::<WorkOrder>(), [""; 0], "it only advises");
     assert_eq!(street.metric(hot_spots::HOT_SPOTS), Some(3));
     assert_eq!(street.metric(hot_spots::WORST_HOT_SPOT), Some("two"));
+    assert!(street.reason("broken").contains("its NO2 was far from that of both neighbours in 24 of the last 24 hours"));
 }
 
 #[test]
 fn a_suspect_sensor_is_to_be_checked_until_it_agrees_again_also_while_it_is_silent() {
     let sensors: [Levels; 3] =
-        [("one", |_| 30.0), ("two", |_| 35.0), ("broken", |hour| if hour < 30 { 900.0 } else { 31.0 })];
+        [("one", |hour| 30.0 * rhythm(hour)), ("two", |hour| 35.0 * rhythm(hour)), ("broken", |hour| if hour < 30 { 900.0 } else { 31.0 })];
     let mut street = row::<AirQuality>(&sensors);
     play(&mut street, NO2, &sensors, 0..3);
     assert_eq!(street.in_force("check-broken", STATUS), None);
@@ -85,8 +148,9 @@ fn a_suspect_sensor_is_to_be_checked_until_it_agrees_again_also_while_it_is_sile
 
 #[test]
 fn a_loud_evening_makes_no_sensor_suspect() {
-    let concert = |hour| if hour >= DAY_H - 5 { 90.0 } else { 50.0 };
-    let street = street(LAEQ, &[("one", |_| 50.0), ("stage", concert), ("two", |_| 50.0)]);
+    let concert = |hour| if hour >= DAY_H - 5 { 90.0 } else { 40.0 };
+    let quiet = |hour| 40.0 * rhythm(hour);
+    let street = street(LAEQ, &[("one", quiet), ("stage", concert), ("two", quiet)]);
     assert_eq!(street.metric(hot_spots::SUSPECT_SENSORS), Some(0));
     assert_eq!(street.reported("stage", noise::HOURS_ABOVE_LIMIT), Some(5));
 }

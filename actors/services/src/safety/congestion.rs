@@ -56,9 +56,9 @@ impl Plant for Road {
     fn check(&self, harness: &Harness) -> Result<(), String> {
         let may_be_congested = (JAM.start..JAM.end + 4).contains(&self.steps);
         match harness.metric(congestion::WORST_ROAD) {
-            Some("") => Ok(()),
             _ if may_be_congested => Ok(()),
-            worst => Err(format!("the worst road is {worst:?}")),
+            Some("") if harness.metric(congestion::JAMMED_ROADS) == Some(0) => Ok(()),
+            worst => Err(format!("the worst road is {worst:?}: {}", harness.reason("ring"))),
         }
     }
 }

@@ -42,7 +42,7 @@ impl Plant for Street {
         // Relative to the limits.
         let pollution = variation + if is_rush_hour { 1.5 } else { 0.4 };
         for place in 0..PLACES {
-            harness.report(&format!("meter-{place}"), noise::LAEQ, 55.0 + 20.0 * f64::log10(pollution));
+            harness.report(&format!("meter-{place}"), noise::LAEQ, 55.0 + 30.0 * f64::log10(pollution));
             let station = format!("station-{place}");
             harness.report(&station, air_quality::NO2, 25.0 * pollution);
             harness.report(&station, air_quality::PM10, 45.0 * pollution);

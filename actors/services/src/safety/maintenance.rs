@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kvarter_control::kinds::{WorkOrder, battery, luminaire, solar, work_order};
+use kvarter_control::kinds::{Luminaire, WorkOrder, battery, luminaire, solar, work_order};
 use kvarter_control::test_harness::{Harness, SensorFault};
 use kvarter_control::{Attribute, Kind, Text};
 
@@ -18,6 +18,11 @@ pub(super) const RULE: SafetyRule = SafetyRule {
         (luminaire::TEMPERATURE.key, SensorFault::Jumping),
         (battery::TEMPERATURE.key, SensorFault::Jumping),
         (solar::TEMPERATURE.key, SensorFault::Jumping),
+        (luminaire::ACTIVE_POWER.key, SensorFault::Jumping),
+        (luminaire::SWITCH_ON_COUNT.key, SensorFault::Jumping),
+        (luminaire::ERROR_COUNT.key, SensorFault::Jumping),
+        // It looks like a dark lamp.
+        (luminaire::ACTIVE_POWER.key, SensorFault::Zero),
     ],
 };
 
@@ -64,6 +69,12 @@ impl Plant for District {
         harness.advance(Duration::from_hours(12));
         self.half_days += 1;
         self.report(harness, luminaire::TEMPERATURE);
+        for lamp in (1..=GROUP).map(name::<Luminaire>) {
+            harness.report(&lamp, luminaire::DIMMING_LEVEL, 100.0);
+            harness.report(&lamp, luminaire::ACTIVE_POWER, 40.0);
+            harness.report(&lamp, luminaire::SWITCH_ON_COUNT, (self.half_days / 2).into());
+            harness.report(&lamp, luminaire::ERROR_COUNT, 20);
+        }
         self.report(harness, battery::TEMPERATURE);
         self.report(harness, solar::TEMPERATURE);
     }

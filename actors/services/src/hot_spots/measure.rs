@@ -1,0 +1,100 @@
+//! What the sensors measure, and the limits for each hour.
+
+use kvarter_control::kinds::{self, air_quality, hot_spots, noise};
+use kvarter_control::{Attribute, AttributeKey, Scope, Time};
+
+use super::HotSpots;
+use super::day::{DAY_H, HOUR_US, hour_of};
+
+pub(super) struct Measure {
+    /// Stored hours refer to it. It is also the index in [`MEASURES`].
+    pub(super) number: u32,
+    pub(super) name: &'static str,
+    attribute: AttributeKey,
+    /// The setting with the limit.
+    limit: Attribute<kinds::HotSpots, f64>,
+    /// The metric with the district's mean.
+    pub(super) mean: Option<Attribute<kinds::HotSpots, f64>>,
+    /// Lower amounts are not compared, since small concentrations differ by large factors.
+    pub(super) least: f64,
+    /// Factor by which two places of a district rarely differ for hours. Assumed.
+    pub(super) apart: f64,
+    /// Factor by which an hour rarely exceeds the same hour of other days. Assumed.
+    pub(super) unusual: f64,
+}
+
+pub(super) static MEASURES: [Measure; 4] = [
+    Measure {
+        number: 0,
+        name: "LAeq",
+        attribute: noise::LAEQ.key,
+        limit: hot_spots::NOISE_LIMIT,
+        mean: None,
+        least: 1.0,
+        // 20 dB: a main road compared with a quiet yard.
+        apart: 100.0,
+        // 6 dB.
+        unusual: 4.0,
+    },
+    Measure::pollutant(1, "NO2", air_quality::NO2.key, hot_spots::NO2_LIMIT, hot_spots::NO2),
+    Measure::pollutant(2, "PM10", air_quality::PM10.key, hot_spots::PM10_LIMIT, hot_spots::PM10),
+    Measure::pollutant(3, "PM2.5", air_quality::PM25.key, hot_spots::PM25_LIMIT, hot_spots::PM25),
+];
+
+impl Measure {
+    const fn pollutant(
+        number: u32,
+        name: &'static str,
+        attribute: AttributeKey,
+        limit: Attribute<kinds::HotSpots, f64>,
+        mean: Attribute<kinds::HotSpots, f64>,
+    ) -> Self {
+        Self { number, name, attribute, limit, mean: Some(mean), least: 3.0, apart: 4.0, unusual: 2.0 }
+    }
+
+    pub(super) fn of(attribute: AttributeKey) -> Option<&'static Self> {
+        MEASURES.iter().find(|measure| measure.attribute == attribute)
+    }
+
+    pub(super) fn is_noise(&self) -> bool {
+        self.attribute == noise::LAEQ.key
+    }
+
+    /// A quantity that can be averaged and compared by factors: concentrations as they are, decibels as power.
+    pub(super) fn amount(&self, value: f64) -> f64 {
+        if self.is_noise() { 10_f64.powf(value / 10.0) } else { value }
+    }
+}
+
+/// The limits in the day before `now`, as amounts.
+pub(super) struct Limits {
+    /// The current hour.
+    pub(super) now: i64,
+    by_measure: [f64; 4],
+    night_noise: f64,
+    night_hours: Vec<i64>,
+}
+
+impl Limits {
+    pub(super) fn new(scope: &Scope<'_, HotSpots>) -> Self {
+        let now = hour_of(scope.now);
+        let limit = |measure: &Measure, setting| measure.amount(scope.setting(setting).unwrap_or(f64::INFINITY));
+        let from = scope.setting(hot_spots::NIGHT_FROM).unwrap_or_default();
+        let night_h = (scope.setting(hot_spots::NIGHT_UNTIL).unwrap_or_default() - from).rem_euclid(DAY_H);
+        let is_night = |hour: &i64| (scope.local_hour(Time(hour * HOUR_US)) - from).rem_euclid(DAY_H) < night_h;
+        Self {
+            now,
+            by_measure: MEASURES.each_ref().map(|measure| limit(measure, measure.limit)),
+            night_noise: limit(&MEASURES[0], hot_spots::NIGHT_NOISE_LIMIT),
+            night_hours: (now - DAY_H..now).filter(is_night).collect(),
+        }
+    }
+
+    pub(super) fn at(&self, measure: &Measure, hour: i64) -> f64 {
+        if measure.is_noise() && self.night_hours.contains(&hour) {
+            self.night_noise
+        } else {
+            self.by_measure[measure.number as usize]
+        }
+    }
+}

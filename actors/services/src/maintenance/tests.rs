@@ -1,0 +1,126 @@
+//! Lamps that wear out in different ways, changes that are no wear, and repairs.
+
+use kvarter_control::test_harness::Harness;
+
+use super::*;
+
+fn street(lamps: u8) -> Harness {
+    let mut street = Harness::new::<Maintenance>();
+    for lamp in 0..lamps {
+        street.register::<Luminaire>(&format!("lamp-{lamp}"), None);
+        street.label(&format!("lamp-{lamp}"), "upstream", "box");
+    }
+    street
+}
+
+fn next_day(street: &mut Harness, lamps: u8, temperature_c: impl Fn(u8) -> f64) {
+    street.advance(Duration::from_hours(24));
+    for lamp in 0..lamps {
+        street.report(&format!("lamp-{lamp}"), luminaire::TEMPERATURE, temperature_c(lamp));
+    }
+    street.run();
+    street.restart();
+}
+
+#[test]
+fn drifting_lamps_share_an_order_while_a_heat_wave_and_a_warm_make_cause_none() {
+    let mut street = street(12);
+    street.advance(Duration::from_hours(12));
+    for day in 0..46 {
+        let weather_c = f64::from(day % 2) + 15.0 * f64::from(day > 15);
+        let worn_k = |lamp| if lamp < 2 && day < 40 { 0.5 * f64::from(day - 25).max(0.0) } else { 0.0 };
+        next_day(&mut street, 12, |lamp| 3.0 * f64::from(lamp) + weather_c + worn_k(lamp));
+        match day {
+            5 => assert_eq!(street.learning(), "has learnt 5 of 10 days"),
+            25 => assert_eq!(street.metric(maintenance::DRIFTING_DEVICES), Some(0)),
+            39 => assert_eq!(
+                street.in_force("wear-box", work_order::DESCRIPTION),
+                Some("Wearing out or failed: lamp-0 (6.4 K warmer, 11 days left), lamp-1 (6.4 K warmer, 11 days left).")
+            ),
+            _ => {}
+        }
+    }
+    assert_eq!(street.in_force("wear-box", work_order::STATUS), Some(work_order::Status::Withdrawn));
+    assert_eq!(street.reported("lamp-0", luminaire::DAYS_LEFT), Some(365.0));
+}
+
+#[test]
+fn frozen_thermometers_make_no_work_order_for_their_neighbours_or_for_themselves() {
+    // In a warm spell the sound lamps seem to drift from a frozen majority, and in a cold one a frozen lamp does.
+    for (frozen, change_k) in [(13, 1.0), (1, -1.0)] {
+        let mut street = street(24);
+        for day in 0..35 {
+            let weather_c = |day: i32| 20.0 + 0.1 * f64::from(day % 2) + change_k * f64::from(day - 15).max(0.0);
+            next_day(&mut street, 24, |lamp| weather_c(if lamp < frozen { day.min(15) } else { day }));
+        }
+        assert_eq!(street.names::<WorkOrder>(), [""; 0]);
+        assert_eq!(street.metric(maintenance::WATCHED_DEVICES), Some(24 - i64::from(frozen)));
+        assert!(street.fallback().starts_with("lamp-0") && street.fallback().contains("`temperature` is frozen"));
+    }
+}
+
+/// Twelve lamps without thermometers have a night at one level. `share` is a lamp's power relative to a sound one.
+fn next_night(street: &mut Harness, level: f64, share: impl Fn(u8) -> f64) {
+    for pause_h in [20, 4] {
+        street.advance(Duration::from_hours(pause_h));
+        for lamp in 0..12 {
+            let name = format!("lamp-{lamp}");
+            street.report(&name, luminaire::DIMMING_LEVEL, level);
+            street.report(&name, luminaire::ACTIVE_POWER, (f64::from(lamp) + 0.4 * level) * share(lamp));
+        }
+        street.run();
+    }
+}
+
+fn task<'a>(street: &'a Harness, order: &str) -> &'a str {
+    street.in_force(order, work_order::DESCRIPTION).unwrap_or_default()
+}
+
+#[test]
+fn a_lamp_that_loses_power_gets_an_order_while_deeper_dimming_causes_none() {
+    let mut street = street(12);
+    for day in 0..36 {
+        let level = if day < 18 { 100.0 } else { 30.0 };
+        next_night(&mut street, level, |lamp| if lamp == 3 { 1.0 - 0.008 * f64::from(day - 26).max(0.0) } else { 1.0 });
+        assert!(day > 26 || street.names::<WorkOrder>().is_empty(), "day {day}");
+    }
+    assert_eq!(task(&street, "wear-box"), "Wearing out or failed: lamp-3 (draws 7 % less power, 4 days left).");
+}
+
+#[test]
+fn rising_counts_of_starts_or_errors_get_an_order_while_a_disturbed_supply_and_a_reset_cause_none() {
+    let mut street = street(12);
+    let mut counts = [[500; 2]; 12];
+    for day in 0..25 {
+        street.advance(Duration::from_hours(24));
+        for (lamp, [starts, errors]) in counts.iter_mut().enumerate() {
+            let worn = (day - 18).max(0);
+            *starts += 1 + 6 * i64::from(day > 12) + if lamp == 0 { 2 * worn } else { 0 };
+            *errors = if day == 14 { 0 } else { *errors + if lamp == 1 { 3 * worn } else { 0 } };
+            street.report(&format!("lamp-{lamp}"), luminaire::SWITCH_ON_COUNT, *starts);
+            street.report(&format!("lamp-{lamp}"), luminaire::ERROR_COUNT, *errors);
+        }
+        street.run();
+    }
+    assert_eq!(
+        task(&street, "wear-box"),
+        "Wearing out or failed: lamp-0 (10 extra starts a day, 0 days left), lamp-1 (15 extra errors a day, 0 days left)."
+    );
+}
+
+#[test]
+fn a_dark_lamp_gets_an_order_in_its_first_night_and_a_new_one_if_its_replacement_fails() {
+    let mut street = street(12);
+    let nights = |street: &mut Harness, count, share| {
+        (0..count).for_each(|_| next_night(street, 100.0, |lamp| if lamp == 3 { share } else { 1.0 }));
+    };
+    nights(&mut street, 3, 1.0);
+    nights(&mut street, 1, 0.05);
+    assert_eq!(task(&street, "wear-box"), "Wearing out or failed: lamp-3 (dark, draws 5 % of its usual power).");
+    street.set("wear-box", work_order::STATUS, work_order::Status::Done);
+    // The new lamp is more efficient.
+    nights(&mut street, 4, 0.3);
+    assert_eq!(street.metric(maintenance::DRIFTING_DEVICES), Some(0));
+    nights(&mut street, 1, 0.03);
+    assert_eq!(task(&street, "wear-box-2"), "Wearing out or failed: lamp-3 (dark, draws 10 % of its usual power).");
+}
