@@ -129,6 +129,9 @@ reasons:
   suspect:
     en: 'Probably defective: its {measure:name} was far from that of both neighbours in {hours} of the last 24 hours, and did not rise and fall with it.'
     da: 'Formentlig defekt: {measure:name} lå langt fra begge naboers i {hours} af de seneste 24 timer og steg og faldt ikke med deres.'
+  impossible:
+    en: 'Probably defective: its {measure:name} was higher than in any street in {hours} of the last 24 hours, unlike that of its neighbours.'
+    da: 'Formentlig defekt: {measure:name} var højere end i nogen gade i {hours} af de seneste 24 timer, i modsætning til naboernes.'
   still_suspect:
     en: Probably still defective, since it has too few readings to show otherwise.
     da: Formentlig stadig defekt, da der er for få målinger til at vise andet.

@@ -22,8 +22,8 @@ pub use load::{
     Bits, Ledger, Load, LoadError, LoadOutcome, LoadPlan, LoadProgress, LoadReport, PlanError, Serial, Turns,
 };
 pub use merit::{
-    BuildingsPlan, BusesPlan, ChargingPlan, CostPlan, FleetPlan, HeatingPlan, LightingPlan, MaintenancePlan, Merit,
-    MeritError, ParkingPlan, SignalsPlan, TransformerPlan, WastePlan, WaterPlan,
+    BuildingsPlan, BusesPlan, ChargingPlan, CongestionPlan, CostPlan, FleetPlan, HeatingPlan, HotSpotsPlan,
+    LightingPlan, MaintenancePlan, Merit, MeritError, ParkingPlan, SignalsPlan, TransformerPlan, WastePlan, WaterPlan,
 };
 pub use page::{Axis, Page, Plot};
 pub use resources::Usage;

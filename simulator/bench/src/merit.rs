@@ -7,29 +7,34 @@
 mod buildings;
 mod buses;
 mod charging;
+mod congestion;
 mod cost;
+mod detection;
 mod dispatch;
 mod faults;
 mod fleet;
 mod heating;
+mod hot_spots;
 mod lighting;
 mod lock_step;
 mod maintenance;
 mod parking;
+mod playback;
 mod signals;
 mod transformer;
 mod waste;
 mod water;
 
 use std::fmt;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use jiff::civil::Date;
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::{ApiError, Client, DistrictName, v1};
+use kvarter_api::{ApiError, Client, DistrictName, SendError, v1};
 use kvarter_simulator::{
-    CityOptions, Dials, PlayEnded, PlayError, PlayOptions, PlayReport, Player, Preset, RecordedBinsError, ReplayError,
-    Speed, Steps, World,
+    CityOptions, Dials, EnrollError, PlayEnded, PlayError, PlayOptions, PlayReport, Player, Preset, RecordedBinsError,
+    ReplayError, Speed, Steps, World,
 };
 use serde_json::{Map, Value, json};
 use tokio::time::{Instant, sleep};
@@ -39,10 +44,12 @@ use crate::page::{Page, Plot};
 pub use buildings::BuildingsPlan;
 pub use buses::BusesPlan;
 pub use charging::ChargingPlan;
+pub use congestion::CongestionPlan;
 pub use cost::CostPlan;
 pub(crate) use faults::{Plant, plants};
 pub use fleet::FleetPlan;
 pub use heating::HeatingPlan;
+pub use hot_spots::HotSpotsPlan;
 pub use lighting::LightingPlan;
 pub use maintenance::MaintenancePlan;
 pub use parking::ParkingPlan;
@@ -120,6 +127,12 @@ pub enum MeritError {
     OtherServices,
     #[error(transparent)]
     Bins(#[from] RecordedBinsError),
+    #[error("{} has readings of less than four days", file.display())]
+    TooFewDays { file: PathBuf },
+    #[error(transparent)]
+    Enroll(#[from] EnrollError),
+    #[error(transparent)]
+    Send(#[from] SendError),
     #[error(transparent)]
     Replay(#[from] ReplayError),
     #[error(transparent)]

@@ -33,11 +33,13 @@ pub(crate) enum Subject {
     Rental,
     Leak,
     Ageing,
+    /// Devices and events that a measurement makes up without a city.
+    Planted,
 }
 
 /// A source of random numbers for one purpose.
 #[derive(Clone, Debug)]
-pub(crate) struct Draw {
+pub struct Draw {
     state: u64,
 }
 
@@ -49,44 +51,49 @@ impl Draw {
         Self { state: mixed(whom ^ when.cast_unsigned()) }
     }
 
+    /// For the device or place `who` of a measurement without a city.
+    pub fn planted(seed: u64, who: u32) -> Self {
+        Self::new(seed, Subject::Planted, who, 0)
+    }
+
     fn next(&mut self) -> u64 {
         self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         mixed(self.state)
     }
 
     /// Uniform from 0 to 1, excluding 1.
-    pub(crate) fn share(&mut self) -> f64 {
+    pub fn share(&mut self) -> f64 {
         (self.next() >> 11) as f64 / (1_u64 << 53) as f64
     }
 
     /// Uniform from `low` to `high`.
-    pub(crate) fn between(&mut self, low: f64, high: f64) -> f64 {
+    pub fn between(&mut self, low: f64, high: f64) -> f64 {
         low + (high - low) * self.share()
     }
 
     /// Uniform below `bound`, which must be above 0.
-    pub(crate) fn below(&mut self, bound: u32) -> u32 {
+    pub fn below(&mut self, bound: u32) -> u32 {
         let wide = (self.next() >> 32) * u64::from(bound);
         u32::try_from(wide >> 32).expect("a product of two 32-bit numbers has 32 bits above the lower 32")
     }
 
-    pub(crate) fn chance(&mut self, probability: f64) -> bool {
+    pub fn chance(&mut self, probability: f64) -> bool {
         self.share() < probability
     }
 
     /// Mean 0, standard deviation 1, at most 4.2 away: the sum of six uniform numbers is nearly normal.
-    pub(crate) fn bell(&mut self) -> f64 {
+    pub fn bell(&mut self) -> f64 {
         let sum: f64 = (0..6).map(|_| self.share()).sum();
         (sum - 3.0) * std::f64::consts::SQRT_2
     }
 
     /// Mean one, never negative.
-    pub(crate) fn around_one(&mut self, deviation: f64) -> f64 {
+    pub fn around_one(&mut self, deviation: f64) -> f64 {
         (1.0 + self.bell() * deviation).max(0.0)
     }
 
     /// A count with this mean: Poisson by Knuth's product up to 30, a rounded normal distribution above.
-    pub(crate) fn count(&mut self, mean: f64) -> f64 {
+    pub fn count(&mut self, mean: f64) -> f64 {
         if mean > 30.0 {
             return (mean * self.around_one(1.0 / mean.sqrt())).round();
         }

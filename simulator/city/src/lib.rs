@@ -35,7 +35,7 @@ pub use city::traffic::LaneQueue;
 pub use city::utilities::UtilityFigures;
 pub use clock::{WorldClock, town_start, wall_clock};
 pub use device::DeviceIndex;
-pub use draw::mixed;
+pub use draw::{Draw, mixed};
 pub use enroll::{EnrollError, open_attached, register, register_each};
 pub use latency::{Latencies, LatencySummary};
 pub use order::{Argument, LEVEL_ARGUMENT, SET_LEVEL};

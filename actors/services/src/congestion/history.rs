@@ -34,7 +34,12 @@ impl History {
 
     pub(super) fn to_list(&self) -> String {
         let row = |jam: &JamSpan| {
-            format!("{:.0},{:.0},{:.0}", jam.detected.seconds().floor(), jam.last_slow.seconds().floor(), jam.lowest_kmh)
+            format!(
+                "{:.0},{:.0},{:.0}",
+                jam.detected.seconds().floor(),
+                jam.last_slow.seconds().floor(),
+                jam.lowest_kmh
+            )
         };
         format!("[{}]", self.0.iter().map(row).collect::<Vec<_>>().join(","))
     }

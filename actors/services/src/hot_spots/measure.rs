@@ -21,6 +21,8 @@ pub(super) struct Measure {
     pub(super) apart: f64,
     /// Factor by which an hour rarely exceeds the same hour of other days. Assumed.
     pub(super) unusual: f64,
+    /// No street has a higher amount for hours. Assumed.
+    pub(super) ceiling: f64,
 }
 
 pub(super) static MEASURES: [Measure; 4] = [
@@ -35,6 +37,8 @@ pub(super) static MEASURES: [Measure; 4] = [
         apart: 100.0,
         // 6 dB.
         unusual: 4.0,
+        // 110 dB.
+        ceiling: 1e11,
     },
     Measure::pollutant(1, "NO2", air_quality::NO2.key, hot_spots::NO2_LIMIT, hot_spots::NO2),
     Measure::pollutant(2, "PM10", air_quality::PM10.key, hot_spots::PM10_LIMIT, hot_spots::PM10),
@@ -49,7 +53,17 @@ impl Measure {
         limit: Attribute<kinds::HotSpots, f64>,
         mean: Attribute<kinds::HotSpots, f64>,
     ) -> Self {
-        Self { number, name, attribute, limit, mean: Some(mean), least: 3.0, apart: 4.0, unusual: 2.0 }
+        Self {
+            number,
+            name,
+            attribute,
+            limit,
+            mean: Some(mean),
+            least: 3.0,
+            apart: 4.0,
+            unusual: 2.0,
+            ceiling: 1_000.0,
+        }
     }
 
     pub(super) fn of(attribute: AttributeKey) -> Option<&'static Self> {

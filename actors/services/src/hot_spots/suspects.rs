@@ -30,6 +30,9 @@ const TO_STAY: Evidence = Evidence { apart_h: 12, response: 0.6 };
 /// Neighbours whose logarithm has a lower standard deviation give nothing to follow. This is 10 %, or 0.4 dB.
 const VARIATION_MIN: f64 = 0.1;
 
+/// A sensor is suspect sooner if it was far from its neighbours and above its ceiling in so many hours.
+const ABOVE_CEILING_H: usize = 6;
+
 /// An hour as logarithms of amounts.
 struct Pair {
     own: f64,
@@ -48,6 +51,10 @@ pub(super) fn suspicion<K: Kind>(
     for measure in &MEASURES {
         let apart = |hour| pair_apart(&sensor.day, &neighbours, measure, hour);
         let pairs: Vec<Pair> = (now - DAY_H..now).filter_map(apart).collect();
+        let above_ceiling_h = pairs.iter().filter(|pair| pair.own > measure.ceiling.ln()).count();
+        if above_ceiling_h >= ABOVE_CEILING_H {
+            return Some(reason::impossible(measure.name, above_ceiling_h as f64));
+        }
         if pairs.len() >= needed.apart_h && response(&pairs).is_some_and(|response| response < needed.response) {
             return Some(reason::suspect(measure.name, pairs.len() as f64));
         }

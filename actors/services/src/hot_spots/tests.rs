@@ -91,7 +91,8 @@ fn a_street_that_is_loud_every_day_has_no_episode_but_a_party_of_two_hours_has()
     let mut episodes = Vec::new();
     for hour in 25..54 {
         play(&mut street, LAEQ, &sensors, hour..hour + 1);
-        let high = ["ring", "yard"].into_iter().filter(|name| street.reported(name, noise::UNUSUALLY_HIGH) == Some(true));
+        let high =
+            ["ring", "yard"].into_iter().filter(|name| street.reported(name, noise::UNUSUALLY_HIGH) == Some(true));
         episodes.extend(high.map(|name| (name, hour)));
         if hour == 49 {
             let why = "Unusually loud for this place and time: 58 dB in an hour with a limit of 45 dB.";
@@ -128,13 +129,18 @@ fn a_sensor_that_disagrees_with_its_neighbours_for_hours_is_suspect_and_no_hot_s
     assert_eq!(street.names::<WorkOrder>(), [""; 0], "it only advises");
     assert_eq!(street.metric(hot_spots::HOT_SPOTS), Some(3));
     assert_eq!(street.metric(hot_spots::WORST_HOT_SPOT), Some("two"));
-    assert!(street.reason("broken").contains("its NO2 was far from that of both neighbours in 24 of the last 24 hours"));
+    assert!(
+        street.reason("broken").contains("its NO2 was far from that of both neighbours in 24 of the last 24 hours")
+    );
 }
 
 #[test]
 fn a_suspect_sensor_is_to_be_checked_until_it_agrees_again_also_while_it_is_silent() {
-    let sensors: [Levels; 3] =
-        [("one", |hour| 30.0 * rhythm(hour)), ("two", |hour| 35.0 * rhythm(hour)), ("broken", |hour| if hour < 30 { 900.0 } else { 31.0 })];
+    let sensors: [Levels; 3] = [
+        ("one", |hour| 30.0 * rhythm(hour)),
+        ("two", |hour| 35.0 * rhythm(hour)),
+        ("broken", |hour| if hour < 30 { 900.0 } else { 31.0 }),
+    ];
     let mut street = row::<AirQuality>(&sensors);
     play(&mut street, NO2, &sensors, 0..3);
     assert_eq!(street.in_force("check-broken", STATUS), None);

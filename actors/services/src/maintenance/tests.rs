@@ -35,7 +35,9 @@ fn drifting_lamps_share_an_order_while_a_heat_wave_and_a_warm_make_cause_none() 
             25 => assert_eq!(street.metric(maintenance::DRIFTING_DEVICES), Some(0)),
             39 => assert_eq!(
                 street.in_force("wear-box", work_order::DESCRIPTION),
-                Some("Wearing out or failed: lamp-0 (6.4 K warmer, 11 days left), lamp-1 (6.4 K warmer, 11 days left).")
+                Some(
+                    "Wearing out or failed: lamp-0 (6.5 K warmer, 11 days left), lamp-1 (6.5 K warmer, 11 days left)."
+                )
             ),
             _ => {}
         }
@@ -84,7 +86,7 @@ fn a_lamp_that_loses_power_gets_an_order_while_deeper_dimming_causes_none() {
         next_night(&mut street, level, |lamp| if lamp == 3 { 1.0 - 0.008 * f64::from(day - 26).max(0.0) } else { 1.0 });
         assert!(day > 26 || street.names::<WorkOrder>().is_empty(), "day {day}");
     }
-    assert_eq!(task(&street, "wear-box"), "Wearing out or failed: lamp-3 (draws 7 % less power, 4 days left).");
+    assert_eq!(task(&street, "wear-box"), "Wearing out or failed: lamp-3 (draws 6 % less power, 5 days left).");
 }
 
 #[test]

@@ -9,8 +9,8 @@ use clap::{Args, Subcommand};
 use super::ConnectionArgs;
 use super::measurement::{News, uninterrupted, write_file};
 use crate::merit::{
-    BuildingsPlan, BusesPlan, ChargingPlan, CostPlan, FleetPlan, HeatingPlan, LightingPlan, MaintenancePlan,
-    ParkingPlan, Plant, SignalsPlan, TransformerPlan, WastePlan, WaterPlan, plants,
+    BuildingsPlan, BusesPlan, ChargingPlan, CongestionPlan, CostPlan, FleetPlan, HeatingPlan, HotSpotsPlan,
+    LightingPlan, MaintenancePlan, ParkingPlan, Plant, SignalsPlan, TransformerPlan, WastePlan, WaterPlan, plants,
 };
 
 /// The seed of `--faults` without one.
@@ -47,6 +47,10 @@ enum Measured {
     ///
     /// Simulates some days twice: with chargers at full power, and with chargers that the service controls.
     Charging(Steering<ChargingPlan>),
+    /// Congestion: planted jams that are found, their delay and false alarms, against tuned fixed thresholds
+    ///
+    /// It takes one or two minutes, since the service publishes its results every 30 seconds.
+    Congestion(CongestionPlan),
     /// Overhead of all services: stored readings per second when they are off, and when they are automatic
     ///
     /// Simulates the town of `kvarter dev` as fast as it can. It takes some minutes, and needs a new cluster.
@@ -66,13 +70,15 @@ enum Measured {
     },
     /// District heating: loss and temperatures, against the best heat curve that serves customers as well
     Heating(Steering<HeatingPlan>),
+    /// Hot spots: planted episodes of noise and NO2, and defective sensors, against tuned fixed thresholds
+    HotSpots(HotSpotsPlan),
     /// Lighting: energy saved, and minutes in which a street had less light than its class needs
     ///
     /// Simulates each day twice, as fast as the cluster executes commands: a day takes some minutes. Each simulated
     /// district has all its lamps, cabinets and traffic sensors. Lighting works within a district, so the results of
     /// one do not depend on the number of others. Only the sum for the whole city is an estimate.
     Lighting(Steering<LightingPlan>),
-    /// Maintenance: faults that are predicted, against fixed thresholds with as many false alarms
+    /// Maintenance: planted failures of lamps that are found, and false alarms, against tuned fixed thresholds
     Maintenance(MaintenancePlan),
     /// Parking guidance: errors of its forecasts of free places, in garages with counted cars
     ///
@@ -121,7 +127,9 @@ impl Measured {
             Self::Signals(options) => (&plants::SIGNALS, options.faults),
             Self::Water(options) => (&plants::WATER, options.faults),
             Self::Buses(_)
+            | Self::Congestion(_)
             | Self::Cost(_)
+            | Self::HotSpots(_)
             | Self::Fleet(_)
             | Self::Maintenance(_)
             | Self::Transformer(_)
@@ -145,10 +153,12 @@ impl MeritArgs {
             Measured::Buildings(Steering { plan, .. }) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Buses(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Charging(Steering { plan, .. }) => uninterrupted(plan.run(&client, &mut news)).await?,
+            Measured::Congestion(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Cost(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Fleet(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Grid { .. } => unreachable!("it always plays faults"),
             Measured::Heating(Steering { plan, .. }) => uninterrupted(plan.run(&client, &mut news)).await?,
+            Measured::HotSpots(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Lighting(Steering { plan, .. }) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Maintenance(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
             Measured::Parking(Steering { plan, .. }) => uninterrupted(plan.run(&client, &mut news)).await?,

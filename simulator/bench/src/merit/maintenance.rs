@@ -1,25 +1,30 @@
-//! Measures the service for maintenance against fixed thresholds, on lamps that get warmer for weeks before they fail.
+//! Measures the work orders of the service for maintenance, against fixed thresholds on the same signals.
 //!
-//! The thresholds are for a lamp's daily mean above the outdoor temperature, one for each type of lamp. They are tuned
-//! on the judged days until they give as many false alarms as the service.
-use std::collections::{BTreeMap, BTreeSet};
+//! All planted failures count, also those that give no warning. The thresholds know the outdoor temperature and the data
+//! sheet of each type of lamp. They are tuned on another town.
+mod lamps;
 
 use clap::Args;
-use jiff::Timestamp;
+use jiff::SignedDuration;
 use jiff::civil::date;
-use kvarter_api::Client;
-use kvarter_simulator::{CityOptions, DeviceIndex, Preset, Signal, SimulatedKind, World, midnight};
+use kvarter_api::{Client, v1};
+use kvarter_simulator::{SimulatedKind, midnight};
 
-use super::lock_step::{LockStep, town};
-use super::{DAY, Figure, Merit, MeritError, city, number_of};
+use super::detection::{Alarm, Score, Truth, alarm, best, tuning_seed};
+use super::playback::{Playback, device, index_of};
+use super::{DAY, Figure, Merit, MeritError};
 use crate::compare::Tell;
+use lamps::{Cause, DARK_NIGHTS, LEARNING_NIGHTS, Lamp, NIGHTS, Night, town};
 
 const SERVICE: &str = "maintenance";
-const DAYS: i32 = 120;
-/// Days in which no alarm counts.
-const LEARNING_DAYS: i32 = 20;
-/// A fault is found ahead if a crew has so many days for it.
-const AHEAD_DAYS: i32 = 7;
+/// A failure is found ahead if a crew has so many days for it.
+const AHEAD_NIGHTS: usize = 7;
+/// An alarm of a threshold stays for so many days, as a work order would.
+const HOLD_NIGHTS: usize = 7;
+/// Lamps report at 21:00 and at 03:00.
+const REPORT_TIMES: [SignedDuration; 2] = [SignedDuration::from_hours(21), SignedDuration::from_hours(27)];
+/// A lamp that draws so much less than its data sheet says is dark, percent.
+const DARK_PERCENT: f64 = 60.0;
 
 /// What to play: the options of the command line.
 #[derive(Clone, Debug, PartialEq, Args)]
@@ -28,107 +33,142 @@ pub struct MaintenancePlan {
     #[arg(long, default_value_t = 11)]
     pub seed: u64,
     /// Devices of the town; half of them are lamps
-    #[arg(long, value_name = "N", default_value_t = 2_000, value_parser = clap::value_parser!(u32).range(500..=20_000))]
+    #[arg(long, value_name = "N", default_value_t = 800, value_parser = clap::value_parser!(u32).range(500..=20_000))]
     pub devices: u32,
 }
 
-/// Lamps, each with the end of a day on which it was suspected.
-type Alarms = Vec<(DeviceIndex, Timestamp)>;
+/// One for each of [`Night::deviations`].
+type Thresholds = [Threshold; 4];
 
 #[derive(Clone, Copy)]
-struct Score {
-    found: usize,
-    /// Lamps that were suspected while they were sound.
-    false_alarms: usize,
+struct Threshold {
+    limit: f64,
+    in_a_row: usize,
 }
 
+const UNUSED: Threshold = Threshold { limit: f64::INFINITY, in_a_row: 1 };
+/// In kelvin, percent, or numbers a day.
+const LIMITS: [f64; 12] = [20.0, 15.0, 12.0, 10.0, 8.0, 7.0, 6.0, 5.0, 4.0, 3.0, 2.0, 1.0];
+
 impl MaintenancePlan {
-    /// Plays four months into the cluster of `client`.
+    /// Plays eleven weeks into the cluster of `client`.
     pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
-        let options = CityOptions { devices: Some(self.devices), ..city(Preset::Village, self.seed) };
-        let mut world =
-            town(&options, &[SimulatedKind::Luminaire], day(0), [day(0); 2]).reporting(&[Signal::LuminaireTemperature]);
-        let lamps: BTreeMap<String, DeviceIndex> =
-            world.devices().map(|lamp| lamp.name).zip((0..).map(DeviceIndex)).collect();
-        let mut steps =
-            LockStep::begin(client, world.clone(), &[(SERVICE, SimulatedKind::Luminaire)], "automatic").await?;
-        let (mut alarms, mut all) = (Alarms::new(), Alarms::new());
-        for at in (LEARNING_DAYS..=DAYS).map(day) {
-            steps.play(at, DAY / 4, tell).await?;
-            let twins = steps.twins("luminaire").await?.into_iter();
-            let suspects =
-                twins.filter(|lamp| number_of(&lamp.reported, SERVICE, "daysLeft").is_ok_and(|days| days < 365.0));
-            alarms.extend(suspects.filter_map(|lamp| Some((*lamps.get(&lamp.device?.name)?, at))));
-            all.extend(lamps.values().map(|lamp| (*lamp, at)));
+        let lamps = town(self.seed, self.devices / 2);
+        let orders = Box::pin(play(client, &lamps, tell)).await?;
+        let tuned = tune(&town(tuning_seed(self.seed), self.devices / 2));
+        let alarms = alarms(&lamps, tuned);
+        let ways = [orders.as_slice(), alarms.as_slice()];
+        let ahead = |alarms: &[Alarm], causes: &[Cause]| score(&lamps, alarms, |lamp| truth_ahead(lamp, causes));
+        let at_all = |alarms: &[Alarm]| score(&lamps, alarms, truth);
+        let mut figures = vec![Figure::of("failures found a week ahead", "", &ways, |it| ahead(it, &Cause::ALL).found)];
+        for cause in Cause::ALL {
+            let name = format!("  of {} {}", ahead(&orders, &[cause]).events, cause.words());
+            figures.push(Figure::of(&name, "", &ways, |alarms| ahead(alarms, &[cause]).found));
         }
-        steps.end().await?;
-        let compared = score(&mut world, &alarms);
-        let ways = [compared, thresholds(world.clone(), compared.false_alarms)];
+        figures.push(Figure::of("failures found by the third dark night", "", &ways, |alarms| at_all(alarms).found));
+        figures.push(Figure::of("false alarms", "", &ways, |alarms| at_all(alarms).false_alarms));
         Ok(Merit {
             service: SERVICE,
             played: format!(
-                "Seed {}: {} lamps, {DAYS} days, {} faults.",
+                "Seed {}: {} lamps, half of them without a thermometer, {NIGHTS} days, {} failures.",
                 self.seed,
                 lamps.len(),
-                score(&mut world, &all).found
+                at_all(&orders).events
             ),
             ways: vec!["compared with its group", "fixed thresholds"],
-            figures: vec![
-                Figure::of("faults found a week ahead", "", &ways, |score| score.found as f64),
-                Figure::of("sound lamps with an alarm", "", &ways, |score| score.false_alarms as f64),
-            ],
+            figures,
             plots: Vec::new(),
         })
     }
 }
 
-fn day(number: i32) -> Timestamp {
-    midnight(date(2025, 10, 27)) + DAY * number
+/// Returns after which nights each lamp had an open work order.
+async fn play(client: &Client, lamps: &[Lamp], tell: &mut impl Tell) -> Result<Vec<Alarm>, MeritError> {
+    let registration = |lamp: &Lamp| {
+        let mut device = device(SimulatedKind::Luminaire);
+        device.labels.insert("model".to_owned(), format!("L{}", lamp.rating_w));
+        device
+    };
+    let mut playback = Playback::open(client, SERVICE, None, lamps.iter().map(registration).collect()).await?;
+    let mut orders = vec![Alarm::new(); lamps.len()];
+    let mut day = midnight(date(2025, 11, 3));
+    for night in 0..NIGHTS {
+        for (number, time) in REPORT_TIMES.into_iter().enumerate() {
+            for (index, lamp) in lamps.iter().enumerate() {
+                for (attribute, value) in lamp.nights[night].readings(number) {
+                    playback.add(index, attribute, day + time, value);
+                }
+            }
+            playback.send(tell).await?;
+            playback.await_step().await?;
+        }
+        let open: Vec<usize> = playback.twins("work_order").await?.iter().filter_map(lamp_of_open).collect();
+        for (index, order) in orders.iter_mut().enumerate() {
+            order.push(open.contains(&index));
+        }
+        day += DAY;
+    }
+    playback.close().await;
+    Ok(orders)
 }
 
-fn score(world: &mut World, alarms: &Alarms) -> Score {
-    let (mut found, mut wrong) = (BTreeSet::new(), BTreeSet::new());
-    for &(lamp, at) in alarms {
-        // An alarm may stand for some days after the failure.
-        match world.failure(lamp, at).or_else(|| world.failure(lamp, at - DAY * AHEAD_DAYS)) {
-            Some(fails) => found.extend((at + DAY * AHEAD_DAYS..=day(DAYS)).contains(&fails).then_some(lamp)),
-            None => wrong.extend([lamp]),
-        }
-    }
-    Score { found: found.len(), false_alarms: wrong.len() }
+/// Each lamp has an order of its own, since none has a street or a supply.
+fn lamp_of_open(order: &v1::Twin) -> Option<usize> {
+    if order.value("status")?.text()? == "open" { index_of(order.value("device")?.text()?) } else { None }
 }
 
-/// Each type of lamp may have `false_alarms_max` alone. Lamps with a wrong unit are left out.
-fn thresholds(mut world: World, false_alarms_max: usize) -> Score {
-    let types: Vec<String> = world.devices().map(|lamp| lamp.labels["road_type"].clone()).collect();
-    let (mut means, mut readings) = (BTreeMap::<&str, Vec<_>>::new(), Vec::new());
-    for number in 1..=DAYS {
-        world.step(day(number), &mut readings);
-        let mut rises = BTreeMap::<DeviceIndex, Vec<f64>>::new();
-        for reading in readings.drain(..).filter(|_| number >= LEARNING_DAYS) {
-            let rise = reading.value.number().map(|lamp_c| lamp_c - world.outdoor_c(reading.observed));
-            rises.entry(reading.device).or_default().extend(rise.filter(|rise| (-20.0..80.0).contains(rise)));
-        }
-        for (lamp, rises) in rises.into_iter().filter(|(_, rises)| rises.len() >= 20) {
-            means.entry(&types[lamp.as_usize()]).or_default().push((
-                lamp,
-                number,
-                rises.iter().sum::<f64>() / rises.len() as f64,
-            ));
-        }
-    }
-    let mut alarms = Alarms::new();
-    for means in means.values_mut() {
-        means.sort_by_key(|(lamp, day, _)| (*lamp, *day));
-        // Two days in a row, since a sensor may be stuck for one.
-        let above = |limit: f64| {
-            let pairs = means.windows(2).filter(|pair| pair[0].0 == pair[1].0 && pair[0].2.min(pair[1].2) > limit);
-            pairs.map(|pair| (pair[1].0, day(pair[1].1))).collect::<Alarms>()
+fn truth(lamp: &Lamp) -> Truth {
+    let events = lamp.failure.iter().map(|failure| failure.wears_from..failure.night + DARK_NIGHTS).collect();
+    // The last readings before a repair are evaluated a day later.
+    let excused = lamp.failure.iter().map(|failure| failure.night..failure.night + DARK_NIGHTS + 1).collect();
+    Truth { events, excused }
+}
+
+/// Only for counting what is found.
+fn truth_ahead(lamp: &Lamp, causes: &[Cause]) -> Truth {
+    let failures = lamp.failure.iter().filter(|failure| causes.contains(&failure.cause));
+    let events = failures.map(|failure| failure.wears_from..failure.night + 1 - AHEAD_NIGHTS).collect();
+    Truth { events, excused: Vec::new() }
+}
+
+fn score(lamps: &[Lamp], alarms: &[Alarm], truth: impl Fn(&Lamp) -> Truth) -> Score {
+    lamps.iter().zip(alarms).map(|(lamp, alarm)| truth(lamp).score(alarm, LEARNING_NIGHTS)).sum()
+}
+
+/// One signal after the other, for the most failures found ahead less the false alarms.
+fn tune(lamps: &[Lamp]) -> Thresholds {
+    let mut tuned = [UNUSED; 4];
+    for signal in 0..tuned.len() {
+        let others = alarms(lamps, tuned);
+        let merit = |threshold: Threshold| {
+            let with = |(lamp, other): (&Lamp, &Alarm)| either(other, &threshold.alarm(lamp, signal));
+            let alarms: Vec<Alarm> = lamps.iter().zip(&others).map(with).collect();
+            score(lamps, &alarms, |lamp| truth_ahead(lamp, &Cause::ALL)).found
+                - score(lamps, &alarms, truth).false_alarms
         };
-        let limits: Vec<f64> = (0..=800).map(|tenths| f64::from(tenths) / 10.0).collect();
-        alarms.extend(above(
-            limits[limits.partition_point(|limit| score(&mut world, &above(*limit)).false_alarms > false_alarms_max)],
-        ));
+        let candidates = (1..=4).flat_map(|in_a_row| LIMITS.map(|limit| Threshold { limit, in_a_row }));
+        tuned[signal] = best(candidates.chain([UNUSED]), merit);
     }
-    score(&mut world, &alarms)
+    tuned
+}
+
+fn alarms(lamps: &[Lamp], thresholds: Thresholds) -> Vec<Alarm> {
+    let of_lamp = |lamp: &Lamp| {
+        let is_dark = |night: &Night| night.power_deviation().map(|percent| percent < -DARK_PERCENT);
+        let dark = alarm(lamp.nights.iter().map(is_dark), 1, HOLD_NIGHTS);
+        let signals = thresholds.iter().enumerate();
+        signals.fold(dark, |all, (signal, threshold)| either(&all, &threshold.alarm(lamp, signal)))
+    };
+    lamps.iter().map(of_lamp).collect()
+}
+
+fn either(one: &[bool], other: &[bool]) -> Alarm {
+    one.iter().zip(other).map(|(one, other)| *one || *other).collect()
+}
+
+impl Threshold {
+    fn alarm(self, lamp: &Lamp, signal: usize) -> Alarm {
+        let is_beyond = |night: &Night| night.deviations[signal].map(|deviation| deviation > self.limit);
+        alarm(lamp.nights.iter().map(is_beyond), self.in_a_row, HOLD_NIGHTS)
+    }
 }

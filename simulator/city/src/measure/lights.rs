@@ -157,7 +157,7 @@ fn is_defective(site: &Site<'_>) -> bool {
 }
 
 /// From when to its failure a lamp wears out, if that has begun and it is not replaced yet.
-pub(crate) fn ageing(site: &Site<'_>) -> Option<Range<Timestamp>> {
+fn ageing(site: &Site<'_>) -> Option<Range<Timestamp>> {
     let (span, shift) = (i64::from(AGEING_SPAN_DAYS), i64::from(site.ordinal % AGEING_SPAN_DAYS));
     let first_day = (site.at.as_second() / 86_400 + shift) / span * span - shift;
     let mut draw = site.draw(Subject::Ageing, first_day);

@@ -6,7 +6,6 @@ use crate::causes::Causes;
 use crate::causes::calendar::LocalTime;
 use crate::city::utilities::UtilityFigures;
 use crate::device::DeviceIndex;
-use crate::measure::{Site, lights};
 use crate::signal::{Signal, SimulatedKind, Value};
 
 impl World {
@@ -25,12 +24,6 @@ impl World {
     /// Whether people use a building.
     pub fn is_open(&self, building: DeviceIndex, local: &LocalTime) -> bool {
         self.city.utilities.buildings[&self.city.plan.role(self.in_city(building)).1].is_open(local)
-    }
-
-    /// When a lamp will fail, if it is ageing at `at`.
-    pub fn failure(&mut self, lamp: DeviceIndex, at: Timestamp) -> Option<Timestamp> {
-        let sky = self.city.sky(at);
-        lights::ageing(&Site::new(&self.city, self.in_city(lamp), at, &sky)).map(|span| span.end)
     }
 
     /// Changes a set point of a building, a network or a charger, without fail.
