@@ -155,6 +155,7 @@ impl Kind {
         released
             .attributes
             .retain(|attribute| stored.attribute(attribute.number).is_some_and(|stored| stored.name == attribute.name));
+        released.safe_state.retain(|name, _| stored.attribute_named(name).is_some());
         for attribute in &mut released.attributes {
             attribute.values.retain(|value| value != "spacesAvailable");
             attribute.values.retain(|value| value != "manual" || attribute.name != "controlMode");

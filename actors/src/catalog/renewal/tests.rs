@@ -88,6 +88,7 @@ fn kinds_that_released_programs_stored_become_those_of_today_where_nobody_change
             let was_there =
                 |it: &Attribute| it.number.0 <= highest.parse().unwrap() && !later.contains(&Some(it.number));
             released.attributes.retain(|it| was_there(it) && !kind.is_input_text(it));
+            released.safe_state.retain(|name, _| released.attributes.iter().any(|it| it.name == *name));
             released.commands.truncate(commands.parse().unwrap());
             let document = released.to_document();
             assert_eq!(
