@@ -111,7 +111,7 @@ attributes:
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
-  - number: 131
+  - number: 141
     name: switchOnCount
     title: {en: Times switched on, da: Antal tændinger}
     type: integer
@@ -121,7 +121,7 @@ attributes:
     maximum: 4294967295
     interval_s: 86400
     description: How often the light source has started, by the driver's counter.
-  - number: 132
+  - number: 142
     name: errorCount
     title: {en: Errors, da: Antal fejl}
     type: integer
