@@ -15,9 +15,9 @@ use kvarter_conventions::Point;
 
 use crate::twin::resolve;
 use crate::{
-    Attribute, AttributeKey, Context, Controller, Decisions, Definition, Forecast, GAIN_METRICS, Gain, Input, Kind,
-    Mode, Numeric, POSSIBLE_GAIN_METRICS, Quality, REASON, Reach, Reading, Reported, Role, Service, StoredReason, Time,
-    TwinId, Twins, Type, UNOBSERVED_MAX, Value, ValueRef,
+    Attribute, AttributeKey, Change, Class, Context, Controller, Decisions, Definition, Forecast, GAIN_METRICS, Gain,
+    Input, Kind, Mode, Numeric, POSSIBLE_GAIN_METRICS, Quality, REASON, Reach, Reading, Reported, Role, Service,
+    StoredReason, Time, TwinId, Twins, Type, UNOBSERVED_MAX, Value, ValueRef, kinds,
 };
 use faults::Injection;
 pub use faults::SensorFault;
@@ -301,6 +301,17 @@ impl Harness {
         let reason = StoredReason::parse(text).expect("a reason");
         let mut sentences = reason.sentences(world::templates(&reason), observed, &self.time_zone);
         sentences.remove("en").expect("an English template")
+    }
+
+    /// The devices for which the last run has set a value without giving a reason.
+    pub fn unexplained(&self) -> Vec<&str> {
+        let is_device = |name: &str| {
+            let kind = self.world.identity(self.id(name)).kind;
+            kinds::SOURCES.iter().any(|(known, class, _)| *known == kind && *class == Class::Device)
+        };
+        let set = self.decisions.desired.iter().filter(|one| matches!(one.change, Change::Set { .. }));
+        let known = set.map(|one| one.twin.as_str()).filter(|name| self.world.find(name).is_some());
+        known.filter(|name| is_device(name) && self.reason(name).is_empty()).collect()
     }
 
     /// The total while the service was automatic.

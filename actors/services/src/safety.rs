@@ -130,6 +130,7 @@ fn run(service: &Definition, rule: &SafetyRule, fault: Option<(&Input, SensorFau
         harness.compute();
         if fault.is_none() {
             assert_eq!(harness.problem(), "", "sound sensors release nothing (step {step})");
+            assert_eq!(harness.unexplained(), [""; 0], "each device that it steers has a reason (step {step})");
         }
         outcome = outcome.and_then(|()| plant.check(&harness).map_err(|error| format!("step {step}: {error}")));
     }
