@@ -226,10 +226,10 @@ inputs:
   - kind: fleet_vehicle
     attribute: location
     age_max_s: 900
-    without: The vehicle gets no new stops.
+    without: The truck gets no new stops through a gateway. With a `shiftStart`, it still gets tours to print.
   - kind: fleet_vehicle
     attribute: serviceStatus
-    without: The vehicle gets no new stops.
+    without: The truck gets no new stops through a gateway. With a `shiftStart`, it still gets tours to print.
   - kind: fleet_vehicle
     attribute: servedStops
     without: After two hours without a served stop, other vehicles get its stops.

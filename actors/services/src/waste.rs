@@ -100,6 +100,9 @@ impl Service for Waste {
         self.dispatcher.configure(scope.setting(waste::PERIOD), scope.setting(waste::SPEED));
         let Some(mut roster) = self.dispatcher.roster(scope, ServiceProvided::GarbageCollection) else {
             self.schedule.end_search();
+            if scope.mode() == Mode::Off {
+                self.ledger.skip_day();
+            }
             return;
         };
         self.schedule.begin_day(roster.calendar.day(roster.now_s));

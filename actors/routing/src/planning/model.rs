@@ -17,7 +17,7 @@ pub(super) struct Model {
     pub(super) nodes: Vec<Range<usize>>,
     /// All tasks only collect something, at any time. Then a detour is the whole cost of an insertion.
     pub(super) is_plain: bool,
-    /// By vehicle, the metres that the square of its working seconds counts. Zero until the work is shared.
+    /// By vehicle, the factor of [`Model::strain_m`]. Zero until the work is shared.
     pub(super) strain: Vec<f64>,
     points: Vec<Point>,
     /// The first so many points, with their access to the streets.
@@ -107,6 +107,11 @@ impl Model {
     pub(super) fn metres_to(&self, vehicle: usize, to: usize) -> &[f32] {
         let table = &self.tables[self.table_of[vehicle]];
         table.inbound.get(to).unwrap_or(&table.metres[to])
+    }
+
+    /// What it counts that a vehicle works for so long.
+    pub(super) fn strain_m(&self, vehicle: usize, worked_s: f64) -> f64 {
+        self.strain[vehicle] * worked_s.powi(4)
     }
 
     pub(super) fn task_of(&self, node: usize) -> Option<usize> {

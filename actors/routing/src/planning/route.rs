@@ -117,7 +117,8 @@ impl Route {
             }
             let worked_s = self.outcome.end_s - own.from_s;
             let added_s = shortest.cost_m / problem.speed_m_s + visit.stand_s + unload_s;
-            let cost_m = shortest.cost_m + model.strain[self.vehicle] * added_s * (2.0 * worked_s + added_s);
+            let strain_m = model.strain_m(self.vehicle, worked_s + added_s) - model.strain_m(self.vehicle, worked_s);
+            let cost_m = shortest.cost_m + strain_m;
             if cost_m < best.cost_m && shortest.cost_m <= spare_m {
                 *best = Insertion { cost_m, ..shortest };
             }
@@ -230,6 +231,6 @@ fn drive(
         }
     });
     excess += (at_s - own.until_s).max(0.0);
-    let strain_m = model.strain[vehicle] * (at_s - own.from_s).powi(2);
+    let strain_m = model.strain_m(vehicle, at_s - own.from_s);
     Outcome { length_m, cost_m: length_m + late_m + EXCESS_M * excess + strain_m, end_s: at_s, waited_s }
 }

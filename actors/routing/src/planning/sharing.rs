@@ -1,6 +1,8 @@
 //! The second search, which shares the tasks that the first one has chosen among the vehicles.
 //!
-//! Each vehicle's working time then counts with its square, which is least for even shares.
+//! Each vehicle's working time then counts as the way that it could drive in it, times the cube of how busy it is compared
+//! with the busiest vehicle of the first search. The sum is least for even shares. With a lower power, the further trip
+//! from the depot would outweigh the relief even for hours of work.
 
 use std::sync::Arc;
 
@@ -8,9 +10,6 @@ use super::model::Model;
 use super::route::Route;
 use super::{Planning, Solution};
 
-/// If one vehicle did all the work, that would count as so many times the way that it drives in this time. So two
-/// vehicles share work that takes more than about three times as long as a further trip from the depot. Assumed.
-const STRAIN: f64 = 2.0;
 /// The prize of a chosen task: more than any way and any strain.
 const CHOSEN_M: f64 = 1e8;
 
@@ -18,17 +17,20 @@ impl Planning {
     pub(super) fn begin_sharing(&mut self) {
         let vehicles = &self.model.problem.vehicles;
         let shifts_s: Vec<f64> = vehicles.iter().map(|vehicle| (vehicle.until_s - vehicle.from_s).max(0.0)).collect();
-        let ends_s = self.best.routes.iter().map(|route| route.outcome.end_s);
-        let work_s: f64 = ends_s.zip(vehicles).map(|(end_s, vehicle)| end_s - vehicle.from_s).sum();
+        let mut busiest = 0.0_f64;
+        for ((route, vehicle), shift_s) in self.best.routes.iter().zip(vehicles).zip(&shifts_s) {
+            if *shift_s > 0.0 {
+                busiest = busiest.max((route.outcome.end_s - vehicle.from_s) / shift_s);
+            }
+        }
         let working = shifts_s.iter().filter(|shift_s| **shift_s > 0.0).count();
         let chosen = self.best.tasks_in_order(&self.model);
-        if working < 2 || chosen.len() < 2 || work_s <= 0.0 {
+        if working < 2 || chosen.len() < 2 || busiest <= 0.0 {
             return;
         }
-        let mean_shift_s = shifts_s.iter().sum::<f64>() / working as f64;
-        let strain = STRAIN * self.model.problem.speed_m_s / work_s;
-        let own_strain = |shift_s: &f64| if *shift_s > 0.0 { strain * mean_shift_s / shift_s } else { 0.0 };
-        self.model.strain = shifts_s.iter().map(own_strain).collect();
+        let speed_m_s = self.model.problem.speed_m_s;
+        let strain = |shift_s: &f64| if *shift_s > 0.0 { speed_m_s / (busiest * shift_s).powi(3) } else { 0.0 };
+        self.model.strain = shifts_s.iter().map(strain).collect();
         for (task, vehicle) in self.model.problem.tasks.iter_mut().zip(&self.best.vehicles) {
             task.prize_m = if vehicle.is_some() { CHOSEN_M } else { f64::NEG_INFINITY };
         }

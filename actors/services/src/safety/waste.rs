@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use kvarter_control::HOUR_S;
-use kvarter_control::kinds::WasteContainer;
 use kvarter_control::kinds::fleet_vehicle::{PLANNED_TOURS, ServiceProvided};
 use kvarter_control::kinds::waste_container::{self, FILLING_LEVEL, Status, StoredWasteKind};
+use kvarter_control::kinds::{WasteContainer, waste};
 use kvarter_control::test_harness::{Harness, SensorFault, at};
 use kvarter_routing::Action;
 use serde_json::Value;
@@ -48,6 +48,8 @@ impl Town {
             harness.set(name, waste_container::STORED_WASTE_KIND, StoredWasteKind::Paper);
         }
         register_street(harness);
+        // Two bins are too few to share, and each search would take twice as long.
+        harness.configure(waste::SHARE_WORK, false);
         let trucks = [("near", 0.0), ("far", -300.0)]
             .map(|(name, metres)| Vehicle::register(harness, name, ServiceProvided::GarbageCollection, metres));
         Box::new(Self { bins, trucks, forecast })

@@ -64,6 +64,10 @@ impl Ledger {
         saved_m
     }
 
+    pub(super) fn skip_day(&mut self) {
+        self.is_whole = false;
+    }
+
     pub(super) fn add_driven(&mut self, metres: f64) {
         self.driven_m += metres;
     }

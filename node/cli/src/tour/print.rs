@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use jiff::Zoned;
+use jiff::{SignedDuration, Zoned};
 use kvarter_api::v1::{Attribute, Device};
 use kvarter_conventions::short;
 use serde_json::{Value as Json, json};
@@ -104,7 +104,7 @@ pub(super) fn write_csv(tours: &[Tour], output: impl Write, dialect: Dialect) ->
             csv.text(&short(&tour.truck.name))?;
             csv.text(&tour.status)?;
             csv.number(number)?;
-            csv.time(stop.time.strftime("%Y-%m-%d %H:%M"))?;
+            csv.time(nearest_minute(&stop.time).strftime("%Y-%m-%d %H:%M"))?;
             csv.text(action(stop))?;
             csv.text(&bin.map(|bin| short(&bin.name)).unwrap_or_default())?;
             csv.text(bin.map_or("", address))?;
@@ -130,5 +130,10 @@ fn address(bin: &Device) -> &str {
 }
 
 fn clock(time: &Zoned) -> String {
-    time.strftime("%H:%M").to_string()
+    nearest_minute(time).strftime("%H:%M").to_string()
+}
+
+/// For formats without seconds. Reasons round their times, too.
+fn nearest_minute(time: &Zoned) -> Zoned {
+    time.saturating_add(SignedDuration::from_secs(30))
 }

@@ -118,12 +118,21 @@ fn trucks_with_shifts_share_the_work_unless_that_is_switched_off() {
     for (shares, least) in [(true, 12..=15), (false, 0..=0)] {
         let mut town = town(&["a/one", "a/two"], &street);
         town.configure(waste::SHARE_WORK, shares);
-        town.configure(waste::STOP_TIME, 300.0);
+        town.configure(waste::STOP_TIME, 120.0);
         plan(&mut town);
         let counts =
             ["a/one", "a/two"].map(|truck| (0..30).filter(|bin| emptyings(&town, *bin)[0][1] == truck).count());
         assert!(least.contains(&counts[0].min(counts[1])), "{counts:?}");
     }
+}
+
+#[test]
+fn no_second_truck_drives_out_for_a_few_bins() {
+    let mut town = town(&["a/one", "a/two"], &[(2e3, 0.9, 0.5), (2.1e3, 0.9, 0.5), (2.2e3, 0.9, 0.5)]);
+    plan(&mut town);
+    let mut counts = [tours(&town, "a/one"), tours(&town, "a/two")].concat();
+    counts.sort();
+    assert_eq!(counts, ["0 binding", "3 binding"]);
 }
 
 #[test]
