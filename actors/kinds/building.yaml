@@ -150,12 +150,91 @@ attributes:
     property: true
     refers_to: [transformer]
     description: The transformer that it is connected to. Needed only in a district with several.
+  - number: 131
+    name: comfortTemperature
+    title: {en: Comfort temperature, da: Komforttemperatur}
+    type: number
+    unit: CEL
+    minimum: 10
+    maximum: 29
+    property: true
+    description: While it is in use, in place of the setting of the service buildings.
+  - number: 132
+    name: setbackTemperature
+    title: {en: Setback temperature, da: Sænkningstemperatur}
+    type: number
+    unit: CEL
+    minimum: 5
+    maximum: 29
+    property: true
+    description: While it is not in use, likewise.
+  - number: 133
+    name: co2Max
+    title: {en: CO2 limit, da: CO2-grænse}
+    type: number
+    unit: '59'
+    minimum: 700
+    maximum: 1500
+    property: true
+    description: In place of the setting of the service buildings.
+  - number: 134
+    name: onHolidays
+    title: {en: On holidays, da: På helligdage og lukkedage}
+    type: enum
+    values: [likeSunday, closed, asUsual]
+    value_titles:
+      likeSunday: {en: As on Sundays, da: Som om søndagen}
+      closed: {en: Closed, da: Lukket}
+      asUsual: {en: Open as usual, da: Åben som normalt}
+    property: true
+    description: Its hours on public holidays and closing days.
+  - number: 135
+    name: closingGroup
+    title: {en: Group for closing days, da: Gruppe for lukkedage}
+    type: text
+    property: true
+    description: The closing days of this group apply to it, such as those of `schools`.
+  - number: 136
+    name: fanRating
+    title: {en: Fan rating, da: Ventilatorernes mærkeeffekt}
+    type: number
+    unit: KWT
+    minimum: 0
+    maximum: 10000
+    property: true
+    description: Electric power of all fans at full air flow.
+  - number: 137
+    name: yearlyHeat
+    title: {en: Heat bought in a year, da: Årligt varmekøb}
+    type: number
+    unit: KWH
+    minimum: 0
+    maximum: 1000000000
+    property: true
+    description: For space heating in a normal year, if it has no heat pump.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}
     type: text
     derived: true
     description: Why its service decided as it did.
+  - number: 201
+    name: plan
+    title: {en: Heating plan, da: Varmeplan}
+    type: list
+    bytes_max: 2400
+    derived: true
+    columns:
+      - name: time
+        title: {en: From, da: Fra}
+        type: integer
+        unit: SEC
+        time: true
+      - name: temperature
+        title: {en: Temperature setpoint, da: Temperatursetpunkt}
+        type: number
+        unit: CEL
+    description: The set points of the next 24 hours, without the small shifts for prices and before closing.
 commands:
   - name: set_temperature
     title: {en: Set temperature, da: Indstil temperatur}

@@ -111,6 +111,15 @@ attributes:
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
+  - number: 131
+    name: daytimeLevel
+    title: {en: Light level by day, da: Lysniveau om dagen}
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+    property: true
+    description: For a lamp that is also lit by day, such as one in an underpass.
   - number: 141
     name: switchOnCount
     title: {en: Times switched on, da: Antal tændinger}

@@ -4,6 +4,9 @@ class: service
 description: Heats each building for the hours in which it is used, and ventilates it by its CO2.
 source: optimum start and stop; trim and respond
 headline: 'heats {heatedBuildings} building(s)'
+baseline:
+  en: fixed heating times and a constant air flow in the same hours of use
+  da: faste varmetider og konstant luftmængde i samme brugstid
 attributes:
   - number: 10
     name: heatedBuildings
@@ -40,10 +43,104 @@ attributes:
     minimum: 700
     maximum: 1200
     writable: true
+  - number: 23
+    name: publicHolidays
+    title: {en: Public holidays, da: Helligdage}
+    type: enum
+    values: [none, denmark]
+    value_titles:
+      none: {en: None, da: Ingen}
+      denmark: {en: Danish, da: Danske}
+    writable: true
+  - number: 24
+    name: closingDays
+    title: {en: Closing days, da: Lukkedage}
+    type: list
+    bytes_max: 4000
+    writable: true
+    columns:
+      - name: first
+        title: {en: First day, da: Første dag}
+        type: integer
+        unit: SEC
+        time: true
+      - name: last
+        title: {en: Last day, da: Sidste dag}
+        type: integer
+        unit: SEC
+        time: true
+      - name: group
+        title: {en: Group, da: Gruppe}
+        type: text
+    description: Whole days that count as holidays for the buildings with this `closingGroup`, or for `all`.
+  - number: 25
+    name: previousLead
+    title: {en: Previous preheating time, da: Tidligere forvarmningstid}
+    type: number
+    unit: HUR
+    minimum: 0
+    maximum: 24
+    writable: true
+    description: The fixed times began to heat this long before the opening. Only for the gain.
+  - number: 26
+    name: previousAirFlow
+    title: {en: Previous air flow, da: Tidligere luftmængde}
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+    writable: true
+    description: The constant air flow during use. Only for the gain.
+  - number: 27
+    name: heatPrice
+    title: {en: Price of heat, da: Varmepris}
+    type: number
+    minimum: 0
+    maximum: 10000
+    writable: true
+    description: EUR/MWh, for buildings without a heat pump. The default is an assumption.
+  - number: 100
+    name: gain
+    title: {en: Energy saved, da: Sparet energi}
+    type: number
+    unit: KWH
+    description: Electricity and heat, estimated from a model of each building's temperature and from the fan laws.
+reasons:
+  in_use:
+    en: Heats to {setpoint:1} °C and ventilates to stay below {limit} ppm of CO2, since it is open or in use.
+    da: Varmer til {setpoint:1} °C og ventilerer for at holde CO2 under {limit} ppm, da den er åben eller i brug.
+  in_use_without_co2:
+    en: Heats to {setpoint:1} °C, since it is open or in use. Its CO2 or its air flow is unknown.
+    da: Varmer til {setpoint:1} °C, da den er åben eller i brug. Dens CO2 eller luftmængde er ukendt.
+  stores_heat:
+    en: Stores heat at {setpoint:1} °C, since electricity costs {price} EUR/MWh now and {later} EUR/MWh in the next hours.
+    da: Lagrer varme ved {setpoint:1} °C, da el koster {price} EUR/MWh nu og {later} EUR/MWh i de næste timer.
+  defers_heat:
+    en: Heats to only {setpoint:1} °C, since electricity costs {price} EUR/MWh now and {later} EUR/MWh in the next hours.
+    da: Varmer kun til {setpoint:1} °C, da el koster {price} EUR/MWh nu og {later} EUR/MWh i de næste timer.
+  preheats:
+    en: Preheats to {setpoint:1} °C for the opening at {opens:time}, since it needs {hours:1} h for each degree.
+    da: Forvarmer til {setpoint:1} °C til åbningen kl. {opens:time}, da den bruger {hours:1} t pr. grad.
+  stops_early:
+    en: Lowered to {setpoint:1} °C, since it stays warm enough until it closes at {closes:time}.
+    da: Sænket til {setpoint:1} °C, da den holder varmen, til den lukker kl. {closes:time}.
+  opens_later:
+    en: Set back to {setpoint:1} °C, since it does not open until {opens:time}.
+    da: Sænket til {setpoint:1} °C, da den først åbner kl. {opens:time}.
+  holiday:
+    en: Set back to {setpoint:1} °C, since today is a public holiday or a closing day.
+    da: Sænket til {setpoint:1} °C, da det er helligdag eller lukkedag.
+  closed:
+    en: Set back to {setpoint:1} °C, since it does not open in the next 24 hours.
+    da: Sænket til {setpoint:1} °C, da den ikke åbner i de næste 24 timer.
 safe_state:
   comfortTemperature: 20.5
   setbackTemperature: 16
   co2Max: 1000
+  publicHolidays: none
+  previousLead: 4
+  previousAirFlow: 75
+  heatPrice: 80
 inputs:
   - kind: building
     attribute: temperature
@@ -56,6 +153,21 @@ inputs:
   - kind: building
     attribute: openingHours
     without: The hours are learnt from the count of people, or else are Monday to Friday from 6 to 18.
+  - kind: building
+    attribute: onHolidays
+    without: It has its Sunday hours on holidays.
+  - kind: building
+    attribute: closingGroup
+    without: Only the closing days of `all` apply.
+  - kind: building
+    attribute: comfortTemperature
+    without: The service's setting applies.
+  - kind: building
+    attribute: setbackTemperature
+    without: The service's setting applies.
+  - kind: building
+    attribute: co2Max
+    without: The service's setting applies.
   - kind: building
     attribute: peopleCapacity
     without: A building in use counts as half full.
@@ -71,6 +183,16 @@ inputs:
     attribute: temperatureSetpoint
     follows_within_s: 7200
     without: A building that ignores its set point is not noticed.
+  - kind: building
+    attribute: heatPumpPower
+    age_max_s: 2700
+    without: The gain uses what was learnt before, or else `yearlyHeat`.
+  - kind: building
+    attribute: yearlyHeat
+    without: Without a heat pump, its heating is left out of the gain.
+  - kind: building
+    attribute: fanRating
+    without: Its fans are left out of the gain.
   - kind: weather
     attribute: temperature
     age_max_s: 43200
@@ -83,3 +205,7 @@ inputs:
   - kind: electricity_price
     attribute: comingPrices
     without: The usual prices of the week are expected.
+  - kind: electricity_price
+    attribute: co2Intensity
+    age_max_s: 7500
+    without: The city's forecast gives the intensity. Without that, no CO2 is counted.

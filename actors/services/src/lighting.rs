@@ -1,15 +1,23 @@
-//! Adaptive lighting: dims each lamp of a district according to traffic nearby, daylight and a safe minimum, and
-//! computes the savings compared with lamps at full power from dusk to dawn.
+//! Adaptive lighting: dims each lamp of a district according to daylight, the road users near it and a safe minimum,
+//! and counts the energy that this saves.
+//!
+//! `traffic` and `presence` say what the sensors near a lamp see. `timer` is for lamps without any.
 
-use std::time::Duration;
+mod nearby;
+mod presence;
+mod timer;
+mod traffic;
 
-use kvarter_control::kinds::lighting::reason;
-use kvarter_control::kinds::{self, Luminaire, TrafficFlowSensor, lighting, luminaire, traffic_flow_sensor};
-use kvarter_control::{AttributeKey, Gains, HOUR_S, Kind as _, Mode, Reading, Scope, Service, Time, Twin, mean};
-use kvarter_conventions::{Point, Sun};
+use kvarter_control::kinds::lighting::{PreviousControl, WithoutSensor, reason};
+use kvarter_control::kinds::{self, Luminaire, lighting, luminaire, presence_sensor, traffic_flow_sensor};
+use kvarter_control::{AttributeKey, Gains, HOUR_S, Kind as _, Mode, Reading, Reason, Scope, Service, Twin};
+use kvarter_conventions::Sun;
 use prost::Message;
 
 use crate::prices::electricity_saved;
+use presence::{Paths, Presence};
+use timer::Timer;
+use traffic::{Road, Roads, Traffic};
 
 /// Lamps are on while the sun is below this, degrees. Light sensors of street lights switch at 35 to 70 lux (EN 13201-1
 /// leaves the value to the operator). Civil twilight gives about 40 lux at -3.5° under a clear sky, but under an
@@ -30,31 +38,6 @@ const QUIET: f64 = 0.03;
 /// Power of a lamp that does not report its own, watts: an LED luminaire for a collector road. Assumed.
 const DEFAULT_POWER_W: f64 = 80.0;
 
-/// Half-life of the peak without traffic that reaches it, hours, since traffic changes with the seasons.
-const PEAK_HALF_LIFE_HOURS: f64 = 14.0 * 24.0;
-
-/// Minimum for a road's peak, vehicles in five minutes, so that one car on an empty road does not count as rush hour.
-const PEAK_MIN: f64 = 10.0;
-
-/// Half-life of a falling flow, minutes; a rising one takes effect at once. So the light stays on until after the last
-/// car, and does not flicker on quiet roads with single cars.
-const FALL_HALF_LIFE_MINUTES: f64 = 7.0;
-
-/// A lamp uses the nearest sensor within this distance, metres; without one, the district's mean.
-const NEAR_MAX_M: f64 = 300.0;
-
-/// A sensor is stuck at 0 if it counts nothing for this long right after at least so many vehicles in five minutes.
-/// Real traffic fades gradually.
-const SUDDEN_ZERO_MAX: Duration = Duration::from_hours(1);
-const SUDDEN_FLOW_MIN: f64 = 5.0;
-
-/// Or for this long, while the district's other roads have this fraction of their peaks.
-const LONE_ZERO_MAX: Duration = Duration::from_hours(3);
-const BUSY: f64 = 0.5;
-
-/// Or for this long in any case.
-const ZERO_MAX: Duration = Duration::from_hours(24);
-
 /// Total energy of a district's lamps so far.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Lighting {
@@ -67,174 +50,151 @@ pub(crate) struct Lighting {
     gains: Gains,
 }
 
-/// The traffic at a sensor, vehicles in five minutes.
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct Traffic {
-    /// Smoothed when it falls.
-    #[prost(double, tag = "1")]
-    flow: f64,
-    #[prost(double, tag = "2")]
-    peak: f64,
-    /// Microseconds since 1970.
-    #[prost(sint64, tag = "3")]
-    observed_us: i64,
-    /// The mean of the last few counts above 0.
-    #[prost(double, tag = "4")]
-    recent: f64,
-    /// Since when it has counted nothing.
-    #[prost(sint64, optional, tag = "5")]
-    zero_since_us: Option<i64>,
-    /// It is not trusted until it counts a vehicle.
-    #[prost(bool, tag = "6")]
-    is_stuck: bool,
+/// What all lamps of a district share in one decision.
+struct District<'a> {
+    sun: Sun,
+    roads: Roads<'a>,
+    paths: Paths<'a>,
+    timer: Timer,
+    /// For lamps without a sensor nearby.
+    uses_timer: bool,
+    had_timer: bool,
+    /// Percent.
+    minimum: f64,
 }
 
-/// The road at a sensor.
-struct Road {
-    place: Option<Point>,
-    /// Relative to the road's peak, 0 to 1. `None`: the sensor has failed, or has not reported yet.
-    traffic: Option<f64>,
+/// Levels of a lamp, percent.
+struct Light {
+    target: f64,
+    undimmed: f64,
+    /// Under the town's previous control.
+    previous: f64,
+    reason: Reason<kinds::Lighting>,
+}
+
+/// The power of all lamps, kilowatts: as they report their levels, and at each level of [`Light`].
+#[derive(Default)]
+struct Power {
+    used: f64,
+    target: f64,
+    undimmed: f64,
+    previous: f64,
 }
 
 impl Service for Lighting {
     type Kind = kinds::Lighting;
     type Item = Traffic;
     const RUNS_WITH: &[&str] = &[Luminaire::NAME];
-    const READS: &[AttributeKey] = &[traffic_flow_sensor::INTENSITY.key];
+    const READS: &[AttributeKey] = &[traffic_flow_sensor::INTENSITY.key, presence_sensor::PRESENCE.key];
 
     fn on_reading(&mut self, reading: &Reading<'_>, traffic: &mut Traffic) {
         if let Some(flow) = reading.number(traffic_flow_sensor::INTENSITY) {
             traffic.observe(flow, reading.observed);
         }
+        if let Some(is_present) = reading.get(presence_sensor::PRESENCE) {
+            traffic.detections.get_or_insert_default().observe(is_present, reading.observed);
+        }
     }
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
-        let sun = Sun::at(scope.now.0);
-        let roads = roads(scope);
-        let minimum_of_all = scope.setting(lighting::MINIMUM_LEVEL).unwrap_or_default();
+        let district = District::read(scope);
         let lamps = scope.all::<Luminaire>();
-        let mut used_w = 0.0;
-        let mut baseline_w = 0.0;
-        let mut advised_w = 0.0;
+        let mut power = Power::default();
         for lamp in lamps.iter().copied() {
-            // A lamp without a location counts as being in the dark: it is on, which is safe.
-            let is_dark = lamp.place().is_none_or(|place| sun.elevation_deg(place) < DARK_BELOW_DEG);
-            let undimmed = if is_dark { 100.0 } else { 0.0 };
-            let power_w = lamp.power_rating().unwrap_or(DEFAULT_POWER_W);
-            used_w += power_w * lamp.dimming_level().unwrap_or(undimmed) / 100.0;
-            baseline_w += power_w * undimmed / 100.0;
-
-            let current = lamp.ordered(luminaire::DIMMING_LEVEL).or(lamp.dimming_level());
-            let traffic = nearby(&roads, lamp.place());
-            let target = if is_dark { dark_level(minimum(lamp).max(minimum_of_all), traffic, current) } else { 0.0 };
-            scope.set(lamp, luminaire::DIMMING_LEVEL, target);
-            let reason = match traffic {
-                _ if !is_dark => reason::daylight(),
-                Some(_) => reason::traffic(target),
-                None => reason::unknown_traffic(),
-            };
-            scope.explain(lamp, reason);
-            advised_w += power_w * target / 100.0;
+            let light = district.light(lamp);
+            power.add(lamp, &light);
+            scope.set(lamp, luminaire::DIMMING_LEVEL, light.target);
+            scope.explain(lamp, light.reason);
         }
-        explain_full_light(scope, &lamps, &roads);
-        let hours = scope.elapsed.as_secs_f64() / HOUR_S;
-        self.used_kwh += used_w / 1_000.0 * hours;
-        self.baseline_kwh += baseline_w / 1_000.0 * hours;
-        let saved_w = baseline_w - if scope.mode() == Mode::Automatic { used_w } else { advised_w };
-        let gain = electricity_saved(scope, saved_w / 1_000.0 * hours);
-        scope.count_gain(&mut self.gains, gain);
-        scope.report(lighting::ENERGY_SAVED, self.baseline_kwh - self.used_kwh);
-        scope.report(lighting::ENERGY_USED, self.used_kwh);
+        district.report_missing(scope, &lamps);
+        self.count_energy(scope, &power);
         scope.report_count(lighting::LAMPS, lamps.len());
     }
 }
 
-/// One for each sensor.
-fn roads(scope: &mut Scope<'_, Lighting>) -> Vec<Road> {
-    let sensors = scope.twins::<TrafficFlowSensor>();
-    let trusted = sensors.iter().filter(|sensor| sensor.intensity().is_some()).filter_map(|sensor| scope.item(*sensor));
-    let counting = trusted.filter(|traffic| traffic.zero_for() < LONE_ZERO_MAX);
-    let are_others_busy = mean(counting.map(Traffic::relative)).is_some_and(|traffic| traffic >= BUSY);
-    let mut roads = Vec::new();
-    for sensor in sensors {
-        if sensor.observed(traffic_flow_sensor::INTENSITY).is_none() {
-            scope.fall_back(sensor, "has not reported `intensity` yet, so its lamps are not dimmed");
-        }
-        let Some(traffic) = scope.item(sensor) else {
-            roads.push(Road { place: sensor.place(), traffic: None });
-            continue;
-        };
-        let is_stuck = traffic.is_stuck || traffic.seems_stuck(are_others_busy);
-        if is_stuck {
-            scope.fall_back(sensor, "is stuck at `intensity` 0, so its lamps are not dimmed");
-        }
-        if is_stuck && !traffic.is_stuck {
-            scope.store(sensor, Traffic { is_stuck, ..*traffic });
-        }
-        let is_trusted = sensor.intensity().is_some() && !is_stuck;
-        roads.push(Road { place: sensor.place(), traffic: is_trusted.then(|| traffic.relative()) });
-    }
-    roads
-}
-
-/// Names the first lamp that gets more light than needed because something was never entered.
-fn explain_full_light(scope: &mut Scope<'_, Lighting>, lamps: &[Twin<'_, Luminaire>], roads: &[Road]) {
-    if let Some(lamp) = lamps.iter().find(|lamp| lamp.place().is_none()) {
-        scope.fall_back(*lamp, "is also lit by day (like all lamps without a location)");
-    }
-    if let Some(lamp) = lamps.first()
-        && roads.is_empty()
-    {
-        scope.fall_back(*lamp, "and all other lamps are not dimmed: no traffic_flow_sensor reports `intensity`");
+impl Lighting {
+    fn count_energy(&mut self, scope: &mut Scope<'_, Self>, power: &Power) {
+        let hours = scope.elapsed.as_secs_f64() / HOUR_S;
+        self.used_kwh += power.used * hours;
+        self.baseline_kwh += power.undimmed * hours;
+        scope.report(lighting::ENERGY_SAVED, self.baseline_kwh - self.used_kwh);
+        scope.report(lighting::ENERGY_USED, self.used_kwh);
+        let own_kw = if scope.mode() == Mode::Automatic { power.used } else { power.target };
+        let gain = electricity_saved(scope, (power.previous - own_kw) * hours);
+        scope.count_gain(&mut self.gains, gain);
     }
 }
 
-impl Traffic {
-    /// Processes a flow; negative and absurd ones are clamped.
-    fn observe(&mut self, flow: f64, observed: Time) {
-        let flow = flow.clamp(0.0, 1e6);
-        let minutes = observed.since(Time(self.observed_us)).as_secs_f64() / 60.0;
-        self.peak = flow.max(self.peak * 0.5f64.powf(minutes / (PEAK_HALF_LIFE_HOURS * 60.0)));
-        self.flow = flow.max(flow + (self.flow - flow) * 0.5f64.powf(minutes / FALL_HALF_LIFE_MINUTES));
-        self.observed_us = observed.0;
-        if flow == 0.0 {
-            self.zero_since_us.get_or_insert(observed.0);
-            return;
-        }
-        self.recent = flow + (self.recent - flow) * 0.5f64.powf(minutes / FALL_HALF_LIFE_MINUTES);
-        self.zero_since_us = None;
-        self.is_stuck = false;
-    }
-
-    fn zero_for(&self) -> Duration {
-        Time(self.observed_us).since(Time(self.zero_since_us.unwrap_or(self.observed_us)))
-    }
-
-    fn seems_stuck(&self, are_others_busy: bool) -> bool {
-        let zero_max = if self.recent >= SUDDEN_FLOW_MIN {
-            SUDDEN_ZERO_MAX
-        } else if are_others_busy {
-            LONE_ZERO_MAX
-        } else {
-            ZERO_MAX
-        };
-        self.zero_for() >= zero_max
-    }
-
-    /// Flow relative to the peak, 0 to 1.
-    fn relative(&self) -> f64 {
-        (self.flow / self.peak.max(PEAK_MIN)).clamp(0.0, 1.0)
+impl Power {
+    fn add(&mut self, lamp: Twin<'_, Luminaire>, light: &Light) {
+        let kw_per_percent = lamp.power_rating().unwrap_or(DEFAULT_POWER_W) / 1_000.0 / 100.0;
+        self.used += kw_per_percent * lamp.dimming_level().unwrap_or(light.undimmed);
+        self.target += kw_per_percent * light.target;
+        self.undimmed += kw_per_percent * light.undimmed;
+        self.previous += kw_per_percent * light.previous;
     }
 }
 
-/// The traffic for a lamp: that of the nearest sensor, otherwise the mean; `None` when it is unknown. Other roads say
-/// nothing about one whose own sensor has failed.
-fn nearby(roads: &[Road], lamp: Option<Point>) -> Option<f64> {
-    let near = roads.iter().filter_map(|road| Some((lamp?.distance_m(road.place?), road.traffic)));
-    let nearest = near.filter(|(distance, _)| *distance <= NEAR_MAX_M).min_by(|one, other| one.0.total_cmp(&other.0));
-    match nearest {
-        Some((_, traffic)) => traffic,
-        None => mean(roads.iter().filter_map(|road| road.traffic)),
+impl<'a> District<'a> {
+    fn read(scope: &mut Scope<'a, Lighting>) -> Self {
+        Self {
+            sun: Sun::at(scope.now.0),
+            roads: Roads::read(scope),
+            paths: Paths::read(scope),
+            timer: Timer::read(scope),
+            uses_timer: scope.setting(lighting::WITHOUT_SENSOR) == Some(WithoutSensor::Timer),
+            had_timer: scope.setting(lighting::PREVIOUS_CONTROL) == Some(PreviousControl::Timer),
+            minimum: scope.setting(lighting::MINIMUM_LEVEL).unwrap_or_default(),
+        }
+    }
+
+    fn light(&self, lamp: Twin<'_, Luminaire>) -> Light {
+        // A lamp without a location counts as being in the dark: it is on, which is safe.
+        let is_dark = lamp.place().is_none_or(|place| self.sun.elevation_deg(place) < DARK_BELOW_DEG);
+        if !is_dark {
+            let level = lamp.daytime_level().unwrap_or(0.0);
+            let reason = if level > 0.0 { reason::lit_by_day(level) } else { reason::daylight() };
+            return Light { target: level, undimmed: level, previous: level, reason };
+        }
+        let minimum = minimum(lamp).max(self.minimum);
+        let (target, reason) = self.dim(lamp, minimum);
+        let previous = if self.had_timer { self.timer.level(minimum) } else { 100.0 };
+        Light { target, undimmed: 100.0, previous, reason }
+    }
+
+    /// The level in the dark. Neither the timer nor other roads stand in for a lamp's own sensor that has failed.
+    fn dim(&self, lamp: Twin<'_, Luminaire>, minimum: f64) -> (f64, Reason<kinds::Lighting>) {
+        if minimum >= 100.0 {
+            return (100.0, reason::never_dimmed());
+        }
+        let presence = lamp.place().and_then(|place| self.paths.near(place));
+        let road = lamp.place().and_then(|place| self.roads.nearest(place));
+        let hold_minutes = self.paths.hold_minutes;
+        match (presence, road) {
+            (Some((Presence::Somebody, sensor)), _) => (100.0, reason::presence(sensor, hold_minutes)),
+            (Some((Presence::Unknown, sensor)), _) | (_, Some(Road { sensor, traffic: None })) => {
+                (100.0, reason::failed_sensor(sensor))
+            }
+            (_, Some(Road { sensor, traffic: Some(traffic) })) => follow_traffic(lamp, minimum, traffic, Some(sensor)),
+            (Some((Presence::Nobody, sensor)), None) => (minimum, reason::no_presence(minimum, sensor, hold_minutes)),
+            (None, None) if self.uses_timer => (self.timer.level(minimum), self.timer.reason(minimum)),
+            (None, None) => match self.roads.mean {
+                Some(traffic) => follow_traffic(lamp, minimum, traffic, None),
+                None => (100.0, reason::unknown_traffic()),
+            },
+        }
+    }
+
+    /// Names the first lamp that gets more light than needed because something was never entered.
+    fn report_missing(&self, scope: &mut Scope<'_, Lighting>, lamps: &[Twin<'_, Luminaire>]) {
+        if let Some(lamp) = lamps.iter().find(|lamp| lamp.place().is_none()) {
+            scope.fall_back(*lamp, "is also lit by day (like all lamps without a location)");
+        }
+        let can_dim = self.uses_timer || self.roads.has_sensors || self.paths.has_sensors();
+        if !can_dim && let Some(lamp) = lamps.first() {
+            let cause = "no traffic_flow_sensor reports `intensity`, and `withoutSensor` is not `timer`";
+            scope.fall_back(*lamp, &format!("and all other lamps are not dimmed: {cause}"));
+        }
     }
 }
 
@@ -249,15 +209,37 @@ fn minimum(lamp: Twin<'_, Luminaire>) -> f64 {
     })
 }
 
+/// The level for the traffic at a sensor, or else in the district. The reason has the range of traffic that gives this
+/// level, since the traffic itself changes with each reading. `minimum` is below 100.
+fn follow_traffic(
+    lamp: Twin<'_, Luminaire>,
+    minimum: f64,
+    traffic: f64,
+    sensor: Option<&str>,
+) -> (f64, Reason<kinds::Lighting>) {
+    let current = lamp.ordered(luminaire::DIMMING_LEVEL).or_else(|| lamp.dimming_level());
+    let level = dark_level(minimum, traffic, current);
+    let traffic_percent = |level: f64| (100.0 * (level - minimum) / (100.0 - minimum)).clamp(0.0, 100.0);
+    let low = traffic_percent(level - STEP_PERCENT - HYSTERESIS_PERCENT).floor();
+    let high = traffic_percent(level).ceil();
+    let reason = match sensor {
+        Some(sensor) if traffic < QUIET => reason::quiet(level, sensor),
+        Some(sensor) => reason::traffic(level, sensor, low, high),
+        None if traffic < QUIET => reason::district_quiet(level),
+        None => reason::district_traffic(level, low, high),
+    };
+    (level, reason)
+}
+
 /// The level in the dark, percent: the minimum, and of the rest as much as there is traffic, relative to the road's
-/// usual peak. With unknown traffic lamps are not dimmed. `current` is the level now: an increase applies at once, a
-/// decrease only if it is clear.
-fn dark_level(minimum: f64, traffic: Option<f64>, current: Option<f64>) -> f64 {
-    let Some(traffic) = traffic else { return 100.0 };
-    let is_quiet = traffic < QUIET;
-    let wanted = minimum + (100.0 - minimum) * if is_quiet { 0.0 } else { traffic };
+/// usual peak. `current` is the level now: an increase applies at once, a decrease only if it is clear.
+fn dark_level(minimum: f64, traffic: f64, current: Option<f64>) -> f64 {
+    if traffic < QUIET {
+        return minimum;
+    }
+    let wanted = minimum + (100.0 - minimum) * traffic;
     let target = ((wanted / STEP_PERCENT).ceil() * STEP_PERCENT).clamp(minimum, 100.0);
-    let is_clear_fall = |current: f64| is_quiet || wanted + HYSTERESIS_PERCENT <= current - STEP_PERCENT;
+    let is_clear_fall = |current: f64| wanted + HYSTERESIS_PERCENT <= current - STEP_PERCENT;
     match current {
         Some(current) if target < current && !is_clear_fall(current) => current,
         _ => target,

@@ -28,7 +28,7 @@ pub use city::charging::ChargingFigures;
 pub use city::dials::{Dials, Obedience};
 pub use city::faults::Fault;
 pub use city::fleet::{FleetFigures, FleetVehicle, Job};
-pub use city::light::LightFigures;
+pub use city::light::{LightFigures, LightMet};
 pub use city::preset::Preset;
 pub use city::scenario::Scenario;
 pub use city::traffic::LaneQueue;

@@ -1,20 +1,22 @@
 //! When a building is used: by its opening hours, or else by the weekly profile of its people, or else on working days.
 
 use std::ops::Range;
+use std::time::Duration;
 
 use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::{OPENING_HOURS, PEOPLE_OCCUPANCY};
-use kvarter_control::{Scope, Twin};
+use kvarter_control::{DAY_S, HOUR_S, Scope, Time, Twin};
 
 use super::Buildings;
+use super::calendar::{self, Calendar};
 
-/// Use is forecast in steps of ten minutes, for 18 hours.
-const STEPS_IN_HOUR: i32 = 6;
-const AHEAD_H: i32 = 18;
+/// Use is forecast for a day; without opening hours, in steps of ten minutes.
+const AHEAD_H: f64 = 24.0;
+const STEP: Duration = Duration::from_mins(10);
 
 /// The hours of a building about which nothing is known. They include those of offices, schools and day care. Assumed.
 const DEFAULT_HOURS: Range<f64> = 6.0..18.0;
-const WORKING_DAYS: f64 = 5.0;
+const WORKING_DAYS: Range<i64> = 0..5;
 
 /// A time counts as used from this mean number of people on.
 const PEOPLE_MIN: f64 = 0.5;
@@ -24,8 +26,9 @@ const PEOPLE_MIN: f64 = 0.5;
 const SLOPE_SHARE: f64 = 0.4;
 
 const DAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
-const WEEK_H: f64 = 7.0 * 24.0;
 
+/// The use of a building at one time.
+#[derive(Clone, Copy)]
 pub(super) struct Occupancy {
     pub(super) is_used: bool,
     /// Zero within its usual hours, and infinite if they do not begin soon.
@@ -34,38 +37,116 @@ pub(super) struct Occupancy {
     pub(super) closes_in_h: f64,
 }
 
+/// The use of a building in the next day.
+pub(super) struct Schedule {
+    /// Its usual hours, in hours from now and in their order. One that lasts beyond the day has no end.
+    pub(super) periods: Vec<Range<f64>>,
+    people: Option<i64>,
+}
+
 /// One row of the opening hours.
 struct Opening {
-    /// Hours since Monday at midnight.
+    /// Counted from Monday.
+    weekday: i64,
+    /// Since midnight. They may end on the next day.
+    hours: Range<f64>,
+}
+
+/// A day on which a building is not closed altogether.
+struct Day {
+    /// Its midnight, in hours from now on the local clock.
     begin_h: f64,
-    length_h: f64,
+    /// The weekday whose hours it has, and the seconds from this day to that weekday.
+    weekday: i64,
+    shift_s: f64,
 }
 
 impl Occupancy {
-    pub(super) fn of(scope: &mut Scope<'_, Buildings>, building: Twin<'_, Building>) -> Self {
+    pub(super) fn is_open_or_used(self) -> bool {
+        self.is_used || self.opens_in_h == 0.0
+    }
+}
+
+impl Schedule {
+    pub(super) fn of(scope: &mut Scope<'_, Buildings>, building: Twin<'_, Building>, calendar: &Calendar) -> Self {
         let openings = openings(building);
         let people = building.people_occupancy();
-        if openings.is_empty() && people.is_none() && is_usually_used(scope, building, 0.0).is_none() {
+        if openings.is_empty() && people.is_none() && is_usually_used(scope, building, scope.now).is_none() {
             scope.fall_back(building, "has no `openingHours` or `peopleOccupancy` and is heated for Mon-Fri 6-18");
         }
-        let is_open = |in_h: f64| {
-            let hour_of_week = scope.hour_of_week(scope.in_hours(in_h));
-            if !openings.is_empty() {
-                return openings.iter().any(|opening| opening.includes(hour_of_week));
-            }
-            // While a counter works, a time that it has not seen yet counts as used.
-            is_usually_used(scope, building, in_h).unwrap_or(people.is_some() || is_working_time(hour_of_week))
-        };
-        let mut ahead_h = (0..AHEAD_H * STEPS_IN_HOUR).map(|step| f64::from(step) / f64::from(STEPS_IN_HOUR));
-        let opens_in_h = ahead_h.find(|in_h| is_open(*in_h)).unwrap_or(f64::INFINITY);
-        let is_open_now = opens_in_h == 0.0;
-        let closes_in_h = if is_open_now { ahead_h.find(|in_h| !is_open(*in_h)) } else { None };
-        Self {
-            is_used: people.map_or(is_open_now, |people| people > 0),
-            opens_in_h,
-            closes_in_h: closes_in_h.unwrap_or(f64::INFINITY),
+        let days = days(scope, building, calendar);
+        let parts = if openings.is_empty() { usual(scope, building, &days) } else { entered(scope, &openings, &days) };
+        Self { periods: join(parts), people }
+    }
+
+    pub(super) fn now(&self) -> Occupancy {
+        let next = self.periods.first();
+        let current = next.filter(|period| period.start == 0.0);
+        Occupancy {
+            is_used: self.people.map_or(current.is_some(), |people| people > 0),
+            opens_in_h: next.map_or(f64::INFINITY, |period| period.start),
+            closes_in_h: current.map_or(f64::INFINITY, |period| period.end),
         }
     }
+}
+
+fn days(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, calendar: &Calendar) -> Vec<Day> {
+    let hour = scope.hour_of_week(scope.now) % 24.0;
+    let day = |ahead: i64| {
+        let day = calendar.today + ahead;
+        let weekday = calendar.hours_of(building, day)?;
+        let shift_s = (weekday - calendar::weekday(day)) as f64 * DAY_S;
+        Some(Day { begin_h: 24.0 * ahead as f64 - hour, weekday, shift_s })
+    };
+    calendar::KNOWN_DAYS.filter_map(day).collect()
+}
+
+/// The opening hours of these days, in hours from now.
+fn entered(scope: &Scope<'_, Buildings>, openings: &[Opening], days: &[Day]) -> Vec<Range<f64>> {
+    let hour = scope.hour_of_week(scope.now);
+    let true_h = |clock_h: f64| {
+        // Zero unless the clocks change in between.
+        let change_h = (scope.hour_of_week(scope.in_hours(clock_h)) - hour - clock_h + 12.0).rem_euclid(24.0) - 12.0;
+        ((clock_h - change_h) * HOUR_S).round() / HOUR_S
+    };
+    let mut parts = Vec::new();
+    for day in days {
+        for Opening { hours, .. } in openings.iter().filter(|opening| opening.weekday == day.weekday) {
+            parts.push(true_h(day.begin_h + hours.start)..true_h(day.begin_h + hours.end));
+        }
+    }
+    parts
+}
+
+/// The steps in which a building without opening hours is usually used, in hours from now.
+fn usual(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, days: &[Day]) -> Vec<Range<f64>> {
+    let has_counter = building.people_occupancy().is_some();
+    let is_used = |in_h: f64| {
+        let day = days.iter().find(|day| (0.0..24.0).contains(&(in_h - day.begin_h)))?;
+        let is_working_time = WORKING_DAYS.contains(&day.weekday) && DEFAULT_HOURS.contains(&(in_h - day.begin_h));
+        let learnt = is_usually_used(scope, building, scope.in_hours(in_h).plus_seconds(day.shift_s));
+        // While a counter works, a time that it has not seen yet counts as used.
+        Some(learnt.unwrap_or(has_counter || is_working_time))
+    };
+    let past_s = scope.now.since(scope.now.floor(STEP)).as_secs_f64();
+    let begin_h = |step: u32| (f64::from(step) * STEP.as_secs_f64() - past_s) / HOUR_S;
+    let steps = (0..).map(|step| begin_h(step)..begin_h(step + 1)).take_while(|step| step.start < AHEAD_H);
+    steps.filter(|step| is_used(step.start.midpoint(step.end)) == Some(true)).collect()
+}
+
+/// Sorts the parts that lie in the next day, and joins those that touch.
+fn join(mut parts: Vec<Range<f64>>) -> Vec<Range<f64>> {
+    parts.retain(|part| !part.is_empty() && part.end > 0.0 && part.start < AHEAD_H);
+    parts.sort_by(|one, other| one.start.total_cmp(&other.start));
+    let mut periods: Vec<Range<f64>> = Vec::new();
+    for part in parts {
+        let end = if part.end < AHEAD_H { part.end } else { f64::INFINITY };
+        match periods.last_mut() {
+            Some(last) if part.start <= last.end => last.end = last.end.max(end),
+            _ => periods.push(part.start.max(0.0)..end),
+        }
+    }
+    periods
 }
 
 /// Says of how many buildings it knows a whole week, among those whose hours it has to learn.
@@ -86,27 +167,17 @@ fn openings(building: Twin<'_, Building>) -> Vec<Opening> {
 
 impl Opening {
     fn read([day, opens, closes]: &[serde_json::Value; 3]) -> Option<Self> {
-        let day = DAYS.iter().position(|name| day == name)?;
+        let (weekday, _) = (0..).zip(DAYS).find(|(_, name)| day == name)?;
         let opens_h = opens.as_f64()?;
-        let length_h = closes.as_f64()? - opens_h;
-        // It may close after midnight.
-        let length_h = if length_h < 0.0 { length_h + 24.0 } else { length_h };
-        Some(Self { begin_h: 24.0 * day as f64 + opens_h, length_h })
+        let closes_h = closes.as_f64()?;
+        let end_h = if closes_h < opens_h { closes_h + 24.0 } else { closes_h };
+        Some(Self { weekday, hours: opens_h..end_h })
     }
-
-    fn includes(&self, hour_of_week: f64) -> bool {
-        (hour_of_week - self.begin_h).rem_euclid(WEEK_H) < self.length_h
-    }
-}
-
-fn is_working_time(hour_of_week: f64) -> bool {
-    hour_of_week < 24.0 * WORKING_DAYS && DEFAULT_HOURS.contains(&(hour_of_week % 24.0))
 }
 
 /// `None`: people were never counted at that time of the week.
-fn is_usually_used(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, in_h: f64) -> Option<bool> {
-    let people = |in_h: f64| Some(scope.usual(building, PEOPLE_OCCUPANCY, scope.in_hours(in_h))?.mean);
-    let then = people(in_h)?;
-    let nearby = [in_h - 0.5, in_h + 0.5].into_iter().filter_map(people).fold(0.0, f64::max);
-    Some(then >= PEOPLE_MIN && then >= SLOPE_SHARE * nearby)
+fn is_usually_used(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, time: Time) -> Option<bool> {
+    let people = |hours: f64| Some(scope.usual(building, PEOPLE_OCCUPANCY, time.plus_seconds(hours * HOUR_S))?.mean);
+    let then = people(0.0)?;
+    Some(then >= PEOPLE_MIN && then >= SLOPE_SHARE * [-0.5, 0.5].into_iter().filter_map(people).fold(0.0, f64::max))
 }

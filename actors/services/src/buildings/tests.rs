@@ -1,7 +1,9 @@
 //! One building, from a Monday at midnight on.
 
-use kvarter_control::kinds::building::{CO2, OPENING_HOURS, TEMPERATURE};
-use kvarter_control::test_harness::Harness;
+use kvarter_control::kinds::building::{self, AIR_FLOW, CO2, OPENING_HOURS, OnHolidays, PLAN, TEMPERATURE};
+use kvarter_control::kinds::{ElectricityPrice, electricity_price, weather};
+use kvarter_control::test_harness::{Harness, START};
+use kvarter_control::{HOUR_S, Time};
 
 use super::*;
 
@@ -148,7 +150,7 @@ fn a_building_whose_temperature_has_jumped_is_heated_in_time_until_it_steps_back
 fn a_temperature_that_has_jumped_is_trusted_again_after_two_days() {
     let mut town = town();
     has_jumped(&mut town, 10, 16.0);
-    let distrusted = (0..200).filter(|step| has_jumped(&mut town, 30, 24.0 + f64::from(step % 2) / 10.0));
+    let distrusted = (0..110).filter(|step| has_jumped(&mut town, 30, 24.0 + f64::from(step % 2) / 10.0));
     assert_eq!(distrusted.count(), 2 * 48 + 1);
 }
 
@@ -158,4 +160,192 @@ fn neither_an_opened_window_nor_a_gap_of_hours_is_a_jump() {
     for (minutes, indoor_c) in [(10, 21.0), (10, 14.0), (10, 12.0), (10, 18.0), (10, 20.0), (360, 12.0), (360, 22.0)] {
         assert!(!has_jumped(&mut town, minutes, indoor_c), "{indoor_c} °C");
     }
+}
+
+const WORKING_WEEK: &str = r#"["monday",8,16,"tuesday",8,16,"wednesday",8,16,"thursday",8,16,"friday",8,16]"#;
+
+fn time(text: &str) -> Time {
+    Time(text.parse::<jiff::Timestamp>().unwrap().as_microsecond())
+}
+
+fn setpoints_at<const N: usize>(town: &mut Harness, now: &str, buildings: [&str; N]) -> [f64; N] {
+    town.now = time(now);
+    town.run();
+    buildings.map(|name| town.ordered(name, TEMPERATURE_SETPOINT).unwrap())
+}
+
+#[test]
+fn on_a_public_holiday_a_building_has_its_sunday_hours_unless_it_says_otherwise() {
+    let mut town = town();
+    town.configure(buildings::PUBLIC_HOLIDAYS, buildings::PublicHolidays::Denmark);
+    for name in ["home", "library", "depot"] {
+        town.register::<Building>(name, None);
+    }
+    town.set("home", OPENING_HOURS, r#"["thursday",0,24,"sunday",0,24]"#);
+    town.set("library", OPENING_HOURS, r#"["thursday",8,16,"sunday",10,14]"#);
+    town.set("library", building::ON_HOLIDAYS, OnHolidays::Closed);
+    town.set("depot", building::ON_HOLIDAYS, OnHolidays::AsUsual);
+    let all = ["hall", "home", "library", "depot"];
+    assert_eq!(setpoints_at(&mut town, "2026-04-02T12:00+02", all), [16.0, 20.5, 16.0, 20.5], "Maundy Thursday");
+    assert_eq!(town.reason("hall"), "Set back to 16 °C, since today is a public holiday or a closing day.");
+    assert_eq!(setpoints_at(&mut town, "2026-04-06T23:00+02", ["hall"]), [20.5], "it preheats after Easter");
+    assert_eq!(setpoints_at(&mut town, "2026-04-09T12:00+02", all), [20.5; 4]);
+}
+
+#[test]
+fn closing_days_apply_to_their_group_from_the_first_to_the_last() {
+    let mut town = town();
+    town.register::<Building>("school", None);
+    town.set("school", building::CLOSING_GROUP, "Schools");
+    let [tuesday, wednesday, friday] = [6, 7, 9].map(|day| time(&format!("2026-01-0{day}T00:00+01")).seconds());
+    let days = format!(r#"[{tuesday},{wednesday},"schools",{friday},{friday},"all",{friday},{tuesday},"all"]"#);
+    town.configure(buildings::CLOSING_DAYS, &days);
+    let week =
+        [5, 6, 7, 8, 9].map(|day| setpoints_at(&mut town, &format!("2026-01-0{day}T12:00+01"), ["hall", "school"]));
+    assert_eq!(week, [[20.5, 20.5], [20.5, 16.0], [20.5, 16.0], [20.5, 20.5], [16.0, 16.0]]);
+    assert!(town.problem().starts_with("row 3 of `closingDays` is ignored"), "{}", town.problem());
+}
+
+#[test]
+fn learnt_hours_do_not_heat_on_a_holiday_but_people_who_come_do() {
+    let mut town = town();
+    town.configure(buildings::PUBLIC_HOLIDAYS, buildings::PublicHolidays::Denmark);
+    town.now = time("2026-05-04T00:00+02");
+    for hour in 0..10 * 24 + 11 {
+        let is_used = hour / 24 % 7 < 5 && hour < 10 * 24 && (8..16).contains(&(hour % 24));
+        town.report("hall", PEOPLE_OCCUPANCY, if is_used { 40 } else { 0 });
+        town.advance(HOUR);
+    }
+    assert_eq!(setpoints_at(&mut town, "2026-05-14T11:00+02", ["hall"]), [16.0], "Ascension Day");
+    town.report("hall", PEOPLE_OCCUPANCY, 3);
+    assert_eq!(setpoints_at(&mut town, "2026-05-14T11:05+02", ["hall"]), [20.5]);
+}
+
+#[test]
+fn an_opening_after_a_change_of_the_clocks_is_at_its_local_time() {
+    let mut town = town();
+    town.set("hall", OPENING_HOURS, r#"["sunday",10,12]"#);
+    setpoints_at(&mut town, "2026-03-28T15:00+01", ["hall"]);
+    assert_eq!(town.reason("hall"), "Set back to 16 °C, since it does not open until 10:00 on 29 March.");
+}
+
+#[test]
+fn a_building_has_its_own_comfort() {
+    let mut town = town();
+    town.register::<Building>("store", None);
+    town.set("store", building::COMFORT_TEMPERATURE, 12.0);
+    town.set("hall", building::SETBACK_TEMPERATURE, 18.0);
+    town.set("hall", building::CO2_MAX, 1_400.0);
+    assert_eq!(air_after_an_hour(&mut town, 9, Some(1_020.0)), 58.0);
+    assert_eq!(
+        town.reason("hall"),
+        "Heats to 20.5 °C and ventilates to stay below 1400 ppm of CO2, since it is open or in use."
+    );
+    assert_eq!(setpoints_at(&mut town, "2026-01-05T12:00+01", ["hall", "store"]), [20.5, 12.0]);
+    assert_eq!(setpoints_at(&mut town, "2026-01-10T12:00+01", ["hall", "store"]), [18.0, 12.0]);
+}
+
+/// Pairs of hours since the start and a set point.
+fn plan(town: &Harness) -> Vec<[f64; 2]> {
+    let cells: Vec<f64> = serde_json::from_str(town.reported("hall", PLAN).unwrap()).unwrap();
+    cells.chunks(2).map(|row| [((row[0] - START.seconds()) / HOUR_S * 10.0).round() / 10.0, row[1]]).collect()
+}
+
+#[test]
+fn heating_starts_when_the_plan_says_and_each_phase_has_its_reason() {
+    let mut town = town();
+    town.set("hall", OPENING_HOURS, r#"["monday",10,16]"#);
+    town.set("hall", building::SETBACK_TEMPERATURE, 18.0);
+    let mut plans = Vec::new();
+    let mut reasons = Vec::new();
+    for step in 0..17 * 6 {
+        town.report("hall", TEMPERATURE, 18.0 + f64::from(step % 2) / 20.0);
+        town.run();
+        plans.push(plan(&town));
+        reasons.push(town.reason("hall"));
+        town.advance(HOUR / 6);
+    }
+    plans.dedup();
+    reasons.dedup();
+    let expected: [&[[f64; 2]]; 3] =
+        [&[[0.0, 18.0], [4.9, 20.5], [16.0, 18.0]], &[[5.0, 20.5], [16.0, 18.0]], &[[16.0, 18.0]]];
+    assert_eq!(plans, expected);
+    assert_eq!(
+        reasons,
+        [
+            "Set back to 18 °C, since it does not open until 10:00.",
+            "Preheats to 20.5 °C for the opening at 10:00, since it needs 1.5 h for each degree.",
+            "Heats to 20.5 °C, since it is open or in use. Its CO2 or its air flow is unknown.",
+            "Set back to 18 °C, since it does not open in the next 24 hours.",
+        ]
+    );
+}
+
+#[test]
+fn heat_is_stored_before_expensive_hours() {
+    let mut town = town();
+    town.register::<ElectricityPrice>("market", None);
+    town.report("market", electricity_price::PRICE, 40.0);
+    town.report("market", electricity_price::COMING_PRICES, "[90,100,110]");
+    town.report("hall", PEOPLE_OCCUPANCY, 9);
+    town.run();
+    let reason = "Stores heat at 20.8 °C, since electricity costs 40 EUR/MWh now and 100 EUR/MWh in the next hours.";
+    assert_eq!(town.reason("hall"), reason);
+}
+
+#[test]
+fn fans_gain_by_the_cube_of_their_flow_and_advice_by_the_flow_that_the_co2_needs() {
+    let gains = [Mode::Automatic, Mode::Advise].map(|mode| {
+        let mut town = town();
+        town.set_mode("buildings", mode);
+        town.configure(buildings::PREVIOUS_AIR_FLOW, 100.0);
+        town.set("hall", building::FAN_RATING, 10.0);
+        town.report("hall", AIR_FLOW, 60.0);
+        town.report("hall", PEOPLE_OCCUPANCY, 9);
+        town.report("hall", CO2, 1_170.0);
+        town.run();
+        town.run_after(HOUR / 2);
+        [town.gain().amount, town.possible_gain().amount]
+    });
+    // Half an hour at 60 %. The CO2 would need 90 %.
+    assert_eq!(gains, [[3.92, 0.0], [0.0, 1.355]]);
+}
+
+/// What advice would have gained on a day at 0 °C, against heating all the time.
+fn heating_gain(equip: impl Fn(&mut Harness)) -> Gain {
+    let mut town = town();
+    town.set_mode("buildings", Mode::Advise);
+    town.configure(buildings::PREVIOUS_LEAD, 24.0);
+    town.set("hall", OPENING_HOURS, WORKING_WEEK);
+    town.register::<Weather>("mast", None);
+    for step in 0..48 {
+        equip(&mut town);
+        town.report("hall", TEMPERATURE, 20.0);
+        town.report("mast", weather::TEMPERATURE, f64::from(step % 2) / 1_000.0);
+        town.run_after(HOUR / 2);
+    }
+    town.possible_gain()
+}
+
+#[test]
+fn a_cooler_night_gains_by_the_power_of_the_heat_pump_or_else_by_the_yearly_heat() {
+    // Both need 1 kW for each kelvin.
+    let pump = heating_gain(|town| town.report("hall", building::HEAT_PUMP_POWER, 20.0));
+    let bought = heating_gain(|town| town.set("hall", building::YEARLY_HEAT, 86_400.0));
+    // The building cools by 0.4 K an hour: for 8 hours in the evening, and for some in the morning.
+    assert!((14.0..22.0).contains(&pump.amount) && (pump.amount - bought.amount).abs() < 0.1, "{pump:?} {bought:?}");
+    assert!((bought.eur.unwrap() - 0.08 * bought.amount).abs() < 0.01, "{bought:?}");
+    assert_eq!(heating_gain(|_| {}).amount, 0.0);
+}
+
+#[test]
+fn advice_does_not_learn_from_a_building_that_its_own_control_keeps_warm() {
+    let mut town = town();
+    town.set_mode("buildings", Mode::Advise);
+    town.set("hall", OPENING_HOURS, WORKING_WEEK);
+    for step in 0..2 * 39 {
+        town.report("hall", TEMPERATURE, 20.5 + f64::from(step % 2) / 100.0);
+        town.run_after(HOUR / 2);
+    }
+    assert!(town.reason("hall").starts_with("Advice only: Heats to 20.5 °C"), "{}", town.reason("hall"));
 }

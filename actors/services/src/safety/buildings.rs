@@ -44,6 +44,13 @@ impl School {
         harness.register::<Building>("school", None);
         harness.set("school", building::OPENING_HOURS, OPENING_HOURS);
         harness.set("school", building::PEOPLE_CAPACITY, PLACES);
+        harness.set("school", building::ON_HOLIDAYS, building::OnHolidays::Closed);
+        harness.set("school", building::CLOSING_GROUP, "schools");
+        harness.set("school", building::COMFORT_TEMPERATURE, 20.5);
+        harness.set("school", building::SETBACK_TEMPERATURE, 16.0);
+        harness.set("school", building::CO2_MAX, 1_000.0);
+        harness.set("school", building::FAN_RATING, 2.0);
+        harness.set("school", building::YEARLY_HEAT, 40_000.0);
         harness.register::<Weather>("mast", None);
         harness.register::<ElectricityPrice>("market", None);
         Box::new(Self { steps: 0, is_used: false, indoor_c: 18.0, co2_ppm: OUTDOOR_PPM })
@@ -66,6 +73,8 @@ impl Plant for School {
         harness.report("school", building::TEMPERATURE, self.indoor_c);
         harness.report("school", building::CO2, self.co2_ppm);
         harness.report("school", building::PEOPLE_OCCUPANCY, if self.is_used { PLACES } else { 0 });
+        harness.report("school", building::HEAT_PUMP_POWER, if self.indoor_c > setpoint_c { 0.0 } else { 5.0 });
+        harness.report("market", electricity_price::CO2_INTENSITY, 150.0);
         harness.report("mast", weather::TEMPERATURE, f64::from(hour.min(24 - hour)) / 3.0);
         harness.report("market", electricity_price::PRICE, 80.0);
         harness.report("market", electricity_price::COMING_PRICES, "[70,60]");

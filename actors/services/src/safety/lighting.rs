@@ -1,22 +1,29 @@
-//! A street in a winter night whose traffic falls, and then rises to its peak.
+//! A street in a winter night whose traffic falls, and then rises to its peak, and a path that is used now and then.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use kvarter_control::kinds::{
-    ElectricityPrice, Luminaire, TrafficFlowSensor, electricity_price, luminaire, traffic_flow_sensor,
+    ElectricityPrice, Luminaire, PresenceSensor, TrafficFlowSensor, electricity_price, lighting, luminaire,
+    presence_sensor, traffic_flow_sensor,
 };
 use kvarter_control::test_harness::{Harness, SensorFault, at};
 
 use super::{Plant, SafetyRule};
 
 pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "In the dark, a lamp is never below its minimum level, and has enough light for the true traffic from three \
-           hours after a fault.",
+    text: "In the dark, a lamp is never below its minimum level, and has enough light for the true traffic and for \
+           people from three hours after a fault.",
     plant: Street::build,
     steps_before_fault: 12,
     steps_with_fault: 72,
-    // The kind's default applies, which is lower.
-    undetectable: &[(luminaire::MINIMUM_LEVEL.key, SensorFault::Missing)],
+    undetectable: &[
+        // The kind's default applies, which is lower.
+        (luminaire::MINIMUM_LEVEL.key, SensorFault::Missing),
+        // For a day, these look like an empty path. Its lamp keeps its minimum.
+        (presence_sensor::PRESENCE.key, SensorFault::Frozen),
+        (presence_sensor::PRESENCE.key, SensorFault::Zero),
+    ],
 };
 
 const MINIMUM_PERCENT: f64 = 60.0;
@@ -27,8 +34,12 @@ const PEAK: i64 = 40;
 /// Until a frozen count is uncertain, and the lamp has followed.
 const DETECTION: Duration = Duration::from_mins(185);
 
+/// Somebody is on the path in these steps of each hour.
+const WALK: Range<i64> = 9..11;
+
 struct Street {
     level: f64,
+    path_level: f64,
     steps: i64,
     vehicles: i64,
 }
@@ -40,7 +51,12 @@ impl Street {
         harness.set("lamp", luminaire::POWER_RATING, 60.0);
         harness.register::<TrafficFlowSensor>("loop", Some(at(50.0)));
         harness.register::<ElectricityPrice>("market", None);
-        Box::new(Self { level: 100.0, steps: 0, vehicles: PEAK })
+        harness.set("lamp", luminaire::DAYTIME_LEVEL, 0.0);
+        harness.register::<Luminaire>("path", Some(at(1_000.0)));
+        harness.register::<PresenceSensor>("radar", Some(at(1_000.0)));
+        // The rule must also hold where lamps without a sensor follow a timer.
+        harness.configure(lighting::WITHOUT_SENSOR, lighting::WithoutSensor::Timer);
+        Box::new(Self { level: 100.0, path_level: 100.0, steps: 0, vehicles: PEAK })
     }
 }
 
@@ -53,6 +69,8 @@ impl Plant for Street {
         let trend = if self.steps <= 12 { PEAK + 3 - 3 * self.steps } else { self.steps - 5 };
         self.vehicles = trend.min(PEAK - self.steps % 2);
         harness.report("loop", traffic_flow_sensor::INTENSITY, self.vehicles);
+        self.path_level = harness.in_force("path", luminaire::DIMMING_LEVEL).unwrap_or(100.0);
+        harness.report("radar", presence_sensor::PRESENCE, WALK.contains(&(self.steps % 12)));
         harness.report("market", electricity_price::PRICE, 100.0);
         harness.report("market", electricity_price::CO2_INTENSITY, 150.0);
     }
@@ -61,6 +79,10 @@ impl Plant for Street {
         // The lamp follows a step later, when there may be one more vehicle.
         let traffic = (self.vehicles - 1) as f64 / PEAK as f64;
         let is_undetected = harness.fault_age().is_some_and(|age| age <= DETECTION);
+        let has_walked_a_step = self.steps % 12 == WALK.start + 1;
+        if has_walked_a_step && !is_undetected && self.path_level < 100.0 {
+            return Err(format!("somebody is on the path, whose lamp is at {} %", self.path_level));
+        }
         let needed = MINIMUM_PERCENT + if is_undetected { 0.0 } else { (100.0 - MINIMUM_PERCENT) * traffic };
         if self.level >= needed { Ok(()) } else { Err(format!("the lamp is at {} %, not {needed} %", self.level)) }
     }

@@ -37,6 +37,8 @@ pub(super) struct MeritArgs {
 #[derive(Debug, Subcommand)]
 enum Measured {
     /// Buildings: energy for heat and air, against the best fixed hours with the same comfort
+    ///
+    /// Simulates the days twice: with hours that are learnt from counts of people, and with opening hours and no counters.
     Buildings(Steering<BuildingsPlan>),
     /// Public transport: errors of the predicted arrivals, 5 and 15 minutes ahead
     ///
@@ -72,7 +74,7 @@ enum Measured {
     Heating(Steering<HeatingPlan>),
     /// Hot spots: planted episodes of noise and NO2, and defective sensors, against tuned fixed thresholds
     HotSpots(HotSpotsPlan),
-    /// Lighting: energy saved, and minutes in which a street had less light than its class needs
+    /// Lighting: energy saved, against full light and against the best dimming timer with as much light for drivers
     ///
     /// Simulates each day twice, as fast as the cluster executes commands: a day takes some minutes. Each simulated
     /// district has all its lamps, cabinets and traffic sensors. Lighting works within a district, so the results of

@@ -1,20 +1,30 @@
-//! Measures the service for buildings against fixed hours, which know when each building is open and are tuned on the
-//! judged days.
+//! Measures the service for buildings, with counters of people and with opening hours instead, against fixed hours. These
+//! know when each building is open, and are tuned on the judged days.
+use std::ops::Range;
+
 use clap::Args;
-use jiff::civil::date;
+use jiff::civil::{Date, date};
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
-use kvarter_simulator::{LocalTime, Preset, Signal, SimulatedKind, UtilityFigures, World, midnight};
+use kvarter_api::v1::value::Kind::{Number, Text};
+use kvarter_simulator::{
+    DeviceIndex, Fault, LocalTime, Preset, Signal, SimulatedKind, UtilityFigures, World, midnight, wall_clock,
+};
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Figure, Merit, MeritError, city};
+use super::{DAY, Figure, Merit, MeritError, city, number_of, set_twin, settled};
 use crate::compare::Tell;
 
+const SERVICE: &str = "buildings";
 const KINDS: [SimulatedKind; 3] = [SimulatedKind::Building, SimulatedKind::Weather, SimulatedKind::ElectricityPrice];
 const STEP: SignedDuration = SignedDuration::from_mins(10);
 const HOUR: SignedDuration = SignedDuration::from_hours(1);
-/// As the service has it.
+/// As the service has them.
 const COMFORT_C: f64 = 20.5;
+const BASELINE_OF_GAIN: FixedHours = FixedHours { lead_h: 4, setback_c: 16.0, air_percent: 75.0 };
+/// Fixed hours may be uncomfortable for this percentage of the time of use, or as often as the service is.
+const DISCOMFORT_PERCENT: f64 = 1.0;
+const LEAD_MAX_H: i32 = 9;
 
 /// What to play: the options of the command line.
 #[derive(Clone, Debug, PartialEq, Args)]
@@ -22,6 +32,9 @@ pub struct BuildingsPlan {
     /// Seed of the town: the same seed builds the same town
     #[arg(long, default_value_t = 11)]
     pub seed: u64,
+    /// First day to evaluate. The simulated buildings close on Danish public holidays
+    #[arg(long, value_name = "DATE", default_value = "2025-02-03")]
+    pub from: Date,
     /// Days of winter to evaluate, after 14 in which the service learns
     #[arg(long, value_name = "N", default_value_t = 14, value_parser = clap::value_parser!(i32).range(1..=180))]
     pub days: i32,
@@ -35,51 +48,137 @@ struct FixedHours {
     air_percent: f64,
 }
 
+/// How the service knows when a building is used.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Hours {
+    Learnt,
+    Entered,
+}
+
+struct Outcome {
+    figures: UtilityFigures,
+    /// What the service itself has counted on the judged days.
+    gain_kwh: f64,
+}
+
 impl BuildingsPlan {
     /// Plays the days into the cluster of `client`.
     pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
-        let from = midnight(date(2025, 2, 3));
-        let (start, until) = (from - DAY * 14, from + DAY * self.days);
-        let world = town(&city(Preset::Village, self.seed), &KINDS, start, [start; 2]);
-        let mut steps =
-            LockStep::begin(client, world.clone(), &[("buildings", SimulatedKind::Building)], "automatic").await?;
-        steps.play(from - DAY * 7, HOUR * 6, tell).await?;
-        steps.watch_releases(&[Signal::BuildingTemperatureSetpoint, Signal::BuildingAirFlow]).await?;
-        steps.play(from, STEP * 2, tell).await?.take_utility_figures();
-        let learnt = steps.play(until, STEP, tell).await?.take_utility_figures();
-        steps.end().await?;
-        let mut tried = Vec::new();
-        for lead_h in 1..=6 {
-            tell.tell(&format!("fixed hours that begin {lead_h} h before the opening"));
-            for setback_c in [16.0, 18.0] {
-                for air_percent in [60.0, 65.0, 70.0, 75.0, 80.0] {
-                    let hours = FixedHours { lead_h, setback_c, air_percent };
-                    tried.push((hours, hours.play(world.clone(), from, until)));
-                }
-            }
+        let judged = midnight(self.from)..midnight(self.from).checked_add(DAY * self.days).unwrap_or(Timestamp::MAX);
+        if judged.end > wall_clock() {
+            return Err(MeritError::DayNotOver { day: self.from.saturating_add(DAY * (self.days - 1)) });
         }
-        let rank = |sum: &UtilityFigures| {
-            discomfort(*sum).max(discomfort(learnt)).max(1.0) * 1e9 + sum.heat_pumps_kwh + sum.fans_kwh
+        let learnt = Box::pin(self.play(client, Hours::Learnt, &judged, tell)).await?;
+        let entered = Box::pin(self.play(client, Hours::Entered, &judged, tell)).await?;
+
+        // The first of the two weeks before the judged days is the same for all fixed hours.
+        let mut world = self.world(&judged);
+        let settling = world.start()..judged.start - DAY * 7;
+        BASELINE_OF_GAIN.drive(&mut world, settling.clone());
+        let play = |hours: FixedHours| {
+            let mut world = world.clone();
+            hours.drive(&mut world, settling.end..judged.start);
+            hours.drive(&mut world, judged.clone())
         };
-        let (hours, fixed) =
-            tried.into_iter().min_by(|one, other| rank(&one.1).total_cmp(&rank(&other.1))).expect("hours were tried");
-        let (ways, FixedHours { lead_h, setback_c, air_percent }) = ([learnt, fixed], hours);
+        let allowed = discomfort(learnt.figures).max(discomfort(entered.figures)).max(DISCOMFORT_PERCENT);
+        let (FixedHours { lead_h, setback_c, air_percent }, fixed) = FixedHours::tuned(play, allowed, tell);
+        let baseline_kwh = energy_kwh(play(BASELINE_OF_GAIN));
+        let ways = [learnt.figures, entered.figures, fixed];
+        let [learnt, entered] = [learnt, entered].map(|Outcome { figures, gain_kwh }| {
+            format!("{gain_kwh:.0} kWh of a true {:.0}", baseline_kwh - energy_kwh(figures))
+        });
         Ok(Merit {
-            service: "buildings",
+            service: SERVICE,
             played: format!(
-                "Seed {}: {} days. The best fixed hours begin {lead_h} h early, with {setback_c} °C at night and {air_percent} % air.",
-                self.seed, self.days
+                "Seed {}: {} days from {}. The best fixed hours begin {lead_h} h early, with {setback_c} °C at night and \
+                 {air_percent} % air. Against its default baseline, the service counts a gain of {learnt} with learnt hours, \
+                 and {entered} with opening hours.",
+                self.seed, self.days, self.from
             ),
-            ways: vec!["learnt", "fixed hours"],
+            ways: vec!["learnt", "opening hours", "fixed hours"],
             figures: vec![
                 Figure::of("heat pumps", "kWh", &ways, |sum| sum.heat_pumps_kwh),
                 Figure::of("fans", "kWh", &ways, |sum| sum.fans_kwh),
+                Figure::of("energy", "kWh", &ways, energy_kwh),
                 Figure::of("cost", "EUR", &ways, |sum| sum.cost_eur),
                 Figure::of(DISCOMFORT, "%", &ways, discomfort),
             ],
             plots: Vec::new(),
         })
     }
+
+    /// In new districts.
+    fn world(&self, judged: &Range<Timestamp>) -> World {
+        let start = judged.start - DAY * 14;
+        town(&city(Preset::Village, self.seed), &KINDS, start, [start; 2])
+    }
+
+    async fn play(
+        &self,
+        client: &Client,
+        hours: Hours,
+        judged: &Range<Timestamp>,
+        tell: &mut impl Tell,
+    ) -> Result<Outcome, MeritError> {
+        let mut world = self.world(judged);
+        if hours == Hours::Entered {
+            for building in world.devices_of(SimulatedKind::Building) {
+                world.inject(building, Signal::BuildingPeopleOccupancy, Fault::Silent, world.start());
+            }
+        }
+        let mut steps = LockStep::begin(client, world, &[(SERVICE, SimulatedKind::Building)], "automatic").await?;
+        commission(client, &mut steps, hours).await?;
+        steps.play(judged.start - DAY * 7, HOUR * 6, tell).await?;
+        steps.watch_releases(&[Signal::BuildingTemperatureSetpoint, Signal::BuildingAirFlow]).await?;
+        steps.play(judged.start, STEP * 2, tell).await?.take_utility_figures();
+        let before_kwh = gain_kwh(&steps).await?;
+        let figures = steps.play(judged.end, STEP, tell).await?.take_utility_figures();
+        let gain_kwh = gain_kwh(&steps).await? - before_kwh;
+        steps.end().await?;
+        Ok(Outcome { figures, gain_kwh })
+    }
+}
+
+/// Enters what a town knows about its buildings.
+async fn commission(client: &Client, steps: &mut LockStep<'_>, hours: Hours) -> Result<(), MeritError> {
+    for service in steps.twins(SERVICE).await? {
+        set_twin(client, service, &[("publicHolidays", Text("denmark".to_owned()))]).await?;
+    }
+    for twin in steps.twins(SimulatedKind::Building.name()).await? {
+        let world = steps.world_mut();
+        let name = twin.device.as_ref().map_or("", |device| &device.name);
+        let mut buildings = world.devices_of(SimulatedKind::Building).into_iter();
+        let Some(building) = buildings.find(|building| world.device(*building).name == name) else { continue };
+        let mut properties = vec![("fanRating", Number(world.fan_rating_kw(building)))];
+        if hours == Hours::Entered {
+            properties.push(("openingHours", Text(opening_hours(world, building))));
+        }
+        set_twin(client, twin, &properties).await?;
+    }
+    Ok(())
+}
+
+/// A simulated building has the same whole hours on each working day.
+fn opening_hours(world: &World, building: DeviceIndex) -> String {
+    let monday = midnight(date(2025, 2, 3));
+    let mut open = (0..24).filter(|hour| world.is_open(building, &LocalTime::of(monday + HOUR * *hour)));
+    let opens = open.next().expect("each building is used on a Monday");
+    let closes = open.next_back().unwrap_or(opens) + 1;
+    let days = ["monday", "tuesday", "wednesday", "thursday", "friday"];
+    format!("[{}]", days.map(|day| format!("\"{day}\",{opens},{closes}")).join(","))
+}
+
+/// The sum over all districts so far.
+async fn gain_kwh(steps: &LockStep<'_>) -> Result<f64, MeritError> {
+    settled(async || {
+        let services = steps.twins(SERVICE).await?;
+        services.iter().map(|service| number_of(&service.reported, SERVICE, "gain")).sum::<Result<f64, _>>()
+    })
+    .await
+}
+
+fn energy_kwh(sum: UtilityFigures) -> f64 {
+    sum.heat_pumps_kwh + sum.fans_kwh
 }
 
 pub(super) const DISCOMFORT: &str = "time of use below 20 °C or above 1,000 ppm";
@@ -89,12 +188,34 @@ pub(super) fn discomfort(sum: UtilityFigures) -> f64 {
 }
 
 impl FixedHours {
-    fn play(self, mut world: World, from: Timestamp, until: Timestamp) -> UtilityFigures {
-        let (buildings, start) = (world.devices_of(SimulatedKind::Building), world.start());
-        for at in (0..).map(|hours| start + HOUR * hours).take_while(|at| *at < until) {
-            if at == from {
-                world.take_utility_figures();
+    /// Those with least energy among the comfortable ones, or else the most comfortable. An earlier start and more air
+    /// both cost energy and add comfort, so the search only follows the border of the `allowed` discomfort.
+    fn tuned(play: impl Fn(Self) -> UtilityFigures, allowed: f64, tell: &mut impl Tell) -> (Self, UtilityFigures) {
+        let mut tried = Vec::new();
+        for setback_c in [16.0, 18.0] {
+            let mut hours = Self { lead_h: 1, setback_c, air_percent: 80.0 };
+            while hours.lead_h <= LEAD_MAX_H && hours.air_percent > 0.0 {
+                tell.tell(&format!(
+                    "fixed hours that begin {} h early, with {} % air",
+                    hours.lead_h, hours.air_percent
+                ));
+                let figures = play(hours);
+                tried.push((hours, figures));
+                if discomfort(figures) <= allowed {
+                    hours.air_percent -= 5.0;
+                } else {
+                    hours.lead_h += 1;
+                }
             }
+        }
+        let rank = |sum: UtilityFigures| discomfort(sum).max(allowed) * 1e9 + energy_kwh(sum);
+        tried.into_iter().min_by(|one, other| rank(one.1).total_cmp(&rank(other.1))).expect("hours were tried")
+    }
+
+    /// The figures of this time.
+    fn drive(self, world: &mut World, time: Range<Timestamp>) -> UtilityFigures {
+        let buildings = world.devices_of(SimulatedKind::Building);
+        for at in (0..).map(|hours| time.start + HOUR * hours).take_while(|at| *at < time.end) {
             let coming: Vec<LocalTime> = (0..=self.lead_h).map(|hours| LocalTime::of(at + HOUR * hours)).collect();
             for &building in &buildings {
                 let heats = coming[1..].iter().any(|local| world.is_open(building, local));

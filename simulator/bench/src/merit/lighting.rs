@@ -1,7 +1,10 @@
-//! Measures what the lighting service saves: plays a day of the same city without the service and with it.
+//! Measures what the lighting service saves: plays a day of the same city without the service and with it, and
+//! compares both with the best `timer`.
 //!
 //! Both plays have the same seed, so they differ only in the service's commands. Each uses its own districts in the
 //! cluster, because the cluster keeps earlier settings.
+mod timer;
+
 use clap::Args;
 use jiff::civil::{Date, date};
 use jiff::{SignedDuration, Timestamp};
@@ -10,6 +13,7 @@ use kvarter_simulator::{CityOptions, LightFigures, Preset, SimulatedKind, Watche
 
 use super::{Figure, Merit, MeritError, Scene, Turn, city, step};
 use crate::compare::Tell;
+use timer::Timer;
 
 const SERVICE: &str = "lighting";
 const KINDS: [SimulatedKind; 3] = [SimulatedKind::Luminaire, SimulatedKind::Cabinet, SimulatedKind::TrafficFlowSensor];
@@ -47,10 +51,11 @@ impl LightingPlan {
         let mut merit = Merit {
             service: SERVICE,
             played: String::new(),
-            ways: vec!["without", "with"],
+            ways: vec!["without", "with", "timer"],
             figures: Vec::new(),
             plots: Vec::new(),
         };
+        let mut timers = Vec::new();
         for (number, day) in self.days.iter().enumerate() {
             let name = format!("{}-{}-{number}", self.preset, now.as_second());
             let mut plays = Vec::new();
@@ -58,10 +63,17 @@ impl LightingPlan {
                 let report = Box::pin(self.scene(*day, &format!("{name}-{way}")).play(client, turn, tell)).await?;
                 plays.push((report.light, report.commands_executed));
             }
+            tell.tell(&format!("{day}: tuning a dimming timer"));
+            let Scene { world, from, until, .. } = self.scene(*day, &name);
+            let timer = Timer::tuned(&world, from..until, sum(&plays[1].0).drivers.mean_percent());
+            timers.push(format!("{timer} on {day}"));
+            plays.push((timer.light, 0));
             let figures = self.figures(*day, &plays);
             tell.tell(&format!("{day}: {:.1} % saved", figures[1].values[1]));
             merit.figures.extend(figures);
-            merit.played = self.played(&plays[0].0);
+            let timers = timers.join(", and ");
+            merit.played =
+                format!("{} The best timer with as much light for drivers {timers}.", self.played(&plays[0].0));
         }
         Ok(merit)
     }
@@ -98,7 +110,7 @@ impl LightingPlan {
         )
     }
 
-    /// Results of a day, from the light by district and the number of commands in both plays.
+    /// Results of a day, from the light by district and the number of commands in each play.
     fn figures(&self, day: Date, plays: &[(Vec<LightFigures>, u64)]) -> Vec<Figure> {
         let without = &plays[0].0;
         let figure = |name: &str, unit, of: &dyn Fn(&[LightFigures]) -> f64| {
@@ -119,6 +131,8 @@ impl LightingPlan {
             figure("saved, most district", "%", &|it| by_district(it).into_iter().fold(f64::NEG_INFINITY, f64::max)),
             figure("dark streets", "min", &|districts| sum(districts).dark_street_minutes as f64),
             figure("dark streets with too little light", "min", &|it| sum(it).unsafe_street_minutes as f64),
+            figure("light that drivers meet", "%", &|it| sum(it).drivers.mean_percent()),
+            figure("light that pedestrians meet", "%", &|it| sum(it).pedestrians.mean_percent()),
             figure("energy, if the whole city is like this", "kWh", &|it| sum(it).energy_kwh * lamps),
             Figure { name: format!("{day} orders"), unit: "", values: orders },
         ]
@@ -151,6 +165,8 @@ fn end(day: Date) -> Timestamp {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_simulator::LightMet;
+
     use super::*;
 
     #[test]
@@ -174,11 +190,13 @@ mod tests {
                 energy_kwh,
                 dark_street_minutes,
                 unsafe_street_minutes,
+                drivers: LightMet { users: 1.0, levels: 2.0 * energy_kwh },
+                pedestrians: LightMet { users: 2.0, levels: 100.0 },
             };
             kwh.map(district).to_vec()
         };
         let figures = plan.figures(day, &[(light([60.0, 40.0], 0), 0), (light([30.0, 30.0], 12), 7)]);
         let with: Vec<f64> = figures.iter().map(|figure| figure.values[1].round()).collect();
-        assert_eq!(with, [60.0, 40.0, 25.0, 50.0, 8_000.0, 24.0, 60.0 * 49_000.0 / 200.0, 7.0]);
+        assert_eq!(with, [60.0, 40.0, 25.0, 50.0, 8_000.0, 24.0, 60.0, 50.0, 60.0 * 49_000.0 / 200.0, 7.0]);
     }
 }

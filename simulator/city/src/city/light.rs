@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::SimulatedCity;
 use super::plan::{District, Ordinal, Plan};
 use crate::device::DeviceIndex;
-use crate::measure::{Glow, Site};
+use crate::measure::Site;
 use crate::signal::SimulatedKind;
 
 const MINUTE: SignedDuration = SignedDuration::from_mins(1);
@@ -28,6 +28,33 @@ pub struct LightFigures {
     /// Those in which a working lamp gave less than the lowest safe level of its road. Broken lamps are dark whatever
     /// is ordered, so they are ignored.
     pub unsafe_street_minutes: u64,
+    pub drivers: LightMet,
+    pub pedestrians: LightMet,
+}
+
+/// The light that road users meet in the dark. Each lamp counts alike, and each minute by the true number of users as a
+/// multiple of its mean. Neither a sensor's count nor a lamp's minimum enters it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+pub struct LightMet {
+    pub users: f64,
+    /// The sum of the level that each of them meets, percent.
+    pub levels: f64,
+}
+
+impl LightMet {
+    /// 100 if nobody was out in the dark.
+    pub fn mean_percent(self) -> f64 {
+        if self.users > 0.0 { self.levels / self.users } else { 100.0 }
+    }
+
+    fn add(&mut self, users: f64, level: f64) {
+        self.users += users;
+        self.levels += users * level;
+    }
+
+    fn with(self, other: Self) -> Self {
+        Self { users: self.users + other.users, levels: self.levels + other.levels }
+    }
 }
 
 /// Observes all lamps of some districts at the beginning of each minute of a time span. Their state counts for the
@@ -68,9 +95,10 @@ impl LightAccount {
     pub(super) fn advance(&mut self, until: Timestamp, city: &mut SimulatedCity) {
         while self.next < until.min(self.to) {
             let sky = city.sky(self.next);
+            let city = &*city;
             for account in &mut self.districts {
                 for street in &account.streets {
-                    account.figures.add(street.iter().map(|lamp| Site::new(city, *lamp, self.next, &sky).glow()));
+                    account.figures.add(street.iter().map(|lamp| Site::new(city, *lamp, self.next, &sky)));
                 }
             }
             self.next += MINUTE;
@@ -84,9 +112,14 @@ impl LightAccount {
 
 impl LightFigures {
     /// Adds a minute of one street.
-    fn add(&mut self, glows: impl Iterator<Item = Glow>) {
+    fn add<'a>(&mut self, lamps: impl Iterator<Item = Site<'a>>) {
         let (mut is_dark, mut is_unsafe) = (false, false);
-        for glow in glows {
+        for lamp in lamps {
+            let glow = lamp.glow();
+            if glow.is_dark {
+                self.drivers.add(lamp.causes.flow, glow.level);
+                self.pedestrians.add(lamp.causes.people, glow.level);
+            }
             self.energy_kwh += glow.power_w / MINUTES_AN_HOUR / 1_000.0;
             is_dark |= glow.is_dark;
             is_unsafe |= glow.is_unsafe();
@@ -104,6 +137,8 @@ impl LightFigures {
             energy_kwh: self.energy_kwh + other.energy_kwh,
             dark_street_minutes: self.dark_street_minutes + other.dark_street_minutes,
             unsafe_street_minutes: self.unsafe_street_minutes + other.unsafe_street_minutes,
+            drivers: self.drivers.with(other.drivers),
+            pedestrians: self.pedestrians.with(other.pedestrians),
         }
     }
 }

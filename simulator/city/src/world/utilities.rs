@@ -26,7 +26,12 @@ impl World {
         self.city.utilities.buildings[&self.city.plan.role(self.in_city(building)).1].is_open(local)
     }
 
-    /// Changes a set point of a building, a network or a charger, without fail.
+    /// The power of a building's fans at full flow.
+    pub fn fan_rating_kw(&self, building: DeviceIndex) -> f64 {
+        self.city.utilities.buildings[&self.city.plan.role(self.in_city(building)).1].fan_rating_kw()
+    }
+
+    /// Changes a set point of a building, a network, a lamp or a charger, without fail.
     pub fn set(&mut self, device: DeviceIndex, signal: Signal, number: f64) {
         if signal == Signal::EvChargerChargingLimit {
             let (_, ordinal) = self.city.plan.role(self.in_city(device));

@@ -76,6 +76,10 @@ impl Building {
         self.kw(HEAT_PUMP_W)
     }
 
+    pub(crate) fn fan_rating_kw(&self) -> f64 {
+        self.kw(FANS_W)
+    }
+
     pub(crate) fn setpoint_c(site: &Site<'_>) -> f64 {
         site.wanted_number(Signal::BuildingTemperatureSetpoint).unwrap_or(21.0)
     }

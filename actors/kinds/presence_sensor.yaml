@@ -1,0 +1,18 @@
+name: presence_sensor
+title: {en: Presence sensor, da: Tilstedeværelsessensor}
+description: Detects people, cyclists and vehicles on a path or a street. It may be part of a lamp.
+source: TALQ 2.6 presence sensor
+attributes:
+  - number: 1
+    name: presence
+    title: {en: Presence, da: Tilstedeværelse}
+    type: boolean
+    interval_s: 3600
+    description: Whether it detects somebody. It reports each change, and repeats its value at least once an hour.
+  - number: 101
+    name: upstream
+    title: {en: Supplied from, da: Forsynes fra}
+    type: text
+    property: true
+    refers_to: [any]
+    description: The device through which it is supplied or connected.

@@ -1,0 +1,45 @@
+//! The dimming timer: one lower level between two times of the night.
+
+use kvarter_control::kinds::lighting::reason;
+use kvarter_control::kinds::{self, lighting};
+use kvarter_control::{Reason, Scope, Time};
+
+use super::Lighting;
+
+pub(super) struct Timer {
+    is_dimming: bool,
+    /// Percent.
+    dimmed_level: f64,
+    /// When it begins or ends next.
+    switches: Time,
+}
+
+impl Timer {
+    /// With equal times, it never dims.
+    pub(super) fn read(scope: &Scope<'_, Lighting>) -> Self {
+        let from_h = scope.setting(lighting::TIMER_FROM).unwrap_or_default();
+        let until_h = scope.setting(lighting::TIMER_UNTIL).unwrap_or_default();
+        let length_h = (until_h - from_h).rem_euclid(24.0);
+        let since_start_h = (scope.hour_of_week(scope.now) - from_h).rem_euclid(24.0);
+        let is_dimming = since_start_h < length_h;
+        let next_switch_h = if is_dimming { length_h } else { 24.0 };
+        Self {
+            is_dimming,
+            dimmed_level: scope.setting(lighting::TIMER_LEVEL).unwrap_or(100.0),
+            switches: scope.in_hours(next_switch_h - since_start_h),
+        }
+    }
+
+    /// The level in the dark of a lamp with this minimum, percent.
+    pub(super) fn level(&self, minimum: f64) -> f64 {
+        if self.is_dimming { self.dimmed_level.max(minimum) } else { 100.0 }
+    }
+
+    pub(super) fn reason(&self, minimum: f64) -> Reason<kinds::Lighting> {
+        if self.is_dimming {
+            reason::timer_dims(self.level(minimum), self.switches)
+        } else {
+            reason::timer_waits(self.switches)
+        }
+    }
+}

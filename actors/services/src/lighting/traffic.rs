@@ -1,0 +1,161 @@
+//! The traffic at each counting sensor relative to the peak of its road, and whether the sensor can be trusted.
+
+use std::time::Duration;
+
+use kvarter_control::kinds::{TrafficFlowSensor, traffic_flow_sensor};
+use kvarter_control::{Scope, Time, Twin, mean};
+use kvarter_conventions::Point;
+use prost::Message;
+
+use super::Lighting;
+use super::nearby::Nearby;
+use super::presence::Detections;
+
+/// Half-life of the peak without traffic that reaches it, hours, since traffic changes with the seasons.
+const PEAK_HALF_LIFE_HOURS: f64 = 14.0 * 24.0;
+
+/// Minimum for a road's peak, vehicles in five minutes, so that one car on an empty road does not count as rush hour.
+const PEAK_MIN: f64 = 10.0;
+
+/// Half-life of a falling flow, minutes; a rising one takes effect at once. So the light stays on until after the last
+/// car, and does not flicker on quiet roads with single cars.
+const FALL_HALF_LIFE_MINUTES: f64 = 7.0;
+
+/// A lamp uses the nearest sensor within this distance, metres.
+const NEAR_MAX_M: f64 = 300.0;
+
+/// A sensor is stuck at 0 if it counts nothing for this long right after at least so many vehicles in five minutes.
+/// Real traffic fades gradually.
+const SUDDEN_ZERO_MAX: Duration = Duration::from_hours(1);
+const SUDDEN_FLOW_MIN: f64 = 5.0;
+
+/// Or for this long, while the district's other roads have this fraction of their peaks.
+const LONE_ZERO_MAX: Duration = Duration::from_hours(3);
+const BUSY: f64 = 0.5;
+
+/// Or for this long in any case.
+const ZERO_MAX: Duration = Duration::from_hours(24);
+
+/// The traffic at a sensor, vehicles in five minutes.
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct Traffic {
+    /// Smoothed when it falls.
+    #[prost(double, tag = "1")]
+    flow: f64,
+    #[prost(double, tag = "2")]
+    peak: f64,
+    /// Microseconds since 1970.
+    #[prost(sint64, tag = "3")]
+    observed_us: i64,
+    /// The mean of the last few counts above 0.
+    #[prost(double, tag = "4")]
+    recent: f64,
+    /// Since when it has counted nothing.
+    #[prost(sint64, optional, tag = "5")]
+    zero_since_us: Option<i64>,
+    /// It is not trusted until it counts a vehicle.
+    #[prost(bool, tag = "6")]
+    is_stuck: bool,
+    /// A presence sensor has only this.
+    #[prost(message, optional, tag = "7")]
+    pub(super) detections: Option<Detections>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Road<'a> {
+    pub(super) sensor: &'a str,
+    /// Relative to the road's peak, 0 to 1. `None`: the sensor has failed, or has not reported yet.
+    pub(super) traffic: Option<f64>,
+}
+
+/// The roads of a district that have a sensor.
+pub(super) struct Roads<'a> {
+    located: Nearby<Road<'a>>,
+    /// Of those whose traffic is known.
+    pub(super) mean: Option<f64>,
+    pub(super) has_sensors: bool,
+}
+
+impl<'a> Roads<'a> {
+    pub(super) fn read(scope: &mut Scope<'a, Lighting>) -> Self {
+        let sensors = scope.twins::<TrafficFlowSensor>();
+        let reporting = sensors.iter().filter(|sensor| sensor.intensity().is_some());
+        let known = reporting.filter_map(|sensor| scope.item(*sensor));
+        let counting = known.filter(|traffic| traffic.zero_for() < LONE_ZERO_MAX);
+        let are_others_busy = mean(counting.map(Traffic::relative)).is_some_and(|traffic| traffic >= BUSY);
+        let mut roads = Vec::new();
+        for sensor in sensors {
+            let traffic = trusted_traffic(scope, sensor, are_others_busy);
+            roads.push((sensor.place(), Road { sensor: sensor.name(), traffic }));
+        }
+        Self {
+            mean: mean(roads.iter().filter_map(|(_, road)| road.traffic)),
+            has_sensors: !roads.is_empty(),
+            located: roads.into_iter().filter_map(|(place, road)| Some((place?, road))).collect(),
+        }
+    }
+
+    pub(super) fn nearest(&self, lamp: Point) -> Option<Road<'a>> {
+        let near = self.located.within(lamp, NEAR_MAX_M);
+        near.min_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, road)| road)
+    }
+}
+
+/// Names a sensor that is stuck or has never reported.
+fn trusted_traffic(
+    scope: &mut Scope<'_, Lighting>,
+    sensor: Twin<'_, TrafficFlowSensor>,
+    are_others_busy: bool,
+) -> Option<f64> {
+    if sensor.observed(traffic_flow_sensor::INTENSITY).is_none() {
+        scope.fall_back(sensor, "has not reported `intensity` yet, so its lamps are not dimmed");
+    }
+    let traffic = scope.item(sensor)?;
+    let is_stuck = traffic.is_stuck || traffic.seems_stuck(are_others_busy);
+    if is_stuck {
+        scope.fall_back(sensor, "is stuck at `intensity` 0, so its lamps are not dimmed");
+    }
+    if is_stuck && !traffic.is_stuck {
+        scope.store(sensor, Traffic { is_stuck, ..*traffic });
+    }
+    let is_trusted = sensor.intensity().is_some() && !is_stuck;
+    is_trusted.then(|| traffic.relative())
+}
+
+impl Traffic {
+    /// Processes a flow; negative and absurd ones are clamped.
+    pub(super) fn observe(&mut self, flow: f64, observed: Time) {
+        let flow = flow.clamp(0.0, 1e6);
+        let minutes = observed.since(Time(self.observed_us)).as_secs_f64() / 60.0;
+        self.peak = flow.max(self.peak * 0.5f64.powf(minutes / (PEAK_HALF_LIFE_HOURS * 60.0)));
+        self.flow = flow.max(flow + (self.flow - flow) * 0.5f64.powf(minutes / FALL_HALF_LIFE_MINUTES));
+        self.observed_us = observed.0;
+        if flow == 0.0 {
+            self.zero_since_us.get_or_insert(observed.0);
+            return;
+        }
+        self.recent = flow + (self.recent - flow) * 0.5f64.powf(minutes / FALL_HALF_LIFE_MINUTES);
+        self.zero_since_us = None;
+        self.is_stuck = false;
+    }
+
+    fn zero_for(&self) -> Duration {
+        Time(self.observed_us).since(Time(self.zero_since_us.unwrap_or(self.observed_us)))
+    }
+
+    fn seems_stuck(&self, are_others_busy: bool) -> bool {
+        let zero_max = if self.recent >= SUDDEN_FLOW_MIN {
+            SUDDEN_ZERO_MAX
+        } else if are_others_busy {
+            LONE_ZERO_MAX
+        } else {
+            ZERO_MAX
+        };
+        self.zero_for() >= zero_max
+    }
+
+    /// Flow relative to the peak, 0 to 1.
+    fn relative(&self) -> f64 {
+        (self.flow / self.peak.max(PEAK_MIN)).clamp(0.0, 1.0)
+    }
+}
