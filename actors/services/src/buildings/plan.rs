@@ -18,7 +18,8 @@ const ROUNDING_K: f64 = 0.051;
 /// A start is planned to within this time, hours.
 const START_PRECISION_H: f64 = 1.0 / 60.0;
 
-/// Each change of the set point in hours from now, beginning with the present one.
+/// Each change of the set point in hours from now, beginning with the present one. People who come outside the usual
+/// hours are not planned for.
 pub(super) fn make(
     model: &ThermalModel,
     schedule: &Schedule,
@@ -26,11 +27,13 @@ pub(super) fn make(
     conditions: Conditions,
 ) -> Vec<(f64, f64)> {
     let Conditions { comfort_c, setback_c, .. } = conditions;
-    let mut plan = vec![(0.0, if model.is_heated { comfort_c } else { setback_c })];
+    let now = schedule.now();
+    let is_overtime = now.is_used && now.opens_in_h > 0.0;
+    let mut plan = vec![(0.0, setback_c)];
     let mut closed_h = 0.0;
     let mut closed_c = indoor_c;
     for (index, period) in schedule.periods.iter().enumerate() {
-        let has_begun = index == 0 && model.is_heated;
+        let has_begun = index == 0 && model.is_heated && !is_overtime;
         let pause_h = if has_begun { 0.0 } else { pause_h(model, closed_c, period.start - closed_h, conditions) };
         if pause_h == 0.0 {
             plan.pop();
