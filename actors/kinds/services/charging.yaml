@@ -83,7 +83,6 @@ attributes:
     title: {en: Charging moved to cheaper times, da: Opladning flyttet til billigere tidspunkter}
     type: number
     unit: KWH
-    summary: counter
     description: Energy that cost less than it would have without the car's delay, minus energy that cost more.
   - number: 200
     name: reason

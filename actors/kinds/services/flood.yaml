@@ -22,7 +22,6 @@ attributes:
     title: {en: Discharge above the permitted rate avoided, da: Undgået udledning over det tilladte}
     type: number
     unit: MTQ
-    summary: counter
     description: From a model of each basin that has an outflowMax, with the same inflow and an open gate. Overflows are not counted.
 reasons:
   unlimited:

@@ -40,7 +40,6 @@ attributes:
     title: {en: Peak load avoided, da: Undgået spidslast}
     type: number
     unit: KWH
-    summary: counter
     description: Less energy drawn above the mean load of each transformer than with simulated batteries that store surplus power.
 reasons:
   charges_for_price:

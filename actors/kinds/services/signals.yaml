@@ -61,7 +61,6 @@ attributes:
     title: {en: Waiting time saved for drivers, da: Sparet ventetid for bilister}
     type: number
     unit: HUR
-    summary: counter
     description: The wait that Webster's formula gives for the counted cars, minus the wait that the detectors show, at the signals that it controls. While it advises, an assumed 30 % of the wait that the detectors show.
 reasons:
   least_delay:

@@ -31,7 +31,6 @@ attributes:
     title: {en: Electricity moved out of expensive hours, da: El flyttet væk fra dyre timer}
     type: number
     unit: KWH
-    summary: counter
     description: From a model of each tank with the same use and level switches. An hour is expensive if it is above the mean of a day.
 reasons:
   band:
