@@ -267,6 +267,21 @@ fn time_goes_on_when_all_live_devices_are_silent_but_not_in_a_replay() {
 }
 
 #[test]
+fn a_value_that_a_service_of_the_city_derives_does_not_end_a_replay() {
+    let mut shard = lamp(TestShard::automatic::<Echo>());
+    shard.report("lamp", "temperature", 40.0, minute(-600));
+    shard.ask(Request::StepService(Box::new(message::StepService {
+        name: "city/waste".into(),
+        is_delivery: true,
+        observed_us: minute(0).0,
+        derived: step::derived([("a/lamp".to_owned(), vec![("reason", Value::Text("waste.idle".into()))])]),
+        ..Default::default()
+    })));
+    shard.report("lamp", "temperature", 41.0, minute(-599));
+    assert_eq!(Time(shard.service::<Echo>().decided_us), Time(minute(-599).0).floor(Echo::PERIOD));
+}
+
+#[test]
 fn a_restarted_instance_gets_its_entries_again_and_the_others_do_not() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     shard.ask(samples::register([samples::device("b/lamp", "luminaire")]));
