@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
 use jiff::Timestamp;
-use kvarter_api::v1::{Twin, TwinHistory};
+use kvarter_api::v1::{GetTwinHistoryRequest, Twin, TwinHistory, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS};
 
@@ -28,7 +28,7 @@ pub(super) struct Counters {
 /// How much history there is.
 #[derive(Default)]
 pub(super) struct Extent {
-    /// Of the shard whose history begins last.
+    /// The earliest time that any answer knew of.
     pub(super) begin: Option<Timestamp>,
     pub(super) retention_days: u64,
     /// Why values may be missing.
@@ -37,7 +37,7 @@ pub(super) struct Extent {
 
 impl Extent {
     pub(super) fn add(&mut self, other: Self) {
-        self.begin = self.begin.max(other.begin);
+        self.begin = self.begin.into_iter().chain(other.begin).min();
         self.retention_days = self.retention_days.max(other.retention_days);
         self.warnings.extend(other.warnings);
     }
@@ -59,7 +59,8 @@ impl Counters {
         let mut counters = Self { district: name.district().to_owned(), has_data, ..Self::default() };
         for metrics in [GAIN_METRICS, POSSIBLE_GAIN_METRICS] {
             for metric in metrics {
-                let Some(history) = search(metric).await? else { continue };
+                let Some(mut history) = search(metric).await? else { continue };
+                count_from_zero(client, twin, metric, &mut history).await?;
                 // Money and CO2 are only ever reported together with the gain itself.
                 let is_unused = metric == metrics[0] && history.points.is_empty();
                 counters.add(metric, history, borders);
@@ -85,11 +86,47 @@ impl Counters {
                 self.changes.insert((metric, day), point.increase());
             }
         }
-        // Until a shard has written its first file, it answers with the first time of each attribute.
-        self.extent.begin = self.extent.begin.into_iter().chain(history.first_time.map(time::from_message)).min();
-        self.extent.retention_days = history.retention_days;
-        self.extent.warnings.extend(history.warnings);
+        self.extent.add(Extent {
+            begin: history.first_time.map(time::from_message),
+            retention_days: history.retention_days,
+            warnings: history.warnings.into_iter().collect(),
+        });
     }
+}
+
+/// History counts from the first value that it has. If that is the first of the twin, it is itself a gain.
+async fn count_from_zero(client: &Client, twin: &Twin, metric: &str, history: &mut TwinHistory) -> anyhow::Result<()> {
+    if history.initial.is_some() || !covers_life(history, twin, time::now()) {
+        return Ok(());
+    }
+    let Some(first) = history.points.first_mut() else { return Ok(()) };
+    let total = first.value.as_ref().and_then(Value::number);
+    if total == first.increase {
+        return Ok(());
+    }
+    // A value from before the registration is simulated or replayed, or else it is of a retired twin.
+    if first.time.map(time::from_message) < twin.register_time.map(time::from_message) {
+        let request = GetTwinHistoryRequest {
+            name: twin.device.as_ref().map(|device| device.name.clone()).unwrap_or_default(),
+            attribute: metric.to_owned(),
+            begin_time: first.begin_time,
+            points_max: 1,
+            ..GetTwinHistoryRequest::default()
+        };
+        if client.twin_history(request).await?.events.iter().any(|event| event.event == "retired") {
+            return Ok(());
+        }
+    }
+    first.increase = total;
+    Ok(())
+}
+
+/// Whether nothing that the twin has reported can have expired.
+pub(super) fn covers_life(history: &TwinHistory, twin: &Twin, now: Timestamp) -> bool {
+    let Some((begin, registered)) = history.first_time.zip(twin.register_time) else { return false };
+    let registered = time::from_message(registered);
+    let age_days = now.duration_since(registered).as_hours().unsigned_abs() / 24;
+    time::from_message(begin) <= registered && age_days < history.retention_days
 }
 
 /// Whether history can have a value of the attribute from `begin` or later. A twin that was registered since then may

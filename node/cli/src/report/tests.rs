@@ -1,6 +1,6 @@
 //! Reports from given changes of counters.
 
-use kvarter_api::v1::{Attribute, Kind, ReportedAttribute};
+use kvarter_api::v1::{Attribute, Kind, ReportedAttribute, TwinHistory};
 
 use super::gains::{Absence, Account};
 use super::plot::Scale;
@@ -123,7 +123,7 @@ fn a_month_that_has_expired_is_named_as_gone() {
     assert!(text.starts_with("2026-08 is not in history, which begins on 2026-10-03") && text.contains("90 days"));
     report.month = month(Some("2026-10")).unwrap();
     let cautions = Words { report: &report, language: Language::En }.cautions();
-    assert!(cautions[0].contains("history begins on 3 October 2026"), "{cautions:?}");
+    assert!(cautions[0].contains("History begins on 3 October 2026"), "{cautions:?}");
 }
 
 #[test]
@@ -136,6 +136,20 @@ fn history_is_searched_only_if_the_counter_has_changed_or_the_twin_is_new() {
     };
     assert!(is_searched(1, 100, "gain") && is_searched(150, 200, "gainMoney"));
     assert!(!is_searched(1, 99, "gain") && !is_searched(1, 200, "gainMoney"));
+}
+
+#[test]
+fn a_first_value_is_a_gain_only_if_nothing_of_the_twin_has_expired() {
+    let day = |day: i64| jiff::Timestamp::constant(day * 86_400, 0);
+    let covers = |begin, registered| {
+        let first_time = Some(time::to_message(day(begin)));
+        let history = TwinHistory { first_time, retention_days: 90, ..TwinHistory::default() };
+        let twin = Twin { register_time: Some(time::to_message(day(registered))), ..Twin::default() };
+        counters::covers_life(&history, &twin, day(200))
+    };
+    assert!(covers(110, 150));
+    assert!(!covers(160, 150), "the disk was full");
+    assert!(!covers(1, 100), "old readings were imported");
 }
 
 #[test]

@@ -166,9 +166,8 @@ impl<'a> Words<'a> {
             let date = self.date(begin);
             cautions.push(say!(
                 self,
-                "In some or all districts, history begins on {date}. Earlier days were not recorded or have expired.",
-                "I nogle eller alle distrikter begynder historikken den {date}. Tidligere dage er ikke \
-                 registreret eller er slettet."
+                "History begins on {date}. Earlier days were not recorded or have expired.",
+                "Historikken begynder den {date}. Tidligere dage er ikke registreret eller er slettet."
             ));
         }
         if !extent.warnings.is_empty() {
