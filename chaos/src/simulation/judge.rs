@@ -29,6 +29,9 @@ const HANDED_OVER_MAX_US: i64 = 50_000;
 /// to 3 s, a message may be delayed by up to 6 s, and a leader may send again until it knows that it is deposed.
 const ON_ITS_WAY_MAX_US: i64 = 12_000_000;
 
+/// `reason` of a luminaire, which the service lighting derives.
+const REASON: u32 = 200;
+
 const NO_FEED: &Feed = &Vec::new();
 
 /// Encoded pages of a state, in the order of their ids.
@@ -139,6 +142,7 @@ impl Readings {
                     }
                     Some(Fact::ReadingsReported(reported)) => {
                         let readings = reported.readings.iter().flat_map(|readings| readings.iter());
+                        let readings = readings.filter(|reading| reading.attribute != REASON);
                         for reading in readings.filter(|reading| !services.contains(&reading.device.0)) {
                             let (device, attribute) = (reading.device.0, reading.attribute);
                             let sent = SentReading { device, attribute, observed_us: reading.observed_us };

@@ -28,9 +28,9 @@ async def main(lamp: str) -> None:
                 if fact.HasField("attribute_reported"):
                     report = fact.attribute_reported
                     print(f"{fact.device} reported {report.attribute}={from_value(report.value)}")
-                    is_reported |= (
-                        fact.device == order.device and from_value(report.value) == order.values[report.attribute]
-                    )
+                    # The feed also has what services derive, such as the lamp's `reason`.
+                    if fact.device == order.device and report.attribute in order.values:
+                        is_reported |= from_value(report.value) == order.values[report.attribute]
 
         twin = await client.twin(lamp)
         print(f"{lamp} has", {it.attribute: from_value(it.value) for it in twin.reported})

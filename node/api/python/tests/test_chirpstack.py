@@ -57,7 +57,7 @@ class ChirpStack(OnCluster):
         self.publish(uplink({"dimming_level": 40, "powerState": "on"}))
         self.eventually(lambda: "powerState" in (self.ask("twin", "get", LAMP, "--json") or ""))
         twin = json.loads(self.ask("twin", "get", LAMP, "--json"))
-        values = {name: reported["value"] for name, reported in twin["reported"].items()}
+        values = {name: reported["value"] for name, reported in twin["reported"].items() if name != "reason"}
         self.assertEqual(values, {"dimmingLevel": 40, "powerState": "on"})
         self.assertEqual(twin["reported"]["powerState"]["observe_time"], "2025-06-15T15:06:40.123456Z")
         self.assertEqual(twin["device"]["title"], "Algade 1")

@@ -28,7 +28,7 @@ class Outside(OnCluster):
             check=False,
         )
         self.assertEqual(ran.returncode, 0, ran.stderr)
-        self.assertEqual(ran.stdout.splitlines()[-1], f"{LAMP} has {{'dimmingLevel': 40.0}}")
+        self.assertIn(f"{LAMP} has {{'dimmingLevel': 40.0", ran.stdout.splitlines()[-1])
 
 
 if __name__ == "__main__":

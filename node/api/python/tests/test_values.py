@@ -39,7 +39,8 @@ class Values(OnCluster):
             self.assertEqual(wait(gateway.report(AIR, o3=2**70)), {"o3": "WRONG_TYPE"})
             self.assertEqual(wait(gateway.report("districts/yard/devices/air", o3=None)), {})
         reported = {it.attribute: from_value(it.value) for it in wait(client.twin(AIR)).reported}
-        self.assertEqual(reported, {"no2": 12.5, "pm10": 1.5})
+        # The service hot_spots adds derived values.
+        self.assertEqual([reported.get(name) for name in ("no2", "co", "o3", "pm10")], [12.5, None, None, 1.5])
         wait(client.close())
 
     def test_a_long_value_does_not_depend_on_its_neighbours(self) -> None:
