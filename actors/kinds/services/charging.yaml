@@ -111,7 +111,7 @@ reasons:
     da: Venter til kl. {start:time} på {price} EUR/MWh i stedet for {current} EUR/MWh. Biler her kører sjældent før kl. {departure:time}.
   connection_full:
     en: Waits, since more urgent cars or other loads take all the power. The car is expected to leave at {departure:time}.
-    da: Venter, da biler med mere hast eller andet forbrug tager al effekten. Bilen ventes at køre kl. {departure:time}.
+    da: Venter, da biler, der haster mere, eller andet forbrug tager al effekten. Bilen ventes at køre kl. {departure:time}.
   unknown_departure:
     en: Charges at once with up to {power:1} kW, since the car may leave at any time.
     da: Lader straks med op til {power:1} kW, da bilen kan køre når som helst.

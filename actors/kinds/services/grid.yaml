@@ -56,7 +56,7 @@ reasons:
     da: Oplader med {power:1} kW, mens forbruget ved transformeren er {load} kW, for at sænke en ventet spidslast på {later_load} kW kl. {later:time}.
   charges_reserve:
     en: Charges with {power:1} kW as a reserve for unexpected load and for the time after the plan, since energy is worth more then than now.
-    da: Oplader med {power:1} kW som reserve til uventet forbrug og tiden efter planen, da energien er mere værd der end nu.
+    da: Oplader med {power:1} kW som reserve til uventet forbrug og tiden efter planen, da energien er mere værd til den tid end nu.
   discharges_for_price:
     en: Discharges with {power:1} kW at {price} EUR/MWh, and recharges at {later:time} for {later_price} EUR/MWh.
     da: Aflader med {power:1} kW til {price} EUR/MWh og genoplader kl. {later:time} til {later_price} EUR/MWh.
@@ -113,7 +113,7 @@ reasons:
     da: Begrænses ikke, da den installerede effekt eller transformerens belastning eller mærkeeffekt er ukendt.
   has_room:
     en: No load has to give way, since the demand is below {limit} kW.
-    da: Intet forbrug må vige, da behovet er under {limit} kW.
+    da: Intet forbrug behøver at vige, da behovet er under {limit} kW.
   is_shared:
     en: The demand is near or above {limit} kW, so batteries help, and heat pumps and cars share what is left.
     da: Behovet er nær eller over {limit} kW, så batterier hjælper, og varmepumper og biler deler resten.
