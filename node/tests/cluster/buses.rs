@@ -118,7 +118,9 @@ async fn an_import_does_what_its_dry_run_says_and_a_refused_one_changes_nothing(
     };
     let twins = async || {
         let transit = TwinSelection { district: "districts/transit".parse().ok(), ..TwinSelection::default() };
-        fleet.client().twins(transit).collect().await.unwrap()
+        let twins = fleet.client().twins(transit).collect().await.unwrap();
+        // Without reported values and versions, since the service gives each stop a reason at any time.
+        twins.into_iter().map(|twin| (twin.device, twin.desired)).collect::<Vec<_>>()
     };
     for (minutes, expired, records) in [([10, 11], 0, 2), ([12, 13], 2, 3), ([14, 15], 2, 3)] {
         let dry_run = import(&minutes, &["--dry-run"]).await.unwrap();
