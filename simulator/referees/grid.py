@@ -74,7 +74,8 @@ class Homes:
 
     def bill_eur(self) -> float:
         """Exports earn nothing."""
-        return sum(max(float(cost), 0) for home in self._env.buildings for cost in home.net_electricity_consumption_cost)
+        costs = (cost for home in self._env.buildings for cost in home.net_electricity_consumption_cost)
+        return sum(max(float(cost), 0) for cost in costs)
 
     def score(self, saved_eur: float = 0, estimated_eur: float = 0) -> Score:
         figures = self._env.evaluate().query("level == 'district'").set_index("cost_function").value

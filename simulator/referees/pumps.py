@@ -215,7 +215,7 @@ def tariff(works: Works) -> Score:
         return rank < TOGETHER_MAX and level < band[works.running[pump]] - rank * STANDBY_LOWER
 
     for step in works.steps:
-        running = {}
+        running: dict[str, bool] = {}
         for tank, pumps in works.network.pumps.items():
             level = works.seen_level(tank, step)
             running |= {pump: runs(pump, rank, level, works.prices(pump, step)) for rank, pump in enumerate(pumps)}

@@ -31,8 +31,8 @@ reasons:
     en: 'Has {available} vehicle(s) for {capacity} places, and gives {quantity} to {other:name}.'
     da: 'Har {available} køretøj(er) til {capacity} pladser og afgiver {quantity} til {other:name}.'
   balanced:
-    en: 'Needs no move, since more than {percent} % of its places are taken, and more than as many are free.'
-    da: 'Behøver ingen flytning, da over {percent} % af pladserne er optaget, og over lige så mange er ledige.'
+    en: 'Needs no move, since its taken and its free places are each more than {percent} % of all.'
+    da: 'Behøver ingen flytning, da både de optagne og de ledige pladser udgør over {percent} %.'
   no_partner:
     en: 'Has {available} vehicle(s) for {capacity} places, but no other station can exchange {quantity} or more with it now.'
     da: 'Har {available} køretøj(er) til {capacity} pladser, men ingen anden station kan udveksle mindst {quantity} med den nu.'

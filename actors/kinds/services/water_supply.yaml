@@ -68,10 +68,10 @@ reasons:
     da: Kører for at holde beholderen over {minimum} %. Der kendes ingen priser.
   waits:
     en: Off at {price} EUR/MWh, since the water lasts until its start at {start:time}, at {later} EUR/MWh.
-    da: Stoppet ved {price} EUR/MWh, da vandet rækker til dens start kl. {start:time} ved {later} EUR/MWh.
+    da: Stoppet ved {price} EUR/MWh, da vandet rækker til pumpens start kl. {start:time} ved {later} EUR/MWh.
   waits_without_prices:
     en: Off, since the water lasts until its start at {start:time}. No prices are known.
-    da: Stoppet, da vandet rækker til dens start kl. {start:time}. Der kendes ingen priser.
+    da: Stoppet, da vandet rækker til pumpens start kl. {start:time}. Der kendes ingen priser.
   not_planned:
     en: Off, since the plan for the next 24 hours does not need it.
     da: Stoppet, da planen for de næste 24 timer ikke har brug for den.

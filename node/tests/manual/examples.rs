@@ -22,8 +22,8 @@ const POLL_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_PAUSE: Duration = Duration::from_millis(300);
 
 /// Subcommands that change nothing, and can therefore be repeated.
-const READ_ONLY: [&str; 10] =
-    ["actors", "cat", "check", "export", "get", "history", "holds", "list", "replicas", "status"];
+const READ_ONLY: [&str; 12] =
+    ["actors", "cat", "check", "explain", "export", "get", "history", "holds", "list", "replicas", "show", "status"];
 
 /// A command of a `console` block.
 struct Example {
