@@ -118,7 +118,8 @@ class Meanings(OnCluster):
             await asyncio.to_thread(self.eventually, lambda: running.done() or self.ask("twin", "get", "north/tour"))
             running.cancel()
         self.assertIn("`north/ghost` is not registered", "".join(logs.output))
-        self.assertEqual(await client.values("north/stop"), {"arrivals": [ARRIVAL]})
+        # The service public_transport may have added a reason.
+        self.assertEqual((await client.values("north/stop"))["arrivals"], [ARRIVAL])
         self.assertEqual(
             await client.values("north/tour"), {"status": "cancelled", "expectedBy": NOON, "stops": [STOP]}
         )

@@ -93,7 +93,8 @@ test("among 100,000 devices, a lamp has the colour of its state, and a click the
   const lamp = await cluster.device("centre/lamp");
   lamp.types("dimmingLevel=0");
   await until("the lamp is known to be dark", async () => {
-    return (await cluster.call("TwinService/GetTwin", { name: "districts/centre/devices/lamp" })).twin.reported;
+    const { twin } = await cluster.call("TwinService/GetTwin", { name: "districts/centre/devices/lamp" });
+    return twin.reported?.some((/** @type {any} */ one) => one.attribute === "dimmingLevel");
   });
 
   const map = await openPage(browser, cluster, `/?at=${MIDDLE.latitude},${MIDDLE.longitude},13`);
