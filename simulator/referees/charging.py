@@ -140,23 +140,15 @@ def powers_kw(site: Site) -> Limits:
     return {number: min(site.rating_kw, car.max_ac_charge_power) for number, car in cars if needed_kwh(car) > 0}
 
 
-def in_order(site: Site, rank: Callable[[EV, float], float]) -> Limits:
-    """Cars get their full power until the transformer is full. `rank` gets a car and that power."""
+def least_laxity(site: Site) -> Limits:
+    """Cars get their full power until the transformer is full, first those with the least time to spare."""
     cars, wanted_kw = site.cars(), powers_kw(site)
+    spare_h = {it: site.stay(cars[it]) / timedelta(hours=1) - needed_kwh(cars[it]) / wanted_kw[it] for it in wanted_kw}
     limits, left_kw = Limits(), float(TRANSFORMER_KW)
-    for number in sorted(wanted_kw, key=lambda it: rank(cars[it], wanted_kw[it])):
+    for number in sorted(wanted_kw, key=spare_h.__getitem__):
         limits[number] = min(wanted_kw[number], left_kw)
         left_kw -= limits[number]
     return limits
-
-
-def least_laxity(site: Site) -> Limits:
-    """The car with the least time to spare is first."""
-    return in_order(site, lambda car, power_kw: site.stay(car) / timedelta(hours=1) - needed_kwh(car) / power_kw)
-
-
-def first_come(site: Site) -> Limits:
-    return in_order(site, lambda car, _: car.time_of_arrival)
 
 
 def equal_shares(site: Site) -> Limits:
@@ -222,7 +214,6 @@ def seen(site: Site, car: EV | None, limit_kw: float) -> Values:
 
 WAYS = {
     "uncontrolled": alone(uncontrolled),
-    "first come": alone(first_come),
     "equal shares": alone(equal_shares),
     "least laxity": alone(least_laxity),
     "kvarter": kvarter,
