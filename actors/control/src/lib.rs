@@ -39,7 +39,7 @@ pub use gain::{GAIN_METRICS, Gain, Gains, POSSIBLE_GAIN_METRICS};
 pub use guard::{Fault, Finding, Inspection, replay_time};
 pub use input::Input;
 pub use plausibility::{Plausibility, Previous};
-pub use reason::{Explained, REASON, Reason, StoredReason};
+pub use reason::{Explained, PLAN, REASON, Reason, StoredReason};
 pub use scope::Scope;
 pub use service::{Mode, Reach, Reading, STATE_BYTES_MAX, Service};
 pub use statistics::{mean, median};

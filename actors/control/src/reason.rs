@@ -16,6 +16,9 @@ use crate::{Kind, Time};
 /// The derived attribute that has a twin's reason.
 pub const REASON: &str = "reason";
 
+/// The derived list in which a service publishes its plan for a device. The names of other plans begin with it.
+pub const PLAN: &str = "plan";
+
 /// The code for a device that the framework has released. No kind needs a template for it.
 const RELEASED: &str = "released";
 

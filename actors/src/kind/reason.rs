@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use jiff::tz::TimeZone;
-use kvarter_control::{REASON, StoredReason, TEXT_BYTES_MAX, Time};
+use kvarter_control::{PLAN, REASON, StoredReason, TEXT_BYTES_MAX, Time};
 
-use crate::Catalog;
 use crate::kind::meaning::{LANGUAGES_MAX, is_language};
 use crate::kind::{Attribute, Class, Kind, Title, ValueType};
+use crate::{AttributeNumber, Catalog};
 
 /// Reasons of one kind. Keeps its document small.
 const REASONS_MAX: usize = 64;
@@ -29,6 +29,15 @@ impl Catalog {
 }
 
 impl Kind {
+    /// Whether the attribute with this number explains a service's decisions.
+    pub fn is_reason_or_plan(&self, number: u32) -> bool {
+        let Some(attribute) = AttributeNumber::from_message(number).and_then(|number| self.attribute(number)) else {
+            return false;
+        };
+        let is_plan = attribute.derived && !attribute.columns.is_empty() && attribute.name.starts_with(PLAN);
+        is_plan || attribute.is_reason()
+    }
+
     pub(super) fn reasons_fault(&self) -> Option<(String, String)> {
         if self.reasons.len() > REASONS_MAX || self.class != Class::Service && !self.reasons.is_empty() {
             return Some(("reasons".to_owned(), format!("are at most {REASONS_MAX}, and only services have them")));

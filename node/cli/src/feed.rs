@@ -41,6 +41,9 @@ so. Readings that do not change the value are left out, unless --all or --json i
         /// Also print readings that did not change the value
         #[arg(long)]
         all: bool,
+        /// Also print the reasons and plans that services write to twins
+        #[arg(long)]
+        reasons: bool,
         /// Stop after this many facts
         #[arg(long, value_name = "COUNT")]
         limit: Option<u64>,
@@ -72,14 +75,20 @@ impl Devices {
 
 impl Call for FeedCommand {
     async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
-        let (devices, from_beginning, cursors, all, limit) = match self {
+        let (request, all, limit) = match self {
             FeedCommand::Archive(arguments) => return arguments.run(client, output).await,
-            FeedCommand::Watch { devices, from_beginning, cursors, all, limit } => {
-                (devices, from_beginning, cursors, all || output.is_json(), limit)
+            FeedCommand::Watch { devices, from_beginning, cursors, all, reasons, limit } => {
+                let filter = Some(devices.filter()?);
+                let request = SubscribeRequest {
+                    cursors,
+                    filter,
+                    from_beginning,
+                    with_reasons: reasons,
+                    without_personal_data: false,
+                };
+                (request, all || output.is_json(), limit)
             }
         };
-        let request =
-            SubscribeRequest { cursors, filter: Some(devices.filter()?), from_beginning, without_personal_data: false };
         let mut facts = client.subscribe(request).await?;
         let zone = time::shown_zone(client, *output).await;
         let (mut left, mut last) = (limit.unwrap_or(u64::MAX), LastValues::default());

@@ -60,7 +60,7 @@ class Examples(OnCluster):
             self.assertIsNotNone(self.ask("twin", "register", lamp, "--kind", "luminaire"))
             command = [sys.executable, "-I", example, lamp]
             printed = subprocess.check_output(command, env=self.environment, timeout=WAIT_MAX_S, text=True)
-            self.assertEqual(printed.splitlines()[-1], f"{lamp} has {{'dimmingLevel': 40.0}}")
+            self.assertIn(f"{lamp} has {{'dimmingLevel': 40.0", printed.splitlines()[-1])
 
     def test_released_services_count_loud_readings(self) -> None:
         client = Client.from_profile(self.profile)

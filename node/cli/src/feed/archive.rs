@@ -89,7 +89,12 @@ impl ArchiveArguments {
 
 /// Subscribes to every shard that the filter can match, each from the end of its files.
 async fn subscribe(client: &Client, filter: FeedFilter, archive: &Archive) -> anyhow::Result<Subscription> {
-    let request = SubscribeRequest { filter: Some(filter), without_personal_data: true, ..SubscribeRequest::default() };
+    let request = SubscribeRequest {
+        filter: Some(filter),
+        without_personal_data: true,
+        with_reasons: true,
+        ..SubscribeRequest::default()
+    };
     // The first subscription only serves to list the shards.
     let shards = client.subscribe(request.clone()).await?.cursors();
     let cursors = archive.cursors(shards.into_iter().map(|cursor| cursor.shard));

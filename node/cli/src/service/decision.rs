@@ -7,7 +7,7 @@ use anyhow::ensure;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, DesiredValue, Kind, KindClass, Priority, ReportedAttribute, Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
-use kvarter_control::{Mode, REASON, StoredReason};
+use kvarter_control::{Mode, PLAN, REASON, StoredReason};
 use kvarter_conventions::{district_of_short, short};
 use serde_json::{Value as Json, json};
 
@@ -16,9 +16,6 @@ use super::snapshot::Kinds;
 use crate::output::Output;
 use crate::twin::show::{assignment, rows_json, rows_table};
 use crate::{json, subjects, time, twin, value};
-
-/// The derived list in which a service publishes its plan for a device. The names of other plans begin with it.
-const PLAN: &str = "plan";
 
 pub(super) async fn explain(name: &DeviceName, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     let mut twin = client.twin(name, Duration::ZERO).await?.twin.unwrap_or_default();

@@ -51,9 +51,10 @@ pub(crate) struct Subscription {
 
 impl Subscription {
     pub(crate) async fn open(city: City, caller: &Caller, request: SubscribeRequest) -> Result<Self, Status> {
-        let SubscribeRequest { cursors, filter, from_beginning, without_personal_data } = request;
+        let SubscribeRequest { cursors, filter, from_beginning, without_personal_data, with_reasons } = request;
         let rights = if without_personal_data { &caller.rights().only(Permission::Read) } else { caller.rights() };
-        let filter = Filter::from_public(filter, rights)?;
+        let mut filter = Filter::from_public(filter, rights)?;
+        filter.passes_reasons = with_reasons;
         let begins = cursor::begins(&cursors, from_beginning, &caller.shards(), &wanted(caller, &filter).await?)?;
         let begun = begins
             .into_iter()

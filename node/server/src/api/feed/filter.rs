@@ -17,6 +17,8 @@ pub(crate) struct Filter {
     kinds: BTreeSet<String>,
     labels: BTreeMap<String, String>,
     rights: Rights,
+    /// Reasons and plans. Programs from before there were any take each reported value for a reading of the device.
+    pub(crate) passes_reasons: bool,
 }
 
 impl Filter {
@@ -27,7 +29,13 @@ impl Filter {
             name::parse_district(public, &format!("filter.districts[{place}]")).map(|district| district.short())
         };
         let districts = districts.iter().enumerate().map(district).collect::<Result<_, Status>>()?;
-        Ok(Self { districts, kinds: kinds.into_iter().collect(), labels, rights: rights.clone() })
+        Ok(Self {
+            districts,
+            kinds: kinds.into_iter().collect(),
+            labels,
+            rights: rights.clone(),
+            passes_reasons: false,
+        })
     }
 
     /// The districts that can pass; empty: all.

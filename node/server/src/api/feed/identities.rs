@@ -26,11 +26,15 @@ pub(crate) struct Identity {
     pub(crate) passes: bool,
     /// Whether it has personal attributes that the subscriber does not get. Of an unknown kind, any may be personal.
     hides_personal: bool,
+    hides_reasons: bool,
 }
 
 impl Identity {
     pub(crate) fn shows(&self, attribute: u32) -> bool {
-        !self.hides_personal || self.kind.as_ref().is_some_and(|kind| !kind.is_personal(attribute))
+        let Some(kind) = &self.kind else { return !self.hides_personal };
+        let is_hidden_personal = self.hides_personal && kind.is_personal(attribute);
+        let is_hidden_reason = self.hides_reasons && kind.is_reason_or_plan(attribute);
+        !is_hidden_personal && !is_hidden_reason
     }
 }
 
@@ -66,6 +70,7 @@ impl Identities {
             kind: catalog.kind(kind).cloned(),
             passes: filter.passes(name, kind, labels),
             hides_personal: may_have_personal && !filter.shows_personal(Target { name, kind, labels }),
+            hides_reasons: !filter.passes_reasons,
         });
     }
 
@@ -93,5 +98,22 @@ mod tests {
         assert!(shows(Rights::unrestricted(), "unknown"));
         assert!(!shows(&reader, "unknown"));
         assert!(shows(&reader, "luminaire"));
+    }
+
+    #[test]
+    fn reasons_and_plans_are_only_for_subscribers_who_ask_for_them() {
+        let catalog = Catalog::built_in();
+        let shown = |passes_reasons| {
+            let mut filter = Filter::from_public(None, Rights::unrestricted()).unwrap();
+            filter.passes_reasons = passes_reasons;
+            let mut identities = Identities::default();
+            identities.learn(0, Known { name: "a/b", kind: "battery", labels: &BTreeMap::new() }, &catalog, &filter);
+            ["reason", "plan", "daysLeft"].map(|name| {
+                let attribute = catalog.kind("battery").unwrap().attribute_named(name).unwrap();
+                identities.identity(0).unwrap().shows(attribute.number.to_message())
+            })
+        };
+        assert_eq!(shown(false), [false, false, true]);
+        assert_eq!(shown(true), [true; 3]);
     }
 }
