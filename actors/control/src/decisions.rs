@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kvarter_conventions::Point;
 
-use crate::{TwinId, Value};
+use crate::{Time, TwinId, Value};
 
 /// Twins have their full names here.
 #[derive(Debug, Default)]
@@ -16,6 +16,8 @@ pub struct Decisions {
     pub records: Vec<NewRecord>,
     /// Changed derived attributes, by twin.
     pub derived: BTreeMap<String, Vec<(&'static str, Value)>>,
+    /// [`crate::Scope::input_time`] of the run.
+    pub input_time: Time,
     /// Attributes of the service's own twin.
     pub metrics: BTreeMap<&'static str, Value>,
     /// The twins whose items have to be stored again.

@@ -53,7 +53,7 @@ impl<'a, S: Service> Scope<'a, S> {
             view,
             items,
             released,
-            decisions: Decisions::default(),
+            decisions: Decisions { input_time: view.now, ..Decisions::default() },
             stored: Vec::new(),
             fallbacks: Vec::new(),
             left_out: Vec::new(),

@@ -234,11 +234,12 @@ impl Running {
         let now = self.ctx.ports.clock.now();
         let (step, elsewhere) = self.decide(&twins, &catalog, now);
         let cursor = Some(message::LogPosition { index, ordinal: 0 });
-        let delivery = message::StepService { name: self.name.clone(), cursor, observed_us: now.0, ..elsewhere };
+        let delivery = message::StepService { name: self.name.clone(), cursor, ..elsewhere };
         let is_empty = delivery.wishes.is_empty() && delivery.releases.is_empty();
         let is_fenced = self.ctx.cluster.meta().version() >= DELIVERIES_VERSION;
         let is_stored = !is_empty && is_fenced && self.mode(&twins, &catalog) == Mode::Automatic;
-        self.memory.delivery = is_stored.then(|| message::StepService { derived: Vec::new(), ..delivery.clone() });
+        self.memory.delivery =
+            is_stored.then(|| message::StepService { derived: Vec::new(), observed_us: now.0, ..delivery.clone() });
         let state = self.memory.encode();
         let step = message::StepService {
             expected: stored.cursor,
@@ -324,7 +325,7 @@ impl Running {
         }
         self.ctx.counters.add_service_time(self.service.kind, began.elapsed());
 
-        let Decisions { desired, records, derived, metrics, mut problems, losses, .. } = decisions;
+        let Decisions { desired, records, derived, input_time, metrics, mut problems, losses, .. } = decisions;
         if let Some((_, reason)) = self.undelivered.as_ref().filter(|(since, _)| since.elapsed() >= FAILING_MAX) {
             problems.push(format!("it cannot set desired values: {reason}"));
         }
@@ -333,7 +334,10 @@ impl Running {
         let (own, mut elsewhere): (Vec<_>, Vec<_>) =
             desired.into_iter().partition(|it| district_of_short(&it.twin) == CITY);
         let refused_elsewhere = step::remove_invalid(&mut elsewhere, &twins, catalog);
-        let elsewhere = message::StepService { derived: step::derived(derived), ..step::with_desired(elsewhere) };
+        // In a replay, derived values get the time of the devices, so that they are in the same history as the readings.
+        let observed_us = if Time(now.0).since(input_time) > UNOBSERVED_MAX { input_time.0 } else { now.0 };
+        let elsewhere =
+            message::StepService { derived: step::derived(derived), observed_us, ..step::with_desired(elsewhere) };
         let step = message::StepService {
             name: self.name.clone(),
             kind: self.service.kind.to_owned(),

@@ -349,7 +349,7 @@ impl Router {
                     // A clock that is ahead must not affect the whole district.
                     let is_ahead = Reading::is_ahead(reading.observed_us, accepted.0);
                     let observed = if is_ahead { accepted } else { Time(reading.observed_us) };
-                    // Services of the city derive values at the cluster's time, which would end a replay.
+                    // Services of the city derive values by a clock of their own, which may be ahead of a replay.
                     let is_observation = !mark.is_imported() && !attribute.derived;
                     if is_observation && route.observe(index, observed, accepted, definition.period) {
                         self.new_periods += 1;
