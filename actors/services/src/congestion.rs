@@ -205,13 +205,13 @@ impl Congestion {
 
 impl Road {
     #[expect(clippy::cast_possible_truncation, reason = "speeds need no more precision")]
-    fn learn_free_speed(&mut self, kmh: f64) {
+    fn learn_free_speed(&mut self, kmh: f64, weight: f64) {
         if kmh == 0.0 {
             return;
         }
         let free_kmh = f64::from(self.free_kmh);
         let step = if kmh > free_kmh { FREE_SHARE } else { FREE_SHARE - 1.0 };
-        self.free_kmh = if free_kmh == 0.0 { kmh } else { free_kmh + step * FREE_STEP_KMH } as f32;
+        self.free_kmh = if free_kmh == 0.0 { kmh } else { free_kmh + weight * step * FREE_STEP_KMH } as f32;
     }
 
     /// What a vehicle loses against the free road, seconds.

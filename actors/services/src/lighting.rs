@@ -72,13 +72,15 @@ struct Light {
     reason: Reason<kinds::Lighting>,
 }
 
-/// The power of all lamps, kilowatts: as they report their levels, and at each level of [`Light`].
+/// The power of all lamps, kilowatts.
 #[derive(Default)]
 struct Power {
+    /// As they report their levels.
     used: f64,
-    target: f64,
     undimmed: f64,
-    previous: f64,
+    /// Against the town's previous control: at their reported levels, and at the service's.
+    saved: f64,
+    would_save: f64,
 }
 
 impl Service for Lighting {
@@ -119,8 +121,8 @@ impl Lighting {
         self.baseline_kwh += power.undimmed * hours;
         scope.report(lighting::ENERGY_SAVED, self.baseline_kwh - self.used_kwh);
         scope.report(lighting::ENERGY_USED, self.used_kwh);
-        let own_kw = if scope.mode() == Mode::Automatic { power.used } else { power.target };
-        let gain = electricity_saved(scope, (power.previous - own_kw) * hours);
+        let saved_kw = if scope.mode() == Mode::Automatic { power.saved } else { power.would_save };
+        let gain = electricity_saved(scope, saved_kw * hours);
         scope.count_gain(&mut self.gains, gain);
     }
 }
@@ -128,10 +130,15 @@ impl Lighting {
 impl Power {
     fn add(&mut self, lamp: Twin<'_, Luminaire>, light: &Light) {
         let kw_per_percent = lamp.power_rating().unwrap_or(DEFAULT_POWER_W) / 1_000.0 / 100.0;
-        self.used += kw_per_percent * lamp.dimming_level().unwrap_or(light.undimmed);
-        self.target += kw_per_percent * light.target;
+        let level = lamp.dimming_level().unwrap_or(light.undimmed);
+        self.used += kw_per_percent * level;
         self.undimmed += kw_per_percent * light.undimmed;
-        self.previous += kw_per_percent * light.previous;
+        // The service gains nothing by a level that a person has set, or by a lamp that stays dark.
+        let stays_dark = level <= 0.0 && light.target > 0.0;
+        if lamp.overridden(luminaire::DIMMING_LEVEL).is_none() && !stays_dark {
+            self.saved += kw_per_percent * (light.previous - level);
+            self.would_save += kw_per_percent * (light.previous - light.target);
+        }
     }
 }
 

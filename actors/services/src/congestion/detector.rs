@@ -75,7 +75,9 @@ impl Detector {
         }
         if !traffic.is_empty() {
             self.had_traffic = at;
-            road.learn_free_speed(kmh);
+            // A sensor that reports every few seconds must not learn a jam's speed as the free one.
+            let weight = if road.is_jammed { self.new_share(at) } else { 1.0 };
+            road.learn_free_speed(kmh, weight);
             self.count(traffic, at, road);
         }
         if at.since(self.was_slow) >= JAM_END {
@@ -100,14 +102,17 @@ impl Detector {
                 Some(vehicles) if traffic.has_queue() != Some(true) => vehicles.min(INTERVAL_VEHICLES),
                 _ => INTERVAL_VEHICLES,
             };
-            // A sensor that reports more often counts each vehicle several times.
-            let new_share = at.since(self.reported).div_duration_f64(INTERVAL).min(1.0);
-            self.slow_vehicles += new_share * vehicles;
+            self.slow_vehicles += self.new_share(at) * vehicles;
         }
         road.is_jammed |= self.slow_vehicles >= JAM_VEHICLES;
         if road.is_jammed {
             self.history.add_slow_report(at, traffic.kmh);
         }
+    }
+
+    /// The part of a report's interval that the previous report did not cover, 0 to 1.
+    fn new_share(&self, at: Time) -> f64 {
+        at.since(self.reported).div_duration_f64(INTERVAL).min(1.0)
     }
 
     fn end_jam(&mut self, road: &mut Road) {

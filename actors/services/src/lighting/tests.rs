@@ -131,6 +131,19 @@ fn the_gain_is_against_the_previous_control_and_has_its_price_and_co2() {
 }
 
 #[test]
+fn a_lamp_that_a_person_dims_or_that_stays_dark_is_no_gain() {
+    let mut street = street();
+    street.register::<Luminaire>("dark", Some(at(10.0)));
+    street.report("dark", DIMMING_LEVEL, 0.0);
+    street.set("lamp", DIMMING_LEVEL, 10.0);
+    street.report("lamp", DIMMING_LEVEL, 10.0);
+    street.run();
+    street.run_after(Duration::from_mins(30));
+    assert_eq!(street.gain().amount, 0.0);
+    assert!(street.metric(lighting::ENERGY_SAVED) > Some(0.0));
+}
+
+#[test]
 fn advice_counts_what_its_levels_would_have_gained() {
     let mut street = street();
     street.set_mode("lighting", Mode::Advise);
