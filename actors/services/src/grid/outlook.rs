@@ -16,7 +16,7 @@ const PERSISTENCE: f64 = 0.75;
 
 /// What is usual at each hour of the day.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Usual {
+pub(super) struct Profiles {
     /// Grams for a kWh.
     #[prost(message, required, tag = "1")]
     co2: DailyRates,
@@ -50,7 +50,7 @@ pub(super) struct Step {
     pub(super) extra_radiation: f64,
 }
 
-impl Usual {
+impl Profiles {
     pub(super) fn with_co2(co2: DailyRates) -> Self {
         Self { co2, radiation: DailyRates::default() }
     }
