@@ -79,7 +79,7 @@ pub(super) fn metrics(metrics: &BTreeMap<&'static str, Value>) -> Vec<message::N
     metrics.iter().map(|(name, value)| named(name, value)).collect()
 }
 
-fn named(name: &str, value: &Value) -> message::NamedValue {
+pub(super) fn named(name: &str, value: &Value) -> message::NamedValue {
     message::NamedValue { name: name.to_owned(), value: Some(value.to_message()), ..Default::default() }
 }
 
