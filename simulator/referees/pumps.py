@@ -6,7 +6,8 @@ so each junction away from the pumps gets 0.4 l/s with the pattern of Richmond's
 
 The first day does not count. `switches` are the level switches of the network's file. `tariff` keeps the tanks at 93 to
 98 % in cheap hours, and at 60 to 70 % in dear ones; a standby pump starts 15 points lower. `counted_a_day` is the
-service's own estimate of what it saves over level switches.
+service's own estimate of what it saves over level switches. If it releases a tank, its first two pumps run while it is
+below its minimum.
 
 With `--noise`, `tariff` and the service see levels with a noise of 0.5 points, which drift by up to 2 points during the
 run. Flows and powers have a noise of 2 %.
@@ -253,7 +254,12 @@ async def kvarter(works: Works, *, has_meters: bool, kills: bool) -> Score:
             if kills and step == 2 * DAY_STEPS - 1:
                 await district.kill_leader()
             wishes = await district.wishes()
-            works.step(step, {pump: bool(wishes[name]["running"]) for pump, name in works.pumps.items()})
+            running = {}
+            for tank, pumps in works.network.pumps.items():
+                for rank, pump in enumerate(pumps):
+                    own = rank < TOGETHER_MAX and works.level(tank) < works.network.levels_min[tank]
+                    running[pump] = bool(wishes[works.pumps[pump]].get("running", own))
+            works.step(step, running)
         works.score.counted_a_day += await counted()
     return works.score
 
