@@ -149,6 +149,13 @@ impl DayArguments {
             ensure!(!trucks.is_empty(), "there is no fleet_vehicle `{}`: see `kvarter tour list`", name.short());
         }
         let tours = plan::read_tours(&trucks, attribute(kinds, fleet_vehicle::PLANNED_TOURS.key)?, zone);
+        if let Some(name) = truck {
+            ensure!(
+                !tours.is_empty(),
+                "`{}` has no planned tour: `kvarter tour list` shows the trucks that have one",
+                name.short()
+            );
+        }
         self.day.select(tours, zone.to_datetime(time::now()).date())
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{GetTwinHistoryRequest, Twin, TwinHistory, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS};
@@ -14,6 +14,9 @@ use crate::twin::HistoryPages;
 
 /// It rises whenever a district's service gets readings, also on a day without any gain.
 const READINGS_HEARD: &str = "readingsHeard";
+
+/// The history of a new cluster begins with its first reading, which may come this long after the first twins.
+const FIRST_READING_DELAY: SignedDuration = SignedDuration::from_hours(24);
 
 #[derive(Default)]
 pub(super) struct Counters {
@@ -126,7 +129,7 @@ pub(super) fn covers_life(history: &TwinHistory, twin: &Twin, now: Timestamp) ->
     let Some((begin, registered)) = history.first_time.zip(twin.register_time) else { return false };
     let registered = time::from_message(registered);
     let age_days = now.duration_since(registered).as_hours().unsigned_abs() / 24;
-    time::from_message(begin) <= registered && age_days < history.retention_days
+    time::from_message(begin).duration_since(registered) <= FIRST_READING_DELAY && age_days < history.retention_days
 }
 
 /// Whether history can have a value of the attribute from `begin` or later. A twin that was registered since then may

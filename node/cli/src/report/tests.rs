@@ -148,6 +148,7 @@ fn a_first_value_is_a_gain_only_if_nothing_of_the_twin_has_expired() {
         counters::covers_life(&history, &twin, day(200))
     };
     assert!(covers(110, 150));
+    assert!(covers(151, 150), "it was registered before the first reading of its shard");
     assert!(!covers(160, 150), "the disk was full");
     assert!(!covers(1, 100), "old readings were imported");
 }
