@@ -135,7 +135,9 @@ fn units_are_written_as_symbols_or_codes_and_stored_as_codes() {
     for kind in Catalog::built_in().kinds() {
         let arguments = kind.commands.iter().flat_map(|command| &command.arguments);
         let mut units = kind.attributes.iter().chain(arguments).map(|one| one.unit.as_str());
-        assert_eq!(units.find(|unit| !unit.is_empty() && unit_symbol(unit) == *unit), None, "{}", kind.name);
+        // A currency is shown by its code.
+        let lacks_symbol = |unit: &&str| !["", "EUR"].contains(unit) && unit_symbol(unit) == *unit;
+        assert_eq!(units.find(lacks_symbol), None, "{}", kind.name);
     }
 }
 
