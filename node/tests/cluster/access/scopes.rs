@@ -48,7 +48,12 @@ async fn a_device_that_changes_its_vendor_leaves_the_streams_of_the_old_one() {
     assert!(taken.iter().all(|it| it.outcome() == RegistrationOutcome::Rejected), "{taken:?}");
 
     register(admin, [device("quay/sold", "probe", "b")]).await;
-    assert_eq!(report(&stream, &mut events, 1).await, ReadingRejectionReason::Forbidden);
+    // If the node has attached the device again meanwhile, as after a change of leader, it is no longer attached.
+    let rejection = report(&stream, &mut events, 1).await;
+    assert!(
+        [ReadingRejectionReason::Forbidden, ReadingRejectionReason::UnknownDevice].contains(&rejection),
+        "{rejection:?}"
+    );
     let is_connected = async |device| {
         admin.twin(&name(device), Duration::ZERO).await.unwrap().twin.unwrap().connectivity.unwrap().connected
     };
