@@ -29,8 +29,9 @@ mod water_supply;
 use std::fmt::Write as _;
 use std::path::Path;
 
+use kvarter_control::kinds::{Building, Grid};
 use kvarter_control::test_harness::{Harness, SensorFault};
-use kvarter_control::{AttributeKey, Definition, Input};
+use kvarter_control::{AttributeKey, Definition, Input, Kind as _};
 
 macro_rules! safety_tests {
     ($($service:ident,)*) => {
@@ -130,11 +131,17 @@ fn run(service: &Definition, rule: &SafetyRule, fault: Option<(&Input, SensorFau
         harness.compute();
         if fault.is_none() {
             assert_eq!(harness.problem(), "", "sound sensors release nothing (step {step})");
-            assert_eq!(harness.unexplained(), [""; 0], "each device that it steers has a reason (step {step})");
+            assert_eq!(unexplained(&harness), [""; 0], "each device that it steers has a reason (step {step})");
         }
         outcome = outcome.and_then(|()| plant.check(&harness).map_err(|error| format!("step {step}: {error}")));
     }
     Run { harness, plant, outcome }
+}
+
+/// `grid` also limits heat pumps, but the reasons of their buildings are those of `buildings`.
+fn unexplained(harness: &Harness) -> Vec<&str> {
+    let of_others = if harness.definition.kind == Grid::NAME { harness.names::<Building>() } else { Vec::new() };
+    harness.unexplained().into_iter().filter(|name| of_others.iter().all(|other| other != name)).collect()
 }
 
 fn check_faults(service: &Definition, rule: &SafetyRule) {

@@ -88,7 +88,7 @@ test("changes go out, and the small messages of streams come in", async () => {
   const lamp = await cluster.device("quay/lamp-1", "--obey");
   lamp.types("dimmingLevel=100");
   await page.waitForSelector(".state .normal");
-  await page.getByRole("button", { name: "Set Light level" }).click();
+  await page.getByRole("button", { name: "Set Light level", exact: true }).click();
   await type(page.locator("form").getByLabel("Set Light level"), "25");
   await page.keyboard.press("Enter");
   await lamp.says("dimmingLevel=25");
