@@ -239,6 +239,12 @@ attributes:
         unit: SEC
         time: true
     description: A waste truck's tours of today and of the next working day. Their stops are the plannedEmptyings of the bins.
+  - number: 127
+    name: hasGateway
+    title: {en: Has a gateway, da: Har en gateway}
+    type: boolean
+    property: true
+    description: With false, it is not expected to report, and a waste truck is driven by printed sheets.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}

@@ -100,7 +100,7 @@ impl<'a> Scan<'a> {
         }
         let last_us = twin.last_sign_of_life_us(rules.kind);
         let is_gateway_lost = self.gateways.add(twin, rules, last_us);
-        if !is_gateway_lost && !rules.of_silence.is_empty() {
+        if !is_gateway_lost && rules.expects_reports(twin) {
             self.expected.push((twin, last_us));
         }
     }

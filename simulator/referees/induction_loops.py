@@ -23,6 +23,8 @@ INSERTION_M = 6
 MISSED = 0.03
 DOUBLED = 0.01
 """Shares of the cars. A missed car does not occupy the loop either."""
+EQUALLY_BUSY = 0.95
+"""Junctions with this share of the busiest one's cars count as equal, so that the same one fails for each controller."""
 
 
 class Loop:
@@ -142,7 +144,8 @@ def traffic(lanes: Iterable[Lane]) -> int:
 
 def break_side_roads(junctions: list[LoopJunction], fault: str) -> None:
     """Breaks the loops of the busiest junction's roads that have red in its busiest phase, or of its quietest road."""
-    junction = max(junctions, key=lambda it: traffic(it.lanes))
+    most = max(traffic(it.lanes) for it in junctions)
+    junction = next(it for it in junctions if traffic(it.lanes) >= EQUALLY_BUSY * most)
     shares = {lane: junction.signal.shares(lane.name) for lane in junction.lanes}
     busiest = max(junction.signal.phases, key=lambda phase: traffic(it for it in shares if shares[it][phase] == 1))
     roads: dict[str, list[Lane]] = {}

@@ -329,6 +329,8 @@ impl<S: Service> Scope<'_, S> {
         debug_assert!(is_finite, "{gain:?}");
         if is_finite {
             *total += gain;
+        } else {
+            self.report_loss("a gain could not be computed, and is not counted");
         }
         for (metric, value) in metrics.into_iter().zip(total.parts()) {
             self.decisions.metrics.extend(value.map(|value| (metric, Value::Number(value).rounded())));

@@ -36,9 +36,9 @@ reasons:
   against_overflow:
     en: Releases more than the permitted {limit} m³/h, since it would otherwise overflow within {minutes} minutes.
     da: Udleder mere end de tilladte {limit} m³/h, da det ellers løber over inden for {minutes} minutter.
-  stays_empty:
-    en: The gate is open although only {limit} m³/h are permitted, since {capacity} m³ are too little to hold a cloudburst.
-    da: Spjældet er åbent, selv om kun {limit} m³/h er tilladt, da {capacity} m³ er for lidt til at rumme et skybrud.
+  makes_room:
+    en: The gate is open although only {limit} m³/h are permitted, since its {capacity} m³ would be full within half an hour.
+    da: Spjældet er åbent, selv om kun {limit} m³/h er tilladt, da de {capacity} m³ ville være fyldt inden for en halv time.
   retains:
     en: Retains up to {volume} m³, since only {rain} mm of rain are forecast for the next six hours.
     da: Tilbageholder op til {volume} m³, da der kun ventes {rain} mm regn de næste seks timer.
@@ -57,6 +57,9 @@ reasons:
   rising:
     en: At its present rise, the water reaches its limit at about {full:time}.
     da: Med den nuværende stigning når vandet sin grænse cirka kl. {full:time}.
+  imminent:
+    en: The water is at its limit, or reaches it within {minutes} minutes.
+    da: Vandet har nået sin grænse eller når den inden for {minutes} minutter.
   steady:
     en: At its present rise, the water stays below its limit for more than {hours} hours.
     da: Med den nuværende stigning holder vandet sig under sin grænse i mere end {hours} timer.

@@ -55,8 +55,8 @@ reasons:
     en: Charges with {power:1} kW while the demand at its transformer is {load} kW, to lower a peak of {later_load} kW that is expected at {later:time}.
     da: Oplader med {power:1} kW, mens forbruget ved transformeren er {load} kW, for at sænke en ventet spidslast på {later_load} kW kl. {later:time}.
   charges_reserve:
-    en: Charges with {power:1} kW as a reserve for unexpected load and for the time after the plan, since energy is worth more then than now.
-    da: Oplader med {power:1} kW som reserve til uventet forbrug og tiden efter planen, da energien er mere værd til den tid end nu.
+    en: Charges with {power:1} kW at {price} EUR/MWh as a reserve for unexpected load and for the time after the plan, when energy is expected to be worth more.
+    da: Oplader med {power:1} kW til {price} EUR/MWh som reserve til uventet forbrug og tiden efter planen, hvor energien ventes at være mere værd.
   discharges_for_price:
     en: Discharges with {power:1} kW at {price} EUR/MWh, and recharges at {later:time} for {later_price} EUR/MWh.
     da: Aflader med {power:1} kW til {price} EUR/MWh og genoplader kl. {later:time} til {later_price} EUR/MWh.
@@ -99,6 +99,9 @@ reasons:
   lacks_input:
     en: Rests, since an input is missing or too old. The service's attribute `fallback` names it.
     da: Hviler, da et input mangler eller er for gammelt. Tjenestens attribut `fallback` nævner det.
+  lacks_meter:
+    en: Rests, since its meter {meter:name} has reported no usable power for 2 minutes.
+    da: Hviler, da måleren {meter:name} ikke har meldt en brugbar effekt i 2 minutter.
   no_transformer:
     en: Is not steered, since its `transformer` names none of the district's transformers.
     da: Styres ikke, da `transformer` ikke angiver en af distriktets transformere.

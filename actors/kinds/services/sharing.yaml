@@ -22,7 +22,7 @@ attributes:
     title: {en: Additional rentals, da: Ekstra udlejninger}
     type: number
     unit: C62
-    description: Estimated from the counts, as the rentals at stations that would have been empty without the moves.
+    description: Estimated from the counts, as the rentals at stations that would have been empty without the moves. While it advises, an empty station that would get a move counts with the mean rentals of the others.
 reasons:
   gets:
     en: 'Has {available} vehicle(s) for {capacity} places, and gets {quantity} from {other:name}.'

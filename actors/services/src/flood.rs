@@ -182,8 +182,11 @@ fn warn(scope: &mut Scope<'_, Flood>, station: Twin<'_, FloodLevel>) {
 /// The reason of a station, or of a basin without a gate.
 fn outlook(scope: &Scope<'_, Flood>, minutes_left: f64) -> Reason<kinds::Flood> {
     let hours = minutes_left / 60.0;
+    let step_minutes = NAMED_STEP.as_secs_f64() / 60.0;
     if hours > NAMED_AHEAD_H {
         reason::steady(NAMED_AHEAD_H)
+    } else if minutes_left <= step_minutes {
+        reason::imminent(step_minutes)
     } else {
         reason::rising(scope.in_hours(hours).floor(NAMED_STEP))
     }

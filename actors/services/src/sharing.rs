@@ -7,7 +7,7 @@ use kvarter_control::kinds::sharing::reason;
 use kvarter_control::kinds::sharing_station::{FormFactor, NUM_VEHICLES_AVAILABLE};
 use kvarter_control::kinds::{self, Job, SharingStation, job, sharing};
 use kvarter_control::{
-    AttributeKey, Gain, Gains, HOUR_S, Kind as _, Reach, Reading, Reason, Scope, Service, Time, Twin, record_name,
+    AttributeKey, Gain, Gains, HOUR_S, Kind as _, Mode, Reach, Reading, Reason, Scope, Service, Time, Twin, record_name,
 };
 use kvarter_conventions::Point;
 use prost::Message;
@@ -39,6 +39,9 @@ pub(crate) struct Sharing {
     delivered_s: f64,
     #[prost(message, required, tag = "4")]
     gains: Gains,
+    /// By how much the counts have fallen since the last decision.
+    #[prost(int64, tag = "5")]
+    rented: i64,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -76,6 +79,7 @@ impl Service for Sharing {
         let key = key(reading.device);
         if let Some(count) = self.counts.get_mut(&key) {
             if count.vehicles != vehicles {
+                self.rented += (count.vehicles - vehicles).max(0);
                 *count = Count { vehicles, since_s: reading.observed.seconds(), ..*count };
             }
         } else if self.counts.len() < STATIONS_MAX {
@@ -135,7 +139,9 @@ impl Service for Sharing {
                 }
             }
         }
-        scope.count_gain(&mut self.gains, Gain::of(rentals as f64));
+        let rented = std::mem::take(&mut self.rented);
+        let gain = if scope.mode() == Mode::Automatic { rentals as f64 } else { missed_rentals(&stations, rented) };
+        scope.count_gain(&mut self.gains, Gain::of(gain));
         moving += order_moves(scope, stations, latest);
         scope.report(sharing::VEHICLES_TO_MOVE, moving);
         scope.report_count(sharing::EMPTY_STATIONS, empty);
@@ -146,12 +152,16 @@ impl Sharing {
     /// Adds the moves that were delivered since the last decision to their stations.
     fn note_deliveries(&mut self, jobs: &[Twin<'_, Job>]) {
         let known_s = self.delivered_s;
+        // After an upgrade, the moves of the older program are no gain.
+        let has_counted = self.gains != Gains::default();
         for job in jobs {
             let Some(delivered_s) = job.delivered_at().filter(|at_s| *at_s > known_s) else { continue };
             let (Some(from), Some(to)) = (job.from_station(), job.to_station()) else { continue };
             let quantity = job.quantity().unwrap_or_default();
-            self.counts.entry(key(from)).and_modify(|count| count.moved -= quantity);
-            self.counts.entry(key(to)).and_modify(|count| count.moved += quantity);
+            if has_counted {
+                self.counts.entry(key(from)).and_modify(|count| count.moved -= quantity);
+                self.counts.entry(key(to)).and_modify(|count| count.moved += quantity);
+            }
             self.delivered_s = self.delivered_s.max(delivered_s);
         }
     }
@@ -214,6 +224,15 @@ impl<'a> Station<'a> {
         let fitting = (0..stations.len()).filter(|index| fits(&stations[*index]));
         fitting.min_by(|one, other| effort(&stations[*one]).total_cmp(&effort(&stations[*other])))
     }
+}
+
+/// The rentals that the empty stations would have had if they had got their moves. Their demand cannot be seen, so each
+/// counts like the mean of the others, from which so many vehicles were `rented`.
+fn missed_rentals(stations: &[Station<'_>], rented: i64) -> f64 {
+    let (empty, others): (Vec<_>, Vec<_>) =
+        stations.iter().partition(|station| station.twin.num_vehicles_available() == Some(0));
+    let supplied = empty.iter().filter(|station| station.best_partner(stations).is_some()).count();
+    rented as f64 * supplied as f64 / others.len().max(1) as f64
 }
 
 /// The vehicles and the places of a station.
@@ -338,6 +357,21 @@ mod tests {
             city.gain().amount
         });
         assert_eq!(gains, [0.0, 0.0, 3.0, 3.0]);
+    }
+
+    #[test]
+    fn while_it_advises_an_empty_station_misses_the_mean_rentals_of_the_others() {
+        let mut city = Harness::new::<Sharing>();
+        city.set_mode("sharing", Mode::Advise);
+        add_station(&mut city, "a/empty", 0.0, 0);
+        add_station(&mut city, "a/full", 500.0, 19);
+        add_station(&mut city, "a/half", 900.0, 12);
+        city.run();
+        city.advance(Duration::from_mins(5));
+        city.report("a/full", NUM_VEHICLES_AVAILABLE, 18);
+        city.report("a/half", NUM_VEHICLES_AVAILABLE, 9);
+        city.run();
+        assert_eq!(city.possible_gain(), Gain::of(2.0));
     }
 
     #[test]

@@ -22,6 +22,8 @@ pub(super) struct KindRules<'a> {
     pub(super) of_values: Vec<AlarmRule>,
     /// The shortest time first. Empty if nothing is expected regularly.
     pub(super) of_silence: Vec<AlarmRule>,
+    /// The kind's property of this name. A twin in which it is false is never silent.
+    has_gateway: Option<AttributeNumber>,
 }
 
 impl<'a> KindRules<'a> {
@@ -45,11 +47,17 @@ impl<'a> KindRules<'a> {
             rule.lasting = (interval * INTERVALS).max(SILENT_MIN);
         }
         of_silence.sort_by_key(|rule| rule.lasting);
-        Self { kind, of_values, of_silence }
+        let has_gateway = kind.attribute_named("hasGateway").filter(|it| it.property).map(|it| it.number);
+        Self { kind, of_values, of_silence, has_gateway }
     }
 
     pub(super) fn named(&self, name: &str) -> Option<&AlarmRule> {
         self.of_values.iter().chain(&self.of_silence).find(|rule| rule.name == name)
+    }
+
+    pub(super) fn expects_reports(&self, twin: TwinRef<'_>) -> bool {
+        let has_gateway = self.has_gateway.and_then(|number| twin.in_force(number));
+        !self.of_silence.is_empty() && has_gateway.is_none_or(|value| value.as_ref() != ValueRef::Boolean(false))
     }
 
     pub(super) fn silent_after_us(&self) -> Option<i64> {

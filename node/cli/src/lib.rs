@@ -25,6 +25,7 @@ mod import;
 mod json;
 mod kind;
 mod kubernetes;
+mod language;
 mod login;
 mod output;
 mod page;

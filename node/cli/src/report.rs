@@ -27,6 +27,7 @@ use kvarter_api::v1::{KindClass, Twin};
 use kvarter_connectors::ConnectionArguments;
 
 use crate::call::{self, Call};
+use crate::language::Language;
 use crate::output::Output;
 use crate::progress::Progress;
 use crate::sheet::Dialect;
@@ -36,7 +37,6 @@ use counters::Counters;
 use currency::Currency;
 use gains::{Report, Service};
 use month::Month;
-use words::Language;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:

@@ -19,6 +19,7 @@ use kvarter_control::kinds::{FleetVehicle, Waste, WasteContainer, fleet_vehicle,
 use kvarter_control::{AttributeKey, Kind as _};
 
 use crate::call::Call;
+use crate::language::Language;
 use crate::output::Output;
 use crate::sheet::Dialect;
 use crate::time;
@@ -43,7 +44,7 @@ pub(super) struct DayArguments {
 #[command(after_help = "\
 Examples:
   kvarter tour show --day tomorrow
-  kvarter tour show depot/truck-1 --day today
+  kvarter tour show depot/truck-1 --day today --language da
   kvarter tour show --day tomorrow --csv --decimal-comma > tours.csv
 
 Outside of a terminal, each sheet begins a new page. If the day has no planned tours, the exit code is 1.")]
@@ -53,6 +54,9 @@ pub(super) struct ShowArguments {
     truck: Option<DeviceName>,
     #[command(flatten)]
     day: DayArguments,
+    /// Language of the sheets
+    #[arg(long, value_enum, default_value = "en")]
+    language: Language,
     /// Print CSV for spreadsheets, with a row for each stop
     #[arg(long)]
     csv: bool,
@@ -173,7 +177,7 @@ impl ShowArguments {
             return Ok(tours.iter().try_for_each(|tour| output.json(&print::json(tour)))?);
         }
         let waste_kinds = attribute(kinds, waste_container::STORED_WASTE_KIND.key)?;
-        let sheets: Vec<String> = tours.iter().map(|tour| print::sheet(tour, waste_kinds)).collect();
+        let sheets: Vec<String> = tours.iter().map(|tour| print::sheet(tour, waste_kinds, self.language)).collect();
         let page_break = if io::stdout().is_terminal() { "\n\n" } else { "\n\u{c}\n" };
         Ok(output.line(sheets.join(page_break))?)
     }

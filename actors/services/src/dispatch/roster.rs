@@ -287,7 +287,9 @@ pub(crate) fn has_depot_and_shift(vehicle: Twin<'_, FleetVehicle>) -> bool {
 }
 
 fn lack_of_reports(vehicle: Twin<'_, FleetVehicle>) -> Option<&'static str> {
-    if vehicle.last_known(fleet_vehicle::LOCATION).is_none() {
+    if vehicle.has_gateway() == Some(false) {
+        Some("has no gateway")
+    } else if vehicle.last_known(fleet_vehicle::LOCATION).is_none() {
         Some("has no `location`")
     } else if vehicle.service_status().is_none() {
         Some("has no `serviceStatus`")

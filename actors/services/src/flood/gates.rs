@@ -12,13 +12,11 @@ const AIM: f64 = 0.975;
 /// A limit gives way when the basin would be full within this time, hours.
 const FULL_SOON_H: f64 = 1.0 / 6.0;
 
-/// A basin that its limited outflow empties within this time is too small to hold a cloudburst, hours. It stays empty
-/// while its inflow is above this share of the limit.
+/// A basin that its limited outflow empties within this time is too small to hold a cloudburst, hours.
 const SMALL_H: f64 = 4.0;
-const BUSY: f64 = 0.9;
 
-/// That is not worth it if the open gate of the full basin passes more than this multiple of the limit.
-const OPEN_FLOW_FACTOR_MAX: f64 = 10.0;
+/// Its gate opens fully when it would otherwise be full within this time, hours.
+const SMALL_FULL_SOON_H: f64 = 0.5;
 
 /// A correction of the opening by less than this share may come from the flow meter's noise. This share of it is made.
 const NOISE_SHARE: f64 = 0.08;
@@ -136,7 +134,7 @@ impl<'a> Storage<'a> {
         let mut opening = 100.0 * flow / gate.open_flow;
         if (opening - gate.opening).abs() < NOISE_SHARE * gate.opening {
             opening = gate.opening + DAMPING * (opening - gate.opening);
-        } else if self.limit.is_some() && !self.stays_empty() {
+        } else if self.limit.is_some() && !self.makes_room() {
             // A gate's flow is not proportional to its opening, and too much does harm.
             opening = opening.min(2.0 * gate.opening.max(1.0));
         }
@@ -168,16 +166,16 @@ impl<'a> Storage<'a> {
         self.twin.refers_to(basin::DOWNSTREAM, other.twin)
     }
 
-    fn stays_empty(&self) -> bool {
+    fn makes_room(&self) -> bool {
         let Some(limit) = self.limit else { return false };
-        let has_small_gate = self.open_flow_at(self.capacity_m3) < OPEN_FLOW_FACTOR_MAX * limit;
-        self.capacity_m3 < SMALL_H * limit && self.inflow > BUSY * limit && has_small_gate
+        let room_m3 = (1.0 - self.filling).max(0.0) * self.capacity_m3;
+        self.capacity_m3 < SMALL_H * limit && (self.inflow - limit) * SMALL_FULL_SOON_H > room_m3
     }
 
     fn wanted_flow(&self, all: &[Self], rain_mm: Option<f64>) -> (f64, Reason<Flood>) {
         let permitted = self.twin.outflow_max().unwrap_or_default();
-        if self.stays_empty() {
-            return (f64::INFINITY, reason::stays_empty(permitted, self.capacity_m3));
+        if self.makes_room() {
+            return (f64::INFINITY, reason::makes_room(permitted, self.capacity_m3));
         }
         if self.has_room_to_retain(rain_mm) && !self.may_be_stuck_closed(rain_mm) {
             return (0.0, reason::retains(self.retained_m3(rain_mm), rain_mm.unwrap_or_default().ceil()));

@@ -120,6 +120,7 @@ fn a_basin_without_a_flow_meter_gets_a_warning_from_its_volume_or_its_level() {
         town.run();
     }
     assert_eq!(["east", "west", "low"].map(|name| town.reported(name, MINUTES_LEFT)), [Some(1.0), Some(1.0), None]);
+    assert_eq!(town.reason("east"), "The water is at its limit, or reaches it within 5 minutes.");
     assert_eq!(town.fallback(), "low gets no warning, since it has a `level` but no `volumeCurve`");
 }
 
@@ -245,12 +246,12 @@ fn the_noise_of_a_flow_meter_does_not_drive_the_outflow_above_its_limit() {
 }
 
 #[test]
-fn a_small_basin_stays_empty_in_rain_unless_its_open_gate_far_exceeds_the_limit() {
-    for (volume_m3, stays_empty) in [(100.0, true), (10.0, false)] {
+fn a_small_basin_holds_its_limit_until_it_would_be_full_within_half_an_hour() {
+    for (volume_m3, opens) in [(100.0, false), (296.0, true)] {
         let mut town = town();
         town.set("low", basin::CAPACITY, 300.0);
         town.set("low", basin::OUTFLOW_MAX, 90.0);
         pass(&mut town, MINUTE, &[("low", volume_m3)]);
-        assert_eq!(town.ordered("low", OPENING) == Some(100.0), stays_empty);
+        assert_eq!(town.ordered("low", OPENING) == Some(100.0), opens);
     }
 }

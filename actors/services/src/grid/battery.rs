@@ -57,7 +57,9 @@ pub(super) fn usable<'a>(scope: &mut Scope<'a, Grid>, area: Area<'a>, load_kw: O
             Err(lacking) => {
                 scope.fall_back(twin, &format!("rests without {lacking}"));
                 scope.set_for(twin, POWER_SETPOINT, 0.0, HOLD);
-                scope.explain(twin, reason::lacks_input());
+                let failed_meter = scope.linked(twin, METER).filter(|meter| metered_kw(scope, *meter).is_none());
+                let reason = failed_meter.map_or_else(reason::lacks_input, |meter| reason::lacks_meter(meter.name()));
+                scope.explain(twin, reason);
                 scope.publish_plan(twin, PLAN, []);
             }
         }

@@ -117,7 +117,7 @@ impl Purpose {
             (Action::Charge, Motive::Surplus) => reason::charges_from_surplus(power_kw, at),
             (Action::Charge, Motive::Co2) => reason::charges_for_co2(power_kw, now.co2, at, later.co2),
             (Action::Charge, Motive::Peak) => reason::charges_for_peak(power_kw, now.demand_kw, later.demand_kw, at),
-            (Action::Charge, Motive::Reserve) => reason::charges_reserve(power_kw),
+            (Action::Charge, Motive::Reserve) => reason::charges_reserve(power_kw, now.price),
             (Action::Discharge, Motive::Price) => reason::discharges_for_price(power_kw, now.price, at, later.price),
             (Action::Discharge, Motive::Surplus) => reason::discharges_before_surplus(power_kw, at),
             (Action::Discharge, Motive::Co2) => reason::discharges_for_co2(power_kw, now.co2, at, later.co2),

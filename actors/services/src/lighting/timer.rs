@@ -22,11 +22,11 @@ impl Timer {
         let length_h = (until_h - from_h).rem_euclid(24.0);
         let since_start_h = (scope.hour_of_week(scope.now) - from_h).rem_euclid(24.0);
         let is_dimming = since_start_h < length_h;
-        let next_switch_h = if is_dimming { length_h } else { 24.0 };
+        let switch_h = if is_dimming { until_h } else { from_h };
         Self {
             is_dimming,
             dimmed_level: scope.setting(lighting::TIMER_LEVEL).unwrap_or(100.0),
-            switches: scope.in_hours(next_switch_h - since_start_h),
+            switches: next_time_at(scope, switch_h),
         }
     }
 
@@ -42,4 +42,11 @@ impl Timer {
             reason::timer_waits(self.switches)
         }
     }
+}
+
+/// When the clocks next show this hour, also if they are changed before.
+fn next_time_at(scope: &Scope<'_, Lighting>, hour: f64) -> Time {
+    let ahead_h = (hour - scope.hour_of_week(scope.now)).rem_euclid(24.0);
+    let changed_h = (scope.hour_of_week(scope.in_hours(ahead_h)) - hour + 12.0).rem_euclid(24.0) - 12.0;
+    scope.in_hours(ahead_h - changed_h)
 }

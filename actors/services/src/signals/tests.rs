@@ -91,6 +91,15 @@ fn a_signal_without_detectors_is_no_problem() {
 }
 
 #[test]
+fn an_empty_junction_serves_each_lane_shortly_before_it_returns_to_its_own_plan() {
+    let mut town = junction();
+    after(&mut town, 270, r#"["", ""]"#);
+    let orders: Vec<_> = (0..20).map(|_| after(&mut town, 2, r#"["", ""]"#)).collect();
+    assert!(orders.contains(&Some(1)) && orders.contains(&Some(2)), "{orders:?}");
+    assert_eq!(orders.last(), Some(&None));
+}
+
+#[test]
 fn a_side_road_that_has_never_seen_a_vehicle_is_ordered_green_and_named() {
     let mut town = junction();
     let mut first_order_s = None;

@@ -32,8 +32,8 @@ pub(super) fn parse_code(text: &str) -> Result<String, &'static str> {
     if is_code { Ok(text.to_ascii_uppercase()) } else { Err("write a code of three letters, e.g. DKK") }
 }
 
-/// Reads a rate or a price.
+/// Reads a rate or a price, with a decimal point or comma.
 pub(super) fn parse_positive(text: &str) -> Result<f64, &'static str> {
-    let number = text.parse().ok().filter(|number: &f64| number.is_finite() && *number > 0.0);
-    number.ok_or("write a number above 0 with a decimal point, e.g. 2.10")
+    let number = text.replace(',', ".").parse().ok().filter(|number: &f64| number.is_finite() && *number > 0.0);
+    number.ok_or("write a number above 0, e.g. 2.10 or 2,10")
 }

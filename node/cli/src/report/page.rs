@@ -8,7 +8,8 @@ use kvarter_actors::CITY;
 
 use super::gains::{Account, Gain, Report, Service};
 use super::plot::{self, Scale};
-use super::words::{Language, NOT_COUNTED, Words, say};
+use super::words::{MINUS, NOT_COUNTED, Words};
+use crate::language::{Language, say};
 
 const STYLE: &str = include_str!("page.css");
 
@@ -21,7 +22,7 @@ pub(super) fn escaped(text: &str) -> String {
 
 pub(super) fn html(report: &Report, language: Language, town: Option<&str>) -> String {
     let words = Words { report, language };
-    let month = words.month(report.month.first);
+    let month = words.language.month(report.month.first);
     let title = say!(words, "What the town gained in {month}", "Byens gevinster i {month}");
     let kicker = words.pick("Monthly report on the town's services", "Månedsrapport om byens tjenester");
     let kicker = escaped(&town.map_or_else(|| kicker.to_owned(), |town| format!("{town} · {kicker}")));
@@ -52,7 +53,7 @@ fn totals(words: Words<'_>) -> String {
     let report = words.report;
     let total = report.total(Account::Achieved);
     let tile = |label: &str, value: String, remark: &str| {
-        format!("<div><dt>{label}</dt><dd><strong>{value}</strong> {remark}</dd></div>")
+        format!("<div><dt>{label}</dt><dd>{} {remark}</dd></div>", strong(&value))
     };
     let remark = |figure: Option<f64>| match figure {
         None => words.pick("not counted", "ikke opgjort"),
@@ -145,13 +146,13 @@ fn service<'a>(words: Words<'a>, service: &'a Service, gain: Gain, account: Acco
         Account::Achieved => words.pick("estimate", "skøn"),
         Account::Possible => words.pick("estimate, advice only", "skøn, kun rådgivning"),
     };
-    let amount = escaped(&words.amount(service, gain.amount));
-    let mut figures = format!("<span>{}: <strong>{amount}</strong></span>", escaped(words.gain_title(service)));
+    let amount = strong(&words.amount(service, gain.amount));
+    let mut figures = format!("<span>{}: {amount}</span>", escaped(words.gain_title(service)));
     if gain.money.is_some() && !service.gains_money() {
-        figures += &format!(" <span>{}: <strong>{}</strong></span>", words.pick("Money", "Beløb"), words.money(gain));
+        figures += &format!(" <span>{}: {}</span>", words.pick("Money", "Beløb"), strong(&words.money(gain)));
     }
     if gain.co2_kg.is_some() {
-        figures += &format!(" <span>CO₂: <strong>{}</strong></span>", words.co2(gain));
+        figures += &format!(" <span>CO₂: {}</span>", strong(&words.co2(gain)));
     }
     let baseline = words.baseline(service);
     let mut sentences = vec![say!(words, "Compared with {baseline}.", "Sammenlignet med {baseline}.")];
@@ -255,7 +256,7 @@ fn absences(words: Words<'_>) -> String {
 fn notes(words: Words<'_>) -> String {
     let month = &words.report.month;
     let zone = escaped(month.zone_name());
-    let today = words.date(month.now.date());
+    let today = words.language.date(month.now.date());
     let notes = [
         Some(say!(
             words,
@@ -286,6 +287,12 @@ fn notes(words: Words<'_>) -> String {
     let items: String = notes.into_iter().flatten().map(|note| format!("<li>{note}</li>")).collect();
     let heading = words.pick("About the figures", "Om tallene");
     format!(r#"<section class="end"><h2>{heading}</h2><ul>{items}</ul></section>"#)
+}
+
+/// A figure that stands out. A loss has another colour.
+fn strong(figure: &str) -> String {
+    let class = if figure.starts_with(MINUS) { r#" class="negative""# } else { "" };
+    format!("<strong{class}>{}</strong>", escaped(figure))
 }
 
 /// The heading of a table whose rows come from [`row`].

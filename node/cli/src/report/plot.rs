@@ -73,7 +73,7 @@ pub(super) fn by_day(words: Words<'_>, values: &[Option<f64>], unit: &str, label
             y(value.max(0.0)),
             day_width * BAR_SHARE,
             (y(value) - y(0.0)).abs(),
-            words.date(day),
+            words.language.date(day),
             escaped(&words.quantity(Some(value), unit))
         );
     }

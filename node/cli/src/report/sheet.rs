@@ -5,7 +5,8 @@
 use std::io;
 
 use super::gains::{Account, Gain, Report};
-use super::words::{Language, Words, say};
+use super::words::Words;
+use crate::language::{Language, say};
 use crate::sheet::{Dialect, Writer};
 
 pub(super) fn csv(report: &Report, language: Language, dialect: Dialect) -> io::Result<Vec<u8>> {

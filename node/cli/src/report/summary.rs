@@ -7,13 +7,15 @@ use serde_json::{Value, json};
 
 use super::gains::{Absence, Account, District, Gain, Report, Service};
 use super::sheet::rounded;
-use super::words::{Language, Words};
+use super::words::Words;
+use crate::language::Language;
 use crate::table::Table;
 
 pub(super) fn text(report: &Report, page: &Path, sheet: &Path) -> String {
     let words = Words { report, language: Language::En };
     let days = words.share_of_days(report.days_with_data());
-    let mut lines = vec![format!("{}: data on {days} days. All gains are estimates.", words.month(report.month.first))];
+    let mut lines =
+        vec![format!("{}: data on {days} days. All gains are estimates.", words.language.month(report.month.first))];
     lines.extend(words.cautions());
     lines.extend(report.extent.warnings.iter().map(|warning| format!("warning: {warning}")));
     lines.extend(words.conversion());

@@ -1,47 +1,18 @@
 //! Numbers, dates and sentences of a report in English and Danish, as plain text. Pure.
 
-use jiff::civil::Date;
 use kvarter_conventions::unit_symbol;
 
 use super::currency::{DKK, EUR};
 use super::gains::{Absence, Gain, Report, Service};
+use crate::language::{Language, say};
 
 /// Stands for a figure that was not counted.
 pub(super) const NOT_COUNTED: &str = "–";
 
+pub(super) const MINUS: &str = "−";
+
 /// The code of the unit, whose symbol few people outside engineering know.
 const HOURS: &str = "HUR";
-
-const MONTHS: [(&str, &str); 12] = [
-    ("January", "januar"),
-    ("February", "februar"),
-    ("March", "marts"),
-    ("April", "april"),
-    ("May", "maj"),
-    ("June", "juni"),
-    ("July", "juli"),
-    ("August", "august"),
-    ("September", "september"),
-    ("October", "oktober"),
-    ("November", "november"),
-    ("December", "december"),
-];
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(super) enum Language {
-    /// English
-    En,
-    /// Danish
-    Da,
-}
-
-/// Formats the English or the Danish template.
-macro_rules! say {
-    ($words:expr, $english:literal, $danish:literal) => {
-        $words.pick(format!($english), format!($danish))
-    };
-}
-pub(super) use say;
 
 #[derive(Clone, Copy)]
 pub(super) struct Words<'a> {
@@ -51,10 +22,7 @@ pub(super) struct Words<'a> {
 
 impl<'a> Words<'a> {
     pub(super) fn pick<T>(self, english: T, danish: T) -> T {
-        match self.language {
-            Language::En => english,
-            Language::Da => danish,
-        }
+        self.language.pick(english, danish)
     }
 
     /// The text of a kind's title in this language, or else in English, or else in any.
@@ -80,7 +48,7 @@ impl<'a> Words<'a> {
         let digits = format!("{:.decimals$}", number.abs());
         let (whole, fraction) = digits.split_once('.').unwrap_or((&digits, ""));
         let is_negative = number < 0.0 && digits.contains(|digit| ('1'..='9').contains(&digit));
-        let mut text = String::from(if is_negative { "−" } else { "" });
+        let mut text = String::from(if is_negative { MINUS } else { "" });
         for (index, digit) in whole.chars().enumerate() {
             if index > 0 && (whole.len() - index).is_multiple_of(3) {
                 text.push(self.pick(',', '.'));
@@ -134,16 +102,6 @@ impl<'a> Words<'a> {
         self.quantity(gain.co2_kg, "kg")
     }
 
-    /// `December 2026`
-    pub(super) fn month(self, day: Date) -> String {
-        let (english, danish) = MONTHS[usize::from(day.month().unsigned_abs()) - 1];
-        format!("{} {}", self.pick(english, danish), day.year())
-    }
-
-    pub(super) fn date(self, day: Date) -> String {
-        format!("{}{} {}", day.day(), self.pick("", "."), self.month(day))
-    }
-
     /// `26 of 31`
     pub(super) fn share_of_days(self, days: usize) -> String {
         format!("{days} {} {}", self.pick("of", "af"), self.report.month.day_count())
@@ -154,7 +112,7 @@ impl<'a> Words<'a> {
         let Report { month, extent, .. } = self.report;
         let mut cautions = Vec::new();
         if !month.is_complete() {
-            let date = self.date(month.now.date());
+            let date = self.language.date(month.now.date());
             let time = month.now.strftime(self.pick("%H:%M", "%H.%M"));
             cautions.push(say!(
                 self,
@@ -163,7 +121,7 @@ impl<'a> Words<'a> {
             ));
         }
         if let Some(begin) = self.report.late_history_begin() {
-            let date = self.date(begin);
+            let date = self.language.date(begin);
             cautions.push(say!(
                 self,
                 "History begins on {date}. Earlier days were not recorded or have expired.",
@@ -239,8 +197,8 @@ impl<'a> Words<'a> {
                 self.pick("Only advised, and controlled nothing", "Rådgav kun og styrede ikke noget")
             }
             Absence::Unchanged => self.pick(
-                "Switched off, or no different from the baseline",
-                "Slået fra eller uden forskel fra sammenligningsgrundlaget",
+                "No different from the baseline so far, or switched off",
+                "Hidtil uden forskel fra sammenligningsgrundlaget, eller slået fra",
             ),
             Absence::NoData => self.pick("No data in this month", "Ingen data i denne måned"),
             Absence::NoBaseline => self.pick(

@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, DesiredValue, Kind, KindClass, Priority, ReportedAttribute, Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
 use kvarter_control::{Mode, PLAN, REASON, StoredReason};
-use kvarter_conventions::{district_of_short, short};
+use kvarter_conventions::district_of_short;
 use serde_json::{Value as Json, json};
 
 use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM};
@@ -38,11 +38,11 @@ pub(super) async fn explain(name: &DeviceName, client: &Client, output: &mut Out
 }
 
 fn kind_of(twin: &Twin) -> &str {
-    twin.device.as_ref().map_or("", |device| &device.kind)
+    Instance(twin).kind()
 }
 
 fn name_of(twin: &Twin) -> String {
-    twin.device.as_ref().map(|device| short(&device.name)).unwrap_or_default()
+    Instance(twin).name()
 }
 
 fn reason_of(twin: &Twin) -> Option<&ReportedAttribute> {

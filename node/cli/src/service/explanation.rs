@@ -100,11 +100,12 @@ impl Explanation<'_> {
             let inputs = self.service.inputs.iter().enumerate().filter(|(_, input)| is_needed(input) == required);
             inputs.filter(|(index, _)| self.lacks(*index).next().is_some()).count()
         };
-        let has_problem = instances.iter().any(|instance| instance.text(PROBLEM).is_some());
+        let reports = |attribute: &str| instances.iter().any(|instance| instance.text(attribute).is_some());
         let state = match (lacking(true), lacking(false)) {
             _ if self.service.inputs.is_empty() => "declares no inputs".to_owned(),
-            (0, _) if has_problem => "has its required inputs, but reports a problem".to_owned(),
+            (0, _) if reports(PROBLEM) => "has its required inputs, but reports a problem".to_owned(),
             (0, _) if self.lacks_all_readings() => "has its required inputs, but no current reading".to_owned(),
+            (0, 0) if reports(FALLBACK) => "ready, with the fallback that is named below".to_owned(),
             (0, 0) => "ready".to_owned(),
             (0, 1) => "ready, without 1 optional input".to_owned(),
             (0, optional) => format!("ready, without {optional} optional inputs"),

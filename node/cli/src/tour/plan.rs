@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
 use kvarter_api::Row;
 use kvarter_api::v1::{Attribute, Device, Twin, Value};
-use kvarter_control::kinds::waste_container::STORED_WASTE_KIND;
+use kvarter_control::kinds::waste_container::{FILLING_LEVEL, FORECAST_AT, STORED_WASTE_KIND};
 use kvarter_conventions::short;
 
 pub(super) struct Tour {
@@ -25,7 +25,8 @@ pub(super) struct Stop {
     pub(super) time: Zoned,
     /// The bin, or the truck for an unloading at its depot.
     pub(super) device: Device,
-    /// `None` for an unloading.
+    pub(super) is_unloading: bool,
+    /// `None` for an unloading, and for a bin that has never had a level.
     pub(super) level_percent: Option<f64>,
     /// A value of `storedWasteKind`, or empty.
     pub(super) waste_kind: String,
@@ -65,17 +66,24 @@ pub(super) fn add_stops(
             let (Some(at), Some(device)) = (time(&row, "time", zone), bin.device.clone()) else { continue };
             let Some(tour) = tours.iter_mut().find(|tour| tour.has(&row, &at, zone)) else { continue };
             let waste_kind = bin.value(STORED_WASTE_KIND.key.name).and_then(Value::text).unwrap_or_default().to_owned();
-            let level_percent = row.get("level").and_then(Value::number);
-            tour.stops.push(Stop { time: at, device, level_percent, waste_kind });
+            let has_level = [FILLING_LEVEL.key, FORECAST_AT.key].iter().any(|key| bin.value(key.name).is_some());
+            let level_percent = if has_level { row.get("level").and_then(Value::number) } else { None };
+            tour.stops.push(Stop { time: at, device, is_unloading: false, level_percent, waste_kind });
             if let Some(time) = time(&row, "unloading", zone) {
                 let device = tour.truck.clone();
-                tour.stops.push(Stop { time, device, level_percent: None, waste_kind: String::new() });
+                tour.stops.push(Stop {
+                    time,
+                    device,
+                    is_unloading: true,
+                    level_percent: None,
+                    waste_kind: String::new(),
+                });
             }
         }
     }
     for tour in tours {
         tour.stops.sort_by_key(|stop| stop.time.timestamp());
-        let found = tour.stops.iter().filter(|stop| stop.level_percent.is_some()).count();
+        let found = tour.stops.iter().filter(|stop| !stop.is_unloading).count();
         ensure!(
             found == tour.bins,
             "found {found} of the {} bins of {}: either the tour is just being replaced, so repeat this in a minute, \
@@ -85,6 +93,12 @@ pub(super) fn add_stops(
         );
     }
     Ok(())
+}
+
+impl Stop {
+    pub(super) fn bin(&self) -> Option<&Device> {
+        (!self.is_unloading).then_some(&self.device)
+    }
 }
 
 impl Tour {

@@ -8,9 +8,9 @@ use kvarter_conventions::short;
 use serde_json::{Value as Json, json};
 
 use super::plan::{Stop, Tour};
+use crate::language::{Language, say};
 use crate::sheet::{Dialect, Writer};
 use crate::table::Table;
-use crate::timetable::counted;
 
 /// Labels that say where a bin without a title is, the best first.
 const ADDRESS_LABELS: [&str; 4] = ["address", "adresse", "street", "vej"];
@@ -26,37 +26,64 @@ pub(super) fn list(tours: &[Tour]) -> Table {
 }
 
 /// `waste_kinds` has the titles of the kinds of waste.
-pub(super) fn sheet(tour: &Tour, waste_kinds: &Attribute) -> String {
+pub(super) fn sheet(tour: &Tour, waste_kinds: &Attribute, language: Language) -> String {
     let title = tour.truck.title.as_ref().filter(|title| !title.is_empty());
     let title = title.map(|title| format!(" ({})", title.replace(char::is_control, " "))).unwrap_or_default();
-    let heading = format!("Tour of {}{title} on {}", short(&tour.truck.name), tour.begin.strftime("%A, %-d %B %Y"));
+    let truck = short(&tour.truck.name) + &title;
+    let weekday = language.weekday(tour.begin.date());
+    let date = language.date(tour.begin.date());
+    let heading = say!(language, "Tour of {truck} on {weekday}, {date}", "Tur for {truck} {weekday} den {date}");
+    let planned = planned(tour, language);
+    if tour.stops.is_empty() {
+        return say!(language, "{heading}\nNo bins to empty.\n{planned}", "{heading}\nIntet at tømme.\n{planned}");
+    }
+    let bins = if tour.bins == 1 { language.pick("bin", "beholder") } else { language.pick("bins", "beholdere") };
+    let bins = format!("{} {bins}", tour.bins);
+    let km = format!("{:.1}", tour.length_km).replace('.', language.pick(".", ","));
+    let [begin, end] = [&tour.begin, &tour.end].map(clock);
+    let summary = say!(language, "{bins}, {km} km, from {begin} to {end}.", "{bins}, {km} km, fra {begin} til {end}.");
+    format!("{heading}\n{summary}\n{planned}\n\n{}", stops(tour, waste_kinds, language))
+}
+
+/// When a tour was planned, and whether it is binding.
+fn planned(tour: &Tour, language: Language) -> String {
     let remark = match tour.status.as_str() {
-        "advice" => " Advice only: the service does not count on this tour being driven.",
-        "forecast" => " A forecast: the truck gets its stops through its gateway when its shift begins.",
+        "advice" => language.pick(
+            " Advice only: the service does not count on this tour being driven.",
+            " Kun anbefaling: Tjenesten regner ikke med, at turen køres.",
+        ),
+        "forecast" => language.pick(
+            " A forecast: the truck gets its stops through its gateway when its shift begins.",
+            " En prognose: Bilen får sine stop gennem sin gateway, når vagten begynder.",
+        ),
         _ => "",
     };
-    let planned = format!("Planned on {}.{remark}", tour.planned.strftime("%-d %B at %H:%M"));
-    if tour.stops.is_empty() {
-        return format!("{heading}\nNo bins to empty.\n{planned}");
-    }
-    let mut table = Table::new(&["STOP", "TIME", "BIN", "PLACE", "WASTE", "LEVEL", "LOCATION", "DONE"]);
+    let date = language.date(tour.planned.date());
+    let time = tour.planned.strftime("%H:%M");
+    say!(language, "Planned on {date} at {time}.{remark}", "Planlagt den {date} kl. {time}.{remark}")
+}
+
+fn stops(tour: &Tour, waste_kinds: &Attribute, language: Language) -> Table {
+    let mut table = Table::new(&language.pick(
+        ["STOP", "TIME", "BIN", "PLACE", "WASTE", "LEVEL", "LOCATION", "DONE"],
+        ["STOP", "TID", "BEHOLDER", "STED", "AFFALD", "FYLDT", "POSITION", "TØMT"],
+    ));
     for (number, stop) in (1..).zip(&tour.stops) {
         let time = clock(&stop.time);
         let location = stop.device.location.map(|at| format!("{:.5},{:.5}", at.latitude, at.longitude));
         let location = location.unwrap_or_default();
-        if let Some(percent) = stop.level_percent {
+        if let Some(bin) = stop.bin() {
             let titles = waste_kinds.value_titles.get(&stop.waste_kind);
-            let waste = titles.and_then(|titles| titles.title.get("en")).unwrap_or(&stop.waste_kind);
-            let level = format!("{percent} %");
-            let bin = short(&stop.device.name);
-            table.row([&number, &time, &bin, &address(&stop.device), waste, &level, &location, &"[ ]"]);
+            let waste = titles.and_then(|titles| titles.title.get(language.pick("en", "da")));
+            let waste = waste.unwrap_or(&stop.waste_kind);
+            let level = stop.level_percent.map_or_else(|| "?".to_owned(), |percent| format!("{percent} %"));
+            table.row([&number, &time, &short(&bin.name), &address(bin), waste, &level, &location, &"[ ]"]);
         } else {
-            table.row([&number, &time, &"unload", &"at the depot", &"", &"", &location, &"[ ]"]);
+            let [unload, depot] = language.pick(["unload", "at the depot"], ["aflæs", "på depotet"]);
+            table.row([&number, &time, &unload, &depot, &"", &"", &location, &"[ ]"]);
         }
     }
-    let [begin, end] = [&tour.begin, &tour.end].map(clock);
-    let summary = format!("{}, {:.1} km, from {begin} to {end}.", counted(tour.bins, "bin"), tour.length_km);
-    format!("{heading}\n{summary}\n{planned}\n\n{table}")
+    table
 }
 
 pub(super) fn summary_json(tour: &Tour) -> Json {
@@ -74,7 +101,7 @@ pub(super) fn summary_json(tour: &Tour) -> Json {
 
 pub(super) fn json(tour: &Tour) -> Json {
     let stop = |stop: &Stop| {
-        let bin = stop.level_percent.map(|_| &stop.device);
+        let bin = stop.bin();
         json!({
             "time": stop.time.timestamp().to_string(),
             "action": action(stop),
@@ -99,7 +126,7 @@ pub(super) fn write_csv(tours: &[Tour], output: impl Write, dialect: Dialect) ->
     csv.end_row()?;
     for tour in tours {
         for (number, stop) in (1..).zip(&tour.stops) {
-            let bin = stop.level_percent.map(|_| &stop.device);
+            let bin = stop.bin();
             let location = stop.device.location;
             csv.text(&short(&tour.truck.name))?;
             csv.text(&tour.status)?;
@@ -120,7 +147,7 @@ pub(super) fn write_csv(tours: &[Tour], output: impl Write, dialect: Dialect) ->
 
 /// As in a vehicle's `stops`.
 fn action(stop: &Stop) -> &'static str {
-    if stop.level_percent.is_some() { "empty" } else { "unload" }
+    if stop.is_unloading { "unload" } else { "empty" }
 }
 
 fn address(bin: &Device) -> &str {

@@ -40,10 +40,12 @@ fn tours() -> Vec<Tour> {
 /// The stop of the second bin is from a plan of this time.
 fn with_stops(planned_s: i64) -> anyhow::Result<Vec<Tour>> {
     let key = waste_container::PLANNED_EMPTYINGS.key;
-    let bins = [
+    let mut bins = [
         twin("b/1", key, format!(r#"[{},"a/truck",90,{},{PLANNED_S}]"#, BEGIN_S + 600, BEGIN_S + 1_200)),
         twin("b/2", key, format!(r#"[{},"a/truck",75,0,{planned_s}]"#, BEGIN_S + 300)),
     ];
+    let attribute = waste_container::FILLING_LEVEL.key.name.to_owned();
+    bins[0].reported.push(ReportedAttribute { attribute, value: Some(0.8.into()), ..Default::default() });
     let mut tours = tours();
     plan::add_stops(&mut tours, &bins, &described(key), &zone())?;
     Ok(tours)
@@ -51,17 +53,20 @@ fn with_stops(planned_s: i64) -> anyhow::Result<Vec<Tour>> {
 
 #[test]
 fn a_sheet_has_the_stops_in_their_order_with_local_times() {
-    let sheet = print::sheet(&with_stops(PLANNED_S).unwrap()[0], &described(waste_container::STORED_WASTE_KIND.key));
+    let waste_kinds = described(waste_container::STORED_WASTE_KIND.key);
+    let sheet = |language| print::sheet(&with_stops(PLANNED_S).unwrap()[0], &waste_kinds, language);
     let expected = "\
 Tour of a/truck on Tuesday, 6 January 2026
 2 bins, 4.2 km, from 06:00 to 06:30.
-Planned on 5 January at 18:00.
+Planned on 5 January 2026 at 18:00.
 
 STOP  TIME   BIN     PLACE         WASTE  LEVEL  LOCATION           DONE
-1     06:05  b/2     Algade               75 %   56.10000,10.20000  [ ]
+1     06:05  b/2     Algade               ?      56.10000,10.20000  [ ]
 2     06:10  b/1     Algade               90 %   56.10000,10.20000  [ ]
 3     06:20  unload  at the depot                56.10000,10.20000  [ ]";
-    assert_eq!(sheet, expected);
+    assert_eq!(sheet(Language::En), expected);
+    let danish = sheet(Language::Da);
+    assert!(danish.starts_with("Tur for a/truck tirsdag den 6. januar 2026\n2 beholdere, 4,2 km"), "{danish}");
 }
 
 #[test]

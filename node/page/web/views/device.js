@@ -106,7 +106,7 @@ export function DeviceView({ name }) {
     </p>`)}
     ${twin && kind && html`
       ${isService ? html`<${Warnings} service=${twin} />` : html`<${ServiceProblems} twin=${twin} />`}
-      ${reason && html`<p><strong>${t().why}:</strong> ${translated(reason.sentences)}</p>`}
+      ${reason && html`<p><strong>${t().why}:</strong> ${translated(reason.sentences)?.replaceAll("`", "")}</p>`}
       <${Readings} twin=${twin} attributes=${tabled} heading=${isService ? t().figuresAndSettings : t().readings} device=${device} again=${again} />
       <${Facts} twin=${twin} attributes=${facts} heading=${isRecord ? t().details : t().properties} again=${again} />
       <${Referrers} name=${twin.device.name} />

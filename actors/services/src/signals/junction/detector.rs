@@ -13,6 +13,10 @@ const MISSED_BLIND: f64 = 8.0;
 const BLIND_AFTER_S: f64 = 120.0;
 /// After missing this many, it has certainly failed, or the road is closed.
 const MISSED_FAILED: f64 = 40.0;
+/// An estimated vehicle counts as this many when its lane turns blind, which is often only a gap in the traffic, and as
+/// so many once the detector has certainly failed, since its queue may block other streets unseen. Tuned in SUMO.
+const BLIND_WEIGHT: f64 = 0.5;
+const FAILED_WEIGHT: f64 = 2.0;
 /// A queue of this many vehicles may fill the detector's 150 m, and then looks the same while it moves.
 const QUEUE_FULL: u32 = 15;
 /// The estimated queue is at most this long, vehicles: about a minute of green.
@@ -23,6 +27,8 @@ const RESERVE_S: f64 = 60.0;
 const UNCOUNTED_MAX: u32 = 20;
 /// A picture that is the same for this long, without a count, is no basis for steering, seconds: over two longest reds.
 const INACTIVE_MAX_S: f64 = 300.0;
+/// A junction without any traffic prepares for its own plan during this time, seconds.
+const HAND_OVER_S: f64 = 60.0;
 /// A junction runs its own plan when this share of its usual traffic has been unseen for so many seconds. The other
 /// lanes then say too little about it.
 const BLIND_SHARE_MAX: f64 = 2.0 / 3.0;
@@ -111,6 +117,12 @@ impl Detector {
         !self.is_blind() && self.uncounted < UNCOUNTED_MAX
     }
 
+    /// How much the waiting of an estimated vehicle counts, compared with that of one in sight.
+    pub(super) fn weight(&self) -> f64 {
+        let certainty = ((self.missed - MISSED_BLIND) / (MISSED_FAILED - MISSED_BLIND)).clamp(0.0, 1.0);
+        BLIND_WEIGHT + (FAILED_WEIGHT - BLIND_WEIGHT) * certainty
+    }
+
     /// The estimated queue of a blind lane, vehicles.
     pub(super) fn queue(&self) -> f64 {
         self.queue
@@ -156,7 +168,15 @@ impl Junction {
 
     /// Whether no detector has seen a vehicle for long. The streets may be empty, or the detectors dead.
     pub(in crate::signals) fn is_idle(&self) -> bool {
-        self.lanes.iter().all(|lane| lane.cars == 0 && lane.detector.unchanged_s >= INACTIVE_MAX_S)
+        self.is_empty_for(INACTIVE_MAX_S)
+    }
+
+    pub(super) fn is_nearly_idle(&self) -> bool {
+        self.is_empty_for(INACTIVE_MAX_S - HAND_OVER_S)
+    }
+
+    fn is_empty_for(&self, seconds: f64) -> bool {
+        self.lanes.iter().all(|lane| lane.cars == 0 && lane.detector.unchanged_s >= seconds)
     }
 
     /// A fault for which no estimate makes up; follows the signal's name.

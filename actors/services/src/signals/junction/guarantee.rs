@@ -9,6 +9,9 @@ use super::{CHANGE_S, Cause, Crossing, Junction};
 /// Longest red of a movement, seconds (BEK 426/2023, § 238).
 const RED_MAX_S: f64 = 120.0;
 
+/// The same before an idle junction returns to its own plan, which may take a minute and more to serve a movement.
+const HAND_OVER_RED_MAX_S: f64 = 30.0;
+
 /// Time until the next decision, and also from a decision until the signal begins to change, seconds.
 const LATENCY_S: f64 = 2.0;
 
@@ -24,10 +27,11 @@ pub(super) struct Movement {
 impl Movement {
     /// With the longest red as their limit. A lane whose exits are all full has none, since green would not help it.
     pub(super) fn all(junction: &Junction, crossings: &[Crossing]) -> Vec<Self> {
+        let red_max_s = if junction.is_nearly_idle() { HAND_OVER_RED_MAX_S } else { RED_MAX_S };
         let mut movements = Vec::new();
         for (lane, flow) in junction.lanes.iter().enumerate() {
             let movement =
-                |phases, red_s: f64| Self { phases, left_s: RED_MAX_S - red_s, cause: Cause::LaneRed { lane, red_s } };
+                |phases, red_s: f64| Self { phases, left_s: red_max_s - red_s, cause: Cause::LaneRed { lane, red_s } };
             let share = |phase: &usize| junction.phases[*phase].share(lane);
             let serving = (0..junction.phases.len()).filter(|phase| share(phase) > 0.0);
             let (full, partial): (Vec<usize>, Vec<usize>) = serving.partition(|phase| share(phase) == 1.0);
@@ -40,7 +44,7 @@ impl Movement {
         }
         for (crossing, Crossing { phases, red_s, .. }) in crossings.iter().enumerate() {
             let cause = Cause::CrossingRed { crossing, red_s: *red_s };
-            movements.push(Self { phases: phases.clone(), left_s: RED_MAX_S - red_s, cause });
+            movements.push(Self { phases: phases.clone(), left_s: red_max_s - red_s, cause });
         }
         movements
     }

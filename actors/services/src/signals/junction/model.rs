@@ -15,8 +15,6 @@ const BICYCLES_SIGHT_S: u32 = 27;
 const STANDS: f64 = 0.5;
 /// Smaller shares of a lane do not count.
 const SHARE_MIN: f64 = 0.02;
-/// An estimated vehicle in a blind lane counts as this many, since its queue may block other streets unseen. Tuned in SUMO.
-const BLIND_WEIGHT: f64 = 2.0;
 /// A pressed button counts as this many waiting cars. Assumed: others join the first pedestrian.
 const CALL_WEIGHT: f64 = 2.0;
 
@@ -60,7 +58,7 @@ impl Stream {
             let mut arrivals = [junction.assumed_rate(lane); _];
             arrivals[0] += known.detector.queue();
             // A frozen detector may keep showing an emergency vehicle.
-            return Self { arrivals, shares, headway_s, weight: BLIND_WEIGHT, stop_s: STOP_S };
+            return Self { arrivals, shares, headway_s, weight: known.detector.weight(), stop_s: STOP_S };
         }
         let mut arrivals = [0.0; _];
         let radar_sight_s = if known.is_cycle_track { BICYCLES_SIGHT_S } else { SIGHT_S };
