@@ -151,6 +151,15 @@ fn a_device_that_never_reported_is_silent_by_each_rule_after_its_registration() 
 }
 
 #[test]
+fn a_vehicle_without_a_gateway_is_not_silent() {
+    let mut shard = Shard::new();
+    shard.ask(register([device("a/sheets", "fleet_vehicle"), device("a/tracked", "fleet_vehicle")]));
+    shard.ask(patch("a/sheets", "hasGateway", ValueRef::Boolean(false), 0));
+    shard.now.0 += HOUR_US;
+    assert_eq!(found(&shard), [("silent".to_owned(), "a/tracked".to_owned(), 0)]);
+}
+
+#[test]
 fn imported_lamps_that_never_report_are_one_condition_until_the_last_one_does() {
     let mut shard = Shard::new();
     shard.ask(register((0..1_000).map(|number| device(&format!("a/lamp-{number}"), "luminaire"))));

@@ -9,6 +9,9 @@ use super::{Flow, Junction, Lane};
 
 /// A detector is blind after missing this many vehicles. With random arrivals, one gap in 3,000 is that long.
 const MISSED_BLIND: f64 = 8.0;
+/// Where traffic comes in bursts, only after this multiple of its longest gap. Each new picture keeps this share of that.
+const GAP_MARGIN: f64 = 1.5;
+const GAP_KEPT: f64 = 0.998;
 /// And not before this time, seconds: other signals cause gaps of up to their longest red.
 const BLIND_AFTER_S: f64 = 120.0;
 /// After missing this many, it has certainly failed, or the road is closed.
@@ -61,6 +64,9 @@ pub(super) struct Detector {
     /// Vehicles that have left during green since the last count.
     #[prost(uint32, tag = "7")]
     uncounted: u32,
+    /// The most vehicles that it has lately seemed to miss before it saw one again.
+    #[prost(double, tag = "8")]
+    longest_gap: f64,
 }
 
 /// A lane between two observations.
@@ -91,7 +97,8 @@ impl Detector {
         let picture = || sample.seen.arrivals_s.iter().map(|arrival_s| u64::from(*arrival_s) + 1).sum();
         let fingerprint = loops.map_or_else(picture, |loops| loops.counted);
         if fingerprint != self.fingerprint {
-            *self = Self { fingerprint, usual: self.usual, uncounted: self.uncounted, ..Self::default() };
+            let longest_gap = (self.longest_gap * GAP_KEPT).max(self.missed.min(MISSED_FAILED));
+            *self = Self { fingerprint, longest_gap, usual: self.usual, uncounted: self.uncounted, ..Self::default() };
             return;
         }
         self.unchanged_s += sample.elapsed_s;
@@ -109,7 +116,7 @@ impl Detector {
     }
 
     pub(super) fn is_blind(&self) -> bool {
-        self.missed >= MISSED_BLIND && self.unchanged_s >= BLIND_AFTER_S
+        self.missed >= MISSED_BLIND.max(GAP_MARGIN * self.longest_gap) && self.unchanged_s >= BLIND_AFTER_S
     }
 
     /// Whether both the vehicles in sight and the count can be trusted.
