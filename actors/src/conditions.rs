@@ -98,9 +98,12 @@ impl<'a> Scan<'a> {
         if rules.kind.class == Class::Service {
             self.conditions.extend(crate::service::conditions(rules.kind, twin));
         }
+        if rules.lacks_gateway(twin) {
+            return;
+        }
         let last_us = twin.last_sign_of_life_us(rules.kind);
         let is_gateway_lost = self.gateways.add(twin, rules, last_us);
-        if !is_gateway_lost && rules.expects_reports(twin) {
+        if !is_gateway_lost && !rules.of_silence.is_empty() {
             self.expected.push((twin, last_us));
         }
     }
@@ -181,7 +184,7 @@ impl<'a> Scan<'a> {
         let Some(rules) = self.kinds.get(twin.kind()) else { return true };
         let is_overdue = |after_us: i64| {
             let last_us = twin.last_sign_of_life_us(rules.kind).unwrap_or(twin.registered_us());
-            self.gateways.strict_clock_us(twin).saturating_sub(last_us) > after_us
+            !rules.lacks_gateway(twin) && self.gateways.strict_clock_us(twin).saturating_sub(last_us) > after_us
         };
         match rules.named(&alarm.rule) {
             Some(rule) if rule.trigger == Trigger::Silent => is_overdue(rule.lasting_us()),

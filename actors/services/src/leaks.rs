@@ -11,6 +11,7 @@ mod elimination;
 mod fit;
 mod imported;
 mod network;
+mod noise;
 mod series;
 mod survey;
 

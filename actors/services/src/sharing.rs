@@ -65,6 +65,12 @@ struct Station<'a> {
     is_urgent: bool,
 }
 
+struct Move<'a> {
+    from: Station<'a>,
+    to: Station<'a>,
+    quantity: i64,
+}
+
 impl Service for Sharing {
     type Kind = kinds::Sharing;
     type Item = ();
@@ -103,6 +109,7 @@ impl Service for Sharing {
             }
         }
         let mut empty = 0;
+        let mut stocked = 0;
         let mut rentals = 0;
         let mut stations = Vec::new();
         for twin in twins {
@@ -113,6 +120,7 @@ impl Service for Sharing {
                 continue;
             }
             empty += usize::from(twin.num_vehicles_available() == Some(0));
+            stocked += usize::from(twin.num_vehicles_available() > Some(0));
             // A station gets no other move until it has reported the result.
             let is_settled = moves.iter().all(|job| over_s(*job).is_some_and(|over_s| observed.seconds() > over_s));
             match Station::read(twin) {
@@ -139,10 +147,18 @@ impl Service for Sharing {
                 }
             }
         }
+        let new_moves = pair(stations);
+        for new in &new_moves {
+            order(scope, new, latest);
+            moving += new.quantity;
+        }
         let rented = std::mem::take(&mut self.rented);
-        let gain = if scope.mode() == Mode::Automatic { rentals as f64 } else { missed_rentals(&stations, rented) };
+        let gain = match scope.mode() {
+            Mode::Automatic => rentals as f64,
+            Mode::Advise => missed_rentals(&new_moves, rented as f64 / stocked.max(1) as f64),
+            Mode::Off => 0.0,
+        };
         scope.count_gain(&mut self.gains, Gain::of(gain));
-        moving += order_moves(scope, stations, latest);
         scope.report(sharing::VEHICLES_TO_MOVE, moving);
         scope.report_count(sharing::EMPTY_STATIONS, empty);
     }
@@ -226,13 +242,10 @@ impl<'a> Station<'a> {
     }
 }
 
-/// The rentals that the empty stations would have had if they had got their moves. Their demand cannot be seen, so each
-/// counts like the mean of the others, from which so many vehicles were `rented`.
-fn missed_rentals(stations: &[Station<'_>], rented: i64) -> f64 {
-    let (empty, others): (Vec<_>, Vec<_>) =
-        stations.iter().partition(|station| station.twin.num_vehicles_available() == Some(0));
-    let supplied = empty.iter().filter(|station| station.best_partner(stations).is_some()).count();
-    rented as f64 * supplied as f64 / others.len().max(1) as f64
+/// The rentals that empty stations would have had after these moves. Their demand cannot be seen, so each counts with
+/// the mean of the other stations.
+fn missed_rentals(moves: &[Move<'_>], mean_rentals: f64) -> f64 {
+    moves.iter().filter(|advised| advised.to.twin.num_vehicles_available() == Some(0)).count() as f64 * mean_rentals
 }
 
 /// The vehicles and the places of a station.
@@ -257,25 +270,24 @@ fn over_s(job: Twin<'_, Job>) -> Option<f64> {
     job.delivered_at().or(if is_cancelled { job.number(job::DUE_AT) } else { None })
 }
 
-/// Orders a move for each urgent station that has a partner, the most urgent first. Returns the vehicles of all.
-fn order_moves(scope: &mut Scope<'_, Sharing>, mut stations: Vec<Station<'_>>, now: Time) -> i64 {
-    let mut moved = 0;
+/// A move for each urgent station that has a partner, the most urgent first.
+fn pair(mut stations: Vec<Station<'_>>) -> Vec<Move<'_>> {
+    let mut moves = Vec::new();
     stations.sort_by_key(|station| (station.is_urgent, station.surplus.abs()));
     while let Some(urgent) = stations.pop_if(|station| station.is_urgent) {
         let Some(index) = urgent.best_partner(&stations) else { continue };
         let partner = stations.remove(index);
         let quantity = urgent.exchange(&partner);
-        if urgent.surplus > 0 {
-            order(scope, &urgent, &partner, quantity, now);
+        moves.push(if urgent.surplus > 0 {
+            Move { from: urgent, to: partner, quantity }
         } else {
-            order(scope, &partner, &urgent, quantity, now);
-        }
-        moved += quantity;
+            Move { from: partner, to: urgent, quantity }
+        });
     }
-    moved
+    moves
 }
 
-fn order(scope: &mut Scope<'_, Sharing>, from: &Station<'_>, to: &Station<'_>, quantity: i64, now: Time) {
+fn order(scope: &mut Scope<'_, Sharing>, &Move { ref from, ref to, quantity }: &Move<'_>, now: Time) {
     let (what, volume) = if from.has_scooters { ("scooters", SCOOTER_VOLUME) } else { ("bicycles", BICYCLE_VOLUME) };
     #[expect(clippy::cast_possible_truncation, reason = "seconds since 1970")]
     let due_s = (now.seconds() + DUE_S) as i64;

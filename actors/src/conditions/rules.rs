@@ -22,7 +22,7 @@ pub(super) struct KindRules<'a> {
     pub(super) of_values: Vec<AlarmRule>,
     /// The shortest time first. Empty if nothing is expected regularly.
     pub(super) of_silence: Vec<AlarmRule>,
-    /// The kind's property of this name. A twin in which it is false is never silent.
+    /// The kind's property of this name. A twin in which it is false is not expected to report.
     has_gateway: Option<AttributeNumber>,
 }
 
@@ -55,9 +55,9 @@ impl<'a> KindRules<'a> {
         self.of_values.iter().chain(&self.of_silence).find(|rule| rule.name == name)
     }
 
-    pub(super) fn expects_reports(&self, twin: TwinRef<'_>) -> bool {
-        let has_gateway = self.has_gateway.and_then(|number| twin.in_force(number));
-        !self.of_silence.is_empty() && has_gateway.is_none_or(|value| value.as_ref() != ValueRef::Boolean(false))
+    pub(super) fn lacks_gateway(&self, twin: TwinRef<'_>) -> bool {
+        let stated = self.has_gateway.and_then(|number| twin.in_force(number));
+        stated.is_some_and(|value| value.as_ref() == ValueRef::Boolean(false))
     }
 
     pub(super) fn silent_after_us(&self) -> Option<i64> {

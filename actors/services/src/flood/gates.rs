@@ -18,6 +18,9 @@ const SMALL_H: f64 = 4.0;
 /// Its gate opens fully when it would otherwise be full within this time, hours.
 const SMALL_FULL_SOON_H: f64 = 0.5;
 
+/// That is not worth it if the open gate of the full basin passes more than this multiple of the limit.
+const OPEN_FLOW_FACTOR_MAX: f64 = 10.0;
+
 /// A correction of the opening by less than this share may come from the flow meter's noise. This share of it is made.
 const NOISE_SHARE: f64 = 0.08;
 const DAMPING: f64 = 1.0 / 3.0;
@@ -169,7 +172,8 @@ impl<'a> Storage<'a> {
     fn makes_room(&self) -> bool {
         let Some(limit) = self.limit else { return false };
         let room_m3 = (1.0 - self.filling).max(0.0) * self.capacity_m3;
-        self.capacity_m3 < SMALL_H * limit && (self.inflow - limit) * SMALL_FULL_SOON_H > room_m3
+        let has_small_gate = self.open_flow_at(self.capacity_m3) < OPEN_FLOW_FACTOR_MAX * limit;
+        self.capacity_m3 < SMALL_H * limit && has_small_gate && (self.inflow - limit) * SMALL_FULL_SOON_H > room_m3
     }
 
     fn wanted_flow(&self, all: &[Self], rain_mm: Option<f64>) -> (f64, Reason<Flood>) {

@@ -8,6 +8,7 @@ use super::drift::{self, Drift};
 use super::fit::Deviation;
 use super::imported::Imported;
 use super::network::Network;
+use super::noise::{self, Noise};
 use super::series::{self, DAY_H, Day, Hour, Series};
 use super::{INFLUENCES_MAX, Leaks, days_to_learn, hour_of, is_inflow};
 use crate::change::{Means, Rise};
@@ -46,6 +47,9 @@ pub(crate) struct Record {
     /// By how much the last night's flow was above the usual one.
     #[prost(double, tag = "8")]
     night_excess_m3_h: f64,
+    /// The part of `noise` that it does not share with other gauges.
+    #[prost(message, required, tag = "9")]
+    own_noise: Rate,
 }
 
 /// The device of a [`Record`].
@@ -110,15 +114,15 @@ pub(super) fn compare<'a>(
 
     let has_learnt = days_to_learn(scope, gauges) == 0;
     let mut comparison = Comparison { deviations: Vec::new(), rising_zone: None };
-    for (index, (gauge, day)) in gauges.iter().copied().zip(days).enumerate() {
+    for (index, (gauge, day)) in gauges.iter().copied().zip(&days).enumerate() {
         let record = &mut records[index];
         if is_inflow(gauge) && hour.number % DAY_H == NIGHT_END_HOUR {
-            record.evaluate_night(&day, hour.learns);
+            record.evaluate_night(day, hour.learns);
         }
         if record.night_flow.is_found() {
             comparison.rising_zone.get_or_insert((gauge, record.night_excess_m3_h));
         }
-        match record.deviation(index, &day) {
+        match noise::of(index, &days, network).and_then(|noise| record.deviation(index, day, &noise)) {
             Some(deviation) => comparison.deviations.push(deviation),
             None if has_learnt => name_unused(scope, gauge),
             None => {}
@@ -195,16 +199,23 @@ impl Record {
         self.hours.of(hour).map(|(mean, _)| mean)
     }
 
-    /// Also learns the gauge's noise, from the steps between hours.
-    fn deviation(&mut self, gauge: usize, day: &Day) -> Option<Deviation> {
+    /// Also learns the gauge's noise.
+    fn deviation(&mut self, gauge: usize, day: &Day, noise: &Noise) -> Option<Deviation> {
         let known: Vec<f64> = day.hours.iter().flatten().copied().collect();
         if known.len() < KNOWN_HOURS_MIN {
             return None;
         }
-        let variance = mean(known.windows(2).map(|pair| (pair[1] - pair[0]).powi(2) / 2.0))?;
-        self.noise.observe(variance / DAY_H as f64, 1.0 / DAY_H as f64);
-        let variance = self.noise.mean / known.len() as f64 + day.unobserved_variance;
-        Some(Deviation { gauge, mean: mean(known.into_iter())?, variance })
+        self.noise.observe(noise.total / DAY_H as f64, 1.0 / DAY_H as f64);
+        self.own_noise.observe(noise.own / DAY_H as f64, 1.0 / DAY_H as f64);
+        let hours = known.len() as f64;
+        let own = self.own_noise.mean.min(self.noise.mean);
+        let shared = ((self.noise.mean - own) / hours).sqrt();
+        Some(Deviation {
+            gauge,
+            mean: mean(known.into_iter())?,
+            variance: own / hours + day.unobserved_variance,
+            shared,
+        })
     }
 
     fn evaluate_night(&mut self, day: &Day, learns: bool) {

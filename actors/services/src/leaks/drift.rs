@@ -35,11 +35,13 @@ pub(super) struct Drift {
     covariance: f64,
     #[prost(double, tag = "5")]
     rate_variance: f64,
-    /// The corrected deviation at the last midnight, if it is to be learnt, and its variance.
+    /// The corrected deviation at the last midnight, if it is to be learnt, and its noise.
     #[prost(double, optional, tag = "6")]
     pending_mean: Option<f64>,
     #[prost(double, tag = "7")]
     pending_variance: f64,
+    #[prost(double, tag = "8")]
+    pending_shared: f64,
 }
 
 impl Drift {
@@ -85,6 +87,7 @@ pub(super) fn correct(network: &Network, drifts: &mut [Drift], deviations: &mut 
         if begins_day && hour.learns {
             drift.pending_mean = Some(deviation.mean);
             drift.pending_variance = deviation.variance;
+            drift.pending_shared = deviation.shared;
         }
     }
 }
@@ -93,7 +96,8 @@ pub(super) fn correct(network: &Network, drifts: &mut [Drift], deviations: &mut 
 fn learn(network: &Network, drifts: &mut [Drift]) {
     let pending = |(gauge, drift): (usize, &Drift)| {
         let mean = drift.pending_mean?;
-        Some(Deviation { gauge, mean, variance: drift.pending_variance + (MAP_ERROR * mean).powi(2) })
+        let variance = drift.pending_variance + (MAP_ERROR * mean).powi(2);
+        Some(Deviation { gauge, mean, variance, shared: drift.pending_shared })
     };
     let mut deviations: Vec<Deviation> = drifts.iter().enumerate().filter_map(pending).collect();
     let mut residuals = residuals_of(network, &deviations);
@@ -122,7 +126,8 @@ struct Residual {
 fn residuals_of(network: &Network, deviations: &[Deviation]) -> Vec<Residual> {
     let noise = Cholesky::new(deviations.len(), |row, column| {
         let own = if row == column { deviations[row].variance } else { 0.0 };
-        USE_DAYS * network.covariance[deviations[row].gauge][deviations[column].gauge] + own
+        let shared = deviations[row].shared * deviations[column].shared;
+        USE_DAYS * network.covariance[deviations[row].gauge][deviations[column].gauge] + shared + own
     });
     let measured = noise.whiten(deviations.iter().map(|deviation| deviation.mean).collect());
     let residual = |index: usize| {
@@ -145,7 +150,7 @@ mod tests {
         network.update(&[main], &[true, false, false, false].map(|is_inflow| Gauge { node: Some(0), is_inflow }), 1);
         let mut drifts = [Drift::unknown(); 4];
         let after = |day: i32| {
-            let deviation = |(gauge, mean)| Deviation { gauge, mean, variance: 1e-7 };
+            let deviation = |(gauge, mean)| Deviation { gauge, mean, variance: 1e-7, shared: 0.0 };
             let mut deviations: Vec<_> = measured(day.into()).into_iter().enumerate().map(deviation).collect();
             let number = i64::from(day) * DAY_H;
             correct(&network, &mut drifts, &mut deviations, Hour { number, previous: number - 1, learns: learns(day) });

@@ -27,8 +27,10 @@ pub(super) const FAULTY_SCORE: f64 = 5.0;
 pub(super) struct Deviation {
     pub(super) gauge: usize,
     pub(super) mean: f64,
-    /// From the gauge's noise, and from silent pumps and tanks.
+    /// From the gauge's own noise, and from silent pumps and tanks.
     pub(super) variance: f64,
+    /// The standard deviation from the noise that all pressure gauges share.
+    pub(super) shared: f64,
 }
 
 #[derive(Clone, Copy)]
@@ -78,9 +80,10 @@ struct Explanation {
 impl<'a> Evidence<'a> {
     fn new(network: &'a Network, deviations: &'a [Deviation]) -> Self {
         let noise = Cholesky::new(deviations.len(), |row, column| {
-            let Deviation { gauge, mean, variance } = deviations[row];
+            let Deviation { gauge, mean, variance, shared } = deviations[row];
             let own = if row == column { variance + (MAP_ERROR * mean).powi(2) } else { 0.0 };
-            BASELINE_UNCERTAINTY * (network.covariance[gauge][deviations[column].gauge] + own)
+            let other = &deviations[column];
+            BASELINE_UNCERTAINTY * (network.covariance[gauge][other.gauge] + shared * other.shared + own)
         });
         let measured = noise.whiten(deviations.iter().map(|deviation| deviation.mean).collect());
         Self { network, deviations, noise, measured }

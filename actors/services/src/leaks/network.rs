@@ -66,6 +66,8 @@ pub(super) struct Network {
     links: Vec<Vec<Link>>,
     /// By gauge and node: the change of its reading for a leak of 1 m³/h.
     pub(super) signatures: Vec<Vec<f64>>,
+    /// By gauge: the change of its reading if all use were doubled.
+    pub(super) use_effects: Vec<f64>,
     /// Of the gauges' daily means, without their noise.
     pub(super) covariance: Vec<Vec<f64>>,
 }
@@ -152,6 +154,7 @@ impl Network {
             Some(node) => pressure_signature(node, &elimination, &feeds),
         };
         self.signatures = gauges.iter().map(signature).collect();
+        self.use_effects = self.signatures.iter().map(|signature| dot(signature, &use_m3_h)).collect();
         self.covariance = self.covariance_of_gauges(&use_m3_h);
     }
 
@@ -198,7 +201,7 @@ impl Network {
     fn covariance_of_gauges(&self, use_m3_h: &[f64]) -> Vec<Vec<f64>> {
         let effects = |signature: &Vec<f64>| signature.iter().zip(use_m3_h).map(|(unit, used)| unit * used).collect();
         let by_node: Vec<Vec<f64>> = self.signatures.iter().map(effects).collect();
-        let by_all: Vec<f64> = by_node.iter().map(|effects| USE_OF_ALL * effects.iter().sum::<f64>()).collect();
+        let by_all: Vec<f64> = self.use_effects.iter().map(|effect| USE_OF_ALL * effect).collect();
         let entry = |one: usize, other: usize| {
             let error = if self.is_inflow(one) { GAUGE_ERROR_M3_H } else { GAUGE_ERROR_BAR };
             let own = if one == other { error * error } else { 0.0 };

@@ -47,6 +47,9 @@ impl Timer {
 /// When the clocks next show this hour, also if they are changed before.
 fn next_time_at(scope: &Scope<'_, Lighting>, hour: f64) -> Time {
     let ahead_h = (hour - scope.hour_of_week(scope.now)).rem_euclid(24.0);
-    let changed_h = (scope.hour_of_week(scope.in_hours(ahead_h)) - hour + 12.0).rem_euclid(24.0) - 12.0;
-    scope.in_hours(ahead_h - changed_h)
+    let late_h = |at: Time| (scope.hour_of_week(at) - hour + 12.0).rem_euclid(24.0) - 12.0;
+    let unchanged = scope.in_hours(ahead_h);
+    let changed = scope.in_hours(ahead_h - late_h(unchanged));
+    // In spring the clocks skip an hour.
+    if late_h(changed).abs() < 0.5 { changed } else { unchanged }
 }

@@ -157,6 +157,7 @@ fn a_vehicle_without_a_gateway_is_not_silent() {
     shard.ask(patch("a/sheets", "hasGateway", ValueRef::Boolean(false), 0));
     shard.now.0 += HOUR_US;
     assert_eq!(found(&shard), [("silent".to_owned(), "a/tracked".to_owned(), 0)]);
+    assert_eq!(scan(&shard, &[alarm("silent", "a/sheets", "")]).absences, [], "its earlier alarm is cleared");
 }
 
 #[test]

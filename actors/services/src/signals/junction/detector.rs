@@ -97,7 +97,9 @@ impl Detector {
         let picture = || sample.seen.arrivals_s.iter().map(|arrival_s| u64::from(*arrival_s) + 1).sum();
         let fingerprint = loops.map_or_else(picture, |loops| loops.counted);
         if fingerprint != self.fingerprint {
-            let longest_gap = (self.longest_gap * GAP_KEPT).max(self.missed.min(MISSED_FAILED));
+            // A longer one was an outage or a closed road.
+            let gap = if self.missed < MISSED_FAILED { self.missed } else { 0.0 };
+            let longest_gap = (self.longest_gap * GAP_KEPT).max(gap);
             *self = Self { fingerprint, longest_gap, usual: self.usual, uncounted: self.uncounted, ..Self::default() };
             return;
         }
@@ -116,7 +118,11 @@ impl Detector {
     }
 
     pub(super) fn is_blind(&self) -> bool {
-        self.missed >= MISSED_BLIND.max(GAP_MARGIN * self.longest_gap) && self.unchanged_s >= BLIND_AFTER_S
+        self.may_be_blind() && self.missed >= (GAP_MARGIN * self.longest_gap).min(MISSED_FAILED)
+    }
+
+    fn may_be_blind(&self) -> bool {
+        self.missed >= MISSED_BLIND && self.unchanged_s >= BLIND_AFTER_S
     }
 
     /// Whether both the vehicles in sight and the count can be trusted.
@@ -144,7 +150,7 @@ fn with_reserve(rate: f64) -> f64 {
 impl Junction {
     /// Learns from the vehicles that have passed in each lane. A blind detector would distort the shares.
     pub(super) fn learn_shares(&mut self, passed: &[f64]) {
-        if self.lanes.iter().any(|lane| lane.detector.is_blind()) {
+        if self.lanes.iter().any(|lane| lane.detector.may_be_blind()) {
             return;
         }
         let kept = (1.0 - passed.iter().sum::<f64>() / SHARES_VEHICLES).max(0.0);
