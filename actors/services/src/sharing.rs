@@ -374,7 +374,7 @@ mod tests {
     #[test]
     fn while_it_advises_an_empty_station_misses_the_mean_rentals_of_the_others() {
         let mut city = Harness::new::<Sharing>();
-        city.set_mode("sharing", Mode::Advise);
+        city.set_mode("city/sharing", Mode::Advise);
         add_station(&mut city, "a/empty", 0.0, 0);
         add_station(&mut city, "a/full", 500.0, 19);
         add_station(&mut city, "a/half", 900.0, 12);

@@ -48,8 +48,8 @@ pub(crate) struct Record {
     #[prost(double, tag = "8")]
     night_excess_m3_h: f64,
     /// The part of `noise` that it does not share with other gauges.
-    #[prost(message, required, tag = "9")]
-    own_noise: Rate,
+    #[prost(message, optional, tag = "9")]
+    own_noise: Option<Rate>,
 }
 
 /// The device of a [`Record`].
@@ -206,9 +206,10 @@ impl Record {
             return None;
         }
         self.noise.observe(noise.total / DAY_H as f64, 1.0 / DAY_H as f64);
-        self.own_noise.observe(noise.own / DAY_H as f64, 1.0 / DAY_H as f64);
+        let own_noise = self.own_noise.get_or_insert_default();
+        own_noise.observe(noise.own / DAY_H as f64, 1.0 / DAY_H as f64);
         let hours = known.len() as f64;
-        let own = self.own_noise.mean.min(self.noise.mean);
+        let own = own_noise.mean.min(self.noise.mean);
         let shared = ((self.noise.mean - own) / hours).sqrt();
         Some(Deviation {
             gauge,
