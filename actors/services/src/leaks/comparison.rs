@@ -21,6 +21,12 @@ const NIGHT_HOURS: usize = 2;
 /// Least deviation of the night flow, m³/h: the resolution of a meter.
 const NIGHT_DEVIATION_MIN_M3_H: f64 = 0.01;
 
+/// Factor on the deviation of the nights, since an unusual use may last for a week.
+const NIGHT_DEVIATION_FACTOR: f64 = 1.3;
+
+/// A night that is this many of their deviations above the others is not learnt.
+const NIGHT_LEARNT_MAX: f64 = 3.0;
+
 /// A gauge is evaluated if so many hours of its last day are known.
 const KNOWN_HOURS_MIN: usize = 18;
 
@@ -222,13 +228,13 @@ impl Record {
     fn evaluate_night(&mut self, day: &Day, learns: bool) {
         let Some(excess_m3_h) = mean(day.hours.iter().rev().take(NIGHT_HOURS).flatten().copied()) else { return };
         self.night_excess_m3_h = excess_m3_h;
-        // Twice that of the nights, since use differs from week to week, too.
-        let deviation_m3_h = 2.0 * self.nights.deviation().max(NIGHT_DEVIATION_MIN_M3_H);
+        let deviation_m3_h = self.nights.deviation().max(NIGHT_DEVIATION_MIN_M3_H);
         let is_settled = self.nights.is_settled();
         if is_settled {
-            self.night_flow.observe(excess_m3_h / deviation_m3_h.hypot(day.unobserved_variance.sqrt()));
+            let doubt_m3_h = (NIGHT_DEVIATION_FACTOR * deviation_m3_h).hypot(day.unobserved_variance.sqrt());
+            self.night_flow.observe(excess_m3_h / doubt_m3_h);
         }
-        if learns && (!is_settled || excess_m3_h < 2.0 * deviation_m3_h) {
+        if learns && (!is_settled || excess_m3_h < NIGHT_LEARNT_MAX * deviation_m3_h) {
             self.nights.observe(excess_m3_h, 1.0);
         }
     }

@@ -79,11 +79,13 @@ struct Explanation {
 
 impl<'a> Evidence<'a> {
     fn new(network: &'a Network, deviations: &'a [Deviation]) -> Self {
+        let common = common_change(deviations);
         let noise = Cholesky::new(deviations.len(), |row, column| {
             let Deviation { gauge, mean, variance, shared } = deviations[row];
-            let own = if row == column { variance + (MAP_ERROR * mean).powi(2) } else { 0.0 };
+            let own = if row == column { variance + (MAP_ERROR * (mean - common * shared)).powi(2) } else { 0.0 };
             let other = &deviations[column];
-            BASELINE_UNCERTAINTY * (network.covariance[gauge][other.gauge] + shared * other.shared + own)
+            let together = shared * other.shared * (1.0 + (MAP_ERROR * common).powi(2));
+            BASELINE_UNCERTAINTY * (network.covariance[gauge][other.gauge] + together + own)
         });
         let measured = noise.whiten(deviations.iter().map(|deviation| deviation.mean).collect());
         Self { network, deviations, noise, measured }
@@ -111,6 +113,14 @@ impl<'a> Evidence<'a> {
         let square = dot(&pattern, &pattern).max(f64::MIN_POSITIVE);
         Explanation { score: common / square.sqrt(), size: common / square }
     }
+}
+
+/// By how many of their shared standard deviations all pressures have changed together. An error of the map in this
+/// change is the same for all, so it hides no difference between them.
+fn common_change(deviations: &[Deviation]) -> f64 {
+    let products: f64 = deviations.iter().map(|deviation| deviation.shared * deviation.mean).sum();
+    let squares: f64 = deviations.iter().map(|deviation| deviation.shared.powi(2)).sum();
+    products / squares.max(f64::MIN_POSITIVE)
 }
 
 /// The node around which a crew most probably finds the leak. `leaks` are by node.
