@@ -119,6 +119,7 @@ impl Service for Waste {
             let needed = self.orders_needed;
             scope.report_problem(format!("only {ORDERS_MAX} of {needed} damaged or full bins have a work order"));
         }
+        name_unserved_bins(scope, &town);
         roster.publish(scope);
         self.schedule.publish(scope, &town);
         // During a search, a bin without a tour has no reason yet.
@@ -276,6 +277,19 @@ impl Waste {
         emptyings.sort_by(|(_, one_s), (_, other_s)| one_s.total_cmp(other_s));
         let too_many = emptyings.len().saturating_sub(EMPTIED_MAX);
         self.emptied_s = emptyings.into_iter().skip(too_many).collect();
+    }
+}
+
+/// Such bins are on no tour however full they are, often because a truck's property was mistyped.
+fn name_unserved_bins(scope: &mut Scope<'_, Waste>, town: &Town<'_>) {
+    if town.trucks.is_empty() {
+        return;
+    }
+    for bin in &town.bins {
+        let Some(visit) = bin.visit(1.0, town.rules) else { continue };
+        if !town.trucks.iter().any(|truck| truck.could_serve(&visit)) {
+            scope.fall_back(bin.twin, "fits no truck's `wasteKinds`, `cargoVolumeCapacity` and `emissionClass`");
+        }
     }
 }
 

@@ -147,6 +147,7 @@ fn a_truck_takes_only_its_kinds_of_waste_and_unloads_before_it_would_mix_them() 
         plan(&mut town);
         assert_eq!((0..3).filter(|bin| emptyings(&town, *bin)[0][3] != 0).count(), unloadings);
         assert!(town.reason("b/3").contains("no truck takes `inorganic` waste"), "{}", town.reason("b/3"));
+        assert!(town.fallback().contains("b/3 fits no truck"), "{}", town.fallback());
     }
 }
 
