@@ -61,7 +61,8 @@ fn only_kroner_have_a_rate_of_their_own() {
     let conversion = Words { report: &report, language: Language::En }.conversion().unwrap();
     assert!(conversion.ends_with("central rate in ERM II: 1 EUR = 7.46038 DKK."), "{conversion}");
     assert!(Currency::new("SEK", None).is_err() && Currency::new("EUR", Some(2.0)).is_err());
-    for wrong in ["0", "-1", "inf", "NaN", "2,10"] {
+    assert_eq!(currency::parse_positive("2,10"), Ok(2.1));
+    for wrong in ["0", "-1", "inf", "NaN", "1.002,10"] {
         assert!(currency::parse_positive(wrong).is_err(), "{wrong}");
     }
 }
