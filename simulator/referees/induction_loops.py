@@ -24,7 +24,7 @@ MISSED = 0.03
 DOUBLED = 0.01
 """Shares of the cars. A missed car does not occupy the loop either."""
 EQUALLY_BUSY = 0.95
-"""Junctions with this share of the busiest one's cars count as equal, so that the same one fails for each controller."""
+"""Junctions with this share of the busiest one's cars count as equal, so the same one fails for each controller."""
 
 
 class Loop:
