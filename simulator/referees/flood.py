@@ -1,9 +1,12 @@
-"""SWMM plays against the service `flood`, in three networks of pystorms.
+"""SWMM plays against the service `flood`, in three networks of pystorms and in generated ones.
 
 `gamma` has eleven basins whose outflows are limited; its volumes are cubic feet. `zeta` is the combined sewer of
-Astlingen, with six tanks and four gates. `theta` has two basins, which each get half of their stream's limit. The
-volumes of these two are m³. `penalty` is the score of pystorms, and `counted` the service's own estimate of how much
-less exceeds the limits than with open gates. With `own limit`, each gate holds its outflow just below the limit.
+Astlingen, with six tanks and four gates. `theta` has two basins, which each get half of their stream's limit. With
+`generated`, each seed gives another network and storm (basins.py). The volumes of these three are m³.
+
+`over_limit` is a sum over all gates, so it can count the same water several times. `penalty` is the score of pystorms,
+which generated networks do not have. `counted` is the service's own estimate of how much less exceeds the limits than
+with open gates. With `own limit`, each gate holds its outflow just below the limit, also when its basin overflows.
 
 Basins report each minute while one of them rises, and otherwise every five minutes. With `--noise`, they report a level
 instead of a volume. It has a noise of 5 mm, and has drifted by up to 2 cm. Outflows have a noise of 2 %.
@@ -13,17 +16,20 @@ import asyncio
 import os
 import re
 import tempfile
+from argparse import Namespace
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from importlib import import_module
+from math import inf
 from pathlib import Path
 from unittest.mock import patch
 
+import basins
 import numpy as np
 import referee
 from district import District
-from pyswmm import Links, Nodes
+from pyswmm import Links, Nodes, Simulation
 
 from kvarter import Client
 
@@ -46,49 +52,86 @@ class Score:
     counted: float = 0.0
 
 
-class Sewers:
-    def __init__(self, name: str, rain: float, folder: str, *, has_noise: bool) -> None:
+class Pystorms:
+    """A scenario of pystorms."""
+
+    def __init__(self, name: str, file: Path, rain: float) -> None:
         text = referee.packaged("pystorms", f"networks/{name}.inp").read_text(errors="replace")
-        sections = dict(re.findall(r"^\[(\w+)\](.*?)(?=^\[|\Z)", re.sub(r";.*", "", text), re.M | re.S))
-        rows = [line.split() for line in sections["TIMESERIES"].splitlines() if line.strip()]
-        sections["TIMESERIES"] = "\n".join(" ".join([*row[:-1], str(rain * float(row[-1]))]) for row in rows)
-        self.file = Path(folder, "network.inp")
-        self.file.write_text("".join(f"[{name}]\n{body}\n" for name, body in sections.items()))
+        write_network(file, dict(re.findall(r"^\[(\w+)\](.*?)(?=^\[|\Z)", re.sub(r";.*", "", text), re.M | re.S)), rain)
         module = import_module(f"pystorms.scenarios.{name}")
-        with patch.object(module, "load_network", return_value=str(self.file)):
+        with patch.object(module, "load_network", return_value=str(file)):
             self._scenario = getattr(module, name)()
-        simulation = self._scenario.env.sim
+        self.simulation = self._scenario.env.sim
+        self.gates = [Links(self.simulation)[gate] for gate in self._scenario.config["action_space"]]
+        self.watched = list(self._scenario.data_log["flooding"])
+        self.limits = {node.nodeid: LIMITS[name] for node in Nodes(self.simulation) if name in LIMITS}
+
+    def step(self, openings: list[float]) -> float:
+        """Returns the penalty."""
+        self._scenario.step(openings)
+        return float(self._scenario.data_log["performance_measure"][-1])
+
+
+class Generated:
+    def __init__(self, seed: int, file: Path, rain: float) -> None:
+        network = basins.generate(seed)
+        write_network(file, network.sections, rain)
+        self.simulation = Simulation(str(file))
+        self.simulation.start()
+        self.gates = list(Links(self.simulation))
+        self.watched = list(network.limits_m3_s)
+        self.limits = network.limits_m3_s
+
+    def step(self, openings: list[float]) -> float:
+        """There is no penalty."""
+        for gate, opening in zip(self.gates, openings, strict=True):
+            gate.target_setting = opening
+        next(self.simulation)
+        return 0.0
+
+
+def write_network(file: Path, sections: dict[str, str], rain: float) -> None:
+    rows = [line.split() for line in sections["TIMESERIES"].splitlines() if line.strip()]
+    scaled = {"TIMESERIES": "\n".join(" ".join([*row[:-1], str(rain * float(row[-1]))]) for row in rows)}
+    file.write_text("".join(f"[{name}]\n{body}\n" for name, body in (sections | scaled).items()))
+
+
+class Sewers:
+    def __init__(self, options: Namespace, seed: int, folder: str) -> None:
+        self.file = Path(folder, "network.inp")
+        self._network: Generated | Pystorms
+        if options.network == "generated":
+            self._network = Generated(seed, self.file, options.rain)
+        else:
+            self._network = Pystorms(options.network, self.file, options.rain)
+        simulation = self._network.simulation
         self._nodes = {node.nodeid: node for node in Nodes(simulation)}
         self._outlets = {link.inlet_node: link for link in Links(simulation)}
-        self.unit_m3 = CUBIC_FOOT_M3 if name == "gamma" else 1.0
-        self._limit = LIMITS.get(name)
+        self.unit_m3 = CUBIC_FOOT_M3 if options.network == "gamma" else 1.0
         self.basins = {node.nodeid: f"basin-{node.nodeid.lower()}" for node in Nodes(simulation) if node.is_storage()}
         """With the names that the import gives them."""
-        self._gates = [Links(simulation)[gate] for gate in self._scenario.config["action_space"]]
-        self.openings = {gate.inlet_node: 100.0 for gate in self._gates}
+        self.openings = {gate.inlet_node: 100.0 for gate in self._network.gates}
         self.minutes = range(int((simulation.end_time - simulation.start_time).total_seconds()) // 60)
         self.score, self.now_s = Score(), 0.0
-        self._random = np.random.default_rng(1)
-        self._drifts_m = {it: self._random.uniform(-LEVEL_DRIFT_M, LEVEL_DRIFT_M) for it in self.basins if has_noise}
+        self._random = np.random.default_rng(seed)
+        drifting = self.basins if options.noise else {}
+        self._drifts_m = {it: self._random.uniform(-LEVEL_DRIFT_M, LEVEL_DRIFT_M) for it in drifting}
 
     def volumes_m3(self) -> list[float]:
         return [self._nodes[basin].volume * self.unit_m3 for basin in self.basins]
 
     def run(self, minute: int) -> Score:
         """Up to the first of SWMM's own steps that ends in this minute."""
-        simulation, log = self._scenario.env.sim, self._scenario.data_log
+        network, simulation = self._network, self._network.simulation
         while self.now_s < 60 * minute:
-            self._scenario.step([opening / 100 for opening in self.openings.values()])
+            self.score.penalty += network.step([opening / 100 for opening in self.openings.values()])
             before_s, self.now_s = self.now_s, (simulation.current_time - simulation.start_time).total_seconds()
             lasted_s = self.now_s - before_s
-            flooded = sum(rates[-1] for rates in log["flooding"].values())
-            self.score.flooded += lasted_s * flooded
-            self.score.lost_elsewhere += lasted_s * sum(
-                it.flooding for name, it in self._nodes.items() if name not in log["flooding"]
-            )
-            self.score.penalty += log["performance_measure"][-1]
-            if self._limit:
-                self.score.over_limit += lasted_s * sum(max(it.flow - self._limit, 0) for it in self._gates)
+            flooding = {name: node.flooding for name, node in self._nodes.items()}
+            self.score.flooded += lasted_s * sum(flooding.pop(name) for name in network.watched)
+            self.score.lost_elsewhere += lasted_s * sum(flooding.values())
+            for gate in network.gates:
+                self.score.over_limit += lasted_s * max(gate.flow - network.limits.get(gate.inlet_node, inf), 0)
         return self.score
 
     def readings(self, basin: str) -> dict[str, float]:
@@ -99,7 +142,8 @@ class Sewers:
             seen["outflow"] *= self._random.normal(1, FLOW_NOISE)
         else:
             seen["volume"] = self._nodes[basin].volume * self.unit_m3
-        seen |= {"outflowMax": 3600 * self._limit * self.unit_m3} if self._limit else {}
+        if basin in self._network.limits:
+            seen["outflowMax"] = 3600 * self._network.limits[basin] * self.unit_m3
         return seen | ({"opening": self.openings[basin]} if basin in self.openings else {})
 
 
@@ -138,29 +182,28 @@ async def kvarter(sewers: Sewers, *, kills: bool) -> Score:
     return sewers.score
 
 
-def play(way: str, network: str, rain: float, *, has_noise: bool, kills: bool) -> Score:
+def play(way: str, options: Namespace, seed: int) -> Score:
     """SWMM runs once in a process, and writes to its standard output."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
     with tempfile.TemporaryDirectory() as folder:
-        sewers = Sewers(network, rain, folder, has_noise=has_noise)
+        sewers = Sewers(options, seed, folder)
         if way == "kvarter":
-            return asyncio.run(kvarter(sewers, kills=kills))
+            return asyncio.run(kvarter(sewers, kills=options.kill))
         return own_limit(sewers) if way == "own limit" else sewers.run(sewers.minutes[-1])
 
 
 def main() -> None:
-    parser = referee.parser(__doc__, kills="when the first basin is about to overflow")
-    parser.add_argument("--network", choices=("gamma", "zeta", "theta"), default="gamma", help="(gamma)")
+    parser = referee.parser(__doc__, seeds=1, kills="when the first basin is about to overflow")
+    parser.add_argument("--network", choices=("gamma", "zeta", "theta", "generated"), default="gamma", help="(gamma)")
     parser.add_argument("--rain", type=float, default=1.0, help="so many times the scenario's rain (1)")
     parser.add_argument("--noise", action="store_true", help="levels instead of volumes, with noise and drift")
     options = parser.parse_args()
-    ways = ["open gates", "own limit", "kvarter"] if options.network in LIMITS else ["open gates", "kvarter"]
-    with ProcessPoolExecutor(2, max_tasks_per_child=1) as pool:
-        runs = {
-            way: pool.submit(play, way, options.network, options.rain, has_noise=options.noise, kills=options.kill)
-            for way in ways
-        }
-        referee.show({way: [run.result()] for way, run in runs.items()}, as_json=options.json)
+    ways = ["open gates", "kvarter"] if options.network == "zeta" else ["open gates", "own limit", "kvarter"]
+    # A killed node would disturb another play.
+    with ProcessPoolExecutor(1 if options.kill else 2, max_tasks_per_child=1) as pool:
+        runs = {way: [pool.submit(play, way, options, seed + 1) for seed in range(options.seeds)] for way in ways}
+        scores = {way: [run.result() for run in of_way] for way, of_way in runs.items()}
+    referee.show(scores, as_json=options.json)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,8 @@
-"""EPANET plays against the service `leaks`, in two networks that come with EPyT.
+"""EPANET plays against the service `leaks`, in three networks that come with EPyT.
 
-`l-town` is the network of BattLeDIM, with 905 pipes and 33 pressure gauges. `kl` has 1,274 pipes and one reservoir. Its
-file has neither gauges nor patterns, so it gets 20 gauges at every 47th node, and the pattern of L-Town's homes.
+`l-town` is the network of BattLeDIM, with 905 pipes and 33 pressure gauges. `kl` has 1,274 pipes and one reservoir,
+and `rural` 476 pipes and two. Their files have neither gauges nor patterns, so they get 20 gauges, evenly spread over
+the list of nodes, and the pattern of L-Town's homes.
 
 After six sound weeks, every second one has a leak of 1 to 8 l/s at a random node. Use varies by 10 % for each customer
 and week, and by 3 % for all in each quarter of an hour; gauges by 5 cm. A leak is placed if the work order is within
@@ -18,6 +19,7 @@ import tempfile
 from copy import deepcopy
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from math import ceil
 from statistics import median
 
 import networkx as nx
@@ -29,7 +31,12 @@ from district import District
 from kvarter import Client
 
 L_TOWN = referee.packaged("epyt", "networks/L-TOWN.inp")
-FILES = {"l-town": L_TOWN, "kl": referee.packaged("epyt", "networks/asce-tf-wdst/KL.inp")}
+FILES = {
+    "l-town": L_TOWN,
+    "kl": referee.packaged("epyt", "networks/asce-tf-wdst/KL.inp"),
+    "rural": referee.packaged("epyt", "networks/asce-tf-wdst/RuralNetwork.inp"),
+}
+GAUGES = 20
 PUMP = "pump-pump-1"
 TANK = "tank-t1"
 START = datetime(2025, 3, 30, 22, tzinfo=UTC)
@@ -61,7 +68,7 @@ class Network:
             self.gauges = re.findall(r"^\s*(\S+).*PRESSURE SENSOR", L_TOWN.read_text(errors="replace"), re.M)
             self.meters = "town=n54,hill=n1"
             return
-        self.gauges = self.model.junction_name_list[::47]
+        self.gauges = self.model.junction_name_list[:: ceil(self.model.num_junctions / GAUGES)]
         self.meters = f"town={self.gauges[0]}"
         homes = wntr.network.WaterNetworkModel(str(L_TOWN)).get_pattern("P-Residential").multipliers
         self.model.add_pattern("homes", homes / homes.mean())
@@ -93,7 +100,9 @@ class Week:
         with tempfile.TemporaryDirectory() as folder:
             results = wntr.sim.EpanetSimulator(model).run_sim(file_prefix=f"{folder}/week")
         flows, heads = 3600 * results.link["flowrate"][:-1], results.node["pressure"][:-1]
-        quarters = {(f"gauge-{it}", "pressure"): random.normal(heads[it], 0.05) / BAR_M for it in network.gauges}
+        quarters = {
+            (f"gauge-{it.lower()}", "pressure"): random.normal(heads[it], 0.05) / BAR_M for it in network.gauges
+        }
         if network.is_l_town:
             quarters |= {
                 ("town", "inflow"): random.normal(flows["PRV-1"] + flows["PRV-2"] - flows["PUMP_1"], 0.5),
@@ -102,7 +111,7 @@ class Week:
                 (TANK, "level"): 25 * heads["T1"],
             }
         else:
-            drawn = results.node["demand"][model.reservoir_name_list[0]][:-1]
+            drawn = results.node["demand"][model.reservoir_name_list].sum(axis=1)[:-1]
             quarters["town", "inflow"] = random.normal(-3600 * drawn, 2.5)
         self.hours = {key: np.reshape(np.array(values), (HOURS, 4)).mean(axis=1) for key, values in quarters.items()}
 
