@@ -1,5 +1,5 @@
 name: citizen_reports
-title: {en: Citizen reports, da: Borgerhenvendelser}
+title: {en: Channel for reports, da: Kanal til henvendelser}
 description: The channel on which people of a part of the city report what is wrong; each observation is one report.
 source: Smart Data Models IssueTracking/service_requests 0.1.0 (Open311 GeoReport v2)
 attributes:

@@ -18,6 +18,7 @@ use self::timers::{Starts, Timers};
 use crate::conditions::Findings;
 use crate::kind::severity_rank;
 use crate::message::{Absence, Condition};
+use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::{self, alarm, alarms};
 use kvarter_control::{Kind as _, Reach, Scope, Service, Unstored, Value, record_name};
 
@@ -246,7 +247,7 @@ fn absences_by_key(absences: &[Absence]) -> BTreeMap<String, &Absence> {
 
 /// One condition for each rule and severity among the `deferred` ones, with their causes as its members.
 fn overflow(deferred: Vec<Condition>) -> BTreeMap<String, Condition> {
-    let text = "too many alarms at once: these get their own as soon as there is room";
+    let text = text::TOO_MANY_ALARMS;
     let mut overflows = BTreeMap::new();
     for condition in deferred {
         let cause = format!("{} {}", condition.severity, condition.rule);

@@ -11,6 +11,7 @@ use kvarter_control::kinds::Alarm;
 
 use crate::external_inputs::kinds_seen_by;
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
+use crate::operations::{RecordWrite, is_of_operations};
 use crate::{Attribute, Catalog, Class, Kind, Priority, ShardState, TwinRef};
 
 /// What people write into an alarm. Its other attributes say which condition it stands for.
@@ -33,10 +34,11 @@ impl<'a> Authorization<'a> {
             Request::ReadTwin(message::ReadTwin { name, .. })
             | Request::ReadCommand(message::ReadCommand { name, .. }) => self.twin(name, Permission::Read).map(drop),
             Request::IssueCommand(message::IssueCommand { name, .. })
+            | Request::UndoCommand(message::UndoCommand { name, .. })
             | Request::CancelCommand(message::CancelCommand { name, .. }) => {
                 self.twin(name, Permission::Steer).map(drop)
             }
-            Request::RetireDevice(retire) => self.twin(&retire.name, Permission::Configure).map(drop),
+            Request::RetireDevice(retire) => self.check_retirement(&retire.name),
             Request::PatchDesired(patch) => self.check_patch(patch),
             Request::ImportReadings(import) => import
                 .readings
@@ -76,6 +78,12 @@ impl<'a> Authorization<'a> {
         Ok(twin)
     }
 
+    fn check_retirement(self, name: &str) -> Result<(), Failure> {
+        let twin = self.twin(name, Permission::Configure)?;
+        let Some(kind) = self.catalog.kind(twin.kind()) else { return Ok(()) };
+        self.check_operations(RecordWrite::of_retirement(kind, name, twin))
+    }
+
     fn check_patch(self, patch: &message::PatchDesired) -> Result<(), Failure> {
         let twin = self.twin(&patch.name, Permission::Read)?;
         let Some(kind) = self.catalog.kind(twin.kind()) else {
@@ -98,6 +106,7 @@ impl<'a> Authorization<'a> {
             require_all_alarms(self.rights)?;
         }
         names.clone().try_for_each(|name| require(self.rights, needed(name), twin.access_target()))?;
+        self.check_operations(RecordWrite::of_patch(kind, patch, twin))?;
         check_personal(self.rights, kind, names, twin.access_target())
     }
 
@@ -123,6 +132,7 @@ impl<'a> Authorization<'a> {
         // A kind that is not known is rejected afterwards.
         let Some(kind) = self.catalog.kind(&device.kind) else { return Ok(()) };
         check_may_register(self.rights, kind, device)?;
+        self.check_operations(RecordWrite::of_registration(kind, device, self.state.device_named(&device.name)))?;
         let Some(before) = before else { return Ok(()) };
         if !self.rights.allows(Permission::Read, before) {
             let text = format!("the name `{}` is not available to you: choose another one", device.name);
@@ -136,6 +146,21 @@ impl<'a> Authorization<'a> {
             })?;
         }
         self.check_gains_nothing(before, target_of(device))
+    }
+
+    fn check_operations(self, write: Option<RecordWrite<'_>>) -> Result<(), Failure> {
+        let checked = write.map_or(Ok(()), |write| write.check_rights(self.rights));
+        checked.map_err(|text| denial(FailureReason::Forbidden, text))
+    }
+
+    fn check_is_for_services(self, kind: &str) -> Result<(), Failure> {
+        if self.catalog.kind(kind).is_some_and(|kind| is_of_operations(kind)) {
+            return Err(denial(
+                FailureReason::Forbidden,
+                format!("a service cannot write records of the kind `{kind}`"),
+            ));
+        }
+        Ok(())
     }
 
     fn check_gains_nothing(self, before: Target<'_>, after: Target<'_>) -> Result<(), Failure> {
@@ -168,6 +193,7 @@ impl<'a> Authorization<'a> {
     fn check_step(self, step: &message::StepService) -> Result<(), Failure> {
         self.check_service(&step.name, &step.kind)?;
         for record in &step.records {
+            self.check_is_for_services(&record.kind)?;
             require(self.rights, Permission::RunService, target_of(record))?;
             let known = self.state.device_named(&record.name).map(TwinRef::access_target);
             if record.kind == Alarm::NAME || known.is_some_and(|known| *known.labels != record.labels) {
@@ -179,6 +205,7 @@ impl<'a> Authorization<'a> {
         let names = names.chain(step.derived.iter().map(|derived| &derived.name));
         let names = names.chain(step.records.iter().map(|record| &record.name));
         for twin in names.filter_map(|name| self.state.device_named(name)) {
+            self.check_is_for_services(twin.kind())?;
             let is_service = twin.twin.identity.class == Class::Service;
             if twin.kind() == Alarm::NAME {
                 require_all_alarms(self.rights)?;

@@ -16,18 +16,19 @@ use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
 
 use kvarter_cluster::Timestamp;
+use kvarter_control::kinds::alarm::text;
 use prost::Message as _;
 
 use self::gateways::Gateways;
 use self::references::BrokenReferences;
-use self::rules::{KindRules, Verdict};
+use self::rules::Verdict;
 use self::silence::Silent;
 use crate::kind::{AlarmRule, Class, Trigger, severity_rank};
 use crate::message::{self, ActiveAlarm, Condition};
 use crate::state::{ShardState, TwinRef};
 use crate::{Catalog, DeviceNumber, LABEL_KEY_BYTES_MAX, LABELS_MAX};
 
-pub(crate) use rules::silent_after_us;
+pub(crate) use rules::KindRules;
 pub(crate) use survey::{Findings, survey};
 
 /// Devices that are checked without a pause: that takes some milliseconds.
@@ -111,7 +112,7 @@ impl<'a> Scan<'a> {
     /// Adds devices whose actors keep failing on this node.
     pub(crate) fn add_quarantined(&mut self, devices: impl IntoIterator<Item = DeviceNumber>) {
         let twins = devices.into_iter().filter_map(|device| self.state.device(device));
-        let text = "gets no commands, since the code for it keeps failing: see the log";
+        let text = text::NO_COMMANDS;
         self.conditions.extend(twins.map(|twin| Condition::of_twin("quarantined", "high", twin, text)));
     }
 

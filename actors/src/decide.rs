@@ -29,6 +29,7 @@ mod devices;
 mod guard;
 mod imports;
 mod limits;
+mod orders;
 mod personal;
 mod plausibility;
 #[cfg(test)]
@@ -207,6 +208,7 @@ impl<'a> Decider<'a> {
             Request::CloseStream(request) => self.close_stream(request),
             Request::IssueCommand(command) => self.issue_command(command, &request.traceparent),
             Request::CancelCommand(request) => self.cancel_command(request),
+            Request::UndoCommand(request) => self.undo_command(request),
             Request::AcknowledgeCommands(request) => self.acknowledge_commands(request, rights),
             Request::StepService(request) => self.step_service(request),
             Request::CountDevices(request) => self.count_devices(request),

@@ -38,6 +38,7 @@ pub(crate) use kvarter_control::{Class, Mode};
 pub use meaning::Title;
 pub use summary::Summary;
 pub use yaml::YamlError;
+pub(crate) use yaml::reason as yaml_fault;
 
 /// Up to here a double has every whole number.
 const WHOLE_MAX: f64 = 9_007_199_254_740_992.0;
@@ -53,14 +54,14 @@ macro_rules! same_fields {
     (Attribute: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, unit, minimum, maximum, values, writable, interval_s, tolerance, change_interval_s,
             change_max, derived, weekly_profile, bytes_max, summary, property, refers_to, time, shared_columns,
-            personal_days, description, title)
+            personal_days, description, description_in, title)
     };
     (CommandKind: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, description, sets, hold_s, title)
     };
     (Input: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* kind, attribute, required, age_max_s, releases, follows_within_s, rounds_down_by,
-            alternative, without)
+            alternative, without, without_in)
     };
     (Plausibility: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* unchanged_max_s, may_rest_at, change_max, never)
@@ -122,6 +123,9 @@ pub struct Kind {
     /// For services: the templates of their reasons by code, as [`kvarter_control::StoredReason`] fills them in.
     #[serde(default)]
     pub reasons: BTreeMap<String, Title>,
+    /// The templates of texts that are stored in English, such as a service's `problem`, by code.
+    #[serde(default)]
+    pub texts: BTreeMap<String, Title>,
     /// For services with the attribute `gain`: what that is measured against.
     #[serde(default)]
     pub baseline: Title,
@@ -197,6 +201,9 @@ pub struct Attribute {
     /// It is personal data, and a value ends this many days after it was set. Zero: it is not.
     #[serde(default)]
     pub personal_days: u32,
+    /// `description` in other languages than English.
+    #[serde(default)]
+    pub description_in: Title,
     /// Readings that are not plausible have the quality *uncertain*.
     #[serde(default)]
     pub plausible: Plausibility,
@@ -311,7 +318,7 @@ impl Attribute {
         }
     }
 
-    fn text_bytes_max(&self) -> usize {
+    pub(crate) fn text_bytes_max(&self) -> usize {
         if self.bytes_max == 0 { TEXT_BYTES_MAX } else { self.bytes_max as usize }
     }
 

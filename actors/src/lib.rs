@@ -22,6 +22,7 @@ mod external_inputs;
 mod failure;
 mod id;
 mod kind;
+mod operations;
 mod priority;
 mod read;
 mod reading;
@@ -53,11 +54,13 @@ pub use kind::{
     Attribute, CheckedValue, CommandKind, DocumentError, Kind, KindError, Summary, TEXTS_BYTES_MAX, Title, ValueError,
     ValueType, YamlError,
 };
+pub use kvarter_control::kinds::alarm::text as alarm_text;
 pub use kvarter_control::{Class, Definition, Input, Mode, Plausibility, TEXT_BYTES_MAX, Value, ValueRef};
+pub use operations::parse_playbook;
 pub use priority::Priority;
 pub use read::Reader;
 pub use reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark};
-pub use request::ACCESS_VERSION;
+pub use request::{ACCESS_VERSION, ORDERS_VERSION};
 pub use service::{CITY, runs_inside};
 pub use shard::{ProposalEnd, ProposalOutcome};
 pub use state::{

@@ -57,6 +57,9 @@ pub(crate) const LIMITS_VERSION: u32 = 8;
 /// The first cluster version in which shards check the rights of callers.
 pub const ACCESS_VERSION: u32 = 9;
 
+/// The first cluster version with orders, whose commands can be undone.
+pub const ORDERS_VERSION: u32 = 9;
+
 /// The first cluster version with imported readings.
 const IMPORTS_VERSION: u32 = 9;
 
@@ -139,9 +142,14 @@ impl Request {
             Self::IssueCommand(issue) => {
                 let criticality = if is_urgent(issue.priority) { Vital } else { High };
                 let has_end = issue.hold_ms.is_some_and(|hold_ms| hold_ms > 0);
-                RequestKind::Intake.of(criticality).since(if has_end { HOLD_TIMES_VERSION } else { 1 })
+                RequestKind::Intake.of(criticality).since(match (issue.is_undoable, has_end) {
+                    (true, _) => ORDERS_VERSION,
+                    (false, true) => HOLD_TIMES_VERSION,
+                    (false, false) => 1,
+                })
             }
             Self::CancelCommand(_) => RequestKind::Change.of(Vital).since(2),
+            Self::UndoCommand(_) => RequestKind::Change.of(Vital).since(ORDERS_VERSION),
             Self::AcknowledgeCommands(_) => RequestKind::Change.of(Vital),
             Self::StepService(step) if step.is_delivery => RequestKind::Intake.of(High).since(DELIVERIES_VERSION),
             Self::StepService(step) => RequestKind::Intake.of(High).since(if step.records.is_empty() {
@@ -189,6 +197,7 @@ impl Request {
             }
             Self::ImportReadings(request) => format!("the import of {} readings", request.readings.len()),
             Self::IssueCommand(request) => of_device(&format!("command `{}` to", request.id), &request.name),
+            Self::UndoCommand(request) => of_device(&format!("the undo of command `{}` to", request.id), &request.name),
             Self::CancelCommand(request) => {
                 of_device(&format!("the cancelling of command `{}` to", request.id), &request.name)
             }

@@ -85,6 +85,7 @@ fn command_facts() -> Vec<Fact> {
             service: "old-town/lighting".into(),
             traceparent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01".into(),
             hold_ms: 0,
+            undoable: None,
         })
     };
     let changed = |id: &str, state: u32, detail: &str| {
@@ -463,6 +464,32 @@ fn bounds_and_limits_have_the_bytes_that_they_always_had() {
     let wishes = state.device_named("old-town/lamp-1").unwrap().wishes().to_vec();
     let holders: Vec<_> = wishes.iter().map(|wish| (&*wish.holder, wish.caller.as_deref())).collect();
     assert_eq!(holders, [("old-town/grid", None), ("command c-1", Some("client:anna")), ("old-town/grid", None)]);
+}
+
+/// Since cluster version 9.
+#[test]
+fn what_an_order_has_replaced_has_the_bytes_that_it_always_had() {
+    let value = |number| Value::Number(number).to_message();
+    let held = |level, holder: &str| message::DesiredAttribute {
+        attribute: 1,
+        priority: 2,
+        value: Some(value(level)),
+        holder: holder.to_owned(),
+        ..Default::default()
+    };
+    let earlier = message::Earlier { replaced: Some(held(93.0, "client:night").into()), reported: Some(value(92.0)) };
+    let set = vec![message::DesiredAttribute { earlier: Some(earlier.into()), ..held(30.0, "command order-1") }];
+    let undoable = Some(message::Undoable { reported: [(1, value(92.0))].into() });
+    let facts = [
+        registered(0, "old-town/lamp-1"),
+        Fact::CommandIssued(message::CommandIssued { id: "order-1".into(), undoable, ..Default::default() }),
+        Fact::DesiredChanged(message::DesiredChanged { set, ..Default::default() }),
+    ];
+    let facts = facts.map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).to_vec();
+    let facts = message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() };
+    let stored = fixture("orders-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
+    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
+    check_pages(&facts, "orders-pages.hex");
 }
 
 #[test]

@@ -37,6 +37,7 @@ enum Subject {
     Node(server::NodeArguments),
     /// Start a cluster of three nodes and a simulated town on this machine
     Dev(dev::DevArguments),
+    Portal(Box<kvarter_portal::PortalArguments>),
     #[command(flatten)]
     Other(kvarter_cli::Command),
     /// Print a script for completing these commands in a shell
@@ -77,6 +78,7 @@ fn dispatch(subject: Subject) -> anyhow::Result<ExitCode> {
     match subject {
         Subject::Node(arguments) => server::run(&arguments),
         Subject::Dev(arguments) => runtime()?.block_on(dev::run(arguments)),
+        Subject::Portal(arguments) => arguments.run(),
         Subject::Other(command) => command.run(),
         Subject::Completions(arguments) => arguments.run(),
         Subject::ManPages(arguments) => arguments.run(),

@@ -9,6 +9,7 @@ mod figures;
 mod home;
 mod interrupt;
 mod play;
+mod portal;
 mod session;
 mod status;
 mod summary;
@@ -24,22 +25,27 @@ use kvarter_cluster::Ports;
 use kvarter_simulator::{LoadedStreets, ReplaySpan, Speed};
 use tokio::task::JoinSet;
 
-pub use home::{Authority, Home, HomeOptions, NodeAddresses};
+pub use home::{Authority, Home, HomeOptions, Map, NodeAddresses};
 use interrupt::Interrupts;
 use kvarter_cli::duration;
 use kvarter_server::StopSignals;
-use play::Play;
+use play::{Play, Scenario, Timing, generated_map};
 use session::{Ending, Session};
 
 const EXAMPLES: &str = "\
 Examples:
   kvarter dev                                        simulate a small town until Ctrl-C
-  kvarter dev --clean --speed 60                     delete old data; a minute passes per second
+  kvarter dev --clean --past 30d                     delete old data; a month of gains, after a longer start
+  kvarter dev --clean --speed 60                     a town that begins a month ago; a minute passes per second
   kvarter dev --for 60s --json                       run for one minute, then print JSON
   kvarter dev --clean --streets aarhus.geojson       a town on real streets
+  kvarter dev --clean --scenario cloudburst          an incident to lead; see `kvarter incident list`
   kvarter dev --idle                                 no town: a cluster for your own programs
   kvarter dev --replay data --speed max              recorded readings, as fast as possible
   kvarter dev --replay data --day 2014-09-02 --json  one day of them, then print JSON
+
+A new town first lives through its past: three weeks in which its services learn, and the time of --past in which \
+they steer. Then it runs on the real clock.
 
 Ctrl-C waits until everything sent is acknowledged, and drains the nodes; a second Ctrl-C kills them. The next start \
 continues with the same data. If the process of a node ends, this is reported, and it is restarted after 10 s: try \
@@ -71,7 +77,7 @@ pub struct DevArguments {
     #[arg(long)]
     json: bool,
     /// Simulate nothing: run the cluster for other programs until Ctrl-C
-    #[arg(long, conflicts_with_all = ["play_time", "json", "replay", "speed", "seed", "streets"])]
+    #[arg(long, conflicts_with_all = ["play_time", "json", "replay", "speed", "seed", "streets", "past"])]
     idle: bool,
     /// Replay the Aarhus files in this directory instead of simulating a town
     #[arg(long, value_name = "DIR")]
@@ -79,9 +85,15 @@ pub struct DevArguments {
     /// Replay only this day (UTC), e.g. 2014-09-02
     #[arg(long, value_name = "DATE", requires = "replay")]
     day: Option<ReplaySpan>,
-    /// Simulated seconds per second, or `max`; simulated time never passes real time [default: 10; 1 on real streets, 60 in a replay]
+    /// For how long the services of a new town have been steering, up to 60d; 0s: no past at all [default: 1d; 0s on real streets]
+    #[arg(long, value_name = "TIME", value_parser = parse_past, conflicts_with_all = ["replay", "speed"])]
+    past: Option<Duration>,
+    /// Simulated seconds per second, or `max`. A new town then begins a month ago, without a past; simulated time never passes real time [default: real time; 60 in a replay]
     #[arg(long, value_name = "N")]
     speed: Option<Speed>,
+    /// Let an incident happen in the town now, as an exercise for the control room
+    #[arg(long, value_enum, value_name = "NAME", conflicts_with_all = ["idle", "replay", "speed", "past"])]
+    scenario: Option<Scenario>,
     /// Seed of the town: the same seed builds the same town
     #[arg(long, value_name = "N", default_value_t = 7, conflicts_with = "replay")]
     seed: u64,
@@ -100,11 +112,16 @@ pub struct DevArguments {
     launcher: Option<PathBuf>,
 }
 
-/// Fast enough to see the town change, and slow enough for its traffic signals, which decide every two seconds.
-const TOWN_SPEED: f64 = 10.0;
-/// Real towns have tens of thousands of devices.
-const REAL_TOWN_SPEED: f64 = 1.0;
-const REPLAY_SPEED: f64 = 60.0;
+/// What a debug build on two cores plays within a minute of its start.
+const PAST: Duration = Duration::from_hours(24);
+/// With the weeks before it, this is within the 90 days of a node's history.
+const PAST_MAX: Duration = Duration::from_hours(60 * 24);
+const REPLAY_SPEED: Speed = Speed::Times(60.0);
+
+fn parse_past(text: &str) -> Result<Duration, String> {
+    let past = duration::parse(text)?;
+    if past > PAST_MAX { Err("write at most 60d".to_owned()) } else { Ok(past) }
+}
 
 /// Runs until it is interrupted or its time is over. All processes that it started have ended when it returns.
 pub async fn run(arguments: DevArguments) -> anyhow::Result<ExitCode> {
@@ -120,20 +137,21 @@ pub async fn run(arguments: DevArguments) -> anyhow::Result<ExitCode> {
         writeln!(std::io::stderr(), "{note}")?;
     }
     // The page cannot draw a projected file. It draws the town's road segments then.
-    let map = streets.filter(|streets| streets.is_in_degrees).map(|streets| streets.file.as_path());
+    let file = streets.filter(|streets| streets.is_in_degrees).map(|streets| streets.file.as_path());
+    let is_generated = streets.is_none() && arguments.replay.is_none() && !arguments.idle;
+    let generated = is_generated.then(|| generated_map(arguments.seed));
+    let map = file.map(Map::File).or(generated.as_deref().map(Map::GeoJson));
     let options = HomeOptions { clean, nodes, shards, random, map };
     let home = Home::open(&arguments.data, &options)?;
     home.check_addresses()?;
-    let speed = |usual| arguments.speed.unwrap_or(Speed::Times(usual));
+    // Real towns have tens of thousands of devices.
+    let past = arguments.past.unwrap_or(if is_generated { PAST } else { Duration::ZERO });
+    let live = arguments.scenario.map_or(Timing::Live { past }, Timing::Scenario);
+    let timing = arguments.speed.map_or(live, Timing::Paced);
     let play = match &arguments.replay {
         _ if arguments.idle => None,
-        Some(dir) => Some(Play::replay(dir, arguments.day, streets, speed(REPLAY_SPEED))?),
-        None => Some(Play::town(
-            arguments.seed,
-            streets,
-            speed(if streets.is_some() { REAL_TOWN_SPEED } else { TOWN_SPEED }),
-            home.clock_file(),
-        )?),
+        Some(dir) => Some(Play::replay(dir, arguments.day, streets, arguments.speed.unwrap_or(REPLAY_SPEED))?),
+        None => Some(Play::town(arguments.seed, streets, timing, home.clock_file())?),
     };
     let program = std::env::current_exe().context("cannot find the path of this program")?;
     let ending = Ending { play_time: arguments.play_time, with_play: arguments.json || arguments.play_time.is_some() };

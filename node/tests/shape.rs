@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The other crates that each crate may depend on (see node/docs/architecture.md), and the libraries that it must not.
-const CRATES: [Crate; 21] = [
+const CRATES: [Crate; 23] = [
     Crate { dir: ".cargo/features", name: "kvarter-features", knows: &[], never: &["ractor", "openraft", "tonic"] },
     Crate { dir: "cluster", name: "kvarter-cluster", knows: &["kvarter-features"], never: &["ractor"] },
     Crate {
@@ -45,6 +45,12 @@ const CRATES: [Crate; 21] = [
     Crate { dir: "node/history", name: "kvarter-history", knows: &[], never: &["tokio", "prost", "tonic", "openraft"] },
     Crate { dir: "node/page", name: "kvarter-page", knows: &[], never: &["ractor", "openraft", "raft-engine", "sled"] },
     Crate {
+        dir: "node/tours",
+        name: "kvarter-tours",
+        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features"],
+        never: &["ractor", "openraft", "raft-engine", "sled"],
+    },
+    Crate {
         dir: "node/local",
         name: "kvarter-local",
         knows: &["kvarter-api", "kvarter-features"],
@@ -54,6 +60,20 @@ const CRATES: [Crate; 21] = [
         dir: "node/connectors",
         name: "kvarter-connectors",
         knows: &["kvarter-api", "kvarter-conventions", "kvarter-features"],
+        never: &["ractor", "openraft", "raft-engine", "sled"],
+    },
+    Crate {
+        dir: "node/portal",
+        name: "kvarter-portal",
+        knows: &[
+            "kvarter-api",
+            "kvarter-connectors",
+            "kvarter-control",
+            "kvarter-conventions",
+            "kvarter-features",
+            "kvarter-routing",
+            "kvarter-tours",
+        ],
         never: &["ractor", "openraft", "raft-engine", "sled"],
     },
     Crate {
@@ -99,6 +119,7 @@ const CRATES: [Crate; 21] = [
             "kvarter-page",
             "kvarter-server",
             "kvarter-services",
+            "kvarter-tours",
         ],
         never: &["openraft", "raft-engine", "sled"],
     },
@@ -114,6 +135,7 @@ const CRATES: [Crate; 21] = [
             "kvarter-control",
             "kvarter-conventions",
             "kvarter-local",
+            "kvarter-portal",
             "kvarter-server",
             "kvarter-services",
             "kvarter-simulator",
@@ -280,6 +302,28 @@ fn every_file_says_what_it_is() {
         let opening = text.lines().next().and_then(|line| line.strip_prefix("//!"));
         assert!(opening.is_some_and(|words| words.trim().len() > 10), "{}", file.display());
     }
+}
+
+#[test]
+fn services_and_conditions_take_their_sentences_from_kinds() {
+    let is_word = |word: &&str| word.starts_with(|first: char| first.is_alphabetic() || first == '`');
+    let mut sentences = Vec::new();
+    for file in sources() {
+        let name = file.strip_prefix(root()).unwrap().to_str().unwrap();
+        let is_checked = name.starts_with("actors/services/src") || name.starts_with("actors/src/conditions");
+        if !is_checked || name.contains("test") || name.contains("safety") {
+            continue;
+        }
+        let source = std::fs::read_to_string(&file).unwrap();
+        let code = source.split("\nmod tests {").next().unwrap();
+        let is_for_developers =
+            |line: &str| ["//", "expect(", "reason = \"", "assert", "text_pattern:"].iter().any(|it| line.contains(it));
+        let literals =
+            code.lines().filter(|line| !is_for_developers(line)).flat_map(|line| line.split('"').skip(1).step_by(2));
+        let found = literals.filter(|literal| literal.split(' ').filter(is_word).count() > 2);
+        sentences.extend(found.map(|sentence| format!("{name}: {sentence}")));
+    }
+    assert!(sentences.is_empty(), "declare these in the `texts` of a kind, with their Danish: {sentences:#?}");
 }
 
 #[test]

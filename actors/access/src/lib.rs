@@ -23,7 +23,7 @@ pub use message::{Binding, Credential, Grant, Identity, Person, Policy, Proof, R
 pub use permission::Permission;
 pub use policy::{ChangeError, Refusal};
 pub use role::Role;
-pub use scope::Target;
+pub use scope::{ORDER_KIND, Target};
 pub use sessions::{Login, NewSession, PERSON_SESSIONS_MAX, SESSIONS_MAX, UNBOUND_GROUPS_MAX};
 pub use subject::{CERTIFICATES, Subject, SubjectError};
 

@@ -18,7 +18,7 @@ pub struct Role {
 impl Role {
     pub const ADMIN: &str = "admin";
 
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self { name: "reader", purpose: "people and programs that only read", parts: &[(&[Read], &[])] },
         Self { name: "gateway", purpose: "programs that connect devices", parts: &[(&[Read, Report, Register], &[])] },
         Self {
@@ -50,7 +50,24 @@ impl Role {
         Self {
             name: "notifier",
             purpose: "`kvarter alarm notify`",
-            parts: &[(&[Read], &["alarm", "alarms", "receiver"]), (&[EditRecords], &["receiver"])],
+            parts: &[
+                (&[Read], &["alarm", "alarms", "incident", "incident_step", "operations", "receiver"]),
+                (&[EditRecords], &["receiver"]),
+                (&[Read, ReadPersonal], &["work_order"]),
+            ],
+        },
+        Self {
+            name: "portal",
+            purpose: "`kvarter portal`",
+            parts: &[
+                (&[Read], &["alarm", "district", "road_segment", "warning"]),
+                (&[Read], &["bus", "bus_stop", "garage", "parking_bay", "public_transport", "timetable"]),
+                (&[Read], &["fleet_vehicle", "job", "tour", "waste_container"]),
+                (&[Read], &["report_category"]),
+                (&[Read, ReadPersonal, EditRecords], &["report", "report_comment", "report_follower"]),
+                (&[Read, ReadPersonal], &["link"]),
+                (&[Read, ReadPersonal, EditRecords], &["logbook", "work_order"]),
+            ],
         },
         Self { name: "backup", purpose: "`kvarter backup`", parts: &[(&[BackUp], &[])] },
         Self { name: "maintainer", purpose: "scripts that drain and remove nodes", parts: &[(&[ManageNodes], &[])] },

@@ -14,6 +14,8 @@ const ALARM_KIND: &str = "about_kind";
 const ALARM_LABEL_PREFIX: &str = "of_";
 
 const ALARM: &str = "alarm";
+/// The kind of the records of orders. They have the same labels as alarms.
+pub const ORDER_KIND: &str = "bulk_order";
 
 static WHOLE_CITY: Scope = Scope { districts: Vec::new(), kinds: Vec::new(), labels: BTreeMap::new() };
 
@@ -50,9 +52,13 @@ impl<'a> Target<'a> {
         }
     }
 
+    fn is_about_devices(self) -> bool {
+        self.kind == ALARM || self.kind == ORDER_KIND
+    }
+
     /// An alarm is in the district of its devices, wherever its record is.
     fn district(self) -> Option<&'a str> {
-        if self.kind == ALARM {
+        if self.is_about_devices() {
             self.labels.get(ALARM_DISTRICT).map(String::as_str)
         } else {
             Some(district_of_short(self.name))
@@ -61,12 +67,12 @@ impl<'a> Target<'a> {
 
     /// An alarm also has the kind of its devices.
     fn has_kind(self, kind: &str) -> bool {
-        self.kind == kind || self.kind == ALARM && self.labels.get(ALARM_KIND).is_some_and(|about| about == kind)
+        self.kind == kind || self.is_about_devices() && self.labels.get(ALARM_KIND).is_some_and(|about| about == kind)
     }
 
     /// An alarm has the labels of its devices.
     fn has_label(self, key: &str, value: &str) -> bool {
-        let prefix = if self.kind == ALARM { ALARM_LABEL_PREFIX } else { "" };
+        let prefix = if self.is_about_devices() { ALARM_LABEL_PREFIX } else { "" };
         self.labels.iter().any(|(own_key, own_value)| own_key.strip_prefix(prefix) == Some(key) && own_value == value)
     }
 }

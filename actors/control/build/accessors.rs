@@ -1,5 +1,5 @@
 //! Writes Rust code for kinds: a type for each kind, for each attribute a constant and a method of `Twin`, and for
-//! each reason a function.
+//! each reason and text a function or a constant.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -17,11 +17,15 @@ struct Kind {
     inputs: Vec<Input>,
     #[serde(default)]
     reasons: BTreeMap<String, Templates>,
+    #[serde(default)]
+    texts: BTreeMap<String, Templates>,
 }
 
 #[derive(Deserialize)]
 struct Templates {
     en: String,
+    #[serde(default)]
+    da: String,
 }
 
 #[derive(Deserialize)]
@@ -131,14 +135,44 @@ fn write_kind(code: &mut String, kind: &Kind) -> fmt::Result {
         }
         writeln!(code, "}}")?;
     }
-    writeln!(code, "}}")
+    writeln!(code, "pub mod text {{")?;
+    let all: Vec<_> = kind.texts.iter().map(|(name, Templates { en, da })| (name, en, da)).collect();
+    writeln!(code, "/// The code of each text, with its English and its Danish template.")?;
+    writeln!(code, "pub const ALL: &[(&str, &str, &str)] = &{all:?};")?;
+    for (name, templates) in &kind.texts {
+        write_text(code, name, &templates.en)?;
+    }
+    writeln!(code, "}} }}")
+}
+
+/// The English text: a constant, or a function whose parameters are its placeholders, in their order.
+fn write_text(code: &mut String, name: &str, template: &str) -> fmt::Result {
+    let mut parameters = String::new();
+    let mut rust_template = template.to_owned();
+    for placeholder in placeholders(template) {
+        let (name, format) = placeholder.split_once(':').unwrap_or((placeholder, ""));
+        let (rust_type, argument) = match format.parse::<u8>() {
+            Ok(decimals) => ("f64", format!("{{{name}:.{decimals}}}")),
+            Err(_) => ("impl std::fmt::Display", format!("{{{name}}}")),
+        };
+        write!(parameters, "r#{name}: {rust_type},")?;
+        rust_template = rust_template.replace(&format!("{{{placeholder}}}"), &argument);
+    }
+    if parameters.is_empty() {
+        return writeln!(code, "pub const {}: &str = {template:?};", name.to_uppercase());
+    }
+    writeln!(code, "pub fn r#{name}({parameters}) -> String {{ format!({rust_template:?}) }}")
+}
+
+fn placeholders(template: &str) -> impl Iterator<Item = &str> {
+    template.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0))
 }
 
 /// A function whose parameters are the placeholders of the English template, in their order.
 fn write_reason(code: &mut String, marker: &str, name: &str, template: &str) -> fmt::Result {
     let mut parameters = String::new();
     let mut calls = String::new();
-    for (placeholder, _) in template.split('{').skip(1).filter_map(|rest| rest.split_once('}')) {
+    for placeholder in placeholders(template) {
         let (name, format) = placeholder.split_once(':').unwrap_or((placeholder, "0"));
         let (rust_type, call) = match format {
             "time" => ("crate::Time", format!("with_time({name:?}, r#{name})")),

@@ -13,8 +13,8 @@ use crate::guard::{Deviation, InputClock};
 use crate::twin::View;
 use crate::weekly::WeeklyProfile;
 use crate::{
-    AttributeKey, Change, Decisions, DesiredChange, Forecast, Input, Inspection, Kind, Mode, Reach, Reading, Scope,
-    Service, Time, TwinId, Twins, first_of, kinds,
+    AttributeKey, Change, Decisions, DesiredChange, Forecast, Input, Inspection, Kind, Lookups, Mode, Reach, Reading,
+    Scope, Service, Time, TwinId, Twins, first_of, kinds,
 };
 
 /// The attribute in which a service says which inputs it lacks.
@@ -83,6 +83,12 @@ impl Definition {
         format!("{district}/{}", self.kind.replace('_', "-"))
     }
 
+    /// The kinds whose twins the next decision of an instance gets, except those in `keeps`.
+    pub fn seen_by(&self, controller: &dyn Controller) -> BTreeSet<String> {
+        let needed = self.sees.iter().filter(|kind| controller.needs(kind)).cloned();
+        needed.chain(controller.further_kinds()).collect()
+    }
+
     /// The attribute, if the service processes its readings.
     pub fn read_attribute(&self, kind: &str, attribute: &str) -> Option<AttributeKey> {
         self.reads.iter().find(|key| key.name == attribute && key.kind == kind).copied()
@@ -126,6 +132,8 @@ pub trait Controller: Send {
     fn report_status(&mut self, ctx: &Context<'_>) -> Decisions;
 
     fn needs(&self, kind: &str) -> bool;
+    fn further_kinds(&self) -> Vec<String>;
+    fn lookups(&self) -> Lookups;
     fn period(&self) -> Duration;
     fn compute(&mut self) -> bool;
 
@@ -270,6 +278,14 @@ impl<S: Service> Controller for Guarded<S> {
 
     fn needs(&self, kind: &str) -> bool {
         self.service.needs(kind)
+    }
+
+    fn further_kinds(&self) -> Vec<String> {
+        self.service.further_kinds()
+    }
+
+    fn lookups(&self) -> Lookups {
+        self.service.lookups()
     }
 
     fn period(&self) -> Duration {

@@ -8,6 +8,7 @@ use std::fmt;
 
 use kvarter_conventions::{district_of_short, last_part};
 
+use crate::kinds::alarm::text;
 use crate::twin::resolve;
 use crate::{Input, Quality, Role, Time, TwinId, Twins, ValueRef, first_of, listed};
 pub(crate) use input_clock::InputClock;
@@ -158,8 +159,8 @@ impl<'a> Inspection<'a> {
         };
         let groups = self.groups(service, |finding| finding.releases() && !finding.twin.is_some_and(is_new));
         let explain = |group: Group<'_>| match group.fault {
-            Fault::NotFollowing => format!("{group} and is left to its local control"),
-            _ => format!("{group} ({})", group.input.without.trim_end_matches('.')),
+            Fault::NotFollowing => text::left_alone(group),
+            _ => text::with_consequence(&group, group.input.without.trim_end_matches('.')),
         };
         groups.into_iter().map(explain).collect()
     }
@@ -224,14 +225,14 @@ impl fmt::Display for Group<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Input { kind, attribute, age_max_s, .. } = self.input;
         let names = first_of(&self.names, NAMES_MAX);
-        match self.fault {
-            Fault::NoTwin => write!(f, "there is no {kind}"),
-            Fault::Missing => write!(f, "{names}: `{attribute}` is missing"),
-            Fault::Stale if *age_max_s < 120 => write!(f, "{names}: `{attribute}` is older than {age_max_s} s"),
-            Fault::Stale => write!(f, "{names}: `{attribute}` is older than {} min", age_max_s / 60),
-            Fault::Uncertain => write!(f, "{names}: `{attribute}` is frozen or implausible"),
-            Fault::OutOfRange => write!(f, "{names}: `{attribute}` is out of range"),
-            Fault::NotFollowing => write!(f, "{names}: does not follow the desired `{attribute}`"),
-        }
+        f.write_str(&match self.fault {
+            Fault::NoTwin => text::input_without_twin(kind),
+            Fault::Missing => text::input_missing(names, attribute),
+            Fault::Stale if *age_max_s < 120 => text::input_stale(names, attribute, format!("{age_max_s} s")),
+            Fault::Stale => text::input_stale(names, attribute, format!("{} min", age_max_s / 60)),
+            Fault::Uncertain => text::input_uncertain(names, attribute),
+            Fault::OutOfRange => text::input_out_of_range(names, attribute),
+            Fault::NotFollowing => text::not_following(names, attribute),
+        })
     }
 }

@@ -1,5 +1,7 @@
 //! An input of a service, as the service's kind declares it.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 
 /// An attribute that a service reads from all twins of a kind in its scope.
@@ -30,4 +32,7 @@ pub struct Input {
     pub alternative: Vec<String>,
     /// What happens without it, as a sentence.
     pub without: String,
+    /// The same in other languages than English.
+    #[serde(default)]
+    pub without_in: BTreeMap<String, String>,
 }

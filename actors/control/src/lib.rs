@@ -17,7 +17,9 @@ mod forecast;
 mod gain;
 mod guard;
 mod input;
+mod lookups;
 mod plausibility;
+pub mod playbook;
 mod reason;
 mod scope;
 mod service;
@@ -38,6 +40,7 @@ pub use forecast::{Forecast, Series, Tariffs};
 pub use gain::{GAIN_METRICS, Gain, Gains, POSSIBLE_GAIN_METRICS};
 pub use guard::{Fault, Finding, Inspection, replay_time};
 pub use input::Input;
+pub use lookups::Lookups;
 pub use plausibility::{Plausibility, Previous};
 pub use reason::{Explained, PLAN, REASON, Reason, StoredReason};
 pub use scope::Scope;
@@ -53,7 +56,7 @@ pub use weekly::Usual;
 
 /// The built-in kinds, generated from their documents. For the kind `water_tank` there are the type `WaterTank`, constants
 /// such as `water_tank::LEVEL`, and methods of its [`Twin`]s such as `level()`. A service's reasons are functions
-/// such as `lighting::reason::daylight()`.
+/// such as `lighting::reason::daylight()`, and its other sentences are in `lighting::text`.
 #[allow(clippy::all, clippy::wildcard_imports, reason = "generated code")]
 pub mod kinds {
     use kvarter_conventions::Point;

@@ -7,12 +7,13 @@ use kvarter_conventions::Point;
 
 use crate::controller::Memory;
 use crate::guard::relative_name;
+use crate::kinds::alarm::text;
 use crate::twin::{View, resolve};
 use crate::weekly::{HOUR_US, local_us};
 use crate::{
     Attribute, Change, Class, Context, DAY_S, Decisions, DesiredChange, Explained, Forecast, GAIN_METRICS, Gain, Gains,
-    HOUR_S, Kind, Mode, NewRecord, Numeric, POSSIBLE_GAIN_METRICS, REASON, Reach, Reason, Service, StoredReason, Text,
-    Time, Twin, TwinId, Type, Usual, Value, ValueRef,
+    HOUR_S, Identity, Kind, Mode, NewRecord, Numeric, POSSIBLE_GAIN_METRICS, REASON, Reach, Reason, Service,
+    StoredReason, Text, Time, Twin, TwinId, Type, Usual, Value, ValueRef,
 };
 
 /// The values of a city's service end after this time unless it renews them, since other shards do not see whether it
@@ -68,6 +69,11 @@ impl<'a, S: Service> Scope<'a, S> {
     /// The same with the released ones. They still draw power or water, and their trusted values can be read.
     pub fn all<K: Kind>(&self) -> Vec<Twin<'a, K>> {
         self.view.twins.of_kind(K::NAME).into_iter().map(|id| Twin::new(self.view, id)).collect()
+    }
+
+    /// The twins of one of the [`Service::further_kinds`], or of a kind in the [`Service::lookups`].
+    pub fn identities(&self, kind: &str) -> Vec<Identity<'a>> {
+        self.view.twins.of_kind(kind).into_iter().map(|id| self.view.twins.identity(id)).collect()
     }
 
     /// Whether it is left to its local control. Desired values for it are discarded.
@@ -164,6 +170,24 @@ impl<S: Service> Scope<'_, S> {
         self.set_value(twin.id, attribute.key.name, T::write(value), Some(hold));
     }
 
+    /// For one of [`Self::identities`]: sets these desired values, and ends the service's others. Returns whether the twin
+    /// had any.
+    pub fn set_only(&mut self, twin: &str, values: &BTreeMap<&str, Value>) -> bool {
+        let twins = self.view.twins;
+        let Some(id) = twins.find(twin) else { return false };
+        let steered = twins.steered_attributes(id);
+        for attribute in steered.iter().filter(|attribute| !values.contains_key(**attribute)) {
+            self.change(id, attribute, Change::Release);
+        }
+        for (attribute, value) in values {
+            // The shard stores a whole number in the type of its attribute.
+            let is_same = |own: &ValueRef<'_>| own.number().is_some() && own.number() == value.as_ref().number();
+            let stored = twins.desired(id, attribute).own.filter(is_same);
+            self.set_value(id, attribute, stored.unwrap_or(value.as_ref()), Some(CITY_HOLD));
+        }
+        !steered.is_empty()
+    }
+
     fn set_value(&mut self, id: TwinId, attribute: &str, value: ValueRef<'_>, hold: Option<Duration>) {
         let desired = self.view.twins.desired(id, attribute);
         let must_renew = hold.zip(desired.own_until).is_some_and(|(hold, end)| end.since(self.ctx.clock) <= hold / 2);
@@ -197,7 +221,7 @@ impl<S: Service> Scope<'_, S> {
     /// follows its name: "draws more than its limit".
     pub fn leave_out<K: Kind>(&mut self, twin: Twin<'_, K>, cause: &str) {
         self.released.insert(twin.id);
-        self.left_out.push(format!("{} {cause}", relative_name(twin.full_name(), self.ctx.service)));
+        self.left_out.push(text::about(relative_name(twin.full_name(), self.ctx.service), cause));
     }
 
     fn change(&mut self, id: TwinId, attribute: &str, change: Change) {
@@ -330,7 +354,7 @@ impl<S: Service> Scope<'_, S> {
         if is_finite {
             *total += gain;
         } else {
-            self.report_loss("a gain could not be computed, and is not counted");
+            self.report_loss(text::GAIN_LOST);
         }
         for (metric, value) in metrics.into_iter().zip(total.parts()) {
             self.decisions.metrics.extend(value.map(|value| (metric, Value::Number(value).rounded())));
@@ -345,7 +369,7 @@ impl<S: Service> Scope<'_, S> {
     /// Says in the attribute `fallback` how a device is steered for lack of an optional input. `what` follows its name.
     /// Inputs that have failed are named there in any case.
     pub fn fall_back<K: Kind>(&mut self, twin: Twin<'_, K>, what: &str) {
-        self.fallbacks.push(format!("{} {what}", relative_name(twin.full_name(), self.ctx.service)));
+        self.fallbacks.push(text::about(relative_name(twin.full_name(), self.ctx.service), what));
     }
 
     /// The same for what concerns no single device, such as missing prices.

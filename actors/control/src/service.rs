@@ -5,7 +5,7 @@ use std::time::Duration;
 use prost::Message;
 
 use crate::weekly::WeeklyProfile;
-use crate::{Attribute, AttributeKey, Kind, Numeric, Scope, Time, Type, Usual, ValueRef};
+use crate::{Attribute, AttributeKey, Kind, Lookups, Numeric, Scope, Time, Type, Usual, ValueRef};
 
 /// Largest stored state of an instance, without its items. A step with more fails.
 pub const STATE_BYTES_MAX: usize = 512 * 1024;
@@ -60,6 +60,16 @@ pub trait Service: Message + Default + Send + 'static {
     /// For a service of the city: whether the next decision needs the twins of a kind.
     fn needs(&self, _kind: &str) -> bool {
         true
+    }
+
+    /// For a service of the city: kinds that its next decision needs, and that only its records name.
+    fn further_kinds(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// For a service of the city: single twins that the next decision needs.
+    fn lookups(&self) -> Lookups {
+        Lookups::default()
     }
 
     /// For a service of the city: the time until the next decision.

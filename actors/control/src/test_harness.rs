@@ -199,7 +199,7 @@ impl Harness {
         if is_of_city || self.decided.is_none_or(|decided| now > decided) {
             let elapsed = self.decided.map(|decided| now.since(decided)).filter(|elapsed| *elapsed <= UNOBSERVED_MAX);
             self.decided = Some(now);
-            self.world.list_only(|kind| self.controller.needs(kind), &self.definition);
+            self.world.list_only(&*self.controller, &self.definition);
             let decisions = self.call(now, elapsed.unwrap_or_default(), |controller, ctx| controller.decide(ctx));
             self.apply(&decisions);
             self.decisions = decisions;
@@ -275,6 +275,13 @@ impl Harness {
     /// The desired value that a device would get, or the content of a record. `None`: the device is in local control.
     pub fn in_force<K: Kind, T: Type>(&self, name: &str, attribute: Attribute<K, T>) -> Option<T::Value<'_>> {
         T::read(self.world.desired(self.world.find(&resolve(name, "a/"))?, attribute.key.name).in_force?)
+    }
+
+    /// All values in force that the service has set in a record.
+    pub fn content(&self, name: &str) -> Vec<(&str, ValueRef<'_>)> {
+        let id = self.id(name);
+        let attributes = self.world.steered_attributes(id).into_iter();
+        attributes.filter_map(|attribute| Some((attribute, self.world.desired(id, attribute).in_force?))).collect()
     }
 
     /// A reported or derived value, of any quality.

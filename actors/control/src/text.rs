@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::TEXT_BYTES_MAX;
+use crate::kinds::alarm::text;
 
 /// Names are at most this long; the end of a longer one is replaced by a hash.
 const NAME_BYTES_MAX: usize = 63;
@@ -18,7 +19,7 @@ pub fn truncate(text: &str, bytes_max: usize) -> &str {
 /// The first `count` of `names`, and the number of the others: `a, b and 7 more`.
 pub fn first_of(names: &[impl Borrow<str>], count: usize) -> String {
     match names.split_at_checked(count) {
-        Some((first, others)) if !others.is_empty() => format!("{} and {} more", first.join(", "), others.len()),
+        Some((first, others)) if !others.is_empty() => text::and_more(first.join(", "), others.len()),
         _ => names.join(", "),
     }
 }
@@ -46,10 +47,7 @@ pub fn listed(parts: impl Iterator<Item = String>, count: usize) -> String {
         write!(text, "{}{part}", if text.is_empty() { "" } else { ", " }).expect("a string grows");
         left = left.saturating_sub(1);
     }
-    if left > 0 {
-        write!(text, " and {left} more").expect("a string grows");
-    }
-    text
+    if left > 0 { text::and_more(text, left) } else { text }
 }
 
 #[cfg(test)]

@@ -103,6 +103,11 @@ impl<'a, K: Kind> Twin<'a, K> {
         if desired.is_overridden { T::read(desired.in_force?) } else { None }
     }
 
+    /// Who has set the desired value in force. Only for services of the city.
+    pub fn holder<T: Type>(self, attribute: Attribute<K, T>) -> &'a str {
+        self.view.twins.desired(self.id, attribute.key.name).holder
+    }
+
     /// The twin that a reference names, as `{district}/{device}`.
     pub fn target(self, reference: Attribute<K, Text>) -> Option<String> {
         Some(resolve(self.get(reference)?, self.full_name()))

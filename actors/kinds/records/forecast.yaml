@@ -155,3 +155,17 @@ attributes:
     maximum: 10000
     property: true
     description: What exported electricity earns besides its share of the price, EUR/MWh. A fee is negative. Without it, 0.
+  - number: 12
+    name: currency
+    title: {en: Currency, da: Valuta}
+    type: text
+    bytes_max: 3
+    property: true
+    description: The code of the town's currency after ISO 4217, such as DKK. Services count in euros; the page converts them with exchangeRate.
+  - number: 13
+    name: exchangeRate
+    title: {en: Value of one euro, da: Værdi af én euro}
+    type: number
+    minimum: 0
+    property: true
+    description: The value of one euro in the town's currency.

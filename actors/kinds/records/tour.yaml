@@ -92,3 +92,31 @@ attributes:
         title: {en: ID, da: Id}
         type: integer
     description: Ids of those that are served.
+texts:
+  too_many_stops:
+    en: the last search for tours has left out {count} bins or jobs, since it takes at most {most} stops
+    da: den seneste ruteplanlægning udelod {count} beholdere eller opgaver, da den højst kan rumme {most} stop
+  stalled:
+    en: '{vehicles:name}: no new stop in `servedStops` for 2 h ({outcome:text})'
+    da: '{vehicles:name}: intet nyt stop er betjent i 2 timer ({outcome:text})'
+  relieved:
+    en: other vehicles take the stops
+    da: andre køretøjer overtager stoppene
+  not_relieved:
+    en: no other vehicle is on duty
+    da: ingen andre køretøjer er i tjeneste
+  no_new_stops:
+    en: '{lack:text} and gets no new stops'
+    da: '{lack:text} og får ingen nye stop'
+  no_gateway:
+    en: has no gateway
+    da: har ingen gateway
+  no_location:
+    en: has no `location`
+    da: melder ingen position
+  no_status:
+    en: has no `serviceStatus`
+    da: melder ingen driftsstatus
+  unreadable:
+    en: the stops of {vehicles:name} cannot be read, and count as none
+    da: stoppene for {vehicles:name} kan ikke læses og tæller ikke med

@@ -28,7 +28,7 @@ attributes:
     title: {en: Device, da: Enhed}
     type: text
     refers_to: [any]
-    description: Last part of the name of the device that it is about.
+    description: The device that it is about. In the same district, the last part of its name is enough.
   - number: 4
     name: assignedTo
     title: {en: Assigned to, da: Tildelt til}
@@ -47,3 +47,15 @@ attributes:
     type: geometry
     bytes_max: 4000
     description: Where it is, when it is more than a point.
+  - number: 7
+    name: visitedAt
+    title: {en: Visited, da: Besøgt}
+    type: integer
+    unit: SEC
+    time: true
+    description: When the crew marked it on the phone as done or inaccessible, seconds since 1970.
+  - number: 8
+    name: inaccessible
+    title: {en: Inaccessible, da: Utilgængelig}
+    type: boolean
+    description: The crew could not get to it.

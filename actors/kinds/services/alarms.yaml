@@ -26,6 +26,8 @@ attributes:
     maximum: 86400
     writable: true
     description: An alarm that nobody acknowledges in this time escalates.
+    description_in:
+      da: En alarm eskaleres, hvis ingen kvitterer for den inden for denne tid.
 safe_state:
   mode: automatic
   escalateAfter: 900

@@ -17,3 +17,5 @@ inputs:
     # Many sensors report only once or twice a day.
     age_max_s: 172800
     without: The forecast starts from the last trusted level, and the bin is not counted as full.
+    without_in:
+      da: Prognosen tager udgangspunkt i den seneste pålidelige måling, og beholderen regnes ikke som fuld.

@@ -20,6 +20,8 @@ attributes:
     minimum: 0
     writable: true
     description: Power that the city's chargers may draw together. With 0, only the districts' connections limit them.
+    description_in:
+      da: Den effekt, som byens ladestandere tilsammen må trække. Ved 0 begrænses de kun af distrikternes tilslutninger.
 reasons:
   unlimited:
     en: The city sets no limit, since it has no budget for charging.
@@ -32,10 +34,18 @@ reasons:
     da: Får kun {share} af byens {budget} kW, da distrikter uden styring overskrider deres andele.
 safe_state:
   budget: 0
+texts:
+  exceeds_share:
+    en: is not automatic and exceeds its share, so other districts get less
+    da: kører ikke automatisk og overskrider sin andel, så andre distrikter får mindre
 inputs:
   - kind: charging
     attribute: power
     without: The district counts as drawing nothing.
+    without_in:
+      da: Distriktets forbrug sættes til nul.
   - kind: charging
     attribute: waitingCars
     without: The district gets no power for waiting cars.
+    without_in:
+      da: Distriktet får ingen effekt til ventende biler.

@@ -75,27 +75,45 @@ inputs:
   - kind: lighting
     attribute: lamps
     without: The district is left out of the managed street lighting.
+    without_in:
+      da: Distriktet tæller ikke med i den styrede gadebelysning.
   - kind: lighting
     attribute: energyUsed
     without: The district is left out of the consumption and the savings.
+    without_in:
+      da: Distriktet tæller ikke med i forbrug og besparelser.
   - kind: lighting
     attribute: energySaved
     without: The district is left out of the savings.
+    without_in:
+      da: Distriktet tæller ikke med i besparelserne.
   - kind: charging
     attribute: energyCharged
     without: The district is left out of the sum.
+    without_in:
+      da: Distriktet tæller ikke med i summen.
   - kind: parking_guidance
     attribute: availableSpotNumber
     without: The district is left out of the sum.
+    without_in:
+      da: Distriktet tæller ikke med i summen.
   - kind: hot_spots
     attribute: hotSpots
     without: The district is left out of the sum.
+    without_in:
+      da: Distriktet tæller ikke med i summen.
   - kind: hot_spots
     attribute: pm25
     without: The district is left out of the mean.
+    without_in:
+      da: Distriktet tæller ikke med i gennemsnittet.
   - kind: hot_spots
     attribute: pm10
     without: The district is left out of the mean.
+    without_in:
+      da: Distriktet tæller ikke med i gennemsnittet.
   - kind: hot_spots
     attribute: no2
     without: The district is left out of the mean.
+    without_in:
+      da: Distriktet tæller ikke med i gennemsnittet.

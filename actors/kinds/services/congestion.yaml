@@ -44,6 +44,8 @@ attributes:
     maximum: 1000
     writable: true
     description: While there are more unusual jams, new ones share one alarm of the service.
+    description_in:
+      da: Er der flere usædvanlige køer end dette, samles de nye i én alarm.
 reasons:
   flowing:
     en: No jam, since traffic has not stayed below 40 % of its free-flow speed.
@@ -67,20 +69,35 @@ alarms:
 alarm_titles:
   widespread_jams: {en: Many unusual jams, da: Mange usædvanlige køer}
 # The service checks ages itself, against the latest reading, so that it also works in a replay.
+texts:
+  same_key:
+    en: it cannot distinguish the roads {one:name} and {other:name}; register one under another name
+    da: tjenesten kan ikke skelne mellem vejene {one:name} og {other:name}; registrér den ene under et andet navn
+  too_many_roads:
+    en: it follows only {most} of {all} roads
+    da: tjenesten følger kun {most} af {all} veje
 inputs:
   - kind: traffic_flow_sensor
     attribute: averageVehicleSpeed
     age_max_s: 900
     without: The road is left out.
+    without_in:
+      da: Vejen udelades.
   - kind: traffic_flow_sensor
     attribute: intensity
     age_max_s: 900
     without: No lost time is counted for the road, and speed 0 means that it is empty.
+    without_in:
+      da: Der opgøres ingen spildtid for vejen, og en hastighed på 0 betyder, at den er tom.
   - kind: traffic_flow_sensor
     attribute: travelTime
     age_max_s: 900
     without: No lost time is counted for the road.
+    without_in:
+      da: Der opgøres ingen spildtid for vejen.
   - kind: traffic_flow_sensor
     attribute: occupancy
     age_max_s: 900
     without: A queue that stands still looks like an empty road.
+    without_in:
+      da: En kø, der holder stille, ligner en tom vej.

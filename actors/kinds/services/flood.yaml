@@ -22,7 +22,9 @@ attributes:
     title: {en: Discharge above the permitted rate avoided, da: Undgået udledning over det tilladte}
     type: number
     unit: MTQ
-    description: From a model of each basin that has an outflowMax, with the same inflow and an open gate. Overflows are not counted.
+    description: From a model of each basin that has an `outflowMax`, with the same inflow and an open gate. Overflows are not counted.
+    description_in:
+      da: Ud fra en model af hvert bassin med en udløbsgrænse, med samme tilløb og åbent spjæld. Overløb tælles ikke med.
 reasons:
   unlimited:
     en: The gate is open, since nothing limits the outflow.
@@ -75,63 +77,138 @@ reasons:
   no_station:
     en: Follows its own control, since it has no station with a level, a warning level and a danger level.
     da: Følger sin egen styring, da den ikke har en måler med vandstand, varslingsniveau og kritisk niveau.
+texts:
+  no_warning:
+    en: gets no warning, since {cause:text}
+    da: får ingen varsling, da {cause:text}
+  gate_open:
+    en: has its gate open, since {cause:text}
+    da: har åbent spjæld, da {cause:text}
+  no_curve:
+    en: it has a `level` but no `volumeCurve`
+    da: det har en vandstand, men mangler `volumeCurve`
+  volume_unknown:
+    en: its volume is unknown
+    da: vandmængden er ukendt
+  volume_erratic:
+    en: its volume is frozen or erratic
+    da: målingen af vandmængden er fastlåst eller ustabil
+  outflow_erratic:
+    en: its `outflow` is erratic
+    da: målingen af udløbet er ustabil
+  outflow_unknown:
+    en: its `outflow` is unknown
+    da: udløbet er ukendt
+  retains_nothing:
+    en: retains no water, since its volume may be frozen
+    da: holder ikke vand tilbage, da målingen af vandmængden kan være fastlåst
+  steered_by_level:
+    en: is steered by its `level`, since its `volume` has failed
+    da: styres efter vandstanden, da målingen af vandmængden har svigtet
+  no_station:
+    en: is not controlled, since it has no `station`
+    da: styres ikke, da den ikke er knyttet til en vandstandsmåler
+  left_alone:
+    en: is left to its own control, since {station:name} {fault:text}
+    da: er overladt til sin egen styring, da {station:name} {fault:text}
+  no_limits:
+    en: lacks `alertLevel` or `dangerLevel`
+    da: mangler `alertLevel` eller `dangerLevel`
+  no_level:
+    en: has no `currentLevel`
+    da: ikke melder nogen vandstand
+  implausible_level:
+    en: reads an implausible `currentLevel` of {level} m
+    da: viser en usandsynlig vandstand på {level} m
 inputs:
   - kind: basin
     attribute: capacity
     required: true
     without: The basin gets no warning, and its gate follows its own control.
+    without_in:
+      da: Der varsles ikke for bassinet, og spjældet følger sin egen styring.
   - kind: basin
     attribute: volume
     age_max_s: 300
     alternative: [level, volumeCurve]
     without: Either `volume` or `level` with `volumeCurve` is needed. Without both, the gate opens and there is no warning.
+    without_in:
+      da: Der kræves enten `volume` eller `level` med `volumeCurve`. Mangler begge, åbnes spjældet, og der varsles ikke.
   - kind: basin
     attribute: level
     age_max_s: 300
     without: Either `level` with `volumeCurve` or `volume` is needed. Without both, the gate opens and there is no warning.
+    without_in:
+      da: Der kræves enten `level` med `volumeCurve` eller `volume`. Mangler begge, åbnes spjældet, og der varsles ikke.
   - kind: basin
     attribute: volumeCurve
     without: The `level` cannot be used, so the basin must report its `volume`.
+    without_in:
+      da: Vandstanden kan ikke bruges, så bassinet skal melde sin vandmængde.
   - kind: basin
     attribute: outflow
     age_max_s: 300
     without: The gate opens. Warnings continue.
+    without_in:
+      da: Spjældet åbnes. Der varsles fortsat.
   - kind: basin
     attribute: opening
     age_max_s: 600
     follows_within_s: 300
     without: The gate is not controlled.
+    without_in:
+      da: Spjældet styres ikke.
   - kind: basin
     attribute: outflowMax
     without: The outflow is not limited.
+    without_in:
+      da: Udløbet begrænses ikke.
   - kind: basin
     attribute: downstream
     without: The basin drains into a stream.
+    without_in:
+      da: Bassinet udleder til et vandløb.
   - kind: basin
     attribute: retainedVolume
     without: The basin is kept empty.
+    without_in:
+      da: Bassinet holdes tomt.
   - kind: basin
     attribute: catchmentArea
     without: The basin is kept empty.
+    without_in:
+      da: Bassinet holdes tomt.
   - kind: flood_level
     attribute: currentLevel
     age_max_s: 2700
     without: There is no warning, and the station's pumps follow their own control.
+    without_in:
+      da: Der varsles ikke, og målerens pumper følger deres egen styring.
   - kind: flood_level
     attribute: alertLevel
     without: The station's pumps follow their own control.
+    without_in:
+      da: Målerens pumper følger deres egen styring.
   - kind: flood_level
     attribute: dangerLevel
     without: There is no warning, and the station's pumps follow their own control.
+    without_in:
+      da: Der varsles ikke, og målerens pumper følger deres egen styring.
   - kind: pump
     attribute: station
     without: The pump serves the nearest station within 300 m.
+    without_in:
+      da: Pumpen styres efter den nærmeste måler inden for 300 m.
   - kind: pump
     attribute: speed
     age_max_s: 900
     follows_within_s: 900
     without: A pump that ignores its desired value is not noticed.
+    without_in:
+      da: Det opdages ikke, hvis en pumpe ignorerer den ønskede værdi.
   - kind: weather
     attribute: precipitationForecast
     age_max_s: 10800
     without: The city's forecast applies, or else ponds are kept empty.
+    without_in:
+      da: Byens prognose gælder, ellers holdes bassinerne tomme.

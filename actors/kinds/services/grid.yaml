@@ -27,6 +27,8 @@ attributes:
     maximum: 100
     writable: true
     description: Weight of an average kWh's CO2 in the plan, relative to its price.
+    description_in:
+      da: Hvor meget CO2 fra en gennemsnitlig kWh vægter i planen i forhold til prisen.
   - number: 21
     name: peakWeight
     title: {en: Weight of peak load, da: Vægtning af spidslast}
@@ -35,12 +37,16 @@ attributes:
     maximum: 100
     writable: true
     description: Weight of the squared load in the plan, relative to the price at the mean load.
+    description_in:
+      da: Hvor meget kvadratet på belastningen vægter i planen i forhold til prisen ved middelbelastning.
   - number: 100
     name: gain
     title: {en: Peak load avoided, da: Undgået spidslast}
     type: number
     unit: KWH
     description: Less energy drawn above the mean load of each transformer than with simulated batteries that store surplus power.
+    description_in:
+      da: Hvor meget mindre energi der trækkes over hver transformers middelbelastning end med simulerede batterier, der lagrer overskudsstrøm.
 reasons:
   charges_for_price:
     en: Charges with {power:1} kW at {price} EUR/MWh, to discharge at {later:time} for {later_price} EUR/MWh.
@@ -129,125 +135,221 @@ reasons:
 safe_state:
   co2Weight: 0.5
   peakWeight: 1
+texts:
+  lagging:
+    en: the `activePower` of {transformer:name} is always over a minute behind the other devices, so it counts as missing; check their clocks and its gateway
+    da: effektmålingen fra {transformer:name} er hele tiden over et minut bagud i forhold til de andre enheder og bruges derfor ikke; kontrollér deres ure og dens gateway
+  no_prices:
+    en: no electricity prices are known, so batteries ignore them
+    da: elpriserne kendes ikke, så batterierne ser bort fra dem
+  no_co2:
+    en: no `co2Intensity` is known, so batteries ignore it
+    da: strømmens CO2-udledning kendes ikke, så batterierne ser bort fra den
+  no_transformer:
+    en: '{devices:name}: left out, since `transformer` names none of the district''s transformers; set it'
+    da: '{devices:name}: udeladt, da feltet `transformer` ikke peger på en af distriktets transformere; udfyld det'
+  not_following:
+    en: is left out, since its `{power:attribute}` does not follow `{order:attribute}`
+    da: er udeladt, da {power:attribute} ikke følger {order:attribute}
+  rests_without:
+    en: rests without `{attribute:attribute}`
+    da: holder pause, da {attribute:attribute} mangler
+  rests_without_load:
+    en: rests without the transformer's power
+    da: holder pause, da transformerens effekt er ukendt
+  rests_without_meter:
+    en: rests without its meter's power of the last 2 min
+    da: holder pause, da elmåleren ikke har meldt effekt de seneste 2 min
+  rests_without_room:
+    en: rests without room between `stateOfChargeMin` and `stateOfChargeMax`
+    da: holder pause, da der ikke er spillerum mellem `stateOfChargeMin` og `stateOfChargeMax`
 inputs:
   - kind: transformer
     attribute: activePower
     required: true
     age_max_s: 300
     without: Batteries rest, nothing is curtailed, and the highest load of the last days is assumed.
+    without_in:
+      da: Batterierne holder pause, intet nedreguleres, og der regnes med de seneste dages højeste belastning.
   - kind: transformer
     attribute: powerRating
     required: true
     without: The transformer is not guarded.
+    without_in:
+      da: Transformeren beskyttes ikke mod overbelastning.
   - kind: battery
     attribute: activePower
     age_max_s: 300
     without: The battery rests.
+    without_in:
+      da: Batteriet holder pause.
   - kind: battery
     attribute: stateOfCharge
     age_max_s: 900
     without: The battery rests.
+    without_in:
+      da: Batteriet holder pause.
   - kind: battery
     attribute: capacity
     without: The battery rests.
+    without_in:
+      da: Batteriet holder pause.
   - kind: battery
     attribute: powerSetpoint
     follows_within_s: 1800
     without: Only its power shows whether the battery follows its set point.
+    without_in:
+      da: Kun effekten viser, om batteriet følger sit setpunkt.
   - kind: battery
     attribute: powerRating
     without: The battery gives half of its capacity in an hour.
+    without_in:
+      da: Batteriet leverer halvdelen af sin kapacitet på en time.
   - kind: battery
     attribute: stateOfChargeMin
     without: The battery is discharged to 10 %.
+    without_in:
+      da: Batteriet aflades til 10 %.
   - kind: battery
     attribute: stateOfChargeMax
     without: The battery is charged to 90 %.
+    without_in:
+      da: Batteriet oplades til 90 %.
   - kind: battery
     attribute: meter
     without: The battery serves the whole district.
+    without_in:
+      da: Batteriet betjener hele distriktet.
   - kind: battery
     attribute: transformer
     without: With several transformers, the battery is not steered.
+    without_in:
+      da: Er der flere transformere, styres batteriet ikke.
   - kind: electricity_meter
     attribute: totalActivePower
     # Most meters have no battery and report seldom, so the service checks the age itself.
     without: A battery behind this meter rests, also if the value is older than 2 minutes.
+    without_in:
+      da: Et batteri bag denne måler holder pause, også hvis værdien er over 2 minutter gammel.
   - kind: building
     attribute: heatPumpPower
     age_max_s: 300
     without: The heat pump is not limited.
+    without_in:
+      da: Varmepumpen begrænses ikke.
   - kind: building
     attribute: heatPumpRating
     without: The heat pump is not limited.
+    without_in:
+      da: Varmepumpen begrænses ikke.
   - kind: building
     attribute: heatPumpLimit
     follows_within_s: 1800
     without: Only its power shows whether the heat pump follows its limit.
+    without_in:
+      da: Kun effekten viser, om varmepumpen overholder sin grænse.
   - kind: building
     attribute: temperature
     age_max_s: 2700
     without: The building does not count as cold.
+    without_in:
+      da: Bygningen regnes ikke som kold.
   - kind: building
     attribute: temperatureSetpoint
     without: The building does not count as cold.
+    without_in:
+      da: Bygningen regnes ikke som kold.
   - kind: building
     attribute: peopleOccupancy
     age_max_s: 2700
     without: The building counts as occupied.
+    without_in:
+      da: Bygningen antages at være i brug.
   - kind: building
     attribute: transformer
     without: With several transformers, the heat pump is not limited.
+    without_in:
+      da: Er der flere transformere, begrænses varmepumpen ikke.
   - kind: ev_charger
     attribute: powerActiveImport
     age_max_s: 300
     without: The charger counts as load that nobody controls.
+    without_in:
+      da: Ladestanderen regnes som forbrug, der ikke kan styres.
   - kind: ev_charger
     attribute: transformer
     without: With several transformers, the charger counts as load that nobody controls.
+    without_in:
+      da: Er der flere transformere, regnes ladestanderen som forbrug, der ikke kan styres.
   - kind: charging
     attribute: urgentPower
     without: All heat pumps come before the cars.
+    without_in:
+      da: Alle varmepumper går forud for bilerne.
   - kind: solar
     attribute: activePower
     age_max_s: 900
     without: The plant is curtailed by the transformer's power alone.
+    without_in:
+      da: Anlægget nedreguleres alene ud fra transformerens effekt.
   - kind: solar
     attribute: nominalPeakPowerGeneration
     without: The plant is not curtailed.
+    without_in:
+      da: Anlægget nedreguleres ikke.
   - kind: solar
     attribute: powerLimit
     follows_within_s: 1800
     without: Only its power shows whether the plant follows its limit.
+    without_in:
+      da: Kun effekten viser, om anlægget overholder sin grænse.
   - kind: solar
     attribute: transformer
     without: With several transformers, the plant is not curtailed.
+    without_in:
+      da: Er der flere transformere, nedreguleres anlægget ikke.
   - kind: wind_turbine
     attribute: activePower
     age_max_s: 300
     without: The plant is curtailed by the transformer's power alone.
+    without_in:
+      da: Anlægget nedreguleres alene ud fra transformerens effekt.
   - kind: wind_turbine
     attribute: nominalPeakPowerGeneration
     without: The plant is not curtailed.
+    without_in:
+      da: Anlægget nedreguleres ikke.
   - kind: wind_turbine
     attribute: powerLimit
     follows_within_s: 1800
     without: Only its power shows whether the plant follows its limit.
+    without_in:
+      da: Kun effekten viser, om anlægget overholder sin grænse.
   - kind: wind_turbine
     attribute: transformer
     without: With several transformers, the plant is not curtailed.
+    without_in:
+      da: Er der flere transformere, nedreguleres anlægget ikke.
   - kind: electricity_price
     attribute: price
     # Prices may be hourly, and one report may be lost.
     age_max_s: 7500
     without: The city's forecast is used, and without it batteries ignore prices.
+    without_in:
+      da: Byens prognose bruges, og uden den ser batterierne bort fra priserne.
   - kind: electricity_price
     attribute: comingPrices
     without: The usual prices of the week are expected.
+    without_in:
+      da: Der regnes med ugens sædvanlige priser.
   - kind: electricity_price
     attribute: quarterPrices
     without: Each quarter hour has the price of its hour.
+    without_in:
+      da: Timeprisen gælder for alle fire kvarter.
   - kind: electricity_price
     attribute: co2Intensity
     age_max_s: 7200
     without: The city's forecast is used, and without it batteries ignore CO2.
+    without_in:
+      da: Byens prognose bruges, og uden den ser batterierne bort fra CO2.

@@ -50,6 +50,8 @@ attributes:
     maximum: 24
     writable: true
     description: A sensor is a hot spot if it was above a limit for this many hours of the last day.
+    description_in:
+      da: Et sted regnes som belastet, hvis måleren lå over en grænse i så mange timer af det seneste døgn.
   - number: 21
     name: noiseLimit
     title: {en: Noise limit, da: Støjgrænse}
@@ -59,6 +61,8 @@ attributes:
     maximum: 150
     writable: true
     description: LAeq of an hour. Above 55 dB outdoors by day, most people are seriously annoyed (WHO 1999).
+    description_in:
+      da: Middelstøjen (LAeq) over en time. Over 55 dB udendørs om dagen er de fleste stærkt generet (WHO 1999).
   - number: 22
     name: no2Limit
     title: {en: NO2 limit, da: Grænseværdi for NO2}
@@ -67,6 +71,8 @@ attributes:
     minimum: 1
     writable: true
     description: Limit for the mean of an hour. The defaults of all three pollutants are the daily limits of WHO 2021.
+    description_in:
+      da: Grænse for timemiddelværdien. Standardværdierne for alle tre stoffer er WHO's døgngrænser fra 2021.
   - number: 23
     name: pm10Limit
     title: {en: PM10 limit, da: Grænseværdi for PM10}
@@ -90,6 +96,8 @@ attributes:
     maximum: 150
     writable: true
     description: Replaces `noiseLimit` at night. Above 45 dB outside of bedrooms, sleep is disturbed (WHO 1999).
+    description_in:
+      da: Erstatter `noiseLimit` om natten. Over 45 dB uden for soveværelser forstyrres søvnen (WHO 1999).
   - number: 26
     name: nightFrom
     title: {en: Night begins, da: Natten begynder}
@@ -99,6 +107,8 @@ attributes:
     maximum: 23
     writable: true
     description: Hour of the day, in the city's time zone.
+    description_in:
+      da: Klokkeslæt i hele timer, i byens tidszone.
   - number: 27
     name: nightUntil
     title: {en: Night ends, da: Natten slutter}
@@ -108,6 +118,8 @@ attributes:
     maximum: 23
     writable: true
     description: If it equals `nightFrom`, there is no night limit.
+    description_in:
+      da: Er værdien den samme som `nightFrom`, er der ingen natgrænse.
   - number: 30
     name: widespreadEpisode
     title: {en: Unusually high in the district, da: Usædvanlig højt i bydelen}
@@ -151,24 +163,36 @@ safe_state:
   nightNoiseLimit: 45
   nightFrom: 22
   nightUntil: 7
+texts:
+  disagrees:
+    en: Its readings have disagreed with all its neighbours for hours.
+    da: Målingerne har i flere timer afveget fra alle målere i nærheden.
 inputs:
   - kind: noise
     attribute: LAeq
     # Some sensors send only the mean of each hour, and send it late.
     age_max_s: 10800
     without: The meter makes no hot spot and is not compared with its neighbours.
+    without_in:
+      da: Måleren udpeges ikke som belastet sted og sammenlignes ikke med sine naboer.
   - kind: air_quality
     attribute: no2
     # Some sensors send only the mean of each hour, and send it late.
     age_max_s: 10800
     without: The sensor is left out for NO2.
+    without_in:
+      da: Måleren tæller ikke med for NO2.
   - kind: air_quality
     attribute: pm10
     # Some sensors send only the mean of each hour, and send it late.
     age_max_s: 10800
     without: The sensor is left out for PM10.
+    without_in:
+      da: Måleren tæller ikke med for PM10.
   - kind: air_quality
     attribute: pm25
     # Some sensors send only the mean of each hour, and send it late.
     age_max_s: 10800
     without: The sensor is left out for PM2.5.
+    without_in:
+      da: Måleren tæller ikke med for PM2,5.

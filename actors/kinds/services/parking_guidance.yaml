@@ -49,6 +49,8 @@ attributes:
     maximum: 100000
     writable: true
     description: Signs lead only to garages that are expected to have this many free places on arrival.
+    description_in:
+      da: Skiltene henviser kun til parkeringshuse, der ventes at have så mange ledige pladser ved ankomsten.
 reasons:
   nearest:
     en: Leads to {garage:name}, {distance} m away, the nearest open garage that is expected to have at least {room} free places.
@@ -70,6 +72,16 @@ reasons:
     da: Ingen skilte henviser hertil, da dets status er lukket eller fuldt.
 safe_state:
   roomAtLeast: 5
+texts:
+  left_out:
+    en: 'is left out: its `occupiedSpotNumber` {fault:text}'
+    da: 'er udeladt: antallet af optagne pladser {fault:text}'
+  dropped:
+    en: has dropped to 0
+    da: er faldet til 0
+  frozen:
+    en: is frozen
+    da: er fastlåst
 inputs:
   - kind: garage
     attribute: occupiedSpotNumber
@@ -77,20 +89,30 @@ inputs:
     # Garages report every 30 minutes; two reports may be lost.
     age_max_s: 5700
     without: No sign leads to the garage, and its places are not counted.
+    without_in:
+      da: Ingen skilte henviser til parkeringshuset, og dets pladser tælles ikke med.
   - kind: garage
     attribute: totalSpotNumber
     required: true
     without: No sign leads to the garage, and its places are not counted.
+    without_in:
+      da: Ingen skilte henviser til parkeringshuset, og dets pladser tælles ikke med.
   - kind: garage
     attribute: status
     without: The garage counts as open.
+    without_in:
+      da: Parkeringshuset regnes som åbent.
   - kind: parking_bay
     attribute: status
     # Bays report every hour; two reports may be lost.
     age_max_s: 11400
     without: The bay is not counted as free.
+    without_in:
+      da: Båsen regnes ikke som ledig.
   - kind: parking_sign
     attribute: destination
     # Signs report every hour.
     follows_within_s: 7200
     without: The sign is steered, but nobody notices when it is stuck.
+    without_in:
+      da: Skiltet styres, men det opdages ikke, hvis det går i stå.

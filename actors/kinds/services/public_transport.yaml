@@ -64,21 +64,56 @@ reasons:
     da: Viser intet, da ingen bus, som melder sin position, ventes inden for 30 minutter.
 # None is required, since buses in the depot report nothing. The service checks ages itself, against the latest reading,
 # so that it also works in a replay.
+texts:
+  too_many_movements:
+    en: it learns from only {most} movements of buses at once; replay more slowly
+    da: tjenesten lærer kun af {most} busbevægelser ad gangen; afspil langsommere
+  too_many_stretches:
+    en: it learns the running times of only {most} of {all} stretches between stops
+    da: tjenesten lærer kun køretiden for {most} af {all} strækninger mellem stoppesteder
+  incomplete_timetables:
+    en: it cannot use incomplete timetables, such as {first:name} ({count} in all)
+    da: tjenesten kan ikke bruge ufuldstændige køreplaner, fx {first:name} ({count} i alt)
+  too_many_buses:
+    en: it follows only {most} of {all} buses
+    da: tjenesten følger kun {most} af {all} busser
+  no_stop:
+    en: reports no `currentStopSequence` of its trip and is not predicted
+    da: melder ikke noget stoppested på sin tur og får ingen prognose
+  same_stop:
+    en: keeps reporting one `currentStopSequence` and is not predicted
+    da: bliver ved med at melde samme stoppested og får ingen prognose
+  ambiguous_trip:
+    en: 'several districts have the trip of {bus:name}; name its district in the bus''s label `{label:word}` (such buses: {count})'
+    da: 'turen for {bus:name} findes i flere distrikter; angiv distriktet i bussens etiket `{label:word}` (berørte busser: {count})'
+  same_key:
+    en: it cannot distinguish the buses {one:name} and {other:name}; register one under another name
+    da: tjenesten kan ikke skelne mellem busserne {one:name} og {other:name}; registrér den ene under et andet navn
 inputs:
   - kind: bus
     attribute: tripId
     without: The bus is not predicted.
+    without_in:
+      da: Bussen får ingen prognose.
   - kind: bus
     attribute: currentStopSequence
     age_max_s: 600
     without: The bus is not predicted.
+    without_in:
+      da: Bussen får ingen prognose.
   - kind: bus
     attribute: currentStatus
     without: The bus counts as driving.
+    without_in:
+      da: Bussen antages at køre.
   - kind: bus
     attribute: occupancy
     age_max_s: 600
     without: No other bus waits for its passengers.
+    without_in:
+      da: Ingen andre busser venter på dens passagerer.
   - kind: bus
     attribute: departures
     without: The bus is expected to leave its stops early when it can.
+    without_in:
+      da: Bussen ventes at køre for tidligt fra stoppestederne, når den kan.

@@ -23,6 +23,8 @@ attributes:
     type: number
     unit: C62
     description: Estimated from the counts, as the rentals at stations that would have been empty without the moves. While it advises, an empty station that would get a move counts with the mean rentals of the others.
+    description_in:
+      da: Skønnet ud fra tællingerne som udlejningerne på stationer, der ville have været tomme uden flytningerne. Mens tjenesten kun rådgiver, tæller en tom station, der ville blive fyldt op, med de øvriges gennemsnit.
 reasons:
   gets:
     en: 'Has {available} vehicle(s) for {capacity} places, and gets {quantity} from {other:name}.'
@@ -42,15 +44,37 @@ reasons:
   incomplete:
     en: 'Gets no moves, since it lacks a location or a `capacity`.'
     da: 'Får ingen flytninger, da den mangler placering eller `capacity`.'
+texts:
+  frozen:
+    en: reports the same `numVehiclesAvailable` after two moves and gets no more
+    da: melder samme antal ledige køretøjer efter to flytninger og får ikke flere
+  incomplete:
+    en: needs a location and a `capacity` to get moves
+    da: skal have en placering og en kapacitet for at indgå i flytninger
+  too_many_stations:
+    en: it checks only {most} of {all} stations for frozen counts
+    da: tjenesten kontrollerer kun {most} af {all} stationer for fastlåste tællinger
+  move_scooters:
+    en: Move {count} scooters.
+    da: Flyt {count} løbehjul.
+  move_bicycles:
+    en: Move {count} bicycles.
+    da: Flyt {count} cykler.
 inputs:
   - kind: sharing_station
     attribute: numVehiclesAvailable
     required: true
     age_max_s: 3600
     without: The station gets no moves.
+    without_in:
+      da: Stationen indgår ikke i flytninger.
   - kind: sharing_station
     attribute: capacity
     without: The station gets no moves.
+    without_in:
+      da: Stationen indgår ikke i flytninger.
   - kind: sharing_station
     attribute: formFactor
     without: The station counts as one for bicycles.
+    without_in:
+      da: Stationen regnes som en cykelstation.

@@ -48,6 +48,8 @@ attributes:
     maximum: 120
     writable: true
     description: A crossing gets green within this time after its button was pressed. The default is assumed.
+    description_in:
+      da: Et fodgængerfelt får grønt inden for denne tid, efter at der er trykket på knappen. Standardværdien er en antagelse.
   - number: 21
     name: timeValue
     title: {en: Value of an hour of waiting (EUR), da: Værdi af en times ventetid (EUR)}
@@ -56,12 +58,16 @@ attributes:
     maximum: 1000
     writable: true
     description: EUR for an hour that a vehicle waits. Without it no money is counted, since drivers' time is not in the town's budget.
+    description_in:
+      da: EUR for hver time, et køretøj venter. Uden den opgøres intet beløb, da bilisternes tid ikke indgår i kommunens budget.
   - number: 100
     name: gain
     title: {en: Waiting time saved for drivers, da: Sparet ventetid for bilister}
     type: number
     unit: HUR
     description: The wait that Webster's formula gives for the counted cars, minus the wait that the detectors show, at the signals that it controls. While it advises, an assumed 30 % of the wait that the detectors show.
+    description_in:
+      da: Ventetiden efter Websters formel for de talte biler minus den ventetid, detektorerne viser, i de styrede signalanlæg. Mens tjenesten kun rådgiver, antages 30 % af den ventetid, detektorerne viser.
 reasons:
   least_delay:
     en: 'Chose phase {phase} for the least total delay. Vehicles in its lanes: {vehicles}; in the others: {others}.'
@@ -108,46 +114,149 @@ reasons:
 safe_state:
   pedestrianWaitMax: 40
 # None is required: a signal without detectors is sound, and runs its own plan.
+texts:
+  no_layout:
+    en: has no `laneLayout` for its loops and runs its own plan
+    da: mangler `laneLayout` til sine spoler og kører sit eget program
+  no_traffic:
+    en: reports no traffic and runs its own plan
+    da: melder ingen trafik og kører sit eget program
+  no_vehicles:
+    en: sees no vehicles and runs its own plan
+    da: registrerer ingen køretøjer og kører sit eget program
+  own_plan:
+    en: '{cause:text} and runs its own plan'
+    da: '{cause:text} og kører sit eget program'
+  not_controlled:
+    en: '{fault:text} and is not controlled'
+    da: '{fault:text} og styres ikke'
+  failed_detectors:
+    en: '{detectors:text}: the detector misses its traffic; have it checked'
+    da: '{detectors:text}: detektoren overser trafik; få den efterset'
+  lane:
+    en: '{signal:name} lane {number}'
+    da: '{signal:name}, vognbane {number}'
+  detector_loop:
+    en: '{signal:name} loop {number}'
+    da: '{signal:name}, spole {number}'
+  arrivals_stopped:
+    en: has stopped reporting `laneArrivals`
+    da: melder ikke længere ankomster
+  no_loops_yet:
+    en: has not reported `loopStates`
+    da: har ikke sendt data fra sine spoler
+  loops_stopped:
+    en: has stopped reporting `loopStates`
+    da: sender ikke længere data fra sine spoler
+  in_state:
+    en: has the `{attribute:attribute}` {state:value}
+    da: 'melder {attribute:attribute}: {state:value}'
+  not_current:
+    en: has no current `{attribute:attribute}`
+    da: har ingen aktuel værdi for {attribute:attribute}
+  lane_stuck:
+    en: has vehicles in lane {lane} that never move
+    da: viser køretøjer i vognbane {lane}, som aldrig flytter sig
+  misses_traffic:
+    en: misses most of its traffic in `{attribute:attribute}`
+    da: overser det meste af trafikken i {attribute:attribute}
+  lane_blind:
+    en: lane {lane} sees no new vehicles and gets green for its usual flow
+    da: ser ingen nye køretøjer i vognbane {lane}, som får grønt efter sin normale trafik
+  lane_unused:
+    en: lane {lane} has never seen a vehicle and gets its shortest green
+    da: har aldrig set et køretøj i vognbane {lane}, som får sin korteste grøntid
+  lane_not_counted:
+    en: lane {lane} is not counted in `laneCounts`
+    da: tæller ikke trafikken i vognbane {lane}
+  lane_without_phases:
+    en: needs phases such as "1 3" for lane {lane} in `laneLayout`
+    da: mangler faser, fx »1 3«, for vognbane {lane} i `laneLayout`
+  crossing_without_phases:
+    en: needs phases such as "1 3" for crossing {crossing} in `crossingPhases`
+    da: mangler faser, fx »1 3«, for fodgængerfelt {crossing} i `crossingPhases`
+  lacks_crossing:
+    en: lacks crossing {crossing} of `crossingCalls` in `crossingPhases`
+    da: mangler fodgængerfelt {crossing} fra `crossingCalls` i `crossingPhases`
+  lacks_phase:
+    en: lacks phase {phase} of `crossingPhases` in `phaseLanes`
+    da: mangler fase {phase} fra `crossingPhases` i `phaseLanes`
+  unknown_phase:
+    en: reports a `cyclePhase` that is not in `{attribute:attribute}`
+    da: melder en fase, der ikke findes i {attribute:attribute}
+  lanes_differ:
+    en: has different numbers of lanes in `laneArrivals` and `laneCounts`
+    da: har ikke samme antal vognbaner i `laneArrivals` og `laneCounts`
+  invalid_loops:
+    en: needs a count and true or false for each loop in `loopStates`
+    da: mangler et antal og en tilstand for hver spole i `loopStates`
+  lacks_loop:
+    en: lacks loop {number} of `laneLayout` in `loopStates`
+    da: mangler spole {number} fra `laneLayout` i `loopStates`
 inputs:
   - kind: traffic_signal
     attribute: laneArrivals
     age_max_s: 30
     without: The signal runs its own plan. A single lane that sees nothing gets green for its usual flow.
+    without_in:
+      da: Anlægget kører sit eget program. En enkelt vognbane uden registreringer får grønt efter sin normale trafik.
   - kind: traffic_signal
     attribute: laneCounts
     age_max_s: 30
     without: The signal runs its own plan.
+    without_in:
+      da: Anlægget kører sit eget program.
   - kind: traffic_signal
     attribute: loopStates
     age_max_s: 30
     without: A signal with loops runs its own plan. A single lane that counts nothing gets green for its usual flow.
+    without_in:
+      da: Et anlæg med spoler kører sit eget program. En enkelt vognbane uden tællinger får grønt efter sin normale trafik.
   - kind: traffic_signal
     attribute: laneLayout
     without: The signal's loops are not used.
+    without_in:
+      da: Anlæggets spoler bruges ikke.
   - kind: traffic_signal
     attribute: crossingCalls
     without: Each crossing gets green within 120 s.
+    without_in:
+      da: Hvert fodgængerfelt får grønt inden for 2 minutter.
   - kind: traffic_signal
     attribute: crossingPhases
     without: A signal that reports pedestrian calls runs its own plan.
+    without_in:
+      da: Et anlæg, der melder fodgængertryk, kører sit eget program.
   - kind: traffic_signal
     attribute: cyclePhase
     # Signals may report it only when it changes, which it does within the longest red.
     age_max_s: 150
     follows_within_s: 120
     without: The signal runs its own plan.
+    without_in:
+      da: Anlægget kører sit eget program.
   - kind: traffic_signal
     attribute: phaseLanes
     without: The signal runs its own plan.
+    without_in:
+      da: Anlægget kører sit eget program.
   - kind: traffic_signal
     attribute: phaseGreenMin
     without: The service plans with 6 s; the signal keeps its own minimum.
+    without_in:
+      da: Tjenesten regner med 6 sekunder; anlægget overholder sit eget minimum.
   - kind: traffic_signal
     attribute: controlMode
     without: The signal counts as in operation.
+    without_in:
+      da: Anlægget antages at være i drift.
   - kind: traffic_signal
     attribute: faultLevel
     without: The signal counts as free of faults.
+    without_in:
+      da: Anlægget antages at være fejlfrit.
   - kind: traffic_signal
     attribute: emergencyRoute
     without: The signal counts as having no emergency route.
+    without_in:
+      da: Anlægget antages ikke at have nogen udrykningsrute.

@@ -26,12 +26,16 @@ attributes:
     maximum: 8
     writable: true
     description: If a gauge reads less than this, one more pump of its tank runs, whatever the price.
+    description_in:
+      da: Viser en måler mindre end dette, starter endnu en pumpe til dens beholder, uanset prisen.
   - number: 100
     name: gain
     title: {en: Electricity moved out of expensive hours, da: El flyttet væk fra dyre timer}
     type: number
     unit: KWH
     description: From a model of each tank with the same use and level switches. An hour is expensive if it is above the mean of a day.
+    description_in:
+      da: Ud fra en model af hver beholder med samme forbrug og niveaustyring. En time er dyr, hvis prisen ligger over døgnets gennemsnit.
 reasons:
   band:
     en: Is kept between {minimum} and {maximum} %, with up to {pumps} of its pumps at a time.
@@ -83,6 +87,46 @@ reasons:
     da: Stoppet, da højst {pumps} af beholderens pumper må køre samtidig.
 safe_state:
   pressureMin: 2
+texts:
+  no_pump:
+    en: 'has no pump: set `tank` of its pumps'
+    da: 'har ingen pumpe: angiv `tank` på dens pumper'
+  no_tank:
+    en: is not controlled, since its `tank` names no tank
+    da: styres ikke, da den ikke er knyttet til en beholder
+  learnt:
+    en: has learnt the demand and the first pump of {learnt} of {all} tanks
+    da: har lært forbruget og den første pumpe at kende for {learnt} af {all} beholdere
+  tank_left_out:
+    en: '{fault:text}, so its pumps follow their own switches'
+    da: '{fault:text}, så dens pumper følger deres egen styring'
+  no_answer:
+    en: does not answer its order, and is left to its own switches
+    da: reagerer ikke på sin ordre og er overladt til sin egen styring
+  no_flow_reported:
+    en: should run but reports no `flow`, and is left to its own switches
+    da: burde køre, men melder intet flow og er overladt til sin egen styring
+  runs_dry:
+    en: runs without `flow`, and is left to its own switches
+    da: kører uden flow og er overladt til sin egen styring
+  only_running:
+    en: reports `running`, but neither flow nor power
+    da: melder drift, men hverken flow eller effekt
+  silent_at_rest:
+    en: is at rest, and no longer reports its `flow`
+    da: står stille og melder ikke længere sit flow
+  rated_flow:
+    en: counts with its `ratedFlow`, since its `flow` has failed
+    da: indgår med sit nominelle flow, da flowmålingen har svigtet
+  level_frozen:
+    en: has a frozen `level`
+    da: har en fastlåst niveaumåling
+  keeps_falling:
+    en: keeps falling with as many pumps as `pumpsMax` allows
+    da: tømmes fortsat, selv om alle tilladte pumper kører
+  level_jumped:
+    en: has a `level` that has jumped
+    da: har et spring i niveaumålingen
 inputs:
   - kind: water_tank
     attribute: level
@@ -90,23 +134,35 @@ inputs:
     age_max_s: 1200
     releases: [water_pump.tank]
     without: The tank's pumps follow their own switches.
+    without_in:
+      da: Beholderens pumper følger deres egen styring.
   - kind: water_tank
     attribute: capacity
     required: true
     releases: [water_pump.tank]
     without: The tank's pumps follow their own switches.
+    without_in:
+      da: Beholderens pumper følger deres egen styring.
   - kind: water_tank
     attribute: levelMin
     without: The tank is kept above 50 %.
+    without_in:
+      da: Beholderen holdes over 50 %.
   - kind: water_tank
     attribute: levelMax
     without: The tank is filled to 99 %.
+    without_in:
+      da: Beholderen fyldes til 99 %.
   - kind: water_tank
     attribute: pumpsMax
     without: All of the tank's pumps may run together.
+    without_in:
+      da: Alle beholderens pumper må køre samtidig.
   - kind: water_pump
     attribute: tank
     without: The pump is not controlled.
+    without_in:
+      da: Pumpen styres ikke.
   # A pump at rest may report only on change. The service itself leaves out a silent one that should run.
   - kind: water_pump
     attribute: running
@@ -114,38 +170,60 @@ inputs:
     # Counted from the decision after the order.
     follows_within_s: 300
     without: The pump follows its own switches, and the next one takes its place.
+    without_in:
+      da: Pumpen følger sin egen styring, og den næste tager over.
   - kind: water_pump
     attribute: flow
     required: true
     alternative: [ratedFlow]
     without: Unless it has a `ratedFlow`, the pump follows its own switches, and the next one takes its place.
+    without_in:
+      da: Medmindre `ratedFlow` er angivet, følger pumpen sin egen styring, og den næste tager over.
   - kind: water_pump
     attribute: ratedFlow
     without: The pump must report its `flow`.
+    without_in:
+      da: Pumpen skal melde sit flow.
   - kind: water_pump
     attribute: activePower
     without: The pump counts with 0.3 kWh for a cubic metre.
+    without_in:
+      da: Pumpen antages at bruge 0,3 kWh pr. kubikmeter.
   - kind: water_pump
     attribute: startOrder
     without: Pumps start in the order of their names, and do not take turns.
+    without_in:
+      da: Pumperne starter i navnerækkefølge og skiftes ikke til at køre.
   - kind: water_pump
     attribute: tariff
     without: The district's price applies.
+    without_in:
+      da: Distriktets pris gælder.
   - kind: water_gauge
     attribute: pressure
     age_max_s: 2100
     without: Low pressure at the gauge starts no pump.
+    without_in:
+      da: Lavt tryk ved måleren starter ingen pumpe.
   - kind: water_gauge
     attribute: tank
     without: Low pressure at the gauge starts no pump.
+    without_in:
+      da: Lavt tryk ved måleren starter ingen pumpe.
   - kind: electricity_price
     attribute: price
     age_max_s: 7500
     without: The city's forecast applies, or else all hours cost the same.
+    without_in:
+      da: Byens prognose gælder, ellers koster alle timer det samme.
   - kind: electricity_price
     attribute: comingPrices
     without: The usual prices of the week apply.
+    without_in:
+      da: Ugens sædvanlige priser gælder.
   - kind: electricity_price
     attribute: co2Intensity
     age_max_s: 7500
     without: The city's forecast gives the intensity. Without that, no CO2 is counted.
+    without_in:
+      da: Udledningen hentes fra byens prognose. Uden den opgøres CO2 ikke.

@@ -1,15 +1,19 @@
 //! Vehicles on streets: distances and ways ([`Streets`]), zones ([`Area`]), the search for short tours ([`Planning`]),
-//! and the form in which vehicles receive them ([`Stop`]).
+//! the form in which vehicles receive them ([`Stop`]) and drivers mark them ([`Logbook`]), and timetables ([`Pattern`]).
 //!
 //! Pure: the same input gives the same tours. Nothing here knows twins, bins or jobs.
 
 mod geometry;
+mod logbook;
+mod pattern;
 mod planning;
 mod problem;
 mod stop;
 mod streets;
 
 pub use geometry::{Area, line_from_geojson};
+pub use logbook::{Logbook, UNDO_S, vehicle_record};
+pub use pattern::{Pattern, TripRow};
 pub use planning::Planning;
 pub use problem::{Arrival, Body, Problem, Step, Task, Tour, Vehicle, Visit};
 pub use stop::{Action, Stop, StopId};

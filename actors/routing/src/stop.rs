@@ -3,12 +3,13 @@
 use kvarter_conventions::Point;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use xxhash_rust::xxh3::xxh3_64;
 
 /// Items of the list for each stop. Lists of twins cannot be nested.
 const ITEMS: usize = 7;
 
 /// Stays the same when a stop moves to another place in its tour, or to another vehicle.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct StopId(pub u64);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +36,18 @@ pub struct Stop {
     pub not_before_s: i64,
     /// Pieces to pick up or to deliver.
     pub quantity: u32,
+}
+
+impl StopId {
+    /// The same for the same words. It has 40 bits, which JSON numbers keep exactly.
+    pub fn of(words: &str) -> Self {
+        Self(xxh3_64(words.as_bytes()) >> 24)
+    }
+
+    /// For a tour that was planned ahead, whose stops have no stored ids: by the bin and its planned time.
+    pub fn on_sheet(bin: &str, at_s: i64) -> Self {
+        Self::of(&format!("sheet {bin} {at_s}"))
+    }
 }
 
 impl Stop {

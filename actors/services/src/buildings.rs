@@ -15,12 +15,12 @@ mod ventilation;
 use std::time::Duration;
 
 use kvarter_control::kinds::building::{PEOPLE_OCCUPANCY, TEMPERATURE_SETPOINT};
-use kvarter_control::kinds::buildings::reason;
+use kvarter_control::kinds::buildings::{reason, text};
 use kvarter_control::kinds::{self, Building, Weather, buildings};
 use kvarter_control::{AttributeKey, Gain, Gains, Kind as _, Mode, Reason, Scope, Service, Twin, mean};
 use prost::Message;
 
-use crate::prices::{NO_PRICES, PRICES, coming_prices};
+use crate::prices::{PRICES, coming_prices};
 use calendar::Calendar;
 use heating::{Conditions, TOLERANCE_K, ThermalModel};
 use occupancy::{Occupancy, Schedule};
@@ -86,7 +86,7 @@ impl Service for Buildings {
             scope.store(building, model);
         }
         if prices.is_empty() {
-            scope.report_fallback(&format!("{NO_PRICES}, so heating ignores them"));
+            scope.report_fallback(text::NO_PRICES);
         }
         occupancy::report_learning(scope);
         scope.report_count(buildings::HEATED_BUILDINGS, heated);
@@ -175,11 +175,11 @@ fn trusted_indoor_c(
 ) -> Option<f64> {
     thermometer.observe(building);
     let cause = match building.temperature() {
-        None => "is unknown",
-        Some(_) if thermometer.reads_too_high() => "has jumped",
+        None => text::UNKNOWN,
+        Some(_) if thermometer.reads_too_high() => text::JUMPED,
         Some(indoor_c) => return Some(indoor_c),
     };
-    scope.fall_back(building, &format!("is heated by its usual hours, since its temperature {cause}"));
+    scope.fall_back(building, &text::usual_hours(cause));
     None
 }
 

@@ -30,6 +30,11 @@ impl Rise {
         };
     }
 
+    /// Takes the rise as found, without waiting for further values.
+    pub(crate) fn confirm(&mut self) {
+        self.sum = SUM_MAX;
+    }
+
     pub(crate) fn is_found(self) -> bool {
         self.sum >= SUM_MAX
     }

@@ -19,13 +19,13 @@ mod stays;
 
 use std::collections::BTreeMap;
 
-use kvarter_control::kinds::charging::reason;
+use kvarter_control::kinds::charging::{reason, text};
 use kvarter_control::kinds::ev_charger::{CHARGING_LIMIT, CHARGING_STATE, POWER_ACTIVE_IMPORT};
 use kvarter_control::kinds::{self, EvCharger, charging};
 use kvarter_control::{AttributeKey, Gains, HOUR_S, Kind as _, Reading, Scope, Service, Twin};
 use prost::Message;
 
-use crate::prices::{NO_PRICES, PRICES};
+use crate::prices::PRICES;
 use car::Car;
 use charger::Control;
 use connection::{Connection, OtherLoad};
@@ -95,7 +95,7 @@ impl Service for Charging {
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let prices = Prices::read(scope);
         if prices.current().is_none() {
-            scope.report_fallback(&format!("{NO_PRICES}, so no car waits for a cheaper hour"));
+            scope.report_fallback(text::NO_PRICES);
         }
         self.account(scope, prices.current());
         let chargers = scope.all::<EvCharger>();

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use kvarter_control::kinds::charging_budget::reason;
+use kvarter_control::kinds::charging_budget::{reason, text};
 use kvarter_control::kinds::{self, Charging, charging, charging_budget};
 use kvarter_control::{Kind as _, Mode, Reach, Scope, Service, Twin};
 use prost::Message;
@@ -48,7 +48,7 @@ impl Service for ChargingBudget {
                 steered_kw += fair_kw(district);
             } else if power_kw(district) > fair_kw(district) {
                 excess_kw += power_kw(district) - fair_kw(district);
-                scope.fall_back(district, "is not automatic and exceeds its share, so other districts get less");
+                scope.fall_back(district, text::EXCEEDS_SHARE);
             }
         }
         for district in districts {

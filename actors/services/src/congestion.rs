@@ -9,7 +9,7 @@ mod history;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_control::kinds::congestion::reason;
+use kvarter_control::kinds::congestion::{reason, text};
 use kvarter_control::kinds::traffic_flow_sensor::{
     AVERAGE_VEHICLE_SPEED, INTENSITY, JAM, JAMS, Jam, OCCUPANCY, TRAVEL_TIME,
 };
@@ -188,8 +188,7 @@ impl Congestion {
         let mut sensors = BTreeMap::new();
         for name in twins.iter().map(|twin| twin.full_name()) {
             if let Some(other) = sensors.insert(key(name), name) {
-                let problem =
-                    format!("it cannot distinguish the roads {other} and {name}; register one under another name");
+                let problem = text::same_key(other, name);
                 scope.report_problem(problem);
             }
         }
@@ -198,7 +197,7 @@ impl Congestion {
             self.detectors.0.retain(|key, _| sensors.contains_key(key));
         }
         if self.roads.len() >= ROADS_MAX && sensors.len() > ROADS_MAX {
-            scope.report_problem(format!("it follows only {ROADS_MAX} of {} roads", sensors.len()));
+            scope.report_problem(text::too_many_roads(ROADS_MAX, sensors.len()));
         }
     }
 }

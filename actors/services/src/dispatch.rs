@@ -4,6 +4,7 @@
 //! leader continues the same tours. Only a search that has not ended is lost with a node, and begins again.
 
 mod draft;
+mod phones;
 mod roster;
 mod search;
 mod shift;
@@ -16,16 +17,17 @@ use std::hash::{Hash, Hasher as _};
 use std::time::Duration;
 
 use kvarter_control::kinds::fleet_vehicle::ServiceProvided;
-use kvarter_control::kinds::{FleetVehicle, RoadSegment, Zone};
+use kvarter_control::kinds::tour::text;
+use kvarter_control::kinds::{FleetVehicle, Link, RoadSegment, Zone};
 use kvarter_control::{Gain, Kind as _, Mode, Scope, Service, Twin, Unstored};
 use kvarter_routing::{Arrival, Stop, StopId, Street, Streets, Visit, line_from_geojson};
 use prost::Message;
-use xxhash_rust::xxh3::{Xxh3, xxh3_64, xxh3_64_with_seed};
+use xxhash_rust::xxh3::{Xxh3, xxh3_64_with_seed};
 
 use draft::Draft;
 pub(super) use roster::{Crew, Roster, has_depot_and_shift, is_connected};
 pub(super) use search::{Conditions, STOPS_MAX, Search};
-pub(super) use shift::{Calendar, SHIFT_S, Shift, time};
+pub(super) use shift::{SHIFT_S, Shift};
 use stalls::Stalls;
 
 /// Streets are read again after as long as they have been unchanged, and after this time at the latest.
@@ -99,7 +101,7 @@ struct StreetCache {
 impl Dispatcher {
     pub(super) fn needs(&self, kind: &str) -> bool {
         match self.session.0.needed {
-            Needed::Vehicles => kind == FleetVehicle::NAME,
+            Needed::Vehicles => kind == FleetVehicle::NAME || kind == Link::NAME,
             Needed::AllButStreets => kind != RoadSegment::NAME,
             Needed::All => true,
         }
@@ -213,10 +215,7 @@ impl Dispatcher {
             session.draft = Some(draft);
         }
         if self.left_out > 0 {
-            scope.report_problem(format!(
-                "the last search for tours has left out {} bins or jobs, since it takes at most {STOPS_MAX} stops",
-                self.left_out
-            ));
+            scope.report_problem(text::too_many_stops(self.left_out, STOPS_MAX));
         }
         is_current
     }
@@ -267,11 +266,6 @@ impl StreetCache {
 pub(super) fn driving_saved(metres: f64, kilometre_eur: Option<f64>, kilometre_co2_kg: Option<f64>) -> Gain {
     let km = metres / 1e3;
     Gain { amount: km, eur: kilometre_eur.map(|eur| eur * km), co2_kg: kilometre_co2_kg.map(|kg| kg * km) }
-}
-
-/// The same for the same words. It has 40 bits, which JSON numbers keep exactly.
-pub(super) fn stop_id(words: &str) -> StopId {
-    StopId(xxh3_64(words.as_bytes()) >> 24)
 }
 
 fn street(segment: Twin<'_, RoadSegment>) -> Option<Street> {

@@ -9,7 +9,7 @@ mod supply_sensor;
 
 use std::time::Duration;
 
-use kvarter_control::kinds::district_heating::reason;
+use kvarter_control::kinds::district_heating::{reason, text};
 use kvarter_control::kinds::{self, HeatMeter, HeatPlant, Weather, district_heating, heat_meter, heat_plant};
 use kvarter_control::{AttributeKey, Kind as _, Mode, Reading, Scope, Service, Twin, first_of, mean};
 use prost::Message;
@@ -113,11 +113,7 @@ impl Service for DistrictHeating {
         let plants = scope.all::<HeatPlant>();
         let Some(plant) = plants.first().copied() else { return };
         if plants.len() > 1 {
-            scope.report_problem(format!(
-                "it steers only {} of {} plants; divide the district",
-                plant.name(),
-                plants.len()
-            ));
+            scope.report_problem(text::too_many_plants(plant.name(), plants.len()));
         }
         for other in &plants[1..] {
             scope.explain(*other, reason::other_plant(plant.name()));
@@ -140,7 +136,7 @@ impl DistrictHeating {
     fn set_supply(&mut self, scope: &mut Scope<'_, Self>, plant: Plant<'_>) {
         let Some(current_c) = plant.ordered(heat_plant::SUPPLY_SETPOINT).or(plant.supply_setpoint()) else {
             scope.explain(plant, reason::unknown_setpoint());
-            return scope.fall_back(plant, "keeps its own supply temperature, since its `supplySetpoint` is unknown");
+            return scope.fall_back(plant, text::NO_SETPOINT);
         };
         let wanted_c = self.wanted_supply_c(scope, plant, current_c);
         let rounded_c = (wanted_c / STEP_K).ceil() * STEP_K;
@@ -154,7 +150,7 @@ impl DistrictHeating {
         if let Some(lowest_c) = self.lowest_supply_c(scope, plant, coldest_c, promised_c) {
             return lowest_c;
         }
-        scope.fall_back(plant, "lacks readings, so its supply only rises when customers ask");
+        scope.fall_back(plant, text::LACKS_READINGS);
         scope.explain(plant, reason::lacks_readings(coldest_c));
         current_c + MARGIN.step(0.0, promised_c + 2.0 * RESERVE_K - coldest_c)
     }
@@ -253,10 +249,10 @@ fn is_steered(scope: &Scope<'_, DistrictHeating>, plant: Plant<'_>) -> bool {
 /// The supply without readings of customers.
 fn heat_curve_c(scope: &mut Scope<'_, DistrictHeating>, plant: Plant<'_>) -> f64 {
     let outdoor_c = mean(scope.twins::<Weather>().iter().filter_map(|station| station.temperature()));
-    let how = if outdoor_c.is_some() { "follows a heat curve" } else { "runs as in frost" };
+    let how = if outdoor_c.is_some() { text::HEAT_CURVE } else { text::AS_IN_FROST };
     let meters: Vec<&str> = scope.twins::<HeatMeter>().into_iter().map(Twin::name).collect();
-    let names = if meters.is_empty() { String::new() } else { format!(" ({})", first_of(&meters, NAMES_MAX)) };
-    scope.fall_back(plant, &format!("{how}, since its customers are silent{names}"));
+    let what = if meters.is_empty() { how.to_owned() } else { text::with_meters(how, first_of(&meters, NAMES_MAX)) };
+    scope.fall_back(plant, &what);
     let outdoor_c = outdoor_c.unwrap_or(DEFAULT_OUTDOOR_C);
     let frost_k = -outdoor_c.min(0.0);
     let supply_c = scope.setting(district_heating::FALLBACK_TEMPERATURE).unwrap_or_default() + frost_k;

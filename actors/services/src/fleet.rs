@@ -6,17 +6,19 @@
 mod job;
 mod saving;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use kvarter_control::kinds::fleet::text;
 use kvarter_control::kinds::fleet_vehicle::ServiceProvided;
 use kvarter_control::kinds::{self, FleetVehicle, Tour, Zone, fleet};
 use kvarter_control::{Gains, HOUR_S, Kind as _, Mode, Reach, Reason, Scope, Service, message};
 use kvarter_conventions::Point;
-use kvarter_routing::{Action, Stop};
+use kvarter_routing::{Action, Stop, StopId};
 use prost::Message;
 
-use crate::dispatch::{Crew, Dispatcher, Errands, Roster, driving_saved, is_connected, stop_id, time};
+use crate::calendar::time;
+use crate::dispatch::{Crew, Dispatcher, Errands, Roster, driving_saved, is_connected};
 use crate::rate::Rate;
 use job::Job;
 
@@ -72,7 +74,7 @@ impl Service for Fleet {
     const REACH: Reach = Reach::City;
     const PERIOD: Duration = Duration::from_secs(5);
     const RUNS_WITH: &[&str] = &[FleetVehicle::NAME];
-    const ALSO_SEES: &[&str] = &[kinds::Job::NAME, Zone::NAME];
+    const ALSO_SEES: &[&str] = &[kinds::Job::NAME, kinds::Link::NAME, kinds::Logbook::NAME, Zone::NAME];
     const KEEPS: &[&str] = &[Tour::NAME];
 
     fn needs(&self, kind: &str) -> bool {
@@ -92,13 +94,13 @@ impl Service for Fleet {
         let Some(mut roster) = self.dispatcher.roster(scope, ServiceProvided::CargoTransport) else { return };
         self.learn(&roster);
         if self.demands.len() >= CELLS_KEPT {
-            scope.report_problem(format!(
-                "it learns the demand only for the {CELLS_KEPT} busiest areas and times of day"
-            ));
+            scope.report_problem(text::too_many_areas(CELLS_KEPT));
         }
         let jobs: Vec<Job<'_>> = scope.twins().into_iter().filter_map(|job| Job::read(scope, &roster, job)).collect();
-        let errands: Errands<'_> =
+        let mut errands: Errands<'_> =
             jobs.iter().filter_map(|job| Some((job.twin.full_name(), job.errand(scope, &roster)?))).collect();
+        let complete: BTreeSet<&str> = errands.keys().copied().collect();
+        errands.retain(|job, _| !roster.phones.inaccessible.contains(*job));
         let stops = errands.values().flat_map(|errand| &errand.stops).map(|(stop, _)| stop);
         let occasion = (Stop::encode(stops), (roster.now_s / REPLAN_S).floor().to_bits());
         let conditions = self.dispatcher.conditions();
@@ -106,7 +108,7 @@ impl Service for Fleet {
         let posted_m = if is_current { self.post_idle(&mut roster) } else { 0.0 };
         self.count_gain(scope, &roster, &jobs, posted_m);
         for vehicle in roster.vehicles.iter().copied() {
-            let crew = roster.crew(vehicle.full_name()).filter(|_| is_connected(vehicle));
+            let crew = roster.crew(vehicle.full_name()).filter(|crew| crew.is_by_phone || is_connected(vehicle));
             scope.explain(vehicle, crew.map_or_else(fleet::reason::incomplete, explanation));
         }
         roster.publish(scope);
@@ -114,7 +116,7 @@ impl Service for Fleet {
         for job in &jobs {
             let name = job.twin.full_name();
             let vehicle = planned.get(name).map(|(_, crew)| crew.vehicle.full_name());
-            job.publish(scope, errands.contains_key(name), vehicle);
+            job.publish(scope, complete.contains(name), vehicle);
         }
         scope.report(fleet::PLANNING, !is_current);
         scope.report_count(fleet::VEHICLES_ON_DUTY, roster.on_duty());
@@ -197,7 +199,7 @@ impl Fleet {
             let place = gains.max_by(|one, other| one.0.total_cmp(&other.0)).map_or(crew.place, |(_, place)| place);
             *waiting.entry(cell(place)).or_default() += 1.0;
             if cell(place) != here && place.distance_m(crew.place) > POST_NEAR_M {
-                let id = stop_id(&format!("wait {} {}", crew.vehicle.full_name(), roster.now_s));
+                let id = StopId::of(&format!("wait {} {}", crew.vehicle.full_name(), roster.now_s));
                 crew.ahead.push(Stop::new(id, Action::Wait, "", place));
                 posted_m += place.distance_m(crew.place);
             }

@@ -8,7 +8,7 @@ mod trend;
 
 use std::time::Duration;
 
-use kvarter_control::kinds::flood::reason;
+use kvarter_control::kinds::flood::{reason, text};
 use kvarter_control::kinds::{self, Basin, FloodLevel, Pump, Weather, basin, flood, flood_level, pump};
 use kvarter_control::{AttributeKey, Gain, Gains, Kind as _, Mode, Reading, Reason, Scope, Service, Twin};
 use prost::Message;
@@ -72,12 +72,12 @@ impl Service for Flood {
             };
             let Some(trend) = volume_trend(scope, basin) else {
                 let lacks_curve = basin.level().is_some();
-                let cause = if lacks_curve { "it has a `level` but no `volumeCurve`" } else { "its volume is unknown" };
+                let cause = if lacks_curve { text::NO_CURVE } else { text::VOLUME_UNKNOWN };
                 open_gate(scope, basin, cause);
                 continue;
             };
             if trend.is_frozen || trend.volume_jumps.is_erratic() {
-                open_gate(scope, basin, "its volume is frozen or erratic");
+                open_gate(scope, basin, text::VOLUME_ERRATIC);
                 continue;
             }
             held_m3 += trend.value;
@@ -85,16 +85,16 @@ impl Service for Flood {
             scope.derive(basin, basin::MINUTES_LEFT, minutes_left);
             scope.explain(basin, outlook(scope, minutes_left));
             match Storage::new(basin, &trend, !scope.is_released(basin)) {
-                Some(_) if trend.flow_jumps.is_erratic() => open_gate(scope, basin, "its `outflow` is erratic"),
+                Some(_) if trend.flow_jumps.is_erratic() => open_gate(scope, basin, text::OUTFLOW_ERRATIC),
                 Some(storage) => storages.push(storage),
-                None if basin.opening().is_some() => open_gate(scope, basin, "its `outflow` is unknown"),
+                None if basin.opening().is_some() => open_gate(scope, basin, text::OUTFLOW_UNKNOWN),
                 None => {}
             }
         }
         let rain_mm = coming_rain_mm(scope);
         for storage in &storages {
-            if storage.may_be_stuck_closed(rain_mm) {
-                scope.fall_back(storage.twin, "retains no water, since its volume may be frozen");
+            if storage.may_be_stuck_closed(rain_mm) && !storage.is_empty() {
+                scope.fall_back(storage.twin, text::RETAINS_NOTHING);
             }
             match storage.next_opening(&storages, rain_mm) {
                 Some((opening, reason)) => {
@@ -121,7 +121,7 @@ fn volume_trend(scope: &mut Scope<'_, Flood>, basin: Twin<'_, Basin>) -> Option<
         None => (volume_at(basin, basin.level()?)?, basin.observed(basin::LEVEL)?),
     };
     if basin.volume().is_none() && basin.observed(basin::VOLUME).is_some() {
-        scope.fall_back(basin, "is steered by its `level`, since its `volume` has failed");
+        scope.fall_back(basin, text::STEERED_BY_LEVEL);
     }
     if trend.is_before(observed) {
         trend.observe(volume_m3, observed);
@@ -151,9 +151,9 @@ fn volume_at(basin: Twin<'_, Basin>, level_m: f64) -> Option<f64> {
 fn open_gate(scope: &mut Scope<'_, Flood>, basin: Twin<'_, Basin>, cause: &str) {
     if basin.observed(basin::OPENING).is_none() {
         scope.explain(basin, reason::no_warning());
-        return scope.fall_back(basin, &format!("gets no warning, since {cause}"));
+        return scope.fall_back(basin, &text::no_warning(cause));
     }
-    let what = format!("has its gate open, since {cause}");
+    let what = text::gate_open(cause);
     scope.set_for(basin, basin::OPENING, 100.0, HOLD);
     scope.explain(basin, reason::open_without_readings());
     scope.fall_back(basin, &what);
@@ -201,17 +201,17 @@ fn run_pump(scope: &mut Scope<'_, Flood>, pump: Twin<'_, Pump>) {
     let Some(station) = scope.linked(pump, pump::STATION).or_else(|| nearest_station(scope, pump)) else {
         scope.unset(pump, pump::SPEED);
         scope.explain(pump, reason::no_station());
-        return scope.fall_back(pump, "is not controlled, since it has no `station`");
+        return scope.fall_back(pump, text::NO_STATION);
     };
-    let left_alone = |fault: &str| format!("is left to its own control, since {} {fault}", station.name());
+    let left_alone = |fault: &str| text::left_alone(station.name(), fault);
     let (Some(alert_m), Some(danger_m)) = (station.alert_level(), station.danger_level()) else {
         scope.unset(pump, pump::SPEED);
         scope.explain(pump, reason::no_station());
-        return scope.fall_back(pump, &left_alone("lacks `alertLevel` or `dangerLevel`"));
+        return scope.fall_back(pump, &left_alone(text::NO_LIMITS));
     };
     let Some(trend) = level_trend(scope, station) else {
         scope.explain(pump, reason::no_station());
-        return scope.leave_out(pump, &left_alone("has no `currentLevel`"));
+        return scope.leave_out(pump, &left_alone(text::NO_LEVEL));
     };
     let soon_m = trend.value + trend.smoothed_rise.max(0.0) * PUMP_AHEAD_H;
     let share = (1.0 + (soon_m - alert_m) / (danger_m - alert_m).max(SPAN_MIN_M)).clamp(0.0, 1.0);
@@ -225,7 +225,7 @@ fn run_pump(scope: &mut Scope<'_, Flood>, pump: Twin<'_, Pump>) {
     scope.explain(pump, reason);
     // A dry well and still water read like a dead sensor. Only a running pump shows that it is one.
     if may_be_dead && pump.speed().is_some_and(|speed| speed > 0.0) {
-        scope.leave_out(pump, &left_alone(&format!("reads an implausible `currentLevel` of {} m", trend.value)));
+        scope.leave_out(pump, &left_alone(&text::implausible_level(trend.value)));
     } else if may_be_dead || speed == 0.0 {
         // An order of 0 would hold the pump against its float switch.
         scope.unset(pump, pump::SPEED);

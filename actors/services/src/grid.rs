@@ -20,6 +20,7 @@ mod response;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kvarter_control::kinds::grid::text;
 use kvarter_control::kinds::{self, Transformer, grid, transformer};
 use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Scope, Service, Time};
 use prost::Message;
@@ -158,10 +159,7 @@ impl Station {
                 return gain;
             }
             let name = transformer.name();
-            scope.report_problem(format!(
-                "the `activePower` of {name} is always over a minute behind the other devices, so it counts as \
-                 missing; check their clocks and its gateway"
-            ));
+            scope.report_problem(text::lagging(name));
             load_kw = None;
         }
         let mut batteries = battery::usable(scope, area, load_kw);

@@ -8,7 +8,7 @@ mod episodes;
 mod measure;
 mod suspects;
 
-use kvarter_control::kinds::hot_spots::reason;
+use kvarter_control::kinds::hot_spots::{reason, text};
 use kvarter_control::kinds::{self, AirQuality, Noise, air_quality, hot_spots, noise};
 use kvarter_control::{Attribute, AttributeKey, Explained, Kind, Reading, Reason, Scope, Service, Twin, mean};
 use prost::Message;
@@ -17,8 +17,6 @@ use crate::work_orders::{order_work, withdraw_work};
 use day::{Day, Hour, hour_of};
 use episodes::District;
 use measure::{Limits, MEASURES, Measure};
-
-const WHY_CHECK: &str = "Its readings have disagreed with all its neighbours for hours.";
 
 /// All other state is stored with the sensors.
 #[derive(Clone, PartialEq, Message)]
@@ -137,7 +135,7 @@ impl<'a> Survey<'a> {
                 scope.derive(sensor.twin, outputs.hours_above_limit, sensor.day.above(limits).0.into());
                 scope.derive(sensor.twin, outputs.unusually_high, false);
                 scope.explain(sensor.twin, why);
-                order_work(scope, &order, sensor.twin, WHY_CHECK);
+                order_work(scope, &order, sensor.twin, text::DISAGREES);
             } else {
                 withdraw_work(scope, &order);
                 sound.push(sensor);

@@ -1,8 +1,8 @@
 //! Leaks in a water network: finds them, says where they are, and proposes the valves to close. It closes none.
 //!
-//! Each hour, `comparison` compares the last day of each gauge with its usual week (`series`). A lasting rise of a
-//! zone's night flow is a leak. With a map of the pipes (`survey`, `network`), the pattern of all gauges finds it sooner,
-//! and places it (`fit`). `drift` keeps drifting gauges from looking like a leak.
+//! Each hour, `comparison` compares the last day of each gauge with its usual week (`series`). A large or lasting rise
+//! of a zone's night flow (`night`) is a leak. With a map of the pipes (`survey`, `network`), the pattern of all gauges
+//! finds it sooner, and places it (`fit`). `drift` keeps drifting gauges from looking like a leak.
 
 mod cholesky;
 mod comparison;
@@ -11,12 +11,14 @@ mod elimination;
 mod fit;
 mod imported;
 mod network;
+mod night;
 mod noise;
 mod series;
 mod survey;
 
 use std::time::Duration;
 
+use kvarter_control::kinds::leaks::text;
 use kvarter_control::kinds::{self, WaterGauge, WaterPipe, leaks, water_gauge, water_pump, water_tank};
 use kvarter_control::{AttributeKey, Kind as _, Reading, Scope, Service, Time, Twin, Unstored, first_of};
 use prost::Message;
@@ -94,19 +96,19 @@ impl Service for Leaks {
         let was_leaking = self.is_leaking();
         let gauges = used_gauges(scope);
         if let Some(limit) = gauge_limit(scope) {
-            scope.report_problem(format!("it {limit}"));
+            scope.report_problem(text::at_limit(limit));
         }
         let hour = self.begin_hour(scope.local_hour(scope.now) - 1);
         let survey = Survey::new(&scope.twins(), &gauges);
         if !survey.left_out.is_empty() {
-            scope.report_problem(format!("its map is incomplete: {}", first_of(&survey.left_out, 3)));
+            scope.report_problem(text::incomplete_map(first_of(&survey.left_out, 3)));
         }
         self.network.0.update(&survey.pipes, &survey.gauges, survey.nodes.len());
         let comparison = comparison::compare(scope, &gauges, &self.network.0, hour);
         let score_min = if was_leaking { OVER_SCORE } else { FOUND_SCORE };
         let fit = fit::fit(&self.network.0, comparison.deviations, score_min);
         for gauge in fit.faulty_gauges {
-            scope.fall_back(gauges[gauge], "is ignored: it disagrees with all other gauges");
+            scope.fall_back(gauges[gauge], text::DISAGREES);
         }
 
         if fit.leak.is_some() || comparison.rising_zone.is_some() {
@@ -123,10 +125,7 @@ impl Service for Leaks {
             && !was_leaking
         {
             zone.name().clone_into(&mut self.device);
-            self.task = format!(
-                "The night flow of this zone has risen for days, and is {excess_m3_h:.1} m³/h above the usual one: look for \
-                 a leak."
-            );
+            self.task = text::night_flow(excess_m3_h);
         }
         self.keep_work_order(scope);
     }
@@ -139,19 +138,19 @@ impl Service for Leaks {
         let placed = survey.gauges.iter().filter(|gauge| gauge.node.is_some()).count();
         let days = days_to_learn(scope, &gauges);
         let accepted = match pipes {
-            0 => "has no pipes, so it cannot locate a leak".to_owned(),
-            _ => format!("has accepted {pipes} pipes, {nodes} nodes and {placed} gauges"),
+            0 => text::NO_PIPES.to_owned(),
+            _ => text::accepted(pipes, nodes, placed),
         };
         let progress = match days {
-            _ if gauges.is_empty() => "needs gauges".to_owned(),
-            0 => "looks for leaks".to_owned(),
-            1 => "needs one more day of readings".to_owned(),
-            _ => format!("needs {days} more days of readings"),
+            _ if gauges.is_empty() => text::NEEDS_GAUGES.to_owned(),
+            0 => text::SEARCHING.to_owned(),
+            1 => text::NEEDS_A_DAY.to_owned(),
+            _ => text::needs_days(days),
         };
         scope.report_learning(if days > 0 { &progress } else { "" });
         let summary: Vec<String> = [accepted, progress].into_iter().chain(gauge_limit(scope)).collect();
         for gauge in scope.twins::<WaterGauge>().iter().skip(GAUGES_MAX) {
-            survey.left_out.push(format!("{} is beyond the first {GAUGES_MAX} gauges", gauge.name()));
+            survey.left_out.push(text::beyond_limit(gauge.name(), GAUGES_MAX));
         }
         scope.report(leaks::NETWORK, &summary.join("; "));
         scope.report(leaks::LEFT_OUT, &first_of(&survey.left_out, NAMES_MAX));
@@ -179,16 +178,11 @@ impl Leaks {
     fn place(&mut self, leak: Leak, survey: &Survey<'_>) {
         let network = &self.network.0;
         survey.twins[network.pipe_at(leak.node)].name().clone_into(&mut self.device);
-        self.task = format!(
-            "A leak of about {:.1} m³/h near node {}. The last day of the gauges shows it with {:.1} standard deviations; \
-             {FOUND_SCORE} open a work order.",
-            leak.flow_m3_h, survey.nodes[leak.node], leak.score
-        );
+        self.task = text::leak(leak.flow_m3_h, &survey.nodes[leak.node], leak.score, FOUND_SCORE);
         let valves: Vec<&str> =
             network.valves_around(leak.node).iter().map(|pipe| survey.twins[*pipe].name()).collect();
         if !valves.is_empty() {
-            self.task =
-                format!("{} The valves of these pipes isolate it: {}.", self.task, first_of(&valves, NAMES_MAX));
+            self.task = text::with_valves(&self.task, first_of(&valves, NAMES_MAX));
         }
     }
 
@@ -218,7 +212,7 @@ fn used_gauges<'a>(scope: &Scope<'a, Leaks>) -> Vec<Twin<'a, WaterGauge>> {
 /// What to say if there are more gauges than it uses.
 fn gauge_limit(scope: &Scope<'_, Leaks>) -> Option<String> {
     let gauges = scope.twins::<WaterGauge>().len();
-    (gauges > GAUGES_MAX).then(|| format!("uses only {GAUGES_MAX} of {gauges} gauges; divide the district"))
+    (gauges > GAUGES_MAX).then(|| text::too_many_gauges(GAUGES_MAX, gauges))
 }
 
 /// Until the first gauge is evaluated.

@@ -5,6 +5,7 @@
 
 mod bin_forecast;
 mod buildings;
+mod calendar;
 mod change;
 mod charging;
 mod charging_budget;
@@ -19,10 +20,12 @@ mod hot_spots;
 mod leaks;
 mod lighting;
 mod maintenance;
+mod operations;
 mod parking_guidance;
 mod prices;
 mod public_transport;
 mod rate;
+mod reports;
 mod sharing;
 mod signals;
 mod storage;
@@ -37,6 +40,7 @@ mod safety;
 use std::sync::LazyLock;
 
 use kvarter_control::Definition;
+pub use operations::EXAMPLE_PLAYBOOKS;
 
 /// The services that a cluster runs.
 pub fn all() -> Vec<Definition> {
@@ -61,8 +65,10 @@ fn definitions() -> Vec<Definition> {
         Definition::of::<water_supply::WaterSupply>(),
         Definition::of::<lighting::Lighting>(),
         Definition::of::<congestion::Congestion>(),
+        Definition::of::<operations::Operations>(),
         Definition::of::<parking_guidance::ParkingGuidance>(),
         Definition::of::<public_transport::PublicTransport>(),
+        Definition::of::<reports::Reports>(),
         Definition::of::<sharing::Sharing>(),
         Definition::of::<signals::Signals>(),
         Definition::of::<maintenance::Maintenance>(),

@@ -8,7 +8,7 @@ mod presence;
 mod timer;
 mod traffic;
 
-use kvarter_control::kinds::lighting::{PreviousControl, WithoutSensor, reason};
+use kvarter_control::kinds::lighting::{PreviousControl, WithoutSensor, reason, text};
 use kvarter_control::kinds::{self, Luminaire, lighting, luminaire, presence_sensor, traffic_flow_sensor};
 use kvarter_control::{AttributeKey, Gains, HOUR_S, Kind as _, Mode, Reading, Reason, Scope, Service, Twin};
 use kvarter_conventions::Sun;
@@ -136,7 +136,8 @@ impl Power {
         // The service gains nothing by a level that a person has set, or by a lamp that stays dark.
         let stays_dark = level <= 0.0 && light.target > 0.0;
         if lamp.overridden(luminaire::DIMMING_LEVEL).is_none() && !stays_dark {
-            self.saved += kw_per_percent * (light.previous - level);
+            // Nor does it lose by a lamp that stays lit by day.
+            self.saved += kw_per_percent * (light.previous - level.min(light.undimmed));
             self.would_save += kw_per_percent * (light.previous - light.target);
         }
     }
@@ -195,12 +196,11 @@ impl<'a> District<'a> {
     /// Names the first lamp that gets more light than needed because something was never entered.
     fn report_missing(&self, scope: &mut Scope<'_, Lighting>, lamps: &[Twin<'_, Luminaire>]) {
         if let Some(lamp) = lamps.iter().find(|lamp| lamp.place().is_none()) {
-            scope.fall_back(*lamp, "is also lit by day (like all lamps without a location)");
+            scope.fall_back(*lamp, text::LIT_BY_DAY);
         }
         let can_dim = self.uses_timer || self.roads.has_sensors || self.paths.has_sensors();
         if !can_dim && let Some(lamp) = lamps.first() {
-            let cause = "no traffic_flow_sensor reports `intensity`, and `withoutSensor` is not `timer`";
-            scope.fall_back(*lamp, &format!("and all other lamps are not dimmed: {cause}"));
+            scope.fall_back(*lamp, &text::no_sensor(kinds::TrafficFlowSensor::NAME));
         }
     }
 }

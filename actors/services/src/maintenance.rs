@@ -11,6 +11,7 @@ mod trend;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kvarter_control::kinds::maintenance::text;
 use kvarter_control::kinds::work_order::{self, Status};
 use kvarter_control::kinds::{self, Battery, Luminaire, Solar, WorkOrder, battery, luminaire, maintenance, solar};
 use kvarter_control::{
@@ -117,9 +118,11 @@ impl Service for Maintenance {
         scope.report_count(maintenance::WATCHED_DEVICES, survey.watched);
         scope.report_count(maintenance::DRIFTING_DEVICES, survey.drifting.values().map(Vec::len).sum());
         if survey.watched == 0 {
-            scope.report_learning(&format!("has no group of {GROUP_MIN} devices that report a signal of wear"));
+            scope.report_learning(&text::no_group(GROUP_MIN));
+        } else if survey.learnt_days < DAYS {
+            scope.report_learning(&text::learnt(survey.learnt_days, DAYS));
         } else {
-            scope.report_learning(&format!("has learnt {} of {DAYS} days", survey.learnt_days));
+            scope.report_learning("");
         }
         for (order, drifting) in survey.drifting {
             keep_order(scope, &order, drifting);
@@ -228,9 +231,9 @@ fn keep_order(scope: &mut Scope<'_, Maintenance>, order: &str, mut drifting: Vec
     drifting.sort_by(|one, other| one.finding.days_left.total_cmp(&other.finding.days_left));
     let Some(first) = drifting.first() else { return withdraw_work(scope, order) };
     if first.finding.days_left < ORDER_DAYS {
-        let describe = |device: &Drifting<'_>| format!("{} ({})", device.name, device.finding.text);
+        let describe = |device: &Drifting<'_>| text::finding(device.name, &device.finding.text);
         let devices: Vec<String> = drifting.iter().map(describe).collect();
-        let task = format!("Wearing out or failed: {}.", first_of(&devices, DEVICES_NAMED));
+        let task = text::worn(first_of(&devices, DEVICES_NAMED));
         order_work_at(scope, order, first.name, first.place, &task);
     }
 }

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use kvarter_control::kinds::garage::{OCCUPIED_SPOT_NUMBER, STATUS, Status};
-use kvarter_control::kinds::parking_guidance::reason;
+use kvarter_control::kinds::parking_guidance::{reason, text};
 use kvarter_control::kinds::{
     self, Garage, ParkingBay, ParkingSign, garage, parking_bay, parking_guidance, parking_sign,
 };
@@ -131,7 +131,7 @@ impl Service for ParkingGuidance {
             let Some(places) = garage.number(garage::TOTAL_SPOT_NUMBER) else { continue };
             let is_shut = [garage.status(), garage.overridden(STATUS)].iter().flatten().any(|it| SHUT.contains(it));
             if !is_shut && let Some(fault) = counter.fault(places) {
-                scope.leave_out(garage, &format!("is left out: its `occupiedSpotNumber` {fault}"));
+                scope.leave_out(garage, &text::left_out(fault));
                 continue;
             }
             let free_now = free_of(places, counter.cars);
@@ -219,7 +219,7 @@ impl Counter {
     /// Why the count cannot be trusted. This is not a rule of the kind, since it needs the garage's size and usual week.
     fn fault(&self, places: f64) -> Option<&'static str> {
         if self.cars == 0.0 && self.cars_before > DROP_SHARE_MAX * places {
-            return Some("has dropped to 0");
+            return Some(text::DROPPED);
         }
         // An older program has not noted the last change.
         let unchanged =
@@ -227,7 +227,7 @@ impl Counter {
         let misses_cars = unchanged >= FROZEN_AFTER && self.missed > MISSED_SHARE_MAX * places;
         // A garage that stays full gets no drivers anyway.
         let is_full = self.cars >= places;
-        (misses_cars && !is_full || unchanged >= UNCHANGED_MAX).then_some("is frozen")
+        (misses_cars && !is_full || unchanged >= UNCHANGED_MAX).then_some(text::FROZEN)
     }
 
     /// The current number plus the usual change until then. In eight garages of Aarhus, from May to November 2014, the

@@ -15,9 +15,6 @@ use kvarter_control::{AttributeKey, Gain, HOUR_S, Scope, Series, Service, Time, 
 /// For `READS`: a service learns the usual prices from the readings that it processes.
 pub(crate) const PRICES: AttributeKey = PRICE.key;
 
-/// Begins the text in `fallback` of a service for which [`coming_prices`] is empty.
-pub(crate) const NO_PRICES: &str = "no electricity prices are known";
-
 /// The period of the day-ahead market.
 pub(crate) const QUARTER: Duration = Duration::from_mins(15);
 

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kvarter_control::kinds::bus::{CURRENT_STATUS, CURRENT_STOP_SEQUENCE, CurrentStatus, DEPARTURES, TRIP_ID};
-use kvarter_control::kinds::public_transport::reason;
+use kvarter_control::kinds::public_transport::{reason, text};
 use kvarter_control::kinds::{self, BusStop, public_transport};
 use kvarter_control::{AttributeKey, Kind as _, Reach, Reading, Scope, Service, Twin, mean};
 use prost::Message;
@@ -48,7 +48,7 @@ pub(crate) struct PublicTransport {
     /// By [`bus_key`].
     #[prost(btree_map = "fixed32, message", tag = "1")]
     buses: BTreeMap<u32, Bus>,
-    /// By [`timetable::Pattern::stretch_key`]: [`Stretch::pack`].
+    /// By [`timetable::stretch_key`]: [`Stretch::pack`].
     #[prost(btree_map = "fixed32, fixed64", tag = "2")]
     stretches: BTreeMap<u32, u64>,
     /// Running times in the whole city are longer than usual by this part.
@@ -144,7 +144,7 @@ impl Service for PublicTransport {
         let timetable = Timetable::read(scope.all());
         if let Some(first) = timetable.incomplete.first() {
             let count = timetable.incomplete.len();
-            scope.report_problem(format!("it cannot use incomplete timetables, such as {first} ({count} in all)"));
+            scope.report_problem(text::incomplete_timetables(first, count));
         }
         let twins = bus_twins(scope);
         self.learn(scope, &timetable, &twins);
@@ -175,7 +175,7 @@ impl PublicTransport {
         let is_silent = |seen_s: u32| i64::from(whole(now.seconds())) - i64::from(seen_s) > SILENT_MAX_S;
         self.buses.retain(|_, bus| !is_silent(bus.seen_s));
         if self.buses.len() >= BUSES_MAX && twins.len() > BUSES_MAX {
-            scope.report_problem(format!("it follows only {BUSES_MAX} of {} buses", twins.len()));
+            scope.report_problem(text::too_many_buses(BUSES_MAX, twins.len()));
         }
     }
 
@@ -211,9 +211,9 @@ impl PublicTransport {
                 bus.start_s = u32::try_from(journey.start_s).unwrap_or_default();
             }
             match place {
-                None => scope.fall_back(*twin, "reports no `currentStopSequence` of its trip and is not predicted"),
+                None => scope.fall_back(*twin, text::NO_STOP),
                 Some(place) if bus.is_stuck(&journey, place) => {
-                    scope.fall_back(*twin, "keeps reporting one `currentStopSequence` and is not predicted");
+                    scope.fall_back(*twin, text::SAME_STOP);
                     continue;
                 }
                 Some(_) => {}
@@ -223,11 +223,7 @@ impl PublicTransport {
             tours.push(tour);
         }
         if let Some(first) = ambiguous.first() {
-            scope.report_problem(format!(
-                "several districts have the trip of {first}; name its district in the bus's label `{DISTRICT_LABEL}` \
-                 (such buses: {})",
-                ambiguous.len()
-            ));
+            scope.report_problem(text::ambiguous_trip(first, DISTRICT_LABEL, ambiguous.len()));
         }
         scope.report_count(public_transport::UNKNOWN_TRIPS, unknown);
         tours
@@ -265,8 +261,7 @@ fn bus_twins<'a>(scope: &mut Scope<'a, PublicTransport>) -> BusTwins<'a> {
     let mut twins = BTreeMap::new();
     for bus in scope.all::<kinds::Bus>() {
         if let Some(other) = twins.insert(bus_key(bus.full_name()), bus) {
-            let names = format!("{} and {}", other.full_name(), bus.full_name());
-            scope.report_problem(format!("it cannot distinguish the buses {names}; register one under another name"));
+            scope.report_problem(text::same_key(other.full_name(), bus.full_name()));
         }
     }
     twins

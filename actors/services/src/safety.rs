@@ -18,8 +18,10 @@ mod hot_spots;
 mod leaks;
 mod lighting;
 mod maintenance;
+mod operations;
 mod parking_guidance;
 mod public_transport;
+mod reports;
 mod sharing;
 pub(crate) mod signals;
 mod vehicle;
@@ -68,8 +70,10 @@ safety_tests! {
     leaks,
     water_supply,
     lighting,
+    operations,
     parking_guidance,
     public_transport,
+    reports,
     sharing,
     signals,
     maintenance,

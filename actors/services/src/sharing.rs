@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use kvarter_control::kinds::sharing::reason;
+use kvarter_control::kinds::sharing::{reason, text};
 use kvarter_control::kinds::sharing_station::{FormFactor, NUM_VEHICLES_AVAILABLE};
 use kvarter_control::kinds::{self, Job, SharingStation, job, sharing};
 use kvarter_control::{
@@ -116,7 +116,7 @@ impl Service for Sharing {
             let Some(observed) = twin.observed(NUM_VEHICLES_AVAILABLE) else { continue };
             let moves = moves.remove(twin.full_name()).unwrap_or_default();
             if self.is_frozen(twin, observed, &moves) {
-                scope.leave_out(twin, "reports the same `numVehiclesAvailable` after two moves and gets no more");
+                scope.leave_out(twin, text::FROZEN);
                 continue;
             }
             empty += usize::from(twin.num_vehicles_available() == Some(0));
@@ -142,7 +142,7 @@ impl Service for Sharing {
                     scope.explain(twin, open.and_then(|job| explain_move(twin, *job)).unwrap_or_else(reason::settling));
                 }
                 None => {
-                    scope.fall_back(twin, "needs a location and a `capacity` to get moves");
+                    scope.fall_back(twin, text::INCOMPLETE);
                     scope.explain(twin, reason::incomplete());
                 }
             }
@@ -209,7 +209,7 @@ impl Sharing {
         let keys: BTreeSet<u32> = stations.iter().map(|station| key(station.full_name())).collect();
         self.counts.retain(|key, _| keys.contains(key));
         if keys.len() > STATIONS_MAX {
-            scope.report_problem(format!("it checks only {STATIONS_MAX} of {} stations for frozen counts", keys.len()));
+            scope.report_problem(text::too_many_stations(STATIONS_MAX, keys.len()));
         }
     }
 }
@@ -288,11 +288,12 @@ fn pair(mut stations: Vec<Station<'_>>) -> Vec<Move<'_>> {
 }
 
 fn order(scope: &mut Scope<'_, Sharing>, &Move { ref from, ref to, quantity }: &Move<'_>, now: Time) {
-    let (what, volume) = if from.has_scooters { ("scooters", SCOOTER_VOLUME) } else { ("bicycles", BICYCLE_VOLUME) };
+    let volume = if from.has_scooters { SCOOTER_VOLUME } else { BICYCLE_VOLUME };
+    let task = if from.has_scooters { text::move_scooters(quantity) } else { text::move_bicycles(quantity) };
     #[expect(clippy::cast_possible_truncation, reason = "seconds since 1970")]
     let due_s = (now.seconds() + DUE_S) as i64;
     let content = [
-        job::DESCRIPTION.with(&format!("Move {quantity} {what}.")),
+        job::DESCRIPTION.with(&task),
         job::DESTINATION.with(to.place),
         job::DUE_AT.with(due_s),
         job::QUANTITY.with(quantity),

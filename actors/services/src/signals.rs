@@ -12,10 +12,10 @@ mod loops;
 use std::borrow::Cow;
 use std::time::Duration;
 
-use kvarter_control::kinds::signals::reason;
+use kvarter_control::kinds::signals::{reason, text};
 use kvarter_control::kinds::traffic_signal::{
-    CROSSING_CALLS, CROSSING_PHASES, CURRENT_TIME_PLAN, CYCLE_PHASE, ControlMode, FaultLevel, LANE_ARRIVALS,
-    LANE_COUNTS, LANE_LAYOUT, LOOP_STATES, PHASE_LANES,
+    CONTROL_MODE, CROSSING_CALLS, CROSSING_PHASES, CURRENT_TIME_PLAN, CYCLE_PHASE, ControlMode, FAULT_LEVEL,
+    FaultLevel, LANE_ARRIVALS, LANE_COUNTS, LANE_LAYOUT, LOOP_STATES, PHASE_LANES,
 };
 use kvarter_control::kinds::{self, TrafficSignal, signals};
 use kvarter_control::{
@@ -113,21 +113,21 @@ impl Service for Signals {
             match sight {
                 Sight::NoDetectors => {
                     if signal.observed(LOOP_STATES).is_some() {
-                        scope.fall_back(signal, "has no `laneLayout` for its loops and runs its own plan");
+                        scope.fall_back(signal, text::NO_LAYOUT);
                     }
                     leave_alone(scope, signal, reason::no_detectors());
                 }
                 Sight::Quiet => {
-                    scope.fall_back(signal, "reports no traffic and runs its own plan");
+                    scope.fall_back(signal, text::NO_TRAFFIC);
                     leave_alone(scope, signal, reason::no_traffic());
                     junctions += 1;
                 }
-                Sight::Failed(cause) => scope.leave_out(signal, &format!("{cause} and runs its own plan")),
+                Sight::Failed(cause) => scope.leave_out(signal, &text::own_plan(cause)),
                 Sight::Lanes(lanes) => {
                     junctions += 1;
                     waiting += lanes.iter().map(Lane::standing).sum::<usize>();
                     match check(signal, &junction, &lanes) {
-                        Err(fault) => scope.leave_out(signal, &format!("{fault} and is not controlled")),
+                        Err(fault) => scope.leave_out(signal, &text::not_controlled(fault)),
                         Ok(crossings) => {
                             failed_detectors.extend(report_doubts(scope, signal, &junction));
                             steer(scope, signal, &mut junction, &lanes, &crossings);
@@ -141,7 +141,7 @@ impl Service for Signals {
         }
         if !failed_detectors.is_empty() {
             let names = first_of(&failed_detectors, NAMES_MAX);
-            scope.report_problem(format!("{names}: the detector misses its traffic; have it checked"));
+            scope.report_problem(text::failed_detectors(names));
         }
         self.count_gain(scope);
         scope.report(signals::TIME_SAVED, self.saved_h);
@@ -197,7 +197,7 @@ impl Signals {
         let has_little_traffic = occupied_since_s.is_none_or(|since_s| now.seconds() - since_s < UNCOUNTED_MAX_S);
         match signal.lane_arrivals() {
             None if is_alive(signal) && occupied_since_s.is_none() => Sight::Quiet,
-            None => Sight::Failed("has stopped reporting `laneArrivals`".to_owned()),
+            None => Sight::Failed(text::ARRIVALS_STOPPED.to_owned()),
             Some(_) if is_alive(signal) && has_old_counts && has_little_traffic => Sight::Quiet,
             Some(arrivals) => Sight::Lanes(lanes(arrivals)),
         }
@@ -211,10 +211,10 @@ impl Signals {
         layout: &[serde_json::Value],
     ) -> Result<Sight, String> {
         let layout = layout::lanes(layout)?;
-        let observed = signal.observed(LOOP_STATES).ok_or("has not reported `loopStates`")?;
+        let observed = signal.observed(LOOP_STATES).ok_or(text::NO_LOOPS_YET)?;
         if signal.loop_states().is_none() {
             let is_quiet = is_alive(signal) && junction.occupied_since_s.is_none();
-            return if is_quiet { Ok(Sight::Quiet) } else { Err("has stopped reporting `loopStates`".to_owned()) };
+            return if is_quiet { Ok(Sight::Quiet) } else { Err(text::LOOPS_STOPPED.to_owned()) };
         }
         let states = loops::states(&signal.cells(LOOP_STATES), &layout)?;
         let phases = layout::phase_lanes(&layout, &layout::crossings(&signal.cells(CROSSING_PHASES))?);
@@ -244,10 +244,10 @@ fn is_alive(signal: Twin<'_, TrafficSignal>) -> bool {
 /// A fault that the signal itself reports.
 fn reported_fault(signal: Twin<'_, TrafficSignal>) -> Option<String> {
     if signal.control_mode() == Some(ControlMode::Failure) {
-        return Some("has the `controlMode` failure".to_owned());
+        return Some(text::in_state(CONTROL_MODE.key.name, ControlMode::Failure.name()));
     }
     let level = signal.fault_level().filter(|level| matches!(level, FaultLevel::Major | FaultLevel::Critical))?;
-    Some(format!("has the `faultLevel` {}", level.name()))
+    Some(text::in_state(FAULT_LEVEL.key.name, level.name()))
 }
 
 /// Returns the crossings of a sound signal, or else what somebody must repair before it can be steered.
@@ -265,7 +265,7 @@ fn check(signal: Twin<'_, TrafficSignal>, junction: &Junction, lanes: &[Lane]) -
         (LANE_COUNTS.key, has_loops || signal.lane_counts().is_some()),
     ];
     if let Some((lacking, _)) = needed.iter().find(|(_, is_known)| !is_known) {
-        return Err(format!("has no current `{}`", lacking.name));
+        return Err(text::not_current(lacking.name));
     }
     if let Some(fault) = junction.fault(lanes) {
         return Err(fault);
@@ -278,9 +278,9 @@ fn report_doubts(scope: &mut Scope<'_, Signals>, signal: Twin<'_, TrafficSignal>
     for doubt in junction.doubts() {
         scope.fall_back(signal, &doubt);
     }
-    let lanes = junction.failed_lanes().map(|lane| format!("{} lane {lane}", signal.name()));
+    let lanes = junction.failed_lanes().map(|lane| text::lane(signal.name(), lane));
     let loops = junction.loops().into_iter().flat_map(Loops::failed);
-    lanes.chain(loops.map(|number| format!("{} loop {number}", signal.name()))).collect()
+    lanes.chain(loops.map(|number| text::detector_loop(signal.name(), number))).collect()
 }
 
 /// The signal's operating state, unless it is in normal operation or reports none.
@@ -297,7 +297,7 @@ fn steer(
     crossings: &[Crossing],
 ) {
     if let Some(mode) = paused_mode(signal) {
-        scope.fall_back(signal, &format!("has the `controlMode` {} and is not controlled", mode.name()));
+        scope.fall_back(signal, &text::not_controlled(text::in_state(CONTROL_MODE.key.name, mode.name())));
         return leave_alone(scope, signal, reason::not_in_operation());
     }
     if let Some(route) = signal.emergency_route().filter(|route| *route > 0) {
@@ -307,7 +307,7 @@ fn steer(
         return leave_alone(scope, signal, reason::chosen_plan(plan as f64));
     }
     if junction.is_idle() {
-        scope.fall_back(signal, "sees no vehicles and runs its own plan");
+        scope.fall_back(signal, text::NO_VEHICLES);
         return leave_alone(scope, signal, reason::no_traffic());
     }
     junction.set_greens_min(&items(signal.phase_green_min().unwrap_or_default()));

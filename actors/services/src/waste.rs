@@ -1,8 +1,8 @@
 //! Waste collection: sends trucks to the bins that may overflow before the next round.
 //!
 //! The probability of an overflow, from `bin_forecast` and summed over that time, is the prize of a bin; `dispatch` finds
-//! the tours that collect the most prizes for their length. `schedule` plans the next working day ahead, which is all that
-//! trucks without a gateway get. What no tour can do becomes a work order.
+//! the tours that collect the most prizes for their length. `schedule` plans the next working day ahead, for trucks
+//! without a gateway. What no tour can do becomes a work order.
 
 mod bin;
 mod explanation;
@@ -15,14 +15,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kvarter_control::kinds::fleet_vehicle::{NEXT_SHIFT, ServiceProvided};
+use kvarter_control::kinds::waste::text;
 use kvarter_control::kinds::waste_container::{FILLING_LEVEL, Status};
 use kvarter_control::kinds::{self, FleetVehicle, Tour, WasteContainer, WorkOrder, Zone, waste, work_order};
 use kvarter_control::{DAY_S, Gains, HOUR_S, Kind as _, Mode, Reach, Scope, Service, record_name};
-use kvarter_routing::{Action, Stop};
+use kvarter_routing::{Action, Stop, StopId};
 use prost::Message;
 
 use crate::dispatch::{
-    Conditions, Crew, Dispatcher, Errand, Errands, Roster, STOPS_MAX, driving_saved, has_depot_and_shift, stop_id,
+    Conditions, Crew, Dispatcher, Errand, Errands, Roster, STOPS_MAX, driving_saved, has_depot_and_shift,
 };
 use crate::work_orders::{order_work, withdraw_work};
 use bin::{Bin, Horizon, Rules, bit};
@@ -80,7 +81,7 @@ impl Service for Waste {
     const REACH: Reach = Reach::City;
     const PERIOD: Duration = Duration::from_secs(10);
     const RUNS_WITH: &[&str] = &[FleetVehicle::NAME];
-    const ALSO_SEES: &[&str] = &[Zone::NAME];
+    const ALSO_SEES: &[&str] = &[kinds::Link::NAME, kinds::Logbook::NAME, Zone::NAME];
     const KEEPS: &[&str] = &[Tour::NAME, WorkOrder::NAME];
 
     fn needs(&self, kind: &str) -> bool {
@@ -117,7 +118,7 @@ impl Service for Waste {
         }
         if self.orders_needed > ORDERS_MAX as u64 {
             let needed = self.orders_needed;
-            scope.report_problem(format!("only {ORDERS_MAX} of {needed} damaged or full bins have a work order"));
+            scope.report_problem(text::too_many_orders(ORDERS_MAX, needed));
         }
         name_unserved_bins(scope, &town);
         roster.publish(scope);
@@ -143,14 +144,13 @@ impl Waste {
         let mut bins: Vec<Bin<'a>> = twins.into_iter().map(|twin| Bin::read(twin, roster.now_s)).collect();
         self.note_emptyings(&bins, roster);
         if self.emptied_s.len() == EMPTIED_MAX {
-            scope.report_problem(format!(
-                "it remembers only {EMPTIED_MAX} emptyings that no sensor has confirmed, and may visit other bins twice"
-            ));
+            scope.report_problem(text::too_many_emptyings(EMPTIED_MAX));
         }
         for bin in &mut bins {
+            bin.is_inaccessible = roster.phones.inaccessible.contains(bin.twin.full_name());
             if bin.twin.observed(FILLING_LEVEL).is_some_and(|observed| roster.now_s - observed.seconds() > SILENT_MAX_S)
             {
-                scope.fall_back(bin.twin, "has not reported `fillingLevel` for 2 days and is emptied by its forecast");
+                scope.fall_back(bin.twin, text::SILENT);
             }
             if let Some(emptied_s) = self.emptied_s.get(&key(bin.twin.full_name())) {
                 *bin = bin.emptied(f64::from(*emptied_s));
@@ -208,7 +208,8 @@ impl Waste {
             }
         }
         let on_sheets = self.schedule.sheets_of_today();
-        let bins: Vec<Bin<'_>> = town.bins.iter().filter(|bin| !on_sheets.contains_key(&bin.id)).copied().collect();
+        let bins: Vec<Bin<'_>> =
+            town.bins.iter().filter(|bin| !bin.is_inaccessible && !on_sheets.contains_key(&bin.id)).copied().collect();
         let errands = errands(roster, &bins, horizon, town.rules);
         self.further_tours += u64::from(needs_further_tour(roster, &bins, horizon, town.rules));
         let reporting = town.bins.iter().filter(|bin| bin.twin.observed(FILLING_LEVEL).is_some()).count();
@@ -224,10 +225,7 @@ impl Waste {
         let surroundings = self.dispatcher.hash_surroundings(scope, ());
         let is_planned = self.schedule.plan(town, plan_hour, &dispatched, self.round_day, surroundings);
         if let Some(plan) = self.schedule.next.as_ref().filter(|plan| plan.left_out > 0) {
-            scope.report_problem(format!(
-                "the tours of the next working day leave out {} bins, since a search takes at most {STOPS_MAX} stops",
-                plan.left_out
-            ));
+            scope.report_problem(text::too_many_stops(plan.left_out, STOPS_MAX));
         }
         is_planned
     }
@@ -240,7 +238,7 @@ impl Waste {
             self.ledger.add_driven(self.dispatcher.driven_m(roster));
         }
         if town.bins.len() > STOPS_MAX {
-            scope.report_fallback(&format!("it counts no gain for more than {STOPS_MAX} bins"));
+            scope.report_fallback(&text::no_gain(STOPS_MAX));
         } else {
             let round_days = scope.setting(waste::ROUND_DAYS).unwrap_or_default();
             self.ledger.estimate(town, self.schedule.today.as_ref(), horizon, round_days);
@@ -263,11 +261,15 @@ impl Waste {
         #[expect(clippy::cast_possible_truncation, reason = "to two minutes")]
         let rounded = |at_s: f64| at_s as f32;
         let sheets = self.schedule.sheets_of_today();
+        let midnight_s = roster.calendar.time_s(roster.calendar.day(roster.now_s), 0.0);
         let mut emptyings = Vec::new();
         for bin in bins {
             let key = key(bin.twin.full_name());
-            let by_sheet_s = sheets.get(&bin.id).copied().filter(|at_s| *at_s <= roster.now_s).map(rounded);
-            let known_s = self.emptied_s.get(&key).copied();
+            let on_sheet = sheets.get(&bin.id);
+            let by_sheet_s = on_sheet.and_then(|emptying| emptying.done_s(bin.twin.full_name(), roster)).map(rounded);
+            // Today's sheet is evaluated anew in each run, since its driver may contradict it.
+            let is_settled = |at_s: &f32| on_sheet.is_none() || f64::from(*at_s) < midnight_s - RESOLUTION_S;
+            let known_s = self.emptied_s.get(&key).copied().filter(is_settled);
             let Some(emptied_s) = by_sheet_s.into_iter().chain(known_s).reduce(f32::max) else { continue };
             if bin.twin.forecast_at().is_none_or(|at_s| at_s <= f64::from(emptied_s) + RESOLUTION_S) {
                 emptyings.push((key, emptied_s));
@@ -288,7 +290,7 @@ fn name_unserved_bins(scope: &mut Scope<'_, Waste>, town: &Town<'_>) {
     for bin in &town.bins {
         let Some(visit) = bin.visit(1.0, town.rules) else { continue };
         if !town.trucks.iter().any(|truck| truck.could_serve(&visit)) {
-            scope.fall_back(bin.twin, "fits no truck's `wasteKinds`, `cargoVolumeCapacity` and `emissionClass`");
+            scope.fall_back(bin.twin, text::FITS_NO_TRUCK);
         }
     }
 }
@@ -310,7 +312,7 @@ fn errands<'a>(roster: &Roster<'_>, bins: &[Bin<'a>], horizon: Horizon, rules: R
     for bin in bins {
         let Some(task) = bin.task(horizon, rules) else { continue };
         let name = bin.twin.full_name();
-        let new_id = || stop_id(&format!("empty {name} {}", roster.now_s));
+        let new_id = || StopId::of(&format!("empty {name} {}", roster.now_s));
         let id = planned.get(name).map_or_else(new_id, |(stop, _)| stop.id);
         let stops = task.visits.into_iter().map(|visit| (Stop::new(id, Action::Empty, name, visit.place), visit));
         errands.insert(name, Errand { stops: stops.collect(), prize_m: task.prize_m, carrier: None });
@@ -325,15 +327,19 @@ fn keep_orders(scope: &mut Scope<'_, Waste>, town: &Town<'_>, on_tours: &BTreeSe
     let mut ordered = Vec::new();
     for bin in &town.bins {
         let name = bin.twin.full_name();
-        let cause = match bin.twin.status() {
-            Some(damage @ (Status::Dropped | Status::Moved | Status::Vandalized)) => damage.name(),
-            _ if bin.level(town.now_s) >= 1.0 && !on_tours.contains(&bin.id) => "full and on no tour",
+        let task = match bin.twin.status() {
+            Some(Status::Dropped) => text::dropped(name),
+            Some(Status::Moved) => text::moved(name),
+            Some(Status::Vandalized) => text::vandalized(name),
+            // The portal has made a work order.
+            _ if bin.is_inaccessible => continue,
+            _ if bin.level(town.now_s) >= 1.0 && !on_tours.contains(&bin.id) => text::full(name),
             _ => continue,
         };
         needed += 1;
         if needed <= ORDERS_MAX {
             let order = record_name(&format!("{ORDER_PREFIX}{name}"));
-            order_work(scope, &order, bin.twin, &format!("The bin {name} is {cause}."));
+            order_work(scope, &order, bin.twin, &task);
             ordered.push(order);
         }
     }

@@ -11,7 +11,7 @@ mod tank;
 
 use std::time::Duration;
 
-use kvarter_control::kinds::water_supply::reason;
+use kvarter_control::kinds::water_supply::{reason, text};
 use kvarter_control::kinds::{self, WaterGauge, WaterPump, WaterTank, water_gauge, water_pump, water_supply};
 use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Reason, Scope, Service, Twin};
 use prost::Message;
@@ -49,7 +49,7 @@ impl Service for WaterSupply {
             if scope.is_released(twin) {
                 tank.skip_level(twin, &pumps, scope.local_hour(scope.now));
             } else if pumps.is_empty() {
-                scope.fall_back(twin, "has no pump: set `tank` of its pumps");
+                scope.fall_back(twin, text::NO_PUMP);
                 scope.explain(twin, reason::no_pump());
             } else {
                 check_sensors(scope, twin, &mut tank, &pumps);
@@ -63,7 +63,7 @@ impl Service for WaterSupply {
                 scope.publish_plan(pump, water_pump::PLAN, []);
             } else if scope.linked::<_, WaterTank>(pump, water_pump::TANK).is_none() {
                 leave_to_switches(scope, pump, reason::no_tank());
-                scope.fall_back(pump, "is not controlled, since its `tank` names no tank");
+                scope.fall_back(pump, text::NO_TANK);
             }
         }
         let volume_m3 = |tank: Twin<'_, WaterTank>| Some(tank.level()? / 100.0 * tank.capacity()?);
@@ -78,10 +78,7 @@ impl Service for WaterSupply {
         if learnt == tanks.len() {
             scope.report_learning("");
         } else {
-            scope.report_learning(&format!(
-                "has learnt the demand and the first pump of {learnt} of {} tanks",
-                tanks.len()
-            ));
+            scope.report_learning(&text::learnt(learnt, tanks.len()));
         }
     }
 }
@@ -93,22 +90,22 @@ fn check_sensors(scope: &mut Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, 
     tank.observe_level(twin, pumps, scope.local_hour(scope.now));
     tank.check_emergency(twin, pumps);
     if let Some(fault) = tank.level_fault() {
-        scope.leave_out(twin, &format!("{fault}, so its pumps follow their own switches"));
+        scope.leave_out(twin, &text::tank_left_out(fault));
         return pumps.iter().for_each(|pump| leave_to_switches(scope, *pump, reason::tank_fault(twin.name())));
     }
     for pump in pumps.iter().copied() {
         if tank.is_silent(pump) && pump.flow().is_none() {
-            scope.leave_out(pump, "does not answer its order, and is left to its own switches");
+            scope.leave_out(pump, text::NO_ANSWER);
         } else if tank.is_silent(pump) {
-            scope.leave_out(pump, "should run but reports no `flow`, and is left to its own switches");
+            scope.leave_out(pump, text::NO_FLOW_REPORTED);
         } else if tank.lifts_nothing(pump) {
-            scope.leave_out(pump, "runs without `flow`, and is left to its own switches");
+            scope.leave_out(pump, text::RUNS_DRY);
         } else if is_running(pump) && station::flow_m3_h(pump) == Some(0.0) && pump.active_power() == Some(0.0) {
-            scope.fall_back(pump, "reports `running`, but neither flow nor power");
+            scope.fall_back(pump, text::ONLY_RUNNING);
         } else if tank.has_stopped_reporting(pump, scope.now) {
-            scope.fall_back(pump, "is at rest, and no longer reports its `flow`");
+            scope.fall_back(pump, text::SILENT_AT_REST);
         } else if pump.flow().is_none() && pump.rated_flow().is_some() && pump.observed(water_pump::FLOW).is_some() {
-            scope.fall_back(pump, "counts with its `ratedFlow`, since its `flow` has failed");
+            scope.fall_back(pump, text::RATED_FLOW);
         }
     }
 }

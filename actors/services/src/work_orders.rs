@@ -2,12 +2,14 @@
 
 use kvarter_control::kinds::WorkOrder;
 use kvarter_control::kinds::work_order::{self, Status};
-use kvarter_control::{Kind, Scope, Service, Twin};
+use kvarter_control::{Kind, Reach, Scope, Service, Twin};
 use kvarter_conventions::Point;
 
 /// Ensures that the work order `name` is open, at the location of `device`.
 pub(crate) fn order_work<S: Service, K: Kind>(scope: &mut Scope<'_, S>, name: &str, device: Twin<'_, K>, task: &str) {
-    order_work_at(scope, name, device.name(), device.place(), task);
+    // The records of a city's service are in another district than its devices.
+    let reference = if S::REACH == Reach::City { device.full_name() } else { device.name() };
+    order_work_at(scope, name, reference, device.place(), task);
 }
 
 /// The same for a device of which only the name and the location are at hand.

@@ -28,6 +28,7 @@ impl ShardState {
             ordinal: moment.ordinal,
             hold_ms: fact.hold_ms,
             caller: caller.to_owned(),
+            undoable: fact.undoable.clone(),
         };
         let page = self.commands.page_mut(number_of_page, moment.index);
         if page.issue(record) {

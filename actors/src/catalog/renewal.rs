@@ -132,6 +132,10 @@ const REWORDED: &[(&str, &str)] = &[
         "No lamp is dimmed below this level at night, even if its own minimum is lower.",
         "Least light of every lamp in the dark, also of those that may be darker by themselves.",
     ),
+    (
+        "The device that it is about. In the same district, the last part of its name is enough.",
+        "Last part of the name of the device that it is about.",
+    ),
     ("Number of lamps in the district.", "Lamps of the district."),
     (
         "Share of the energy that lamps would use at full light from dusk to dawn.",
@@ -178,6 +182,7 @@ impl Kind {
         released.title.clear();
         released.alarm_titles.clear();
         released.reasons.clear();
+        released.texts.clear();
         released.baseline.clear();
         released.headline.clear();
         released.alarms.clear();
@@ -206,6 +211,7 @@ impl Attribute {
         self.refers_to.clear();
         self.columns.clear();
         self.title.clear();
+        self.description_in.clear();
         self.value_titles.clear();
     }
 }

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use kvarter_cluster::Timestamp;
+use kvarter_control::kinds::alarm::text;
 
 use super::rules::KindRules;
 use crate::StreamId;
@@ -137,11 +138,7 @@ impl<'a> Gateways<'a> {
 }
 
 fn lost(id: StreamId, stream: &Stream, since_us: i64) -> Condition {
-    let (rule, text) = if stream.is_open {
-        (SILENT, "the gateway is connected, but sends nothing")
-    } else {
-        (GONE, "the gateway is not connected")
-    };
+    let (rule, text) = if stream.is_open { (SILENT, text::GATEWAY_SILENT) } else { (GONE, text::GATEWAY_GONE) };
     Condition { since_us, ..Condition::new(rule, "high", &cause(id, stream), text) }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_cluster::Cluster;
+use kvarter_control::kinds::alarm::text;
 
 use crate::message::Condition;
 
@@ -18,7 +19,7 @@ pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
     let mut complaints = BTreeMap::<String, Vec<String>>::new();
     for node in cluster.meta().nodes.keys() {
         if *node != cluster.node() && !cluster.is_reachable(*node) {
-            let text = "does not answer: start it again; if its disk is lost, let another node join";
+            let text = text::NODE_GONE;
             let condition = Condition::new(GONE, "high", &node.to_string(), text);
             conditions.push(Condition { lasting_s: NODE_GONE_S, ..condition });
         }
@@ -26,9 +27,9 @@ pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
     }
     conditions.extend(complaints.into_iter().map(|(complaint, nodes)| {
         let cause = complaint.split([':', ',']).next().unwrap_or_default();
-        let nodes = format!("{}:", nodes.join(", "));
-        let condition = Condition::new(COMPLAINT, "high", cause, &format!("{nodes} {complaint}"));
-        Condition { text_pattern: nodes, ..condition }
+        let nodes = nodes.join(", ");
+        let condition = Condition::new(COMPLAINT, "high", cause, &text::complaint(&nodes, &complaint));
+        Condition { text_pattern: format!("{nodes}:"), ..condition }
     }));
     conditions
 }

@@ -1,6 +1,7 @@
 //! Conditions of the records that notifiers keep for their receivers: alarms that do not arrive are an alarm.
 
 use kvarter_cluster::Timestamp;
+use kvarter_control::kinds::alarm::text;
 
 use crate::kind::Kind;
 use crate::message::Condition;
@@ -26,13 +27,13 @@ pub(super) fn undelivered(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> O
     };
     let ValueRef::Integer(renewed_s) = value("renewedAt")? else { return None };
     let (rule, cause, lasting_s) = if (now.0 / 1_000_000).saturating_sub(renewed_s) > UNSERVED_AFTER_S {
-        let cause = format!("no notifier runs for it; start one, or: kvarter twin retire {}", record.name());
+        let cause = text::no_notifier(record.name());
         ("unserved", cause, RENEWAL_DELAY_S)
     } else if !text("error").is_empty() {
         ("undelivered", text("error").to_owned(), 0)
     } else {
         return None;
     };
-    let text = format!("alarms do not reach {}: {cause}", text("receiver"));
+    let text = text::undelivered(text("receiver"), cause);
     Some(Condition { lasting_s, ..Condition::with_numbers(rule, "high", record.name(), &text) })
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_control::kinds::alarm::text;
 use kvarter_conventions::district_of_short;
 
 use crate::kind::Kind;
@@ -25,11 +26,11 @@ impl BrokenReferences {
             }
             let fault = match twin.state.device_named(&target) {
                 Some(found) if attribute.may_refer_to(found.kind()) => continue,
-                Some(found) => format!("is a {}, not a {}", found.kind(), attribute.refers_to.join(" or ")),
-                None => "is not registered".to_owned(),
+                Some(found) => text::wrong_kind(found.kind(), attribute.refers_to.join(" or ")),
+                None => text::NOT_REGISTERED.to_owned(),
             };
             let condition = self.by_target.entry(target).or_insert_with_key(|target| {
-                let text = format!("{fault}, but is the `{}` of {}", attribute.name, twin.name());
+                let text = text::broken_reference(fault, &attribute.name, twin.name());
                 Condition { lasting_s: LASTING_S, ..Condition::new("broken_reference", "low", target, &text) }
             });
             condition.add_twin(twin);

@@ -7,6 +7,7 @@ use crate::message::Condition;
 use crate::state::TwinRef;
 use crate::{AttributeNumber, ReportedRef};
 use kvarter_control::ValueRef;
+use kvarter_control::kinds::alarm::text;
 
 /// Without a time of its own, a device is silent after this many of its shortest intervals, but not before this time.
 const INTERVALS: u32 = 3;
@@ -17,7 +18,7 @@ const OUT_OF_RANGE: u8 = 3;
 /// A single implausible reading is no alarm, seconds.
 const IMPLAUSIBLE_S: u32 = 60;
 
-pub(super) struct KindRules<'a> {
+pub(crate) struct KindRules<'a> {
     pub(super) kind: &'a Kind,
     pub(super) of_values: Vec<AlarmRule>,
     /// The shortest time first. Empty if nothing is expected regularly.
@@ -27,7 +28,7 @@ pub(super) struct KindRules<'a> {
 }
 
 impl<'a> KindRules<'a> {
-    pub(super) fn new(kind: &'a Kind) -> Self {
+    pub(crate) fn new(kind: &'a Kind) -> Self {
         // The catalog has only kinds with valid rules.
         let rules = kind.alarms.iter().filter_map(|text| AlarmRule::parse(text, kind).ok());
         let (mut of_silence, of_values): (Vec<_>, Vec<_>) = rules.partition(|rule| rule.trigger == Trigger::Silent);
@@ -55,12 +56,13 @@ impl<'a> KindRules<'a> {
         self.of_values.iter().chain(&self.of_silence).find(|rule| rule.name == name)
     }
 
-    pub(super) fn lacks_gateway(&self, twin: TwinRef<'_>) -> bool {
+    pub(crate) fn lacks_gateway(&self, twin: TwinRef<'_>) -> bool {
         let stated = self.has_gateway.and_then(|number| twin.in_force(number));
         stated.is_some_and(|value| value.as_ref() == ValueRef::Boolean(false))
     }
 
-    pub(super) fn silent_after_us(&self) -> Option<i64> {
+    /// Without a reading for this time, a device is silent; `None`: nothing is expected regularly.
+    pub(crate) fn silent_after_us(&self) -> Option<i64> {
         self.of_silence.first().map(AlarmRule::lasting_us)
     }
 
@@ -70,7 +72,7 @@ impl<'a> KindRules<'a> {
             let Trigger::Beyond { attribute, .. } = rule.trigger else { return None };
             (twin.reported_attribute(attribute)?.quality == OUT_OF_RANGE).then_some(attribute)
         })?;
-        let text = format!("{} is outside the range of its kind", self.kind.attribute(attribute)?.name);
+        let text = text::out_of_range(&self.kind.attribute(attribute)?.name);
         Some(Condition { lasting_s: IMPLAUSIBLE_S, ..Condition::of_twin("out_of_range", "medium", twin, &text) })
     }
 
@@ -84,11 +86,6 @@ impl<'a> KindRules<'a> {
         let text = uncertain_text(&self.kind.attribute(attribute)?.name);
         Some(Condition { lasting_s: IMPLAUSIBLE_S, ..Condition::of_twin("uncertain", "medium", twin, &text) })
     }
-}
-
-/// Without a reading for this time, a device of `kind` is silent; `None`: nothing is expected regularly.
-pub(crate) fn silent_after_us(kind: &Kind) -> Option<i64> {
-    KindRules::new(kind).silent_after_us()
 }
 
 pub(super) enum Verdict {
@@ -121,12 +118,12 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
             Verdict::Met(Box::new(Condition {
                 is_easing: !side.has(number, limit_number, 0.0),
                 text_pattern: format!("{name} is * and the limit {shown_limit}"),
-                ..condition(&format!("{name} is {number}, and the limit {limit_number}"))
+                ..condition(&text::beyond_limit(name, number, limit_number))
             }))
         }
         Trigger::Is { attribute, value: named } => match value(*attribute) {
             Some(value) if is_named(value, named) => {
-                Verdict::Met(Box::new(condition(&format!("{} is {named}", name(*attribute)))))
+                Verdict::Met(Box::new(condition(&text::has_value(name(*attribute), named))))
             }
             Some(_) | None => Verdict::NotMet,
         },
@@ -138,7 +135,7 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
             if !is_connected {
                 return Verdict::Unknown;
             }
-            Verdict::Met(Box::new(condition(&format!("{} does not follow its desired value", name(*attribute)))))
+            Verdict::Met(Box::new(condition(&text::ignored(name(*attribute)))))
         }
         Trigger::Uncertain { attribute } => match twin.reported_attribute(*attribute) {
             Some(reported) if reported.is_uncertain() => {
@@ -156,7 +153,7 @@ fn is_uncertain(twin: TwinRef<'_>, attribute: AttributeNumber) -> bool {
 }
 
 fn uncertain_text(attribute: &str) -> String {
-    format!("{attribute} is frozen or implausible")
+    text::uncertain(attribute)
 }
 
 /// For an attribute: its desired value in force or its property, or else the reported one, or else the kind's safe state.

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use kvarter_control::kinds::alarm::text;
 use kvarter_conventions::district_of_short;
 
 use super::Keys;
@@ -43,7 +44,7 @@ impl Silent<'_> {
     }
 
     fn condition(&self, rule: &AlarmRule, behind: &[&Self]) -> Condition {
-        let text = if self.last_us.is_some() { "reports nothing" } else { "has never reported" };
+        let text = if self.last_us.is_some() { text::SILENT } else { text::NEVER_REPORTED };
         let mut condition = Condition::of_twin(&rule.name, &rule.severity, self.twin, text);
         condition.since_us = self.since_us();
         for member in behind {
@@ -71,7 +72,7 @@ pub(super) fn by_cause(silent: &[Silent<'_>], active: &Keys<'_>) -> Vec<Conditio
         for rule in device.rules {
             let condition = device.condition(rule, &behind);
             if device.is_unconnected() && !active.contains(&(&*rule.name, device.twin.name())) {
-                let cause = format!("{} devices in {}", device.twin.kind(), district_of_short(device.twin.name()));
+                let cause = text::group(device.twin.kind(), district_of_short(device.twin.name()));
                 groups.entry((&rule.name, cause)).or_default().push(condition);
             } else {
                 conditions.push(condition);
@@ -89,7 +90,7 @@ pub(super) fn by_cause(silent: &[Silent<'_>], active: &Keys<'_>) -> Vec<Conditio
 }
 
 fn group(cause: &str, parts: Vec<Condition>) -> Condition {
-    let text = "have never reported, or have no gateway";
+    let text = text::GROUP_NEVER_REPORTED;
     let mut group = Condition::new(&parts[0].rule, &parts[0].severity, cause, text);
     group.since_us = parts[0].since_us;
     group.labels.clone_from(&parts[0].labels);

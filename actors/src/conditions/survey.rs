@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use futures::future::join_all;
 use kvarter_cluster::{Cluster, ShardId};
 use kvarter_control::Twins as _;
+use kvarter_control::kinds::alarm::text;
 
 use super::nodes;
 use crate::message::{self, Absence, ActiveAlarm, Condition, Failure, shard_reply::Reply, shard_request::Request};
@@ -39,13 +40,13 @@ impl Findings {
         self.absences.extend(read.absences);
         if read.omitted > 0 {
             let count = read.omitted;
-            let text = format!("too many conditions at once: its {count} least severe conditions raise no alarm");
+            let text = text::too_many_conditions(count);
             self.conditions.push(Condition::with_numbers("conditions_omitted", "high", &shard.to_string(), &text));
         }
     }
 
     fn add_failure(&mut self, shard: ShardId, districts: Vec<String>, reason: &str) {
-        let text = format!("does not answer, so the alarms of {} do not change: {reason}", districts.join(", "));
+        let text = text::unchecked(districts.join(", "), reason);
         let condition = Condition::new(UNCHECKED, "high", &shard.to_string(), &text);
         self.conditions.push(Condition { text_pattern: String::new(), lasting_s: UNCHECKED_S, ..condition });
         self.unchecked.extend(districts);
@@ -89,7 +90,7 @@ pub(crate) async fn survey<Answer: Future<Output = Result<Reply, Failure>>>(
                 findings.add(*shard, read);
                 continue;
             }
-            Ok(_) => "its answer has the wrong type".to_owned(),
+            Ok(_) => text::WRONG_ANSWER.to_owned(),
             Err(failure) => failure.message,
         };
         let districts = meta.districts.iter().filter(|(_, home)| *home == shard);

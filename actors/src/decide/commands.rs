@@ -48,6 +48,7 @@ pub(super) struct Order<'o> {
     pub(super) service: &'o str,
     /// As in [`message::IssueCommand`].
     pub(super) hold_ms: Option<u64>,
+    pub(super) is_undoable: bool,
     pub(super) traceparent: &'o str,
 }
 
@@ -69,6 +70,7 @@ impl Decider<'_> {
             priority: priority_of(request.priority)?,
             service: "",
             hold_ms: request.hold_ms,
+            is_undoable: request.is_undoable,
             traceparent,
         })?;
         let command = self.scratch.device(device).and_then(|device| device.command(id.as_str()));
@@ -92,6 +94,7 @@ impl Decider<'_> {
         }
         let kind = device.twin.identity.kind;
         let kind = self.kind(kind)?;
+        self.check_is_no_order(&kind.name)?;
         let arguments = kind.check_command(order.action, order.arguments)?;
         let hold_ms = order.hold_ms.filter(|_| self.catalog.knows(HOLD_TIMES_VERSION));
         let hold_ms = kind.check_hold(order.action, hold_ms)?;
@@ -104,6 +107,7 @@ impl Decider<'_> {
             return Err(Failure::invalid("timeout", "the timeout must be between 1 s and 24 h"));
         }
         let timeout_us = i64::try_from(timeout.as_micros()).expect("a timeout is at most a day");
+        let undoable = order.is_undoable.then(|| self.undoable(order.device, &kind, order.action));
         self.push(fact::Fact::CommandIssued(message::CommandIssued {
             device: order.device.0,
             id: order.id.as_str().to_owned(),
@@ -114,6 +118,7 @@ impl Decider<'_> {
             service: order.service.to_owned(),
             traceparent: order.traceparent.to_owned(),
             hold_ms,
+            undoable,
         }));
         self.effects.push(Effect::Activate(order.device));
         Ok(())
@@ -200,8 +205,7 @@ impl Decider<'_> {
         let Some((kind, priority)) = self.kind(index).ok().zip(Priority::from_message(command.priority)) else {
             return;
         };
-        let holder =
-            if command.service.is_empty() { format!("command {}", command.id) } else { command.service.clone() };
+        let holder = if command.service.is_empty() { holder_of(&command.id) } else { command.service.clone() };
         let caller: Option<Arc<str>> = (!command.caller.is_empty()).then(|| command.caller.as_str().into());
         let hold_us = i64::try_from(command.hold_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
         let until_us = (hold_us > 0).then(|| self.now.0.saturating_add(hold_us));
@@ -210,7 +214,9 @@ impl Decider<'_> {
             let value = Value::from_message(given.value.as_ref()?)?;
             let (attribute, tolerance) = (attribute.number, attribute.tolerance);
             let (holder, caller) = (holder.as_str().into(), caller.clone());
-            Some(Wish { holder, caller, until_us, tolerance, ..Wish::new(attribute, priority, value) })
+            let wish = Wish { holder, caller, until_us, tolerance, ..Wish::new(attribute, priority, value) };
+            let earlier = command.undoable.as_ref().map(|undoable| Arc::new(self.earlier(number, &wish, undoable)));
+            Some(Wish { earlier, ..wish })
         });
         let wishes: Vec<_> = wishes.collect();
         if !wishes.is_empty() {
@@ -280,8 +286,13 @@ pub(super) fn priority_of(priority: u32) -> Result<Priority, Failure> {
     Priority::from_message(priority).filter(|priority| *priority != Priority::Limit).ok_or_else(unknown)
 }
 
+/// The holder of the values that a caller's command has set.
+pub(super) fn holder_of(id: &str) -> String {
+    format!("command {id}")
+}
+
 /// The arguments that set attributes, with these.
-fn sets<'k>(kind: &'k Kind, action: &str) -> impl Iterator<Item = (&'k String, &'k Attribute)> {
+pub(super) fn sets<'k>(kind: &'k Kind, action: &str) -> impl Iterator<Item = (&'k String, &'k Attribute)> {
     let sets = kind.command(action).into_iter().flat_map(|command| &command.sets);
     sets.filter_map(|(argument, attribute)| Some((argument, kind.attribute_named(attribute)?)))
 }

@@ -4,10 +4,11 @@ use crate::decide::commands::priority_of;
 use crate::decide::{Decider, Effect};
 use crate::kind::{Attribute, Class, Kind, Mode, ValueType};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
+use crate::operations::RecordWrite;
 use crate::reading::Reading;
 use crate::state::wishes::{Bound, Place, SAFE_STATE, Wish};
 use crate::{DeviceNumber, Priority};
-use kvarter_control::Value;
+use kvarter_control::{Time, Value, playbook};
 
 /// Longest name of a holder, bytes: twins are stored in pages of bounded size.
 const HOLDER_BYTES_MAX: usize = 128;
@@ -17,6 +18,7 @@ impl Decider<'_> {
         let device = self.scratch.required(&request.name)?;
         let (number, kind) = (device.number(), device.twin.identity.kind);
         let kind = self.kind(kind)?;
+        self.check_is_no_order(&kind.name)?;
         let version = self.version(number);
         if request.if_version != 0 && request.if_version != version {
             let text = format!("device `{}` has version {version}, not {}", request.name, request.if_version);
@@ -29,6 +31,11 @@ impl Decider<'_> {
         let for_us = i64::try_from(request.for_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
         let until_us = (for_us > 0).then(|| self.now.0.saturating_add(for_us));
         let device = self.scratch.required(&request.name)?;
+        if let Some(write) = RecordWrite::of_patch(&kind, request, device) {
+            write
+                .check_content(self.catalog, Time(self.now.0).seconds())
+                .map_err(|text| Failure::invalid("set", text))?;
+        }
         let (mut set, mut outranked_by) = (Vec::new(), Vec::new());
         for named in &request.set {
             if let Some(attribute) = self.plain_property(&kind, &named.name, priority) {
@@ -52,6 +59,13 @@ impl Decider<'_> {
             let above = device.desired().find(|other| other.attribute == wish.attribute && other.priority < priority);
             outranked_by.extend(above.map(Wish::to_message));
             let replaced = device.twin.wishes.at(&wish.place());
+            // Other services would replace the value of a playbook in their next step.
+            if let Some(held) = replaced.filter(|it| *it.holder == *playbook::SERVICE && it.holder != wish.holder)
+                && kind.class == Class::Device
+            {
+                outranked_by.push(held.to_message());
+                continue;
+            }
             if until_us.is_some() && replaced.is_some_and(|replaced| replaced.is_property) {
                 let text = format!("`{}` would lose its property: hold the value with a higher priority", named.name);
                 return Err(Failure::invalid("set", text));
@@ -110,7 +124,7 @@ impl Decider<'_> {
 
     /// What replaces `ended`, the last desired value for its attribute: the same value, for as long as the kind allows
     /// a device to continue without a controller; then the safe state.
-    fn heir(&self, device: DeviceNumber, kind: &Kind, ended: &Wish) -> Option<Wish> {
+    pub(super) fn heir(&self, device: DeviceNumber, kind: &Kind, ended: &Wish) -> Option<Wish> {
         let safe = Self::safe_wish(kind, ended)?;
         if ended.bound != Bound::Exact || self.rivals(device, ended).next().is_some() {
             return None;
@@ -119,7 +133,7 @@ impl Decider<'_> {
             return Some(safe);
         }
         let until_us = Some(self.now.0.saturating_add(i64::from(kind.safe_after_s) * 1_000_000));
-        Some(Wish { priority: Priority::Default, holder: "".into(), caller: None, until_us, ..ended.clone() })
+        Some(Wish { value: ended.value.clone(), holder: "".into(), until_us, ..safe })
     }
 
     /// The device's other exact values for the attribute of `wish`.
@@ -135,7 +149,15 @@ impl Decider<'_> {
         }
         let value = kind.safe_state.get(&kind.attribute(ended.attribute)?.name)?.clone();
         let holder = SAFE_STATE.into();
-        Some(Wish { value, priority: Priority::Default, holder, caller: None, until_us: None, ..ended.clone() })
+        Some(Wish {
+            value,
+            priority: Priority::Default,
+            holder,
+            caller: None,
+            until_us: None,
+            earlier: None,
+            ..ended.clone()
+        })
     }
 
     /// Ends desired values, and sets others.

@@ -1,12 +1,14 @@
 //! Registers, retires and counts devices and records.
 
-use kvarter_access::Rights;
+use kvarter_access::{ORDER_KIND, Rights};
+use kvarter_control::Time;
 use kvarter_conventions::DeviceName;
 
 use crate::DeviceNumber;
 use crate::decide::{Decider, Effect};
 use crate::kind::Class;
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
+use crate::operations::RecordWrite;
 use crate::request::{ACCESS_VERSION, RECORDS_VERSION, SESSIONS_VERSION};
 use crate::state::CommandState;
 
@@ -67,6 +69,14 @@ impl Decider<'_> {
                 device.kind
             ));
         }
+        self.check_is_no_order(&kind.name).map_err(|failure| failure.message)?;
+        // A repeated start must not set an order back.
+        if kind.name == ORDER_KIND && known.is_some() {
+            return Ok(UNCHANGED);
+        }
+        if let Some(write) = RecordWrite::of_registration(kind, device, known) {
+            write.check_content(self.catalog, Time(self.now.0).seconds())?;
+        }
         let mut description = device.description();
         description.check()?;
         let title = description.title.or_else(|| known?.description().title.clone());
@@ -111,6 +121,7 @@ impl Decider<'_> {
 
     pub(super) fn retire_device(&mut self, request: &message::RetireDevice) -> Result<Reply, Failure> {
         let twin = self.scratch.required(&request.name)?;
+        self.check_is_no_order(twin.kind())?;
         let number = twin.number();
         if twin.twin.identity.class == Class::Service {
             self.release_service(&request.name)?;

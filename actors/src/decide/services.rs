@@ -284,6 +284,7 @@ impl Decider<'_> {
             priority: priority_of(command.priority)?.max(Priority::Service),
             service,
             hold_ms: None,
+            is_undoable: false,
             traceparent: "",
         })
     }

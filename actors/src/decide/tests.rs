@@ -20,6 +20,8 @@ mod holds;
 mod imports;
 mod limits;
 mod map;
+mod operations;
+mod orders;
 mod personal;
 mod plausibility;
 mod properties;

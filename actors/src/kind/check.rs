@@ -7,7 +7,7 @@ use kvarter_conventions::unit_code;
 use crate::AttributeNumber;
 use crate::kind::ValueType::{Geometry, List, Text};
 use crate::kind::class::STATUS;
-use crate::kind::meaning::{TITLE_FAULT, is_title};
+use crate::kind::meaning::{TITLE_FAULT, is_title, is_translated};
 use crate::kind::{AlarmRule, Attribute, Class, CommandKind, Interlock, Kind, ValueType};
 use kvarter_control::TEXT_BYTES_MAX;
 
@@ -172,6 +172,7 @@ impl Kind {
             .or_else(|| self.interlocks_fault())
             .or_else(|| self.inputs_fault())
             .or_else(|| self.reasons_fault())
+            .or_else(|| self.texts_fault())
             .or_else(|| self.baseline_fault())
             .or_else(|| self.plausibility_fault())
             .or_else(|| self.personal_fault())
@@ -305,6 +306,8 @@ impl Attribute {
             Some(UNIT_FAULT)
         } else if self.description.len() > DESCRIPTION_BYTES_MAX {
             Some("description is above 1024 bytes")
+        } else if !is_translated(&self.description_in, DESCRIPTION_BYTES_MAX) {
+            Some("description_in has at most 8 languages such as da, each with a text of at most 1024 bytes")
         } else if has_range && !matches!(self.value_type, ValueType::Number | ValueType::Integer) {
             Some("only numbers and integers have a range")
         } else if !(0.0..f64::MAX).contains(&self.tolerance)

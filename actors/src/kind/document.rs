@@ -45,6 +45,7 @@ impl Kind {
             retired: self.is_retired,
             alarm_titles: titles_to_documents(&self.alarm_titles),
             reasons: titles_to_documents(&self.reasons),
+            texts: titles_to_documents(&self.texts),
             class: self.class.to_message(),
             inputs: self.inputs.iter().map(input_to_document).collect(),
         }));
@@ -76,6 +77,7 @@ impl Kind {
             is_retired: document.retired,
             alarm_titles: titles_from_documents(&document.alarm_titles),
             reasons: titles_from_documents(&document.reasons),
+            texts: titles_from_documents(&document.texts),
         }));
         Ok(kind.check()?)
     }

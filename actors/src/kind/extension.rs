@@ -55,7 +55,8 @@ impl Kind {
             let merged = same_fields!(Kind: merge_fields!(base, kind, newer => Kind { ..kind.clone() }));
             let alarm_titles = merge_maps(&base.alarm_titles, &kind.alarm_titles, &newer.alarm_titles, |_| true);
             let reasons = merge_maps(&base.reasons, &kind.reasons, &newer.reasons, |_| true);
-            *kind = Kind { alarms: kind.alarms.clone(), alarm_titles, reasons, ..merged };
+            let texts = merge_maps(&base.texts, &kind.texts, &newer.texts, |_| true);
+            *kind = Kind { alarms: kind.alarms.clone(), alarm_titles, reasons, texts, ..merged };
         });
         attempt(&|kind| kind.inputs = merge_inputs(&base.inputs, &kind.inputs, &newer.inputs));
         (extended, refused)

@@ -6,6 +6,7 @@ use kvarter_control::Input;
 
 use crate::Catalog;
 use crate::kind::check::is_item_name;
+use crate::kind::meaning::is_translated;
 use crate::kind::{Class, Kind, KindError};
 
 /// Each input is inspected on each of its twins in every step.
@@ -87,6 +88,8 @@ fn form_fault(input: &Input) -> Option<&'static str> {
         Some("needs the name of a kind, and of one of its attributes")
     } else if input.without.trim().is_empty() || input.without.len() > WITHOUT_BYTES_MAX {
         Some("`without` must say what happens without it, in at most 512 bytes")
+    } else if !is_translated(&input.without_in, WITHOUT_BYTES_MAX) {
+        Some("`without_in` has at most 8 languages such as da, each with a text of at most 512 bytes")
     } else if input.releases.len() > RELEASES_MAX || !input.releases.iter().all(is_well_formed) {
         Some("`releases` has at most 16 entries, each `KIND` or `KIND.REFERENCE`")
     } else if input.alternative.len() > INPUTS_MAX {
@@ -128,6 +131,7 @@ inputs:
             ("class: service", "class: device", "inputs: belong to a service"),
             ("inputs:", "inputs:\n  - {kind: water_tank, attribute: level, without: x}", "is declared twice"),
             ("Pumps run alone.", "' '", "`without` must say"),
+            ("Pumps run alone.", "x, without_in: {danish: y}", "languages such as da"),
             ("required: true", "required: false", "only a required input releases"),
             ("water_pump.tank", "water_pump.tank.level", "each `KIND` or `KIND.REFERENCE`"),
             ("kind: water_tank", "kind: cistern", "input `cistern.level`: there is no kind `cistern`"),

@@ -26,8 +26,13 @@ pub(super) fn is_language(code: &str) -> bool {
 }
 
 pub(super) fn is_title(title: &Title) -> bool {
-    title.len() <= LANGUAGES_MAX
-        && title.iter().all(|(code, text)| is_language(code) && (1..=TITLE_BYTES_MAX).contains(&text.len()))
+    is_translated(title, TITLE_BYTES_MAX)
+}
+
+/// Whether the keys are few enough languages, and no text is empty or too long.
+pub(super) fn is_translated(texts: &Title, bytes_max: usize) -> bool {
+    texts.len() <= LANGUAGES_MAX
+        && texts.iter().all(|(code, text)| is_language(code) && (1..=bytes_max).contains(&text.len()))
 }
 
 impl Attribute {
@@ -140,6 +145,9 @@ impl Attribute {
         }
         inherit_entries(&mut self.title, &old.title);
         inherit_entries(&mut self.value_titles, &old.value_titles);
+        if self.description == old.description {
+            inherit_entries(&mut self.description_in, &old.description_in);
+        }
     }
 }
 
@@ -151,6 +159,7 @@ impl Kind {
         inherit_entries(&mut kind.title, &old.title);
         inherit_entries(&mut kind.alarm_titles, &old.alarm_titles);
         inherit_entries(&mut kind.reasons, &old.reasons);
+        inherit_entries(&mut kind.texts, &old.texts);
         inherit_entries(&mut kind.baseline, &old.baseline);
         if kind.inputs.is_empty() {
             kind.inputs.clone_from(&old.inputs);

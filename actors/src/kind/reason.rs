@@ -1,4 +1,4 @@
-//! The templates of a service's reasons, and the sentences that they give for the reasons of twins.
+//! The templates of a service's reasons and texts, and the sentences that they give for the reasons of twins.
 
 use std::collections::BTreeSet;
 
@@ -11,6 +11,12 @@ use crate::{AttributeNumber, Catalog};
 
 /// Reasons of one kind. Keeps its document small.
 const REASONS_MAX: usize = 64;
+const TEXTS_MAX: usize = 128;
+
+/// The formats of placeholders, besides a number of decimals.
+const REASON_FORMATS: &[&str] = &["time", "name"];
+const TEXT_FORMATS: &[&str] =
+    &["time", "name", "attribute", "value", "kind", "district", "duration", "word", "text", "detail"];
 
 impl Attribute {
     /// Whether its values are reasons of services.
@@ -43,12 +49,26 @@ impl Kind {
             return Some(("reasons".to_owned(), format!("are at most {REASONS_MAX}, and only services have them")));
         }
         self.reasons.iter().find_map(|(code, templates)| {
-            Some((format!("reason `{code}`"), templates_fault(code, templates)?.to_owned()))
+            Some((format!("reason `{code}`"), templates_fault(code, templates, REASON_FORMATS)?.to_owned()))
+        })
+    }
+
+    pub(super) fn texts_fault(&self) -> Option<(String, String)> {
+        if self.texts.len() > TEXTS_MAX {
+            return Some(("texts".to_owned(), format!("are at most {TEXTS_MAX}")));
+        }
+        self.texts.iter().find_map(|(code, templates)| {
+            let fault = if templates.contains_key("en") {
+                templates_fault(code, templates, TEXT_FORMATS)?
+            } else {
+                "needs `en`, by which a stored text is recognised"
+            };
+            Some((format!("text `{code}`"), fault.to_owned()))
         })
     }
 }
 
-fn templates_fault(code: &str, templates: &Title) -> Option<&'static str> {
+fn templates_fault(code: &str, templates: &Title, formats: &[&str]) -> Option<&'static str> {
     let fits = |(language, text): (&String, &String)| is_language(language) && text.len() <= TEXT_BYTES_MAX;
     let variants: BTreeSet<_> = templates.values().map(|template| placeholders(template)).collect();
     if !Kind::is_name(code) {
@@ -57,7 +77,7 @@ fn templates_fault(code: &str, templates: &Title) -> Option<&'static str> {
         Some("has at most 8 languages such as en and da, each with a text of at most 256 bytes")
     } else if variants.len() != 1 {
         Some("needs a text, with the same placeholders in each language")
-    } else if !variants.iter().flatten().all(|placeholder| is_placeholder(placeholder)) {
+    } else if !variants.iter().flatten().all(|placeholder| is_placeholder(placeholder, formats)) {
         Some("a placeholder is written as {level}, {flow:1}, {full:time} or {garage:name}")
     } else {
         None
@@ -69,9 +89,9 @@ fn placeholders(template: &str) -> BTreeSet<&str> {
     template.split('{').skip(1).map(|rest| rest.split_once('}').map_or("", |(content, _)| content)).collect()
 }
 
-fn is_placeholder(content: &str) -> bool {
+fn is_placeholder(content: &str, formats: &[&str]) -> bool {
     let (name, format) = content.split_once(':').unwrap_or((content, "0"));
-    Kind::is_name(name) && matches!(format, "0" | "1" | "2" | "3" | "time" | "name")
+    Kind::is_name(name) && (matches!(format, "0" | "1" | "2" | "3") || formats.contains(&format))
 }
 
 #[cfg(test)]
@@ -96,9 +116,29 @@ mod tests {
     }
 
     #[test]
-    fn built_in_reasons_have_both_languages() {
+    fn a_text_needs_english_and_the_same_placeholders_in_each_language() {
+        for (texts, fault) in
+            [("{dry: {da: tom}}", "needs `en`"), ("{dry: {en: '{a:name}', da: '{a:text}'}}", "the same")]
+        {
+            let yaml =
+                format!("{{name: k, class: service, description: d, source: s, attributes: [], texts: {texts}}}");
+            let error = Kind::from_yaml(&yaml).expect_err(texts).to_string();
+            assert!(error.contains(fault), "{error}");
+        }
+    }
+
+    #[test]
+    fn built_in_sentences_have_both_languages() {
         let catalog = Catalog::built_in();
-        for (code, templates) in catalog.kinds().flat_map(|kind| &kind.reasons) {
+        for attribute in catalog.kinds().filter(|kind| kind.class == Class::Service).flat_map(|kind| &kind.attributes) {
+            let is_setting = attribute.writable && attribute.name != "mode";
+            let is_shown = (is_setting || attribute.name == "gain") && !attribute.description.is_empty();
+            assert!(!is_shown || attribute.description_in.contains_key("da"), "{}", attribute.description);
+        }
+        for input in catalog.kinds().flat_map(|kind| &kind.inputs) {
+            assert!(input.without_in.contains_key("da"), "{}", input.without);
+        }
+        for (code, templates) in catalog.kinds().flat_map(|kind| kind.reasons.iter().chain(&kind.texts)) {
             assert_eq!(templates.keys().collect::<Vec<_>>(), ["da", "en"], "{code}");
         }
         assert_eq!(catalog.sentences("lighting.released", 0, &TimeZone::UTC).len(), 2);

@@ -17,12 +17,13 @@ pub enum YamlError {
 impl Kind {
     /// Reads and checks a kind written in YAML.
     pub fn from_yaml(text: &str) -> Result<Self, YamlError> {
-        let syntax = |error: Error| YamlError::Syntax { reason: reason(text, error.without_snippet()) };
+        let syntax = |error: Error| YamlError::Syntax { reason: reason("kind", text, error.without_snippet()) };
         Ok(serde_saphyr::from_str::<Kind>(text).map_err(syntax)?.check()?)
     }
 }
 
-fn reason(text: &str, error: &Error) -> String {
+/// Why the document `text` is not a `what`, with the line and the field.
+pub(crate) fn reason(what: &str, text: &str, error: &Error) -> String {
     // For a missing field the parser reports the position of a neighbouring one. At the start of a line that position
     // is useless.
     let is_of_document = |at: &Location| matches!(error, Error::SerdeMissingField { .. }) && at.column() == 1;
@@ -33,7 +34,7 @@ fn reason(text: &str, error: &Error) -> String {
         None => format!("expected {what}"),
     };
     let reason = match error {
-        Error::MultipleDocuments { .. } => "another kind begins: write one kind per file".to_owned(),
+        Error::MultipleDocuments { .. } => format!("another {what} begins: write one {what} per file"),
         Error::DuplicateMappingKey { key: Some(key), .. } => format!("`{key}` is there twice"),
         Error::SerdeMissingField { field, .. } => format!("`{field}` is missing"),
         Error::SerdeUnknownField { field, expected, .. } => {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use kvarter_conventions::Point;
 
 use super::{LOOKED_AT_MAX, Reader};
-use crate::conditions::silent_after_us;
+use crate::conditions::KindRules;
 use crate::kind::{Kind, ValueType};
 use crate::message::{self, DeviceIdentity, GatewayClock, MapRead};
 use crate::state::TwinRef;
@@ -30,8 +30,7 @@ enum State {
 /// What the map needs of a kind.
 struct Shown<'a> {
     kind: &'a Kind,
-    /// `None`: its devices need not report.
-    silent_after_us: Option<i64>,
+    rules: KindRules<'a>,
     /// Where vehicles are now.
     place: Option<AttributeNumber>,
     /// The first attribute with a level.
@@ -54,7 +53,7 @@ impl<'a> Shown<'a> {
             Some((attribute.number, level))
         });
         let place = kind.attributes.iter().find(|attribute| attribute.value_type == ValueType::Point);
-        Self { kind, silent_after_us: silent_after_us(kind), place: place.map(|it| it.number), level }
+        Self { kind, rules: KindRules::new(kind), place: place.map(|it| it.number), level }
     }
 }
 
@@ -132,11 +131,14 @@ fn delay_us(twin: TwinRef<'_>, newest_us: Option<i64>) -> Option<i64> {
 }
 
 fn of_device(twin: TwinRef<'_>, shown: &Shown<'_>, newest_us: Option<i64>, clock_us: i64) -> State {
+    if shown.rules.lacks_gateway(twin) {
+        return State::Normal;
+    }
     let (is_connected, _) = twin.connectivity();
     if twin.session().is_some() && !is_connected && !twin.has_reported_only_properties(shown.kind) {
         return State::NoContact;
     }
-    match (shown.silent_after_us, newest_us) {
+    match (shown.rules.silent_after_us(), newest_us) {
         (Some(_), None) => State::NeverReported,
         (Some(after_us), Some(newest_us)) if clock_us.saturating_sub(newest_us) > after_us => State::NoContact,
         _ => State::Normal,

@@ -11,7 +11,9 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use kvarter_cluster::{LogIndex, ShardId, Timestamp};
-use kvarter_control::{Context, Decisions, Definition, Mode, Time, UNOBSERVED_MAX, ValueRef};
+use kvarter_control::kinds::WorkOrder;
+use kvarter_control::kinds::alarm::text;
+use kvarter_control::{Context, Decisions, Definition, Kind as _, Mode, Time, UNOBSERVED_MAX, ValueRef};
 use kvarter_conventions::district_of_short;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::{oneshot, watch};
@@ -23,11 +25,11 @@ use crate::city::Inner;
 use crate::conditions::survey;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::request::{DELIVERIES_VERSION, PROBLEMS_VERSION, RECORDS_VERSION};
-use crate::service::city_calls::{Listing, call, deliver, list, read_stored, unexpected};
+use crate::service::city_calls::{Listing, call, deliver, list, look_up, read_stored, unexpected};
 use crate::service::city_memory::CityMemory;
 use crate::service::city_router::{Sources, sources};
 use crate::service::computation::compute;
-use crate::service::problems::{MISSED_READINGS, failure_cause, failure_report, is_lasting, panic_cause};
+use crate::service::problems::{failure_cause, failure_report, is_lasting, panic_cause};
 use crate::service::warnings::{Topic, Warnings};
 use crate::service::{CITY, ListedTwins, SendBatch, step};
 use crate::shard::ShardContext;
@@ -205,7 +207,8 @@ impl Running {
             for kind in self.service.keeps {
                 list(city, home, kind, Listing::Own, &mut twins).await?;
             }
-            is_needed |= twins.len() > count;
+            // Work orders may be those of another service.
+            is_needed |= twins[count..].iter().any(|twin| twin.kind != WorkOrder::NAME);
         }
         let mut findings = None;
         if self.memory.controller.service().is::<Alarms>() {
@@ -226,6 +229,13 @@ impl Running {
         }
         if let Some((findings, alarms)) = findings.zip(self.memory.controller.service().downcast_mut::<Alarms>()) {
             alarms.findings.0 = findings;
+        }
+        look_up(city, &self.ctx, self.memory.controller.lookups(), &mut twins).await?;
+        // Positions in the feeds change the stored state in each step. That is spared where readings are optional.
+        let are_optional = self.service.reads.iter().all(|key| !self.service.runs_with.contains(&key.kind));
+        if are_optional && shard_sources.values().all(Sources::is_empty) {
+            shard_sources.clear();
+            self.memory.positions.clear();
         }
         for (shard, sources) in shard_sources {
             self.read_feed(city, shard, sources).await?;
@@ -282,10 +292,8 @@ impl Running {
         catalog: &Catalog,
     ) -> Result<Vec<message::Twin>, Failure> {
         let mut twins = Vec::new();
-        for kind in self.service.sees.iter() {
-            if self.memory.controller.needs(kind) {
-                list(city, shard, kind, Listing::Followed, &mut twins).await?;
-            }
+        for kind in self.service.seen_by(&*self.memory.controller) {
+            list(city, shard, &kind, Listing::Followed, &mut twins).await?;
         }
         // Older programs list closed records, too.
         twins.retain(|twin| !is_closed(twin, catalog));
@@ -327,7 +335,7 @@ impl Running {
 
         let Decisions { desired, records, derived, input_time, metrics, mut problems, losses, .. } = decisions;
         if let Some((_, reason)) = self.undelivered.as_ref().filter(|(since, _)| since.elapsed() >= FAILING_MAX) {
-            problems.push(format!("it cannot set desired values: {reason}"));
+            problems.push(text::cannot_steer(reason));
         }
         self.memory.problems.set_standing(&problems);
         losses.iter().for_each(|loss| self.memory.problems.add_loss(loss, now));
@@ -390,7 +398,7 @@ impl Running {
         let gone = if self.skips_readings { bounds.applied.0 } else { bounds.first.0.saturating_sub(1) };
         // Before its first step, the log may begin with a snapshot or a backup, which is no fault.
         if known < gone && (self.stored.is_some() || self.skips_readings) {
-            self.memory.problems.add_loss(MISSED_READINGS, self.ctx.ports.clock.now());
+            self.memory.problems.add_loss(text::MISSED_READINGS, self.ctx.ports.clock.now());
         }
         self.memory.positions.insert(shard.0, known.max(gone));
         let sources = Arc::new(sources);

@@ -1,10 +1,11 @@
 //! The calls of city-wide services to shards: listing twins, and delivering desired and derived values.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::future::join_all;
 use kvarter_cluster::ShardId;
+use kvarter_control::Lookups;
 use kvarter_conventions::district_of_short;
 
 use crate::city::{CallContext, Inner};
@@ -22,6 +23,9 @@ const CALL_MAX: Duration = Duration::from_secs(5);
 /// Concurrent requests with single desired values to one shard.
 const PATCHES_MAX: usize = 32;
 
+/// Twins that one request reads by name. Even the largest fit into its answer.
+const NAMES_PER_CALL: usize = 250;
+
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Listing {
     /// From any replica, and without closed records.
@@ -38,12 +42,25 @@ pub(super) async fn list(
     listing: Listing,
     twins: &mut Vec<message::Twin>,
 ) -> Result<u64, Failure> {
-    let (mut from_device, skips_closed) = (0, listing == Listing::Followed);
+    list_pages(city, shard, list_request(kind, listing), twins).await
+}
+
+fn list_request(kind: &str, listing: Listing) -> message::ListTwins {
+    let skips_closed = listing == Listing::Followed;
+    let staleness_max_ms = if skips_closed { STALENESS_MAX_MS } else { 0 };
+    let consistency = Some(message::Consistency { staleness_max_ms });
+    message::ListTwins { kind: kind.to_owned(), consistency, skips_closed, ..Default::default() }
+}
+
+async fn list_pages(
+    city: &Inner,
+    shard: ShardId,
+    first: message::ListTwins,
+    twins: &mut Vec<message::Twin>,
+) -> Result<u64, Failure> {
+    let mut from_device = 0;
     loop {
-        let staleness_max_ms = if skips_closed { STALENESS_MAX_MS } else { 0 };
-        let consistency = Some(message::Consistency { staleness_max_ms });
-        let request =
-            message::ListTwins { kind: kind.to_owned(), from_device, consistency, skips_closed, ..Default::default() };
+        let request = message::ListTwins { from_device, ..first.clone() };
         let Reply::TwinsListed(listed) = call(city, shard, Request::ListTwins(request)).await? else {
             return Err(unexpected(shard));
         };
@@ -53,6 +70,41 @@ pub(super) async fn list(
             None => return Ok(listed.applied),
         }
     }
+}
+
+/// Adds the twins that a service has asked for. Those that it names replace older copies.
+pub(super) async fn look_up(
+    city: &Inner,
+    ctx: &ShardContext,
+    lookups: Lookups,
+    twins: &mut Vec<message::Twin>,
+) -> Result<(), Failure> {
+    if lookups.names.is_empty() && lookups.areas.is_empty() {
+        return Ok(());
+    }
+    let meta = ctx.cluster.meta();
+    twins.retain(|twin| !lookups.names.contains(&twin.name));
+    for shard in meta.shards.keys() {
+        let names = lookups.names.iter().filter(|name| meta.districts.get(district_of_short(name)) == Some(shard));
+        let names: Vec<String> = names.cloned().collect();
+        for names in names.chunks(NAMES_PER_CALL) {
+            let request = message::ReadTwins { names: names.to_vec(), consistency: None };
+            let Reply::TwinsRead(read) = call(city, *shard, Request::ReadTwins(request)).await? else {
+                return Err(unexpected(*shard));
+            };
+            twins.extend(read.twins);
+        }
+        for (kind, (centre, radius_m)) in &lookups.areas {
+            let circle = message::Circle { center: Some((*centre).into()), radius_m: *radius_m };
+            let filter =
+                message::TwinFilter { area: Some(message::twin_filter::Area::Circle(circle)), ..Default::default() };
+            let request = message::ListTwins { filter: Some(filter), ..list_request(kind, Listing::Followed) };
+            list_pages(city, *shard, request, twins).await?;
+        }
+    }
+    let mut seen = BTreeSet::new();
+    twins.retain(|twin| seen.insert(twin.name.clone()));
+    Ok(())
 }
 
 /// The cursor and state of a service.

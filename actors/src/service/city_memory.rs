@@ -56,7 +56,7 @@ impl CityMemory {
             memory.controller.restore(&stored.service)
         });
         if let Err(error) = restored {
-            memory.problems.add_reset("its stored state", &error, now);
+            memory.problems.add_reset(kvarter_control::kinds::alarm::text::STATE, &error, now);
         }
         memory
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_cluster::{LogIndex, Timestamp};
+use kvarter_control::kinds::alarm::text;
 use kvarter_control::{
     Context, Controller, Decisions, Definition, DesiredChange, Mode, NewRecord, Reading, Time, TwinId, Value, listed,
 };
@@ -17,7 +18,7 @@ use crate::kind::READINGS_HEARD;
 use crate::message::{self, LogPosition, shard_request::Request};
 use crate::service::district_twins::{DistrictTwins, Members};
 use crate::service::event_time::EventTime;
-use crate::service::problems::{MISSED_READINGS, Problems};
+use crate::service::problems::Problems;
 use crate::service::router::{Batch, Event, runs_with};
 use crate::service::{ServiceContext, step};
 
@@ -117,17 +118,17 @@ impl Instance {
         let mut problems = Problems::default();
         let mut stored = StoredInstance::default();
         if has_twin {
-            stored = problems.decode_or_reset("its stored state", state, now);
+            stored = problems.decode_or_reset(text::STATE, state, now);
         } else if !state.is_empty() {
             // Without a twin, everything but its cursor is from the first release.
-            problems.add_loss("its stored state was reset, since it has the format of the first release", now);
+            problems.add_loss(text::OLD_STATE_RESET, now);
         }
         if stored.problems != Problems::default() {
             problems.clone_from(&stored.problems);
         }
         let mut controller = definition.create();
         if let Err(error) = controller.restore(&stored.service) {
-            problems.add_reset("its stored state", &error, now);
+            problems.add_reset(text::STATE, &error, now);
         }
         let decided = (stored.decided_us != 0).then_some(Time(stored.decided_us));
         // The record of a service whose first step has failed has no cursor yet.
@@ -171,7 +172,7 @@ impl Instance {
         }
         if !damaged.is_empty() {
             let names = listed(damaged.iter().cloned(), damaged.len());
-            self.problems.add_loss(&format!("its stored state about {names} was reset, since it does not decode"), now);
+            self.problems.add_loss(&text::items_reset(names), now);
         }
     }
 
@@ -234,7 +235,7 @@ impl Instance {
                 self.has_current_status = false;
             }
             Event::Missed => {
-                self.problems.add_loss(MISSED_READINGS, now);
+                self.problems.add_loss(text::MISSED_READINGS, now);
                 self.pending.is_state_changed = true;
             }
         }

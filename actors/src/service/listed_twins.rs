@@ -89,6 +89,7 @@ impl Twins for ListedTwins<'_> {
             let value = wish.value.as_ref().and_then(ValueRef::from_message);
             if desired.in_force.is_none() {
                 desired.in_force = value;
+                desired.holder = &wish.holder;
                 desired.is_met = self.reported(id, name).is_some_and(|reported| Some(reported.value) == value);
             }
             desired.is_overridden |= overriding.contains(&wish.priority);

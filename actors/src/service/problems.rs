@@ -7,6 +7,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 
 use kvarter_cluster::Timestamp;
+use kvarter_control::kinds::alarm::text;
 use prost::{DecodeError, Message};
 
 use crate::TwinRef;
@@ -16,13 +17,6 @@ use crate::service::runs_inside;
 
 /// A loss is over at once, but is reported for a day, so that somebody sees it.
 const LOSS_SHOWN_US: i64 = 24 * 3_600 * 1_000_000;
-
-/// The beginning of the problem of a service that takes no steps.
-const FAILED: &str = "its steps fail: ";
-
-/// The loss of a service that has fallen behind the retention of a shard's log, or has been failing.
-pub(super) const MISSED_READINGS: &str =
-    "it has missed readings, while it was failing or because the log no longer had them";
 
 /// Part of a service's stored state, so that a new leader neither ends nor repeats an alarm.
 #[derive(Clone, PartialEq, Message)]
@@ -68,7 +62,7 @@ impl Problems {
     }
 
     pub(super) fn add_reset(&mut self, what: &str, error: &DecodeError, now: Timestamp) {
-        self.add_loss(&shortened(format!("{what} was reset, since it does not decode ({error})")), now);
+        self.add_loss(&shortened(text::reset(what, error)), now);
     }
 
     /// The value of the attribute `problem`; empty without problems.
@@ -85,7 +79,7 @@ impl Problems {
 /// The request that writes to a service's twin why its steps fail. The next committed step replaces that text.
 pub(super) fn failure_report(name: &str, kind: &str, cause: &str) -> Request {
     let (name, kind) = (name.to_owned(), kind.to_owned());
-    let problem = Some(shortened(format!("{FAILED}{cause}")));
+    let problem = Some(shortened(text::steps_fail(cause)));
     Request::StepService(Box::new(message::StepService { name, kind, problem, has_failed: true, ..Default::default() }))
 }
 
@@ -113,7 +107,7 @@ pub(crate) fn conditions(kind: &Kind, twin: TwinRef<'_>) -> impl Iterator<Item =
     let condition =
         |rule: &str, severity: &str, text: &str| message::Condition::with_numbers(rule, severity, twin.name(), text);
     let problem = reported(kind.problem_attribute()).map(|text| {
-        if text.starts_with(FAILED) {
+        if text.starts_with(&text::steps_fail("")) {
             condition("service_failed", "high", text)
         } else {
             condition("service_problem", "medium", text)

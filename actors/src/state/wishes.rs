@@ -44,6 +44,8 @@ pub struct Wish {
     pub(crate) tolerance: f64,
     /// It describes the asset, and is not sent to the device.
     pub(crate) is_property: bool,
+    /// What an undo of its command restores.
+    pub(crate) earlier: Option<Arc<message::Earlier>>,
 }
 
 impl Wish {
@@ -59,6 +61,7 @@ impl Wish {
             until_us: None,
             tolerance: 0.0,
             is_property: false,
+            earlier: None,
         }
     }
 
@@ -74,6 +77,7 @@ impl Wish {
             until_us: (wish.until_us != 0).then_some(wish.until_us),
             tolerance: wish.tolerance,
             is_property: wish.is_property,
+            earlier: wish.earlier.clone().map(Arc::from),
         })
     }
 
@@ -85,6 +89,7 @@ impl Wish {
             until_us: self.until_us.unwrap_or_default(),
             tolerance: self.tolerance,
             is_property: self.is_property,
+            earlier: self.earlier.as_deref().cloned().map(Box::new),
             ..self.place().to_message()
         }
     }

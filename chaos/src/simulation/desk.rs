@@ -133,6 +133,7 @@ async fn order(ctx: &Context, city: &City, shard: ShardId, device: &str, id: Str
         timeout_ms,
         priority: 2,
         hold_ms: Some(0),
+        is_undoable: false,
     };
     let outcome = match call(city, shard, Request::IssueCommand(issue)).await {
         Ok(_) => IssueOutcome::Accepted,

@@ -48,7 +48,7 @@ impl DiskSwap {
         let directory = self.foreign();
         let life = format!("{}s", FOREIGN_LIFE.as_secs());
         let mut dev = Command::new(process.program());
-        dev.args(["dev", "--clean", "--for", &life, "--nodes"]).arg(self.node.max(3).to_string());
+        dev.args(["dev", "--clean", "--speed", "10", "--for", &life, "--nodes"]).arg(self.node.max(3).to_string());
         run(dev.arg("--data").arg(&directory)).await.context("cannot form another cluster").map(drop)
     }
 

@@ -12,6 +12,7 @@ mod calls;
 mod cluster;
 mod commands;
 mod kinds;
+mod orders;
 mod routing;
 mod services;
 mod subscription;

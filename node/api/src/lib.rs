@@ -47,6 +47,7 @@ mod profile;
 mod reason;
 mod routes;
 mod values;
+mod warning;
 
 pub use client::{
     Client, CommandWatch, CommandWaves, RefusedDevice, Subscription, TwinPages, TwinSelection, headline, headline_text,
@@ -67,6 +68,7 @@ pub use kvarter_conventions::{CommandName, DeviceName, DistrictName, MalformedNa
 pub use profile::{Profile, ProfileError};
 pub use reason::ERROR_DOMAIN;
 pub use values::{Row, RowsError};
+pub use warning::{Warning, WarningText};
 
 /// Size of the largest request that nodes accept, bytes.
 pub const REQUEST_BYTES_MAX: usize = 4 << 20;

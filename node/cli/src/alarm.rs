@@ -1,7 +1,7 @@
 //! `kvarter alarm`: what is wrong in the city, and who is notified.
 
 mod notify;
-mod record;
+pub(crate) mod record;
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;

@@ -68,7 +68,8 @@ Examples:
 A wave begins when all commands of the previous one have ended. To continue after an interruption, repeat the call \
 with the same --id: within an hour after the end of the first wave, nothing is sent twice. `kvarter twin holds` shows \
 the values that the devices are held at, and `kvarter twin release-all` releases them. The exit code is 0 only if a \
-device matches, all waves were sent, and every command succeeded.")]
+device matches, all waves were sent, and every command succeeded. `kvarter order start` sends the same waves from \
+the cluster, and can be undone.")]
     SendAll(Box<SendAll>),
     /// Cancel a command that the device's gateway has not received yet
     #[command(after_help = "\
@@ -142,7 +143,7 @@ impl Call for CommandCommand {
 }
 
 /// The typed arguments, with the types that `kind` declares.
-async fn read_arguments(
+pub(super) async fn read_arguments(
     typed: Vec<(String, String)>,
     kind: &Kind,
     action: &str,
@@ -162,7 +163,7 @@ async fn read_arguments(
 const HELD_FOREVER: &str = "the values that it sets are held until you release them: see kvarter twin release --help";
 
 /// For the API, where 0 means that the kind decides.
-fn hold_message(time: Option<HoldTime>) -> anyhow::Result<Option<prost_types::Duration>> {
+pub(super) fn hold_message(time: Option<HoldTime>) -> anyhow::Result<Option<prost_types::Duration>> {
     Ok(time.map_or(Ok(Some(prost_types::Duration::default())), HoldTime::to_message)?)
 }
 

@@ -9,6 +9,7 @@ mod hydraulic;
 mod inp;
 pub(crate) mod plan;
 mod readings;
+mod reports;
 mod streets;
 mod swmm;
 
@@ -32,6 +33,8 @@ pub(super) enum ImportCommand {
     Swmm(swmm::SwmmArguments),
     /// Import old readings for history, and for services to learn from
     Readings(readings::ReadingsArguments),
+    /// Import citizens' past reports, so that promised dates are right from the first day
+    Reports(reports::ReportsArguments),
 }
 
 impl Call for ImportCommand {
@@ -41,6 +44,7 @@ impl Call for ImportCommand {
             Self::Streets(arguments) => arguments.run(client, output).await,
             Self::Epanet(arguments) => arguments.run(client, output).await,
             Self::Swmm(arguments) => arguments.run(client, output).await,
+            Self::Reports(arguments) => arguments.run(client, output).await,
             Self::Readings(arguments) => arguments.run(client, output).await,
         }
     }

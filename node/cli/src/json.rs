@@ -23,7 +23,7 @@ pub(super) use fields;
 /// Own fields, followed by fields of the message; for [`same_fields`].
 macro_rules! with_fields {
     ($message:ident; $($name:literal: $value:expr,)* $($field:ident),+) => {
-        serde_json::json!({ $($name: $value,)* $(stringify!($field): $message.$field),+ })
+        Json::from_iter([$(($name, json!($value)),)* $((stringify!($field), json!($message.$field))),+])
     };
 }
 
@@ -131,6 +131,7 @@ pub(super) fn kind(kind: &Kind) -> Json {
         "safe_state": safe_state,
         "alarm_titles": titles(&kind.alarm_titles),
         "reasons": titles(&kind.reasons),
+        "texts": titles(&kind.texts),
         "class": without(kind.class().as_str_name(), "KIND_CLASS_"),
         "inputs": kind.inputs.iter().map(input).collect::<Vec<_>>(),
     ))

@@ -22,11 +22,14 @@ mod feed;
 mod health;
 mod history;
 mod import;
+mod inbox;
+mod incident;
 mod json;
 mod kind;
 mod kubernetes;
-mod language;
+mod link;
 mod login;
+mod order;
 mod output;
 mod page;
 mod progress;
@@ -48,8 +51,10 @@ mod whoami;
 use std::process::ExitCode;
 
 use clap::{ArgMatches, FromArgMatches, Subcommand};
+use kvarter_connectors::language;
 
 use call::ClientCommand;
+pub use incident::apply_example_playbooks;
 pub use output::is_closed;
 
 /// One of these commands, with its arguments.
@@ -71,6 +76,8 @@ enum Subject {
     Twin(ClientCommand<twin::TwinCommand>),
     /// Send commands to devices and follow their progress
     Command(ClientCommand<command::CommandCommand>),
+    /// Let the cluster send a command to many devices; list, halt and undo such orders
+    Order(ClientCommand<order::OrderCommand>),
     /// Follow readings, commands and changes as they are committed
     Feed(ClientCommand<feed::FeedCommand>),
     /// Read and check the files that `feed archive` writes
@@ -81,6 +88,8 @@ enum Subject {
     Config(ClientCommand<config::ConfigCommand>),
     /// List, acknowledge and shelve alarms, and send notifications
     Alarm(ClientCommand<alarm::AlarmCommand>),
+    /// Lead incidents, release warnings, write reports, and apply playbooks
+    Incident(ClientCommand<incident::IncidentCommand>),
     /// Erase a person's name from personal attributes, roles and sessions
     Erase(erase::EraseArguments),
     /// Show who changed what, and which calls were denied
@@ -89,7 +98,7 @@ enum Subject {
     Page(ClientCommand<page::PageCommand>),
     Login(login::LoginArguments),
     Logout(login::LogoutArguments),
-    /// Import streets, water networks, timetables and old readings from files
+    /// Import streets, water networks, timetables, old readings and past reports from files
     Import(ClientCommand<import::ImportCommand>),
     /// Import a public transport timetable, as `import gtfs` does
     Timetable(ClientCommand<timetable::TimetableCommand>),
@@ -97,6 +106,10 @@ enum Subject {
     Service(ClientCommand<service::ServiceCommand>),
     /// List the planned tours of waste trucks, and print a sheet for each driver
     Tour(ClientCommand<tour::TourCommand>),
+    /// Give a driver or a crew a link to their work in the portal; list and revoke such links
+    Link(ClientCommand<link::LinkCommand>),
+    /// Read citizens' reports; publish, forward or reject them
+    Inbox(ClientCommand<inbox::InboxCommand>),
     /// Write what the services gained in a month, as a page with plots and as CSV
     Report(report::ReportArguments),
     Device(device::DeviceArguments),
@@ -114,6 +127,9 @@ enum Subject {
     /// Make certificates and look up zones, for the pods of the Helm chart
     #[command(subcommand)]
     Kubernetes(kubernetes::KubernetesCommand),
+    /// Read a list of devices for the node that has started this process
+    #[command(hide = true)]
+    ReadList,
 }
 
 impl Command {
@@ -126,11 +142,13 @@ impl Command {
             Subject::CheckBackup(arguments) => arguments.run(),
             Subject::Twin(command) => command.run(),
             Subject::Command(command) => command.run(),
+            Subject::Order(command) => command.run(),
             Subject::Feed(command) => command.run(),
             Subject::History(command) => command.run(),
             Subject::Kind(command) => command.run(),
             Subject::Config(command) => command.run(),
             Subject::Alarm(command) => alarm::run(command),
+            Subject::Incident(command) => command.run(),
             Subject::Erase(arguments) => arguments.run(),
             Subject::Audit(arguments) => arguments.run(),
             Subject::Page(command) => command.run(),
@@ -139,7 +157,9 @@ impl Command {
             Subject::Import(command) => command.run(),
             Subject::Timetable(command) => command.run(),
             Subject::Service(command) => command.run(),
+            Subject::Link(command) => command.run(),
             Subject::Tour(command) => command.run(),
+            Subject::Inbox(command) => command.run(),
             Subject::Report(arguments) => arguments.run(),
             Subject::Device(arguments) => arguments.run(),
             Subject::Connect(arguments) => arguments.run().map_err(failure::explained_if_of_a_call),
@@ -149,6 +169,7 @@ impl Command {
             Subject::Debug(command) => command.run(),
             Subject::Certs(arguments) => arguments.run(),
             Subject::Kubernetes(command) => command.run(),
+            Subject::ReadList => twin::read_list(),
         }
     }
 }

@@ -4,7 +4,7 @@ mod check;
 mod decision;
 mod evaluation;
 mod explanation;
-mod instance;
+pub(crate) mod instance;
 mod list;
 mod snapshot;
 #[cfg(test)]

@@ -1,8 +1,7 @@
 //! `kvarter tour`: the tours that the service `waste` has planned for today and for the next working day.
 //!
-//! `plan` puts them together from the derived attributes of trucks and bins, and `print` writes them.
+//! [`plan`] puts them together from the derived attributes of trucks and bins, and `print` writes them.
 
-mod plan;
 mod print;
 #[cfg(test)]
 mod tests;
@@ -17,13 +16,13 @@ use kvarter_api::v1::{Attribute, Kind, Twin};
 use kvarter_api::{Client, DeviceName, TwinSelection};
 use kvarter_control::kinds::{FleetVehicle, Waste, WasteContainer, fleet_vehicle, waste, waste_container};
 use kvarter_control::{AttributeKey, Kind as _};
+use kvarter_tours::plan::{self, Tour};
 
 use crate::call::Call;
 use crate::language::Language;
 use crate::output::Output;
 use crate::sheet::Dialect;
 use crate::time;
-use plan::Tour;
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum TourCommand {
@@ -183,7 +182,7 @@ impl ShowArguments {
     }
 }
 
-async fn twins_of(client: &Client, kind: &str) -> anyhow::Result<Vec<Twin>> {
+pub(super) async fn twins_of(client: &Client, kind: &str) -> anyhow::Result<Vec<Twin>> {
     Ok(client.twins(TwinSelection { kind: Some(kind.to_owned()), ..TwinSelection::default() }).collect().await?)
 }
 

@@ -31,6 +31,7 @@ use history::HistoryArguments;
 pub(super) use history::{Pages as HistoryPages, SEARCHES_MAX as HISTORY_SEARCHES_MAX, read_time};
 use holds::Holds;
 use import::ImportArguments;
+pub(super) use import::preview::run as read_list;
 pub(super) use import::{Heading, plain};
 use registry::Registration;
 use retire::Retirement;

@@ -1,45 +1,33 @@
 //! The HTTP connector: takes POSTs with the mappings of MQTT, and the upserts of NGSI-LD. It answers after the commit.
 //!
-//! This file accepts connections, `request.rs` answers requests, `guard.rs` has the tokens and the rate limit, and
-//! `ngsi.rs` converts entities.
+//! This file accepts connections, `request.rs` answers requests, and `ngsi.rs` converts entities.
 
-mod guard;
 mod ngsi;
 mod request;
 
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
-use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
-use self::guard::{RateLimit, Tokens};
 use self::ngsi::Entities;
 use self::request::Endpoint;
 use crate::connector::{Connector, Description, Kinds, Kit};
+use crate::guard::{RateLimit, Tokens};
+use crate::http_server;
 use crate::log::log;
 use crate::mapping::{Mapping, MappingArguments};
 use crate::observation::Message;
 use crate::text_file;
-use crate::tls::{self, KeyPair, Socket};
+use crate::tls::{self, KeyPair};
 
 /// Open connections. Further ones wait until one is closed.
 const HTTP_CONNECTIONS_MAX: usize = 512;
-/// Time for a TLS handshake, and for the head of the next request.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
-/// After a connection could not be accepted, for example for lack of file descriptors.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 const EXAMPLES: &str = r#"Examples:
   kvarter connect http --listen 127.0.0.1:8080 --kind waste_container --district street
@@ -141,10 +129,9 @@ impl Connector for Http {
             tokio::select! {
                 () = stop.cancelled() => break,
                 Some(_ended) = connections.join_next() => {}
-                accepted = listener.accept(), if connections.len() < HTTP_CONNECTIONS_MAX => match accepted {
-                    Ok((tcp, _)) => drop(connections.spawn(serve(tcp, tls.clone(), Arc::clone(&endpoint), stop.clone()))),
-                    Err(_) => sleep(ACCEPT_PAUSE).await,
-                },
+                (tcp, _) = http_server::accept(&listener), if connections.len() < HTTP_CONNECTIONS_MAX => {
+                    connections.spawn(serve(tcp, tls.clone(), Arc::clone(&endpoint), stop.clone()));
+                }
             }
         }
         drop(listener);
@@ -155,19 +142,5 @@ impl Connector for Http {
 
 /// Answers the requests of one connection. Only its client is affected if it breaks.
 async fn serve(tcp: TcpStream, tls: Option<TlsAcceptor>, endpoint: Arc<Endpoint>, stop: CancellationToken) {
-    let socket: Box<dyn Socket> = match tls {
-        Some(tls) => match timeout(IDLE_TIMEOUT, tls.accept(tcp)).await {
-            Ok(Ok(secured)) => Box::new(secured),
-            _ => return,
-        },
-        None => Box::new(tcp),
-    };
-    let service = service_fn(|request| async { Ok::<_, Infallible>(endpoint.answer(request).await) });
-    let mut http = http1::Builder::new();
-    http.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT);
-    let mut connection = pin!(http.serve_connection(TokioIo::new(socket), service));
-    if stop.run_until_cancelled(connection.as_mut()).await.is_none() {
-        connection.as_mut().graceful_shutdown();
-        drop(connection.await);
-    }
+    http_server::serve(tcp, tls, stop.cancelled(), |request| endpoint.answer(request)).await;
 }

@@ -9,16 +9,20 @@
 //!       └────── Order ◄──────────────────────────────────┘      health: the connector's own twin
 //! ```
 //!
-//! It depends on the public API alone.
+//! It depends on the public API alone. The notifier and the portal use its public modules, too.
 
 mod connection;
 mod connector;
 mod directory;
 mod dry_run;
+pub mod guard;
 mod health;
 mod http;
+pub mod http_server;
 mod intake;
+pub mod language;
 mod log;
+pub mod mail;
 mod mapping;
 mod mqtt;
 mod naming;
@@ -28,8 +32,8 @@ mod retry;
 mod signal;
 #[cfg(test)]
 mod test_harness;
-mod text_file;
-mod tls;
+pub mod text_file;
+pub mod tls;
 pub mod unit;
 mod values;
 
@@ -37,6 +41,7 @@ use std::io::Write as _;
 use std::process::ExitCode;
 
 pub use connection::ConnectionArguments;
+pub use log::{log, printable};
 pub use mqtt::{MqttClient, MqttMessage};
 pub use signal::stop_signal;
 pub use values::to_json as value_to_json;

@@ -3,13 +3,13 @@
 use std::fmt::Display;
 use std::io::Write as _;
 
-pub(crate) fn log(line: impl Display) {
+pub fn log(line: impl Display) {
     // A connector goes on if nobody reads its log.
     drop(writeln!(std::io::stderr(), "{}", printable(&line.to_string(), usize::MAX)));
 }
 
 /// `text` on one line and without control characters, shortened to at most `bytes_max`.
-pub(crate) fn printable(text: &str, bytes_max: usize) -> String {
+pub fn printable(text: &str, bytes_max: usize) -> String {
     const ELLIPSIS: char = '…';
     let is_cut = text.len() > bytes_max;
     let end = if is_cut { text.floor_char_boundary(bytes_max - ELLIPSIS.len_utf8()) } else { text.len() };

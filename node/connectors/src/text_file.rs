@@ -2,16 +2,16 @@
 
 use std::path::Path;
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, anyhow, ensure};
 use encoding_rs::{UTF_8, WINDOWS_1252};
 
 /// UTF-8, UTF-16 with a byte order mark, or else Windows-1252.
-pub(crate) fn decoded(bytes: &[u8]) -> String {
+pub fn decoded(bytes: &[u8]) -> String {
     let (text, _, is_malformed) = UTF_8.decode(bytes);
     if is_malformed { WINDOWS_1252.decode(bytes).0 } else { text }.into_owned()
 }
 
-pub(crate) fn read(file: &Path) -> anyhow::Result<String> {
+pub fn read(file: &Path) -> anyhow::Result<String> {
     let bytes = std::fs::read(file).with_context(|| format!("{} cannot be read", file.display()))?;
     Ok(decoded(&bytes))
 }
@@ -21,4 +21,22 @@ pub(crate) fn read_secret(file: &Path) -> anyhow::Result<String> {
     let secret = read(file)?.trim_end_matches(['\r', '\n']).to_owned();
     ensure!(!secret.is_empty(), "{} is empty", file.display());
     Ok(secret)
+}
+
+/// Parses TOML that has secrets: an error quotes none of its values.
+pub fn secret_toml<T: serde::de::DeserializeOwned>(text: &str) -> anyhow::Result<T> {
+    toml::from_str(text).map_err(|error| without_values(&error, text))
+}
+
+/// The library's own message shows the whole line, and a value of the wrong type in double quotes.
+fn without_values(error: &toml::de::Error, text: &str) -> anyhow::Error {
+    let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
+    let line = before.matches('\n').count() + 1;
+    let message = error.message();
+    match (message.find('"'), message.rfind('"')) {
+        (Some(first), Some(last)) if first < last => {
+            anyhow!("line {line}: {}…{}", &message[..=first], &message[last..])
+        }
+        _ => anyhow!("line {line}: {message}"),
+    }
 }

@@ -18,7 +18,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
 
 /// The files of a certificate and its private key, PEM.
 #[derive(Clone, Copy)]
-pub(crate) struct KeyPair<'a> {
+pub struct KeyPair<'a> {
     pub(crate) certificate: &'a Path,
     pub(crate) key: &'a Path,
 }
@@ -44,14 +44,14 @@ pub(crate) fn connector(ca: Option<&Path>, identity: Option<KeyPair<'_>>) -> any
     Ok(TlsConnector::from(Arc::new(config)))
 }
 
-pub(crate) fn acceptor(pair: KeyPair<'_>) -> anyhow::Result<TlsAcceptor> {
+pub fn acceptor(pair: KeyPair<'_>) -> anyhow::Result<TlsAcceptor> {
     let builder = ServerConfig::builder().with_no_client_auth();
     let config = builder.with_single_cert(certificates(pair.certificate)?, key(pair.key)?).context(pair.mismatch())?;
     Ok(TlsAcceptor::from(Arc::new(config)))
 }
 
 impl<'a> KeyPair<'a> {
-    pub(crate) fn of(certificate: Option<&'a Path>, key: Option<&'a Path>) -> Option<Self> {
+    pub fn of(certificate: Option<&'a Path>, key: Option<&'a Path>) -> Option<Self> {
         Some(Self { certificate: certificate?, key: key? })
     }
 

@@ -1,6 +1,6 @@
 // Measures the page: `node measure.js "$(kvarter page open --control)" DEVICES KVARTER`, in the directory of `kvarter dev --idle`.
 // Registers DEVICES devices, then prints how soon the map shows them, how smoothly it moves, how long a reading takes to the
-// screen, and what pages cost that nobody touches. KVARTER is the program, which speaks for one lamp.
+// screen, what pages cost that nobody touches, and how long a failover takes. KVARTER is the program, which speaks for one lamp.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -45,10 +45,9 @@ async function open() {
   await page.goto("about:blank");
   const began = Date.now();
   await page.goto(`${origin}/`);
-  await page.waitForFunction(async () => {
-    const { city } = await import("/city.js");
-    return city.value.isComplete;
-  }, null, { timeout: 60_000 });
+  // The predicate must not be async: a promise would count as true.
+  const city = await page.evaluateHandle(async () => (await import("/city.js")).city);
+  await page.waitForFunction((city) => city.value.isComplete, city, { timeout: 60_000 });
   await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))));
   return Date.now() - began;
 }
@@ -104,9 +103,10 @@ for (let reading = 0; reading < READINGS; reading += 1) {
 lamp.stdin.end();
 console.log(`from a reading to the screen: p50 ${quantile(delays, 0.5)} ms, p99 ${quantile(delays, 0.99)} ms`);
 
+const nodes = JSON.parse(readFileSync(".kvarter/dev/fleet.json", "utf8"));
+
 /** Processor time of all nodes so far, ms. */
 function processorMs() {
-  const nodes = JSON.parse(readFileSync(".kvarter/dev/fleet.json", "utf8"));
   return nodes.reduce((/** @type {number} */ sum, /** @type {{pid: number}} */ { pid }) => {
     const times = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ")[1].split(" ");
     return sum + (Number(times[11]) + Number(times[12])) * 10;
@@ -138,4 +138,16 @@ for (const count of Number(devices) > 10_000 ? [0, 1] : [0, 1, PAGES]) {
   const traffic = count === 1 ? `, ${((bytes * 60) / WATCHED_MS).toFixed(0)} kB a minute` : "";
   console.log(`${count} pages: the nodes need ${share.toFixed(1)} % of a processor${traffic}`);
 }
+for (const other of pages) await other.close();
+
+/** From the death of the page's node to the complete map from another one. */
+await open();
+await page.waitForTimeout(WATCHED_MS);
+const shown = await page.evaluateHandle(() => import("/city.js").then(({ city }) => ({ city, before: city.value })));
+const session = await (await context.request.get(`${origin}/session`)).json();
+const own = session.nodes.find((/** @type {{address: string}} */ { address }) => address === origin);
+const killed = Date.now();
+process.kill(nodes.find((/** @type {{id: number}} */ { id }) => id === own.id).pid, "SIGKILL");
+await page.waitForFunction(({ city, before }) => city.value !== before, shown);
+console.log(`its node is killed: the map from another one after ${Date.now() - killed} ms`);
 await browser.close();

@@ -1,9 +1,10 @@
-// Makes the modules and styles of `../web/vendor`, or of the directory that is given: what `vendor/` exports, minified,
-// each file followed by the licences of the packages in it. Run it after a change of `vendor/` or `package-lock.json`.
-import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
+// Makes the files of `../web/vendor`, or of the directory that is given: what `vendor/` exports, minified, the font and the
+// icons, each with the licences of its packages. Run it after a change of `vendor/` or `package-lock.json`.
+import { copyFile, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { iconModule } from "./icons.js";
 
 const here = dirname(fileURLToPath(import.meta.url));
 const directory = resolve(process.argv[2] ?? join(here, "../web/vendor"));
@@ -40,6 +41,14 @@ for (const { path, text } of outputFiles) {
     await writeFile(join(directory, name.replace(/js$/, "d.ts")), types);
   }
 }
+
+const inter = "node_modules/@fontsource-variable/inter";
+const face = '@font-face{font-family:Inter;font-weight:100 900;font-display:swap;src:url(inter.woff2) format("woff2")}';
+await copyFile(join(here, inter, "files/inter-latin-wght-normal.woff2"), join(directory, "inter.woff2"));
+await writeFile(join(directory, "inter.css"), `${face}\n/*!\n${await licence(inter)}\n*/\n`);
+
+await writeFile(join(directory, "icons.js"), `${await iconModule()}/*!\n${await licence("node_modules/lucide-static")}\n*/\n`);
+await writeFile(join(directory, "icons.d.ts"), "export const ICONS: Record<string, string | undefined>;\n");
 
 /**
  * The name, version and licence of the package in `path`, as text for a comment.

@@ -24,6 +24,7 @@ use serde_json::json;
 use tonic::client::Grpc;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::{Code, Status};
+use tonic_types::StatusExt as _;
 
 use crate::files::{tag, takes_gzip, unchanged};
 use crate::{BrowserAddress, Session};
@@ -263,7 +264,11 @@ fn to_json(kind: &MessageDescriptor, message: Bytes) -> Vec<u8> {
 }
 
 fn error_of(status: &Status) -> serde_json::Value {
-    json!({ "code": code(status.code()), "message": status.message() })
+    let mut error = json!({ "code": code(status.code()), "message": status.message() });
+    if let Some(details) = status.get_details_error_info() {
+        error["reason"] = details.reason.into();
+    }
+    error
 }
 
 fn refused(status: &Status) -> Response {

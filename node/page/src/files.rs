@@ -1,4 +1,4 @@
-//! The files of the page, which the program includes. A new one is a line in [`FILES`].
+//! The files of the page, which the program includes. `build.rs` lists them.
 
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -14,52 +14,12 @@ use crate::connect::compressed;
 use crate::text;
 
 macro_rules! files {
-    ($($name:literal),* $(,)?) => { [$(($name, include_bytes!(concat!("../web/", $name)).as_slice())),*] };
+    ($($name:literal),*) => {
+        [$(($name, include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/web/", $name)).as_slice())),*]
+    };
 }
 
-const FILES: &[(&str, &[u8])] = &files![
-    "access.js",
-    "alarms.js",
-    "api.js",
-    "app.js",
-    "chart.js",
-    "city.js",
-    "fields.js",
-    "filter.js",
-    "frame.js",
-    "icon.svg",
-    "index.html",
-    "list.js",
-    "map.js",
-    "parse.js",
-    "parts.js",
-    "place.js",
-    "search.js",
-    "streets.js",
-    "style.css",
-    "text/da.js",
-    "text/en.js",
-    "theme.js",
-    "twins.js",
-    "values.js",
-    "vendor/ol.css",
-    "vendor/ol.js",
-    "vendor/preact.js",
-    "vendor/uplot.css",
-    "vendor/uplot.js",
-    "views/alarms.js",
-    "views/city.js",
-    "views/cluster.js",
-    "views/device.js",
-    "views/device/attributes.js",
-    "views/device/commands.js",
-    "views/device/history.js",
-    "views/devices.js",
-    "views/orders.js",
-    "views/services.js",
-    "views/wall.js",
-    "words.js",
-];
+const FILES: &[(&str, &[u8])] = &include!(concat!(env!("OUT_DIR"), "/files.rs"));
 
 #[cfg(test)]
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
@@ -79,7 +39,7 @@ static PACKED: LazyLock<Vec<Packed>> = LazyLock::new(|| {
 });
 
 pub(crate) struct Files {
-    /// Files here replace the built-in ones.
+    /// The files here are served instead of the built-in ones.
     dir: Option<PathBuf>,
 }
 
@@ -94,12 +54,14 @@ impl Files {
             return text(StatusCode::METHOD_NOT_ALLOWED, "only GET is answered");
         }
         let name = Some(path.trim_start_matches('/')).filter(|name| name.contains('.')).unwrap_or("index.html");
+        if let Some(dir) = &self.dir
+            && is_plain(name)
+        {
+            return from_disk(&dir.join(name)).await;
+        }
         let Some((place, (_, content))) = FILES.iter().enumerate().find(|(_, (known, _))| *known == name) else {
             return text(StatusCode::NOT_FOUND, "there is no such file");
         };
-        if let Some(dir) = &self.dir {
-            return from_disk(&dir.join(name)).await;
-        }
         let packed = &PACKED[place];
         debug_assert_eq!(packed.name, name, "both lists have the same order");
         if headers.get(IF_NONE_MATCH) == Some(&packed.tag) {
@@ -114,6 +76,12 @@ impl Files {
         }
         response
     }
+}
+
+/// Whether a path can name neither a file outside of its directory nor a hidden one.
+fn is_plain(path: &str) -> bool {
+    let has_plain_characters = path.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte));
+    has_plain_characters && path.split('/').all(|part| !part.is_empty() && !part.starts_with('.'))
 }
 
 async fn from_disk(path: &Path) -> Response {
@@ -134,6 +102,7 @@ pub(crate) fn answer(name: &str, content: Bytes) -> Response {
         Some("css") => "text/css; charset=utf-8",
         Some("js") => "text/javascript; charset=utf-8",
         Some("svg") => "image/svg+xml",
+        Some("woff2") => "font/woff2",
         Some("geojson") => "application/geo+json",
         _ => "application/octet-stream",
     };

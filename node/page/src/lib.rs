@@ -70,6 +70,8 @@ pub struct PageConfig {
     pub descriptors: &'static [u8],
     /// A GeoJSON file with streets and buildings, if the city has one.
     pub map: Option<PathBuf>,
+    /// The origin of the portal, from which the page may load citizens' photos.
+    pub portal: Option<String>,
     /// Symbols of units by their codes.
     pub units: BTreeMap<&'static str, &'static str>,
     /// For work on the page: files in this directory replace the built-in ones.
@@ -84,6 +86,7 @@ pub struct Page {
     proxies: Proxies,
     links: Arc<Links>,
     files: Files,
+    portal: Option<String>,
     map: Option<PathBuf>,
     units: BTreeMap<&'static str, &'static str>,
 }
@@ -95,8 +98,18 @@ impl Page {
     /// If the descriptors are damaged.
     pub fn new(config: PageConfig, links: Arc<Links>) -> Self {
         let pool = DescriptorPool::decode(config.descriptors).expect("the API's own descriptors decode");
-        let PageConfig { api, admission, provider, proxies, map, units, files, .. } = config;
-        Self { api: Api::new(api, pool), admission, provider, proxies, links, files: Files::new(files), map, units }
+        let PageConfig { api, admission, provider, proxies, map, portal, units, files, .. } = config;
+        Self {
+            api: Api::new(api, pool),
+            admission,
+            provider,
+            proxies,
+            links,
+            files: Files::new(files),
+            portal,
+            map,
+            units,
+        }
     }
 
     /// Answers browsers until `stop`. Each connection comes with the address of its other end.
@@ -152,7 +165,7 @@ impl Page {
         };
         let headers = response.headers_mut();
         origin.allow(headers);
-        headers.insert(CONTENT_SECURITY_POLICY, origin::content_policy(&neighbours));
+        headers.insert(CONTENT_SECURITY_POLICY, origin::content_policy(&neighbours, self.portal.as_deref()));
         headers.insert("x-content-type-options", HeaderValue::from_static("nosniff"));
         headers.insert("referrer-policy", HeaderValue::from_static("no-referrer"));
         headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
@@ -250,6 +263,7 @@ impl Page {
             "node": self.links.node(),
             "nodes": nodes,
             "pass": self.links.pass(session),
+            "portal": self.portal,
             "streets": self.map.is_some(),
             "units": self.units,
         });

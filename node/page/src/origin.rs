@@ -56,12 +56,13 @@ impl Caller {
     }
 }
 
-/// The page loads and calls nothing but nodes, and runs no other scripts.
-pub(crate) fn content_policy(neighbours: &[Neighbour]) -> HeaderValue {
+/// The page loads and calls nothing but nodes and the portal's images, and runs no other scripts.
+pub(crate) fn content_policy(neighbours: &[Neighbour], portal: Option<&str>) -> HeaderValue {
+    let photos = portal.map(|origin| format!(" {origin}")).unwrap_or_default();
     let nodes: Vec<_> = neighbours.iter().map(|node| &*node.address).collect();
     let policy = format!(
-        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; connect-src 'self' {}; base-uri 'none'; \
-         form-action 'none'; frame-ancestors 'none'",
+        "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; img-src 'self' blob: data:{photos}; \
+         connect-src 'self' {}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
         nodes.join(" ")
     );
     HeaderValue::try_from(policy).unwrap_or(HeaderValue::from_static("default-src 'none'"))

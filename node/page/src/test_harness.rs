@@ -102,6 +102,7 @@ pub(crate) fn page(links: Arc<Links>, admission: &Arc<Everybody>, provider: Opti
         proxies: Proxies::default(),
         descriptors: &[],
         map: None,
+        portal: None,
         units: BTreeMap::new(),
         files: None,
     };

@@ -168,6 +168,22 @@ fn every_file_of_the_page_is_in_the_program() {
     let (root, mut found) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("web"), BTreeSet::new());
     files(&root, &root, &mut found);
     // Types are for the compiler alone.
-    found.retain(|name| !name.ends_with(".d.ts") && name != "types.js");
+    found.retain(|name| !name.ends_with(".d.ts"));
     assert_eq!(found, files::names().map(str::to_owned).collect());
+}
+
+#[tokio::test]
+async fn a_directory_serves_new_files_and_none_outside_of_it() {
+    let root = tempfile::tempdir().unwrap();
+    std::fs::create_dir_all(root.path().join("web/views")).unwrap();
+    for name in ["web/views/new.js", "web/.hidden.js", "outside.js"] {
+        std::fs::write(root.path().join(name), "").unwrap();
+    }
+    let served = files::Files::new(Some(root.path().join("web")));
+    let headers = http::HeaderMap::new();
+    assert_eq!(served.get(&Method::GET, "/views/new.js", &headers).await.status(), StatusCode::OK);
+    let absolute = format!("/{}", root.path().join("outside.js").display());
+    for path in ["/../outside.js", "/views/../../outside.js", "/%2e%2e/outside.js", "/.hidden.js", absolute.as_str()] {
+        assert_eq!(served.get(&Method::GET, path, &headers).await.status(), StatusCode::NOT_FOUND, "{path}");
+    }
 }

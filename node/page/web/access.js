@@ -6,7 +6,7 @@ import { computed, signal } from "./vendor/preact.js";
 
 /**
  * @typedef {import("./types.js").Attribute} Attribute @typedef {import("./types.js").Kind} Kind
- * @typedef {"read" | "register" | "steer" | "edit-records" | "configure" | "manage-nodes"} Permission
+ * @typedef {"read" | "read-personal" | "register" | "steer" | "edit-records" | "configure" | "manage-nodes" | "grant" | "audit" | "manage-clients"} Permission
  * @typedef {{districts?: string[], kinds?: string[], labels?: Record<string, string>}} Scope
  * @typedef {{
  *   subject: string, name?: string, bindings?: {role: string, scope?: Scope, untilTime?: string}[],

@@ -1,28 +1,33 @@
 // Alarms, read from their records. Every view of them uses the same list.
-import { maySome } from "./access.js";
+import { may, maySome, visibility } from "./access.js";
 import { contact } from "./api.js";
 import { GONE, city, version } from "./city.js";
 import { getTwins, kinds, patch } from "./parts.js";
+import { place } from "./place.js";
+import { recordNames } from "./records.js";
 import { computed, signal } from "./vendor/preact.js";
-import { full, plainValue, titleOf } from "./words.js";
+import { plainValue, short, titleOf } from "./words.js";
 
 const SEVERITIES = ["informational", "low", "medium", "high", "critical"];
 const STATES = ["escalated", "active", "acknowledged", "shelved", "cleared"];
 const INTERVAL_MS = 3000;
-/** Of the alarms that are over, the newest are shown. */
-export const CLEARED_MAX = 500;
+/** Browsers open as many connections to a node. */
+const CHANGES_AT_ONCE = 6;
 
 /**
  * @typedef {{
  *   name: string, rule: string, severity: "informational" | "low" | "medium" | "high" | "critical",
  *   state: "escalated" | "active" | "acknowledged" | "shelved" | "cleared", source: string, description: string, raisedMs: number,
- *   clearedMs: number, members: string[], memberCount: number, note: string, place: {latitude?: number, longitude?: number} | undefined,
- *   labels: Record<string, string> | undefined,
+ *   clearedMs: number, members: string[], memberCount: number, note: string, incident: string, place: {latitude?: number, longitude?: number} | undefined,
+ *   labels: Record<string, string> | undefined, acknowledgedMs: number, acknowledgedBy?: string, shelvedUntilMs: number, shelvedBy?: string,
  * }} Alarm
  */
 
 /** Those first that need somebody most; `null` before the first answer. @type {import("./vendor/preact.js").Signal<Alarm[] | null>} */
 export const alarms = signal(null);
+
+/** Whether the last attempt to read them has failed. */
+export const areAlarmsOld = signal(false);
 
 /** The alarms that are not over, by the names of their causes and members. */
 export const alarmsByDevice = computed(() => {
@@ -39,6 +44,21 @@ export function isOpen(alarm) {
   return STATES.indexOf(alarm.state) < STATES.indexOf("shelved");
 }
 
+/** Whether it waits for an acknowledgement. @param {Alarm} alarm */
+export function isNew({ state }) {
+  return state === "active" || state === "escalated";
+}
+
+/** @param {Alarm} alarm */
+export function mayActOn({ name, state, labels }) {
+  return state !== "cleared" && may("edit-records", { name, kind: "alarm", labels });
+}
+
+/** @param {Alarm} alarm */
+export function isSerious({ severity }) {
+  return severity === "high" || severity === "critical";
+}
+
 /** The title of an alarm's rule. Those of the cluster's own rules are in the kind `alarm`. @param {Alarm} alarm @param {string} [kind] of its cause */
 export function ruleTitle({ rule }, kind = "") {
   const titleIn = (/** @type {string} */ name) => kinds.value.get(name)?.alarmTitles?.[rule]?.title;
@@ -50,6 +70,7 @@ function alarmOf({ device, desired = [] }) {
   const values = new Map(desired.map((one) => [one.attribute, plainValue(one.value)]));
   const text = (/** @type {string} */ name) => String(values.get(name) ?? "");
   const ms = (/** @type {string} */ name) => Number(values.get(name) ?? 0) * 1000;
+  const holder = (/** @type {string} */ name) => desired.find((one) => one.attribute === name)?.holder;
   /** @type {Alarm["state"]} */
   let state = "active";
   if (text("status") === "cleared") state = "cleared";
@@ -69,25 +90,37 @@ function alarmOf({ device, desired = [] }) {
     members: JSON.parse(text("members") || "[]"),
     memberCount: Number(values.get("memberCount") ?? 0),
     note: text("note"),
+    incident: text("incident"),
     place: device.location,
     labels: device.labels,
+    acknowledgedMs: ms("acknowledgedAt"),
+    acknowledgedBy: holder("acknowledgedAt"),
+    shelvedUntilMs: ms("shelvedUntil"),
+    shelvedBy: holder("shelvedUntil"),
   };
 }
 
-/** Names of the records of alarms, the newest first: the map has them all, and a list would have to look at every device. */
-function recorded() {
-  const { count, kind, kinds: kindNames, names, state } = city.value;
-  const own = kindNames.indexOf("alarm");
-  const [open, over] = /** @type {string[][]} */ ([[], []]);
-  for (let device = count - 1; own >= 0 && device >= 0; device -= 1) {
-    if (kind[device] === own) (state[device] === GONE ? over : open).push(full(names[device]));
-  }
-  return [...open, ...over.slice(0, CLEARED_MAX)];
+/** Of these alarms, those that are over and known. They are not read again, unless their list is open. @param {string[]} names */
+function knownCleared(names) {
+  if (place.value.query.get("show") === "cleared") return [];
+  const closed = new Set(names.filter((name) => city.value.state[city.value.numberOf(short(name))] === GONE));
+  return alarms.value?.filter(({ name, state }) => state === "cleared" && closed.has(name)) ?? [];
 }
+
+let looks = 0;
 
 export async function lookAtAlarms() {
   if (!city.value.isComplete || !maySome("read")) return;
-  const found = (await getTwins(recorded())).map(alarmOf);
+  looks += 1;
+  const look = looks;
+  const rights = visibility.value;
+  const names = recordNames("alarm");
+  const known = knownCleared(names);
+  const skipped = new Set(known.map(({ name }) => name));
+  const twins = await getTwins(names.filter((name) => !skipped.has(name)));
+  // A late answer may be from before an acknowledgement, or have what the user may no longer read.
+  if (look !== looks || rights !== visibility.value) return;
+  const found = [...twins.map(alarmOf), ...known];
   found.sort((one, other) =>
     STATES.indexOf(one.state) - STATES.indexOf(other.state) ||
     SEVERITIES.indexOf(other.severity) - SEVERITIES.indexOf(one.severity) ||
@@ -99,7 +132,7 @@ export async function lookAtAlarms() {
 /** Looks again every few seconds, and sooner when the map changes. */
 export async function followAlarms() {
   for (;;) {
-    if (!document.hidden && contact.value.since === null) await lookAtAlarms().catch(() => {});
+    if (!document.hidden && contact.value.since === null) areAlarmsOld.value = await lookAtAlarms().then(() => false, () => true);
     const seen = version.value;
     for (let waited = 0; waited < INTERVAL_MS && version.value === seen; waited += 500) {
       await new Promise((resolve) => setTimeout(resolve, 500));
@@ -108,9 +141,46 @@ export async function followAlarms() {
   }
 }
 
-/** Sets what people say about an alarm. @param {Alarm} alarm @param {"acknowledgedAt" | "shelvedUntil"} attribute @param {number} ms @param {string} note */
-export async function tell(alarm, attribute, ms, note) {
+/** @param {Alarm} alarm @param {"acknowledgedAt" | "shelvedUntil"} attribute @param {number} ms @param {string} note */
+function setTime(alarm, attribute, ms, note) {
   const set = [{ attribute, value: { number: Math.ceil(ms / 1000) } }];
-  await patch({ name: alarm.name, set: note ? [...set, { attribute: "note", value: { text: note } }] : set });
-  await lookAtAlarms();
+  return patch({ name: alarm.name, set: note ? [...set, { attribute: "note", value: { text: note } }] : set });
+}
+
+/** It also counts when the browser's clock is behind. @param {Alarm} alarm */
+export function acknowledge(alarm, note = "") {
+  return setTime(alarm, "acknowledgedAt", Math.max(Date.now(), alarm.raisedMs), note);
+}
+
+/** @param {Alarm} alarm @param {number} untilMs */
+export function shelve(alarm, untilMs, note = "") {
+  return setTime(alarm, "shelvedUntil", untilMs, note);
+}
+
+/** @param {Alarm} alarm */
+export function unshelve(alarm, note = "") {
+  return setTime(alarm, "shelvedUntil", 0, note);
+}
+
+/**
+ * Changes alarms, several at a time, until a change fails. `left` are those that failed or were not tried.
+ * @param {Alarm[]} some @param {(alarm: Alarm) => Promise<unknown>} change
+ * @returns {Promise<{left: Alarm[], failure?: unknown}>}
+ */
+export async function actOn(some, change) {
+  let left = some;
+  let failure;
+  while (left.length > 0 && !failure) {
+    const outcomes = await Promise.allSettled(left.slice(0, CHANGES_AT_ONCE).map(change));
+    failure = outcomes.find((outcome) => outcome.status === "rejected")?.reason;
+    left = left.filter((_, index) => outcomes[index]?.status !== "fulfilled");
+  }
+  // `followAlarms` looks again soon.
+  await lookAtAlarms().catch(() => {});
+  return { left, failure };
+}
+
+/** The open alarms about twins of some kinds. @param {string[]} kindNames */
+export function openAlarmsOf(kindNames) {
+  return alarms.value?.filter((alarm) => isOpen(alarm) && kindNames.includes(alarm.labels?.about_kind ?? "")) ?? [];
 }

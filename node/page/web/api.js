@@ -4,7 +4,7 @@ import { signal } from "./vendor/preact.js";
 /**
  * @typedef {{
  *   client: string, control: boolean, node?: number, nodes: {id: number, address: string}[], pass: string, streets: boolean,
- *   units: Record<string, string>,
+ *   units: Record<string, string>, portal?: string | null,
  * }} Session
  */
 
@@ -22,6 +22,7 @@ export const contact = signal({ node: 0, since: null, gap: null });
 export const isSignedOut = signal(false);
 
 const TIMEOUT_MS = 8000;
+const SLOW_TIMEOUT_MS = 45_000;
 /** Longer messages are no part of an address. */
 const ADDRESS_MAX = 4000;
 /** A new pass comes well before the last one ends. */
@@ -38,10 +39,11 @@ let isLoggingOut = false;
 let moving = null;
 
 export class CallError extends Error {
-  /** @param {string} code @param {string} message */
-  constructor(code, message) {
+  /** @param {string} code @param {string} message @param {string} [reason] An `ErrorReason` of the API. */
+  constructor(code, message, reason = "") {
     super(message);
     this.code = code;
+    this.reason = reason;
   }
 }
 
@@ -87,8 +89,8 @@ async function send(address, path, init, timeoutMs) {
 async function errorOf(response) {
   const text = await response.text();
   try {
-    const { code, message } = JSON.parse(text);
-    return new CallError(code, message);
+    const { code, message, reason } = JSON.parse(text);
+    return new CallError(code, message, reason);
   } catch {
     const isPlain = response.headers.get("content-type")?.startsWith("text/plain");
     return new CallError(response.status === 401 ? "unauthenticated" : "unavailable", isPlain ? text : `HTTP ${response.status}`);
@@ -179,6 +181,31 @@ export async function change(method, message) {
   return response.json();
 }
 
+/**
+ * Calls a method that only reads and may take long, once.
+ * @param {string} method @param {object} message @param {AbortSignal} [signal]
+ * @returns {Promise<any>}
+ */
+export async function readSlowly(method, message, signal) {
+  const headers = { "content-type": "application/json", "connect-timeout-ms": String(SLOW_TIMEOUT_MS) };
+  const response = await send(base, `/kvarter.v1.${method}`, { method: "POST", headers, body: JSON.stringify(message), signal }, SLOW_TIMEOUT_MS + TIMEOUT_MS);
+  if (!response.ok) throw await errorOf(response);
+  return response.json();
+}
+
+/**
+ * Asks one node about itself. Its answer says nothing of the session: a node that has just started may not know it yet.
+ * @param {string} address @param {string} method @param {AbortSignal} signal
+ * @returns {Promise<any>}
+ */
+export async function readFrom(address, method, signal) {
+  const headers = { "content-type": "application/json", "authorization": `Bearer ${session.value?.pass}` };
+  const request = { method: "POST", headers, body: "{}", signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]) };
+  const response = await fetch(`${address}/kvarter.v1.${method}`, request);
+  if (!response.ok) throw await errorOf(response);
+  return response.json();
+}
+
 /** Ends the session. */
 export async function logOut() {
   const post = (/** @type {string} */ address) => send(address, "/logout", { method: "POST" }, TIMEOUT_MS);
@@ -223,7 +250,7 @@ export async function* stream(method, message, { isBinary = false, signal } = {}
     const content = flags & 1 ? await unpacked(bytes) : bytes;
     if (flags & 2) {
       const { error } = JSON.parse(new TextDecoder().decode(content));
-      if (error) throw new CallError(error.code, error.message);
+      if (error) throw new CallError(error.code, error.message, error.reason);
       return;
     }
     yield isBinary ? content : JSON.parse(new TextDecoder().decode(content));

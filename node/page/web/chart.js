@@ -1,24 +1,25 @@
-// An attribute's history, drawn as its summary asks: a line with a band, the rate of a counter, dots for directions, steps for states.
-import { scheme } from "./theme.js";
+// Values over time. A history is drawn as its summary asks: a line with a band, the rate of a counter, dots for directions, steps for states.
+import { formatTime, fromWall, localTime, offsetMs } from "./clock.js";
+import { colour, scheme } from "./theme.js";
 import uPlot from "./vendor/uplot.js";
-import { html, useEffect, useRef } from "./vendor/preact.js";
-import { number, plainValue, shown, t, unit } from "./words.js";
+import { html, useEffect, useMemo, useRef, useState } from "./vendor/preact.js";
+import { number, plainValue, shortMoment, shown, t, timeOfDay, unit } from "./words.js";
 
 /**
  * @typedef {import("./types.js").Attribute} Attribute
  * @typedef {import("./types.js").Value} Value
  * @typedef {{
  *   time: string, value?: Value, minimum?: number, mean?: number, maximum?: number, count?: string, beginTime?: string, endTime?: string,
- *   increase?: number, uncertain?: boolean, states?: {value?: Value, durationS?: number}[],
+ *   increase?: number, uncertain?: boolean, states?: {value?: Value, durationS?: number}[], sentences?: import("./types.js").Title,
  * }} Point
- * @typedef {{table: (number | null)[][], line: object, scale: object, axis: object}} Drawing Columns, and options of uPlot for them.
+ * @typedef {{table: (number | null)[][], line: object, scale: object, axis: {values: (chart: any, splits: number[]) => string[], [option: string]: unknown}}} Drawing
+ *   Columns, and options of uPlot for them.
  */
 
-const COLOURS = {
-  dark: { line: "#6ea8ff", band: "rgba(110, 168, 255, 0.2)", grid: "#263441", text: "#9fb0c0", warning: "#fcb606" },
-  light: { line: "#2b62c4", band: "rgba(43, 98, 196, 0.16)", grid: "#dde2e8", text: "#55606c", warning: "#a66f00" },
-};
-const FONT = "12px system-ui, sans-serif";
+const FONT_FAMILY = "Inter, system-ui, sans-serif";
+const FONT = `12px ${FONT_FAMILY}`;
+/** The opacity of areas, to append to a colour of six hexadecimal digits. */
+const FAINT = "2b";
 /** Room for the ticks of an axis and their gap to the labels, pixels. */
 const TICKS_PX = 20;
 /** Longer without a value than this many usual distances, and the line ends. Grey dashes show the value that means assume there. */
@@ -47,14 +48,16 @@ const seconds = (time) => Date.parse(time) / 1000;
 /** @param {string} symbol */
 const numberAxis = (symbol) => ({ values: (/** @type {any} */ _, /** @type {number[]} */ splits) => splits.map((split) => `${number(split)} ${symbol}`.trim()) });
 
-/** Columns without a band or gaps. @param {[number, number][]} rows time and value */
+/** Columns without a band or gaps. @param {number[][]} rows time and value */
 const lineColumns = (rows) => [rows.map(([time]) => time), rows.map(() => null), rows.map(() => null), rows.map(([, value]) => value), rows.map(() => null)];
 
 /** @param {Point[]} points @param {Attribute} attribute @returns {Drawing} */
-function means(points, { intervalS = 0, minimum = -Infinity, maximum = Infinity, unit: code }) {
+function means(points, { intervalS = 0, minimum = -Infinity, maximum = Infinity, unit: code, writable }) {
   // Percentages and the like have a natural scale.
   const scale = maximum - minimum <= 100 ? { range: [minimum, maximum] } : {};
-  return { table: columns(points, intervalS), line: { points: { show: points.length < 60, size: 5 } }, scale, axis: numberAxis(unit(code)) };
+  // A value that is set jumps, and one that is measured moves.
+  const line = { points: { show: points.length < 60, size: 5 }, ...(writable && { paths: uPlot.paths.stepped?.({ align: 1 }) }) };
+  return { table: columns(points, intervalS), line, scale, axis: numberAxis(unit(code)) };
 }
 
 /** Dots, since a line from 359° to 1° would cross all directions. @param {Point[]} points @param {Attribute} attribute @returns {Drawing} */
@@ -101,7 +104,7 @@ function states(points, attribute) {
 }
 
 /** History has booleans as texts. @param {Value | undefined} value @param {Attribute} attribute */
-function stateName(value, attribute) {
+export function stateName(value, attribute) {
   return shown(attribute.type === "VALUE_TYPE_BOOLEAN" ? { boolean: plainValue(value) === "true" } : value, attribute);
 }
 
@@ -116,11 +119,11 @@ function axisWidth(_, labels) {
   return Math.ceil(Math.max(0, ...widths)) + TICKS_PX;
 }
 
-/** Draws the sign of a warning over each uncertain value. @param {uPlot} chart @param {Point[]} points @param {string} colour */
-function markUncertain(chart, points, colour) {
+/** Draws the sign of a warning over each uncertain value. @param {uPlot} chart @param {Point[]} points @param {string} fillStyle */
+function markUncertain(chart, points, fillStyle) {
   const { ctx } = chart;
   ctx.save();
-  Object.assign(ctx, { fillStyle: colour, font: `${13 * window.devicePixelRatio}px sans-serif`, textAlign: "center", textBaseline: "middle" });
+  Object.assign(ctx, { fillStyle, font: `${13 * window.devicePixelRatio}px sans-serif`, textAlign: "center", textBaseline: "middle" });
   for (const { time, mean = 0 } of points.filter((point) => point.uncertain)) {
     ctx.fillText("▲", chart.valToPos(seconds(time), "x", true), chart.valToPos(mean, "y", true));
   }
@@ -132,48 +135,106 @@ export function isCharted({ type, time }) {
   return !time && ["VALUE_TYPE_NUMBER", "VALUE_TYPE_INTEGER", "VALUE_TYPE_BOOLEAN", "VALUE_TYPE_ENUM"].includes(type);
 }
 
-/** @param {{points: Point[], attribute: Attribute, from: number, to: number, label: string}} props Times in seconds since 1970. */
-export function Chart({ points, attribute, from, to, label }) {
+/** The round times of the town's clock between two times. All in seconds. @param {number} from @param {number} to @param {number} step */
+export function timeSplits(from, to, step) {
+  const offset = offsetMs(from * 1000) / 1000;
+  const first = Math.ceil((from + offset) / step) * step;
+  const walls = Array.from({ length: Math.ceil((to - from) / step) + 1 }, (_, index) => first + index * step);
+  // Steps of up to an hour stay round across a change of clocks.
+  return walls.map((wall) => (step <= 3600 ? wall - offset : fromWall(wall * 1000) / 1000)).filter((split) => split >= from && split <= to);
+}
+
+/** The labels of the time axis: days at midnight, and otherwise times. @param {unknown} _ @param {number[]} splits */
+function timeLabels(_, splits) {
+  return splits.map((split) => {
+    const isMidnight = localTime(split * 1000).endsWith("T00:00:00");
+    return isMidnight ? formatTime(split * 1000, t().locale, { day: "numeric", month: "short" }) : timeOfDay(split * 1000);
+  });
+}
+
+/** @param {uPlot} chart @param {number} now @param {string} stroke */
+function markNow(chart, now, stroke) {
+  const { ctx, bbox } = chart;
+  const x = chart.valToPos(now, "x", true);
+  ctx.save();
+  Object.assign(ctx, { fillStyle: stroke, font: `${12 * window.devicePixelRatio}px ${FONT_FAMILY}`, textAlign: "center", textBaseline: "bottom" });
+  ctx.fillRect(x, bbox.top, window.devicePixelRatio, bbox.height);
+  ctx.fillText(t().device.now, x, bbox.top - 2);
+  ctx.restore();
+}
+
+/**
+ * @param {{draw: () => Drawing, content: unknown, from: number, to: number, label: string, height: number, mark: (chart: uPlot) => void}} props
+ *   It is drawn again when `content`, the times, the language or the theme change. `mark` draws over the line.
+ */
+function Plot({ draw, content, from, to, label, height, mark }) {
   const element = useRef(/** @type {HTMLDivElement | null} */ (null));
-  const colours = COLOURS[scheme.value];
+  const [readout, setReadout] = useState("");
   useEffect(() => {
     const target = element.current;
     if (!target) return undefined;
-    const axis = { stroke: colours.text, grid: { stroke: colours.grid, width: 1 }, ticks: { stroke: colours.grid, width: 1 }, font: FONT };
-    const times = (/** @type {any} */ _, /** @type {number[]} */ splits) =>
-      splits.map((split) => {
-        const isDay = to - from > 2 * 86400;
-        const options = /** @type {Intl.DateTimeFormatOptions} */ (isDay ? { day: "numeric", month: "short" } : { hour: "2-digit", minute: "2-digit" });
-        return new Date(split * 1000).toLocaleString(t().locale, options);
-      });
-    const drawing = (DRAWINGS[attribute.summary ?? ""] ?? means)(points, attribute);
-    const hasValuesOnAxis = !["counter", "balance", "state"].includes(attribute.summary ?? "");
-    const held = { stroke: colours.text, width: 1.5, dash: [4, 4], points: { show: false } };
+    const drawing = draw();
+    const accent = colour("accent");
+    const quiet = colour("quiet");
+    const grid = { stroke: colour("line"), width: 1 };
+    const axis = { stroke: quiet, grid, ticks: { show: false }, font: FONT };
+    const held = { stroke: quiet, width: 1.5, dash: [4, 4], points: { show: false } };
     const plain = { stroke: "transparent", points: { show: false } };
+    const readOut = (/** @type {uPlot} */ { cursor: { idx: row } }) => {
+      const [time, , , value] = drawing.table.map((column) => column[row ?? -1]);
+      setReadout(typeof time === "number" && typeof value === "number" ? `${shortMoment(time * 1000)} · ${drawing.axis.values(null, [value])}` : "");
+    };
     const chart = new uPlot(
       {
         width: target.clientWidth,
-        height: 240,
+        height,
+        padding: [20, 20, 0, 0],
         legend: { show: false },
-        cursor: { y: false },
+        cursor: { y: false, drag: { x: false }, points: { show: false } },
         scales: { x: { min: from, max: to }, y: drawing.scale },
-        series: [{}, plain, plain, { stroke: colours.line, width: 2, points: { show: false }, ...drawing.line }, held],
-        hooks: { draw: [(drawn) => hasValuesOnAxis && markUncertain(drawn, points, colours.warning)] },
-        bands: [{ series: [2, 1], fill: colours.band }],
+        series: [{}, plain, plain, { stroke: accent, width: 2, points: { show: false }, ...drawing.line }, held],
+        hooks: { draw: [mark], setCursor: [readOut] },
+        bands: [{ series: [2, 1], fill: accent + FAINT }],
         axes: [
-          { ...axis, values: times },
+          { ...axis, grid: { show: false }, size: 32, gap: 10, space: 64, splits: (_, __, min, max, step) => timeSplits(min, max, step), values: timeLabels },
           { ...axis, size: axisWidth, ...drawing.axis },
         ],
       },
       /** @type {any} */ (drawing.table),
       target,
     );
-    const resize = new ResizeObserver(() => chart.setSize({ width: target.clientWidth, height: 240 }));
+    const resize = new ResizeObserver(() => chart.setSize({ width: target.clientWidth, height }));
     resize.observe(target);
     return () => {
       resize.disconnect();
       chart.destroy();
     };
-  }, [points, from, to, colours, t()]);
-  return html`<div class="chart" ref=${element} role="img" aria-label=${label}></div>`;
+  }, [content, from, to, height, scheme.value, t()]);
+  return html`<div class="chart" role="img" aria-label=${label} style=${{ minHeight: `${height}px` }}>
+    <div ref=${element}></div><span class="chart-readout">${readout}</span>
+  </div>`;
+}
+
+/** @param {{points: Point[], attribute: Attribute, from: number, to: number, label: string, height?: number}} props Times in seconds since 1970. */
+export function Chart({ points, attribute, height = 240, ...frame }) {
+  const draw = () => (DRAWINGS[attribute.summary ?? ""] ?? means)(points, attribute);
+  const hasValuesOnAxis = !["counter", "balance", "state"].includes(attribute.summary ?? "");
+  const mark = (/** @type {uPlot} */ chart) => hasValuesOnAxis && markUncertain(chart, points, colour("warning"));
+  return html`<${Plot} draw=${draw} content=${points} mark=${mark} height=${height} ...${frame} />`;
+}
+
+/**
+ * Values that each hold until the next, with a mark at the present.
+ * @param {{steps: number[][], attribute: Attribute, from: number, to: number, now: number, label: string, height: number}} props
+ *   A step is a time and a value.
+ */
+export function StepChart({ steps, attribute, now, ...frame }) {
+  const draw = () => ({
+    table: lineColumns([...steps, [frame.to, steps[steps.length - 1][1]]]),
+    line: { paths: uPlot.paths.stepped?.({ align: 1 }), fill: colour("accent") + FAINT },
+    scale: {},
+    axis: numberAxis(unit(attribute.unit)),
+  });
+  const content = useMemo(() => [steps, now], [steps, now]);
+  return html`<${Plot} draw=${draw} content=${content} mark=${(/** @type {uPlot} */ chart) => markNow(chart, now, colour("ink"))} ...${frame} />`;
 }

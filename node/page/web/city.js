@@ -1,7 +1,8 @@
 // Where everything in the city is and how it is, in columns, as `MapService.WatchMap` streams it.
 import { loadCaller, maySome, until } from "./access.js";
 import { isSignedOut, lastHeard, moveOn, stream } from "./api.js";
-import { signal } from "./vendor/preact.js";
+import { untilVisible } from "./place.js";
+import { computed, signal } from "./vendor/preact.js";
 
 export const NORMAL = 1;
 export const WARNING = 2;
@@ -43,6 +44,16 @@ export class City {
     /** The same for the devices that are `recorded`, however few they are. */
     this.recordedBehindMs = 0;
     this.isComplete = false;
+    /** Numbers by name, filled when they are asked for. @type {Map<string, number>} */
+    this.numbers = new Map();
+    this.numberedCount = 0;
+  }
+
+  /** -1 if there is no such twin. @param {string} name `{district}/{device}` */
+  numberOf(name) {
+    if (!name) return -1;
+    for (; this.numberedCount < this.names.length; this.numberedCount += 1) this.numbers.set(this.names[this.numberedCount], this.numberedCount);
+    return this.numbers.get(name) ?? -1;
   }
 
   /** @param {number} count */
@@ -108,6 +119,16 @@ export function present() {
   return city.value;
 }
 
+/** How many twins each kind has, without retired devices and closed records. A kind without any is absent. */
+export const twinCounts = computed(() => {
+  const { count, kind, kinds, state } = present();
+  const counts = new Uint32Array(kinds.length);
+  for (let device = 0; device < count; device += 1) {
+    if (state[device] !== GONE) counts[kind[device]] += 1;
+  }
+  return new Map(kinds.flatMap((name, index) => (counts[index] > 0 ? [[name, counts[index]]] : [])));
+});
+
 /** How far the clock of a device is behind. @param {number} device -1: of most devices. */
 export function behindMs(device) {
   const { recorded, recordedBehindMs, behindMs } = present();
@@ -132,7 +153,7 @@ export async function watchCity() {
   let pauseMs = 0;
   while (!isSignedOut.value) {
     if (document.hidden) {
-      await new Promise((resolve) => document.addEventListener("visibilitychange", resolve, { once: true }));
+      await untilVisible();
       await loadCaller().catch(() => {});
     }
     if (!maySome("read")) {

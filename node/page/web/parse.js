@@ -1,6 +1,7 @@
 // Turns what is typed into the API's values, and back.
+import { parseLocalTime } from "./clock.js";
 import { columnsOf, listOf } from "./list.js";
-import { number, plainValue, t, titleOf, valueTitle } from "./words.js";
+import { number, plainValue, t, titleOf, unitOf, valueTitle } from "./words.js";
 
 /** @typedef {import("./types.js").Attribute} Attribute @typedef {import("./types.js").Value} Value */
 
@@ -12,13 +13,8 @@ const NUMBER = /^[-+]?(\d+[.,]?\d*|[.,]\d+)(e[-+]?\d+)?$/i;
 /** The text that `parseValue` turns into `value` again. @param {Value | undefined} value */
 export function editable(value) {
   if (value?.point) return `${value.point.latitude ?? 0}, ${value.point.longitude ?? 0}`;
-  if (value?.number !== undefined) return String(value.number).replace(".", t().decimalSign);
+  if (value?.number !== undefined) return String(value.number).replace(".", t().forms.decimalSign);
   return value?.integer ?? String(plainValue(value) ?? "");
-}
-
-/** A time in the browser's zone, as `2026-12-01T14:00:00`. @param {number} ms since 1970 */
-export function localTime(ms) {
-  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
 }
 
 /** The name of the fields of a list's column. @param {Attribute} list @param {Attribute} column */
@@ -46,7 +42,7 @@ function typedList(form, list) {
   const { shared, own } = columnsOf(list);
   const textsOf = (/** @type {Attribute} */ column) => form.getAll(fieldName(list, column)).map(String);
   const texts = own.map(textsOf);
-  const rows = texts[0].map((_, row) => own.map((column, index) => parseInRange(column, texts[index][row], t().cell(titleOf(column), row + 1))));
+  const rows = texts[0].map((_, row) => own.map((column, index) => parseInRange(column, texts[index][row], t().forms.cell(titleOf(column), row + 1))));
   if (rows.length === 0) return listOf({ shared: [], rows });
   return listOf({ shared: shared.map((column) => parseInRange(column, textsOf(column)[0], titleOf(column))), rows });
 }
@@ -56,46 +52,53 @@ function parseInRange(attribute, typed, label) {
   const value = parseValue(attribute, typed, label);
   const { minimum = -Infinity, maximum = Infinity } = attribute;
   const amount = Number(value.number ?? value.integer);
-  if (amount < minimum) throw new InputError(`${label}: ${t().atLeast(number(minimum, 6))}`);
-  if (amount > maximum) throw new InputError(`${label}: ${t().atMost(number(maximum, 6))}`);
+  if (amount < minimum) throw new InputError(`${label}: ${t().forms.atLeast(number(minimum, 6))}`);
+  if (amount > maximum) throw new InputError(`${label}: ${t().forms.atMost(number(maximum, 6))}`);
   return value;
+}
+
+/** "70" of "70 %", if that is the attribute's unit. Letter case matters: mW is not MW. @param {string} text @param {Attribute} attribute */
+function withoutUnit(text, attribute) {
+  const symbol = unitOf(attribute);
+  const amount = text.slice(0, text.length - symbol.length).trim();
+  return text.endsWith(symbol) && NUMBER.test(amount) ? amount : text;
 }
 
 /** @param {Attribute} attribute @param {string} typed @param {string} label @returns {Value} @throws {InputError} */
 export function parseValue(attribute, typed, label) {
-  const text = typed.trim();
-  const refusal = (/** @type {string} */ expected) => new InputError(`${label}: ${t().notA(text, expected)}`);
+  const text = withoutUnit(typed.trim(), attribute);
+  const refusal = (/** @type {string} */ expected) => new InputError(`${label}: ${t().forms.notA(text, expected)}`);
   // A time may also be given as it is stored, in seconds since 1970.
   if (attribute.time && !/^\d+([.,]\d+)?$/.test(text)) {
     const seconds = parseTime(text);
-    if (seconds === null) throw refusal(t().expected.time);
+    if (seconds === null) throw refusal(t().forms.expected.time);
     return attribute.type === "VALUE_TYPE_INTEGER" ? { integer: String(seconds) } : { number: seconds };
   }
   switch (attribute.type) {
     case "VALUE_TYPE_NUMBER": {
       const amount = Number(text.replace(",", "."));
-      if (!NUMBER.test(text) || !Number.isFinite(amount)) throw refusal(t().expected.number);
+      if (!NUMBER.test(text) || !Number.isFinite(amount)) throw refusal(t().forms.expected.number);
       // 1,500 is a thousand times as much in English as in Danish.
-      const mayBeThousands = /^[-+]?[1-9]\d{0,2}[.,]\d{3}$/.test(text) && !text.includes(t().decimalSign);
-      if (mayBeThousands) throw new InputError(`${label}: ${t().ambiguous(text, text.replace(/[.,]/, ""), text.replace(/[.,]/, t().decimalSign))}`);
+      const mayBeThousands = /^[-+]?[1-9]\d{0,2}[.,]\d{3}$/.test(text) && !text.includes(t().forms.decimalSign);
+      if (mayBeThousands) throw new InputError(`${label}: ${t().forms.ambiguous(text, text.replace(/[.,]/, ""), text.replace(/[.,]/, t().forms.decimalSign))}`);
       return { number: amount };
     }
     case "VALUE_TYPE_INTEGER":
-      if (!/^[-+]?\d+$/.test(text)) throw refusal(t().expected.integer);
+      if (!/^[-+]?\d+$/.test(text)) throw refusal(t().forms.expected.integer);
       return { integer: String(BigInt(text)) };
     case "VALUE_TYPE_BOOLEAN":
       if (["true", t().yes].includes(text)) return { boolean: true };
       if (["false", t().no].includes(text)) return { boolean: false };
-      throw refusal(t().expected.oneOf([t().yes, t().no]));
+      throw refusal(t().forms.expected.oneOf([t().yes, t().no]));
     case "VALUE_TYPE_ENUM": {
       const { values = [] } = attribute;
-      const value = values.find((one) => one === typed) ?? values.find((one) => isTitle(text, attribute.valueTitles?.[one]?.title));
-      if (value === undefined) throw refusal(t().expected.oneOf(values.map((one) => valueTitle(attribute, one))));
+      const value = values.find((one) => one === typed) ?? values.find((one) => isTitle(text, attribute.valueTitles?.[one]?.title ?? { en: valueTitle(attribute, one) }));
+      if (value === undefined) throw refusal(t().forms.expected.oneOf(values.map((one) => valueTitle(attribute, one))));
       return { text: value };
     }
     case "VALUE_TYPE_POINT": {
       const found = /^(-?\d+(?:\.\d+)?)\s*,\s*(-?\d+(?:\.\d+)?)$/.exec(text);
-      if (!found) throw refusal(t().expected.point);
+      if (!found) throw refusal(t().forms.expected.point);
       return { point: { latitude: Number(found[1]), longitude: Number(found[2]) } };
     }
     // An item of a list without columns. Quotes keep a text such as "12" from becoming a number.
@@ -125,8 +128,6 @@ function parseTime(text) {
   const found = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d)[:.](\d\d)(?:[:.](\d\d))?)?$/.exec(text);
   if (!found) return null;
   const [, date, hour = "00", minute = "00", second = "00"] = found;
-  const local = `${date}T${hour}:${minute}:${second}`;
-  const ms = Date.parse(local);
-  // Browsers move 30 February, and the hour that summer time skips, to another time.
-  return Number.isNaN(ms) || localTime(ms) !== local ? null : ms / 1000;
+  const ms = parseLocalTime(`${date}T${hour}:${minute}:${second}`);
+  return Number.isNaN(ms) ? null : ms / 1000;
 }

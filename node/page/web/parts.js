@@ -2,7 +2,7 @@
 import { hasRole, until } from "./access.js";
 import { CallError, change, read } from "./api.js";
 import { InputError } from "./parse.js";
-import { place } from "./place.js";
+import { place, untilVisible } from "./place.js";
 import { html, signal, useEffect, useLayoutEffect, useRef, useState } from "./vendor/preact.js";
 import { t, titleOf } from "./words.js";
 
@@ -38,12 +38,14 @@ export function usePolled(load, message, everyMs) {
     const look = async () => {
       while (!abort.signal.aborted) {
         try {
-          if (!document.hidden) {
-            const data = await load(JSON.parse(key), abort.signal);
-            const text = JSON.stringify(data);
-            if (text !== last) setAnswer({ key, data, error: null });
-            last = text;
-          }
+          await untilVisible();
+          abort.signal.throwIfAborted();
+          const data = await load(JSON.parse(key), abort.signal);
+          // A late answer would replace that of the next message.
+          abort.signal.throwIfAborted();
+          const text = JSON.stringify(data);
+          if (text !== last) setAnswer({ key, data, error: null });
+          last = text;
         } catch (error) {
           if (abort.signal.aborted) return;
           last = "";
@@ -77,13 +79,15 @@ export async function listTwins(request, { max = Infinity, signal } = {}) {
 
 /**
  * The twins of these names that are registered.
- * @param {string[]} names in full @param {AbortSignal} [signal]
+ * @param {string[]} names in full @param {AbortSignal} [signal] @param {{stalenessMaxMs: number}} [consistency] Absent: linearizable.
  * @returns {Promise<import("./types.js").Twin[]>}
  */
-export async function getTwins(names, signal) {
+export async function getTwins(names, signal, consistency) {
+  // Nodes refuse a name that is listed twice.
+  const distinct = [...new Set(names)];
   const twins = [];
-  for (let first = 0; first < names.length; first += BATCH_MAX) {
-    const answer = await read("TwinService/BatchGetTwins", { names: names.slice(first, first + BATCH_MAX) }, signal);
+  for (let first = 0; first < distinct.length; first += BATCH_MAX) {
+    const answer = await read("TwinService/BatchGetTwins", { names: distinct.slice(first, first + BATCH_MAX), consistency }, signal);
     twins.push(...(answer.twins ?? []));
   }
   return twins;
@@ -102,15 +106,31 @@ export function attributeOf(kind, name) {
   return kinds.value.get(kind)?.attributes?.find((attribute) => attribute.name === name);
 }
 
+/** Whether a command of the kind sets an attribute. @param {import("./types.js").Kind | undefined} kind @param {string} attribute */
+export function isCommanded(kind, attribute) {
+  return (kind?.commands ?? []).some((command) => Object.values(command.sets ?? {}).includes(attribute));
+}
+
 /** Whether a kind is one of physical devices, not of services or records. @param {string} name */
 export function isDeviceKind(name) {
   return (kinds.value.get(name)?.class ?? "KIND_CLASS_DEVICE") === "KIND_CLASS_DEVICE";
+}
+
+/** @param {string} kind */
+export function isService(kind) {
+  return kinds.value.get(kind)?.class === "KIND_CLASS_SERVICE";
+}
+
+/** @param {string} kind */
+export function isRecord(kind) {
+  return kinds.value.get(kind)?.class === "KIND_CLASS_RECORD";
 }
 
 /** Reads the catalog again from time to time: kinds may be added. */
 export async function followKinds() {
   for (;;) {
     await until(hasRole);
+    await untilVisible();
     try {
       const { kinds: all = [] } = await read("KindService/ListKinds", {});
       kinds.value = new Map(all.map((/** @type {import("./types.js").Kind} */ kind) => [kind.name, kind]));
@@ -121,14 +141,30 @@ export async function followKinds() {
   }
 }
 
-/** Why a change has failed, or that its outcome is unknown. @param {unknown} error */
-export function failureText(error) {
-  return error instanceof CallError || error instanceof InputError ? error.message : t().unknownOutcome;
+/** English text with ids, shown on request. @param {{text: string}} props */
+export function Detail({ text }) {
+  const [isOpen, setOpen] = useState(false);
+  return html`<button type="button" class="plain technical-toggle" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>${t().device.technical}</button>
+    ${isOpen && html` <span lang="en">${withCode(text)}</span>`}`;
+}
+
+/** Why a call has failed, in people's words. @param {Error} error */
+export function errorText(error) {
+  if (error instanceof InputError) return error.message;
+  const { byReason, byCode, other } = /** @type {{byReason: Record<string, string>, byCode: Record<string, string>, other: string}} */ (t().refusals);
+  const sentence = error instanceof CallError ? (byReason[error.reason] ?? byCode[error.code]) : undefined;
+  return html`${sentence ?? other} <${Detail} text=${error.message} />`;
+}
+
+/** Why a change has failed, or that its outcome is unknown. An `InputError` is followed by its cause. @param {unknown} error @returns {unknown} */
+function failureText(error) {
+  if (error instanceof InputError && error.cause) return html`${error.message} ${failureText(error.cause)}`;
+  return error instanceof CallError || error instanceof InputError ? errorText(error) : t().unknownOutcome;
 }
 
 /** Runs `work` once at a time, and shows why it failed. */
 export function useWork() {
-  const [state, setState] = useState(/** @type {{isBusy: boolean, error: string}} */ ({ isBusy: false, error: "" }));
+  const [state, setState] = useState(/** @type {{isBusy: boolean, error: unknown}} */ ({ isBusy: false, error: "" }));
   const isBusy = useRef(false);
   /** @param {() => Promise<void>} work */
   const run = async (work) => {
@@ -161,14 +197,14 @@ export function Act({ work, children, class: name = "", label }) {
 
 /**
  * A form that a button has opened. Its first field takes the focus, which returns to the button when the form closes.
- * @param {{submit: (form: FormData) => Promise<void>, close: () => void, children: any}} props
+ * @param {{submit: (form: FormData) => Promise<void>, close: () => void, action?: string, children: any}} props
  */
-export function InlineForm({ submit, close, children }) {
+export function InlineForm({ submit, close, action = t().take, children }) {
   const { isBusy, error, run } = useWork();
   const element = useRef(/** @type {HTMLFormElement | null} */ (null));
   useLayoutEffect(() => {
     const opener = document.activeElement;
-    const field = /** @type {HTMLElement | null | undefined} */ (element.current?.querySelector("input, select, button"));
+    const field = /** @type {HTMLElement | null | undefined} */ (element.current?.querySelector("input, select, textarea, button"));
     field?.focus();
     if (field instanceof HTMLInputElement) field.select();
     return () => {
@@ -182,7 +218,7 @@ export function InlineForm({ submit, close, children }) {
   };
   return html`<form class="inline" ref=${element} onSubmit=${onSubmit}>
     ${children}
-    <button class="main" disabled=${isBusy}>${t().take}</button>
+    <button class="main" disabled=${isBusy}>${action}</button>
     <button type="button" class="plain" onClick=${close}>${t().cancel}</button>
     ${error && html`<span class="error" role="alert">${error}</span>`}
   </form>`;

@@ -12,6 +12,11 @@ window.addEventListener("popstate", () => {
   place.value = current();
 });
 
+/** Returns at once, or when the browser shows the page's tab again. */
+export async function untilVisible() {
+  if (document.hidden) await new Promise((resolve) => document.addEventListener("visibilitychange", resolve, { once: true }));
+}
+
 /** Shows another view. @param {string} address */
 export function go(address) {
   window.history.pushState(null, "", address);
@@ -31,12 +36,27 @@ export function refine(details) {
   place.value = current();
 }
 
+/**
+ * Reads a path by a route such as `/systems/:system/:tab?`. `base` is the path without optional parameters: a view keeps its state while that stays.
+ * @param {string} route @param {string} path
+ * @returns {{parameters: Record<string, string>, base: string} | null}
+ */
+export function matchRoute(route, path) {
+  const expected = route.split("/");
+  const given = path.split("/");
+  const required = expected.filter((part) => !part.endsWith("?"));
+  const fits = given.length <= expected.length && required.every((part, index) => (part.startsWith(":") ? given[index] : part === given[index]));
+  if (!fits) return null;
+  const named = expected.flatMap((part, index) => (part.startsWith(":") && given[index] ? [[part.replace(/[:?]/g, ""), given[index]]] : []));
+  return { parameters: Object.fromEntries(named), base: given.slice(0, required.length).join("/") };
+}
+
 /** Lets links of the page change the view without loading it again. */
 export function followLinks() {
   document.addEventListener("click", (event) => {
     const link = event.target instanceof Element ? event.target.closest("a[href]") : null;
     const isPlain = event.button === 0 && !event.ctrlKey && !event.metaKey && !event.shiftKey && !event.altKey;
-    if (!(link instanceof HTMLAnchorElement) || !isPlain || link.origin !== window.location.origin || link.target) return;
+    if (!(link instanceof HTMLAnchorElement) || !isPlain || link.origin !== window.location.origin || link.target || link.download) return;
     event.preventDefault();
     go(link.pathname + link.search);
   });

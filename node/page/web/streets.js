@@ -1,7 +1,8 @@
 // The lines and areas below the devices of the map: those of the file `page.map`, or of the twins that have a geometry.
 import { read, readStreets, session } from "./api.js";
 import { GONE, city, version } from "./city.js";
-import { kinds } from "./parts.js";
+import { valueOf } from "./map/details.js";
+import { isDeviceKind, kinds } from "./parts.js";
 import { fromLonLat, toLonLat } from "./vendor/ol.js";
 import { signal } from "./vendor/preact.js";
 import { t } from "./words.js";
@@ -15,8 +16,9 @@ const RETRY_MS = 10_000;
 const OPENSTREETMAP = "© OpenStreetMap contributors";
 
 /** West, south, east and north in Web Mercator. @typedef {number[]} Box */
-/** @typedef {{points: Float64Array, isMain: boolean, isArea: boolean, name: string, box: Box}} Line */
-/** @typedef {{isMain?: boolean, isArea?: boolean, name?: string}} Details */
+/** @typedef {{points: Float64Array, box: Box} & Details} Line */
+/** @typedef {{isMain?: boolean, name?: string, limitKmh?: number, area?: Area}} Details Only a polygon has `area`. */
+/** @typedef {"water" | "park" | "blocks" | "buildings"} Area */
 
 /** @type {import("./vendor/preact.js").Signal<Line[]>} */
 export const streets = signal([]);
@@ -30,7 +32,7 @@ let asked = { contents: "", box: /** @type {Box | undefined} */ (undefined), isW
 
 /** Names the sources of the streets. */
 export function streetsCredit() {
-  return credits.value.map((credit) => (credit === OPENSTREETMAP ? t().streetsBy : credit)).join(" · ");
+  return credits.value.map((credit) => (credit === OPENSTREETMAP ? t().map.streetsBy : credit)).join(" · ");
 }
 
 /** @param {string} kind */
@@ -44,7 +46,7 @@ export function isLine(kind) {
 }
 
 /** @param {number[][]} coordinates @param {Details} details @returns {Line} */
-function line(coordinates, { isMain = false, isArea = false, name = "" }) {
+function line(coordinates, details) {
   const points = new Float64Array(coordinates.length * 2);
   let box = [Infinity, Infinity, -Infinity, -Infinity];
   coordinates.forEach((coordinate, index) => {
@@ -52,20 +54,20 @@ function line(coordinates, { isMain = false, isArea = false, name = "" }) {
     points.set([x, y], index * 2);
     box = [Math.min(box[0], x), Math.min(box[1], y), Math.max(box[2], x), Math.max(box[3], y)];
   });
-  return { points, isMain, isArea, name, box };
+  return { isMain: false, ...details, points, box };
 }
 
-/** @param {any} geometry @param {Details} details @returns {Line[]} */
-function lines({ type, coordinates }, details) {
+/** @param {any} geometry @param {Details} details @param {Area} area if it is one @returns {Line[]} */
+function lines({ type, coordinates }, details, area) {
   switch (type) {
     case "LineString":
       return [line(coordinates, details)];
     case "MultiLineString":
       return coordinates.map((/** @type {number[][]} */ one) => line(one, details));
     case "Polygon":
-      return [line(coordinates[0] ?? [], { ...details, isArea: true })];
+      return [line(coordinates[0] ?? [], { area })];
     case "MultiPolygon":
-      return coordinates.map((/** @type {number[][][]} */ one) => line(one[0] ?? [], { ...details, isArea: true }));
+      return coordinates.map((/** @type {number[][][]} */ one) => line(one[0] ?? [], { area }));
     default:
       return [];
   }
@@ -73,20 +75,28 @@ function lines({ type, coordinates }, details) {
 
 const isMainRoad = (/** @type {string} */ road) => /HIGHWAY|MAJOR|^(motorway|trunk|primary|secondary)/.test(road);
 
-async function loadFile() {
-  const { features = [] } = await readStreets();
-  streets.value = features.flatMap((/** @type {any} */ { geometry, properties }) =>
-    geometry ? lines(geometry, { isMain: isMainRoad(properties?.highway ?? ""), name: properties?.name ?? "" }) : [],
-  );
-  credits.value = [OPENSTREETMAP];
+/** @param {Record<string, any>} tags of OpenStreetMap @returns {Area} */
+function areaOf({ natural, waterway, leisure, landuse, man_made: structure }) {
+  if (natural === "water" || waterway || /^(basin|reservoir)$/.test(landuse)) return "water";
+  if (/^(park|garden|pitch)$/.test(leisure) || natural === "wood" || /^(grass|forest|meadow|cemetery)$/.test(landuse)) return "park";
+  return landuse || structure === "pier" ? "blocks" : "buildings";
 }
 
-/** @param {import("./types.js").Twin} twin @param {string} geometry Name of the attribute. */
-function linesOf({ device, reported = [] }, geometry) {
-  const text = (/** @type {string} */ name) =>
-    (device.properties?.[name] ?? reported.find((one) => one.attribute === name)?.value)?.text ?? "";
-  const shape = text(geometry);
-  return shape ? lines(JSON.parse(shape), { isMain: isMainRoad(text("roadClass")), name: text("roadName") }) : [];
+async function loadFile() {
+  const { features = [], attribution = OPENSTREETMAP } = await readStreets();
+  streets.value = features.flatMap((/** @type {any} */ { geometry, properties }) => {
+    const tags = properties ?? {};
+    return geometry ? lines(geometry, { isMain: isMainRoad(tags.highway ?? ""), name: tags.name, limitKmh: Number(tags.maxspeed) }, areaOf(tags)) : [];
+  });
+  credits.value = attribution ? [String(attribution)] : [];
+}
+
+/** None for a twin without a geometry. @param {import("./types.js").Twin} twin */
+export function linesOf(twin) {
+  const text = (/** @type {string} */ name) => String(valueOf(twin, name) ?? "");
+  const shape = text(geometryOf(twin.device.kind) ?? "");
+  const details = { isMain: isMainRoad(text("roadClass")), name: text("roadName"), limitKmh: Number(text("maximumAllowedSpeed")) };
+  return shape ? lines(JSON.parse(shape), details, "buildings") : [];
 }
 
 /** The filter of the API for a box. @param {Box} box */
@@ -112,7 +122,7 @@ async function loadTwins(counts) {
       const { twins = [], nextPageToken = "" } = await read("TwinService/ListTwins", message, request.abort.signal);
       if (request.abort.signal.aborted) return;
       for (const twin of twins) {
-        found.push(...linesOf(twin, geometryOf(kind) ?? ""));
+        found.push(...linesOf(twin));
         if (twin.device.labels?.credit) sources.add(twin.device.labels.credit);
       }
       if (found.length > streets.value.length) streets.value = [...found];
@@ -120,7 +130,7 @@ async function loadTwins(counts) {
       twinCount += twins.length;
       pageToken = nextPageToken;
     } while (pageToken && twinCount < TWINS_MAX);
-    if (pageToken && count > TWINS_MAX) streetsProblem.value = t().tooManyStreets(twinCount);
+    if (pageToken && count > TWINS_MAX) streetsProblem.value = t().map.tooManyStreets(twinCount);
   }
   request.isWhole = !streetsProblem.value;
   streets.value = found;
@@ -130,7 +140,7 @@ async function loadTwins(counts) {
 /** The number of twins of each kind with a geometry, and a text that changes when one is registered or retired. */
 function countLines() {
   const { count, kind, state, kinds: names } = city.value;
-  const hasGeometry = names.map(isLine);
+  const hasGeometry = names.map((name) => isLine(name) && isDeviceKind(name));
   const counts = /** @type {Map<string, number>} */ (new Map());
   let newest = "";
   for (let device = 0; device < count; device += 1) {
@@ -177,7 +187,7 @@ export function followStreets(viewed) {
     streetsProblem.value = "";
     (hasFile ? loadFile() : loadTwins(counts)).catch((error) => {
       if (request.abort.signal.aborted) return;
-      streetsProblem.value = t().noStreets(error.message);
+      streetsProblem.value = t().map.noStreets(error.message);
       request.contents = "";
       if (!hasFile) updateAfter(RETRY_MS);
     });

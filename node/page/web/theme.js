@@ -28,3 +28,9 @@ export const scheme = computed(() => {
 effect(() => {
   document.documentElement.dataset.theme = scheme.value;
 });
+
+/** A colour of `style/base.css` in the present scheme, for a canvas. It is slow: call it once for a picture. @param {string} name such as `accent` */
+export function colour(name) {
+  void scheme.value;
+  return window.getComputedStyle(document.documentElement).getPropertyValue(`--${name}`);
+}

@@ -1,7 +1,9 @@
-// Finds twins by name or by search, and links to them.
+// Finds twins by name or by search, links to them, and registers them.
+import { CallError, change } from "./api.js";
+import { InputError } from "./parse.js";
 import { getTwins, listTwins, usePolled } from "./parts.js";
 import { html, useEffect, useRef, useState } from "./vendor/preact.js";
-import { full, short } from "./words.js";
+import { full, short, t, titleOf, twinTitle } from "./words.js";
 
 const NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\/[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 /** A search reads the whole city, so it waits for a pause in the typing. */
@@ -55,7 +57,25 @@ export async function searchDevices({ search, max, district = "-", kinds = [""] 
   return answers.flatMap(({ twins }) => twins.slice(0, max).map((twin) => twin.device));
 }
 
-/** @param {{name: string, title?: string}} props `name` is `{district}/{device}`. */
-export function DeviceLink({ name, title }) {
-  return html`<a href=${`/device/${name}`}>${title ? html`${title} <span class="name">${name}</span>` : name}</a>`;
+/** A link with the title of `{district}/{device}`. @param {{name: string, device?: import("./types.js").Device | null}} props `device` is as `useDevices` has it. */
+export function TwinLink({ name, device }) {
+  // Titles cannot be read while a shard has no leader.
+  return html`<a href=${`/device/${name}`}>${device ? twinTitle(device) : titleOf({ name: name.split("/")[1] ?? name })}</a>`;
+}
+
+/**
+ * What a new registration of a twin has to repeat, since it replaces the location and the labels.
+ * @param {string} name in full @returns {Promise<import("./types.js").Device>}
+ */
+export async function readRegistration(name) {
+  const [twin] = await getTwins([name]);
+  if (!twin) throw new InputError(t().add.notEditable);
+  const { kind, location, labels } = twin.device;
+  return { name, kind, location, labels };
+}
+
+/** @param {import("./types.js").Device} device */
+export async function register(device) {
+  const [{ error }] = (await change("TwinService/BatchRegisterDevices", { devices: [device] })).registrations;
+  if (error) throw new CallError("invalid_argument", error);
 }

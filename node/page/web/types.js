@@ -11,23 +11,24 @@
  * @typedef {{attribute: string, value?: Value, priority?: string, holder?: string, untilTime?: string, caller?: string, bound?: string}} Desired
  * @typedef {{
  *   device: Device, reported?: Reported[], desired?: Desired[], outranked?: Desired[],
- *   connectivity?: {connected?: boolean, changeTime?: string}, version?: string, openCommands?: string[],
+ *   connectivity?: {connected?: boolean, changeTime?: string}, version?: string, registerTime?: string, openCommands?: string[],
  *   activity?: {running?: boolean, stepTime?: string},
  * }} Twin
  *
+ * @typedef {"quiet" | "accent" | "good" | "warning" | "alarm"} Tone A colour with a meaning; `data-tone` gives it to an element.
  * @typedef {Record<string, string>} Title By language.
  * @typedef {{
  *   number?: number, name: string, type: string, unit?: string, minimum?: number, maximum?: number, values?: string[],
  *   writable?: boolean, description?: string, intervalS?: number, summary?: string, derived?: boolean, property?: boolean,
  *   refersTo?: string[], time?: boolean, columns?: Attribute[], sharedColumns?: number, title?: Title,
- *   valueTitles?: Record<string, {title?: Title}>, personalDays?: number,
+ *   valueTitles?: Record<string, {title?: Title}>, personalDays?: number, descriptionIn?: Title,
  * }} Attribute
- * @typedef {{name: string, title?: Title, description?: string, arguments?: Attribute[], sets?: Record<string, string>}} CommandKind
- * @typedef {{kind: string, attribute: string, releases?: string[]}} Input
+ * @typedef {{name: string, title?: Title, description?: string, arguments?: Attribute[], sets?: Record<string, string>, holdS?: number}} CommandKind
+ * @typedef {{kind: string, attribute: string, releases?: string[], required?: boolean, ageMaxS?: number, alternative?: string[], without?: string, withoutIn?: Title}} Input
  * @typedef {{
  *   name: string, description?: string, attributes?: Attribute[], commands?: CommandKind[], class?: string, headline?: string,
  *   closed?: string[], title?: Title, alarmTitles?: Record<string, {title?: Title}>, safeState?: Record<string, Value>,
- *   inputs?: Input[],
+ *   inputs?: Input[], baseline?: Title, texts?: Record<string, {title?: Title}>,
  * }} Kind
  *
  * @typedef {{

@@ -1,9 +1,11 @@
 // The page's language, and how it writes numbers, units, times and names.
 import { session } from "./api.js";
 import { deviceNow } from "./city.js";
+import { dayOf, formatTime } from "./clock.js";
 import { tableOf } from "./list.js";
-import { da } from "./text/da.js";
-import { en } from "./text/en.js";
+import { isRecord, isService, kindName } from "./parts.js";
+import { da, en } from "./text.js";
+import { districtTitles } from "./town.js";
 import { computed, signal } from "./vendor/preact.js";
 
 /** @typedef {import("./types.js").Attribute} Attribute */
@@ -32,6 +34,24 @@ export function number(value, digits = 2) {
   return value.toLocaleString(t().locale, { maximumFractionDigits: digits, signDisplay: "negative" });
 }
 
+/** An amount with the sign of its currency; from 10 on without decimals. @param {number} amount @param {string} [currency] ISO 4217 */
+export function money(amount, currency = "EUR") {
+  const maximumFractionDigits = Math.abs(amount) >= 10 ? 0 : 2;
+  return amount.toLocaleString(t().locale, { style: "currency", currency, currencyDisplay: "narrowSymbol", maximumFractionDigits, signDisplay: "negative" });
+}
+
+/** @param {number} amount */
+function briefDecimals(amount) {
+  const size = Math.abs(amount);
+  return size >= 100 ? 0 : size >= 1 ? 1 : 2;
+}
+
+/** A number to be read at a glance, with about three digits, and its unit apart. @param {number} amount @param {string} [code] UN/CEFACT */
+export function quantity(amount, code) {
+  if (code === "HUR" && Math.abs(amount) < 1) return { value: number(amount * 60, 1), unit: "min" };
+  return { value: number(amount, briefDecimals(amount)), unit: unit(code) };
+}
+
 /** The symbol of a UN/CEFACT code. @param {string} [code] */
 export function unit(code = "") {
   return session.value?.units[code] ?? code;
@@ -51,11 +71,23 @@ export function shown(value, attribute) {
   if (attribute?.time) return plain > 0 ? moment(plain * 1000) : "–";
   // Older kinds of operators do not mark their times.
   if (attribute?.unit === "SEC" && plain > 1e9) return moment(plain * 1000);
+  if (attribute?.unit === "SEC" && Math.abs(plain) >= 60) return (plain < 0 ? "-" : "") + exactDuration(Math.abs(plain) * 1000);
   const symbol = unitOf(attribute);
   // Such integers are mostly ids.
   if (attribute?.type === "VALUE_TYPE_INTEGER" && !attribute.unit) return String(plain);
   // Degrees may be a latitude or a longitude.
   return number(plain, attribute?.unit === "DD" ? 5 : 2) + (symbol ? ` ${symbol}` : "");
+}
+
+/** Whether it is a reading from 0 to 1, which people know as a percentage. @param {Attribute} attribute */
+export function isShare({ type, unit: code, minimum, maximum, writable }) {
+  return type === "VALUE_TYPE_NUMBER" && !code && minimum === 0 && maximum === 1 && !writable;
+}
+
+/** Like `shown`, with about three digits, for lists. @param {Value | undefined} value @param {Attribute} attribute */
+export function shownBriefly(value, attribute) {
+  if (value?.number === undefined || attribute.unit === "DD") return shown(value, attribute);
+  return shown({ number: Number(value.number.toFixed(briefDecimals(value.number))) }, attribute);
 }
 
 /** @param {string} text @param {Attribute} attribute */
@@ -107,9 +139,38 @@ export function titleOf({ name, title }) {
   return translated(title) ?? asWords(name);
 }
 
-/** The title of an enum's value; without one, the value. @param {Attribute | undefined} attribute @param {string} value */
+/** The title of an enum's value; without one, the value, as words if it is a code. @param {Attribute | undefined} attribute @param {string} value */
 export function valueTitle(attribute, value) {
-  return translated(attribute?.valueTitles?.[value]?.title) ?? value;
+  return translated(attribute?.valueTitles?.[value]?.title) ?? (/_|[a-z][A-Z]/.test(value) ? asWords(value) : value);
+}
+
+/** @param {string} name `harbour` or `districts/harbour` */
+export function districtTitle(name) {
+  const district = name.replace("districts/", "");
+  return district === "city" ? t().allDistricts : (districtTitles.value.get(district) ?? asWords(district));
+}
+
+/** The number at the end of an id: "12" of `lamp-12`, "L5" of `l5`, "B-4-07" of `pole-b-4-07`. Empty if there is none. @param {string} id */
+function numberIn(id) {
+  const afterWords = id.replace(/^(.*-)?[a-z]{2,}(-|$)/, "");
+  return /\d/.test(afterWords) ? afterWords.toUpperCase() : "";
+}
+
+/** What people call a twin: its own title, or else such as "Street lamp 12, Algade". @param {import("./types.js").Device} device */
+export function twinTitle({ name, kind, title, labels }) {
+  if (title) return title;
+  const [district, id] = short(name).split("/");
+  if (isService(kind)) return `${kindName(kind)}, ${districtTitle(district)}`;
+  const ordinal = isRecord(kind) ? /-(\d{1,6})$/.exec(id)?.[1] : numberIn(id);
+  // A name without a number, such as `north-gate`, was chosen by a person. Those of records are generated.
+  const isChosen = !ordinal && !isRecord(kind) && asWords(id) !== asWords(kind);
+  const where = [isChosen && asWords(id), labels?.street].filter(Boolean).join(", ") || districtTitle(district);
+  return `${kindName(kind)}${ordinal ? ` ${ordinal}` : ""}, ${where}`;
+}
+
+/** Why a service decided as it did, in the page's language. @param {{sentences?: import("./types.js").Title}[]} [values] such as `twin.reported` */
+export function reasonOf(values = []) {
+  return translated(values.find((one) => one.sentences)?.sentences)?.replaceAll("`", "");
 }
 
 /** `districts/harbour/devices/lamp-1` as `harbour/lamp-1`. @param {string} name */
@@ -124,26 +185,60 @@ export function full(name) {
   return `districts/${district}/devices/${device}`;
 }
 
-/** A length of time in its largest unit. @param {number} ms */
+/** Days, hours, minutes and seconds, from the first that is not 0; later ones that are 0 are empty. @param {number} ms */
+function durationParts(ms) {
+  if (ms < 9950) return [`${number(Math.max(0, ms) / 1000, 1)} s`];
+  const seconds = Math.round(ms / 1000);
+  const amounts = [Math.floor(seconds / 86400), Math.floor(seconds / 3600) % 24, Math.floor(seconds / 60) % 60, seconds % 60];
+  const symbols = ["", t().hourSymbol, "min", "s"];
+  const parts = amounts.map((amount, index) => (amount === 0 ? "" : index === 0 ? t().days(amount) : `${amount} ${symbols[index]}`));
+  return parts.slice(parts.findIndex(Boolean));
+}
+
+/** A length of time in its two largest units, such as "2 h 15 min". @param {number} ms */
 export function duration(ms) {
-  const seconds = Math.max(0, ms / 1000);
-  /** @type {[string, number][]} */
-  const units = [["day", 86400], ["hour", 3600], ["minute", 60], ["second", 1]];
-  const [name, length] = units.find(([, length]) => seconds >= length * 1.5) ?? ["second", 1];
-  const value = seconds / length;
-  const digits = name === "second" && value < 10 ? 1 : 0;
-  return value.toLocaleString(t().locale, { style: "unit", unit: name, unitDisplay: "short", maximumFractionDigits: digits });
+  return durationParts(ms).slice(0, 2).join(" ").trim();
+}
+
+/** A length of time to the second, for settings. @param {number} ms */
+export function exactDuration(ms) {
+  return durationParts(ms).filter(Boolean).join(" ");
+}
+
+/** "5 min ago" or "in 2 h", in the largest unit. @param {number} ms @param {number} [now] */
+export function relative(ms, now = Date.now()) {
+  const [length] = durationParts(Math.round(Math.abs(ms - now) / 1000) * 1000);
+  return ms > now ? t().within(length) : t().ago(length);
+}
+
+/** "06:52" @param {number} ms */
+export function timeOfDay(ms) {
+  return formatTime(ms, t().locale, { hour: "2-digit", minute: "2-digit" });
+}
+
+/** "Wed 06:52" @param {number} ms */
+export function weekdayTime(ms) {
+  return `${formatTime(ms, t().locale, { weekday: "short" })} ${timeOfDay(ms)}`;
+}
+
+/** @param {number} ms @param {number} now */
+const yearStyle = (ms, now) => (dayOf(ms).slice(0, 4) === dayOf(now).slice(0, 4) ? undefined : "numeric");
+
+/** "Friday 8 January", with the year if that is another one. @param {number} ms */
+export function day(ms) {
+  return formatTime(ms, t().locale, { weekday: "long", day: "numeric", month: "long", year: yearStyle(ms, Date.now()) });
 }
 
 /** The time of day, with the date if that is another one. @param {number} ms @param {number} [now] */
 export function moment(ms, now = Date.now()) {
-  const date = new Date(ms);
   /** @type {Intl.DateTimeFormatOptions} */
-  const options = { hour: "2-digit", minute: "2-digit", second: "2-digit" };
-  const isToday = date.toDateString() === new Date(now).toDateString();
-  if (!isToday) Object.assign(options, { day: "numeric", month: "short", second: undefined });
-  if (date.getFullYear() !== new Date(now).getFullYear()) options.year = "numeric";
-  return date.toLocaleString(t().locale, options);
+  const rest = dayOf(ms) === dayOf(now) ? { second: "2-digit" } : { day: "numeric", month: "short", year: yearStyle(ms, now) };
+  return formatTime(ms, t().locale, { hour: "2-digit", minute: "2-digit", ...rest });
+}
+
+/** Like `moment`, without seconds. @param {number} ms */
+export function shortMoment(ms) {
+  return dayOf(ms) === dayOf(Date.now()) ? timeOfDay(ms) : moment(ms);
 }
 
 /** The time of what a service reports before its first reading. */

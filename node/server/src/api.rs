@@ -22,9 +22,11 @@ mod gateway;
 mod imports;
 mod kinds;
 mod leader_hint;
+mod list_preview;
 mod map;
 mod methods;
 mod name;
+mod orders;
 mod page_token;
 mod pages;
 mod partition_check;
@@ -41,6 +43,7 @@ pub(crate) use conversion::{kind::attribute_to_public, microseconds};
 pub use conversion::{timestamp, twin::registration_from_public};
 #[cfg(fuzzing)]
 pub use gateway::fuzz::requests as fuzz_gateway;
+pub use list_preview::{ListJob, ListProgress};
 
 use std::io;
 use std::sync::Arc;
@@ -60,6 +63,7 @@ use kvarter_api::v1::feed_service_server::FeedServiceServer;
 use kvarter_api::v1::import_service_server::ImportServiceServer;
 use kvarter_api::v1::kind_service_server::KindServiceServer;
 use kvarter_api::v1::map_service_server::MapServiceServer;
+use kvarter_api::v1::order_service_server::OrderServiceServer;
 use kvarter_api::v1::page_service_server::PageServiceServer;
 use kvarter_api::v1::service_control_server::ServiceControlServer;
 use kvarter_api::v1::service_steps_server::ServiceStepsServer;
@@ -80,6 +84,8 @@ use tonic_health::ServingStatus;
 use self::allowance::Allowances;
 use self::boundary::Boundary;
 use self::leader_hint::tell_where;
+use self::list_preview::ListPreviews;
+use self::orders::{Orders, Records, Runner};
 pub(crate) use self::report::Reporter;
 use crate::access::Access;
 use crate::audit::Audit;
@@ -134,13 +140,17 @@ pub(crate) struct Parts {
     pub(crate) links: Option<Arc<Links>>,
 }
 
-/// The methods of the API behind their boundary. `calls` measures and traces each call.
+/// The methods of the API behind their boundary. `calls` measures and traces each call. Also starts the task that
+/// carries out orders.
 pub(crate) async fn router(parts: Parts, calls: CallMeter, lifetime: &Lifetime) -> Result<Router, ServeError> {
     let Parts { city, history, access, audit, leader_changes, reporter, links } = parts;
     let allowances = Allowances::new(reporter.settings.access.clone());
-    let routes =
-        routes(admin::Admin { reporter, leader_changes }, pages::Pages { links }, audit.clone(), lifetime).await?;
+    let admin = admin::Admin { reporter, leader_changes };
+    let records = Records(city.clone());
+    let routes = routes(admin, pages::Pages { links }, Orders(records.clone()), audit.clone(), lifetime).await?;
     let boundary = Boundary::new(city.clone(), history, access, audit, allowances, lifetime.clone());
+    let runner = Runner { records, boundary: boundary.clone() };
+    lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(Box::pin(runner.run())));
     let admitted = move |request: Request, next: Next| boundary.clone().admit(request, next);
     let drain = lifetime.drain.clone();
     let told = move |request: Request, next: Next| tell_where(city.clone(), drain.clone(), request, next);
@@ -204,6 +214,7 @@ pub(crate) async fn accepted(connection: io::Result<TcpStream>) -> Option<TcpStr
 async fn routes(
     admin: admin::Admin,
     pages: pages::Pages,
+    orders: Orders,
     audit: Audit,
     lifetime: &Lifetime,
 ) -> Result<Routes, ServeError> {
@@ -226,17 +237,19 @@ async fn routes(
         drain.cancelled().await;
         health.set_service_status("", ServingStatus::NotServing).await;
     });
+    let previews = ListPreviews::new(admin.reporter.settings.data_dir.clone());
     Ok(Routes::new(health_service)
         .add_service(reflection)
         .add_service(limited!(AccessServiceServer, access::AccessControl))
         .add_service(limited!(AuditServiceServer, audit::AuditEntries(audit)))
         .add_service(limited!(TwinServiceServer, twins::Twins))
-        .add_service(limited!(ImportServiceServer, imports::Imports))
+        .add_service(limited!(ImportServiceServer, imports::Imports(previews)))
         .add_service(limited!(KindServiceServer, kinds::Kinds))
         .add_service(limited!(ServiceControlServer, service_control::ServicesAsReleased))
         .add_service(limited!(ServiceStepsServer, services::Services))
         .add_service(limited!(ClusterAdminServer, admin))
         .add_service(limited!(CommandServiceServer, commands::Commands))
+        .add_service(limited!(OrderServiceServer, orders))
         .add_service(limited!(PageServiceServer, pages))
         .add_service(limited!(MapServiceServer, map::MapWatches))
         .add_service(limited!(FeedServiceServer, feed::Feeds))

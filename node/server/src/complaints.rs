@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use kvarter_actors::City;
+use kvarter_actors::alarm_text;
 use kvarter_cluster::DiskState;
 use prost_types::Timestamp;
 use tokio::sync::watch;
@@ -80,39 +81,21 @@ impl Findings {
     /// `now` is in seconds since 1970.
     fn complaints(&self, now: i64) -> Vec<String> {
         let end = Timestamp { seconds: self.certificate_end, nanos: 0 };
-        let certificate_ends = format!("its certificate expires at {end}: renew it");
+        let certificate_ends = alarm_text::certificate_ends(end);
         // Early enough to do something about it.
         let filling_bytes = self.disk.total_bytes / 100 * 2 * u64::from(self.free_min_percent);
         let is_filling = !self.disk.is_full && self.disk.free_bytes < filling_bytes;
         let all = [
-            (is_filling, "its disk is filling up: give it a larger one"),
-            (
-                self.disk.is_full,
-                "its disk is nearly full, so it accepts no data and leads no shards: give it a larger one",
-            ),
-            (self.disk.is_hanging, "writes to its disk hang, so it leads no shards: check the disk"),
-            (self.is_memory_short, "its memory is nearly used up, so it accepts no more devices: give it more memory"),
-            (
-                self.is_clock_wrong,
-                "its clock is far from those of the others, so it leads no shards: synchronise the clock",
-            ),
+            (is_filling, alarm_text::DISK_FILLING),
+            (self.disk.is_full, alarm_text::DISK_FULL),
+            (self.disk.is_hanging, alarm_text::DISK_HANGS),
+            (self.is_memory_short, alarm_text::MEMORY_SHORT),
+            (self.is_clock_wrong, alarm_text::CLOCK_OFF),
             ((1..now + CERTIFICATE_LEFT_MIN_S).contains(&self.certificate_end), &certificate_ends),
-            (
-                self.latest_backup.is_some_and(|latest| now - latest > BACKUP_AGE_MAX_S),
-                "the latest backup is older than a day: check the backup job",
-            ),
-            (
-                self.is_copying_late,
-                "it cannot copy its history to the object store: check `history.copy_to`; its log has the reason",
-            ),
-            (
-                self.is_history_damaged,
-                "no replica has replaced a damaged file of its history: check the disk, then restore or delete `history/*/*.damaged`",
-            ),
-            (
-                self.is_scrub_put_off,
-                "it cannot remove erased and expired data from its files: give its disk more room; its log has the reason",
-            ),
+            (self.latest_backup.is_some_and(|latest| now - latest > BACKUP_AGE_MAX_S), alarm_text::BACKUP_OLD),
+            (self.is_copying_late, alarm_text::HISTORY_NOT_COPIED),
+            (self.is_history_damaged, alarm_text::HISTORY_DAMAGED),
+            (self.is_scrub_put_off, alarm_text::CANNOT_SCRUB),
         ];
         all.into_iter().filter(|(is_so, _)| *is_so).map(|(_, text)| text.to_owned()).collect()
     }

@@ -103,6 +103,8 @@ pub struct Page {
     pub key: PathBuf,
     /// Empty: none.
     pub map: PathBuf,
+    /// Empty: citizens' photos are only links.
+    pub portal_url: String,
     /// Empty: the built-in ones.
     pub files: PathBuf,
 }

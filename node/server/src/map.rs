@@ -25,7 +25,7 @@ use self::clocks::Clocks;
 use crate::api::{Lifetime, ask, route, status};
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Looking may take at most this share of the time.
+/// The pause after a look is so many times as long as the look, up to [`QUIET_MAX`].
 const SHARE: u32 = 10;
 /// Without changes, an empty message comes after this time.
 const QUIET_MAX: Duration = Duration::from_secs(5);
@@ -123,7 +123,8 @@ impl Inner {
             let began = Instant::now();
             let known = table.rows.len();
             let changed = table.look(&self.source).await;
-            pause = INTERVAL.max(began.elapsed() * SHARE);
+            // A look also takes long while it waits for a shard, and pages take a longer silence for a dead node.
+            pause = (began.elapsed() * SHARE).clamp(INTERVAL, QUIET_MAX);
             if !changed.is_empty() || told.elapsed() >= QUIET_MAX {
                 for part in changed.chunks(PART).chain(changed.is_empty().then_some(&[][..])) {
                     // An error only says that the last watcher has just left.

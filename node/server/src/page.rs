@@ -125,6 +125,7 @@ impl PagePort {
             proxies: Proxies::parse(&config.proxies).expect("the settings were checked"),
             descriptors: kvarter_api::FILE_DESCRIPTOR_SET,
             map: given(config.map),
+            portal: origin_of(&config.portal_url, "https"),
             units: kvarter_conventions::unit_symbols().collect(),
             files: given(config.files),
         };

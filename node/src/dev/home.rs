@@ -8,6 +8,7 @@ mod settings;
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, Write};
+use std::net::{SocketAddr, TcpListener};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
@@ -16,6 +17,7 @@ use kvarter_cluster::{NodeId, Random, TlsIdentity};
 use kvarter_local::{Fleet, replace_file};
 
 pub use addresses::NodeAddresses;
+use addresses::Reservation;
 pub use authority::Authority;
 
 pub(super) const NODES_MAX: u64 = 7;
@@ -30,6 +32,9 @@ const CLIENT_NAME: &str = "dev";
 pub struct Home {
     fleet: Fleet,
     addresses: Vec<NodeAddresses>,
+    portal_address: SocketAddr,
+    map_file: Option<PathBuf>,
+    _reservation: Reservation,
     _lock: File,
 }
 
@@ -42,8 +47,25 @@ pub struct HomeOptions<'a> {
     /// Number of shards of a new cluster; an existing one keeps its own.
     pub shards: u32,
     pub random: &'a dyn Random,
-    /// GeoJSON file with streets for the map of the nodes' pages.
-    pub map: Option<&'a Path>,
+    pub map: Option<Map<'a>>,
+}
+
+/// What the map of the nodes' pages shows.
+#[derive(Clone, Copy)]
+pub enum Map<'a> {
+    /// A GeoJSON file.
+    File(&'a Path),
+    /// The content of one, which is written to the data directory.
+    GeoJson(&'a str),
+}
+
+impl Map<'_> {
+    fn file_in(self, dir: &Path) -> io::Result<PathBuf> {
+        match self {
+            Self::File(file) => file.canonicalize(),
+            Self::GeoJson(content) => replace_file(&dir.join(MAP), content.as_bytes()).map(|()| dir.join(MAP)),
+        }
+    }
 }
 
 impl Home {
@@ -55,10 +77,13 @@ impl Home {
         if options.clean {
             clean(&dir).with_context(|| format!("cannot clean {}", dir.display()))?;
         }
-        let addresses = load_addresses(&dir, options).context("cannot choose the ports")?;
+        let (addresses, mut reservation) = load_addresses(&dir, options).context("cannot choose the ports")?;
         let fleet = Fleet::at(&dir.join(Fleet::FILE));
         issue_certificates(&fleet, &addresses).context("cannot create the certificates")?;
-        let home = Self { fleet, addresses, _lock: lock };
+        let portal_address =
+            choose_portal_address(&dir, options.random, &mut reservation).context("cannot choose the portal's port")?;
+        let map_file = options.map.map(|map| map.file_in(&dir)).transpose().context("cannot prepare the map")?;
+        let home = Self { fleet, addresses, portal_address, map_file, _reservation: reservation, _lock: lock };
         settings::write(&home, options).context("cannot write the nodes' settings")?;
         Ok(home)
     }
@@ -86,6 +111,14 @@ impl Home {
         &self.addresses[place]
     }
 
+    pub fn portal_address(&self) -> SocketAddr {
+        self.portal_address
+    }
+
+    pub(super) fn map_file(&self) -> Option<&Path> {
+        self.map_file.as_deref()
+    }
+
     /// Fails if another program listens on a node's address.
     pub fn check_addresses(&self) -> anyhow::Result<()> {
         match addresses::occupied(&self.addresses) {
@@ -110,6 +143,10 @@ impl Home {
 
 const LOCK: &str = "lock";
 const ADDRESSES: &str = "addresses.json";
+const MAP: &str = "generated-map.geojson";
+/// The directory with the portal's profile, photos and log.
+pub(super) const PORTAL: &str = "dev-portal";
+const PORTAL_URL: &str = "portal.url";
 
 fn lock(dir: &Path) -> anyhow::Result<File> {
     let file = dir.join(LOCK);
@@ -126,7 +163,8 @@ fn lock(dir: &Path) -> anyhow::Result<File> {
 /// Removes what this program has created in `dir`, and nothing else: the user may have chosen the directory by mistake.
 fn clean(dir: &Path) -> io::Result<()> {
     let of_nodes = (1..=NODES_MAX).flat_map(|id| ["", ".toml", ".log"].map(|end| format!("node{id}{end}")));
-    let of_cluster = ["tls", ADDRESSES, "client.toml", Fleet::FILE, "clock.json"].map(str::to_owned);
+    let of_cluster =
+        ["tls", ADDRESSES, MAP, PORTAL, PORTAL_URL, "client.toml", Fleet::FILE, "clock.json"].map(str::to_owned);
     for name in of_nodes.chain(of_cluster) {
         let path = dir.join(name);
         let removed = if path.is_dir() { std::fs::remove_dir_all(&path) } else { std::fs::remove_file(&path) };
@@ -138,17 +176,37 @@ fn clean(dir: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn load_addresses(dir: &Path, options: &HomeOptions<'_>) -> anyhow::Result<Vec<NodeAddresses>> {
+fn load_addresses(dir: &Path, options: &HomeOptions<'_>) -> anyhow::Result<(Vec<NodeAddresses>, Reservation)> {
     let file = dir.join(ADDRESSES);
+    let mut reservation = Reservation::default();
     if !file.exists() {
-        let chosen = addresses::choose(usize::try_from(options.nodes)?, options.random)?;
+        let chosen = addresses::choose(usize::try_from(options.nodes)?, options.random, &mut reservation)?;
         replace_file(&file, &serde_json::to_vec_pretty(&chosen)?)?;
     }
     let addresses: Vec<NodeAddresses> = serde_json::from_slice(&std::fs::read(&file)?)
         .with_context(|| format!("{} is damaged; start with --clean", file.display()))?;
     let is_sane = (1..=NODES_MAX).contains(&(addresses.len() as u64));
     anyhow::ensure!(is_sane, "{} has no nodes, or too many; start with --clean", file.display());
-    Ok(addresses)
+    // Stored addresses are used even if they cannot be reserved, such as those in a launcher's namespace.
+    for address in addresses.iter().flat_map(NodeAddresses::all) {
+        reservation.add(address);
+    }
+    Ok((addresses, reservation))
+}
+
+/// Keeps the port of earlier starts while it is free, so that links stay valid.
+fn choose_portal_address(dir: &Path, random: &dyn Random, reservation: &mut Reservation) -> io::Result<SocketAddr> {
+    let file = dir.join(PORTAL_URL);
+    let earlier = std::fs::read_to_string(&file).ok().and_then(|url| url.strip_prefix("http://")?.parse().ok());
+    if let Some(address) = earlier
+        && reservation.add(address)
+        && TcpListener::bind(address).is_ok()
+    {
+        return Ok(address);
+    }
+    let address = addresses::free_address(random, reservation)?;
+    replace_file(&file, format!("http://{address}").as_bytes())?;
+    Ok(address)
 }
 
 /// Creates all certificates together, since the authority is not kept.

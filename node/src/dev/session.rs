@@ -2,15 +2,16 @@
 //!
 //! Every wait happens in [`Session::drive`], so that the user sees events of the processes in every phase.
 use std::future::Future;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::Context;
 use kvarter_api::v1::{KindClass, Value, value};
-use kvarter_api::{ApiError, Client, Profile};
+use kvarter_api::{Client, ClientConfig, Profile};
 use kvarter_local::connected;
-use kvarter_simulator::{PlayReport, PlayStatus};
+use kvarter_simulator::{PlayReport, PlayStatus, wall_clock};
+use tokio::process::Child;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
@@ -20,6 +21,7 @@ use super::figures::{ClusterFigures, LOOK_INTERVAL, Observer};
 use super::home::Home;
 use super::interrupt::Interrupts;
 use super::play::{Play, PreparedPlay};
+use super::portal;
 use super::status::{Rate, Status};
 use super::summary::Summary;
 use super::supervision::{ProcessChange, Supervision};
@@ -30,11 +32,19 @@ const FORMATION_MAX: Duration = Duration::from_secs(120);
 /// The link to the page waits this long to be opened.
 const PAGE_VALID: Duration = Duration::from_secs(24 * 3600);
 
+/// The default mode of services, which is safe in a simulated town.
+const AUTOMATIC: &str = "automatic";
+const ALARMS: &str = "alarms";
+/// It only advises in a town's past: the shard holds a pump for its minimum running time, which passes in real time.
+const WATER_SUPPLY: &str = "water_supply";
+
 pub(super) struct Session {
     home: Home,
     interrupts: Interrupts,
     ending: Ending,
     supervision: Supervision,
+    program: PathBuf,
+    portal: Option<Child>,
     console: Console,
     started: Instant,
     ticks: Interval,
@@ -77,6 +87,8 @@ impl Session {
             interrupts,
             ending,
             supervision,
+            program: program.to_owned(),
+            portal: None,
             console: Console::new(),
             started: Instant::now(),
             ticks,
@@ -97,6 +109,9 @@ impl Session {
         self.console.keep();
         self.console.say(&"stopping the nodes")?;
         let failures = self.failures;
+        if let Some(portal) = &mut self.portal {
+            portal.kill().await.context("the portal cannot be stopped")?;
+        }
         self.supervision.stop();
         while let Some(change) = self.supervision.next_change().await? {
             self.note(&change)?;
@@ -125,18 +140,23 @@ impl Session {
 
         let Some(play) = play else {
             self.console.say(&"the cluster has formed; it runs until Ctrl-C")?;
+            self.start_portal(&client).await?;
             self.show_page(&client).await?;
             self.drive_until_stop(std::future::pending::<()>()).await?;
             return Ok(None);
         };
         let (scene, devices) = (play.scene().to_owned(), play.device_count());
         self.console.say(&format_args!("the cluster has formed; registering the {devices} devices of the {scene}"))?;
+        let client = patient(&client).await?;
         let Some(prepared) = self.drive_until_stop(Box::pin(play.prepare(&client))).await? else { return Ok(None) };
-        let prepared = prepared.context("the devices cannot be registered")?;
-        let let_loose = self.drive_until_stop(Box::pin(let_loose(&client))).await?;
-        let Some(()) = let_loose.transpose().context("the services cannot be set to automatic")? else {
+        let mut prepared = prepared.context("the devices cannot be registered")?;
+        if prepared.is_live() && Box::pin(self.catch_up(&mut prepared, &client)).await?.is_none() {
             return Ok(None);
-        };
+        }
+        let steering = Box::pin(set_default_mode(&client, AUTOMATIC, |_| true));
+        let Some(()) = self.drive_until_stop(steering).await?.transpose()? else { return Ok(None) };
+        self.rate.look(self.started.elapsed(), prepared.readings_acknowledged());
+        self.start_portal(&client).await?;
         self.show_page(&client).await?;
         self.scene = scene;
         self.observers.spawn(observer.clone().watch(self.cluster.clone()));
@@ -152,6 +172,42 @@ impl Session {
             self.drive(self.interrupts.stop.clone().cancelled_owned()).await?;
         }
         Ok(Some(summary))
+    }
+
+    /// Leads a live town to the present; services learn from its past, and then steer it. `None` if it was interrupted.
+    async fn catch_up(&mut self, play: &mut PreparedPlay, client: &Client) -> anyhow::Result<Option<()>> {
+        if play.has_past() {
+            self.console.say(&"the town lives through its past: its services learn from three weeks of readings")?;
+        }
+        let learning = async {
+            // While the town's time jumps, the devices that have not reported yet would count as silent.
+            set_default_mode(client, "off", |service| service == ALARMS).await?;
+            play.play_weeks().await?;
+            set_default_mode(client, AUTOMATIC, |service| service != ALARMS && service != WATER_SUPPLY).await
+        };
+        let Some(()) = self.drive_until_stop(Box::pin(learning)).await?.transpose()? else { return Ok(None) };
+        if play.has_past() {
+            self.console.say(&"the services steer the town up to the present")?;
+        }
+        let present = async {
+            play.reach_present().await?;
+            open_operations_centre(client).await.context("the example playbooks cannot be applied")
+        };
+        self.drive_until_stop(Box::pin(present)).await?.transpose()
+    }
+
+    /// The cluster runs on without a portal that fails.
+    async fn start_portal(&mut self, client: &Client) -> anyhow::Result<()> {
+        match self.drive_until_stop(Box::pin(portal::start(&self.home, &self.program, client))).await? {
+            Some(Ok(portal)) => {
+                self.portal = Some(portal);
+                self.console
+                    .say(&format_args!("the portal for citizens is at http://{}", self.home.portal_address()))?;
+            }
+            Some(Err(error)) => self.console.say(&format_args!("the portal did not start: {error:#}"))?,
+            None => {}
+        }
+        Ok(())
     }
 
     /// Prints a link to the city's page.
@@ -209,6 +265,7 @@ impl Session {
         let elapsed = self.started.elapsed();
         Status {
             elapsed,
+            is_live: wall_clock().duration_since(play.simulated).as_mins() == 0,
             scene: self.scene.clone(),
             nodes: self.home.node_count(),
             running: self.supervision.running().collect(),
@@ -219,15 +276,36 @@ impl Session {
     }
 }
 
-/// Makes new services automatic by default, which is safe in a simulated town. A mode that was set for a service stays.
-async fn let_loose(client: &Client) -> Result<(), ApiError> {
-    for mut kind in client.kinds().await?.into_iter().filter(|kind| kind.class() == KindClass::Service) {
-        let automatic = Value { kind: Some(value::Kind::Text("automatic".to_owned())) };
-        if kind.safe_state.insert("mode".to_owned(), automatic.clone()) != Some(automatic) {
-            client.put_kind(kind).await?;
+/// A client with long deadlines: a town's past keeps the nodes busy, and the machine may have other work.
+async fn patient(client: &Client) -> anyhow::Result<Client> {
+    let config = ClientConfig {
+        deadline: Duration::from_secs(120),
+        attempt_deadline: Duration::from_secs(30),
+        keep_alive_deadline: Duration::from_secs(5),
+        ..client.config().clone()
+    };
+    Client::connect(config).await.context("no node answers any more")
+}
+
+/// Sets the default mode of some kinds of services. A mode that was set for a service stays.
+async fn set_default_mode(client: &Client, mode: &str, is_meant: fn(&str) -> bool) -> anyhow::Result<()> {
+    let value = Value { kind: Some(value::Kind::Text(mode.to_owned())) };
+    let kinds = client.kinds().await.context("the kinds cannot be read")?;
+    for mut kind in kinds.into_iter().filter(|kind| kind.class() == KindClass::Service && is_meant(&kind.name)) {
+        if kind.safe_state.insert("mode".to_owned(), value.clone()).as_ref() != Some(&value) {
+            client.put_kind(kind).await.with_context(|| format!("the services cannot be set to {mode}"))?;
         }
     }
     Ok(())
+}
+
+/// The warnings of a simulated town are exercises.
+async fn open_operations_centre(client: &Client) -> anyhow::Result<()> {
+    let mut kind = client.kind("operations").await?;
+    kind.safe_state
+        .extend([("sender".to_owned(), "operations@town.example".into()), ("exercise".to_owned(), true.into())]);
+    client.put_kind(kind).await?;
+    kvarter_cli::apply_example_playbooks(client).await
 }
 
 /// Plays for `play_time`, until the world ends, or until the first Ctrl-C.

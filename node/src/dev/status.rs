@@ -6,16 +6,17 @@ use kvarter_cluster::NodeId;
 
 use kvarter_simulator::PlayStatus;
 
-use super::figures::ClusterFigures;
+use super::figures::{ClusterFigures, Headline};
 
-/// Services are shown by turns, since a status that is taller than its terminal cannot be replaced.
-const PAGE_SERVICES: usize = 11;
-const PAGE_S: u64 = 8;
+/// Those whose headlines are shown. The page and `kvarter service list` have all.
+const SERVICES: [&str; 2] = ["lighting", "alarms"];
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Status {
     /// Since the program started.
     pub(super) elapsed: Duration,
+    /// Whether the world runs on the real clock.
+    pub(super) is_live: bool,
     /// Name of the played world, e.g. `town 7`.
     pub(super) scene: String,
     /// Number of nodes, with ids from 1.
@@ -43,7 +44,7 @@ impl Rate {
         if time_s > 0.0 {
             #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 readings")]
             let fresh = readings.saturating_sub(self.readings) as f64;
-            *self = Self { elapsed, readings, per_s: fresh / time_s };
+            *self = Self { elapsed, readings: readings.max(self.readings), per_s: fresh / time_s };
         }
         self.per_s
     }
@@ -63,33 +64,13 @@ impl Status {
             writeln!(text, "  {name:<9} {content}").expect("writing to a string cannot fail");
         };
         row("kvarter", format!("{} · {} · Ctrl-C stops", clock(self.elapsed), self.scene()));
-        row("nodes", format!("{} of {} up · {}", self.running.len(), self.nodes, self.leaders()));
-        row("shards", format!("{} of {} with a leader", cluster.shards_with_leader, cluster.shards));
-        row("devices", grouped(cluster.devices));
-        row(
-            "readings",
-            format!(
-                "{:.0}/s · {} acknowledged · p50 {} · p99 {}",
-                self.readings_per_s,
-                grouped(play.totals.acknowledged),
-                milliseconds(play.latency.p50_ms),
-                milliseconds(play.latency.p99_ms)
-            ),
-        );
-        row(
-            "commands",
-            format!(
-                "{} open · {} of {} succeeded",
-                grouped(cluster.commands_open),
-                grouped(cluster.commands_succeeded),
-                grouped(cluster.commands_issued)
-            ),
-        );
-        let services: Vec<String> = self.services().collect();
-        let page = usize::try_from(self.elapsed.as_secs() / PAGE_S).unwrap_or(0)
-            % services.len().div_ceil(PAGE_SERVICES).max(1);
-        for service in services.into_iter().skip(page * PAGE_SERVICES).take(PAGE_SERVICES) {
-            row("service", service);
+        let nodes = format!("{} of {} nodes up", self.running.len(), self.nodes);
+        let shards = format!("{} of {} shards with a leader", cluster.shards_with_leader, cluster.shards);
+        row("cluster", format!("{nodes} · {shards} · {}", self.leaders()));
+        let latency = milliseconds(play.latency.p99_ms);
+        row("devices", format!("{} · {:.0} readings/s · p99 {latency}", grouped(cluster.devices), self.readings_per_s));
+        for (kind, headline) in self.services() {
+            row(kind, headline.to_string());
         }
         text
     }
@@ -110,18 +91,20 @@ impl Status {
             milliseconds(play.latency.p50_ms),
             milliseconds(play.latency.p99_ms),
             cluster.commands_open,
-            self.services().map(|service| format!(", {service}")).collect::<String>(),
+            self.services().map(|(kind, headline)| format!(", {kind}: {headline}")).collect::<String>(),
         )
     }
 
-    /// The headline value of each service, with its name in the form of device names.
-    fn services(&self) -> impl Iterator<Item = String> {
-        let headlines = self.cluster.services.iter().flatten();
-        headlines.map(|(kind, headline)| format!("{}: {headline}", kind.replace('_', "-")))
+    fn services(&self) -> impl Iterator<Item = (&'static str, &Headline)> {
+        SERVICES.into_iter().filter_map(|kind| Some((kind, self.cluster.services.as_ref()?.get(kind)?)))
     }
 
+    /// With the world's time, if that is not the real one.
     fn scene(&self) -> String {
-        format!("{}, {}", self.scene, self.play.simulated.strftime("%Y-%m-%d %H:%M"))
+        if self.is_live {
+            return self.scene.clone();
+        }
+        format!("{}, {}", self.scene, self.play.simulated.strftime("%Y-%m-%d %H:%M UTC"))
     }
 
     fn leaders(&self) -> String {

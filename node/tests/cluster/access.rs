@@ -2,6 +2,7 @@
 mod audit;
 mod jobs;
 mod matrix;
+mod orders;
 mod reflected;
 mod scopes;
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use kvarter_local::{Fleet, Signal, signal};
 use serde_json::Value;
+use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep, timeout};
@@ -50,7 +51,7 @@ struct Playing {
 
 impl Playing {
     async fn start(data: &Path) -> Self {
-        let process = dev(data, &[]).spawn().unwrap();
+        let process = dev(data, &["--speed", "10"]).spawn().unwrap();
         // Written once the simulation has begun.
         let clock = data.join("clock.json");
         eventually("the town has a clock", async || clock.exists()).await;
@@ -116,6 +117,44 @@ async fn a_city_can_be_left_and_found_again() {
     assert!(number(&second, "readings_duplicate") * 10 < number(&second, "readings_stored"), "{second}");
     let saved = |summary: &Value| summary["services"]["lighting"].as_f64();
     assert!(saved(&second) >= saved(&first), "{second}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_town_has_a_past_and_current_values() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut process = dev(dir.path(), &["--nodes", "1", "--past", "1h"]).spawn().unwrap();
+    let mut errors = BufReader::new(process.stderr.take().unwrap()).lines();
+    let linked = async { while !errors.next_line().await.unwrap().expect("it runs").contains("://") {} };
+    timeout(RUN_MAX, linked).await.expect("a link");
+    let run = async |line: &str| {
+        let mut command = kvarter();
+        command.args(line.split(' ')).arg("--profile").arg(dir.path().join("client.toml"));
+        let output = command.output().await.unwrap();
+        assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let twin =
+        async |name: &str| serde_json::from_str::<Value>(&run(&format!("twin get {name} --json")).await).unwrap();
+
+    let days = run("twin history village-0/waste-container-1 fillingLevel --since 21d --by day --csv").await;
+    assert!(days.lines().skip(1).filter(|day| !day.contains(",,")).count() >= 21, "{days}");
+    // The link does not wait for every service.
+    let reported = async |name, attribute: &str| twin(name).await["reported"][attribute]["value"].clone();
+    eventually("leaks has learnt", async || reported("village-0/leaks", "daysToLearn").await == 0).await;
+    eventually("lighting counts money", async || reported("village-0/lighting", "gainMoney").await.is_number()).await;
+    eventually("promises were kept", async || run("service list").await.contains("% of its promises")).await;
+    assert_eq!(twin("village-0/district").await["device"]["title"], "Midtbyen");
+    let is_current = async || {
+        let twins = run("twin list village-0 --json").await;
+        twins.contains(r#""GOOD""#) && !twins.contains(r#""STALE""#)
+    };
+    eventually("no value is stale", is_current).await;
+    let alarms = run("alarm list").await;
+    assert!(!alarms.contains("reports nothing"), "{alarms}");
+
+    signal(process.id().expect("it runs"), Signal::INT).unwrap();
+    let summary = summary(process.wait_with_output()).await;
+    assert_eq!(["readings_rejected", "errors"].map(|key| number(&summary, key)), [0, 0], "{summary}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -23,6 +23,7 @@ mod gap;
 mod history;
 mod identity;
 mod imports;
+mod incidents;
 mod kinds;
 mod members;
 mod metrics;

@@ -14,8 +14,8 @@ use crate::fleet::{Fleet, NODES, kvarter, terminate};
 
 /// The receivers `room` and `moved`. The second one redirects until it is repaired.
 #[derive(Default)]
-struct Webhooks {
-    is_repaired: AtomicBool,
+pub(crate) struct Webhooks {
+    pub(crate) is_repaired: AtomicBool,
     /// The changes that `room` got, such as `raised undelivered`.
     changes: Mutex<Vec<String>>,
     heartbeats: Mutex<usize>,
@@ -23,7 +23,7 @@ struct Webhooks {
 
 impl Webhooks {
     /// Writes their configuration into `dir`.
-    async fn start(dir: &Path, tasks: &mut JoinSet<()>) -> Arc<Self> {
+    pub(crate) async fn start(dir: &Path, tasks: &mut JoinSet<()>) -> Arc<Self> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let config = format!(
@@ -65,16 +65,16 @@ impl Webhooks {
             .await
     }
 
-    fn count(&self, change: &str) -> usize {
+    pub(crate) fn count(&self, change: &str) -> usize {
         self.changes.lock().unwrap().iter().filter(|received| *received == change).count()
     }
 
-    async fn wait_for(&self, fleet: &Fleet, change: &str) {
+    pub(crate) async fn wait_for(&self, fleet: &Fleet, change: &str) {
         fleet.eventually(change, async || (self.count(change) > 0).then_some(())).await;
     }
 }
 
-fn notifier(fleet: &Fleet, dir: &Path, name: &str) -> Child {
+pub(crate) fn notifier(fleet: &Fleet, dir: &Path, name: &str) -> Child {
     let mut command = kvarter();
     command.args(["alarm", "notify", "--profile"]).arg(fleet.profile()).arg("--config").arg(dir.join("receivers.toml"));
     let log = std::fs::File::create(dir.join(name).with_extension("log")).unwrap();

@@ -196,7 +196,7 @@ fn add_answers(command: &str, objects: &[Value], fields: &mut BTreeSet<String>) 
 
 /// What the current program finds in the data of `release`, and the fields of its answers.
 async fn answers(release: &Path) -> BTreeSet<String> {
-    let city = Reopened::start(release, &["--json"]).await;
+    let city = Reopened::start(release, &["--json", "--speed", "10"]).await;
     let mut lines = BTreeSet::from([stored(&city.client, city.opened).await]);
     let lighting = DeviceName::new("village-0", "lighting").unwrap();
     let has_figures = async || {

@@ -13,6 +13,7 @@ pub(crate) mod dials;
 pub(crate) mod faults;
 pub(crate) mod fleet;
 pub(crate) mod light;
+mod live;
 pub(crate) mod plan;
 pub(crate) mod preset;
 pub(crate) mod registers;
@@ -100,8 +101,10 @@ impl SimulatedCity {
         let restarts = course.restarts().into_iter().filter(|restart| restart.at >= start);
         let has_segments = signals.iter().any(|signal| signal.kind() == SimulatedKind::RoadSegment);
         let segments = if has_segments { plan.count(SimulatedKind::RoadSegment) } else { 0 };
-        let chargers = (0..plan.count(SimulatedKind::EvCharger))
-            .map(|ordinal| Charger::new(plan.seed, plan.device(SimulatedKind::EvCharger, ordinal), ordinal));
+        let chargers = (0..plan.count(SimulatedKind::EvCharger)).map(|ordinal| {
+            let charger = Charger::new(plan.seed, plan.device(SimulatedKind::EvCharger, ordinal), ordinal);
+            if plan.is_live { charger.with_taxis(ordinal) } else { charger }
+        });
         Self {
             beats: beats(&plan, signals, start),
             delayed: Delayed::default(),

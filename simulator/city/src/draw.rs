@@ -35,6 +35,8 @@ pub(crate) enum Subject {
     Ageing,
     /// Devices and events that a measurement makes up without a city.
     Planted,
+    /// What people report on the portal.
+    Citizen,
 }
 
 /// A source of random numbers for one purpose.

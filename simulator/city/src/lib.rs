@@ -40,7 +40,7 @@ pub use enroll::{EnrollError, open_attached, register, register_each};
 pub use latency::{Latencies, LatencySummary};
 pub use order::{Argument, LEVEL_ARGUMENT, SET_LEVEL};
 pub use player::{
-    Pace, PlayEnded, PlayError, PlayOptions, PlayReport, PlayStatus, Player, RecordPublisher, Speed, Steps,
+    Pace, Past, PlayEnded, PlayError, PlayOptions, PlayReport, PlayStatus, Player, RecordPublisher, Speed, Steps,
 };
 pub use replay::bins::{RecordedBins, RecordedBinsError};
 pub use replay::{FileTally, ReplayError, ReplaySpan, files as recorded};

@@ -59,6 +59,10 @@ impl<'a> Site<'a> {
         self.city.faults.is_tripped(self.device)
     }
 
+    fn is_broken(&self) -> bool {
+        self.city.faults.is_broken(self.device, self.at)
+    }
+
     /// The value of a sound sensor; `None` if the simulation does not support the signal yet.
     pub(crate) fn value(&self, signal: Signal) -> Option<Value> {
         match self.kind {

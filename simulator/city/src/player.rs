@@ -11,10 +11,12 @@ mod gateway;
 mod order;
 mod outbox;
 mod pace;
+mod past;
 mod publisher;
 mod report;
 mod stage;
 mod steps;
+mod townspeople;
 
 use std::time::Duration;
 
@@ -29,6 +31,7 @@ use crate::signal::{CatalogMismatch, SignalCatalog};
 use crate::world::World;
 use gateway::PlayerGateway;
 pub use pace::{Pace, Speed};
+pub use past::Past;
 pub use publisher::RecordPublisher;
 use publisher::publish;
 pub use report::{PlayReport, PlayStatus};
@@ -56,17 +59,15 @@ pub enum PlayError {
     Catalog(#[from] CatalogMismatch),
     #[error(transparent)]
     Enroll(#[from] EnrollError),
+    #[error(transparent)]
+    Ended(#[from] PlayEnded),
 }
 
 /// A world whose devices are registered and attached.
 #[derive(Debug)]
 pub struct Player {
     client: Client,
-    world: World,
-    catalog: SignalCatalog,
-    gateways: Vec<PlayerGateway>,
-    seating: Seating,
-    options: PlayOptions,
+    stage: Stage,
 }
 
 impl Player {
@@ -78,28 +79,24 @@ impl Player {
         for number in 0..seating.gateways {
             gateways.push(PlayerGateway::open(client, &world, seating, number).await?);
         }
-        Ok(Self { client: client.clone(), world, catalog, gateways, seating, options })
+        let stage = Stage::new(world, catalog, (gateways, seating), RecordPublisher::new(client.clone()), options);
+        Ok(Self { client: client.clone(), stage })
     }
 
     /// Plays until the world ends or `stop`. Then waits, within the time limit, until everything sent has its outcome
     /// and the devices have received no command for a second. Updates `status`.
     pub async fn run(self, stop: &CancellationToken, status: &watch::Sender<PlayStatus>) -> PlayReport {
-        self.stage().play(stop, status).await
+        self.stage.play(stop, status).await
+    }
+
+    /// Readings that have their outcome.
+    pub fn readings_acknowledged(&self) -> u64 {
+        self.stage.totals().acknowledged
     }
 
     /// Plays only as far as requested; the speed does not matter then.
     pub fn in_steps(self) -> Steps {
-        Steps { stage: self.stage() }
-    }
-
-    fn stage(self) -> Stage {
-        Stage::new(
-            self.world,
-            self.catalog,
-            (self.gateways, self.seating),
-            RecordPublisher::new(self.client),
-            self.options,
-        )
+        Steps { stage: self.stage }
     }
 }
 
@@ -113,8 +110,7 @@ async fn register_world(client: &Client, world: &World) -> Result<SignalCatalog,
             resolved => break (kinds, resolved?),
         }
     };
-    let devices = (0..world.device_count()).map(|index| world.registration(DeviceIndex(index)));
-    register_each(client, devices.map(|device| with_known_properties(device, &kinds))).await?;
+    register_each(client, world.registrations().map(|device| with_known_properties(device, &kinds))).await?;
     publish(client, &world.records()).await?;
     Ok(catalog)
 }

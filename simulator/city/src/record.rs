@@ -1,4 +1,4 @@
-//! Records that the town's people and agencies keep in the cluster: timetables, zones and jobs.
+//! Records that the town's people and agencies keep in the cluster: timetables, zones, jobs and titles.
 use kvarter_api::v1::{self, value::Kind};
 
 use crate::device::Place;
@@ -8,6 +8,7 @@ pub(crate) struct Record {
     /// `districts/{district}/devices/{record}`
     pub(crate) name: String,
     pub(crate) kind: &'static str,
+    pub(crate) title: Option<String>,
     pub(crate) place: Option<Place>,
     /// By attribute; lists are JSON.
     pub(crate) content: Vec<(&'static str, Kind)>,
@@ -16,7 +17,7 @@ pub(crate) struct Record {
 impl Record {
     pub(crate) fn registration(&self) -> v1::Device {
         let (name, kind) = (self.name.clone(), self.kind.to_owned());
-        v1::Device { name, kind, location: self.place.map(Into::into), ..Default::default() }
+        v1::Device { name, kind, title: self.title.clone(), location: self.place.map(Into::into), ..Default::default() }
     }
 
     pub(crate) fn patch(&self) -> v1::PatchDesiredRequest {

@@ -9,6 +9,7 @@ mod draft;
 mod figures;
 mod frame;
 mod generated;
+mod geojson;
 mod lines;
 mod map;
 mod names;
@@ -34,6 +35,7 @@ pub(crate) struct Streets {
     names: BTreeMap<u32, String>,
     /// Outlines of parks, woods and fields.
     open: Vec<Vec<Spot>>,
+    blocks: Vec<Vec<Spot>>,
     sea: Vec<Spot>,
     piers: Vec<Vec<Spot>>,
     /// Radius of the old centre.
@@ -45,8 +47,10 @@ pub(crate) struct Streets {
 impl Streets {
     /// A town with about this length of streets. The same seed gives the same town on every machine.
     pub(crate) fn laid_out(seed: u64, length_m: f64) -> Self {
-        let GeneratedTown { network, open, sea, piers, core_m, coast, rings } = GeneratedTown::new(seed, length_m);
-        let mut streets = Self { network, names: BTreeMap::new(), open, sea, piers, core_m, coast: Some(coast) };
+        let GeneratedTown { network, open, blocks, sea, piers, core_m, coast, rings } =
+            GeneratedTown::new(seed, length_m);
+        let mut streets =
+            Self { network, names: BTreeMap::new(), open, blocks, sea, piers, core_m, coast: Some(coast) };
         streets.name(|street| match street {
             street if street == coast => Some(Situation::Coast),
             street if rings.contains(&street) => Some(Situation::Ring),
@@ -72,6 +76,17 @@ impl Streets {
     pub(crate) fn name_of(&self, segment: &Segment) -> &str {
         // Streets of a file may have no name.
         self.names.get(&segment.street).map_or("", String::as_str)
+    }
+
+    /// The name of another street that meets `segment` at a crossing.
+    pub(crate) fn name_across(&self, segment: &Segment, crossing: u32) -> Option<&str> {
+        let meeting = self.network.segments.iter().filter(|other| other.ends.contains(&crossing));
+        meeting.map(|other| self.name_of(other)).find(|name| !name.is_empty() && *name != self.name_of(segment))
+    }
+
+    /// Whether they are laid out from a seed, and not those of a real town.
+    pub(crate) fn is_generated(&self) -> bool {
+        self.coast.is_some()
     }
 
     pub(crate) fn is_at_water(&self, segment: &Segment) -> bool {

@@ -1,8 +1,10 @@
 //! The simulated city: its devices, their next readings, and how they execute commands.
 //!
 //! A world uses no network and no real time; the `player` advances it.
+pub(crate) mod citizens;
 mod faults;
 mod fleet;
+mod live;
 mod part;
 mod registration;
 mod utilities;
@@ -53,6 +55,8 @@ pub struct World {
     /// If the world has only some of the city's devices, these in order. Their index is their number in this world.
     part: Option<Vec<DeviceIndex>>,
     replay: Option<Replay>,
+    /// Its devices and districts are registered with titles.
+    has_titles: bool,
 }
 
 impl Default for CityOptions {
@@ -118,14 +122,14 @@ impl World {
     /// The city of `options`, from `start` on, without end.
     pub fn city(options: &CityOptions, start: Timestamp) -> Self {
         let city = options.city(options.preset.name(), &Signal::ALL, start);
-        Self { start, city: Box::new(city), part: None, replay: None }
+        Self { start, city: Box::new(city), part: None, replay: None, has_titles: false }
     }
 
     /// A number of devices of one kind, which never fail and report `signals`, from `start` on, without end.
     pub fn of_kind(seed: u64, (kind, devices): (SimulatedKind, u32), signals: &[Signal], start: Timestamp) -> Self {
         let plan = Plan::new(kind.name(), seed, Preset::Aarhus.centre(), Counts::only(&[(kind, devices)]));
         let city = SimulatedCity::new(plan, start, signals, Dials::default(), None);
-        Self { start, city: Box::new(city), part: None, replay: None }
+        Self { start, city: Box::new(city), part: None, replay: None, has_titles: false }
     }
 
     /// The readings of the files in `dir` that were observed in `span`; by default those of the time span in the
@@ -150,7 +154,7 @@ impl World {
         let signals: Vec<Signal> = LAMP_SIGNALS.into_iter().chain(of_segments).collect();
         let start = replay.start();
         let city = SimulatedCity::new(plan, start, &signals, Dials::default(), None);
-        Ok(Self { start, city: Box::new(city), part: None, replay: Some(replay) })
+        Ok(Self { start, city: Box::new(city), part: None, replay: Some(replay), has_titles: false })
     }
 
     /// All recorded readings of the garages in `dir`, as devices of `district`.
@@ -162,7 +166,7 @@ impl World {
         let (start, counts) = (replay.start(), Counts::only(&[(SimulatedKind::Luminaire, replay.lamps())]));
         let plan = Plan::new("replay", 0, Preset::Aarhus.centre(), counts);
         let lights = SimulatedCity::new(plan, start, &LAMP_SIGNALS, Dials::default(), None);
-        Self { start, city: Box::new(lights), part: None, replay: Some(replay) }
+        Self { start, city: Box::new(lights), part: None, replay: Some(replay), has_titles: false }
     }
 
     pub fn device_count(&self) -> u32 {
@@ -265,6 +269,9 @@ impl World {
             None => self.city.plan.count(SimulatedKind::BusStop) > 0,
         };
         let mut records = if has_stops { self.city.buses.records(&self.city.plan, self.start) } else { Vec::new() };
+        if self.has_titles {
+            records.extend(self.town_records());
+        }
         records.extend((!self.vehicles().is_empty()).then(|| zone(&self.city.plan)));
         records
     }

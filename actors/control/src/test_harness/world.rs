@@ -7,8 +7,8 @@ use kvarter_conventions::Point;
 use serde::Deserialize;
 
 use crate::{
-    Change, Decisions, Definition, Desired, Identity, Plausibility, Previous, Quality, Reach, Reported, Role,
-    StoredReason, TEXT_BYTES_MAX, Time, TwinId, Twins, Value, ValueRef, kinds,
+    Change, Controller, Decisions, Definition, Desired, Identity, Plausibility, Previous, Quality, Reach, Reported,
+    Role, StoredReason, TEXT_BYTES_MAX, Time, TwinId, Twins, Value, ValueRef, kinds,
 };
 
 #[derive(Default)]
@@ -166,17 +166,19 @@ impl World {
     }
 
     /// Hides the twins that a cluster would not give to the service.
-    pub(super) fn list_only(&mut self, needs: impl Fn(&str) -> bool, service: &Definition) {
+    pub(super) fn list_only(&mut self, controller: &dyn Controller, service: &Definition) {
+        let seen = service.seen_by(controller);
+        let lookups = controller.lookups();
         for id in self.ids().collect::<Vec<_>>() {
             let kind = self.twin(id).kind;
             let status = self.desired(id, "status").in_force.or_else(|| self.default_value(&kind.name, "status"));
             let is_closed = kind.closed.iter().any(|closed| status == Some(ValueRef::Text(closed)));
-            let is_seen = service.sees.contains(&kind.name) && needs(&kind.name);
+            let is_seen = seen.contains(&kind.name);
             let is_listed = match service.reach {
                 Reach::District => is_seen,
                 Reach::City => (is_seen && !is_closed) || service.keeps.contains(&kind.name.as_str()),
             };
-            self.twins[id.0 as usize].is_unlisted = !is_listed;
+            self.twins[id.0 as usize].is_unlisted = !is_listed && !lookups.contains(&self.identity(id));
         }
     }
 
@@ -288,6 +290,7 @@ impl Twins for World {
         };
         Desired {
             in_force,
+            holder: if stated.is_some() { "user:operator" } else { "" },
             is_overridden: stated.is_some() && document.is_none_or(|document| !document.property),
             is_met: in_force.zip(twin.reported.get(attribute)).is_some_and(meets),
             own: own_value.map(Value::as_ref),

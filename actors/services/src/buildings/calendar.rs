@@ -7,7 +7,7 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::OnHolidays;
-use kvarter_control::kinds::buildings::{CLOSING_DAYS, PUBLIC_HOLIDAYS, PublicHolidays};
+use kvarter_control::kinds::buildings::{CLOSING_DAYS, PUBLIC_HOLIDAYS, PublicHolidays, text};
 use kvarter_control::{Scope, Time, Twin};
 use serde_json::Value;
 
@@ -57,9 +57,7 @@ impl Calendar {
         for (number, row) in (1..).zip(cells.chunks(3)) {
             match Closing::read(scope, row) {
                 Some(closing) => closings.push(closing),
-                None => scope.report_problem(format!(
-                    "row {number} of `closingDays` is ignored: it needs a first day, a last day that is not earlier, and a group"
-                )),
+                None => scope.report_problem(text::invalid_closing(number)),
             }
         }
         let today = day(scope, scope.now);

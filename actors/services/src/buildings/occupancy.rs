@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::{OPENING_HOURS, PEOPLE_OCCUPANCY};
+use kvarter_control::kinds::buildings::text;
 use kvarter_control::{DAY_S, HOUR_S, Scope, Time, Twin};
 
 use super::Buildings;
@@ -72,7 +73,7 @@ impl Schedule {
         let openings = openings(building);
         let people = building.people_occupancy();
         if openings.is_empty() && people.is_none() && is_usually_used(scope, building, scope.now).is_none() {
-            scope.fall_back(building, "has no `openingHours` or `peopleOccupancy` and is heated for Mon-Fri 6-18");
+            scope.fall_back(building, text::NO_HOURS);
         }
         let days = days(scope, building, calendar);
         let parts = if openings.is_empty() { usual(scope, building, &days) } else { entered(scope, &openings, &days) };
@@ -157,7 +158,7 @@ pub(super) fn report_learning(scope: &mut Scope<'_, Buildings>) {
         (0..7 * 24).all(|hours| scope.usual(building, PEOPLE_OCCUPANCY, scope.in_hours(hours.into())).is_some())
     };
     let learnt = learners.iter().filter(|building| knows_week(**building)).count();
-    let progress = format!("has learnt the week of {learnt} of {} buildings", learners.len());
+    let progress = text::learnt(learnt, learners.len());
     scope.report_learning(if learnt < learners.len() { &progress } else { "" });
 }
 

@@ -1,6 +1,7 @@
 //! Demand-controlled ventilation: the air flow follows the CO2, with a minimum for the people who are there.
 
 use kvarter_control::kinds::building::{AIR_FLOW, PEOPLE_CAPACITY, PEOPLE_OCCUPANCY};
+use kvarter_control::kinds::buildings::text;
 use kvarter_control::kinds::{Building, buildings};
 use kvarter_control::{Scope, Twin};
 
@@ -40,7 +41,7 @@ pub(super) fn ventilate(scope: &mut Scope<'_, Buildings>, building: Twin<'_, Bui
         }
         Some(co2_ppm) if co2_ppm > STALE_AIR_PPM => PURGE_AIR_PERCENT,
         None if is_used => {
-            scope.fall_back(building, "is ventilated fully, since its CO2 is unknown");
+            scope.fall_back(building, text::NO_CO2);
             100.0
         }
         _ => 0.0,

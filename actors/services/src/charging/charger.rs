@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use kvarter_control::kinds::EvCharger;
+use kvarter_control::kinds::charging::text;
 use kvarter_control::kinds::ev_charger::{CHARGING_LIMIT, CHARGING_STATE, ChargingState, POWER_ACTIVE_IMPORT};
 use kvarter_control::{Mode, Scope, Time, Twin};
 use prost::Message;
@@ -88,13 +89,13 @@ pub(super) fn check(
             Some(ChargingState::SuspendedEvse) if !fails_to_resume(scope, charger, session) => return Control::Steered,
             Some(_) => {}
         }
-        scope.leave_out(charger, "has a car, but reports neither `chargingState` nor `powerActiveImport` any more");
+        scope.leave_out(charger, text::SILENT_WITH_CAR);
         return reserve(released_w);
     }
     let Some(excess) = excess else { return Control::Steered };
     let measured = charger.observed(POWER_ACTIVE_IMPORT).unwrap_or_default();
     if measured.since(Time(excess.since_us)) >= RESPONSE_MAX {
-        scope.leave_out(charger, "draws more than its `chargingLimit`, so the other chargers get less");
+        scope.leave_out(charger, text::EXCEEDS_LIMIT);
         return disobedient(charger, limit_w, scope.now);
     }
     let is_limit_older = charger.observed(CHARGING_LIMIT).is_some_and(|confirmed| confirmed <= measured);
@@ -151,7 +152,7 @@ fn probe(scope: &mut Scope<'_, Charging>, charger: Twin<'_, EvCharger>, session:
     let probed = if has_answered { scope.now } else { last_probe.unwrap_or(scope.now) };
     session.probed_us = Some(probed.0);
     if scope.mode() == Mode::Automatic && scope.now.since(probed) >= RESPONSE_MAX {
-        scope.fall_back(charger, "is silent, so it gets its safe state");
+        scope.fall_back(charger, text::SILENT);
         if (kept_w - safe_w).abs() >= RESEND_W {
             return safe_w;
         }

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use kvarter_control::kinds::charging::text;
 use kvarter_control::kinds::transformer::ACTIVE_POWER;
 use kvarter_control::kinds::{EvCharger, Solar, Transformer, charging, ev_charger, solar};
 use kvarter_control::{DAY_S, Scope, Time, Twin};
@@ -83,10 +84,7 @@ impl Charging {
             connections.push(Connection::new(fed, usable_kw, (usable_kw - peak_kw).floor(), other_kw, sun));
         }
         for charger in chargers.iter().filter(|charger| charger.transformer().is_some()) {
-            scope.fall_back(
-                *charger,
-                "shares `connectionLimit`: the district lacks its `transformer`, or its `powerRating`",
-            );
+            scope.fall_back(*charger, text::NO_TRANSFORMER);
         }
         if !chargers.is_empty() {
             let limit_kw = scope.setting(charging::CONNECTION_LIMIT).unwrap_or_default();

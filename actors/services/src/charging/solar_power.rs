@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kvarter_control::kinds::Solar;
+use kvarter_control::kinds::charging::text;
 use kvarter_control::kinds::solar::{ACTIVE_POWER, POWER_LIMIT};
 use kvarter_control::{Scope, Time, Twin};
 use kvarter_conventions::Sun;
@@ -50,7 +51,7 @@ pub(super) fn powers_kw<'a>(
         let since_us = unchanged.map_or(measured.0, |output| output.since_us);
         outputs.insert(plant.name().to_owned(), Output { power_kw, since_us });
         if measured.since(Time(since_us)) >= UNCHANGED_MAX && !is_curtailed(plant, power_kw) {
-            scope.fall_back(plant, "has reported the same `activePower` for 15 min, so chargers do not get it");
+            scope.fall_back(plant, text::SOLAR_FROZEN);
             continue;
         }
         powers_kw.push((plant, power_kw.min(plant.nominal_peak_power_generation().unwrap_or(f64::INFINITY))));

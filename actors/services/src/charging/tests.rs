@@ -236,7 +236,7 @@ fn missing_prices_are_named() {
     assert_eq!(street.fallback(), "");
     street.retire("market");
     street.run_after(MINUTE);
-    assert!(street.fallback().starts_with(NO_PRICES), "{}", street.fallback());
+    assert!(street.fallback().starts_with(text::NO_PRICES), "{}", street.fallback());
     assert_eq!(total_w(&street, &names), 11_000.0);
 }
 

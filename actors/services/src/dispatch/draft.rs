@@ -7,7 +7,7 @@ use kvarter_conventions::Point;
 use kvarter_routing::{Action, Arrival, Step, Stop, StopId, Task, Vehicle};
 
 use super::roster::Estimate;
-use super::{Conditions, Crew, Errand, Errands, Roster, SHIFT_S, STOPS_MAX, Search, stop_id};
+use super::{Conditions, Crew, Errand, Errands, Roster, SHIFT_S, STOPS_MAX, Search};
 
 /// What `stops` and `servedStops` of the kinds `tour` and `fleet_vehicle` can hold.
 const TOUR_BYTES_MAX: usize = 12_800;
@@ -54,6 +54,9 @@ impl Draft {
             vehicle.load -= carried.flat_map(|errand| &errand.stops).map(|(_, visit)| visit.load).sum::<f64>();
             let next_errand = crew.ahead.first().and_then(|stop| errands.get_mut(&*stop.subject));
             let next = next_errand.and_then(|errand| keep_if_near(errand, &mut vehicle, index, conditions.speed_m_s));
+            if crew.is_by_phone && crew.is_on_duty {
+                keep_errands(crew, index, &mut errands);
+            }
             let name = crew.vehicle.full_name().to_owned();
             starts.push(Start { vehicle: name, next, depot: vehicle.depot, at_s: roster.now_s });
             vehicles.push(vehicle);
@@ -94,7 +97,7 @@ impl Draft {
             let stop = |(number, step): (usize, &Step)| match *step {
                 Step::Visit { task, visit } => Some(self.errands[task].stops[visit].0.clone()),
                 Step::Unload => {
-                    let id = stop_id(&format!("unload {} {} {number}", start.vehicle, start.at_s));
+                    let id = StopId::of(&format!("unload {} {} {number}", start.vehicle, start.at_s));
                     Some(Stop::new(id, Action::Unload, "", start.depot?))
                 }
             };
@@ -109,6 +112,15 @@ impl Draft {
                 crew.ahead = stops;
                 crew.estimate = Some(Estimate { length_m: tour.length_m, end_s: tour.end_s });
             }
+        }
+    }
+}
+
+/// A phone may be in a dead spot while its driver goes on, so no other vehicle gets what it has been given.
+fn keep_errands(crew: &Crew<'_>, index: usize, errands: &mut Errands<'_>) {
+    for stop in &crew.ahead {
+        if let Some(errand) = errands.get_mut(&*stop.subject) {
+            errand.carrier = Some(index);
         }
     }
 }

@@ -3,14 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_control::kinds::fleet_vehicle::{self, ServiceProvided, ServiceStatus};
-use kvarter_control::kinds::tour::{self, Status};
+use kvarter_control::kinds::tour::{self, Status, text};
 use kvarter_control::kinds::{FleetVehicle, Tour, Zone};
 use kvarter_control::{DAY_S, Scope, Service, Time, Twin, listed, record_name};
 use kvarter_conventions::Point;
-use kvarter_routing::{Action, Area, Body, Stop, StopId};
+use kvarter_routing::{Action, Area, Body, Stop, StopId, vehicle_record};
 use serde_json::json;
 
-use super::{Calendar, Errands};
+use super::Errands;
+use super::phones::Phones;
+use crate::calendar::Calendar;
 
 pub(crate) struct Roster<'a> {
     /// The vehicles' time, seconds since 1970: the cluster's clock, unless their reports are played back.
@@ -19,8 +21,9 @@ pub(crate) struct Roster<'a> {
     pub(crate) calendar: Calendar<'a>,
     /// All with the service's purpose.
     pub(crate) vehicles: Vec<Twin<'a, FleetVehicle>>,
-    /// Of those that have reported a location.
+    /// Of those that have reported a location, or are driven by phone.
     pub(crate) crews: Vec<Crew<'a>>,
+    pub(crate) phones: Phones<'a>,
     /// Stops that were served lately, each with the index of its crew.
     pub(crate) served: BTreeMap<StopId, usize>,
     /// Vehicles whose stops or served stops do not decode.
@@ -34,6 +37,8 @@ pub(crate) struct Crew<'a> {
     pub(crate) place: Point,
     /// It takes new stops.
     pub(crate) is_on_duty: bool,
+    /// The vehicle reports nothing, and its driver gets the tour by a link.
+    pub(crate) is_by_phone: bool,
     /// A person has set its tour, which stays as it is.
     pub(crate) is_held: bool,
     /// End of its shift.
@@ -77,6 +82,7 @@ impl<'a> Roster<'a> {
             calendar: Calendar(scope.time_zone()),
             vehicles: vehicles.clone(),
             crews: Vec::new(),
+            phones: Phones::read(scope, &vehicles),
             served: BTreeMap::new(),
             unreadable: Vec::new(),
             zones: scope.twins().into_iter().filter_map(EmissionZone::read).collect(),
@@ -85,16 +91,37 @@ impl<'a> Roster<'a> {
             let gets_sheets = purpose == ServiceProvided::GarbageCollection && has_depot_and_shift(vehicle);
             if let Some(lack) = lack_of_reports(vehicle)
                 && !gets_sheets
+                && !roster.is_by_phone(vehicle)
             {
-                scope.fall_back(vehicle, &format!("{lack} and gets no new stops"));
+                scope.fall_back(vehicle, &text::no_new_stops(lack));
             }
             roster.add(vehicle, scope.find(&tour_name(vehicle)));
         }
         roster
     }
 
+    fn is_by_phone(&self, vehicle: Twin<'_, FleetVehicle>) -> bool {
+        !is_connected(vehicle) && vehicle.place().is_some() && self.phones.has_link(vehicle.full_name())
+    }
+
+    /// Whether it has a binding tour for today, which was planned ahead.
+    fn has_sheet(&self, vehicle: Twin<'_, FleetVehicle>) -> bool {
+        let is_today = |at_s| self.calendar.day(at_s) == self.calendar.day(self.now_s);
+        let cells = vehicle.cells(fleet_vehicle::PLANNED_TOURS);
+        let (tours, _) = cells.as_chunks();
+        tours.iter().any(|[begin, _, _, _, status, _]| status == "binding" && begin.as_f64().is_some_and(is_today))
+    }
+
     fn add(&mut self, vehicle: Twin<'a, FleetVehicle>, record: Option<Twin<'a, Tour>>) {
-        let Some(place) = vehicle.last_known(fleet_vehicle::LOCATION) else { return };
+        let is_by_phone = self.is_by_phone(vehicle);
+        let marked_place = self.phones.last_stop(vehicle.full_name()).or(vehicle.place());
+        let place = if is_by_phone {
+            vehicle.location().or(marked_place)
+        } else {
+            // After its link has ended, a vehicle may still have stops and goods.
+            vehicle.last_known(fleet_vehicle::LOCATION).or(record.and(marked_place))
+        };
+        let Some(place) = place else { return };
         let is_cancelled = record.is_some_and(|record| record.status() == Some(Status::Cancelled));
         let set_by_person = vehicle.overridden(fleet_vehicle::STOPS);
         let is_record_held = record.is_some_and(|record| record.overridden(tour::STOPS).is_some());
@@ -109,17 +136,21 @@ impl<'a> Roster<'a> {
         }
         let recorded = recorded.unwrap_or_default();
         let known = known.unwrap_or_default();
-        let served = &known | &reported.unwrap_or_default();
+        let mut served = &known | &reported.unwrap_or_default();
+        served.extend(self.phones.served(vehicle.full_name()));
         let is_just_served = |stop: &&Stop| served.contains(&stop.id) && !known.contains(&stop.id);
 
         let until_s = vehicle.number(fleet_vehicle::AVAILABLE_UNTIL).or_else(|| self.end_of_fixed_shift(vehicle));
         let is_in_shift = until_s.is_none_or(|until_s| until_s > self.now_s);
+        let is_available =
+            if is_by_phone { !self.has_sheet(vehicle) } else { is_working(vehicle) && vehicle.location().is_some() };
         let barred = self.barred(vehicle);
         self.served.extend(served.iter().map(|id| (*id, self.crews.len())));
         self.crews.push(Crew {
             vehicle,
             place,
-            is_on_duty: is_working(vehicle) && is_in_shift && vehicle.location().is_some() && !is_held,
+            is_on_duty: is_available && is_in_shift && !is_held,
+            is_by_phone,
             is_held,
             until_s,
             barred,
@@ -200,7 +231,7 @@ impl<'a> Roster<'a> {
         }
         if !self.unreadable.is_empty() {
             let vehicles = listed(self.unreadable.iter().map(|name| (*name).to_owned()), self.unreadable.len());
-            scope.report_problem(format!("the stops of {vehicles} cannot be read, and count as none"));
+            scope.report_problem(text::unreadable(vehicles));
         }
     }
 }
@@ -253,7 +284,9 @@ impl Crew<'_> {
             content.push(tour::EXPECTED_BY.with(estimate.end_s.round()));
         }
         scope.keep_record::<Tour>(&tour_name(self.vehicle), None, &content);
-        scope.set(self.vehicle, fleet_vehicle::STOPS, &list);
+        if self.vehicle.last_known(fleet_vehicle::LOCATION).is_some() {
+            scope.set(self.vehicle, fleet_vehicle::STOPS, &list);
+        }
     }
 }
 
@@ -288,11 +321,11 @@ pub(crate) fn has_depot_and_shift(vehicle: Twin<'_, FleetVehicle>) -> bool {
 
 fn lack_of_reports(vehicle: Twin<'_, FleetVehicle>) -> Option<&'static str> {
     if vehicle.has_gateway() == Some(false) {
-        Some("has no gateway")
+        Some(text::NO_GATEWAY)
     } else if vehicle.last_known(fleet_vehicle::LOCATION).is_none() {
-        Some("has no `location`")
+        Some(text::NO_LOCATION)
     } else if vehicle.service_status().is_none() {
-        Some("has no `serviceStatus`")
+        Some(text::NO_STATUS)
     } else {
         None
     }
@@ -308,5 +341,5 @@ fn decode_ids(list: Option<&str>) -> Option<BTreeSet<StopId>> {
 }
 
 fn tour_name(vehicle: Twin<'_, FleetVehicle>) -> String {
-    record_name(&format!("tour {}", vehicle.full_name().replace('/', "--")))
+    record_name(&vehicle_record("tour", vehicle.full_name()))
 }

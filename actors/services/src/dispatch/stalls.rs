@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_control::kinds::fleet_vehicle::ServiceStatus;
+use kvarter_control::kinds::tour::text;
 use kvarter_control::{HOUR_S, Scope, Service, first_of};
 use kvarter_routing::Action;
 
@@ -47,14 +48,15 @@ impl Stalls {
             }
         }
         let names = first_of(&stalled, NAMES_MAX);
-        let outcome = if has_relief { "other vehicles take the stops" } else { "no other vehicle is on duty" };
-        scope.report_problem(format!("{names}: no new stop in `servedStops` for 2 h ({outcome})"));
+        let outcome = if has_relief { text::RELIEVED } else { text::NOT_RELIEVED };
+        scope.report_problem(text::stalled(names, outcome));
     }
 }
 
 /// A parked vehicle that reports no shift may be waiting for the morning, so nothing is due for it.
 fn has_due_stop(crew: &Crew<'_>, now_s: f64) -> bool {
-    let is_at_work = crew.until_s.is_some() || crew.vehicle.service_status() == Some(ServiceStatus::OnRoute);
+    let is_at_work =
+        crew.until_s.is_some() || crew.is_by_phone || crew.vehicle.service_status() == Some(ServiceStatus::OnRoute);
     is_at_work
         && crew.ahead.first().is_some_and(|stop| stop.action != Action::Wait && stop.not_before_s as f64 <= now_s)
 }

@@ -1,9 +1,9 @@
 //! Vehicles for the tests of the services that dispatch them.
 
-use kvarter_control::kinds::FleetVehicle;
 use kvarter_control::kinds::fleet_vehicle::{self, ServiceProvided, ServiceStatus};
+use kvarter_control::kinds::{self, FleetVehicle, link, logbook};
 use kvarter_control::test_harness::{Harness, at};
-use kvarter_routing::Stop;
+use kvarter_routing::{Logbook, Stop};
 
 /// Registers a parked vehicle, which reports its place.
 pub(crate) fn add_vehicle(city: &mut Harness, name: &str, purpose: ServiceProvided, metres: f64) {
@@ -41,4 +41,36 @@ pub(crate) fn serve(city: &mut Harness, vehicle: &str, count: usize) {
     let ids: Vec<u64> = stops.iter().map(|stop| stop.id.0).collect();
     city.report(vehicle, fleet_vehicle::SERVED_STOPS, &format!("{ids:?}"));
     city.report(vehicle, fleet_vehicle::LOCATION, stops[count - 1].place);
+}
+
+pub(crate) fn give_link(city: &mut Harness, vehicle: &str) {
+    city.register::<kinds::Link>("city/link", None);
+    city.set("city/link", link::STATUS, link::Status::Active);
+    city.set("city/link", link::VEHICLE, vehicle);
+}
+
+/// As the portal shows them.
+pub(crate) fn recorded_stops(city: &Harness, vehicle: &str) -> Vec<Stop> {
+    let name = format!("city/tour-{}", vehicle.replace('/', "--"));
+    if !city.names::<kinds::Tour>().contains(&name) {
+        return Vec::new();
+    }
+    Stop::decode(city.in_force(&name, kinds::tour::STOPS).unwrap()).unwrap()
+}
+
+/// The driver marks these stops now, in place of all earlier marks.
+pub(crate) fn mark(city: &mut Harness, vehicle: &str, served: &[Stop], inaccessible: &[Stop]) {
+    let now_s = city.now.0 / 1_000_000;
+    let marks = Logbook {
+        served: served.iter().map(|stop| (stop.id, now_s)).collect(),
+        inaccessible: inaccessible.iter().map(|stop| (stop.id, now_s, stop.subject.clone())).collect(),
+    };
+    let lists = marks.encode().unwrap();
+    let name = format!("city/logbook-{}", vehicle.replace('/', "--"));
+    if !city.names::<kinds::Logbook>().contains(&name) {
+        city.register::<kinds::Logbook>(&name, None);
+    }
+    city.set(&name, logbook::SERVED, &lists[0]);
+    city.set(&name, logbook::INACCESSIBLE, &lists[1]);
+    city.set(&name, logbook::LAST_STOP, served.iter().chain(inaccessible).last().unwrap().place);
 }

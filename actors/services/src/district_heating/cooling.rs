@@ -1,5 +1,6 @@
 //! Finds the installations that return their water too warm, and keeps work orders for the worst.
 
+use kvarter_control::kinds::district_heating::text;
 use kvarter_control::kinds::{HeatMeter, district_heating};
 use kvarter_control::{Scope, Twin, median, record_name};
 use prost::Message;
@@ -49,14 +50,14 @@ pub(super) fn order_repairs(scope: &mut Scope<'_, DistrictHeating>) {
         let name = record_name(&format!("cooling {}", customer.meter.name()));
         let excess_k = customer.mean_return_c - usual_c;
         if rank < bad.min(ORDERS_MAX) {
-            let finding = format!("Its return is {excess_k:.0} K warmer than is usual here.");
-            order_work(scope, &name, customer.meter, &format!("{finding} Check its valves and its heat exchanger."));
+            let finding = text::poor_cooling(excess_k);
+            order_work(scope, &name, customer.meter, &finding);
         } else if excess_k < BAD_K / 2.0 {
             withdraw_work(scope, &name);
         }
     }
     if bad > ORDERS_MAX {
-        scope.report_problem(format!("only the worst {ORDERS_MAX} of {bad} bad installations get a work order"));
+        scope.report_problem(text::too_many_orders(ORDERS_MAX, bad));
     }
     scope.report_count(district_heating::BAD_INSTALLATIONS, bad);
 }

@@ -1,7 +1,7 @@
 //! Shares the plant's demand among its sources, the cheapest first. A source's set point is the most that it may give.
 
 use kvarter_control::kinds::HeatSource;
-use kvarter_control::kinds::district_heating::reason;
+use kvarter_control::kinds::district_heating::{reason, text};
 use kvarter_control::kinds::heat_source::POWER_SETPOINT;
 use kvarter_control::{Mode, Scope, Time, Twin};
 
@@ -35,10 +35,10 @@ impl DistrictHeating {
             self.shortfall_until_us = scope.in_hours(SHORTFALL_H).0;
         }
         let Some(demand) = Demand::of(plant) else {
-            return lift_limits(scope, &sources, 0.0, "the plant's demand is unknown");
+            return lift_limits(scope, &sources, 0.0, text::DEMAND_UNKNOWN);
         };
         if scope.now < Time(self.shortfall_until_us) {
-            let cause = "the supply fell below its set point";
+            let cause = text::SUPPLY_FELL;
             return lift_limits(scope, &sources, HEADROOM * demand.power_kw, cause);
         }
         let cost = |source: &Twin<'_, HeatSource>| source.cost().unwrap_or(f64::INFINITY);
@@ -54,7 +54,7 @@ impl DistrictHeating {
             let share = source.temperature_max().map_or(1.0, |maximum_c| demand.share_up_to(maximum_c));
             let own_kw = (share * HEADROOM * demand.power_kw - loaded_kw).clamp(0.0, available_kw);
             if has_tripped(source, &sources[index + 1..]) {
-                scope.fall_back(source, "gives no `power`, so dearer sources take its load");
+                scope.fall_back(source, text::NO_POWER);
             } else {
                 loaded_kw += source.overridden(POWER_SETPOINT).unwrap_or(own_kw).min(available_kw);
             }
@@ -79,7 +79,7 @@ fn has_tripped(source: Twin<'_, HeatSource>, dearer: &[Twin<'_, HeatSource>]) ->
 /// Without a sound supply temperature, a shortfall could not be seen.
 pub(super) fn lift_all_limits(scope: &mut Scope<'_, DistrictHeating>) {
     let sources = scope.twins::<HeatSource>();
-    lift_limits(scope, &sources, 0.0, "the supply temperature is not trusted");
+    lift_limits(scope, &sources, 0.0, text::SUPPLY_NOT_TRUSTED);
 }
 
 /// Lets each source give all that it can, and at least `least_kw`. Unlike a release, that takes effect at once.
@@ -98,7 +98,7 @@ fn lift_limits(scope: &mut Scope<'_, DistrictHeating>, sources: &[Twin<'_, HeatS
         }
     }
     if !sources.is_empty() {
-        let text = format!("its sources are not limited, since {cause}");
+        let text = text::not_limited(cause);
         scope.report_fallback(&text);
         if scope.mode() == Mode::Automatic {
             scope.report_problem(text);

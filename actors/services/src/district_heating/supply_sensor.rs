@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use kvarter_control::Time;
+use kvarter_control::kinds::district_heating::text;
 use kvarter_control::kinds::heat_plant::SUPPLY_TEMPERATURE;
 use prost::Message;
 
@@ -55,8 +56,8 @@ impl SupplySensor {
             self.is_frozen |= observed.since(moved) >= RESPONSE_MAX;
         }
         if self.is_frozen {
-            return Some("has a frozen `supplyTemperature`, which does not follow its set point");
+            return Some(text::SUPPLY_FROZEN);
         }
-        (supply_c > setpoint_c + DEVIATION_MAX_K).then_some("has a `supplyTemperature` far above its set point")
+        (supply_c > setpoint_c + DEVIATION_MAX_K).then_some(text::SUPPLY_TOO_HIGH)
     }
 }

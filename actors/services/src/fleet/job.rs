@@ -7,7 +7,7 @@ use kvarter_conventions::Point;
 use kvarter_routing::{Action, Stop, StopId, Visit};
 
 use super::Fleet;
-use crate::dispatch::{Errand, Roster, stop_id};
+use crate::dispatch::{Errand, Roster};
 
 /// Every job is worth more than any way to it.
 const PRIZE_M: f64 = 1e6;
@@ -94,6 +94,6 @@ impl<'a> Job<'a> {
     }
 
     fn id(&self, action: &str) -> StopId {
-        stop_id(&format!("{action} {} {}", self.twin.full_name(), self.twin.registered().0))
+        StopId::of(&format!("{action} {} {}", self.twin.full_name(), self.twin.registered().0))
     }
 }

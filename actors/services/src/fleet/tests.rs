@@ -7,7 +7,7 @@ use kvarter_control::kinds::zone;
 use kvarter_control::test_harness::{Harness, at};
 
 use super::*;
-use crate::dispatch::test_harness::{add_vehicle, drive, plan, serve, stops, tour};
+use crate::dispatch::test_harness::{add_vehicle, drive, give_link, mark, plan, recorded_stops, serve, stops, tour};
 
 fn city() -> Harness {
     let mut city = Harness::new::<Fleet>();
@@ -165,4 +165,52 @@ fn the_most_cells_fit_into_the_state_and_are_a_problem() {
     assert!(city.service::<Fleet>().encoded_len() < STATE_BYTES_MAX - 20_000);
     plan(&mut city);
     assert_eq!(city.problem(), "it learns the demand only for the 7200 busiest areas and times of day");
+}
+
+/// The van `a/phone` reports nothing, and has the job `b/job`.
+fn city_with_a_phone() -> (Harness, Vec<Stop>) {
+    let mut city = Harness::new::<Fleet>();
+    city.register::<FleetVehicle>("a/phone", Some(at(0.0)));
+    city.set("a/phone", fleet_vehicle::SERVICE_PROVIDED, ServiceProvided::CargoTransport);
+    order(&mut city, "b/job", 5e3, 6e3);
+    plan(&mut city);
+    assert_eq!(city.in_force("b/job", STATUS), Some(Status::Open), "nobody would see its tour");
+    give_link(&mut city, "a/phone");
+    plan(&mut city);
+    let stops = recorded_stops(&city, "a/phone");
+    (city, stops)
+}
+
+#[test]
+fn a_delivery_by_phone_counts_once_it_cannot_be_undone() {
+    let (mut city, stops) = city_with_a_phone();
+    mark(&mut city, "a/phone", &stops, &[]);
+    for status in [Status::Assigned, Status::Delivered] {
+        city.advance(Duration::from_secs(50));
+        plan(&mut city);
+        assert_eq!((city.in_force("b/job", STATUS), city.fallback()), (Some(status), ""));
+    }
+}
+
+#[test]
+fn a_van_with_a_phone_keeps_its_job_until_its_link_ends() {
+    let (mut city, _) = city_with_a_phone();
+    add_vehicle(&mut city, "a/near", ServiceProvided::CargoTransport, 5e3);
+    plan(&mut city);
+    assert_eq!(city.in_force("b/job", ASSIGNED_TO), Some("a/phone"));
+    city.set("city/link", kinds::link::STATUS, kinds::link::Status::Revoked);
+    plan(&mut city);
+    assert_eq!((city.in_force("b/job", ASSIGNED_TO), recorded_stops(&city, "a/phone")), (Some("a/near"), vec![]));
+}
+
+#[test]
+fn goods_that_cannot_be_delivered_stay_aboard_until_the_next_day() {
+    let (mut city, stops) = city_with_a_phone();
+    mark(&mut city, "a/phone", &stops[..1], &stops[1..]);
+    for (minutes, left) in [(2, &[][..]), (24 * 60, &stops[1..])] {
+        city.advance(Duration::from_mins(minutes));
+        plan(&mut city);
+        assert_eq!(city.in_force("b/job", STATUS), Some(Status::PickedUp));
+        assert_eq!(recorded_stops(&city, "a/phone"), left);
+    }
 }

@@ -67,6 +67,12 @@ const STEADY_FILLING: f64 = 0.4;
 /// Below this filling, the outflow says little about that of a fuller basin.
 const FILLING_MIN: f64 = 0.005;
 
+/// A flow that would not drain that filling within this time is a trickle, hours.
+const TRICKLE_H: f64 = 1.0 / 6.0;
+
+/// No larger flow is a trickle, m³/h: a large basin may take days to drain even when it is full. Assumed.
+const TRICKLE_MAX_M3_H: f64 = 5.0;
+
 /// A basin whose volume and outflow are known.
 pub(super) struct Storage<'a> {
     pub(super) twin: Twin<'a, Basin>,
@@ -96,6 +102,12 @@ impl Gate {
         let opening = basin.ordered(basin::OPENING).filter(is_followed).unwrap_or(reported);
         Some(Self { opening, open_flow: 100.0 * basin.outflow()?.max(1e-3) / opening.max(OPENING_MIN_PERCENT) })
     }
+
+    /// An empty basin passes a trickle on without any change of its volume. More flow contradicts the sensor.
+    fn confirms_empty(self, filling: f64, capacity_m3: f64) -> bool {
+        let trickle = (FILLING_MIN * capacity_m3 / TRICKLE_H).min(TRICKLE_MAX_M3_H);
+        filling < FILLING_MIN && self.open_flow < trickle
+    }
 }
 
 /// Notes in `trend` whether the basin's volume, outflow and opening fit together.
@@ -109,7 +121,7 @@ pub(super) fn check_sensors(basin: Twin<'_, Basin>, capacity_m3: f64, trend: &mu
         trend.flow_jumps = Jumps::default();
     }
     let holds_back = gate.opening < THROTTLED_PERCENT && basin.outflow().is_some_and(|outflow| outflow > 0.0);
-    if holds_back && filling < FILLED {
+    if holds_back && filling < FILLED && !gate.confirms_empty(filling, capacity_m3) {
         trend.check_against(gate.open_flow);
     }
 }
@@ -153,6 +165,11 @@ impl<'a> Storage<'a> {
 
     pub(super) fn has_gate(&self) -> bool {
         self.gate.is_some()
+    }
+
+    /// By both its volume and its outflow.
+    pub(super) fn is_empty(&self) -> bool {
+        self.gate.is_some_and(|gate| gate.confirms_empty(self.filling, self.capacity_m3))
     }
 
     /// Whether only a volume that may be frozen asks for a closed gate.

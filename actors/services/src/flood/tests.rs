@@ -255,3 +255,33 @@ fn a_small_basin_holds_its_limit_until_it_would_be_full_within_half_an_hour() {
         assert_eq!(town.ordered("low", OPENING) == Some(100.0), opens);
     }
 }
+
+#[test]
+fn a_small_basin_does_not_open_a_gate_that_would_pass_ten_times_its_limit() {
+    for (limit, makes_room) in [(90.0, true), (15.0, false)] {
+        let mut town = town();
+        town.set("low", basin::CAPACITY, 50.0);
+        town.set("low", basin::OUTFLOW_MAX, limit);
+        pass(&mut town, MINUTE, &[("low", 46.0)]);
+        assert_eq!(town.ordered("low", OPENING) == Some(100.0), makes_room, "with a limit of {limit} m³/h");
+    }
+}
+
+#[test]
+fn a_volume_that_stays_at_zero_is_frozen_only_if_more_than_a_trickle_flows_out() {
+    for (open_flow_m3_h, is_frozen) in [(0.0, false), (2.0, false), (10.0, true), (100.0, true)] {
+        let mut town = town_with_pond();
+        town.retire("east");
+        town.retire("west");
+        town.register::<Weather>("sky", None);
+        for minute in 0..90 {
+            let opening = town.in_force("low", OPENING).unwrap_or(50.0);
+            town.report("sky", weather::PRECIPITATION_FORECAST, 1.0);
+            town.report("low", VOLUME, 0.0);
+            town.report("low", OUTFLOW, open_flow_m3_h * opening / 100.0 * (1.0 + f64::from(minute) / 90.0));
+            town.report("low", OPENING, opening);
+            town.run_after(MINUTE);
+        }
+        assert_eq!(town.fallback().contains("frozen"), is_frozen, "{open_flow_m3_h}: {}", town.fallback());
+    }
+}

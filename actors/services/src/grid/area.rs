@@ -1,7 +1,7 @@
 //! The devices behind one transformer: those whose `transformer` names it, and if it is the district's only one, also
 //! those that name none.
 
-use kvarter_control::kinds::grid::reason;
+use kvarter_control::kinds::grid::{reason, text};
 use kvarter_control::kinds::{
     Battery, Building, EvCharger, Solar, Transformer, WindTurbine, battery, building, ev_charger, solar, wind_turbine,
 };
@@ -78,9 +78,7 @@ pub(super) fn report_unconnected(scope: &mut Scope<'_, Grid>, areas: &[Area<'_>]
     names.extend(unconnected::<EvCharger>(scope, areas).into_iter().map(Twin::name));
     if !names.is_empty() {
         let names = first_of(&names, NAMED_DEVICES);
-        scope.report_problem(format!(
-            "{names}: left out, since `transformer` names none of the district's transformers; set it"
-        ));
+        scope.report_problem(text::no_transformer(names));
     }
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::battery::{METER, PLAN, POWER_SETPOINT};
 use kvarter_control::kinds::electricity_meter::TOTAL_ACTIVE_POWER;
-use kvarter_control::kinds::grid::reason;
+use kvarter_control::kinds::grid::{reason, text};
 use kvarter_control::kinds::{self, ElectricityMeter};
 use kvarter_control::{HOUR_S, Reason, Scope, Twin};
 
@@ -55,7 +55,7 @@ pub(super) fn usable<'a>(scope: &mut Scope<'a, Grid>, area: Area<'a>, load_kw: O
         match Battery::read(scope, twin, share_kw) {
             Ok(battery) => batteries.push(battery),
             Err(lacking) => {
-                scope.fall_back(twin, &format!("rests without {lacking}"));
+                scope.fall_back(twin, &lacking);
                 scope.set_for(twin, POWER_SETPOINT, 0.0, HOLD);
                 let failed_meter = scope.linked(twin, METER).filter(|meter| metered_kw(scope, *meter).is_none());
                 let reason = failed_meter.map_or_else(reason::lacks_input, |meter| reason::lacks_meter(meter.name()));
@@ -78,24 +78,23 @@ pub(super) fn stored_kw(discharge_kw: f64) -> f64 {
 
 impl<'a> Battery<'a> {
     /// The error names what is lacking.
-    fn read(
-        scope: &Scope<'a, Grid>,
-        twin: Twin<'a, kinds::Battery>,
-        share_kw: Option<f64>,
-    ) -> Result<Self, &'static str> {
-        let share_kw = share_kw.ok_or("the transformer's power")?;
-        let power_kw = twin.active_power().ok_or("`activePower`")?;
-        let charge = twin.state_of_charge().ok_or("`stateOfCharge`")?;
-        let capacity_kwh = twin.capacity().filter(|capacity_kwh| *capacity_kwh > 0.0).ok_or("`capacity`")?;
-        let rating_kw = rating_kw(twin).ok_or("`powerRating`")?;
+    fn read(scope: &Scope<'a, Grid>, twin: Twin<'a, kinds::Battery>, share_kw: Option<f64>) -> Result<Self, String> {
+        let share_kw = share_kw.ok_or(text::RESTS_WITHOUT_LOAD)?;
+        let power_kw = twin.active_power().ok_or_else(|| text::rests_without("activePower"))?;
+        let charge = twin.state_of_charge().ok_or_else(|| text::rests_without("stateOfCharge"))?;
+        let capacity_kwh = twin
+            .capacity()
+            .filter(|capacity_kwh| *capacity_kwh > 0.0)
+            .ok_or_else(|| text::rests_without("capacity"))?;
+        let rating_kw = rating_kw(twin).ok_or_else(|| text::rests_without("powerRating"))?;
         let load_kw = match scope.linked(twin, METER) {
-            Some(meter) => power_kw + metered_kw(scope, meter).ok_or("its meter's power of the last 2 min")?,
+            Some(meter) => power_kw + metered_kw(scope, meter).ok_or(text::RESTS_WITHOUT_METER)?,
             None => share_kw,
         };
         let charge_min = twin.state_of_charge_min().unwrap_or(CHARGE_MIN_PERCENT);
         let band = twin.state_of_charge_max().unwrap_or(CHARGE_MAX_PERCENT) - charge_min;
         if band <= 0.0 {
-            return Err("room between `stateOfChargeMin` and `stateOfChargeMax`");
+            return Err(text::RESTS_WITHOUT_ROOM.to_owned());
         }
         let band_kwh = capacity_kwh * band / 100.0;
         let level = (charge - charge_min) / band;

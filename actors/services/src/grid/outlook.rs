@@ -1,11 +1,12 @@
 //! The steps of the next 24 hours, each with its prices, CO2 and sun.
 
+use kvarter_control::kinds::grid::text;
 use kvarter_control::kinds::{Battery, ElectricityPrice, grid};
 use kvarter_control::{HOUR_S, Scope, Time, mean};
 use prost::Message;
 
 use super::Grid;
-use crate::prices::{NO_PRICES, QUARTER, by_quarter, coming_prices, coming_quarters, export_quarters, quarters};
+use crate::prices::{QUARTER, by_quarter, coming_prices, coming_quarters, export_quarters, quarters};
 use crate::rate::DailyRates;
 
 /// In so many hours, each quarter with a price of its own is a step. Later steps are hours, which saves computing time.
@@ -108,12 +109,12 @@ pub(super) fn report_missing_forecasts(scope: &mut Scope<'_, Grid>) {
         return;
     }
     if coming_prices(scope, None).is_empty() {
-        scope.report_fallback(&format!("{NO_PRICES}, so batteries ignore them"));
+        scope.report_fallback(text::NO_PRICES);
     }
     let forecast = scope.forecast();
     let has_co2 = current_co2(scope).is_some() || !by_quarter(&forecast.co2, scope.now, forecast.fixed_co2).is_empty();
     if !has_co2 && scope.setting(grid::CO2_WEIGHT) > Some(0.0) {
-        scope.report_fallback("no `co2Intensity` is known, so batteries ignore it");
+        scope.report_fallback(text::NO_CO2);
     }
 }
 

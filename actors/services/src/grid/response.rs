@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kvarter_control::kinds::grid::text;
 use kvarter_control::kinds::{Battery, Building, Solar, WindTurbine, battery, building, solar, wind_turbine};
 use kvarter_control::{Attribute, Kind, Scope, Time, Twin};
 
@@ -88,7 +89,7 @@ impl Check<'_, '_> {
         }
         self.current_us.insert(twin.name().to_owned(), since.0);
         if is_overdue {
-            let cause = format!("is left out, since its `{}` does not follow `{}`", power.key.name, order.key.name);
+            let cause = text::not_following(power.key.name, order.key.name);
             self.scope.leave_out(twin, &cause);
         }
     }

@@ -10,7 +10,6 @@ use kvarter_control::kinds::{
 use kvarter_control::test_harness::Harness;
 
 use super::*;
-use crate::prices::NO_PRICES;
 
 mod plans;
 
@@ -140,7 +139,7 @@ fn the_old_power_of_a_silent_inverter_takes_no_part_of_a_curtailment() {
 fn missing_prices_are_named() {
     let mut city = city();
     minute(&mut city, 30.0, 50.0);
-    assert!(city.fallback().starts_with(NO_PRICES), "{}", city.fallback());
+    assert!(city.fallback().starts_with(text::NO_PRICES), "{}", city.fallback());
     city.report("market", electricity_price::PRICE, 50.0);
     city.report("market", electricity_price::CO2_INTENSITY, 100.0);
     minute(&mut city, 31.0, 50.0);

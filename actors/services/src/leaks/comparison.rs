@@ -1,5 +1,6 @@
 //! Adds an hour to the records of gauges, pumps and tanks, and compares each gauge's last day with its usual one.
 
+use kvarter_control::kinds::leaks::text;
 use kvarter_control::kinds::{WaterGauge, WaterPump, WaterTank, water_gauge};
 use kvarter_control::{Scope, Twin, mean};
 use prost::Message;
@@ -8,24 +9,12 @@ use super::drift::{self, Drift};
 use super::fit::Deviation;
 use super::imported::Imported;
 use super::network::Network;
+use super::night::{self, Nights};
 use super::noise::{self, Noise};
 use super::series::{self, DAY_H, Day, Hour, Series};
 use super::{INFLUENCES_MAX, Leaks, days_to_learn, hour_of, is_inflow};
 use crate::change::{Means, Rise};
 use crate::rate::Rate;
-
-/// The local hour after which the quietest hours of the night are evaluated, and their number.
-const NIGHT_END_HOUR: i64 = 3;
-const NIGHT_HOURS: usize = 2;
-
-/// Least deviation of the night flow, m³/h: the resolution of a meter.
-const NIGHT_DEVIATION_MIN_M3_H: f64 = 0.01;
-
-/// Factor on the deviation of the nights, since an unusual use may last for a week.
-const NIGHT_DEVIATION_FACTOR: f64 = 1.3;
-
-/// A night that is this many of their deviations above the others is not learnt.
-const NIGHT_LEARNT_MAX: f64 = 3.0;
 
 /// A gauge is evaluated if so many hours of its last day are known.
 const KNOWN_HOURS_MIN: usize = 18;
@@ -41,8 +30,9 @@ pub(crate) struct Record {
     /// Variance of an hour.
     #[prost(message, required, tag = "3")]
     noise: Rate,
+    /// What pumps, tanks and the usual week do not explain of the nights.
     #[prost(message, required, tag = "4")]
-    nights: Rate,
+    night_residuals: Rate,
     #[prost(message, required, tag = "5")]
     night_flow: Rise,
     #[prost(message, optional, tag = "6")]
@@ -56,6 +46,8 @@ pub(crate) struct Record {
     /// The part of `noise` that it does not share with other gauges.
     #[prost(message, optional, tag = "9")]
     own_noise: Option<Rate>,
+    #[prost(message, optional, tag = "10")]
+    nights: Option<Nights>,
 }
 
 /// The device of a [`Record`].
@@ -122,8 +114,8 @@ pub(super) fn compare<'a>(
     let mut comparison = Comparison { deviations: Vec::new(), rising_zone: None };
     for (index, (gauge, day)) in gauges.iter().copied().zip(&days).enumerate() {
         let record = &mut records[index];
-        if is_inflow(gauge) && hour.number % DAY_H == NIGHT_END_HOUR {
-            record.evaluate_night(day, hour.learns);
+        if is_inflow(gauge) && hour.number % DAY_H == night::END_HOUR {
+            record.evaluate_night(day, hour);
         }
         if record.night_flow.is_found() {
             comparison.rising_zone.get_or_insert((gauge, record.night_excess_m3_h));
@@ -152,8 +144,7 @@ pub(super) fn compare<'a>(
 fn used_influences<'a>(scope: &mut Scope<'a, Leaks>) -> Vec<Sensor<'a>> {
     let mut influences = Sensor::influences(scope);
     if influences.len() > INFLUENCES_MAX {
-        let used = format!("{INFLUENCES_MAX} of {} pumps and tanks", influences.len());
-        scope.report_problem(format!("it uses only {used}; divide the district"));
+        scope.report_problem(text::too_many_influences(INFLUENCES_MAX, influences.len()));
         influences.truncate(INFLUENCES_MAX);
     }
     influences
@@ -184,7 +175,7 @@ fn add_hour<'a>(
     }
     let mut all_series: Vec<&mut Series> = records.iter_mut().flat_map(|record| &mut record.series).collect();
     if all_series.iter().any(|series| series.has_learnt_other_than(values.len() - gauges.len())) {
-        scope.report_loss("it learns the influence of pumps and tanks anew, since their number has changed");
+        scope.report_loss(text::LEARNS_ANEW);
     }
     series::add_hour(&mut all_series, gauges.len(), &values, hour);
     records
@@ -193,9 +184,9 @@ fn add_hour<'a>(
 /// A gauge whose readings have failed is named by the guard of inputs.
 fn name_unused(scope: &mut Scope<'_, Leaks>, gauge: Twin<'_, WaterGauge>) {
     if gauge.pressure().or(gauge.inflow()).is_some() {
-        scope.fall_back(gauge, "is not used, since it lacks readings of today or of three earlier weeks");
+        scope.fall_back(gauge, text::LACKS_READINGS);
     } else if !is_inflow(gauge) && gauge.observed(water_gauge::PRESSURE).is_none() {
-        scope.fall_back(gauge, "has never reported");
+        scope.fall_back(gauge, text::NEVER_REPORTED);
     }
 }
 
@@ -225,17 +216,15 @@ impl Record {
         })
     }
 
-    fn evaluate_night(&mut self, day: &Day, learns: bool) {
-        let Some(excess_m3_h) = mean(day.hours.iter().rev().take(NIGHT_HOURS).flatten().copied()) else { return };
-        self.night_excess_m3_h = excess_m3_h;
-        let deviation_m3_h = self.nights.deviation().max(NIGHT_DEVIATION_MIN_M3_H);
-        let is_settled = self.nights.is_settled();
-        if is_settled {
-            let doubt_m3_h = (NIGHT_DEVIATION_FACTOR * deviation_m3_h).hypot(day.unobserved_variance.sqrt());
-            self.night_flow.observe(excess_m3_h / doubt_m3_h);
-        }
-        if learns && (!is_settled || excess_m3_h < NIGHT_LEARNT_MAX * deviation_m3_h) {
-            self.nights.observe(excess_m3_h, 1.0);
+    fn evaluate_night(&mut self, day: &Day, hour: Hour) {
+        let of_flows = self.nights.get_or_insert_default().evaluate(day, hour.number.div_euclid(DAY_H));
+        let of_residuals = night::evaluate_residual(&mut self.night_residuals, day, hour.learns);
+        let excesses = of_flows.into_iter().chain(of_residuals);
+        let Some(excess) = excesses.max_by(|one, other| one.score.total_cmp(&other.score)) else { return };
+        self.night_excess_m3_h = excess.flow_m3_h;
+        self.night_flow.observe(excess.score);
+        if of_flows.is_some_and(|excess| excess.is_leak_by_itself(day)) {
+            self.night_flow.confirm();
         }
     }
 }

@@ -11,7 +11,7 @@ use super::series::Day;
 /// Variances of an hour, from the steps between the hours of a gauge's last day.
 pub(super) struct Noise {
     pub(super) total: f64,
-    /// Of what the other pressure gauges do not explain.
+    /// The part that the other pressure gauges do not explain.
     pub(super) own: f64,
 }
 
@@ -50,7 +50,7 @@ mod tests {
             Pipe { ends: [None, Some(0)], length_m: 1.0, flow_m3_h: 10.0, conductance: Some(1e3), can_be_shut: false };
         let mut network = Network::default();
         network.update(&[main], &[Gauge { node: Some(0), is_inflow: false }; 2], 1);
-        let day = || Day { hours: (0..24).map(|hour| Some(f64::from(hour % 2))).collect(), unobserved_variance: 0.0 };
+        let day = || Day { hours: (0..24).map(|hour| Some(f64::from(hour % 2))).collect(), ..Day::default() };
         let together = of(0, &[day(), day()], &network).unwrap();
         assert!(together.total == 0.5 && together.own < 1e-12, "{}", together.own);
         assert_eq!(of(0, &[day()], &network).unwrap().own, 0.5);

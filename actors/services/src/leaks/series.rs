@@ -37,9 +37,14 @@ pub(super) struct Hour {
 }
 
 /// The last day of a gauge.
+#[derive(Default)]
 pub(super) struct Day {
     /// By hour, the oldest first: the deviation from the usual week that pumps and tanks do not explain.
     pub(super) hours: Vec<Option<f64>>,
+    /// The same hours as they were measured.
+    pub(super) readings: Vec<Option<f64>>,
+    /// What pumps and tanks add to the variance of a reading.
+    pub(super) influence_variance: f64,
     /// What silent pumps and tanks may add to the variance of the day's mean.
     pub(super) unobserved_variance: f64,
 }
@@ -155,7 +160,13 @@ pub(super) fn unexplained(all: &[&Series], gauges: usize, last_hour: i64) -> Vec
         }
         // The first week adds no products. A pump may run all day, so its effect does not average out.
         let summed_hours = gauge.learnt_hours().saturating_sub(WEEK_SLOTS).max(1);
-        Day { hours, unobserved_variance: mean(unobserved.into_iter()).unwrap_or_default() / summed_hours as f64 }
+        let readings = regressions.iter().map(|regression| gauge.day[slot(regression.hour, DAY_H)]);
+        Day {
+            hours,
+            readings: readings.map(|reading| reading.is_finite().then_some(reading)).collect(),
+            influence_variance: dot(&all_weights, &all_weights) / summed_hours as f64,
+            unobserved_variance: mean(unobserved.into_iter()).unwrap_or_default() / summed_hours as f64,
+        }
     };
     gauges.iter().map(day).collect()
 }

@@ -5,6 +5,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use kvarter_control::kinds::leaks::text;
 use kvarter_control::kinds::water_pipe::{self, Valve};
 use kvarter_control::kinds::{WaterGauge, WaterPipe};
 use kvarter_control::{Attribute, AttributeKey, HOUR_S, Twin};
@@ -74,7 +75,7 @@ impl<'a> Survey<'a> {
                     survey.pipes.push(pipe);
                     survey.twins.push(twin);
                 }
-                Err(missing) => survey.left_out.push(format!("{} has no {}", twin.name(), missing.name)),
+                Err(missing) => survey.left_out.push(text::lacks(twin.name(), missing.name)),
             }
         }
         for &twin in gauges {
@@ -82,8 +83,9 @@ impl<'a> Survey<'a> {
             let node = id.as_ref().and_then(|id| survey.indexes.get(id)).copied();
             // Without pipes, gauges need no node.
             if node.is_none() && !pipes.is_empty() {
-                let reason = if id.is_some() { "is at a node that no open pipe has" } else { "has no nodeId" };
-                survey.left_out.push(format!("{} {reason}", twin.name()));
+                let reason =
+                    if id.is_some() { text::off_the_map(twin.name()) } else { text::lacks(twin.name(), "nodeId") };
+                survey.left_out.push(reason);
             }
             survey.gauges.push(Gauge { node, is_inflow: is_inflow(twin) });
         }

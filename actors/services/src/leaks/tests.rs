@@ -1,5 +1,6 @@
 //! A main from a tank to node 1, with branches to the nodes 2 and 3. A pump may draw from node 3.
 
+use jiff::Timestamp;
 use kvarter_control::kinds::water_gauge::{INFLOW, PRESSURE};
 use kvarter_control::kinds::water_pipe::{self, Valve};
 use kvarter_control::kinds::{WaterPump, WaterTank, work_order};
@@ -193,11 +194,50 @@ fn the_influence_of_a_pump_is_learnt_from_an_import_of_any_length() {
 }
 
 #[test]
-fn without_a_map_the_night_flow_finds_a_leak() {
+fn without_a_map_the_night_flow_finds_a_leak_in_one_night() {
     let mut town = town_without_map();
-    assert_eq!(pass(&mut town, 42, SOUND), None);
-    let task = pass(&mut town, 5, Scene { leak_m3_h: 2.0, ..SOUND }).unwrap();
-    assert!(task.starts_with("The night flow of this zone has risen for days, and is 2."), "{task}");
+    assert_eq!(pass(&mut town, 28, SOUND), None);
+    let task = pass(&mut town, 1, Scene { leak_m3_h: 2.5, ..SOUND }).unwrap();
+    assert!(task.starts_with("The night flow of this zone is 2."), "{task}");
+    assert_eq!(pass(&mut town, 4, SOUND), None);
+}
+
+/// Plays days of a zone whose use follows the local clock, and differs by up to 0.2 m³/h from day to day. Returns the
+/// first day with a leak, counted from 1.
+fn first_day_with_leak(town: &mut Harness, days: i64, leak_m3_h: f64) -> Option<i64> {
+    for hour in 0..days * DAY_H {
+        town.advance(HOUR);
+        let local = Timestamp::from_microsecond(town.now.0).unwrap().to_zoned(town.time_zone.clone());
+        let use_m3_h = if (2..5).contains(&local.hour()) { 5.0 } else { 20.0 };
+        let noise_m3_h = 0.1 * f64::from(local.day_of_year() % 3) + 0.001 * f64::from(local.hour());
+        town.report("meter", INFLOW, use_m3_h + noise_m3_h + leak_m3_h);
+        town.run();
+        if town.metric(leaks::LEAKS) == Some(1) {
+            return Some(hour / DAY_H + 1);
+        }
+    }
+    None
+}
+
+#[test]
+fn a_small_rise_of_the_night_flow_is_a_leak_only_if_it_lasts_for_several_nights() {
+    let mut town = town_without_map();
+    assert_eq!(first_day_with_leak(&mut town, 42, 0.0), None);
+    assert_eq!(first_day_with_leak(&mut town, 2, 0.3), None);
+    assert_eq!(first_day_with_leak(&mut town, 12, 0.0), None);
+    let day = first_day_with_leak(&mut town, 7, 0.3);
+    assert!(day >= Some(4), "{day:?}");
+}
+
+#[test]
+fn a_change_of_clocks_is_no_leak_and_hides_none() {
+    // Four weeks before summer time begins, and before it ends.
+    for start in ["2026-03-01T00:00+01:00", "2026-09-27T00:00+02:00"] {
+        let mut town = town_without_map();
+        town.now = Time(start.parse::<Timestamp>().unwrap().as_microsecond());
+        assert_eq!(first_day_with_leak(&mut town, 30, 0.0), None, "{start}");
+        assert_eq!(first_day_with_leak(&mut town, 1, 2.5), Some(1), "{start}");
+    }
 }
 
 #[test]

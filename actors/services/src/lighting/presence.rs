@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kvarter_control::kinds::lighting::text;
 use kvarter_control::kinds::{PresenceSensor, lighting};
 use kvarter_control::{Scope, Time, Twin};
 use kvarter_conventions::Point;
@@ -53,7 +54,7 @@ impl<'a> Paths<'a> {
         for sensor in scope.twins::<PresenceSensor>() {
             match sensor.place() {
                 Some(place) => sensors.push((place, (presence(scope, sensor, hold_minutes), sensor.name()))),
-                None => scope.fall_back(sensor, "has no location, so it controls no lamp"),
+                None => scope.fall_back(sensor, text::SENSOR_WITHOUT_LOCATION),
             }
         }
         let range_m = scope.setting(lighting::PRESENCE_RANGE).unwrap_or_default();
@@ -74,13 +75,13 @@ impl<'a> Paths<'a> {
 /// nothing is known of the time before.
 fn presence(scope: &mut Scope<'_, Lighting>, sensor: Twin<'_, PresenceSensor>, hold_minutes: f64) -> Presence {
     let Some(detections) = scope.item(sensor).and_then(|item| item.detections) else {
-        scope.fall_back(sensor, "has not reported `presence` yet, so its lamps are not dimmed");
+        scope.fall_back(sensor, text::NO_PRESENCE_YET);
         return Presence::Unknown;
     };
     let Some(is_present) = sensor.presence() else { return Presence::Unknown };
     let unchanged = scope.now.since(Time(detections.changed_us));
     if unchanged >= UNCHANGED_MAX {
-        scope.fall_back(sensor, "has had the same `presence` for a day, so its lamps are not dimmed");
+        scope.fall_back(sensor, text::PRESENCE_STUCK);
         return Presence::Unknown;
     }
     if is_present || unchanged.as_secs_f64() < 60.0 * hold_minutes { Presence::Somebody } else { Presence::Nobody }

@@ -144,6 +144,16 @@ fn a_lamp_that_a_person_dims_or_that_stays_dark_is_no_gain() {
 }
 
 #[test]
+fn a_lamp_that_stays_lit_by_day_is_no_loss() {
+    let mut street = street();
+    street.run_after(Duration::from_hours(11));
+    street.report("lamp", DIMMING_LEVEL, 100.0);
+    street.run_after(Duration::from_mins(30));
+    assert_eq!(street.ordered("lamp", DIMMING_LEVEL), Some(0.0));
+    assert_eq!(street.gain().amount, 0.0);
+}
+
+#[test]
 fn advice_counts_what_its_levels_would_have_gained() {
     let mut street = street();
     street.set_mode("lighting", Mode::Advise);
@@ -199,6 +209,9 @@ fn lamps_without_any_sensor_follow_the_timer_down_to_their_minimum() {
     assert_eq!(levels, [30.0, 100.0, 100.0, 30.0], "at 5:29, 5:30, 21:59 and 22:00");
     assert_eq!(street.reason("lamp"), "The timer dims it to 30 % until 05:30 on 6 January. It has no sensor nearby.");
     assert_eq!(street.fallback(), "");
+    // The evening before summer time begins.
+    street.run_after(Duration::from_hours(82 * 24));
+    assert_eq!(street.reason("lamp"), "The timer dims it to 30 % until 05:30 on 29 March. It has no sensor nearby.");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use kvarter_control::kinds::{self, lighting};
 use kvarter_control::{Reason, Scope, Time};
 
 use super::Lighting;
+use crate::calendar::{Calendar, time};
 
 pub(super) struct Timer {
     is_dimming: bool,
@@ -46,10 +47,9 @@ impl Timer {
 
 /// When the clocks next show this hour, also if they are changed before.
 fn next_time_at(scope: &Scope<'_, Lighting>, hour: f64) -> Time {
-    let ahead_h = (hour - scope.hour_of_week(scope.now)).rem_euclid(24.0);
-    let late_h = |at: Time| (scope.hour_of_week(at) - hour + 12.0).rem_euclid(24.0) - 12.0;
-    let unchanged = scope.in_hours(ahead_h);
-    let changed = scope.in_hours(ahead_h - late_h(unchanged));
-    // In spring the clocks skip an hour.
-    if late_h(changed).abs() < 0.5 { changed } else { unchanged }
+    let calendar = Calendar(scope.time_zone());
+    let now_s = scope.now.seconds();
+    let today = calendar.day(now_s);
+    let today_s = calendar.time_s(today, hour);
+    time(if today_s > now_s { today_s } else { calendar.time_s(today + 1, hour) })
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kvarter_control::kinds::lighting::text;
 use kvarter_control::kinds::{TrafficFlowSensor, traffic_flow_sensor};
 use kvarter_control::{Scope, Time, Twin, mean};
 use kvarter_conventions::Point;
@@ -108,12 +109,12 @@ fn trusted_traffic(
     are_others_busy: bool,
 ) -> Option<f64> {
     if sensor.observed(traffic_flow_sensor::INTENSITY).is_none() {
-        scope.fall_back(sensor, "has not reported `intensity` yet, so its lamps are not dimmed");
+        scope.fall_back(sensor, text::NO_TRAFFIC_YET);
     }
     let traffic = scope.item(sensor)?;
     let is_stuck = traffic.is_stuck || traffic.seems_stuck(are_others_busy);
     if is_stuck {
-        scope.fall_back(sensor, "is stuck at `intensity` 0, so its lamps are not dimmed");
+        scope.fall_back(sensor, text::TRAFFIC_STUCK);
     }
     if is_stuck && !traffic.is_stuck {
         scope.store(sensor, Traffic { is_stuck, ..*traffic });

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kvarter_control::kinds::Luminaire;
+use kvarter_control::kinds::maintenance::text;
 use kvarter_control::{Time, Twin};
 use prost::Message;
 
@@ -101,12 +102,12 @@ impl Health {
     /// The most urgent one. `limits` are in the order of [`Signal::ALL`].
     pub(super) fn finding(&self, limits: [f64; Signal::ALL.len()]) -> Option<Finding> {
         if let Some(percent) = self.power.as_ref().and_then(Power::dark_percent) {
-            return Some(Finding { days_left: 0.0, text: format!("dark, draws {percent:.0} % of its usual power") });
+            return Some(Finding { days_left: 0.0, text: text::dark(percent) });
         }
         let finding = |(signal, limit): (Signal, f64)| {
             let trend = self.trend(signal);
             let days_left = trend.days_left(signal, limit)?;
-            let text = format!("{}, {days_left} days left", signal.describe(*trend.drifts.last()?));
+            let text = text::days_left(signal.describe(*trend.drifts.last()?), days_left);
             Some(Finding { days_left, text })
         };
         let findings = Signal::ALL.into_iter().zip(limits).filter_map(finding);

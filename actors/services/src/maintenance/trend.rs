@@ -1,5 +1,6 @@
 //! The drift of one signal of a device from day to day, and when it will reach its limit.
 
+use kvarter_control::kinds::maintenance::text;
 use kvarter_control::kinds::{self, maintenance};
 use kvarter_control::{Attribute, median};
 use prost::Message;
@@ -52,10 +53,10 @@ impl Signal {
     pub(super) fn describe(self, drift: f64) -> String {
         match self {
             Self::Temperature => format!("{drift:.1} K warmer"),
-            Self::Power if drift < 0.0 => format!("draws {:.0} % less power", -drift),
-            Self::Power => format!("draws {drift:.0} % more power"),
-            Self::Starts => format!("{drift:.0} extra starts a day"),
-            Self::Errors => format!("{drift:.0} extra errors a day"),
+            Self::Power if drift < 0.0 => text::less_power(-drift),
+            Self::Power => text::more_power(drift),
+            Self::Starts => text::extra_starts(drift),
+            Self::Errors => text::extra_errors(drift),
         }
     }
 }

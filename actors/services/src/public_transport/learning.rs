@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use kvarter_control::Scope;
+use kvarter_control::kinds::public_transport::text;
 
 use super::stretch::Stretch;
-use super::timetable::{Journey, Timetable};
+use super::timetable::{Journey, Timetable, stretch_key};
 use super::{Bus, BusTwins, PHASES_MAX, Phase, PublicTransport, STRETCHES_MAX};
 
 /// A bus that leaves so long after its time was not held.
@@ -20,7 +21,7 @@ impl PublicTransport {
     pub(super) fn learn(&mut self, scope: &mut Scope<'_, Self>, timetable: &Timetable, twins: &BusTwins<'_>) {
         self.forget_stretches(scope, timetable);
         if self.phases.len() >= PHASES_MAX {
-            let problem = format!("it learns from only {PHASES_MAX} movements of buses at once; replay more slowly");
+            let problem = text::too_many_movements(PHASES_MAX);
             scope.report_problem(problem);
         }
         for (phase, next) in self.take_phases() {
@@ -40,10 +41,7 @@ impl PublicTransport {
         let used: BTreeSet<u32> = timetable.stretch_keys().collect();
         self.stretches.retain(|key, _| used.contains(key));
         if self.stretches.len() >= STRETCHES_MAX && used.len() > STRETCHES_MAX {
-            scope.report_problem(format!(
-                "it learns the running times of only {STRETCHES_MAX} of {} stretches between stops",
-                used.len()
-            ));
+            scope.report_problem(text::too_many_stretches(STRETCHES_MAX, used.len()));
         }
     }
 
@@ -64,7 +62,7 @@ impl PublicTransport {
     fn learn_from(&mut self, journey: &Journey<'_>, Phase { did, until_s, .. }: Phase, next: Bus) {
         let Some(place) = journey.pattern.place(did.stop).filter(|place| *place > 0) else { return };
         let Some(next_place) = journey.pattern.place(next.stop) else { return };
-        let key = journey.pattern.stretch_key(place);
+        let key = stretch_key(journey.pattern, place);
         if !self.stretches.contains_key(&key) && self.stretches.len() >= STRETCHES_MAX {
             return;
         }

@@ -3,16 +3,13 @@
 use std::collections::BTreeMap;
 
 use jiff::civil::Date;
-use jiff::tz::TimeZone;
 use kvarter_control::Twin;
-use kvarter_control::kinds::{self, timetable::Status};
+use kvarter_control::kinds::{self, timetable, timetable::Status};
 use kvarter_conventions::district_of_short;
-use serde::de::DeserializeOwned;
+use kvarter_routing::{Pattern, TripRow};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Bus;
-
-const DAY_S: i64 = 24 * 3_600;
 
 /// The label of a bus that names the district of its timetable, if that is not its own.
 pub(super) const DISTRICT_LABEL: &str = "timetable";
@@ -37,27 +34,6 @@ pub(super) enum NoJourney {
     /// Several districts have the trip, and the bus belongs to none of them.
     Ambiguous,
 }
-
-/// The common part of some trips.
-pub(super) struct Pattern {
-    district: String,
-    pub(super) line: String,
-    head_sign: String,
-    /// The sequence of each stop at which the destination changes, and the new one.
-    stop_head_signs: Vec<(u32, String)>,
-    /// A digit for each stop, as the kind describes it; may be empty.
-    boarding: String,
-    pub(super) stops: Vec<String>,
-    sequences: Vec<u32>,
-    arrivals_s: Vec<i64>,
-    departures_s: Vec<i64>,
-    first_day: Date,
-    operating_days: String,
-    time_zone: TimeZone,
-}
-
-/// Id, start and block of a trip.
-type TripRow = (String, i64, String);
 
 struct Trip {
     id: String,
@@ -88,7 +64,7 @@ impl Timetable {
             if record.status() == Some(Status::Expired) || record.trips().is_none() {
                 continue;
             }
-            let Some((pattern, trips)) = Pattern::read(record) else {
+            let Some((pattern, trips)) = read_pattern(record) else {
                 timetable.incomplete.push(record.full_name().to_owned());
                 continue;
             };
@@ -150,9 +126,9 @@ impl Timetable {
         Some(Journey { trip, id: &known.id, pattern, day, start_s })
     }
 
-    /// The [`Pattern::stretch_key`] of every stretch that a trip has.
+    /// The [`stretch_key`] of every stretch that a trip has.
     pub(super) fn stretch_keys(&self) -> impl Iterator<Item = u32> {
-        self.patterns.iter().flat_map(|pattern| (1..pattern.stops.len()).map(|place| pattern.stretch_key(place)))
+        self.patterns.iter().flat_map(|pattern| (1..pattern.stops.len()).map(|place| stretch_key(pattern, place)))
     }
 }
 
@@ -164,80 +140,6 @@ impl Trip {
             |time: &str| time == format!("{:02}:{:02}:{:02}", start_s / 3_600, start_s / 60 % 60, start_s % 60);
         let repeated = self.id.rsplit_once(' ').filter(|(_, time)| is_start(time)).map(|(id, _)| id);
         std::iter::once(self.id.as_str()).chain(repeated)
-    }
-}
-
-impl Pattern {
-    /// With the id, start and block of each trip.
-    fn read(record: Twin<'_, kinds::Timetable>) -> Option<(Self, Vec<TripRow>)> {
-        let changes: Vec<serde_json::Value> = list(record.stop_head_signs()).unwrap_or_default();
-        let change = |items: &[serde_json::Value]| match items {
-            [sequence, text] => Some((u32::try_from(sequence.as_u64()?).ok()?, text.as_str()?.to_owned())),
-            _ => None,
-        };
-        let pattern = Self {
-            district: district_of_short(record.full_name()).to_owned(),
-            stop_head_signs: changes.chunks(2).map(change).collect::<Option<_>>()?,
-            boarding: record.boarding().unwrap_or_default().to_owned(),
-            line: record.line()?.to_owned(),
-            head_sign: record.head_sign().unwrap_or_default().to_owned(),
-            stops: list(record.stops())?,
-            sequences: list(record.stop_sequences())?,
-            arrivals_s: list(record.arrival_times())?,
-            departures_s: list(record.departure_times())?,
-            first_day: record.first_day()?.parse().ok()?,
-            operating_days: record.operating_days()?.to_owned(),
-            time_zone: TimeZone::get(record.timezone()?).ok()?,
-        };
-        let count = pattern.stops.len();
-        let lengths = [pattern.sequences.len(), pattern.arrivals_s.len(), pattern.departures_s.len()];
-        let is_complete = count > 0 && lengths == [count; 3];
-        let items: Vec<serde_json::Value> = list(record.trips())?;
-        let trip = |items: &[serde_json::Value]| match items {
-            [id, start_s, block] => Some((id.as_str()?.to_owned(), start_s.as_i64()?, block.as_str()?.to_owned())),
-            _ => None,
-        };
-        let trips = items.chunks(3).map(trip).collect::<Option<_>>()?;
-        is_complete.then_some((pattern, trips))
-    }
-
-    /// The destination that a stop shows.
-    pub(super) fn head_sign(&self, place: usize) -> &str {
-        let latest = self.stop_head_signs.iter().rfind(|(sequence, _)| *sequence <= self.sequences[place]);
-        latest.map_or(&self.head_sign, |(_, head_sign)| head_sign)
-    }
-
-    pub(super) fn has_pickup(&self, place: usize) -> bool {
-        !matches!(self.boarding.as_bytes().get(place), Some(b'1' | b'3'))
-    }
-
-    pub(super) fn has_drop_off(&self, place: usize) -> bool {
-        !matches!(self.boarding.as_bytes().get(place), Some(b'2' | b'3'))
-    }
-
-    /// Identifies the way to a stop from the one before. What was learnt is stored under it.
-    pub(super) fn stretch_key(&self, place: usize) -> u32 {
-        crc32fast::hash(format!("{} {}", self.stops[place - 1], self.stops[place]).as_bytes())
-    }
-
-    /// Place of a stop in the lists, by its number in the trip.
-    pub(super) fn place(&self, sequence: u32) -> Option<usize> {
-        self.sequences.binary_search(&sequence).ok()
-    }
-
-    fn runs_on(&self, day: Date) -> bool {
-        let since = (day - self.first_day).get_days();
-        usize::try_from(since).is_ok_and(|since| self.operating_days.as_bytes().get(since) == Some(&b'1'))
-    }
-
-    /// Midnight is 12 hours before noon, also when the clocks are changed.
-    fn midnight_s(&self, day: Date) -> Option<i64> {
-        let noon = day.at(12, 0, 0, 0).to_zoned(self.time_zone.clone()).ok()?;
-        Some(noon.timestamp().as_second() - DAY_S / 2)
-    }
-
-    fn day_of(&self, at_s: i64) -> Date {
-        jiff::Timestamp::from_second(at_s).unwrap_or_default().to_zoned(self.time_zone.clone()).date()
     }
 }
 
@@ -268,6 +170,30 @@ pub(super) fn trip_key(id: &str) -> u64 {
     xxh3_64(id.as_bytes())
 }
 
-fn list<T: DeserializeOwned>(text: Option<&str>) -> Option<T> {
-    serde_json::from_str(text?).ok()
+/// Identifies the way to a stop from the one before. What was learnt is stored under it.
+pub(super) fn stretch_key(pattern: &Pattern, place: usize) -> u32 {
+    crc32fast::hash(format!("{} {}", pattern.stops[place - 1], pattern.stops[place]).as_bytes())
+}
+
+fn read_pattern(record: Twin<'_, kinds::Timetable>) -> Option<(Pattern, Vec<TripRow>)> {
+    use timetable::{
+        ARRIVAL_TIMES, BOARDING, DEPARTURE_TIMES, FIRST_DAY, HEAD_SIGN, LINE, OPERATING_DAYS, STOP_HEAD_SIGNS,
+        STOP_SEQUENCES, STOPS, TIMEZONE, TRIPS,
+    };
+    let texts = [
+        ARRIVAL_TIMES,
+        BOARDING,
+        DEPARTURE_TIMES,
+        FIRST_DAY,
+        HEAD_SIGN,
+        LINE,
+        OPERATING_DAYS,
+        STOPS,
+        STOP_HEAD_SIGNS,
+        STOP_SEQUENCES,
+        TIMEZONE,
+        TRIPS,
+    ];
+    let text = |name: &str| record.get(*texts.iter().find(|attribute| attribute.key.name == name)?);
+    Pattern::read(district_of_short(record.full_name()), text)
 }

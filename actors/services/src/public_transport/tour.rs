@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::connections::Hold;
 use super::stretch::{STAND_S, Stretch};
-use super::timetable::{Journey, Timetable};
+use super::timetable::{Journey, Timetable, stretch_key};
 use super::{AHEAD_S, Bus, PublicTransport, items};
 
 /// Buses report every ten seconds, so what they do is seen so much later on average.
@@ -131,12 +131,12 @@ impl PublicTransport {
 
     /// Time from the stop before.
     fn run_s(&self, journey: &Journey<'_>, place: usize, at_s: i64) -> f32 {
-        let known = self.stretches.get(&journey.pattern.stretch_key(place)).map(|stretch| Stretch::unpack(*stretch));
+        let known = self.stretches.get(&stretch_key(journey.pattern, place)).map(|stretch| Stretch::unpack(*stretch));
         known.map_or_else(|| Stretch::new(journey, place).run_s, |stretch| stretch.expected_s(self.slowness, at_s))
     }
 
     fn stand_s(&self, journey: &Journey<'_>, place: usize) -> f32 {
-        let known = self.stretches.get(&journey.pattern.stretch_key(place));
+        let known = self.stretches.get(&stretch_key(journey.pattern, place));
         known.map_or(STAND_S, |stretch| Stretch::unpack(*stretch).stand_s)
     }
 }

@@ -16,6 +16,8 @@ use prost::Message;
 
 pub(super) use self::choice::{Cause, Choice};
 use self::detector::{Detector, Sample};
+use kvarter_control::kinds::signals::text;
+
 use super::layout::LaneLayout;
 use super::loops::{LoopState, Loops};
 use super::{STOP_S, fixed_plan};
@@ -293,10 +295,10 @@ impl Junction {
     /// The crossings that have green in these phases. An error follows the signal's name.
     pub(super) fn crossings(&self, phases: Vec<Vec<usize>>) -> Result<Vec<Crossing>, String> {
         if self.calls_since_s.len() > phases.len() {
-            return Err(format!("lacks crossing {} of `crossingCalls` in `crossingPhases`", phases.len() + 1));
+            return Err(text::lacks_crossing(phases.len() + 1));
         }
         if let Some(phase) = phases.iter().flatten().find(|phase| **phase >= self.phases.len()) {
-            return Err(format!("lacks phase {} of `crossingPhases` in `phaseLanes`", phase + 1));
+            return Err(text::lacks_phase(phase + 1));
         }
         let crossing = |(index, phases): (usize, Vec<usize>)| {
             let red_s = phases.iter().map(|phase| self.phases[*phase].red_s).fold(f64::INFINITY, f64::min);
@@ -452,10 +454,10 @@ impl Junction {
     pub(super) fn fault(&self, seen: &[Lane]) -> Option<String> {
         if self.phaseless_s > PHASELESS_MAX_S {
             let attribute = if self.loops.is_some() { "laneLayout" } else { "phaseLanes" };
-            return Some(format!("reports a `cyclePhase` that is not in `{attribute}`"));
+            return Some(text::unknown_phase(attribute));
         }
         if seen.len() != self.lanes.len() {
-            return Some("has different numbers of lanes in `laneArrivals` and `laneCounts`".to_owned());
+            return Some(text::LANES_DIFFER.to_owned());
         }
         self.detector_fault()
     }

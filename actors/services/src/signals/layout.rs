@@ -2,6 +2,8 @@
 //!
 //! Errors follow the signal's name. The cluster has already checked the types and ranges of the cells.
 
+use kvarter_control::kinds::signals::text;
+
 use serde_json::Value;
 
 /// Of the list `laneLayout`.
@@ -65,7 +67,7 @@ impl LaneLayout {
 /// The rows of `laneLayout`.
 pub(super) fn lanes(cells: &[Value]) -> Result<Vec<LaneLayout>, String> {
     let lane = |(number, row): (usize, &[Value; COLUMNS])| {
-        LaneLayout::of(row).ok_or_else(|| format!("needs phases such as \"1 3\" for lane {number} in `laneLayout`"))
+        LaneLayout::of(row).ok_or_else(|| text::lane_without_phases(number))
     };
     (1..).zip(cells.as_chunks().0).map(lane).collect()
 }
@@ -74,7 +76,7 @@ pub(super) fn lanes(cells: &[Value]) -> Result<Vec<LaneLayout>, String> {
 pub(super) fn crossings(cells: &[Value]) -> Result<Vec<Vec<usize>>, String> {
     let crossing = |(number, cell): (usize, &Value)| {
         let phases = phase_indexes(cell).filter(|phases| !phases.is_empty());
-        phases.ok_or_else(|| format!("needs phases such as \"1 3\" for crossing {number} in `crossingPhases`"))
+        phases.ok_or_else(|| text::crossing_without_phases(number))
     };
     (1..).zip(cells).map(crossing).collect()
 }

@@ -7,6 +7,8 @@
 use prost::Message;
 use serde_json::Value;
 
+use kvarter_control::kinds::signals::text;
+
 use super::junction::{HEADWAY_S, Lane, LoopSight};
 use super::layout::LaneLayout;
 
@@ -102,9 +104,9 @@ struct Group {
 pub(super) fn states(cells: &[Value], layout: &[LaneLayout]) -> Result<Vec<LoopState>, String> {
     let state = |row: &[Value]| Some(LoopState { count: row[0].as_u64()?, is_occupied: row.get(1)?.as_bool()? });
     let states: Option<Vec<LoopState>> = cells.chunks(2).map(state).collect();
-    let states = states.ok_or("needs a count and true or false for each loop in `loopStates`")?;
+    let states = states.ok_or(text::INVALID_LOOPS)?;
     match layout.iter().flat_map(LaneLayout::loops).find(|index| *index >= states.len()) {
-        Some(index) => Err(format!("lacks loop {} of `laneLayout` in `loopStates`", index + 1)),
+        Some(index) => Err(text::lacks_loop(index + 1)),
         None => Ok(states),
     }
 }

@@ -61,6 +61,8 @@ pub(super) struct Bin<'a> {
     /// Otherwise its level is assumed.
     pub(super) is_known: bool,
     pub(super) is_burning: bool,
+    /// A driver could not get to it today.
+    pub(super) is_inaccessible: bool,
     known: Known,
     last_emptying_s: Option<f64>,
 }
@@ -84,6 +86,7 @@ impl<'a> Bin<'a> {
             deviation: twin.filling_deviation().unwrap_or(USUAL_DEVIATION),
             is_known: known.is_some(),
             is_burning: has_recent_status && twin.status() == Some(Status::Burning),
+            is_inaccessible: false,
             known: known.unwrap_or(Known { level: UNKNOWN_LEVEL, at_s: now_s }),
             last_emptying_s: twin.date_last_emptying(),
         }

@@ -9,7 +9,8 @@ use super::bin::{Bin, Horizon};
 use super::schedule::{DayPlan, Schedule};
 use super::town::Town;
 use super::truck::Truck;
-use crate::dispatch::{Dispatcher, Roster, has_depot_and_shift, time};
+use crate::calendar::time;
+use crate::dispatch::{Dispatcher, Roster, has_depot_and_shift};
 
 pub(super) struct Explanation<'a> {
     pub(super) town: &'a Town<'a>,
@@ -26,7 +27,9 @@ impl Explanation<'_> {
         let emptyings = self.schedule.emptyings();
         for bin in &self.town.bins {
             let planned = emptyings.get(&bin.id).into_iter().flatten().find(|it| it.is_ahead(self.town.now_s));
-            let reason = if let Some((stop, crew)) = dispatched.get(bin.twin.full_name()) {
+            let reason = if bin.is_inaccessible {
+                reason::inaccessible()
+            } else if let Some((stop, crew)) = dispatched.get(bin.twin.full_name()) {
                 let truck = crew.vehicle.name();
                 let at_s = self.dispatcher.arrival_s(stop);
                 at_s.map_or_else(|| reason::on_tour(truck), |at_s| self.on_tour(bin, self.horizon, truck, at_s))

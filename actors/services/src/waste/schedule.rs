@@ -8,14 +8,15 @@ use std::hash::{Hash as _, Hasher};
 
 use kvarter_control::kinds::{fleet_vehicle, waste_container};
 use kvarter_control::{DAY_S, HOUR_S, Scope, Unstored};
-use kvarter_routing::{Step, Tour};
+use kvarter_routing::{Step, StopId, Tour};
 use prost::Message;
 use serde_json::{Value, json};
 
 use super::Waste;
 use super::bin::{Bin, Horizon};
 use super::town::{DaySearch, Town};
-use crate::dispatch::time;
+use crate::calendar::time;
+use crate::dispatch::Roster;
 
 /// The tours are planned again at this interval, up to the setting `planTime`. Each plan is a reading of its bins.
 const REPLAN_S: f64 = 6.0 * HOUR_S;
@@ -164,6 +165,7 @@ impl Schedule {
         let ahead = self.today.iter().flat_map(DayPlan::emptyings).filter(|(_, it)| it.is_ahead(town.now_s));
         let ahead: BTreeMap<u64, Emptying<'_>> = ahead.collect();
         let expected = |bin: &Bin<'a>| match ahead.get(&bin.id) {
+            _ if bin.is_inaccessible => *bin,
             Some(emptying) => bin.emptied(emptying.at_s()),
             None if dispatched.contains(bin.twin.full_name()) => bin.emptied(town.now_s),
             None => *bin,
@@ -198,10 +200,9 @@ impl Schedule {
         emptyings
     }
 
-    /// By the id of the bin, when a crew empties it today by its sheet.
-    pub(super) fn sheets_of_today(&self) -> BTreeMap<u64, f64> {
-        let binding = self.today.iter().flat_map(DayPlan::emptyings).filter(|(_, emptying)| emptying.is_binding());
-        binding.map(|(bin, emptying)| (bin, emptying.at_s())).collect()
+    /// By the id of the bin, its stop on the sheet that a crew drives today.
+    pub(super) fn sheets_of_today(&self) -> BTreeMap<u64, Emptying<'_>> {
+        self.today.iter().flat_map(DayPlan::emptyings).filter(|(_, emptying)| emptying.is_binding()).collect()
     }
 
     pub(super) fn publish(&self, scope: &mut Scope<'_, Waste>, town: &Town<'_>) {
@@ -280,6 +281,15 @@ impl Emptying<'_> {
 
     pub(super) fn is_ahead(&self, now_s: f64) -> bool {
         self.tour.is_ahead(now_s) && now_s < self.at_s()
+    }
+
+    /// When `bin` was emptied: by its driver's marks once there are any today, and otherwise by the plan.
+    pub(super) fn done_s(&self, bin: &str, roster: &Roster<'_>) -> Option<f64> {
+        let truck = &self.tour.truck;
+        if roster.phones.last_stop(truck).is_some() || roster.phones.inaccessible.contains(bin) {
+            return roster.phones.served_s(truck, StopId::on_sheet(bin, whole(self.at_s()).into()));
+        }
+        (self.at_s() <= roster.now_s).then(|| self.at_s())
     }
 
     pub(super) fn is_binding(&self) -> bool {
@@ -362,6 +372,9 @@ fn situation(town: &Town<'_>, day: i64, mut hasher: impl Hasher) -> u64 {
         (bin.id, place, bin.waste_kind(), has_level, bin.twin.forecast_at().is_some(), bin.is_burning)
             .hash(&mut hasher);
         [bin.twin.bin_capacity(), bin.twin.bin_fullness_threshold()].map(|it| it.map(f64::to_bits)).hash(&mut hasher);
+    }
+    for bin in town.bins.iter().filter(|bin| bin.is_inaccessible) {
+        bin.id.hash(&mut hasher);
     }
     for truck in &town.trucks {
         truck.hash(day, &mut hasher);

@@ -9,6 +9,7 @@ use kvarter_control::test_harness::{Harness, START, at};
 use super::*;
 use crate::dispatch::test_harness::{add_vehicle, drive, plan, serve, stops, tour};
 
+mod phones;
 mod sheets;
 
 const DAY: Duration = Duration::from_hours(24);
@@ -250,6 +251,15 @@ fn a_tour_of_bins_with_the_longest_names_fits_its_attribute() {
     }
     plan(&mut city);
     assert!((60..90).contains(&bins(&city, "a/truck").len()));
+}
+
+#[test]
+fn a_work_order_refers_to_its_bin_with_the_district() {
+    let mut city = city(&[(900.0, 0.0, 0.01)]);
+    city.report("b/0", STATUS, Status::Vandalized);
+    plan(&mut city);
+    let order = format!("city/{}", record_name(&format!("{ORDER_PREFIX}b/0")));
+    assert_eq!(city.in_force(&order, work_order::DEVICE), Some("b/0"));
 }
 
 #[test]

@@ -5,7 +5,8 @@ use kvarter_routing::{Task, Vehicle};
 
 use super::bin::{Bin, Horizon, Rules};
 use super::truck::Truck;
-use crate::dispatch::{Calendar, Conditions, STOPS_MAX, Search};
+use crate::calendar::Calendar;
+use crate::dispatch::{Conditions, STOPS_MAX, Search};
 
 /// One tour to many bins is shorter than several tours to few. So rounds are as many days apart as a mean bin needs to
 /// fill by this share. Between them, trucks go only to bins that cannot wait. Tuned.

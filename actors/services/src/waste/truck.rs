@@ -9,7 +9,8 @@ use kvarter_control::{DAY_S, Twin, Type as _, ValueRef};
 use kvarter_routing::{Area, Body, Vehicle, Visit};
 
 use super::bin::bit;
-use crate::dispatch::{Calendar, Roster, SHIFT_S, Shift, is_connected};
+use crate::calendar::Calendar;
+use crate::dispatch::{Roster, SHIFT_S, Shift, is_connected};
 
 pub(super) struct Truck<'a> {
     pub(super) twin: Twin<'a, FleetVehicle>,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kvarter_control::kinds::water_supply::text;
 use kvarter_control::kinds::{WaterTank, water_pump, water_tank};
 use kvarter_control::{HOUR_S, Time, Twin};
 use prost::Message;
@@ -155,12 +156,12 @@ impl Tank {
     /// Why its pumps are better left to their own switches, after its name.
     pub(super) fn level_fault(&self) -> Option<&'static str> {
         if self.is_frozen {
-            return Some("has a frozen `level`");
+            return Some(text::LEVEL_FROZEN);
         }
         if self.keeps_falling {
-            return Some("keeps falling with as many pumps as `pumpsMax` allows");
+            return Some(text::KEEPS_FALLING);
         }
-        (self.offset != 0.0).then_some("has a `level` that has jumped")
+        (self.offset != 0.0).then_some(text::LEVEL_JUMPED)
     }
 
     fn knows_use(&self) -> bool {

@@ -4,7 +4,7 @@ use kvarter_access::{Binding, Rights, Scope};
 
 use super::*;
 
-fn binding(role: &str, kind: Option<&str>, owner: Option<&str>) -> Binding {
+pub(super) fn binding(role: &str, kind: Option<&str>, owner: Option<&str>) -> Binding {
     let labels = owner.map(|owner| ("owner".to_owned(), owner.to_owned())).into_iter().collect();
     let scope = Scope { kinds: kind.map(str::to_owned).into_iter().collect(), labels, ..Scope::default() };
     Binding { role: role.to_owned(), scope: Some(scope), ..Binding::default() }
@@ -16,7 +16,7 @@ fn owned(name: &str, kind: &str, owner: &str) -> message::DeviceRegistration {
 
 impl Shard {
     /// The text of the failure or of the first rejection; empty if there is none.
-    fn error_as(&mut self, bindings: &[Binding], request: Request) -> String {
+    pub(super) fn error_as(&mut self, bindings: &[Binding], request: Request) -> String {
         let request = message::ShardRequest {
             rights: Some(Rights::of(bindings)),
             ..message::ShardRequest::new(ShardId(1), request)

@@ -39,6 +39,14 @@ fn lamps_have_a_level_and_lose_their_good_state_with_their_gateway() {
 }
 
 #[test]
+fn a_vehicle_without_a_gateway_is_not_expected_to_report() {
+    let mut shard = Shard::new();
+    shard.ask(register([device("a/sheets", "fleet_vehicle"), device("a/tracked", "fleet_vehicle")]));
+    shard.ask(patch("a/sheets", "hasGateway", ValueRef::Boolean(false), 0));
+    assert_eq!(read(&shard, message::ReadMap::default()).states, [NORMAL, NEVER_REPORTED]);
+}
+
+#[test]
 fn silence_is_measured_by_the_clock_of_each_gateway() {
     let mut shard = Shard::with_lamps(2);
     shard.ask(attach(1, &["a/lamp-0"]));

@@ -136,7 +136,7 @@ fn missed_readings_are_a_problem() {
     town.observe("lamp", "temperature", SOUND, town.now);
     town.router.skip_to(town.applied(), true, &town.state);
     town.store();
-    assert_eq!(town.problem(), MISSED_READINGS);
+    assert_eq!(town.problem(), text::MISSED_READINGS);
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn a_refused_step_is_an_alarm_and_no_sign_of_life_and_loses_no_state() {
 fn a_service_whose_first_step_fails_gets_a_twin_and_can_start_later() {
     let mut town = TestShard::automatic::<Scripted>();
     town.ask(failure_report(NAME, "lighting", &"ø".repeat(PROBLEM_BYTES_MAX)));
-    assert!(town.problem().starts_with(FAILED) && town.problem().ends_with("ø…"));
+    assert!(town.problem().starts_with("its steps fail: ") && town.problem().ends_with("ø…"));
     assert_eq!(town.state.services().count(), 1);
     town.register("lamp", "luminaire");
     assert_eq!(town.problem(), "");

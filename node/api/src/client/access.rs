@@ -4,14 +4,19 @@ use super::Client;
 use crate::error::ApiError;
 use crate::v1::{
     AccessExplanation, AddCredentialRequest, Caller, Credential, ErasePersonalDataRequest, Erasure,
-    ExplainAccessRequest, GetCallerRequest, GrantRoleRequest, ListBindingsRequest, ListCredentialsRequest,
-    ListCredentialsResponse, RevokeCredentialsRequest, RevokeRoleRequest, RoleBinding,
+    ExplainAccessRequest, GetCallerRequest, GetPersonRequest, GrantRoleRequest, ListBindingsRequest,
+    ListCredentialsRequest, ListCredentialsResponse, Person, RevokeCredentialsRequest, RevokeRoleRequest, RoleBinding,
 };
 
 impl Client {
     /// Gets who this client is to the cluster, and what it may do.
     pub async fn caller(&self) -> Result<Caller, ApiError> {
         self.call(None, GetCallerRequest {}).await
+    }
+
+    /// The name behind a pseudonym, for callers who may read personal data or the audit log.
+    pub async fn person(&self, subject: &str) -> Result<Person, ApiError> {
+        self.call(None, GetPersonRequest { subject: subject.to_owned() }).await
     }
 
     /// Lists the bindings that this client may see: those of `subject`, or all if that is empty.

@@ -13,6 +13,7 @@ use crate::v1::feed_service_client::FeedServiceClient;
 use crate::v1::import_service_client::ImportServiceClient;
 use crate::v1::kind_service_client::KindServiceClient;
 use crate::v1::map_service_client::MapServiceClient;
+use crate::v1::order_service_client::OrderServiceClient;
 use crate::v1::page_service_client::PageServiceClient;
 use crate::v1::service_control_client::ServiceControlClient;
 use crate::v1::service_steps_client::ServiceStepsClient;
@@ -23,18 +24,22 @@ use crate::v1::{
     ClusterStatus, Command, Credential, DeclareNodeLostRequest, DeclareNodeLostResponse, DeleteKindRequest,
     DeleteKindResponse, DrainNodeRequest, DrainNodeResponse, ErasePersonalDataRequest, Erasure, ExplainAccessRequest,
     FeedMessage, GetCallerRequest, GetClusterStatusRequest, GetCommandRequest, GetKindRequest, GetNodeReportRequest,
-    GetServiceInputsRequest, GetServiceStateRequest, GetTwinHistoryRequest, GetTwinRequest, GetTwinResponse,
-    GrantRoleRequest, GrantRoleResponse, ImportReadingsRequest, ImportReadingsResponse, IssueCommandRequest,
-    IssueCommandsProgress, IssueCommandsRequest, Kind, ListBindingsRequest, ListBindingsResponse,
+    GetPersonRequest, GetServiceInputsRequest, GetServiceStateRequest, GetTwinHistoryRequest, GetTwinRequest,
+    GetTwinResponse, GrantRoleRequest, GrantRoleResponse, ImportReadingsRequest, ImportReadingsResponse,
+    IssueCommandRequest, IssueCommandsProgress, IssueCommandsRequest, Kind, ListBindingsRequest, ListBindingsResponse,
     ListCredentialsRequest, ListCredentialsResponse, ListKindsRequest, ListKindsResponse, ListLocalActorsRequest,
     ListLocalActorsResponse, ListLocalReplicasRequest, ListLocalReplicasResponse, ListTwinsRequest, ListTwinsResponse,
     MapUpdate, NodeReport, NoteBackupRequest, NoteBackupResponse, OpenPageRequest, OpenPageResponse,
-    PatchDesiredRequest, PatchDesiredResponse, PutKindRequest, RemoveNodeRequest, RemoveNodeResponse,
+    PatchDesiredRequest, PatchDesiredResponse, Person, PutKindRequest, RemoveNodeRequest, RemoveNodeResponse,
     RetireDeviceRequest, RetireDeviceResponse, RevokeCredentialsRequest, RevokeCredentialsResponse, RevokeRoleRequest,
     RevokeRoleResponse, Service, ServiceInputs, ServiceState, SetServiceModeRequest, StepServiceRequest,
     StepServiceResponse, SubscribeRequest, TwinHistory, WatchCommandRequest, WatchMapRequest,
 };
 use crate::v1::{CreatePersonalLinkRequest, LogOutRequest, LogOutResponse, PersonalLink};
+use crate::v1::{
+    GetOrderRequest, HaltOrderRequest, ListOrdersRequest, ListOrdersResponse, Order, OrderPreview, PreviewOrderRequest,
+    StartOrderRequest, UndoOrderRequest,
+};
 
 macro_rules! calls {
     ($($client:ident { $($method:ident($request:ty) -> $answer:ty: $repeat:ident,)* })*) => {$($(
@@ -67,6 +72,14 @@ calls! {
         get_command(GetCommandRequest) -> Command: Read,
         cancel_command(CancelCommandRequest) -> Command: IdempotentWrite,
         watch_command(WatchCommandRequest) -> Streaming<Command>: Read,
+    }
+    OrderServiceClient {
+        preview_order(PreviewOrderRequest) -> OrderPreview: Search,
+        start_order(StartOrderRequest) -> Order: IdempotentWrite,
+        get_order(GetOrderRequest) -> Order: Read,
+        list_orders(ListOrdersRequest) -> ListOrdersResponse: Read,
+        halt_order(HaltOrderRequest) -> Order: IdempotentWrite,
+        undo_order(UndoOrderRequest) -> Order: IdempotentWrite,
     }
     ImportServiceClient {
         // History counts a repeated reading once.
@@ -101,6 +114,7 @@ calls! {
     }
     AccessServiceClient {
         get_caller(GetCallerRequest) -> Caller: Read,
+        get_person(GetPersonRequest) -> Person: Read,
         list_bindings(ListBindingsRequest) -> ListBindingsResponse: Read,
         // A late repeat might undo what another admin revoked.
         grant_role(GrantRoleRequest) -> GrantRoleResponse: Write,

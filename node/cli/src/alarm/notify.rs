@@ -7,21 +7,24 @@ mod channel;
 mod config;
 mod format;
 mod heartbeat;
+mod incidents;
 mod lease;
 mod ledger;
-mod mail;
 mod notice;
+mod pace;
 mod receiver;
 mod store;
 #[cfg(test)]
 mod test_harness;
 mod watcher;
 mod webhook;
+mod work_orders;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use futures::future::{join_all, try_join_all};
+use kvarter_connectors::mail::host_name;
 use kvarter_connectors::{ConnectionArguments, stop_signal};
 use serde_json::json;
 use tokio::sync::watch;
@@ -51,6 +54,12 @@ Example of a configuration:
   name = \"on-call\"
   severity = \"critical\"
   mail = [\"duty@example.org\"]
+
+  [[receiver]]
+  name = \"lighting\"
+  work_orders = true                        # instead of alarms
+  crew = \"Lighting crew\"                    # optional: only those assigned to this name
+  mail = [\"lamps@example.org\"]
 
   [mail_server]
   server = \"smtp://mail.example.org:587\"    # STARTTLS on port 587; smtps:// for TLS on port 465
@@ -145,11 +154,6 @@ fn log_error(output: &mut Output, error: &str) -> std::io::Result<()> {
     output.say(&json!({ "receiver": "", "error": error }), error)
 }
 
-fn host_name() -> String {
-    let name = std::fs::read_to_string("/proc/sys/kernel/hostname");
-    name.map_or_else(|_not_linux| "localhost".to_owned(), |name| name.trim().to_owned())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -163,7 +167,7 @@ mod tests {
         let config =
             test_harness::config(&example.replace("/etc/kvarter/mail-password", password.path().to_str().unwrap()));
         let names: Vec<_> = config.receivers.iter().map(ToString::to_string).collect();
-        assert_eq!(names, ["control-room", "pager", "on-call (duty@example.org)"]);
+        assert_eq!(names, ["control-room", "pager", "on-call (duty@example.org)", "lighting (lamps@example.org)"]);
         assert!(config.heartbeat.is_some());
     }
 }

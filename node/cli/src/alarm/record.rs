@@ -6,7 +6,7 @@ use kvarter_conventions::last_part;
 use serde::{Deserialize, Serialize};
 
 /// Where alarms are.
-pub(super) const CITY: &str = "city";
+pub(crate) const CITY: &str = "city";
 const ALARM: &str = "alarm";
 /// Members that the summary of an alarm names.
 const NAMED_MEMBERS_MAX: usize = 3;
@@ -55,23 +55,51 @@ pub(super) struct Alarm {
     /// When it was last cleared, also if it has returned since.
     #[serde(skip)]
     pub(super) last_cleared_s: i64,
+    #[serde(skip)]
+    pub(super) routing: Routing,
     /// Of its record.
     #[serde(skip)]
     pub(super) version: u64,
+    /// The notifier sends work orders in the form of alarms.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) work_order: Option<WorkDetails>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct WorkDetails {
+    pub(super) status: String,
+    /// 0 without a date.
+    pub(super) due_s: i64,
+    /// `LATITUDE,LONGITUDE`
+    pub(super) location: Option<String>,
+    /// Personal data, which are neither sent nor stored.
+    #[serde(skip)]
+    pub(super) crew: String,
+}
+
+/// How incidents affect the delivery of an alarm.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Routing {
+    /// The one that it has joined, if any.
+    pub(super) incident: String,
+    /// It belongs to an open incident, or may yet.
+    pub(super) is_muted: bool,
+    /// The only receiver that gets it.
+    pub(super) addressee: Option<String>,
 }
 
 /// The values in force of a record.
-pub(super) struct Content<'a> {
+pub(crate) struct Content<'a> {
     twin: &'a Twin,
 }
 
 impl<'a> Content<'a> {
-    pub(super) fn of(twin: &'a Twin) -> Self {
+    pub(crate) fn of(twin: &'a Twin) -> Self {
         Self { twin }
     }
 
     /// Last part of the record's name.
-    pub(super) fn name(&self) -> Option<&'a str> {
+    pub(crate) fn name(&self) -> Option<&'a str> {
         Some(last_part(&self.twin.device.as_ref()?.name))
     }
 
@@ -80,7 +108,7 @@ impl<'a> Content<'a> {
     }
 
     /// Empty if it is not set.
-    pub(super) fn text(&self, attribute: &str) -> String {
+    pub(crate) fn text(&self, attribute: &str) -> String {
         match self.value(attribute) {
             Some(Kind::Text(text)) => text.clone(),
             _ => String::new(),
@@ -89,7 +117,7 @@ impl<'a> Content<'a> {
 
     /// 0 if it is not set.
     #[expect(clippy::cast_possible_truncation, reason = "seconds and counts")]
-    pub(super) fn number(&self, attribute: &str) -> i64 {
+    pub(crate) fn number(&self, attribute: &str) -> i64 {
         match self.value(attribute) {
             Some(Kind::Number(number)) => *number as i64,
             Some(Kind::Integer(integer)) => *integer,
@@ -118,7 +146,9 @@ impl Alarm {
             members: Vec::new(),
             note: String::new(),
             last_cleared_s: 0,
+            routing: Routing::default(),
             version: 0,
+            work_order: None,
         }
     }
 
@@ -153,7 +183,9 @@ impl Alarm {
             members: serde_json::from_str(&text("members")).unwrap_or_default(),
             note: text("note"),
             last_cleared_s: number("clearedAt"),
+            routing: Routing { incident: text("incident"), ..Routing::default() },
             version: twin.version,
+            work_order: None,
         })
     }
 
@@ -185,7 +217,7 @@ pub(super) async fn alarms(client: &Client) -> Result<Vec<Alarm>, ApiError> {
 }
 
 /// The city's records of a kind.
-pub(super) async fn records(client: &Client, kind: &str) -> Result<Vec<Twin>, ApiError> {
+pub(crate) async fn records(client: &Client, kind: &str) -> Result<Vec<Twin>, ApiError> {
     let selection = TwinSelection {
         district: DistrictName::from_typed(CITY).ok(),
         kind: Some(kind.to_owned()),

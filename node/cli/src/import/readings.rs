@@ -9,7 +9,7 @@ mod report;
 mod table;
 #[cfg(test)]
 mod tests;
-mod times;
+pub(super) mod times;
 mod upload;
 mod values;
 

@@ -24,6 +24,7 @@ pub(crate) fn text(kind: &Kind) -> String {
         fields(&[
             "headline",
             "reasons",
+            "texts",
             "baseline",
             "alarms",
             "alarm_titles",

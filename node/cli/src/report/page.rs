@@ -233,11 +233,14 @@ fn districts<'a>(words: Words<'a>, service: &'a Service, total: Gain, account: A
     format!(r#"<table class="districts">{head}<tbody>{body}</tbody></table>"#)
 }
 
-/// Kinds describe their attributes only in English.
 fn method(words: Words<'_>, service: &Service) -> String {
     let description = service.counter().map_or("", |counter| &counter.description);
     if description.is_empty() {
         return String::new();
+    }
+    let danish = service.counter().and_then(|counter| counter.description_in.get("da"));
+    if let Some(danish) = words.pick(None, danish) {
+        return format!(r#"<p class="method">Sådan er det skønnet: {}</p>"#, escaped(&danish.replace('`', "")));
     }
     let label = words.pick("How it is estimated", "Sådan er det skønnet (på engelsk)");
     format!(r#"<p class="method">{label}: <span lang="en">{}</span></p>"#, escaped(&description.replace('`', "")))

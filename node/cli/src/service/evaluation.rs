@@ -154,9 +154,11 @@ pub(super) fn is_needed(input: &Input) -> bool {
     input.required || !input.alternative.is_empty()
 }
 
-/// The twins whose reference names no twin that the service sees, as after a typing error.
+/// The twins whose reference names no twin that the service sees, as after a typing error. Of a reference to any
+/// kind, a service uses only the name.
 fn without_target(snapshot: &Snapshot<'_>, input: &Input, now: Time) -> Vec<Lack> {
-    if snapshot.role(&input.kind, &input.attribute) != Some(Role::Reference) {
+    let attribute = snapshot.kinds.attribute(&input.kind, &input.attribute);
+    if attribute.is_none_or(|attribute| role(attribute) != Role::Reference || attribute.refers_to == ["any"]) {
         return Vec::new();
     }
     let lack = |id| {

@@ -10,7 +10,7 @@ pub(super) const FALLBACK: &str = "fallback";
 pub(super) const LEARNING: &str = "learning";
 
 #[derive(Clone, Copy)]
-pub(super) struct Instance<'a>(pub(super) &'a Twin);
+pub(crate) struct Instance<'a>(pub(crate) &'a Twin);
 
 impl<'a> Instance<'a> {
     /// `{district}/{service}`
@@ -23,7 +23,7 @@ impl<'a> Instance<'a> {
     }
 
     /// The mode that is set. The service reports it only with its next step.
-    pub(super) fn mode(self) -> &'a str {
+    pub(crate) fn mode(self) -> &'a str {
         let desired = self.0.desired.iter().find(|desired| desired.attribute == Mode::ATTRIBUTE);
         let mode = desired.and_then(|desired| desired.value.as_ref()).or_else(|| self.0.value(Mode::ATTRIBUTE));
         mode.and_then(Value::text).unwrap_or(Mode::Advise.name())

@@ -58,7 +58,7 @@ pub(super) fn text(services: &[Twin], kinds: &Kinds, by_district: bool) -> Strin
     if instances.iter().all(|instance| Health::of(*instance) == Health::Ok) {
         return table.to_string();
     }
-    format!("{table}\n\n`kvarter service check SERVICE` explains its health.")
+    format!("{table}\n`kvarter service check SERVICE` explains its health.")
 }
 
 fn health(group: &[Instance<'_>]) -> String {

@@ -30,7 +30,7 @@ impl Kinds {
 }
 
 pub(super) struct Snapshot<'a> {
-    kinds: &'a Kinds,
+    pub(super) kinds: &'a Kinds,
     entries: Vec<Entry>,
     ids: BTreeMap<String, TwinId>,
 }

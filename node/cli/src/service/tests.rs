@@ -187,6 +187,18 @@ fn a_reference_with_a_typing_error_is_lacking() {
 }
 
 #[test]
+fn a_reference_to_any_kind_may_name_a_twin_that_the_service_does_not_see() {
+    let mut kind = filling();
+    kind.inputs[2] =
+        v1::Input { kind: "luminaire".to_owned(), attribute: "upstream".to_owned(), ..kind.inputs[2].clone() };
+    kind.inputs[2].age_max_s = 0;
+    let supplied = twin("works/a", "luminaire", &[("upstream", "cabinet".into())]);
+    let twins = vec![twin("works/filling", "filling", &[]), supplied, twin("works/b", "luminaire", &[])];
+    let (text, _) = check(&kind, &[twins]);
+    assert!(text.contains("`upstream` is missing on works/b\n"), "{text}");
+}
+
+#[test]
 fn the_check_of_many_districts_with_many_devices_fits_one_screen() {
     let district = |district: usize| {
         let service = saying(twin(&format!("d{district}/filling"), "filling", &[]), "problem", "too many");
@@ -241,7 +253,6 @@ SERVICE   MODE                 HEALTH              RESULT
 flood     advise               ok                  nothing yet
 leaks     advise               stopped             suspects 1 leak
 lighting  automatic in 1 of 2  fallback in 1 of 2  saved 3.75 kWh of electricity
-
 `kvarter service check SERVICE` explains its health.";
     assert_eq!(list::text(&services, &kinds(), false), expected);
     let by_district = list::text(&services, &kinds(), true);

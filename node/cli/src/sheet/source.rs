@@ -44,6 +44,13 @@ impl Content {
         Ok(Self { path: path.to_owned(), file: Arc::new(file), offset: 0 })
     }
 
+    /// `path` only names the file in messages.
+    pub(crate) fn of_bytes(path: &Path, bytes: &[u8]) -> io::Result<Self> {
+        let file = tempfile::tempfile()?;
+        file.write_all_at(bytes, 0)?;
+        Ok(Self { path: path.to_owned(), file: Arc::new(file), offset: 0 })
+    }
+
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }

@@ -3,17 +3,14 @@
 use std::io::{self, Write};
 
 use jiff::{SignedDuration, Zoned};
-use kvarter_api::v1::{Attribute, Device};
+use kvarter_api::v1::Attribute;
 use kvarter_conventions::short;
+use kvarter_tours::plan::{Stop, Tour, address};
 use serde_json::{Value as Json, json};
 
-use super::plan::{Stop, Tour};
 use crate::language::{Language, say};
 use crate::sheet::{Dialect, Writer};
 use crate::table::Table;
-
-/// Labels that say where a bin without a title is, the best first.
-const ADDRESS_LABELS: [&str; 4] = ["address", "adresse", "street", "vej"];
 
 pub(super) fn list(tours: &[Tour]) -> Table {
     let mut table = Table::new(&["TRUCK", "DAY", "FROM", "TO", "BINS", "KM", "STATUS"]);
@@ -148,12 +145,6 @@ pub(super) fn write_csv(tours: &[Tour], output: impl Write, dialect: Dialect) ->
 /// As in a vehicle's `stops`.
 fn action(stop: &Stop) -> &'static str {
     if stop.is_unloading { "unload" } else { "empty" }
-}
-
-fn address(bin: &Device) -> &str {
-    let label = |key: &&str| bin.labels.iter().find(|(known, _)| known.eq_ignore_ascii_case(key)).map(|(_, text)| text);
-    let title = bin.title.as_ref().filter(|title| !title.is_empty());
-    title.or_else(|| ADDRESS_LABELS.iter().find_map(label)).map_or("", String::as_str)
 }
 
 fn clock(time: &Zoned) -> String {

@@ -13,6 +13,7 @@ mod list;
 mod name;
 mod pass;
 mod place;
+pub(super) mod preview;
 mod property;
 mod references;
 mod refusal;
@@ -79,7 +80,7 @@ pub(crate) struct ImportArguments {
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
     /// Columns of properties, and of the fields id, kind, district, title, place, geometry, latitude, longitude, x and
-    /// y. To state a column's unit, write `binCapacity[m3]=Size`
+    /// y. To state a column's unit, write `binCapacity[m3]=Size`; for a label, `label:street=Vej`
     #[arg(long, value_name = "FIELD=COLUMN", value_delimiter = ',')]
     map: Vec<Mapping>,
     /// Columns that become labels; by default the first eight that have no other meaning
@@ -145,7 +146,8 @@ async fn check(list: &List, cluster: &Cluster<'_>) -> anyhow::Result<Summary> {
     }
     let mut summary = Summary::new(&survey, &filled);
     if let Some(references) = &survey.references {
-        summary.warnings.extend(references.warnings(cluster, list.row_word).await?);
+        let twins = async |names: Vec<String>| anyhow::Ok(cluster.twins(names.iter()).await?);
+        summary.warnings.extend(references.warnings(twins, list.row_word).await?);
     }
     Ok(summary)
 }

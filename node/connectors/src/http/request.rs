@@ -13,8 +13,8 @@ use percent_encoding::percent_decode_str;
 use serde_json::{Value as Json, json};
 use tokio::time::{Instant, timeout};
 
-use super::guard::{RateLimit, Tokens};
 use super::ngsi::{self, Entities};
+use crate::guard::{RateLimit, Tokens};
 use crate::health::Health;
 use crate::intake::{Intake, Outcome};
 use crate::mapping::Mapping;

@@ -5,7 +5,7 @@ import { after, afterEach, before, test } from "node:test";
 import axe from "axe-core";
 import { launchBrowser } from "./browser.js";
 import { Cluster, PATIENCE_MS, cookieFor, until } from "./cluster.js";
-import { openPage, show } from "./page.js";
+import { listedDevices, openPage, show } from "./page.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -81,23 +81,30 @@ async function has(page, selector, texts) {
   await until(selector, async () => (await look()).join() === wanted.join()).catch(async () => assert.deepEqual(await look(), wanted));
 }
 
+/** Waits until the table of devices has exactly these. @param {Page} page @param {string[]} names */
+function lists(page, names) {
+  return until(`the table has ${names}`, async () => (await listedDevices(page)).join() === names.join());
+}
+
 /** The names of the buttons in the view of a device, without those of its history. @param {Page} page @param {string} name */
 async function controlsOf(page, name) {
   await show(page, `/device/${name}`, `main:has(a[href="/devices?district=${name.split("/")[0]}"]) .attributes`);
-  const buttons = page.locator('main button:not([aria-label="History"] *)');
+  const buttons = page.locator('main button:not(.history *)');
   return buttons.evaluateAll((all) => all.map((button) => button.ariaLabel ?? button.textContent));
 }
 
 test("a vendor sees and steers its own kind, and nothing else", async () => {
   const page = await openAs("vendor", "/", "operator --kind fan");
-  await has(page, ".layers label", ["Fan"]);
-  await has(page, "nav a", ["City", "Alarms 1", "Devices", "Orders", "Wall"]);
-  await has(page, ".account summary", ["client:vendor Operator"]);
+  await has(page, ".system-states h2", ["Other"]);
+  await page.locator(".system-states").getByText(/^2 devices/).waitFor();
+  await has(page, "nav li a", ["Today", "Alarms 1", "Orders", "Devices", "Other", "Wall"]);
+  await has(page, ".account summary", ["vendor Operator"]);
   await show(page, "/devices", "td");
-  await has(page, "td:first-child", ["north/fan", "south/fan"]);
-  assert.deepEqual(await page.getByLabel("Kind").locator("option").allInnerTexts(), ["Any", "Alarm", "Fan"]);
+  await lists(page, ["north/fan", "south/fan"]);
+  assert.deepEqual(await page.getByLabel("Kind").locator("option").allInnerTexts(), ["Any", "Fan"]);
+  assert.equal(await page.getByRole("link", { name: "Add a device" }).count(), 0);
 
-  assert.deepEqual(await controlsOf(page, "north/fan"), ["Set Speed", "Set Limit", "Stop"]);
+  assert.deepEqual(await controlsOf(page, "north/fan"), ["Set Speed", "Stop", "Set Limit"]);
   await has(page, 'tr:has-text("Neighbour") td:nth-child(2):not(:has(a))', ["heater"]);
   await show(page, "/device/north/heater", "text=your roles do not include it");
   await show(page, "/cluster", "text=Your roles do not include this view");
@@ -107,14 +114,30 @@ test("a vendor sees and steers its own kind, and nothing else", async () => {
   await page.getByText("Acknowledged").waitFor();
 });
 
+test("an operator sees the name of the colleague who has shelved an alarm, and a reader does not", async () => {
+  await cluster.run("role", "grant", "operator", "night-shift@city.example", "--kind", "heater");
+  const { address } = JSON.parse(await cluster.run("page", "open", "--for", "night-shift@city.example", "--json"));
+  const colleague = await openPage(browser, cluster, "/alarms", { problems, cookie: await cookieFor(address) });
+  await colleague.getByRole("checkbox", { name: /Heater/ }).check();
+  await colleague.locator(".inbox-bar").getByRole("button", { name: "Shelve…" }).click();
+  await colleague.getByRole("button", { name: "Shelve", exact: true }).click();
+
+  const reader = await openAs("visitor", "/alarms?show=shelved", "reader");
+  await reader.getByText(/Shelved by a colleague/).waitFor();
+  const operator = await openAs("day-shift", "/alarms?show=shelved", "operator");
+  await operator.getByText(/Shelved by night-shift@city.example/).waitFor();
+  await operator.getByRole("button", { name: "End shelving" }).click();
+  await operator.locator(".empty-state").waitFor();
+});
+
 test("a reader sees the whole city without a control, and is warned of the open cluster", async () => {
   const page = await openAs("colleague", "/alarms", "reader");
-  await page.getByRole("link", { name: "south/heater" }).waitFor();
-  assert.equal(await page.locator(".alarms button").count(), 0);
+  await page.getByRole("link", { name: "Heater, South" }).waitFor();
+  assert.equal(await page.locator(".alarms :is(button, input)").count(), 0);
   assert.equal(await page.getByRole("link", { name: "Orders" }).count(), 0);
   assert.deepEqual(await controlsOf(page, "north/fan"), []);
-  await show(page, "/services", ".card td");
-  assert.equal(await page.locator("main select").count(), 0);
+  await show(page, "/systems/water/settings", ".settings");
+  assert.equal(await page.locator(".panel button").count(), 0);
   await page.getByRole("link", { name: "Open to all certificates" }).click();
   await page.locator("main").getByText("kvarter role revoke admin certificates").waitFor();
   assert.equal(await page.locator("main button").count(), 0);
@@ -124,51 +147,55 @@ test("a reader sees the whole city without a control, and is warned of the open 
   await page.getByText("Reader: the whole city").waitFor();
   assert.ok(((await page.getByRole("button", { name: "Log out" }).boundingBox())?.x ?? -1) >= 0);
   await page.evaluate(axe.source);
-  const { violations } = await page.evaluate(() => /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run());
+  const { violations } = await page.evaluate(() => /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run({ preload: false }));
   assert.deepEqual(violations.map(({ id }) => id), []);
 });
 
 test("an operator of one district who reads all has controls only there", async () => {
   const page = await openAs("operator", "/alarms", "reader", "operator --district south");
-  await page.getByRole("link", { name: "north/fan" }).waitFor();
-  await has(page, ".alarms li:has(button) .cause", ["south/heater"]);
+  await page.getByRole("link", { name: "Fan, North" }).waitFor();
+  await has(page, ".alarms li:has(button) .cause", ["Heater, South"]);
   assert.deepEqual(await controlsOf(page, "north/fan"), []);
-  assert.deepEqual(await controlsOf(page, "south/fan"), ["Set Speed", "Set Limit", "Stop"]);
+  assert.deepEqual(await controlsOf(page, "south/fan"), ["Set Speed", "Stop", "Set Limit"]);
 
   await show(page, "/orders?kind=fan", "text=devices that you may not control");
-  assert.equal(await page.getByRole("button", { name: "Dry run" }).count(), 0);
-  await has(page, 'label:has-text("District") option', ["Any", "south"]);
+  assert.ok(await page.getByRole("button", { name: "Review" }).isDisabled());
+  await has(page, 'label:has-text("District") option', ["Whole city", "South"]);
   await page.getByLabel("District").selectOption("south");
-  await page.getByRole("button", { name: "Dry run" }).click();
+  await page.getByRole("button", { name: "Review" }).click();
   await page.getByRole("button", { name: "Send to 1 device" }).waitFor();
 });
 
 test("an engineer sets properties and services, but does not steer", async () => {
   const page = await openAs("engineer", "/devices?district=south&name=fan", "engineer --district north");
   await page.getByText("Your roles do not include the district “south”").waitFor();
-  assert.deepEqual(await controlsOf(page, "north/fan"), ["Change the title", "Set Size", "Set Neighbour", "Remove Neighbour", "Set Limit"]);
+  assert.deepEqual(await controlsOf(page, "north/fan"), ["Change the title", "Set Size", "Set Neighbour", "Set Limit"]);
   await page.getByRole("button", { name: "Set Limit" }).click();
   await page.locator("form").getByLabel("Set Limit").fill("7");
   await page.keyboard.press("Enter");
+  const limit = page.locator('tr:has(th:text-is("Limit"))');
+  await limit.getByText("7").waitFor();
+  await page.getByRole("button", { name: "Set Limit" }).click();
   await page.getByRole("button", { name: "Remove Limit" }).click();
-  await page.getByRole("button", { name: "Remove Limit" }).waitFor({ state: "detached" });
-  await show(page, "/services", ".card select");
-  await has(page, '.card th[scope="row"]', ["north"]);
+  await limit.getByText("–").waitFor();
+  await show(page, "/systems/water/settings", ".modes button");
+  await page.getByRole("button", { name: "Change: Minimum pressure" }).click();
+  await page.getByLabel("Value in North").waitFor();
 });
 
 test("an open page follows its user's roles, and keeps nothing when the client is revoked", async () => {
   const page = await openAs("contractor", "/devices?kind=fan", "reader --district north", "operator --district south");
-  await has(page, "td:first-child", ["north/fan", "south/fan"]);
+  await lists(page, ["north/fan", "south/fan"]);
   await changeRole("revoke", "contractor", "operator");
-  await has(page, "td:first-child", ["north/fan"]);
+  await lists(page, ["north/fan"]);
   await page.getByRole("link", { name: "Orders" }).waitFor({ state: "detached" });
   assert.deepEqual(problems, []);
 
   await changeRole("revoke", "contractor", "reader");
   await page.getByText("You have no role").waitFor();
-  await has(page, "nav a", []);
+  await has(page, "nav li a", []);
   await changeRole("grant", "contractor", "reader --district south");
-  await has(page, "td:first-child", ["south/fan"]);
+  await lists(page, ["south/fan"]);
 
   await cluster.run("client", "revoke", "contractor");
   await page.waitForURL((url) => !url.pathname.startsWith("/devices"));
@@ -178,8 +205,8 @@ test("an open page follows its user's roles, and keeps nothing when the client i
 });
 
 test("after a logout the browser gets no data", async () => {
-  const page = await openPage(browser, cluster, "/devices", { cookie: await cookieFor((await cluster.run("page", "open")).trim()) });
-  await page.getByRole("link", { name: "north/fan" }).waitFor();
+  const page = await openPage(browser, cluster, "/devices?kind=fan", { cookie: await cookieFor((await cluster.run("page", "open")).trim()) });
+  await lists(page, ["north/fan", "south/fan"]);
   await page.locator(".account summary").click();
   await page.getByRole("button", { name: "Log out" }).click();
   await page.waitForURL((url) => url.pathname === "/");

@@ -55,8 +55,8 @@ export class Cluster {
   }
 
   /** Returns when all nodes serve everything. */
-  static async start(nodeCount = 3) {
-    const cluster = await Cluster.launch({}, nodeCount);
+  static async start(nodeCount = 3, settings = {}) {
+    const cluster = await Cluster.launch(settings, nodeCount);
     try {
       await cluster.form();
     } catch (error) {
@@ -82,6 +82,13 @@ export class Cluster {
     await until("the kind of alarms", () => this.call("KindService/GetKind", { name: "alarm" }).catch(() => null));
   }
 
+  /** The address of the portal, once it answers. */
+  async portal() {
+    const url = await readFile(join(this.directory, "portal.url"), "utf8");
+    await until("the portal", () => fetch(`${url}/readyz`).catch(() => null));
+    return url;
+  }
+
   /** What a command of the program prints. @param {string[]} words */
   run(...words) {
     return this.runWith(join(this.directory, "client.toml"), words);
@@ -101,7 +108,7 @@ export class Cluster {
    */
   async call(method, message = {}) {
     const [address] = this.pages.values();
-    const headers = { cookie: this.cookie, "content-type": "application/json" };
+    const headers = { cookie: this.cookie, "content-type": "application/json", "connect-timeout-ms": "60000" };
     const body = JSON.stringify(message);
     const response = await fetch(`${address}/kvarter.v1.${method}`, { method: "POST", headers, body });
     const text = await response.text();

@@ -2,23 +2,23 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, describe, test } from "node:test";
 import axe from "axe-core";
-import { da } from "../../web/text/da.js";
-import { en } from "../../web/text/en.js";
+import { da, en } from "../../web/text.js";
 import { launchBrowser } from "./browser.js";
 import { Cluster, PATIENCE_MS, cookieFor, until } from "./cluster.js";
-import { NORMAL, colourOf, openPage, show, type } from "./page.js";
+import { openPage, pixelsOf, show, type } from "./page.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
 const NUMBER = "VALUE_TYPE_NUMBER";
 const GAUGE = {
   name: "gauge",
+  title: { en: "Gauge", da: "Trykmåler" },
   description: "Measures the pressure in a pipe.",
   source: "this test",
   attributes: [
-    { number: 1, name: "pressure", type: NUMBER, unit: "BAR", minimum: 0, maximum: 10, intervalS: 1 },
-    { number: 2, name: "load", type: NUMBER, unit: "P1", minimum: 0, maximum: 100, derived: true },
-    { number: 3, name: "limit", type: NUMBER, unit: "BAR", writable: true },
+    { number: 1, name: "pressure", title: { en: "Pressure", da: "Tryk" }, type: NUMBER, unit: "BAR", minimum: 0, maximum: 10, intervalS: 1 },
+    { number: 2, name: "load", title: { en: "Load", da: "Belastning" }, type: NUMBER, unit: "P1", minimum: 0, maximum: 100, derived: true },
+    { number: 3, name: "limit", title: { en: "Limit", da: "Grænse" }, type: NUMBER, unit: "BAR", writable: true },
   ],
   commands: [{ name: "flush", arguments: [{ name: "seconds", type: "VALUE_TYPE_INTEGER", minimum: 1, maximum: 60 }] }],
   alarms: ["overload high: load > 90"],
@@ -27,7 +27,7 @@ const POLE = {
   name: "pole",
   description: "Carries a lamp.",
   source: "this test",
-  attributes: [{ number: 1, name: "tilt", type: NUMBER, unit: "DD", minimum: 0, maximum: 90, derived: true }],
+  attributes: [{ number: 1, name: "tilt", title: { en: "Tilt", da: "Hældning" }, type: NUMBER, unit: "DD", minimum: 0, maximum: 90, derived: true }],
   alarms: ["silent high: silent for 1h"],
 };
 const BALANCER = {
@@ -42,14 +42,25 @@ const MARKUP = "<img src=x onerror=alert(1)>";
 
 /** Each view, and what is there once it shows its content. */
 const VIEWS = [
-  ["/", ".layers li"],
+  ["/", ".needs .row"],
+  ["/systems/service-balancer", ".panel .tabs"],
+  ["/systems/service-balancer/results", ".service .gain-table"],
+  ["/systems/service-balancer/inputs", ".service > p.quiet:not(:has-text('…'))"],
+  ["/systems/service-balancer/settings", ".service"],
+  ["/systems/other", ".stock li"],
   ["/alarms", ".alarms li"],
+  ["/work", ".inbox .empty-state"],
   ["/devices?kind=gauge", "td .badge"],
   ["/device/works/gauge-0?attribute=load", ".chart canvas"],
   ["/orders?kind=gauge", "form.order"],
   ["/services", ".card td"],
-  ["/cluster", ".leader"],
-  ["/wall", ".newest li"],
+  ["/add?kind=gauge", "#id-hint"],
+  ["/edit/works/gauge-0", ".device-form"],
+  ["/import", ".drop"],
+  ["/cluster", ".tree"],
+  ["/connectors", ".empty-state"],
+  ["/roles", ".binding"],
+  ["/wall", ".wall .needs .row"],
 ];
 
 /** @type {Cluster} */
@@ -153,17 +164,14 @@ test("readings change the map, the table and the page of their device without a 
     await page.waitForSelector(`td:has-text("${second} bar")`);
   }
 
-  gauge.types("pressure=0");
-  await show(page, "/?at=56.15,10.2,18", ".layers li");
-  await until("the gauge is on the map", async () => (await colourOf(page)) === NORMAL);
-  gauge.types("pressure=7.5");
-  const colour = await until("it has another colour", async () => {
-    const seen = await colourOf(page);
-    return seen !== NORMAL && seen;
-  });
-  // The higher the pressure, the brighter the blue.
-  const [red, green, blue] = colour.split(",").map(Number);
-  assert.ok(47 < red && red < green && green < blue, colour);
+  await show(page, "/?at=56.15,10.2,18", ".system-states .card");
+  // The higher the pressure, the longer the arc around its icon.
+  const arcAt = (/** @type {number} */ pressure, /** @type {(pixels: number) => boolean} */ isExpected) => {
+    gauge.types(`pressure=${pressure}`);
+    return until(`the map shows ${pressure} bar`, async () => isExpected(await pixelsOf(page, "106,165,255", 16)));
+  };
+  await arcAt(7.5, (pixels) => pixels > 80);
+  await arcAt(2.5, (pixels) => pixels > 15 && pixels < 60);
   await gauge.leave();
 });
 
@@ -210,29 +218,30 @@ test("a command has its receipts in order, also after a reload, and two clicks s
   await gauge.leave();
 });
 
-test("an order reaches the devices that its dry run names", async () => {
+test("an order reaches the devices that its review names", async () => {
   const names = ["works/gauge-0", "works/gauge-1", "works/gauge-2"];
   const gauges = await Promise.all(names.map((name) => cluster.device(name, "--obey")));
   const isReached = (/** @type {number} */ place) => gauges[place].lines.some((line) => line.startsWith("command"));
   const reached = () => names.filter((_, place) => isReached(place));
   await show(page, "/orders?kind=gauge&label=side%3Dnorth", "form.order");
   await type(page.getByLabel("Seconds"), "3");
-  await page.getByRole("button", { name: "Dry run" }).click();
-  await page.getByText("Wave 1").click();
-  const named = await page.locator(".waves .members a").allInnerTexts();
+  await page.getByRole("button", { name: "Review" }).click();
+  await page.getByText("This command cannot be undone.").waitFor();
+  const named = await page.locator(".order-devices a").evaluateAll((links) => links.map((link) => link.getAttribute("href")?.replace("/device/", "")));
   assert.deepEqual(named.sort(), names.slice(0, 2));
   assert.deepEqual(reached(), []);
   await page.getByRole("button", { name: "Send to 2 devices" }).click();
-  await page.getByText("All waves have ended.").waitFor();
+  await page.locator(".order-progress").getByText("Completed").waitFor();
   assert.deepEqual(reached(), named);
   await Promise.all(gauges.map((gauge) => gauge.leave()));
 });
 
 test("a service that the page sets to advise changes nothing more", async () => {
   const device = "districts/works/devices/gauge-2";
-  await show(page, "/services", ".card td");
+  await show(page, "/systems/service-balancer", ".modes");
   const choose = async (/** @type {string} */ mode) => {
-    await page.getByLabel("Mode: works/balancer").selectOption(mode);
+    await page.getByRole("group", { name: "Mode: Balancer" }).getByRole("button", { name: mode }).click();
+    await page.waitForSelector('.modes[aria-busy="false"]');
     await until(`the service is set to ${mode}`, async () => {
       const { twin } = await cluster.call("TwinService/GetTwin", { name: BALANCER_TWIN });
       return twin.desired?.some((/** @type {any} */ desired) => desired.value.text === mode);
@@ -246,7 +255,7 @@ test("a service that the page sets to advise changes nothing more", async () => 
   assert.equal(await limitAfter(4), 4);
   await choose("advise");
   assert.notEqual(await limitAfter(5), 5);
-  await page.getByText("Advice:").waitFor();
+  await show(page, "/device/works/balancer", '.advice:has-text("5 bar")');
 });
 
 test("a gap in the readings is a gap in the line", async () => {
@@ -254,7 +263,7 @@ test("a gap in the readings is a gap in the line", async () => {
     const observeTime = new Date(Date.now() - minutes * 60_000).toISOString();
     await step({ derived: [derived("gauge-2", "load", minutes)], observeTime });
   }
-  await show(page, "/device/works/gauge-2?attribute=load", ".chart canvas");
+  await show(page, "/device/works/gauge-2?attribute=load&span=hour", ".chart canvas");
   const columns = await until("the line", () => page.evaluate(columnsOfLine));
   const gaps = columns.slice(1).map((column, place) => column - columns[place]).filter((gap) => gap > 0.05);
   assert.equal(gaps.length, 1);
@@ -269,17 +278,17 @@ function columnsOfLine() {
   if (!image) return null;
   const columns = new Set();
   for (let place = 0; place < image.data.length; place += 4) {
-    if (image.data.slice(place, place + 3).join() === "110,168,255") columns.add((place / 4) % image.width);
+    if (image.data.slice(place, place + 3).join() === "106,165,255") columns.add((place / 4) % image.width);
   }
   return columns.size > 0 && [...columns].sort((one, other) => one - other).map((column) => column / image.width);
 }
 
 test("the keyboard is enough to find a device, and to send it a command", async () => {
   const gauge = await cluster.device("works/gauge-2", "--obey");
-  await show(page, "/", ".layers li");
+  await show(page, "/", ".system-states .card");
   await page.keyboard.press("/");
   await page.keyboard.type("gauge-2");
-  await page.getByRole("option", { name: "works/gauge-2" }).waitFor();
+  await page.getByRole("option", { name: "Gauge 2, Works" }).waitFor();
   await page.keyboard.press("Enter");
   await page.getByRole("button", { name: "Flush" }).waitFor();
   await tabTo("Flush");
@@ -308,6 +317,7 @@ async function tabTo(name) {
 
 test("markup in a label is text", async () => {
   await show(page, "/device/works/gauge-0", ".facts");
+  await page.getByText("Technical details").click();
   await page.getByText(MARKUP).waitFor();
   assert.equal(await page.locator("img[onerror]").count(), 0);
 });
@@ -338,9 +348,10 @@ describe("every view", () => {
       cluster.call("TwinService/ListTwins", { parent: "districts/-" }),
       cluster.call("ClusterAdmin/GetClusterStatus"),
       cluster.call("AccessService/GetCaller"),
+      cluster.call("AccessService/ListBindings"),
     ]);
     const letters = (/** @type {string} */ text) => text.toLowerCase().replace(/[^a-zæøå]/g, "");
-    const known = letters(JSON.stringify([...answers, sameIn(en, da), "Kvarter", "kvarter role revoke admin certificates"]));
+    const known = letters(JSON.stringify([...answers, sameIn(en, da), "Kvarter", "min s", "kvarter role revoke admin certificates"]));
     const shared = [...inDanish].filter((text) => inEnglish.has(text) && letters(text).length > 2);
     assert.deepEqual(shared.filter((text) => !known.includes(letters(text))), []);
   });
@@ -393,7 +404,7 @@ function sameIn(one, other) {
 async function violations(shown, options) {
   const { violations } = await shown.evaluate((options) => {
     const checker = /** @type {typeof axe} */ (/** @type {any} */ (window).axe);
-    return checker.run({ resultTypes: ["violations"], ...options });
+    return checker.run({ resultTypes: ["violations"], preload: false, ...options });
   }, options);
   return violations.map(({ id, nodes }) => `${id} at ${nodes.map((node) => node.target.join(" ")).join(", ")}`);
 }
@@ -401,7 +412,7 @@ async function violations(shown, options) {
 test("10,000 changes leave nothing in the page's memory", async () => {
   const poles = devices("pole", POLE, 2000);
   for (const part of [poles.slice(0, 1000), poles.slice(1000)]) await register(part);
-  await show(page, "/", ".layers li");
+  await show(page, "/", ".system-states .card");
   const devtools = await page.context().newCDPSession(page);
   const usedBytes = async () => {
     await devtools.send("HeapProfiler.collectGarbage");
@@ -426,8 +437,9 @@ test("others see an acknowledgement, and a thousand new alarms are announced tog
   const other = await open("/alarms");
   const alarm = (/** @type {Page} */ shown, /** @type {string} */ text) => shown.locator(".alarm", { hasText: text });
   await show(page, "/alarms", ".alarm");
-  await alarm(page, "works/gauge-3").getByRole("button", { name: "Acknowledge" }).click();
-  await alarm(other, "works/gauge-3").getByText("Acknowledged").waitFor();
+  // After five minutes, the gauge also has an alarm for its silence.
+  await alarm(page, "Gauge 3, Works").filter({ hasText: "Overload" }).getByRole("button", { name: "Acknowledge" }).click();
+  await alarm(other, "Gauge 3, Works").filter({ hasText: "Overload" }).getByText("Acknowledged").waitFor();
   await other.context().close();
 
   await page.evaluate(() => {
@@ -452,13 +464,13 @@ test("others see an acknowledgement, and a thousand new alarms are announced tog
   await register(masts);
   const observeTime = new Date(Date.now() - 2 * 3_600_000).toISOString();
   await step({ derived: masts.map((_, place) => derived(`mast-${place}`, "tilt", 1)), observeTime });
-  const group = alarm(page, "works/mast-0 and 49 devices behind it");
+  const group = alarm(page, "Pole 0, Works and 49 devices behind it");
   await group.getByRole("button", { name: "Acknowledge" }).click();
   // It is behind those now that nobody has seen.
   await group.waitFor({ state: "detached" });
   await page.getByText(/^9\d\d more$/).waitFor();
 
   // The oldest of more than a thousand alarms, and a member of a group.
-  for (const device of ["gauge-3", "mast-7"]) await show(page, `/device/works/${device}`, `h1:text-is("${device}") ~ .facts .state .alarm`);
+  for (const device of ["gauge-3", "mast-7"]) await show(page, `/device/works/${device}`, `[data-name="works/${device}"] .state .alarm`);
   assert.doesNotMatch(await page.locator(".state").innerText(), /Normal/);
 });

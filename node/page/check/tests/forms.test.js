@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { launchBrowser } from "./browser.js";
 import { Cluster, PATIENCE_MS, until } from "./cluster.js";
-import { openPage, redraw, show, type } from "./page.js";
+import { listedDevices, openPage, redraw, show, type } from "./page.js";
 
 const NUMBER = "VALUE_TYPE_NUMBER";
 const LEVEL = { name: "level", type: NUMBER, minimum: 0, maximum: 100 };
@@ -38,7 +38,7 @@ const problems = [];
 
 before(async () => {
   browser = await launchBrowser();
-  cluster = await Cluster.start();
+  cluster = await Cluster.start(1);
   await cluster.call("KindService/PutKind", { kind: FOUNTAIN });
   const devices = ["Algade", "Torvet"].map((street, index) => {
     return { name: `districts/park/devices/fountain-${index}`, kind: "fountain", labels: { street } };
@@ -64,14 +64,14 @@ afterEach(() => assert.deepEqual(problems.splice(0), []));
 
 /** Opens the form of an attribute, and returns its field. @param {string} title */
 async function openForm(title) {
-  await page.getByRole("button", { name: `Set ${title}`, exact: true }).click();
+  await page.getByRole("button", { name: new RegExp(`^(Set|Take over:) ${title}$`) }).click();
   return page.locator("form").getByLabel(`Set ${title}`);
 }
 
 /** Presses Set, and returns the desired value that the cluster has then. @param {string} device @param {string} attribute */
 async function submit(device, attribute) {
   await redraw(page);
-  await page.locator("form").getByRole("button", { name: "Set" }).click();
+  await page.locator("form").getByRole("button", { name: /^(Set|Take over)$/ }).click();
   await page.locator("form").waitFor({ state: "detached" });
   const { twin } = await cluster.call("TwinService/GetTwin", { name: `districts/${device.replace("/", "/devices/")}` });
   return twin.desired.find((/** @type {any} */ one) => one.attribute === attribute);
@@ -101,7 +101,7 @@ test("Set sends what was typed while the device reports other values", async () 
 });
 
 test("a decimal comma is understood, and a doubtful number is refused", async () => {
-  await show(page, "/device/park/fountain-1", 'h1:text-is("fountain-1") ~ div .attributes');
+  await show(page, "/device/park/fountain-1", '[data-name="park/fountain-1"] .attributes');
   const field = await openForm("Limit");
   for (const [typed, message] of [["1,500", "is ambiguous"], ["2x", "is not a number"], [" ", "is not a number"]]) {
     await type(field, typed);
@@ -120,8 +120,8 @@ test("an assignment has the lifetime of personal data; a closed work order and t
   await (await openForm("Status")).selectOption("done");
   const status = await submit("park/order-1", "status");
   await page.locator(".state").getByText("Closed").waitFor();
-  await show(page, "/device/city/alarms", ".attributes");
-  await type(await openForm("Escalate after"), "600");
+  await show(page, "/device/city/alarms", '[data-name="city/alarms"] .attributes');
+  await type(await openForm("Escalate after"), "10 min");
   const setting = await submit("city/alarms", "escalateAfter");
   assert.deepEqual(assignment.value, { text: "Ida" });
   assert.equal(Math.round((Date.parse(assignment.untilTime) - Date.now()) / 86_400_000), 90);
@@ -133,10 +133,10 @@ test("an assignment has the lifetime of personal data; a closed work order and t
 
 test("a device that reports and has an alarm does not say Normal", async () => {
   await show(page, "/device/park/fountain-0", ".state .alarm");
-  await page.getByRole("link", { name: /heat is 95/ }).waitFor();
+  await page.getByText("Hot: Heat is 95, and the limit 90").waitFor();
   await until("it only says Alarm", async () => (await page.locator(".state").innerText()).trim() === "◆ Alarm");
   await show(page, "/devices?state=alarm&kind=fountain", "td .state .alarm");
-  assert.deepEqual(await page.locator("tbody td:first-child").allInnerTexts(), ["park/fountain-0"]);
+  assert.deepEqual(await listedDevices(page), ["park/fountain-0"]);
 });
 
 test("a command and the note of an alarm have what was typed", async () => {
@@ -149,22 +149,23 @@ test("a command and the note of an alarm have what was typed", async () => {
   fountain.types("done");
 
   await show(page, "/alarms", ".alarms li");
-  const alarm = page.locator(".alarms li", { hasText: "fountain-0" });
-  await alarm.getByRole("button", { name: "Details" }).click();
-  await type(alarm.getByLabel("Note"), "On my way");
-  await alarm.getByRole("button", { name: "Acknowledge" }).click();
+  const alarm = page.locator(".alarms li", { hasText: "Fountain 0, Algade" });
+  await alarm.getByRole("checkbox").check();
+  await type(page.getByLabel("Note"), "On my way");
+  await page.locator(".inbox-bar").getByRole("button", { name: "Acknowledge" }).click();
   await alarm.locator("q", { hasText: "On my way" }).waitFor();
 });
 
 test("the search and the filters of the table keep what is typed", async () => {
   await show(page, "/devices?kind=fountain", "td a");
-  const fields = [["Name, title or street", "Fount"], ["Condition", "level > 50"], ["Label", "street=Algade"], ["Search devices", "park"]];
+  await page.getByRole("button", { name: "More filters" }).click();
+  const fields = [["Name, title or street", "Fount"], ["Condition", "level > 50"], ["Label", "street=Algade"], ["Search", "park"]];
   const field = (/** @type {string} */ label) => page.getByLabel(label, { exact: true }).and(page.locator("input"));
   for (const [label, text] of fields) await type(field(label), text);
   for (const [label, text] of fields) assert.equal(await field(label).inputValue(), text);
   await page.getByText("1 device", { exact: true }).waitFor();
-  assert.deepEqual(await page.locator("td a").allInnerTexts(), ["park/fountain-0"]);
-  await field("Search devices").clear();
+  assert.deepEqual(await listedDevices(page), ["park/fountain-0"]);
+  await field("Search").clear();
 });
 
 test("a filter that is not understood is an error, and selects nothing", async () => {
@@ -180,44 +181,48 @@ test("a filter that is not understood is an error, and selects nothing", async (
     ["where", "level > 5 and heat < 9"],
     ["where", "street = Algade"],
     ["where", "lit = on"],
-    ["where", "pattern != Jet"],
+    ["where", "pattern != fog"],
   ];
   for (const [field, text] of wrong) {
     const query = new URLSearchParams({ kind: "fountain", [field]: text });
     await show(page, `/orders?${query}`, "form.order");
     assert.ok(await page.locator(".error").isVisible(), text);
-    assert.ok(await page.getByRole("button", { name: "Dry run" }).isDisabled(), text);
-    await show(page, `/devices?${query}`, 'h1:text-is("Devices") ~ .error');
+    assert.ok(await page.getByRole("button", { name: "Review" }).isDisabled(), text);
+    await show(page, `/devices?${query}`, ".device-filters ~ .error");
     assert.equal(await page.locator("td").count(), 0, text);
   }
 });
 
-test("a dry run counts only for the order that it was made for", async () => {
+test("a review counts only for the order that it was made for", async () => {
+  await show(page, "/orders", ".orders-head .button");
   await show(page, "/orders?kind=fountain", "form.order");
   const send = page.getByRole("button", { name: /^Send to/ });
-  const dryRun = async () => {
-    await page.getByRole("button", { name: "Dry run" }).click();
+  const review = async () => {
+    await page.getByRole("button", { name: "Review" }).click();
     await send.waitFor();
   };
   await type(page.getByLabel("Level"), "7");
+  await page.getByText("More filters").click();
+  await page.getByText("Waves and failures").click();
   const changes = [
     () => type(page.getByLabel("Label"), "street=Algade"),
     () => type(page.getByLabel("Condition"), "heat>1"),
     () => page.getByLabel("District").selectOption("park"),
     () => type(page.getByLabel("Devices in a wave"), "3"),
-    () => type(page.getByLabel("Stop after"), "4"),
+    () => type(page.getByLabel("Failures allowed"), "4"),
     () => type(page.getByLabel("Level"), "8"),
+    () => page.getByRole("button", { name: "1 h" }).click(),
   ];
   for (const change of changes) {
-    await dryRun();
+    await review();
     await change();
     await send.waitFor({ state: "detached" });
   }
 
-  await dryRun();
-  const sent = page.waitForRequest(/IssueCommands/);
+  await review();
+  const sent = page.waitForRequest(/StartOrder/);
   await page.getByRole("button", { name: "Send to 1 device" }).click();
-  const { parent, filter, waveSize, failuresMax, dryRun: isDry } = JSON.parse(String((await sent).postDataBuffer()?.subarray(5)));
-  assert.deepEqual([parent, filter.labels, waveSize, failuresMax, isDry], ["districts/park", { street: "Algade" }, "3", "4", false]);
+  const { parent, filter, waveSize, failuresMax, holdTime } = (await sent).postDataJSON().plan;
+  assert.deepEqual([parent, filter.labels, waveSize, failuresMax, holdTime], ["districts/park", { street: "Algade" }, "3", "4", "3600s"]);
   await fountain.says("command spray level=8");
 });

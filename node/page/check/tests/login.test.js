@@ -120,7 +120,7 @@ async function logIn(account) {
 
 /** @param {Page} page */
 function showsLamp(page) {
-  return page.waitForSelector('td:has-text("quay/lamp-1")');
+  return page.waitForSelector('td a[href="/device/quay/lamp-1"]');
 }
 
 /** The browser's cookies, for requests beside it. @param {Page} page */
@@ -215,7 +215,7 @@ test("a personal link works once the person has a role, and revoking it ends the
   await page.getByText("has no role").waitFor();
   await grant("reader", "eva@city.example");
   await page.goto(link.address);
-  await page.locator(".layers").getByText("Street lamp").waitFor();
+  await page.locator(".map-legend").getByText("Lamps").waitFor();
   assert.equal((await callAs(page, "AccessService/GetCaller")).subject, link.subject);
   assert.deepEqual((await sessionsOf("eva@city.example")).map(({ id }) => id), [link.credential]);
   assert.equal((await fetch(link.address)).status, 401);
@@ -223,7 +223,7 @@ test("a personal link works once the person has a role, and revoking it ends the
   const own = await callAs(page, "PageService/CreatePersonalLink", { person: "eva@city.example" });
   assert.equal(own.code, "permission_denied");
   const second = await open((await callAs(page, "PageService/OpenPage")).address);
-  await second.locator(".layers").getByText("Street lamp").waitFor();
+  await second.locator(".map-legend").getByText("Lamps").waitFor();
 
   const cookies = [await cookieOf(page), await cookieOf(second)];
   await cluster.call("AccessService/RevokeCredentials", { subject: "eva@city.example", id: link.credential });

@@ -5,8 +5,10 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { launchBrowser } from "./browser.js";
 import { Cluster, PATIENCE_MS, cookieFor, until } from "./cluster.js";
-import { NORMAL, colourOf, openPage } from "./page.js";
+import { colourOf, listedDevices, openPage } from "./page.js";
 
+/** The colour of a lamp that is off, on the dark map. */
+const UNLIT = "85,99,122";
 const MIDDLE = { latitude: 56.15, longitude: 10.2 };
 /** Rows and columns of lamps on each side of the middle. */
 const SIDE = 158;
@@ -46,8 +48,7 @@ async function hasAll() {
   const { twins } = await cluster.call("TwinService/ListTwins", { parent: "districts/harbour", kind: "luminaire" });
   const names = twins.map((/** @type {any} */ { device }) => device.name.split("/").at(-1)).sort().join();
   await until(`the page has ${names}`, async () => {
-    const cells = await page.locator("tbody td:first-child").allInnerTexts();
-    return cells.map((name) => name.replace("harbour/", "")).sort().join() === names;
+    return (await listedDevices(page)).map((name) => name.replace("harbour/", "")).join() === names;
   });
 }
 
@@ -64,12 +65,16 @@ test("a page without a connection says since when, and has everything again afte
 test("when a node is killed, its page goes on at another one, which shows the new leader", async () => {
   const [another] = [...cluster.pages.keys()].filter((other) => other !== node);
   const status = await openPage(browser, cluster, "/cluster", { node: another });
-  await status.waitForSelector(".leader");
+  const cardOf = (/** @type {number} */ id) => status.locator(".node", { has: status.getByRole("heading", { name: `Node ${id}` }) });
+  await cardOf(node).locator(".tree").getByText("Shard 1").waitFor();
   const own = new URL(page.url()).origin;
   const elsewhere = page.waitForResponse((response) => response.ok() && new URL(response.url()).origin !== own);
   await cluster.kill(node);
-  const failover = new RegExp(`Shard 1: ${node} → \\d .*\\d secs? without a leader`);
-  await status.locator(".events li", { hasText: failover }).first().waitFor();
+  await cardOf(node).locator(".dead", { hasText: "Shard 1" }).waitFor();
+  await status.locator(".node:not(.silent):has(.leader.new) .tree").getByText("Shard 1").waitFor();
+  const failover = new RegExp(`Shard 1: Node \\d took over from Node ${node}.*\\d s without a leader`);
+  await status.locator(".timeline li", { hasText: failover }).first().waitFor();
+  await status.getByText(`Node ${node} fell silent`).first().waitFor();
   await elsewhere;
   await until("a device can be registered", () => register("lamp-4").catch(() => null));
   await hasAll();
@@ -98,9 +103,10 @@ test("among 100,000 devices, a lamp has the colour of its state, and a click the
   });
 
   const map = await openPage(browser, cluster, `/?at=${MIDDLE.latitude},${MIDDLE.longitude},13`);
-  await until("the lamp is on the map", async () => (await colourOf(map)) === NORMAL);
+  await until("the lamp is on the map", async () => (await colourOf(map)) === UNLIT);
   await map.locator(".map-canvas").click();
-  await map.getByRole("heading", { name: "lamp", exact: true }).waitFor();
+  await map.waitForURL(/device=centre%2Flamp(&|$)/);
+  await map.locator(".panel").getByRole("heading", { name: "Street lamp, Lamp" }).waitFor();
 });
 
 test("a used link works at no node, also after its node has restarted", async () => {

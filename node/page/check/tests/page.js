@@ -1,9 +1,6 @@
 // The page in a browser that has a session.
 import { PATIENCE_MS } from "./cluster.js";
 
-/** The colour of a device that reports its lowest level, on the dark map. */
-export const NORMAL = "47,115,218";
-
 /**
  * Opens the page in a browser window of its own.
  * @param {import("playwright-core").Browser} browser
@@ -81,4 +78,28 @@ export function colourOf(page) {
     const pixel = canvas?.getContext("2d")?.getImageData(canvas.width / 2, canvas.height / 2, 1, 1).data;
     return pixel?.slice(0, 3).join();
   });
+}
+
+/** The names in the table of devices, sorted. @param {import("playwright-core").Page} page */
+export function listedDevices(page) {
+  return page.locator(".device-list a").evaluateAll((links) => links.map((link) => link.getAttribute("href")?.replace("/device/", "") ?? "").sort());
+}
+
+/**
+ * How many pixels of the map have a colour.
+ * @param {import("playwright-core").Page} page @param {string} colour red, green and blue @param {number} [radius] around the middle
+ */
+export function pixelsOf(page, colour, radius = 2000) {
+  return page.evaluate(({ colour, radius }) => {
+    const canvas = /** @type {HTMLCanvasElement | null} */ (document.querySelector("canvas.city"));
+    if (!canvas) return 0;
+    const [width, height] = [canvas.width, canvas.height].map((side) => Math.min(side, 2 * radius));
+    const data = canvas.getContext("2d")?.getImageData((canvas.width - width) / 2, (canvas.height - height) / 2, width, height).data ?? [];
+    const [red, green, blue] = colour.split(",").map(Number);
+    let count = 0;
+    for (let place = 0; place < data.length; place += 4) {
+      if (data[place] === red && data[place + 1] === green && data[place + 2] === blue) count += 1;
+    }
+    return count;
+  }, { colour, radius });
 }

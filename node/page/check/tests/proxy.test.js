@@ -79,7 +79,7 @@ test("a link opens the page, which says what is wrong with its file of streets",
   const link = (await cluster.run("page", "open", "--control")).trim();
   assert.ok(link.startsWith(`${ADDRESS}/open?`), link);
   await page.goto(link);
-  await page.locator(".layers").getByText("Street lamp").waitFor();
+  await page.locator(".map-legend").getByText("Lamps").waitFor();
   await page.getByText("`page.map`: /nowhere/streets.geojson cannot be read").waitFor();
 });
 
@@ -88,7 +88,7 @@ test("changes go out, and the small messages of streams come in", async () => {
   const lamp = await cluster.device("quay/lamp-1", "--obey");
   lamp.types("dimmingLevel=100");
   await page.waitForSelector(".state .normal");
-  await page.getByRole("button", { name: "Set Light level", exact: true }).click();
+  await page.getByRole("button", { name: "Take over: Light level" }).click();
   await type(page.locator("form").getByLabel("Set Light level"), "25");
   await page.keyboard.press("Enter");
   await lamp.says("dimmingLevel=25");
@@ -113,12 +113,12 @@ test("a stream that the proxy refuses is reported, and tried again after growing
 
 test("a change that the proxy answers for a lost node may have taken effect", async () => {
   await page.route(/PatchDesired/, (route) => route.fulfill({ status: 502, contentType: "text/html", body: "<h1>Bad Gateway</h1>" }));
-  await page.getByRole("button", { name: "Release Light level" }).click();
+  await page.getByRole("button", { name: "Give back: Light level" }).click();
   await page.getByText("It may have taken effect").waitFor();
 });
 
 test("the page goes on when a node behind the proxy is killed", async () => {
   await cluster.kill(1);
   await until("a lamp is registered", () => cluster.run("twin", "register", "quay/lamp-2", "--kind", "luminaire").catch(() => null));
-  await show(page, "/devices?kind=luminaire", 'td:has-text("quay/lamp-2")');
+  await show(page, "/devices?kind=luminaire", 'td a[href="/device/quay/lamp-2"]');
 });

@@ -12,6 +12,9 @@ const MARKUP = "<img src=x onerror=alert(1)>";
 /** 02:30 in Denmark for the second time, in the night when summer time ends. */
 const REPEATED_HOUR = Date.parse("2027-10-31T02:30:00+01:00") / 1000;
 const STOPS = [41700, "empty", "north/bin-1", 56.15123, 10.21123, REPEATED_HOUR, 1, 952, "empty", "north/gone", 56.153, 10.208, 0, 1];
+const INPUT = { kind: "water_tank", attribute: "level", required: true, releases: ["water_pump.tank"], without: "Pumps stop.", withoutIn: { da: "Pumperne stopper." } };
+const TEXTS = { dry: { title: { en: "has drawn {flow:1} m³ below its `levelMin`", da: "er tappet {flow:1} m³ under `levelMin`" } } };
+const FILLER = { name: "filler", description: "Fills tanks.", source: "this test", class: "KIND_CLASS_SERVICE", inputs: [INPUT], texts: TEXTS };
 const LINE = { type: "LineString", coordinates: [[10.2, 56.15], [10.21, 56.15]] };
 
 /** @type {Cluster} */
@@ -29,7 +32,9 @@ const full = (/** @type {string} */ name) => `districts/north/devices/${name}`;
 
 before(async () => {
   browser = await launchBrowser();
-  cluster = await Cluster.start();
+  cluster = await Cluster.start(1);
+  // A page reads the kinds only once a minute.
+  await cluster.call("KindService/PutKind", { kind: FILLER });
   const devices = [
     { name: "bin-1", kind: "waste_container", title: "Bøgevej 3", location: { latitude: 56.15, longitude: 10.2 }, labels: { round: "a" } },
     { name: "road-1", kind: "road_segment", properties: { roadName: { text: "Algade" }, location: { text: JSON.stringify(LINE) } } },
@@ -44,8 +49,8 @@ before(async () => {
   ];
   const { registrations } = await cluster.call("TwinService/BatchRegisterDevices", { devices: devices.map((one) => ({ ...one, name: full(one.name) })) });
   assert.deepEqual(registrations.filter((/** @type {any} */ one) => one.error), []);
-  page = await openPage(browser, cluster, "/", { problems, timezoneId: "Europe/Copenhagen" });
-  danish = await openPage(browser, cluster, "/", { problems, timezoneId: "Europe/Copenhagen", locale: "da-DK" });
+  page = await openPage(browser, cluster, "/", { problems, timezoneId: "America/Los_Angeles" });
+  danish = await openPage(browser, cluster, "/", { problems, timezoneId: "America/Los_Angeles", locale: "da-DK" });
 }, { timeout: 2 * PATIENCE_MS });
 
 after(async () => {
@@ -67,7 +72,7 @@ async function desiredOf(name, attribute) {
 
 /** @param {Page} shown @param {string} name */
 function showTwin(shown, name) {
-  return show(shown, `/device/north/${name}`, `h1:has-text("${name}") ~ div .attributes`);
+  return show(shown, `/device/north/${name}`, `[data-name="north/${name}"] .attributes`);
 }
 
 /** The row of an attribute. @param {Page} shown @param {string} title */
@@ -90,9 +95,9 @@ test("a person's property wins over the reported one until it is removed", async
   const bin = await cluster.device("north/bin-1");
   bin.types("fillingLevel=0.5 status=lidOpen binCapacity=240");
   await showTwin(page, "bin-1");
-  const properties = page.getByRole("region", { name: "Properties" });
+  const properties = page.getByRole("table", { name: "Properties" });
   await properties.getByText("Reported by the device").waitFor();
-  assert.equal(await page.getByRole("region", { name: "Readings" }).getByText("Volume").count(), 0);
+  assert.equal(await page.getByRole("table", { name: "Readings" }).getByText("Volume").count(), 0);
 
   await click("Set Volume");
   await page.locator("form input:focus").waitFor();
@@ -102,12 +107,14 @@ test("a person's property wins over the reported one until it is removed", async
   await properties.getByText("The device reports 240").waitFor();
   assert.match(await rowOf(page, "Volume").locator("td").first().innerText(), /^660/);
 
+  await click("Set Volume");
   await click("Remove Volume");
   await properties.getByText("Reported by the device").waitFor();
 });
 
 test("an imported limit can be removed", async () => {
   await showTwin(page, "tower");
+  await click("Set Minimum level");
   await click("Remove Minimum level");
   await until("the limit is gone", async () => !(await twinOf("tower")).device.properties);
 });
@@ -132,18 +139,19 @@ test("a new title keeps the location and labels, and the search finds titles and
   await submit();
   assert.deepEqual((await twinOf("bin-1")).device, { ...device, title: "Åvej 5" });
 
-  await show(page, "/devices?name=algade", 'td a:text-is("north/road-1")');
+  await show(page, "/devices?name=algade", 'td a[href="/device/north/road-1"]');
   assert.equal(await page.locator("td a").count(), 1);
-  await page.getByRole("combobox", { name: "Search devices" }).fill("åvej");
+  await page.getByRole("combobox", { name: "Search" }).fill("åvej");
+  await page.getByRole("option", { name: "Åvej 5" }).waitFor();
   await page.keyboard.press("Enter");
-  await page.getByRole("heading", { name: "Åvej 5 bin-1" }).waitFor();
+  await page.getByRole("heading", { name: "Åvej 5", level: 1 }).waitFor();
 });
 
 test("a reference to nothing is marked, and is set to a suggested twin, which then lists it", async () => {
   await showTwin(page, "pump-1");
   await rowOf(page, "Tank").getByText("does not exist").waitFor();
   await click("Set Tank");
-  const field = page.locator("form input");
+  const field = page.locator("form input").first();
   await field.clear();
   const suggestions = page.locator("datalist option");
   await suggestions.first().waitFor({ state: "attached" });
@@ -152,7 +160,7 @@ test("a reference to nothing is marked, and is set to a suggested twin, which th
   await submit();
   await rowOf(page, "Tank").getByRole("link", { name: MARKUP }).click();
   await page.locator(".referrers li").first().waitFor();
-  assert.deepEqual(await page.locator(".referrers a").allInnerTexts(), ["north/pump-1", "north/pump-2"]);
+  assert.deepEqual(await page.locator(".referrers a").allInnerTexts(), ["Water pump 1, North", "Water pump 2, North"]);
   assert.equal(await page.locator("img[onerror]").count(), 0);
 });
 
@@ -172,8 +180,10 @@ test("a time is typed and shown as local time, and one that does not exist is re
 test("a tour is a table, and cells that are not edited keep their values", async () => {
   await showTwin(danish, "tour-1");
   await danish.getByText("findes ikke").waitFor();
+  assert.doesNotMatch(await danish.locator("main").innerText(), /41700|56,15123|bin-1/);
+  await danish.getByRole("button", { name: "Vis alle kolonner" }).click();
   const cells = await danish.locator(".rows tbody tr").first().locator("td").allInnerTexts();
-  assert.deepEqual(cells.slice(1, 6).map((cell) => cell.trim()), ["41700", "Tøm", "Åvej 5 north/bin-1", "56,15123 °", "10,21123 °"]);
+  assert.deepEqual(cells.slice(1, 6).map((cell) => cell.trim()), ["41700", "Tøm", "Åvej 5", "56,15123 °", "10,21123 °"]);
   assert.match(cells[6], /^31\. okt\..* 02\.30$/);
 
   await showTwin(page, "tour-1");
@@ -181,7 +191,7 @@ test("a tour is a table, and cells that are not edited keep their values", async
   await type(page.getByLabel("Pieces, row 2"), "3");
   await click("Move row 2 up");
   await page.evaluate(axe.source);
-  const faults = await page.evaluate(async () => (await /** @type {any} */ (window).axe.run()).violations.map((/** @type {any} */ one) => one.id));
+  const faults = await page.evaluate(async () => (await /** @type {any} */ (window).axe.run({ preload: false })).violations.map((/** @type {any} */ one) => one.id));
   assert.deepEqual(faults, []);
   await submit();
   assert.deepEqual(JSON.parse((await desiredOf("tour-1", "stops")).text), [...STOPS.slice(7, 13), 3, ...STOPS.slice(0, 7)]);
@@ -227,7 +237,7 @@ test("a street is normal without a gateway, and its line is not shown as JSON", 
   await cluster.devices[0].leave();
   await show(page, "/device/north/bin-1", '.state:has-text("No contact")');
   for (const name of ["road-2", "road-1"]) {
-    await show(page, `/device/north/${name}`, `h1:text-is("${name}") ~ .facts .state .badge`);
+    await show(page, `/device/north/${name}`, `[data-name="north/${name}"] .state .badge`);
     assert.match(await page.locator(".state").innerText(), /Normal/);
     assert.doesNotMatch(await page.locator("main").innerText(), /Last reading|Not reported|[[{]/);
   }
@@ -235,12 +245,9 @@ test("a street is normal without a gateway, and its line is not shown as JSON", 
 });
 
 test("an uncertain value is marked, and the devices that a service has released say why", async () => {
-  const input = { kind: "water_tank", attribute: "level", required: true, releases: ["water_pump.tank"], without: "Pumps stop." };
-  const kind = { name: "filler", description: "Fills tanks.", source: "this test", class: "KIND_CLASS_SERVICE", inputs: [input] };
-  await cluster.call("KindService/PutKind", { kind });
   const step = async () => {
     const { cursor } = await cluster.call("ServiceSteps/GetServiceState", { name: full("filler") });
-    await cluster.call("ServiceSteps/StepService", { name: full("filler"), kind: kind.name, expected: cursor, cursor, observeTime: new Date().toISOString() });
+    await cluster.call("ServiceSteps/StepService", { name: full("filler"), kind: FILLER.name, expected: cursor, cursor, observeTime: new Date().toISOString() });
   };
   await step();
   await cluster.call("TwinService/PatchDesired", { name: full("filler"), set: [{ attribute: "mode", value: { text: "automatic" } }] });
@@ -254,9 +261,64 @@ test("an uncertain value is marked, and the devices that a service has released 
 
   await showTwin(danish, "tower");
   await rowOf(danish, "Fyldningsgrad").getByText("usikker").waitFor();
-  const cause = "tower: level is frozen or implausible (Pumps stop)";
-  await show(page, "/services", `.said.warning:has-text("${cause}")`);
+  await danish.getByText(`${MARKUP}: »Fyldningsgrad« er fastlåst eller usandsynlig (Pumperne stopper)`).first().waitFor();
+  const cause = `${MARKUP}: “Fill level” is frozen or implausible`;
+  await show(page, "/device/north/filler", `.notice.warning:has-text("${cause}")`);
   await showTwin(page, "pump-3");
-  await page.locator(".notice", { hasText: cause }).getByRole("link", { name: "tower" }).click();
+  await page.locator(".notice", { hasText: cause }).getByRole("link", { name: MARKUP }).click();
   await rowOf(page, "Fill level").getByText("uncertain").waitFor();
+});
+
+test("stored English is shown in Danish with titles, also that of a new service, and unknown words stay", async () => {
+  const expected = {
+    "pump-1, pump-2 and 3 more: `flow` is older than 120 min, pump-2 runs without `flow`, and is left to its own switches and 2 more":
+      "Vandpumpe 1, North; Vandpumpe 2, North og 3 mere: »Flow« er ældre end 2 t; Vandpumpe 2, North kører uden flow og er overladt til sin egen styring og 2 mere",
+    "Wearing out or failed: pump-1 (draws 12 % more power, 9 days left), pump-2 (3 extra starts a day, 20 days left) and 4 more.":
+      "Slidt eller defekt: Vandpumpe 1, North (bruger 12 % mere strøm, 9 døgn tilbage), Vandpumpe 2, North (3 ekstra starter om dagen, 20 døgn tilbage) og 4 mere.",
+    "tower has drawn 1.5 m³ below its `levelMin`": `${MARKUP} er tappet 1,5 m³ under »Laveste niveau«`,
+    "its steps fail: state: is above 5 bytes": "tjenesten kan ikke køre: Tekniske oplysninger",
+    "the lid of pump-1 is frozen, I think; needs gauges": "the lid of Vandpumpe 1, North is frozen, I think; mangler målere",
+  };
+  const devices = await Promise.all(["pump-1", "pump-2", "tower"].map(async (id) => (await twinOf(id)).device));
+  const found = await danish.evaluate(async ({ texts, devices }) => {
+    const [{ Sentences }, { short }, { html, render }] = await Promise.all([import("/sentences.js"), import("/words.js"), import("/vendor/preact.js")]);
+    return texts.map((text) => {
+      const element = document.createElement("p");
+      render(html`<${Sentences} text=${text} district="north" devices=${new Map(devices.map((one) => [short(one.name), one]))} />`, element);
+      return element.textContent;
+    });
+  }, { texts: Object.keys(expected), devices });
+  assert.deepEqual(found, Object.values(expected));
+});
+
+test("every declared text is recognised as itself", async () => {
+  const results = await danish.evaluate(async () => {
+    const [{ recognise }, { kinds }] = await Promise.all([import("/sentences/templates.js"), import("/parts.js")]);
+    /** @type {Record<string, string>} */
+    const samples = { name: "a/b-1", district: "a", attribute: "level", kind: "pump", duration: "5 min", time: "2027-01-15T08:00:00Z", text: "looks for leaks" };
+    return [...kinds.value.values()].flatMap(({ texts = {} }) => Object.values(texts)).map(({ title = {} }) => {
+      const [first, ...others] = recognise(title.en.replace(/\{\w+:?(\w*)\}/g, (_, format) => samples[format] ?? "2"));
+      return { text: title.en, isRecognised: others.length === 0 && typeof first === "object" && first.template.title.da === title.da };
+    });
+  });
+  assert.ok(results.length > 200);
+  assert.deepEqual(results.filter(({ isRecognised }) => !isRecognised), []);
+});
+
+test("a refusal is a Danish sentence by its reason, with the English message on request", async () => {
+  await danish.evaluate(async (name) => {
+    const [{ Act, patch }, { html, render }] = await Promise.all([import("/parts.js"), import("/vendor/preact.js")]);
+    const work = () => patch({ name, ifVersion: 999, set: [{ attribute: "levelMin", value: { number: 30 } }] });
+    const dialog = document.body.appendChild(document.createElement("dialog"));
+    render(html`<${Act} work=${work}>Prøv<//>`, dialog);
+    dialog.showModal();
+  }, full("tower"));
+  await danish.getByRole("button", { name: "Prøv" }).click();
+  const alert = danish.locator("dialog .error");
+  assert.equal(await alert.innerText(), "Andre har ændret det i mellemtiden. Kontrollér det, og prøv igen. Tekniske oplysninger");
+  await alert.getByRole("button").click();
+  assert.match(await alert.locator('[lang="en"]').innerText(), /version/);
+  await danish.keyboard.press("Escape");
+  await until("the browser has logged the refusal", async () => problems.length > 0);
+  assert.match(problems.pop() ?? "", /409/);
 });

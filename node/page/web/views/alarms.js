@@ -1,89 +1,109 @@
-// Alarms, grouped by what has to be done with them.
-import { may } from "../access.js";
-import { CLEARED_MAX, alarms, isOpen, ruleTitle, tell } from "../alarms.js";
-import { Act, Badge, Heading, attributeOf, withCode } from "../parts.js";
+// Alarms, grouped by what has to be done with them. Several can be selected, and acknowledged or shelved together.
+import { acknowledge, alarms, areAlarmsOld, isNew, isOpen, isSerious, lookAtAlarms, mayActOn, ruleTitle, unshelve } from "../alarms.js";
+import { Act, Heading, kindName } from "../parts.js";
+import { Chips, Tabs } from "../parts/choices.js";
+import { Card, Empty } from "../parts/layout.js";
 import { place, refine } from "../place.js";
-import { DeviceLink, isTwinName, useDevices } from "../twins.js";
+import { CLOSED_MAX } from "../records.js";
+import { TwinLink, useDevices } from "../twins.js";
 import { html, useState } from "../vendor/preact.js";
-import { moment, t, valueTitle } from "../words.js";
+import { districtTitle, shortMoment, t, twinTitle } from "../words.js";
+import { Selection } from "./alarms/selection.js";
+import { Handling, Problem, Severity, Source, kindOf, subjectOf } from "./alarms/wording.js";
 
-const SHOWN_MAX = 100;
-const HOUR_MS = 3_600_000;
-const SHELVE_HOURS = [1, 8, 24, 168];
+const ROWS = 100;
 
-/**
- * @typedef {import("../alarms.js").Alarm} Alarm
- * @typedef {{alarm: Alarm, device?: import("../types.js").Device | null}} AlarmProps `device`: the cause, if it is known.
- */
+/** @typedef {import("../alarms.js").Alarm} Alarm */
 
-/** @param {{severity: Alarm["severity"]}} props */
-export function Severity({ severity }) {
-  const state = { critical: "alarm", high: "alarm", medium: "warning", low: "warning", informational: "normal" }[severity];
-  return html`<${Badge} state=${state}>${valueTitle(attributeOf("alarm", "severity"), severity)}<//>`;
+/** An alarm that is raised again is another one, which nobody has selected. @param {Alarm} alarm */
+const idOf = (alarm) => `${alarm.name} ${alarm.raisedMs}`;
+
+/** @param {Alarm} alarm */
+const causeOf = (alarm) => ruleTitle(alarm, kindOf({ alarm }));
+
+/** @param {{alarm: Alarm}} props */
+function Members({ alarm: { members, memberCount } }) {
+  const [isOpen, setOpen] = useState(false);
+  const names = isOpen ? members.slice(0, ROWS) : [];
+  const devices = useDevices(names);
+  return html`<details class="small" onToggle=${(/** @type {any} */ event) => setOpen(event.target.open)}>
+    <summary>${t().alarms.affected}</summary>
+    <p class="members">${names.map((name) => html`<${TwinLink} name=${name} device=${devices.get(name)} /> `)}${isOpen && memberCount > names.length && t().more(memberCount - names.length)}</p>
+  </details>`;
 }
 
-/** The cause, with a link if it is a device. @param {AlarmProps} props */
-export function Source({ alarm, device }) {
-  const isDevice = isTwinName(alarm.source);
-  // The description of an alarm about nodes begins with them.
-  if (!isDevice && alarm.description.includes(alarm.source)) return withCode(alarm.description);
-  return html`${isDevice ? html`<${DeviceLink} name=${alarm.source} title=${device?.title} />` : alarm.source}${" "}
-    ${alarm.memberCount > 0 && html`<span class="quiet">${t().members(alarm.memberCount)}</span>`}`;
-}
-
-/** What is wrong: the title of the rule, and the description unless `Source` shows it. @param {AlarmProps} props */
-export function Problem({ alarm, device }) {
-  const isRepeated = !isTwinName(alarm.source) && alarm.description.includes(alarm.source);
-  return html`${ruleTitle(alarm, device?.kind)}${!isRepeated && alarm.description && html`<span class="quiet">: ${withCode(alarm.description)}</span>`}`;
-}
-
-/** @param {AlarmProps} props */
-function Row({ alarm, device }) {
-  const [isUnfolded, setUnfolded] = useState(false);
-  const [note, setNote] = useState("");
-  const canAct = alarm.state !== "cleared" && may("edit-records", { name: alarm.name, kind: "alarm", labels: alarm.labels });
+/** @param {{alarm: Alarm, device?: import("../types.js").Device | null, isSelected: boolean, toggle: () => void}} props */
+function AlarmRow({ alarm, device, isSelected, toggle }) {
+  const canAct = mayActOn(alarm);
+  const label = t().alarms.select(`${causeOf(alarm)}, ${device ? twinTitle(device) : alarm.source}`);
   return html`<li class=${`alarm ${alarm.state}`}>
-    <div class="alarm-head">
-      <${Severity} severity=${alarm.severity} />
-      <span class="quiet">${t().alarmStates[alarm.state]}</span>
-      <time>${moment(alarm.raisedMs)}</time>
+    ${canAct && html`<label class="pick"><input type="checkbox" aria-label=${label} checked=${isSelected} onChange=${toggle} /></label>`}
+    <div class="alarm-text">
+      <p><${Problem} alarm=${alarm} device=${device} /></p>
+      <p class="dotted small quiet">
+        <span class="cause"><${Source} alarm=${alarm} device=${device ?? null} member=${device ?? null} /></span>
+        ${device?.title && html`<span>${kindName(device.kind)}</span><span>${districtTitle(subjectOf(alarm).split("/")[0])}</span>`}
+      </p>
+      ${alarm.state !== "active" && html`<p class="handling small"><${Handling} alarm=${alarm} />${alarm.note && html` <q>${alarm.note}</q>`}</p>`}
+      ${alarm.members.some((name) => name !== subjectOf(alarm)) && html`<${Members} alarm=${alarm} />`}
     </div>
-    <p class="cause"><${Source} alarm=${alarm} device=${device} /></p>
-    <p><${Problem} alarm=${alarm} device=${device} />${alarm.note && html` <q>${alarm.note}</q>`}</p>
-    <div class="actions">
-      ${canAct && ["active", "escalated"].includes(alarm.state) && html`<${Act} class="main" work=${() => tell(alarm, "acknowledgedAt", Date.now(), note)}>${t().acknowledge}<//>`}
-      ${canAct && alarm.state === "shelved" && html`<${Act} work=${() => tell(alarm, "shelvedUntil", Date.now() - 1000, note)}>${t().unshelve}<//>`}
-      ${(canAct || alarm.members.length > 0) && html`<button type="button" class="plain" aria-expanded=${isUnfolded} onClick=${() => setUnfolded(!isUnfolded)}>${t().details}</button>`}
+    <p class="alarm-level small"><${Severity} severity=${alarm.severity} /> <time>${shortMoment(alarm.raisedMs)}</time></p>
+    <div class="alarm-action">
+      ${canAct && isNew(alarm) && html`<${Act} work=${() => acknowledge(alarm).then(lookAtAlarms)}>${t().alarms.acknowledge}<//>`}
+      ${canAct && alarm.state === "shelved" && html`<${Act} work=${() => unshelve(alarm).then(lookAtAlarms)}>${t().alarms.unshelve}<//>`}
     </div>
-    ${isUnfolded && html`<div class="unfolded">
-      ${canAct && html`<label>${t().note} <input value=${note} maxlength="500" onInput=${(/** @type {any} */ event) => setNote(event.target.value)} /></label>
-        <span class="group" role="group" aria-label=${t().shelve} title=${t().shelveHint}>${t().shelve}:
-          ${SHELVE_HOURS.map((hours) => html`<${Act} work=${() => tell(alarm, "shelvedUntil", Date.now() + hours * HOUR_MS, note)}>${hours < 48 ? `${hours} h` : `${hours / 24} d`}<//>`)}
-        </span>`}
-      ${alarm.members.length > 0 && html`<p class="members">${alarm.members.slice(0, SHOWN_MAX).map((name) => html`<${DeviceLink} name=${name} /> `)}</p>`}
-    </div>`}
   </li>`;
 }
 
+/** @param {{group: string, grouped: Alarm[]}} props */
+function AlarmList({ group, grouped }) {
+  const [cause, setCause] = useState("");
+  const [rows, setRows] = useState(ROWS);
+  const [selectedIds, setSelectedIds] = useState(new Set());
+  /** @type {Map<string, Alarm[]>} */
+  const byCause = new Map(grouped.map((alarm) => [causeOf(alarm), []]));
+  for (const alarm of grouped) byCause.get(causeOf(alarm))?.push(alarm);
+  const listed = byCause.get(cause) ?? grouped;
+  const visible = listed.slice(0, rows);
+  const devices = useDevices(visible.map(subjectOf).filter(Boolean));
+  const selectable = listed.filter(mayActOn);
+  const selected = selectable.filter((alarm) => selectedIds.has(idOf(alarm)));
+  const select = (/** @type {Alarm[]} */ some) => setSelectedIds(new Set(some.map(idOf)));
+  const toggle = (/** @type {Alarm} */ alarm) => select(selected.includes(alarm) ? selected.filter((one) => one !== alarm) : [...selected, alarm]);
+  const isAllSelected = selected.length === selectable.length;
+  const causes = [...byCause].map(([title, some]) => ({ id: title, title, count: some.length })).sort((one, other) => one.title.localeCompare(other.title, t().locale));
+  return html`
+    ${causes.length > 1 && html`<${Chips} label=${t().alarms.causes} choices=${causes} chosen=${cause} onChoose=${(/** @type {string} */ id) => setCause(id === cause ? "" : id)} />`}
+    <${Card} isFlush>
+      ${listed.length === 0 && html`<${Empty} icon=${group === "open" ? "circle-check" : "bell-off"} title=${group === "open" ? t().noAlarms : t().none} />`}
+      ${selectable.length > 1 && html`<label class="pick-all">
+        <input type="checkbox" checked=${isAllSelected} indeterminate=${selected.length > 0 && !isAllSelected} onChange=${() => select(isAllSelected ? [] : selectable)} />
+        ${t().alarms.selectAll(selectable.length)}
+      </label>`}
+      <ul class="alarms">${visible.map((alarm) => html`
+        <${AlarmRow} key=${alarm.name} alarm=${alarm} device=${devices.get(subjectOf(alarm))} isSelected=${selected.includes(alarm)} toggle=${() => toggle(alarm)} />`)}
+      </ul>
+    <//>
+    ${listed.length > rows && html`<button type="button" onClick=${() => setRows(rows + ROWS)}>${t().more(listed.length - rows)}</button>`}
+    ${group === "cleared" && grouped.length >= CLOSED_MAX && html`<p class="quiet">${t().device.onlyNewest(CLOSED_MAX)}</p>`}
+    ${selected.length > 0 && html`<div class="inbox-bar"><${Selection} selected=${selected} keep=${select} /></div>`}`;
+}
+
 export function AlarmsView() {
-  const group = place.value.query.get("show") ?? "open";
-  const all = alarms.value;
-  const groups = {
-    open: all?.filter(isOpen) ?? [],
-    shelved: all?.filter((alarm) => alarm.state === "shelved") ?? [],
-    cleared: all?.filter((alarm) => alarm.state === "cleared") ?? [],
-  };
-  const shown = groups[/** @type {keyof typeof groups} */ (group)] ?? groups.open;
-  const devices = useDevices(shown.slice(0, SHOWN_MAX).map((alarm) => alarm.source));
-  return html`<section class="page narrow">
+  const all = alarms.value ?? [];
+  const groups = new Map([
+    ["open", all.filter(isOpen)],
+    ["shelved", all.filter((alarm) => alarm.state === "shelved")],
+    ["cleared", all.filter((alarm) => alarm.state === "cleared")],
+  ]);
+  const asked = place.value.query.get("show") ?? "";
+  const group = groups.has(asked) ? asked : "open";
+  const tone = groups.get("open")?.some(isSerious) ? "alarm" : "warning";
+  const tabs = Object.entries(t().alarms.alarmGroups).map(([id, title]) => ({ id, title, count: groups.get(id)?.length, tone: id === "open" ? tone : undefined }));
+  return html`<section class="page inbox">
     <${Heading}>${t().views.alarms}<//>
-    <div class="tabs" role="group" aria-label=${t().state}>
-      ${Object.entries(groups).map(([name, some]) => html`<button type="button" aria-pressed=${name === group} onClick=${() => refine({ show: name === "open" ? "" : name })}>
-        ${t().alarmGroups[/** @type {keyof typeof groups} */ (name)]} <span class="count">${some.length}${name === "cleared" && some.length >= CLEARED_MAX && "+"}</span></button>`)}
-    </div>
-    ${all === null && html`<p class="quiet">${t().loading}…</p>`}
-    ${all !== null && shown.length === 0 && html`<p class="empty">${group === "open" ? t().noAlarms : t().none}</p>`}
-    <ul class="alarms">${shown.slice(0, SHOWN_MAX).map((alarm) => html`<${Row} key=${alarm.name} alarm=${alarm} device=${devices.get(alarm.source)} />`)}</ul>
-    ${shown.length > SHOWN_MAX && html`<p class="quiet">${t().more(shown.length - SHOWN_MAX)}</p>`}
+    ${areAlarmsOld.value && html`<p role="alert" data-tone="warning">${t().frame.alarmsOld}</p>`}
+    <${Tabs} label=${t().state} choices=${tabs} chosen=${group} onChoose=${(/** @type {string} */ id) => refine({ show: id === "open" ? "" : id })} />
+    ${alarms.value ? html`<${AlarmList} key=${group} group=${group} grouped=${groups.get(group)} />` : html`<p class="quiet">${t().loading}…</p>`}
   </section>`;
 }

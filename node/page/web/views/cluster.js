@@ -1,15 +1,22 @@
-// The cluster: nodes, the shards on them, who leads, and how long changes of leaders took.
-import { mayEverywhere } from "../access.js";
-import { change } from "../api.js";
+// The cluster: its nodes with their replicas and actors, and a failover as it happens.
 import { tick } from "../city.js";
-import { Act, Badge, Heading, useRead } from "../parts.js";
+import { Badge, Heading, errorText, useRead } from "../parts.js";
+import { Tile } from "../parts/figures.js";
 import { html } from "../vendor/preact.js";
-import { duration, moment, number, t } from "../words.js";
+import { duration, moment, number, relative, t } from "../words.js";
+import { useTrees } from "./cluster/actors.js";
+import { NodeCard, districtsOf, shardTitle } from "./cluster/node.js";
+import { Timeline, gapText } from "./cluster/timeline.js";
 
-/** @typedef {import("../types.js").ClusterStatus} ClusterStatus @typedef {import("../types.js").NodeStatus} NodeStatus @typedef {import("../types.js").ShardStatus} ShardStatus */
+/** @typedef {import("../types.js").ClusterStatus} ClusterStatus */
 
 /** The command that takes all rights from certificates without a role. */
 export const END_OPEN_ACCESS = "kvarter role revoke admin certificates";
+
+/** A dead node stays the leader in the status until another one is elected. @param {ClusterStatus} status */
+function withoutLeader({ nodes = [], shards = [] }) {
+  return shards.filter((shard) => !nodes.some((node) => node.id === shard.leader && node.reachable));
+}
 
 /** One line on the health of the cluster. @param {ClusterStatus} status */
 export function healthOf({ nodes = [], shards = [] }) {
@@ -17,78 +24,64 @@ export function healthOf({ nodes = [], shards = [] }) {
   const stopped = shards.filter((shard) => !shard.leader).length;
   const complaining = nodes.filter((node) => node.complaints?.length).length;
   const troubles = [
-    up < nodes.length && t().healthNodes(up, nodes.length),
-    stopped > 0 && t().healthShards(stopped),
-    complaining > 0 && t().healthComplaints(complaining),
+    stopped > 0 && t().cluster.healthShards(stopped),
+    complaining > 0 && t().cluster.healthComplaints(complaining),
   ].filter(Boolean);
   /** @type {"alarm" | "warning" | "normal"} */
-  const state = stopped > 0 ? "alarm" : troubles.length > 0 ? "warning" : "normal";
-  return { state, text: troubles.length > 0 ? troubles.join(" · ") : t().healthGood(nodes.length, shards.length) };
+  const state = stopped > 0 ? "alarm" : troubles.length > 0 || up < nodes.length ? "warning" : "normal";
+  return { state, text: [t().cluster.healthNodes(up, nodes.length), ...troubles].join(" · ") };
 }
 
-/** @param {{node: NodeStatus, again: () => void}} props */
-function Node({ node, again }) {
-  const drain = async () => {
-    await change("ClusterAdmin/DrainNode", { node: node.id, undo: Boolean(node.drained) });
-    again();
-  };
-  const silence = node.silentSince ? t().down(duration(Date.now() - Date.parse(node.silentSince))) : t().none;
-  return html`<tr>
-    <th scope="row">${node.name || `${t().node} ${node.id}`}</th>
-    <td>${node.reachable ? html`<${Badge} state="normal">${node.drained ? t().drained : t().up}<//>` : html`<${Badge} state="alarm">${silence}<//>`}
-      ${(node.complaints ?? []).map((one) => html`<div><${Badge} state="warning">${one}<//></div>`)}</td>
-    <td>${node.zone}</td>
-    <td class="quiet">${node.apiAddress}</td>
-    <td class="number">${node.shardsLed ?? 0}</td>
-    <td class="actions">${node.reachable && mayEverywhere("manage-nodes") && html`<${Act} work=${drain} label=${`${node.drained ? t().undrain : t().drain}: ${t().node} ${node.id}`}>${node.drained ? t().undrain : t().drain}<//>`}</td>
-  </tr>`;
+/** How many more nodes may fail before a shard loses its majority. @param {ClusterStatus} status */
+function spareNodes({ nodes = [], shards = [] }) {
+  const isUp = (/** @type {string} */ id) => nodes.some((node) => node.id === id && node.reachable);
+  return Math.min(...shards.map(({ replicas = [] }) => replicas.filter(isUp).length - Math.floor(replicas.length / 2) - 1));
 }
 
-/** @param {{shard: ShardStatus, nodes: NodeStatus[]}} props */
-function Shard({ shard, nodes }) {
-  return html`<tr>
-    <th scope="row">${shard.shard ? number(shard.shard) : t().meta}</th>
-    ${nodes.map((node) => {
-      const isLeader = shard.leader === node.id;
-      const isHere = shard.replicas?.includes(node.id);
-      const label = isLeader ? t().leader : isHere ? t().replica : "";
-      return html`<td class=${isLeader ? "leader" : isHere ? "replica" : ""}><span role="img" aria-label=${label} title=${label}>${isLeader ? "◆" : isHere ? "●" : ""}</span></td>`;
-    })}
-    <td>${!shard.leader && html`<${Badge} state="alarm">${t().noLeader}<//>`}${shard.moving && t().moving}</td>
-  </tr>`;
+/** @param {{status: ClusterStatus}} props */
+function Overview({ status }) {
+  const words = t().cluster;
+  const { nodes = [], shards = [], leaderChanges = [], latestBackup } = status;
+  const latest = leaderChanges.find((change) => change.withoutLeader);
+  const spare = spareNodes(status);
+  const backupMs = Date.parse(latestBackup ?? "");
+  return html`<div class="tiles">
+    <${Tile} title=${words.nodesUp} value=${number(nodes.filter((node) => node.reachable).length)} unit=${words.of(nodes.length)}
+      note=${spare < 0 ? words.noMajority : spare === 0 ? words.noSpare : words.spare(spare)} />
+    <${Tile} title=${words.shardsLed} value=${number(shards.length - withoutLeader(status).length)} unit=${words.of(shards.length)} note=${words.shardsHint} />
+    <${Tile} title=${words.latestGap} value=${latest?.withoutLeader ? gapText(latest.withoutLeader) : t().none}
+      note=${latest ? words.gapHint(relative(Math.min(Date.parse(latest.time), Date.now()))) : words.sinceStart} />
+    <${Tile} title=${words.latestBackup} value=${latestBackup ? duration(Date.now() - backupMs) : t().none} note=${latestBackup ? words.backupAge(moment(backupMs)) : words.noBackup} />
+  </div>`;
+}
+
+/** @param {{status: ClusterStatus}} props */
+function Leaderless({ status }) {
+  const shards = withoutLeader(status).map(({ shard = 0 }) => {
+    const districts = districtsOf(shard, status);
+    return districts ? `${shardTitle(shard)} (${districts})` : shardTitle(shard);
+  });
+  return html`<div class="leaderless" role="status">${shards.length > 0 && html`<p class="notice alarm">${t().cluster.noLeader(shards.join(", "))}</p>`}</div>`;
 }
 
 export function ClusterView() {
   void tick.value;
   const { data, error, again } = useRead("ClusterAdmin/GetClusterStatus", {}, 1000);
   const status = /** @type {ClusterStatus} */ (data ?? {});
-  const { nodes = [], shards = [], leaderChanges = [] } = status;
+  const { nodes = [] } = status;
+  const trees = useTrees(nodes);
   return html`<section class="page">
     <${Heading}>${t().views.cluster}<//>
-    ${error && html`<p class="error" role="alert">${error.message}</p>`}
+    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
+    ${data && html`
+      <${Overview} status=${status} />
+      <${Leaderless} status=${status} />
+      <div class="cluster">
+        <div class="nodes">${nodes.map((node) => html`<${NodeCard} key=${node.id} node=${node} status=${status} trees=${trees} again=${again} />`)}</div>
+        <${Timeline} status=${status} />
+      </div>`}
     ${status.openToCertificates && html`<p class="notice warning">
       <strong><${Badge} state="warning">${t().openAccess}<//></strong><br />${t().openAccessHint}<br /><code>${END_OPEN_ACCESS}</code>
     </p>`}
-    ${data && html`
-      <div class="scroll" tabindex="0" role="region" aria-label=${t().nodes}><table>
-        <thead><tr><th>${t().node}</th><th>${t().state}</th><th>${t().zone}</th><th>${t().address}</th><th class="number">${t().leads}</th><th><span class="unseen">${t().drain}</span></th></tr></thead>
-        <tbody>${nodes.map((node) => html`<${Node} key=${node.id} node=${node} again=${again} />`)}</tbody>
-      </table></div>
-      <div class="columns">
-        <section><h2>${t().shards}</h2>
-          <div class="scroll" tabindex="0" role="region" aria-label=${t().shard}><table class="shards">
-            <thead><tr><th>${t().shard}</th>${nodes.map((node) => html`<th>${node.name || node.id}</th>`)}<th><span class="unseen">${t().state}</span></th></tr></thead>
-            <tbody>${shards.map((shard) => html`<${Shard} key=${shard.shard ?? 0} shard=${shard} nodes=${nodes} />`)}</tbody>
-          </table></div>
-          <p class="quiet">◆ ${t().leader} · ● ${t().replica}</p>
-        </section>
-        <section><h2>${t().leaderChanges}</h2>
-          ${leaderChanges.length === 0 && html`<p class="quiet">${t().noChanges}</p>`}
-          <ol class="events">${leaderChanges.slice(0, 12).map((one) => html`<li><time>${moment(Date.parse(one.time))}</time>
-            ${t().shard} ${one.shard}: ${one.from} → ${one.to}${one.withoutLeader && html` <span class="quiet">${t().withoutLeader(duration(parseFloat(one.withoutLeader) * 1000))}</span>`}</li>`)}</ol>
-          <h2>${t().latestBackup}</h2>
-          <p>${status.latestBackup ? moment(Date.parse(status.latestBackup)) : t().none}</p>
-        </section>
-      </div>`}
   </section>`;
 }

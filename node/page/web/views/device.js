@@ -1,37 +1,84 @@
-// One twin: its title, state and alarms, its values, the twins that refer to it, its history and its commands.
+// One twin: its title, state and alarms, what it does and why, its plan, history, values and commands, and the twins that refer to it.
 import { may } from "../access.js";
-import { alarmsByDevice, ruleTitle } from "../alarms.js";
-import { CallError, change, read } from "../api.js";
-import { behindMs, deviceNow, present } from "../city.js";
-import { Heading, InlineForm, kindName, kinds, listTwins, usePolled, useRead, withCode } from "../parts.js";
-import { DeviceLink } from "../twins.js";
-import { html, useState } from "../vendor/preact.js";
-import { ageMs, duration, full, moment, short, t, translated } from "../words.js";
-import { Severity, Source } from "./alarms.js";
-import { Facts, Readings } from "./device/attributes.js";
+import { Heading, InlineForm, errorText, isRecord, isService, kindName, listTwins, usePolled } from "../parts.js";
+import { Icon } from "../parts/icon.js";
+import { Card, Empty, Row } from "../parts/layout.js";
+import { iconOf, systemAddress, systemOf } from "../systems.js";
+import { districtOf } from "../town.js";
+import { readRegistration, register } from "../twins.js";
+import { ListTable } from "../values.js";
+import { html, useEffect, useState } from "../vendor/preact.js";
+import { districtTitle, full, short, t, titleOf, twinTitle } from "../words.js";
+import { mayEdit } from "./add.js";
+import { Advice, adviceOf } from "./device/advice.js";
+import { Values, hasRow, isFact } from "./device/attributes.js";
 import { Commands } from "./device/commands.js";
 import { History } from "./device/history.js";
-import { State } from "./devices.js";
-import { ServiceProblems, WARNINGS, Warnings } from "./services.js";
+import { Now, hasNow } from "./device/now.js";
+import { PlanChart, planOf } from "./device/plan.js";
+import { Problems, Status } from "./device/status.js";
+import { headingOf, useTwin, valuesOf } from "./device/twin.js";
+import { Departures } from "./system/now/departures.js";
+import { WARNINGS } from "./system/remarks.js";
+import { KIND as WORK_ORDER } from "./work/order.js";
+import { WorkCard } from "./work/row.js";
 
-/** @typedef {import("../types.js").Device} Device @typedef {import("../types.js").Twin} Twin */
+/** @typedef {import("../types.js").Device} Device @typedef {import("./device/twin.js").Shown} Shown */
 
 const REFERRERS_MAX = 100;
 
-/** @param {{device: Device, again: () => void, close: () => void}} props */
-function TitleForm({ device: { name, title }, again, close }) {
+/** @param {{shown: Shown, close: () => void}} props */
+function TitleForm({ shown: { twin, again }, close }) {
+  const { name, title } = twin.device;
   const [initial] = useState(title);
   const submit = async (/** @type {FormData} */ form) => {
-    // A registration replaces the location and the labels, so they have to be the current ones.
-    const { kind, location, labels } = (await read("TwinService/GetTwin", { name })).twin.device;
-    const devices = [{ name, kind, location, labels, title: String(form.get("title")).trim() }];
-    const [{ error }] = (await change("TwinService/BatchRegisterDevices", { devices })).registrations;
-    if (error) throw new CallError("invalid_argument", error);
+    await register({ ...(await readRegistration(name)), title: String(form.get("title")).trim() });
     again();
   };
   return html`<${InlineForm} submit=${submit} close=${close}>
     <label>${t().title} <input name="title" size="40" autocomplete="off" defaultValue=${initial} /></label>
   <//>`;
+}
+
+/** Where the map shows a twin: a vehicle where it is, not at its depot. @param {import("../types.js").Twin} twin */
+function mapAddress({ device, reported }) {
+  const at = reported?.find((one) => one.attribute === "location")?.value?.point ?? device.location;
+  const system = systemOf(device.kind);
+  return at && `${system ? systemAddress(system) : "/"}?at=${at.latitude ?? 0},${at.longitude ?? 0},18&device=${short(device.name)}`;
+}
+
+/** @param {{shown: Shown}} props */
+function Head({ shown }) {
+  const { twin, kind } = shown;
+  const [isRenaming, setRenaming] = useState(false);
+  const title = headingOf(shown);
+  const street = twin.device.labels?.street;
+  const onMap = mapAddress(twin);
+  const canRename = !isService(kind.name) && may(isRecord(kind.name) ? "edit-records" : "register", twin.device);
+  useEffect(() => {
+    document.title = `${title} · Kvarter`;
+  });
+  return html`<div class="twin-head">
+      <span class="twin-icon"><${Icon} name=${iconOf(kind.name)} size=${24} /></span>
+      <div class="twin-title">
+        <div class="twin-name">
+          <${Heading}>${title}<//>
+          ${canRename && html`<button type="button" class="bare" aria-label=${t().device.setTitle} title=${t().device.setTitle} aria-expanded=${isRenaming}
+            onClick=${() => setRenaming(!isRenaming)}><${Icon} name="pencil" /></button>`}
+        </div>
+        <p class="twin-place">
+          <a href=${`/devices?kind=${kind.name}`}>${kindName(kind.name)}</a>
+          ${street && html`<a href=${`/devices?${new URLSearchParams({ label: `street=${street}` })}`}>${street}</a>`}
+          <a href=${`/devices?district=${districtOf(twin.device)}`}>${districtTitle(districtOf(twin.device))}</a>
+        </p>
+        <${Status} shown=${shown} />
+      </div>
+      <div class="actions">
+        ${onMap && html`<a class="button" href=${onMap}><${Icon} name="map-pin" />${t().device.onMap}</a>`}
+        ${mayEdit(twin.device) && html`<a class="button" href=${`/edit/${short(twin.device.name)}`}><${Icon} name="sliders-horizontal" />${t().add.edit}</a>`}
+      </div>
+    </div>
+    ${canRename && isRenaming && html`<${TitleForm} shown=${shown} close=${() => setRenaming(false)} />`}`;
 }
 
 /** @param {{name: string}} request @param {AbortSignal} signal */
@@ -46,73 +93,75 @@ function Referrers({ name }) {
   const { data, error } = usePolled(listReferrers, { name }, 60_000);
   const devices = /** @type {Device[]} */ (data ?? []);
   if (devices.length === 0 && !error) return null;
-  return html`<h2>${t().referrers}</h2>
-    ${error && html`<p class="error" role="alert">${error.message}</p>`}
-    <ul class="referrers">${devices.slice(0, REFERRERS_MAX).map((one) => html`<li key=${one.name}>
-      <${DeviceLink} name=${short(one.name)} title=${one.title} /> <span class="quiet">${kindName(one.kind)}</span>
-    </li>`)}</ul>
-    ${devices.length > REFERRERS_MAX && html`<p class="quiet">${t().onlyFirst(REFERRERS_MAX)}</p>`}`;
+  return html`<${Card} title=${t().device.referrers} isFlush>
+    ${error && html`<p class="error padded" role="alert">${errorText(error)}</p>`}
+    <ul class="referrers">${devices.slice(0, REFERRERS_MAX).map((one) => html`
+      <${Row} key=${one.name} icon=${iconOf(one.kind)} title=${twinTitle(one)} subtitle=${one.title && kindName(one.kind)} href=${`/device/${short(one.name)}`} />`)}
+    </ul>
+    ${devices.length > REFERRERS_MAX && html`<p class="quiet padded">${t().onlyFirst(REFERRERS_MAX)}</p>`}
+  <//>`;
+}
+
+/** The names that the command line and the API use. @param {{shown: Shown}} props */
+function Technical({ shown: { twin, kind } }) {
+  const labels = Object.entries(twin.device.labels ?? {}).sort().map(([label, value]) => [t().label, `${label}=${value}`]);
+  const attributes = (kind.attributes ?? []).map((one) => [titleOf(one), one.name]);
+  const rows = [[t().name, short(twin.device.name)], [t().kind, kind.name], ...labels, ...attributes];
+  const [isOpen, setOpen] = useState(false);
+  return html`<details class="card technical" onToggle=${(/** @type {any} */ event) => setOpen(event.target.open)}>
+    <summary>${t().device.technical}</summary>
+    ${isOpen && html`<dl>${rows.map(([term, code]) => html`<dt>${term}</dt><dd><code>${code}</code></dd>`)}</dl>`}
+  </details>`;
+}
+
+/** @param {{shown: Shown}} props */
+function Cards({ shown }) {
+  const { twin, kind } = shown;
+  const all = kind.attributes ?? [];
+  const plan = planOf(twin);
+  const shownElsewhere = ["reason", "plan"].filter((name) => all.find((one) => one.name === name)?.derived);
+  if (isService(kind.name)) shownElsewhere.push("advice", ...WARNINGS);
+  const tabled = all.filter((one) => !shownElsewhere.includes(one.name) && hasRow(shown, one));
+  const lists = tabled.filter((one) => one.type === "VALUE_TYPE_LIST");
+  const facts = tabled.filter((one) => !lists.includes(one) && isFact(shown, one));
+  const readings = tabled.filter((one) => !lists.includes(one) && !facts.includes(one));
+  const recorded = all.filter((one) => !isFact(shown, one) && one.name !== "advice");
+  const table = (/** @type {string} */ title, /** @type {typeof all} */ attributes) =>
+    attributes.length > 0 && html`<${Card} key=${title} title=${title}><${Values} shown=${shown} attributes=${attributes} label=${title} /><//>`;
+  return html`<div class="twin-columns">
+    <div>
+      ${kind.name === "bus_stop" && html`<${Card} key="departures" title=${t().system.departures} isFlush><${Departures} twin=${twin} /><//>`}
+      ${hasNow(shown) && html`<${Card} key="now" title=${t().device.now}><${Now} shown=${shown} /><//>`}
+      ${isService(kind.name) && adviceOf(twin) && html`<${Card} key="advice" title=${t().device.advice} isFlush><${Advice} service=${twin} /><//>`}
+      ${plan && html`<${Card} key="plan" title=${titleOf(plan.attribute)} aside=${titleOf(plan.column)}>
+        <${PlanChart} twin=${twin} height=${180} />
+        <details><summary>${t().device.asTable}</summary><${ListTable} attribute=${plan.attribute} value=${plan.value} district=${districtOf(twin.device)} /></details>
+      <//>`}
+      ${kind.name === "report" && html`<p key="report"><a class="button" href=${`/reports?report=${name}`}>${t().reports.showReport}</a></p>`}
+      ${kind.name === WORK_ORDER && html`<${WorkCard} key="work" twin=${twin} again=${shown.again} />`}
+      ${isRecord(kind.name) && table(t().details, facts)}
+      ${recorded.some((one) => valuesOf(twin, one).reported) && html`<${History} key="history" shown=${shown} attributes=${recorded} />`}
+      ${table(t().device.lists, lists)}
+    </div>
+    <div>
+      ${table(isService(kind.name) ? t().device.figuresAndSettings : t().device.readings, readings)}
+      ${may("steer", twin.device) && html`<${Commands} key="commands" name=${twin.device.name} kind=${kind} />`}
+      ${!isRecord(kind.name) && table(t().device.properties, facts)}
+      <${Referrers} key="referrers" name=${twin.device.name} />
+      <${Technical} key="technical" shown=${shown} />
+    </div>
+  </div>`;
 }
 
 /** @param {{name: string}} props `{district}/{device}` */
 export function DeviceView({ name }) {
-  // `GetTwin` would count as a denial, each second, if the address names a twin that the user may not read.
-  const { data, error, again } = useRead("TwinService/BatchGetTwins", { names: [full(name)] }, 1000);
-  const twin = /** @type {Twin | undefined} */ (data?.twins?.[0]);
-  const kind = twin && kinds.value.get(twin.device.kind);
-  const device = present().names.indexOf(name);
-  const [isRenaming, setRenaming] = useState(false);
-  const isRecord = kind?.class === "KIND_CLASS_RECORD";
-  const isService = kind?.class === "KIND_CLASS_SERVICE";
-  const attributes = kind?.attributes ?? [];
-  const facts = attributes.filter((one) => isRecord || one.property);
-  const readings = attributes.filter((one) => !facts.includes(one));
-  const reason = twin?.reported?.find((one) => one.sentences);
-  // The reason, and the warnings of a service, are above the table.
-  const tabled = readings.filter((one) => one.name !== reason?.attribute && !(isService && WARNINGS.includes(one.name)));
-  const reported = (twin?.reported ?? []).filter((one) => readings.some(({ name }) => name === one.attribute));
-  // What a service derives is no sign of life.
-  const own = reported.filter((one) => !readings.find(({ name }) => name === one.attribute)?.derived);
-  const newest = Math.min(...own.map((one) => ageMs(one.observeTime, device)), Infinity);
-  const at = twin?.device.location;
-  const title = twin?.device.title;
-  // A service's alarm repeats its problem, which is shown below.
-  const problem = isService && twin?.reported?.find((one) => one.attribute === "problem")?.value?.text;
-  const isGone = Boolean(data) && !twin;
+  const { shown, isMissing, error } = useTwin(name);
   const wouldBeVisible = may("read", { name: full(name), kind: "" });
-  const canRename = twin && !isService && may(isRecord ? "edit-records" : "register", twin.device);
-  return html`<section class="page">
-    <${Heading}>${title ? html`${title} <span class="name">${name.split("/")[1]}</span>` : name.split("/")[1]}<//>
-    ${isGone && html`<p class="empty">${wouldBeVisible ? t().notFound : t().notFoundOrForeign}</p><${Referrers} name=${full(name)} />`}
-    ${error && html`<p class="error" role="alert">${error.message}</p>`}
-    ${!data && !error && html`<p class="quiet">${t().loading}…</p>`}
-    ${twin && html`<p class="facts">
-      ${device >= 0 && html`<${State} device=${device} />`}
-      <a href=${`/devices?kind=${twin.device.kind}`}>${kindName(twin.device.kind)}</a>
-      <a href=${`/devices?district=${name.split("/")[0]}`}>${name.split("/")[0]}</a>
-      ${!isService && newest !== Infinity && html`<span>${t().lastHeard(duration(newest))}</span>`}
-      ${behindMs(device) > 0 && present().behindMs === 0 && html`<span class="clock" title=${t().simulatedHint}>${t().simulated(moment(deviceNow(device)))}</span>`}
-      ${at && html`<a href=${`/?at=${at.latitude},${at.longitude},18&device=${name}`}>${t().onMap}</a>`}
-      ${Object.entries(twin.device.labels ?? {}).map(([label, value]) => html`<span class="quiet">${label} ${value}</span>`)}
-      ${canRename && html`<button type="button" class="plain" aria-expanded=${isRenaming} onClick=${() => setRenaming(!isRenaming)}>${t().setTitle}</button>`}
-    </p>`}
-    ${canRename && isRenaming && html`<${TitleForm} device=${twin.device} again=${again} close=${() => setRenaming(false)} />`}
-    ${(alarmsByDevice.value.get(name) ?? []).map((alarm) => html`<p key=${alarm.name} class="facts">
-      <${Severity} severity=${alarm.severity} />
-      <strong>${ruleTitle(alarm, twin?.device.kind)}</strong>
-      ${alarm.source !== name && html`<span><${Source} alarm=${alarm} /></span>`}
-      <a href=${alarm.state === "shelved" ? "/alarms?show=shelved" : "/alarms"}>${alarm.description === problem ? t().views.alarms : withCode(alarm.description)}</a>
-      <span class="quiet">${t().alarmStates[alarm.state]}</span>
-    </p>`)}
-    ${twin && kind && html`
-      ${isService ? html`<${Warnings} service=${twin} />` : html`<${ServiceProblems} twin=${twin} />`}
-      ${reason && html`<p><strong>${t().why}:</strong> ${translated(reason.sentences)?.replaceAll("`", "")}</p>`}
-      <${Readings} twin=${twin} attributes=${tabled} heading=${isService ? t().figuresAndSettings : t().readings} device=${device} again=${again} />
-      <${Facts} twin=${twin} attributes=${facts} heading=${isRecord ? t().details : t().properties} again=${again} />
-      <${Referrers} name=${twin.device.name} />
-      <div class="columns">
-        ${reported.length > 0 && html`<${History} name=${twin.device.name} attributes=${readings} device=${device} />`}
-        ${may("steer", twin.device) && html`<${Commands} key=${name} name=${twin.device.name} kind=${kind} />`}
-      </div>`}
+  return html`<section class="page twin" data-name=${shown && name}>
+    ${shown ? html`<${Head} shown=${shown} />` : html`<h1 class=${isMissing ? "" : "unseen"}>${name}</h1>`}
+    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
+    ${!shown && !isMissing && !error && html`<p class="quiet">${t().loading}…</p>`}
+    ${isMissing && html`<${Empty} icon="search" title=${wouldBeVisible ? t().device.notFound : t().device.notFoundOrForeign} /><${Referrers} name=${full(name)} />`}
+    ${shown && html`<${Problems} shown=${shown} /><${Cards} shown=${shown} />`}
   </section>`;
 }

@@ -1,12 +1,19 @@
 // Devices as a table, found by name, title, street, kind, state, values and labels. It has all that the map has.
-import { alarms, alarmsByDevice } from "../alarms.js";
-import { GONE, NEVER_REPORTED, NO_CONTACT, NORMAL, present } from "../city.js";
-import { Filter, selectionOf } from "../filter.js";
-import { Badge, Heading, Quality, isDeviceKind, kindName, kinds, listTwins, usePolled, useRead } from "../parts.js";
+import { maySome } from "../access.js";
+import { alarms, alarmsByDevice, isSerious } from "../alarms.js";
+import { GONE, NEVER_REPORTED, NORMAL, NO_CONTACT, present, twinCounts } from "../city.js";
+import { selectionOf } from "../filter.js";
+import { lookOf } from "../map/looks.js";
+import { Badge, Heading, KindChoice, Quality, errorText, getTwins, isDeviceKind, isRecord, kindName, kinds, listTwins, usePolled } from "../parts.js";
+import { Chips } from "../parts/choices.js";
+import { DistrictField } from "../parts/district.js";
+import { Icon } from "../parts/icon.js";
+import { Card, Empty } from "../parts/layout.js";
 import { place, refine } from "../place.js";
-import { DeviceLink, useSettled } from "../twins.js";
+import { iconOf } from "../systems.js";
+import { useSettled } from "../twins.js";
 import { html, useState } from "../vendor/preact.js";
-import { ageMs, duration, full, short, shown, t, titleOf } from "../words.js";
+import { ageMs, districtTitle, full, relative, short, shownBriefly, t, titleOf, twinTitle } from "../words.js";
 
 const ROWS = 100;
 /** The most devices that are listed for a search, a condition or a label. */
@@ -20,13 +27,12 @@ const STATES = /** @type {const} */ (["normal", "normal", "warning", "alarm", "n
 export function State({ device }) {
   const { state, names, kind, kinds: kindNames } = present();
   const own = alarmsByDevice.value.get(names[device]) ?? [];
-  const isSevere = own.some(({ severity }) => severity === "critical" || severity === "high");
-  const isRecord = kinds.value.get(kindNames[kind[device]])?.class === "KIND_CLASS_RECORD";
+  const isSevere = own.some(isSerious);
   // "Normal" also says that there is no alarm, which is not known before the alarms are read.
   const isShown = state[device] !== NORMAL || (alarms.value !== null && own.length === 0);
   return html`<span class="state">
     ${own.length > 0 && html`<${Badge} state=${isSevere ? "alarm" : "warning"} />${" "}`}
-    ${isShown && html`<${Badge} state=${STATES[state[device]]} children=${isRecord && state[device] === GONE ? t().closed : undefined} />`}
+    ${isShown && html`<${Badge} state=${STATES[state[device]]} children=${isRecord(kindNames[kind[device]]) && state[device] === GONE ? t().devices.closed : undefined} />`}
   </span>`;
 }
 
@@ -36,27 +42,34 @@ async function listMatches(selection, signal) {
   return { names: twins.map((twin) => short(twin.device.name)), isMore };
 }
 
-/** Devices that the map knows, by kind, district and state. */
-function known(/** @type {{kind: string, district: string, state: string}} */ { kind, district, state }) {
-  const { count, names, kind: kindOf, kinds: all, state: states } = present();
-  const devices = all.map((one) => (kind ? one === kind : isDeviceKind(one)));
+/** The devices that the map knows, of a kind and in a district. @param {string} kind @param {string} district */
+function known(kind, district) {
+  const { count, names, kind: kindOf, kinds: all, state } = present();
+  const isWanted = all.map((one) => (kind ? one === kind : isDeviceKind(one)));
   const found = [];
   for (let device = 0; device < count; device += 1) {
-    const isQuiet = states[device] === NO_CONTACT || states[device] === NEVER_REPORTED;
-    if (states[device] === GONE || !devices[kindOf[device]] || (state === "quiet" && !isQuiet)) continue;
-    if (state === "alarm" && !alarmsByDevice.value.has(names[device])) continue;
-    if (district && !names[device].startsWith(`${district}/`)) continue;
-    found.push(device);
+    if (state[device] !== GONE && isWanted[kindOf[device]] && (!district || names[device].startsWith(`${district}/`))) found.push(device);
   }
   return found;
 }
 
+/** By the values of `state` in the address. @param {number[]} devices @returns {Record<string, number[]>} */
+function byState(devices) {
+  const { names, state } = present();
+  const alarmed = alarmsByDevice.value;
+  return {
+    "": devices,
+    "alarm": devices.filter((device) => alarmed.has(names[device])),
+    "quiet": devices.filter((device) => state[device] === NO_CONTACT || state[device] === NEVER_REPORTED),
+  };
+}
+
 /**
- * The value that says most about a twin: its first reading, or else its first property or, of a record, its first value.
+ * The value that says most about a twin: that of the map, its first reading, or else its first property or, of a record, its first value.
  * @param {Kind | undefined} kind @param {Twin | undefined} twin
  * @returns {{attribute: import("../types.js").Attribute, value?: import("../types.js").Value, observeTime?: string, quality?: string} | undefined}
  */
-function mainValue(kind, twin) {
+export function mainValue(kind, twin) {
   const attributes = (kind?.attributes ?? []).filter(({ type }) => !["VALUE_TYPE_POINT", "VALUE_TYPE_GEOMETRY"].includes(type));
   const candidates = attributes.map((attribute) => {
     const isIt = (/** @type {{attribute: string}} */ one) => one.attribute === attribute.name;
@@ -65,62 +78,98 @@ function mainValue(kind, twin) {
     if (kind?.class === "KIND_CLASS_RECORD") return { attribute, value: twin?.desired?.find(isIt)?.value };
     return { attribute, value: reported?.value, observeTime: reported?.observeTime, quality: reported?.quality };
   });
-  return candidates.find((one) => one.observeTime) ?? candidates.find((one) => one.value);
+  const mapped = candidates.find(({ attribute, value }) => value && attribute.name === lookOf(kind?.name ?? "").attribute);
+  return mapped ?? candidates.find((one) => one.observeTime) ?? candidates.find((one) => one.value);
 }
 
 /** @param {{twin: Twin | undefined, name: string, device: number}} props */
 function Row({ twin, name, device }) {
-  const kind = twin?.device.kind ?? present().kinds[present().kind[device]];
+  const kind = present().kinds[present().kind[device]];
   const main = mainValue(kinds.value.get(kind), twin);
   const age = ageMs(main?.observeTime, device);
+  const title = twinTitle(twin?.device ?? { name: full(name), kind });
+  const facts = [kindName(kind), twin?.device.labels?.street, districtTitle(name.split("/")[0])].filter((fact) => fact && !title.includes(fact));
   return html`<tr>
-    <td><${DeviceLink} name=${name} title=${twin?.device.title} /></td>
-    <td>${kindName(kind)}</td>
+    <td><div class="device-title">
+      <${Icon} name=${iconOf(kind)} tone="quiet" />
+      <div><a class="cover" href=${`/device/${name}`}>${title}</a><div class="small quiet">${facts.join(" · ")}</div></div>
+    </div></td>
     <td><${State} device=${device} /></td>
-    <td>${main ? html`<span class="quiet">${titleOf(main.attribute)}</span> ${shown(main.value, main.attribute)}<${Quality} quality=${main.quality} />` : "–"}</td>
-    <td class="number">${age === Infinity ? "–" : duration(age)}</td>
+    <td>${main && html`<span class="quiet">${titleOf(main.attribute)}</span> ${shownBriefly(main.value, main.attribute)}<${Quality} quality=${main.quality} />`}</td>
+    <td class="number quiet">${age !== Infinity && relative(Date.now() - age)}</td>
   </tr>`;
+}
+
+/** The fields keep their content in the address. */
+function Filters() {
+  const { query } = place.value;
+  const valueOf = (/** @type {string} */ name) => query.get(name) ?? "";
+  const input = (/** @type {string} */ name) => ({ value: valueOf(name), onInput: (/** @type {any} */ event) => refine({ [name]: event.target.value }) });
+  const isOffered = (/** @type {Kind} */ { name }) => name === valueOf("kind") || (isDeviceKind(name) && twinCounts.value.has(name));
+  const [isUnfolded, setUnfolded] = useState(false);
+  const hasMore = isUnfolded || query.has("where") || query.has("label");
+  return html`<div class="device-filters">
+    <label class="field">${t().searchHint} <input type="search" ...${input("name")} /></label>
+    <label class="field">${t().kind} <${KindChoice} value=${valueOf("kind")} filter=${isOffered} onChange=${(/** @type {string} */ kind) => refine({ kind })} /></label>
+    <${DistrictField} value=${valueOf("district")} permission="read" none=${t().any} onChange=${(/** @type {string} */ district) => refine({ district })} />
+    ${hasMore
+      ? html`<label class="field">${t().forms.condition} <input ...${input("where")} placeholder=${t().forms.conditionHint} onFocus=${() => setUnfolded(true)} /></label>
+        <label class="field">${t().label} <input ...${input("label")} placeholder=${t().forms.labelHint} onFocus=${() => setUnfolded(true)} /></label>`
+      : html`<button type="button" class="plain" onClick=${() => setUnfolded(true)}><${Icon} name="funnel" />${t().add.moreFilters}</button>`}
+  </div>`;
+}
+
+export function mayAdd() {
+  return maySome("register");
 }
 
 export function DevicesView() {
   const { query } = place.value;
   const [rows, setRows] = useState(ROWS);
-  const name = query.get("name") ?? "";
   const state = query.get("state") ?? "";
-  const { selection } = selectionOf(query);
-  const search = useSettled(name.trim());
+  const district = query.get("district") ?? "";
+  const { selection, error: refusal } = selectionOf(query);
+  const search = useSettled((query.get("name") ?? "").trim());
   const filter = search ? { ...selection?.filter, search } : selection?.filter;
   const request = selection && filter ? { ...selection, filter, class: selection.kind ? undefined : "KIND_CLASS_DEVICE" } : null;
   const { data: matches, error } = usePolled(listMatches, request, 15_000);
   const isKnown = selection !== null && (!filter || matches !== null);
   const isLoading = selection !== null && !isKnown && !error;
   const matching = matches && new Set(matches.names);
-  const candidates = isKnown ? known({ kind: selection.kind, district: query.get("district") ?? "", state }) : [];
-  const found = matching ? candidates.filter((device) => matching.has(present().names[device])) : candidates;
+  const candidates = isKnown ? known(selection.kind, district) : [];
+  const groups = byState(matching ? candidates.filter((device) => matching.has(present().names[device])) : candidates);
+  const found = Object.hasOwn(groups, state) ? groups[state] : [];
   const visible = found.slice(0, rows);
   const names = visible.map((device) => full(present().names[device]));
-  const { data } = useRead("TwinService/BatchGetTwins", names.length > 0 ? { names, consistency: { stalenessMaxMs: 2000 } } : null, 3000);
-  const twins = new Map((data?.twins ?? []).map((/** @type {Twin} */ twin) => [short(twin.device.name), twin]));
+  const { data } = usePolled((asked, signal) => getTwins(asked, signal, { stalenessMaxMs: 2000 }), names.length > 0 ? names : null, 3000);
+  const twins = new Map((data ?? []).map((/** @type {Twin} */ twin) => [short(twin.device.name), twin]));
+  const states = [
+    { id: "", title: t().add.all },
+    { id: "alarm", title: t().add.withAlarm, count: groups.alarm.length },
+    { id: "quiet", title: t().states.noContact, count: groups.quiet.length },
+  ];
+  const suggestion = new URLSearchParams(Object.entries({ kind: selection?.kind ?? "", district }).filter(([, value]) => value));
+  const hasDevices = [...twinCounts.value.keys()].some(isDeviceKind);
 
   return html`<section class="page">
-    <${Heading}>${t().views.devices}<//>
-    <div class="fields">
-      <label>${t().searchHint} <input type="search" value=${name} onInput=${(/** @type {any} */ event) => refine({ name: event.target.value })} /></label>
-      <label>${t().state} <select value=${state} onInput=${(/** @type {any} */ event) => refine({ state: event.target.value })}>
-        <option value="">${t().any}</option>
-        <option value="alarm">${t().states.alarm}</option>
-        <option value="quiet">${t().states.noContact}</option>
-      </select></label>
+    <div class="title-bar">
+      <${Heading}>${t().views.devices}<//>
+      ${mayAdd() && html`<a class="button" href="/import"><${Icon} name="upload" />${t().add.importList}</a>
+        <a class="button main" href=${`/add?${suggestion}`}><${Icon} name="plus" />${t().add.addDevice}</a>`}
     </div>
-    <${Filter} />
-    ${error && html`<p class="error" role="alert">${error.message}</p>`}
-    <p class="quiet" role="status">${isLoading && `${t().loading}…`}${isKnown && t().devicesCount(found.length)}${matches?.isMore && ` (${t().moreMatches})`}</p>
-    ${found.length > 0 && html`<div class="scroll" tabindex="0" role="region" aria-label=${t().views.devices}><table>
-      <thead><tr><th>${t().name}</th><th>${t().kind}</th><th>${t().state}</th><th>${t().value}</th><th class="number">${t().age}</th></tr></thead>
-      <tbody>${visible.map((device) => html`<${Row} key=${device} device=${device} name=${present().names[device]} twin=${twins.get(present().names[device])} />`)}</tbody>
-    </table></div>`}
-    ${found.length === 0 && isKnown && present().isComplete && html`<p class="empty">${t().noDevices}</p>`}
+    <${Filters} />
+    ${(refusal || error) && html`<p class="error" role="alert">${refusal || (error && errorText(error))}</p>`}
+    <${Card} isFlush>
+      <div class="padded verdict">
+        <${Chips} label=${t().state} choices=${states} chosen=${state} onChoose=${(/** @type {string} */ id) => refine({ state: id })} />
+        <p class="quiet" role="status">${isLoading && `${t().loading}…`}${isKnown && t().devicesCount(found.length)}${matches?.isMore && ` (${t().devices.moreMatches})`}</p>
+      </div>
+      ${found.length > 0 && html`<table class="device-list">
+        <thead><tr><th>${t().add.device}</th><th>${t().state}</th><th>${t().value}</th><th class="number">${t().add.lastReading}</th></tr></thead>
+        <tbody>${visible.map((device) => html`<${Row} key=${device} device=${device} name=${present().names[device]} twin=${twins.get(present().names[device])} />`)}</tbody>
+      </table>`}
+      ${found.length === 0 && isKnown && present().isComplete && html`<${Empty} icon="cpu" title=${hasDevices ? t().noDevices : t().add.noDevicesYet} />`}
+    <//>
     ${found.length > rows && html`<button type="button" onClick=${() => setRows(rows + ROWS)}>${t().more(found.length - rows)}</button>`}
   </section>`;
 }
-

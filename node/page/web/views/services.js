@@ -1,145 +1,55 @@
-// The city's services: what they achieve, whether they steer, and what they advise.
-import { may } from "../access.js";
-import { GONE, present } from "../city.js";
-import { Badge, Heading, attributeOf, getTwins, kindName, kinds, listTwins, patch, usePolled, useWork, withCode } from "../parts.js";
-import { html, useMemo } from "../vendor/preact.js";
-import { full, number, plainValue, short, shown, t, titleOf, unit, valueTitle } from "../words.js";
+// All services in one table: what each gained, against which baseline, and its state.
+import { GainsNotice, amountFigure, baselineNote, co2Figure, gainersFirst, hasBaseline, inLine, isCounted, moneyFigure, sum, useGains } from "../gains.js";
+import { Heading, errorText, kindName } from "../parts.js";
+import { Empty } from "../parts/layout.js";
+import { useServices } from "../services.js";
+import { systemAddress, systemOf, systems } from "../systems.js";
+import { html } from "../vendor/preact.js";
+import { t } from "../words.js";
+import { SpanChoice, chosenSpan, gainTitle } from "./system/results.js";
+import { ServiceState } from "./today/states.js";
 
-/** @typedef {import("../types.js").Attribute} Attribute @typedef {import("../types.js").Kind} Kind @typedef {import("../types.js").Twin} Twin */
+/** @typedef {import("../gains.js").Gains} Gains */
 
-/** Texts that a service reports only while something is wrong. */
-export const WARNINGS = ["problem", "fallback", "refused"];
-/** Attributes with lower numbers are common to all services. */
-const OWN_FROM = 10;
-/** The twins in a warning, such as `pump-1` and `works/tower` in "pump-1, works/tower: `level` is missing". */
-const NAMED_TWIN = /([a-z0-9-]+(?:\/[a-z0-9-]+)?)(?=(?:, [a-z0-9/-]+)*(?: and \d+ more)?: (?:`|does not))/;
-
-/** @param {Twin} twin @param {string} name */
-function text(twin, name) {
-  return String(plainValue(twin.reported?.find((one) => one.attribute === name)?.value) ?? "");
+/** @param {{gain: import("../gains.js").Gain | undefined, currency?: string}} props */
+function Worth({ gain, currency = "EUR" }) {
+  return html`<td class="number">${inLine(moneyFigure(gain?.money ?? null, currency))}</td><td class="number">${inLine(co2Figure(gain?.co2 ?? null))}</td>`;
 }
 
-/** The warnings of a service. `fallback` is left out if `problem` says the same. @param {Twin} service */
-function warningsOf(service) {
-  const isRepeated = text(service, "fallback").split(", ").every((part) => text(service, "problem").includes(part));
-  return WARNINGS.filter((name) => text(service, name) && !(name === "fallback" && isRepeated));
-}
-
-/** `{district}/{device}` of a twin that another one names. @param {string} name @param {Twin} twin */
-const resolved = (name, twin) => (name.includes("/") ? name : `${twin.device.name.split("/")[1]}/${name}`);
-
-/** A text of a service, with links to the twins that it names. @param {{service: Twin, name: string}} props */
-function Remark({ service, name }) {
-  const title = titleOf(attributeOf(service.device.kind, name) ?? { name });
-  const parts = text(service, name).split(NAMED_TWIN);
-  return html`<strong>${WARNINGS.includes(name) ? html`<${Badge} state="warning">${title}<//>` : title}:</strong>${" "}
-    ${parts.map((part, index) => (index % 2 ? html`<a href=${`/device/${resolved(part, service)}`}>${part}</a>` : withCode(part)))}`;
-}
-
-/** The warnings of one service. @param {{service: Twin}} props */
-export function Warnings({ service }) {
-  return warningsOf(service).map((name) => html`<p key=${name} class="notice warning"><${Remark} service=${service} name=${name} /></p>`);
-}
-
-/** The services that can release devices of a kind in a district, by their full names. @param {string} district @param {string} deviceKind */
-function servicesFor(district, deviceKind) {
-  const { count, kind, kinds: kindNames, names, state } = present();
-  const isWanted = kindNames.map((name) => kinds.value.get(name)?.inputs?.some((input) =>
-    input.kind === deviceKind || input.releases?.some((released) => released.split(".")[0] === deviceKind)));
-  const found = [];
-  for (let device = 0; device < count; device += 1) {
-    if (isWanted[kind[device]] && state[device] !== GONE && [district, "city"].includes(names[device].split("/")[0])) found.push(full(names[device]));
-  }
-  return found;
-}
-
-/** Whether a service's `problem` names a device, or a twin with which the device is released. @param {Twin} service @param {Twin} twin */
-function concerns(service, twin) {
-  const { name, kind, properties = {}, labels = {} } = twin.device;
-  const problem = text(service, "problem");
-  const named = problem.split(NAMED_TWIN).filter((_, index) => index % 2).map((one) => resolved(one, service));
-  const isReleasedBy = (/** @type {import("../types.js").Input} */ input, /** @type {string} */ released) => {
-    const [releasedKind, reference] = released.split(".");
-    if (releasedKind !== kind) return false;
-    if (!reference) return problem.includes(`\`${input.attribute}\` is`) || problem.includes(`there is no ${input.kind}`);
-    return named.includes(resolved(properties[reference]?.text ?? labels[reference] ?? "", twin));
-  };
-  const inputs = kinds.value.get(service.device.kind)?.inputs ?? [];
-  return named.includes(short(name)) || inputs.some((input) => input.releases?.some((released) => isReleasedBy(input, released)));
-}
-
-/** Says on the view of a device why a service does not use or control it. @param {{twin: Twin}} props */
-export function ServiceProblems({ twin }) {
-  const { name, kind } = twin.device;
-  const names = useMemo(() => servicesFor(name.split("/")[1], kind), [name, kind, present().count, kinds.value]);
-  const { data } = usePolled(getTwins, names.length > 0 ? names : null, 3000);
-  const services = /** @type {Twin[]} */ (data ?? []).filter((service) => concerns(service, twin));
-  return services.map((service) => html`<p key=${service.device.name} class="notice warning">
-    <a href=${`/device/${short(service.device.name)}`}>${kindName(service.device.kind)}</a> ${t().leavesAlone}<br /><${Remark} service=${service} name="problem" />
-  </p>`);
-}
-
-/** What the service achieves in all districts together. @param {{kind: Kind, services: Twin[]}} props */
-function Headline({ kind, services }) {
-  const named = /\{(\w+)\}/.exec(kind.headline ?? "")?.[1];
-  const attribute = kind.attributes?.find((one) => (named ? one.name === named : (one.number ?? 0) >= OWN_FROM && !one.writable));
-  if (!attribute) return null;
-  const sum = services.reduce((total, twin) => total + Number(text(twin, attribute.name) || 0), 0);
-  const symbol = unit(attribute.unit);
-  return html`<p class="headline"><strong>${number(sum)}${symbol && ` ${symbol}`}</strong> <span class="quiet">${titleOf(attribute)}</span></p>`;
-}
-
-/** @param {{twin: Twin, again: () => void}} props */
-function Mode({ twin, again }) {
-  const { isBusy, error, run } = useWork();
-  // A service reports its mode only with its next step.
-  const mode = twin.desired?.find((one) => one.attribute === "mode")?.value?.text ?? text(twin, "mode");
-  const attribute = attributeOf(twin.device.kind, "mode");
-  if (!attribute) return null;
-  if (!may("configure", twin.device)) return html`${valueTitle(attribute, mode)}`;
-  const set = (/** @type {string} */ chosen) => run(async () => {
-    await patch({ name: twin.device.name, set: [{ attribute: "mode", value: { text: chosen } }] });
-    again();
-  });
-  return html`<select aria-label=${`${titleOf(attribute)}: ${short(twin.device.name)}`} disabled=${isBusy} onChange=${(/** @type {any} */ event) => set(event.target.value)}>
-      ${attribute.values?.map((one) => html`<option value=${one} selected=${one === mode}>${valueTitle(attribute, one)}</option>`)}
-    </select>${error && html`<span class="error" role="alert">${error}</span>`}`;
-}
-
-/** @param {{kind: Kind, services: Twin[], again: () => void}} props */
-function Service({ kind, services, again }) {
-  const figures = (kind.attributes ?? []).filter((one) => (one.number ?? 0) >= OWN_FROM && !one.writable && !WARNINGS.includes(one.name));
-  const titleIn = (/** @type {string} */ name) => titleOf(attributeOf(kind.name, name) ?? { name });
-  return html`<article class="card">
-    <h2>${kindName(kind.name)}</h2>
-    <p class="quiet">${kind.description}</p>
-    <${Headline} kind=${kind} services=${services} />
-    <div class="scroll" tabindex="0" role="region" aria-label=${kindName(kind.name)}><table>
-      <thead><tr><th>${t().district}</th><th>${titleIn("mode")}</th>${figures.slice(0, 4).map((one) => html`<th class="number" title=${one.description}>${titleOf(one)}</th>`)}</tr></thead>
-      <tbody>${services.map((twin) => html`<tr key=${twin.device.name}>
-          <th scope="row"><a href=${`/device/${short(twin.device.name)}`}>${short(twin.device.name).split("/")[0]}</a></th>
-          <td><${Mode} twin=${twin} again=${again} />${twin.activity && !twin.activity.running && html` <${Badge} state="warning">${t().stopped}<//>`}</td>
-          ${figures.slice(0, 4).map((one) => html`<td class="number">${shown(twin.reported?.find((reported) => reported.attribute === one.name)?.value, one)}</td>`)}
-        </tr>
-        ${[...warningsOf(twin), "advice", "learning"].map((name) => text(twin, name) && html`<tr>
-          <td colspan="6" class=${WARNINGS.includes(name) ? "said warning" : "said"}><${Remark} service=${twin} name=${name} /></td>
-        </tr>`)}`)}
-      </tbody>
-    </table></div>
-  </article>`;
+/** @param {{service: import("../services.js").Service, gains: Gains | null, unit: string}} props */
+function ServiceRow({ service, gains, unit }) {
+  const { name } = service.kind;
+  const system = systemOf(name);
+  const own = gains?.services.find(({ kind }) => kind === name);
+  const amount = (/** @type {import("../gains.js").Gain} */ gain) => inLine(amountFigure(name, gain.amount, gains?.currency ?? "EUR"));
+  return html`<tr>
+    <th scope="row"><a href=${system && `${systemAddress(system, "results")}?by=${unit}`}>${kindName(name)}</a>
+      <div class="small quiet"><${ServiceState} twins=${service.twins} /></div></th>
+    <td class="gain">${hasBaseline(service) && html`${gainTitle(name)}: <strong>${own ? amount(own.achieved.total) : "…"}</strong>`}
+      <div class="small quiet">${hasBaseline(service) ? baselineNote(name) : t().gains.noBaseline}</div>
+      ${own && isCounted(own.possible.total) && html`<div class="small quiet">${t().gains.possibly(amount(own.possible.total))}</div>`}</td>
+    <${Worth} gain=${own?.achieved.total} currency=${gains?.currency} />
+  </tr>`;
 }
 
 export function ServicesView() {
-  const request = { parent: "districts/-", class: "KIND_CLASS_SERVICE" };
-  const { data, error, again } = usePolled((message, signal) => listTwins(message, { signal }), request, 2000);
-  const twins = /** @type {Twin[]} */ (data?.twins ?? []);
-  const names = [...new Set(twins.map((twin) => twin.device.kind))].sort((one, other) => kindName(one).localeCompare(kindName(other)));
-  twins.sort((one, other) => one.device.name.localeCompare(other.device.name, undefined, { numeric: true }));
-  const found = names.map((name) => kinds.value.get(name)).filter((kind) => kind !== undefined);
+  const { services, error } = useServices(systems.value.flatMap((system) => system.services));
+  const span = chosenSpan("hour");
+  const reading = useGains(services, span);
+  const { gains } = reading;
+  const ordered = gainersFirst(services ?? []);
   return html`<section class="page">
     <${Heading}>${t().views.services}<//>
-    ${error && html`<p class="error" role="alert">${error.message}</p>`}
-    ${data && twins.length === 0 && html`<p class="empty">${t().noServices}</p>`}
-    <div class="cards">${found.map((kind) => html`<${Service} key=${kind.name} kind=${kind} services=${twins.filter((twin) => twin.device.kind === kind.name)} again=${again} />`)}</div>
+    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
+    ${services?.length === 0 && html`<${Empty} icon="workflow" title=${t().services.noServices} />`}
+    ${services?.some(hasBaseline) && html`<p class="quiet">${t().gains.allEstimates}</p><${SpanChoice} span=${span} gains=${gains} /><${GainsNotice} reading=${reading} />`}
+    ${ordered.length > 0 && html`<div class="card flush all-services" aria-busy=${!gains && ordered.some(hasBaseline)}><table>
+      <thead><tr><th>${t().services.service}</th><th class="gain">${t().gains.gain}</th><th class="number">${t().gains.money}</th><th class="number">${t().gains.co2}</th></tr></thead>
+      <tbody>
+        ${gains && html`<tr class="total"><th scope="row" colspan="2">${t().gains.total}</th>
+          <${Worth} gain=${sum(gains.services.map(({ achieved }) => achieved.total))} currency=${gains.currency} /></tr>`}
+        ${ordered.map((service) => html`<${ServiceRow} key=${service.kind.name} service=${service} gains=${gains} unit=${span.unit} />`)}
+      </tbody>
+    </table></div>`}
   </section>`;
 }

@@ -1,20 +1,14 @@
-// For a screen on the wall: the map and the newest alarms, without controls.
-import { deviceNow, present } from "../city.js";
-import { CityMap } from "../map.js";
+// For a screen on the wall: the first view without controls, below the town's title and its time.
+import { Clock, Health } from "../frame/status.js";
 import { useRead } from "../parts.js";
-import { go, place, refine } from "../place.js";
-import { html, useMemo } from "../vendor/preact.js";
-import { moment, t } from "../words.js";
-import { Health } from "../frame.js";
-import { NewestAlarms } from "./city.js";
+import { districtTitles } from "../town.js";
+import { html } from "../vendor/preact.js";
+import { t } from "../words.js";
+import { TodayView } from "./today.js";
 
 export function WallView() {
-  const { query } = place.value;
-  const hidden = useMemo(() => new Set((query.get("hide") ?? "").split(",").filter(Boolean)), [query.get("hide")]);
-  const { data } = useRead("ClusterAdmin/GetClusterStatus", {}, 5000);
-  return html`<div class="city-view wall">
-    <h1 class="unseen">${t().views.wall}</h1>
-    <${CityMap} isWall at=${query.get("at") ?? ""} hidden=${hidden} onMove=${(/** @type {string} */ at) => refine({ at })} onOpen=${(/** @type {string} */ name) => go(`/device/${name}`)} />
-    <aside><p class="time">${moment(deviceNow(), deviceNow())}${present().behindMs > 0 && html`<span class="clock">${t().isSimulated}</span>`}</p><${Health} status=${data} /><${NewestAlarms} max=${8} /></aside>
-  </div>`;
+  const { data, error } = useRead("ClusterAdmin/GetClusterStatus", {}, 5000);
+  return html`<${TodayView} isWall>
+    <div class="wall-head"><h1>${districtTitles.value.get("city") ?? t().views.today}</h1><${Health} status=${data} isOld=${error !== null} /><${Clock} /></div>
+  <//>`;
 }

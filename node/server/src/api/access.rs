@@ -43,6 +43,12 @@ impl AccessService for AccessControl {
         }))
     }
 
+    async fn get_person(&self, request: Request<v1::GetPersonRequest>) -> Result<Response<v1::Person>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        let name = caller.access().policy().name_of(&request.subject).unwrap_or_default().to_owned();
+        Ok(Response::new(v1::Person { name }))
+    }
+
     async fn list_bindings(
         &self,
         request: Request<ListBindingsRequest>,

@@ -45,6 +45,7 @@ questions! {
     IssueCommand => CommandRead,
     ReadCommand => CommandRead,
     CancelCommand => CommandRead,
+    UndoCommand => Done,
     ReadStream => StreamRead,
     ReadService => ServiceRead,
     ReadTrustedInputs => TrustedInputsRead,

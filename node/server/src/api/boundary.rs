@@ -8,7 +8,8 @@ use std::sync::Arc;
 use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
-use kvarter_actors::City;
+use kvarter_access::Identity;
+use kvarter_actors::{CallContext, City};
 use tonic::Status;
 
 use super::allowance::Allowances;
@@ -59,6 +60,19 @@ impl Boundary {
             }
             Err(status) => call.refuse(body, status).await,
         }
+    }
+
+    /// The caller of an earlier call to the method at `path`, for work that outlasts the call. It has its current rights.
+    /// Whether it is still admitted is not checked here.
+    pub(super) fn resume(&self, identity: &Identity, path: &str, request: &[u8]) -> Caller {
+        let policy = self.access.policy();
+        let groups = policy.credentials.get(&identity.credential).map(|it| it.groups.clone()).unwrap_or_default();
+        let identity = Identity { groups, ..identity.clone() };
+        let rights = policy.rights(&identity, self.access.now_us());
+        let call = AuditedCall::resume(&self.auditor, path, request);
+        call.identify(&identity);
+        let context = CallContext { deadline: call_context::DEADLINE_BATCH, ..CallContext::default() };
+        Caller::new(Arc::clone(&self.node), identity, &rights, None, context, call)
     }
 
     async fn caller(&self, request: &Request<()>, call: &Arc<AuditedCall>) -> Result<Caller, Status> {

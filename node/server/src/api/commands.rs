@@ -2,6 +2,7 @@
 
 mod bulk;
 mod watch;
+pub(crate) mod wave;
 
 use kvarter_actors::message;
 use kvarter_api::v1::command_service_server::CommandService;
@@ -44,6 +45,7 @@ impl CommandService for Commands {
             timeout_ms: command::timeout_from_public(asked.timeout, "timeout")?,
             priority: command::priority_from_public(asked.priority, "priority")?,
             hold_ms: command::hold_time_from_public(asked.hold_time, "hold_time")?,
+            is_undoable: false,
         };
         let shard = caller.shard_of(device.district()).await?;
         let issued = command_in(caller.ask(shard, issue).await?, shard)?;

@@ -1,19 +1,22 @@
-//! ImportService: old readings.
+//! ImportService: old readings, and lists of devices.
 
 use kvarter_actors::message::{self, Failure};
 use kvarter_api::v1::import_service_server::ImportService;
-use kvarter_api::v1::{ImportReadingsRequest, ImportReadingsResponse, ImportedReading};
+use kvarter_api::v1::{
+    ImportReadingsRequest, ImportReadingsResponse, ImportedReading, PreviewListRequest, PreviewListResponse,
+};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
 use crate::api::conversion::{self, value};
+use crate::api::list_preview::ListPreviews;
 use crate::api::{name, status};
 
 /// Readings in one request.
 const READINGS_MAX: usize = 10_000;
 
-pub(crate) struct Imports;
+pub(super) struct Imports(pub(super) ListPreviews);
 
 #[tonic::async_trait]
 impl ImportService for Imports {
@@ -37,6 +40,14 @@ impl ImportService for Imports {
         let shard = caller.shard_of(&district).await?;
         let message::Done { position } = caller.ask(shard, import).await?;
         Ok(Response::new(ImportReadingsResponse { position: position.map(|at| conversion::position(shard, at)) }))
+    }
+
+    async fn preview_list(
+        &self,
+        request: Request<PreviewListRequest>,
+    ) -> Result<Response<PreviewListResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        self.0.preview(&caller, request).await.map(Response::new)
     }
 }
 

@@ -5,8 +5,8 @@
 use std::time::Duration;
 
 use kvarter_access::Permission::{
-    self, Audit, BackUp, Configure, EditKinds, EditRecords, Erase, Grant, ManageClients, ManageNodes, Read, Register,
-    Report, RunService, Steer,
+    self, Audit, BackUp, Configure, EditKinds, EditRecords, Erase, Grant, ManageClients, ManageNodes, Read,
+    ReadPersonal, Register, Report, RunService, Steer,
 };
 use kvarter_access::{Rights, Role};
 
@@ -45,7 +45,11 @@ impl Method {
             _ => need(service.strip_prefix("kvarter.v1.")?, method)?,
         };
         let is_batch = method.starts_with("Batch")
-            || matches!(method, "ListTwins" | "ListServices" | "ImportReadings" | "DeleteKind" | "ErasePersonalData");
+            || matches!(method, "PreviewOrder" | "StartOrder")
+            || matches!(
+                method,
+                "ListTwins" | "ListServices" | "ImportReadings" | "PreviewList" | "DeleteKind" | "ErasePersonalData"
+            );
         let is_stream =
             method.starts_with("Watch") || matches!(method, "Subscribe" | "Connect" | "IssueCommands" | "BackUpShard");
         Some(Self {
@@ -77,6 +81,7 @@ impl Method {
 fn need(service: &str, method: &str) -> Option<Need> {
     Some(match (service, method) {
         ("AccessService", "GetCaller" | "ListBindings" | "ExplainAccess") => Nothing,
+        ("AccessService", "GetPerson") => Somewhere(&[ReadPersonal, Audit]),
         ("AccessService", "GrantRole" | "RevokeRole") => Somewhere(&[Grant]),
         ("AccessService", "ListCredentials") => Everywhere(&[ManageClients, Audit]),
         ("AccessService", "AddCredential" | "RevokeCredentials") => Everywhere(&[ManageClients]),
@@ -94,9 +99,13 @@ fn need(service: &str, method: &str) -> Option<Need> {
         ("CommandService", "GetCommand" | "WatchCommand") => Somewhere(&[Read]),
         ("CommandService", "IssueCommand" | "IssueCommands" | "CancelCommand") => Somewhere(&[Steer]),
 
+        ("OrderService", "GetOrder" | "ListOrders") => Somewhere(&[Read]),
+        ("OrderService", "PreviewOrder" | "StartOrder" | "HaltOrder" | "UndoOrder") => Somewhere(&[Steer]),
+
         ("DeviceGateway", "Connect") => Somewhere(&[Report]),
         ("FeedService", "Subscribe") => Somewhere(&[Read]),
         ("ImportService", "ImportReadings") => Somewhere(&[Configure]),
+        ("ImportService", "PreviewList") => Somewhere(&[Register]),
 
         ("KindService", "GetKind" | "ListKinds") => AnyRole,
         ("KindService", "PutKind" | "DeleteKind") => Somewhere(&[EditKinds]),

@@ -157,6 +157,7 @@ fn orders(orders: Vec<IssueCommandRequest>, service: &DeviceName) -> Result<Vec<
             timeout_ms: command::timeout_from_public(order.timeout, &field("timeout"))?,
             priority: command::priority_from_public(order.priority, &field("priority"))?,
             hold_ms: None,
+            is_undoable: false,
         })
     };
     orders.into_iter().enumerate().map(order).collect()

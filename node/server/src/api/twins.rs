@@ -1,6 +1,6 @@
 //! TwinService: devices and their twins.
 
-mod batch;
+pub(crate) mod batch;
 mod history;
 pub(crate) mod list;
 mod register;

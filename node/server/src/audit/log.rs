@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use kvarter_actors::alarm_text;
 use kvarter_cluster::Ports;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -146,13 +147,13 @@ impl AuditLog {
         }
         if !suspects.is_empty() {
             let suspects = suspects.join(" and ");
-            complaints.push(format!("it denies many calls, of {suspects}: see `kvarter audit --denied`"));
+            complaints.push(alarm_text::many_denials(suspects));
         }
         if self.is_failing.load(Ordering::Relaxed) {
-            complaints.push("it cannot write its audit log: check the disk; its log has the reason".to_owned());
+            complaints.push(alarm_text::AUDIT_FAILS.to_owned());
         }
         if self.files.index(FileIndex::bytes) > self.config.bytes / 100 * FILLING_PERCENT {
-            let text = "its audit log is nearly full, and old denials may be deleted early: raise `audit.bytes`";
+            let text = alarm_text::AUDIT_FULL;
             complaints.push(text.to_owned());
         }
         complaints

@@ -138,6 +138,9 @@ pub(super) fn check_together(config: &Config) -> Result<(), ConfigError> {
     if page.certificate.as_os_str().is_empty() != page.key.as_os_str().is_empty() {
         return unfit("`page.certificate` and `page.key` must be set together".to_owned());
     }
+    if !page.portal_url.is_empty() && kvarter_page::origin_of(&page.portal_url, "https").is_none() {
+        return unfit("`page.portal_url` must be an address without a path, such as https://tip.example".to_owned());
+    }
     if let Err(text) = kvarter_page::Proxies::parse(&page.proxies) {
         return unfit(format!("\"{text}\" in `page.proxies` must be an IP address, or a network such as 10.0.0.0/24"));
     }

@@ -1,7 +1,6 @@
 //! Loopback ports of the nodes: chosen on the first start, and kept.
-use std::collections::BTreeSet;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 
 use kvarter_cluster::Random;
 use serde::{Deserialize, Serialize};
@@ -34,10 +33,27 @@ impl NodeAddresses {
     }
 }
 
-/// Chooses free ports for `nodes` nodes.
-pub(super) fn choose(nodes: usize, random: &dyn Random) -> io::Result<Vec<NodeAddresses>> {
-    let mut taken = BTreeSet::new();
-    let mut next = || free_address(random, &mut taken);
+/// Keeps other clusters on this machine from choosing the ports of a node that is still starting, or is down. The UDP
+/// port with the same number is the lock: it leaves the TCP port to the node, and ends with this process.
+#[derive(Default)]
+pub(super) struct Reservation(Vec<UdpSocket>);
+
+impl Reservation {
+    /// Returns false if the address is reserved already.
+    pub(super) fn add(&mut self, address: SocketAddr) -> bool {
+        let Ok(lock) = UdpSocket::bind(address) else { return false };
+        self.0.push(lock);
+        true
+    }
+}
+
+/// Chooses and reserves free ports for `nodes` nodes.
+pub(super) fn choose(
+    nodes: usize,
+    random: &dyn Random,
+    reservation: &mut Reservation,
+) -> io::Result<Vec<NodeAddresses>> {
+    let mut next = || free_address(random, reservation);
     (0..nodes).map(|_| Ok(NodeAddresses { api: next()?, peer: next()?, admin: next()?, page: next()? })).collect()
 }
 
@@ -51,13 +67,13 @@ pub(super) fn occupied(nodes: &[NodeAddresses]) -> Option<SocketAddr> {
     nodes.iter().flat_map(NodeAddresses::all).find(is_taken)
 }
 
-fn free_address(random: &dyn Random, taken: &mut BTreeSet<u16>) -> io::Result<SocketAddr> {
+pub(super) fn free_address(random: &dyn Random, reservation: &mut Reservation) -> io::Result<SocketAddr> {
     let width = u64::from(PORTS.end - PORTS.start);
     for _ in 0..ATTEMPTS_MAX {
         let offset = u16::try_from(random.next_u64() % width).expect("the range has fewer ports than 2^16");
         let port = PORTS.start + offset;
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        if taken.insert(port) && TcpListener::bind(address).is_ok() {
+        if reservation.add(address) && TcpListener::bind(address).is_ok() {
             return Ok(address);
         }
     }
@@ -66,15 +82,29 @@ fn free_address(random: &dyn Random, taken: &mut BTreeSet<u16>) -> io::Result<So
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+    use std::sync::atomic::{AtomicU64, Ordering};
+
     use kvarter_cluster::Ports;
 
     use super::*;
 
+    #[derive(Default)]
+    struct Counting(AtomicU64);
+
+    impl Random for Counting {
+        fn next_u64(&self) -> u64 {
+            self.0.fetch_add(1, Ordering::Relaxed)
+        }
+    }
+
     #[test]
-    fn chosen_ports_are_free_and_differ() {
-        let nodes = choose(3, &*Ports::system().random).unwrap();
+    fn two_clusters_that_draw_the_same_numbers_get_different_ports_before_either_listens() {
+        let mut reservations = [Reservation::default(), Reservation::default()];
+        let nodes =
+            reservations.each_mut().map(|reservation| choose(3, &Counting::default(), reservation).unwrap()).concat();
         let ports: BTreeSet<_> = nodes.iter().flat_map(NodeAddresses::all).collect();
-        assert_eq!(ports.len(), 12);
+        assert_eq!(ports.len(), 24);
         assert!(ports.iter().all(|address| address.ip().is_loopback() && PORTS.contains(&address.port())));
     }
 
@@ -82,7 +112,8 @@ mod tests {
     fn a_listener_in_the_way_is_found() {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let occupied_address = listener.local_addr().unwrap();
-        let mut nodes = choose(2, &*Ports::system().random).unwrap();
+        let mut reservation = Reservation::default();
+        let mut nodes = choose(2, &*Ports::system().random, &mut reservation).unwrap();
         nodes[1].peer = occupied_address;
         assert_eq!(occupied(&nodes), Some(occupied_address));
     }

@@ -28,6 +28,7 @@ struct OpenPage {
     listen: String,
     plain: bool,
     map: PathBuf,
+    portal_url: String,
 }
 
 #[derive(Serialize)]
@@ -41,8 +42,9 @@ struct Formation {
 const REPLICATION_FACTOR: u64 = 3;
 
 pub(super) fn write(home: &Home, options: &HomeOptions<'_>) -> anyhow::Result<()> {
+    let map = home.map_file().unwrap_or(Path::new(""));
     for node in home.nodes() {
-        let settings = toml::to_string(&node_settings(home, node, options)?)?;
+        let settings = toml::to_string(&node_settings(home, node, options.shards, map))?;
         replace_file(&home.fleet().node_settings(node.0), settings.as_bytes())?;
     }
     let endpoints = home.nodes().map(|node| home.addresses(node).api.to_string()).collect();
@@ -53,26 +55,30 @@ pub(super) fn write(home: &Home, options: &HomeOptions<'_>) -> anyhow::Result<()
     Ok(())
 }
 
-fn node_settings(home: &Home, node: NodeId, options: &HomeOptions<'_>) -> anyhow::Result<NodeSettings> {
+fn node_settings(home: &Home, node: NodeId, shards: u32, map: &Path) -> NodeSettings {
     let addresses = home.addresses(node);
     let endpoint = |listen: std::net::SocketAddr| Endpoint { listen, address: listen.to_string() };
     let initial = |node: NodeId| Initial { id: node.0, peer_address: home.addresses(node).peer.to_string() };
-    let map = options.map.map(Path::canonicalize).transpose()?;
-    Ok(NodeSettings {
+    NodeSettings {
         id: node.0,
         zone: format!("zone-{}", node.0),
         data_dir: home.node_data(node),
         peer: endpoint(addresses.peer),
         api: endpoint(addresses.api),
         admin: Admin { listen: addresses.admin },
-        page: OpenPage { listen: addresses.page.to_string(), plain: true, map: map.unwrap_or_default() },
+        page: OpenPage {
+            portal_url: format!("http://{}", home.portal_address()),
+            listen: addresses.page.to_string(),
+            plain: true,
+            map: map.to_owned(),
+        },
         tls: tls_files(home, &format!("node{}", node.0)),
         cluster: Formation {
-            shards: options.shards,
+            shards,
             replication_factor: REPLICATION_FACTOR.min(home.node_count()),
             initial: home.nodes().map(initial).collect(),
         },
-    })
+    }
 }
 
 fn tls_files(home: &Home, name: &str) -> TlsFiles {

@@ -20,10 +20,10 @@ const FOREIGN: [(&str, &str); 3] = [
     ("quay/foreign-label", "quay/absent-label"),
 ];
 
-const ALL: &str = "reader gateway operator crew engineer auditor admin service notifier backup maintainer";
+const ALL: &str = "reader gateway operator crew engineer auditor admin service notifier portal backup maintainer";
 const READERS: &str = "reader gateway operator crew engineer admin service";
-/// The notifier reads alarms only.
-const ANY_READERS: &str = "reader gateway operator crew engineer admin service notifier";
+/// The notifier and the portal read only some kinds.
+const ANY_READERS: &str = "reader gateway operator crew engineer admin service notifier portal";
 const INSPECTORS: &str = "reader gateway operator crew engineer admin service maintainer";
 
 /// `TWIN` stands for a twin's name, `DEVICE` for its last part, `DISTRICT` and `SHARD` for its place.
@@ -62,6 +62,11 @@ fn rules_of_the_cluster() -> Vec<Rule> {
     };
     vec![
         rule("AccessService/GetCaller", ALL, "{}"),
+        rule(
+            "AccessService/GetPerson",
+            "operator crew auditor admin notifier portal",
+            r#"{"subject": "person:3f9a01c2b7de"}"#,
+        ),
         rule("AccessService/ListBindings", ALL, "{}"),
         rule("AccessService/ExplainAccess", ALL, r#"{"permission": "read"}"#),
         rule("AccessService/GrantRole", "admin", grant),
@@ -96,11 +101,17 @@ fn rules_of_twins() -> Vec<Rule> {
     let issue_all = r#"{"parent": "districts/-", "kind": "luminaire", "requestId": "all", "dryRun": true, "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}"#;
     let connect = concat!(r#"{"open": {}}"#, "\n", r#"{"attach": {"devices": [{"device": "TWIN"}]}}"#);
     let import = r#"{"parent": "districts/DISTRICT", "readings": [{"device": "DEVICE", "attribute": "dimmingLevel", "observeTime": "2025-01-01T00:00:00Z", "value": {"number": 5}}]}"#;
+    // A CSV file with the row `quay/lamp-1,luminaire,a`.
+    let list = r#"{"content": "ZGV2aWNlLGtpbmQsdmVuZG9yCnF1YXkvbGFtcC0xLGx1bWluYWlyZSxhCg=="}"#;
     let service = r#"{"name": "districts/DISTRICT/devices/loud-reports", "kind": "loud_reports"}"#;
     let step = r#"{"name": "districts/DISTRICT/devices/loud-reports", "kind": "loud_reports", "expected": {"shard": SHARD}, "cursor": {"shard": SHARD}}"#;
     let mode = r#"{"name": "districts/DISTRICT/services/loud-reports", "mode": "SERVICE_MODE_OBSERVE"}"#;
     let patch = r#"{"name": "TWIN", "set": [{"attribute": "dimmingLevel", "value": {"number": 30}}]}"#;
     let registration = r#"{"devices": [{"name": "TWIN", "kind": "luminaire", "labels": {"vendor": "a"}}]}"#;
+    let preview = r#"{"plan": {"parent": "districts/-", "kind": "luminaire", "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}}"#;
+    let start = r#"{"requestId": "DISTRICT-DEVICE", "plan": {"devices": ["TWIN"], "kind": "luminaire", "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}}"#;
+    let no_order =
+        |method, roles| rule(method, roles, r#"{"name": "TWIN"}"#).answers(Code::NotFound, "there is no order");
     vec![
         rule("CommandService/GetCommand", READERS, command),
         rule("CommandService/WatchCommand", READERS, command),
@@ -110,7 +121,14 @@ fn rules_of_twins() -> Vec<Rule> {
         rule("DeviceGateway/Connect", "gateway admin", connect).answers(Code::Ok, "shard"),
         rule("FeedService/Subscribe", ANY_READERS, "{}"),
         rule("ImportService/ImportReadings", "engineer admin", import),
+        rule("ImportService/PreviewList", "gateway engineer admin", list).answers(Code::Ok, "UNCHANGED"),
         rule("MapService/WatchMap", READERS, "{}").answers(Code::Ok, OWN),
+        rule("OrderService/PreviewOrder", "operator admin", preview).answers(Code::Ok, "devices/lamp-1"),
+        rule("OrderService/StartOrder", "operator admin", start),
+        rule("OrderService/ListOrders", READERS, "{}").answers(Code::Ok, "devices/order-"),
+        no_order("OrderService/GetOrder", ANY_READERS),
+        no_order("OrderService/HaltOrder", "operator admin"),
+        no_order("OrderService/UndoOrder", "operator admin"),
         rule("ServiceSteps/StepService", "service admin", step),
         rule("ServiceSteps/GetServiceInputs", "service admin", service),
         rule("ServiceSteps/GetServiceState", "service admin", r#"{"name": "districts/DISTRICT/devices/loud-reports"}"#),
@@ -142,7 +160,8 @@ async fn subjects(fleet: &Fleet) -> Vec<Subject> {
             "service" => vec![format!("{role} {SCOPE}")],
             _ => vec![
                 format!("{role} {SCOPE} --label vendor=a"),
-                format!("{role} --district quay --kind loud_reports,noise,citizen_reports"),
+                // A crew reads personal data only in kinds such as `tour`.
+                format!("{role} --district quay --kind loud_reports,noise,citizen_reports,tour"),
             ],
         };
         let may_have_scope = READERS.contains(role);

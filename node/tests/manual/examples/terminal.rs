@@ -35,7 +35,8 @@ impl Cluster {
     fn arguments(self) -> &'static [&'static str] {
         match self {
             Self::Empty => &["dev", "--idle", "--nodes", "1"],
-            Self::Town => &["dev"],
+            // Without the past, which takes most of a minute.
+            Self::Town => &["dev", "--past", "0s"],
         }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Arrivals, energy and duration are drawn from the distributions of 6,878 sessions in Trondheim, 2018 to 2020
 //! (Sørensen and others, Data in Brief 2021, CC BY 4.0). Assumed: a charger has a car on three days of four.
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use super::dials::milliseconds;
 use super::plan::Ordinal;
@@ -53,6 +53,14 @@ const CAR_W: [(f64, f64); 3] = [(0.3, 3_680.0), (0.65, 7_360.0), (1.0, 11_040.0)
 /// Capacity of a car's battery in kWh; sessions end with a full battery. Assumed.
 const BATTERY_KWH: f64 = 62.0;
 
+/// A taxi needs nearly its whole break between two shifts to charge. Assumed.
+const TAXI_BREAK: SignedDuration = SignedDuration::from_hours(8);
+const TAXI_KWH: f64 = 56.0;
+const TAXI_W: f64 = 7_360.0;
+/// Every so manyth charger has a taxi, which comes so many hours after that of the charger before.
+const CHARGERS_PER_TAXI: u32 = 3;
+const TAXI_INTERVAL_H: u32 = 4;
+
 /// A car at a charger.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Session {
@@ -82,6 +90,8 @@ pub(crate) struct Charger {
     pub(crate) limit_w: f64,
     /// The day whose session a command ended.
     unlocked: Option<i64>,
+    /// The local hour at which its taxi comes each day, instead of other cars.
+    taxi_hour: Option<u32>,
 }
 
 impl Charger {
@@ -89,7 +99,23 @@ impl Charger {
     pub(crate) fn new(seed: u64, device: DeviceIndex, ordinal: Ordinal) -> Self {
         let rating_w = if ordinal.is_multiple_of(3) { 22_000.0 } else { 11_000.0 };
         let (updated, delivered_kwh, register_kwh) = (fitted(), 0.0, 0.0);
-        Self { seed, device, rating_w, updated, delivered_kwh, register_kwh, limit_w: rating_w, unlocked: None }
+        Self {
+            seed,
+            device,
+            rating_w,
+            updated,
+            delivered_kwh,
+            register_kwh,
+            limit_w: rating_w,
+            unlocked: None,
+            taxi_hour: None,
+        }
+    }
+
+    /// The same charger in a town whose taxis charge around the clock.
+    pub(crate) fn with_taxis(self, ordinal: Ordinal) -> Self {
+        let hour = ordinal / CHARGERS_PER_TAXI * TAXI_INTERVAL_H % 24;
+        Self { taxi_hour: ordinal.is_multiple_of(CHARGERS_PER_TAXI).then_some(hour), ..self }
     }
 
     /// The session that begins on a local day.
@@ -103,6 +129,10 @@ impl Charger {
 
     /// Like `session_of`, but ignoring the next car.
     fn wished_on(&self, day: i64) -> Option<Session> {
+        if let Some(hour) = self.taxi_hour {
+            let arrives = moment_of(day, hour.into());
+            return Some(Session { day, arrives, leaves: arrives + TAXI_BREAK, energy_kwh: TAXI_KWH, power_w: TAXI_W });
+        }
         let mut draw = Draw::new(self.seed, Subject::Day, self.device.0, day);
         if !draw.chance(SESSION_ON_A_DAY) {
             return None;
@@ -168,7 +198,6 @@ impl Charger {
 
 #[cfg(test)]
 mod tests {
-    use jiff::SignedDuration;
     use proptest::prelude::*;
 
     use super::*;

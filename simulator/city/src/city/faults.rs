@@ -1,5 +1,6 @@
 //! Faults that a measurement injects into chosen sensors and actuators. Random faults of all devices are in `dials`.
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use jiff::Timestamp;
 
@@ -34,6 +35,10 @@ pub enum Fault {
 pub(crate) struct Faults {
     injected: BTreeMap<(DeviceIndex, Signal), Injected>,
     tripped: BTreeSet<DeviceIndex>,
+    /// When a lamp is defective, a bin burns, a water main leaks, or the road of a traffic sensor is flooded.
+    pub(super) breakdowns: BTreeMap<DeviceIndex, Range<Timestamp>>,
+    /// When a lamp is sound because a crew has repaired it.
+    pub(super) repairs: BTreeMap<DeviceIndex, Range<Timestamp>>,
 }
 
 #[derive(Clone, Debug)]
@@ -47,6 +52,14 @@ struct Injected {
 impl Faults {
     pub(crate) fn is_tripped(&self, device: DeviceIndex) -> bool {
         self.tripped.contains(&device)
+    }
+
+    pub(crate) fn is_broken(&self, device: DeviceIndex, at: Timestamp) -> bool {
+        self.breakdowns.get(&device).is_some_and(|span| span.contains(&at))
+    }
+
+    pub(crate) fn is_repaired(&self, device: DeviceIndex, at: Timestamp) -> bool {
+        self.repairs.get(&device).is_some_and(|span| span.contains(&at))
     }
 
     pub(super) fn ignores_orders(&self, device: DeviceIndex, signal: Signal) -> bool {

@@ -74,6 +74,12 @@ impl Fleet {
         Self { vehicles: vehicles.collect(), stations: Stations::new(plan), next_s, ..Self::default() }
     }
 
+    /// The same fleet, for which people have been ordering and renting for half an hour.
+    pub(super) fn with_recent_orders(mut self) -> Self {
+        self.next_s -= 30 * 60;
+        self
+    }
+
     /// As a vehicle may use them.
     pub(crate) fn streets(&self, plan: &Plan, vehicle: &FleetVehicle) -> &Streets {
         let network = &plan.streets().network;
@@ -110,6 +116,7 @@ pub(crate) fn zone(plan: &Plan) -> Record {
     Record {
         name: format!("districts/{}-0/devices/old-centre", plan.name()),
         kind: "zone",
+        title: None,
         place: Some(plan.centre),
         content,
     }

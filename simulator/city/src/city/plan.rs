@@ -4,6 +4,7 @@
 //! numbered outwards from the centre. `distribution` says how many devices of a kind a street has.
 mod distribution;
 mod positions;
+mod titles;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -61,6 +62,8 @@ pub(crate) struct Plan {
     name: String,
     pub(crate) seed: u64,
     pub(crate) centre: Place,
+    /// The town of [`crate::World::live`].
+    pub(crate) is_live: bool,
     counts: Counts,
     /// Number of the first device of each kind.
     firsts: [u32; SimulatedKind::ALL.len()],
@@ -96,7 +99,7 @@ impl Plan {
     /// The devices along given streets.
     pub(crate) fn along(streets: Streets, name: &str, seed: u64, centre: Place, counts: Counts) -> Self {
         let town = Arc::new(Town::new(streets, &counts, district_count(&counts)));
-        Self { name: name.to_owned(), seed, centre, counts, firsts: firsts(&counts), town }
+        Self { name: name.to_owned(), seed, centre, is_live: false, counts, firsts: firsts(&counts), town }
     }
 
     /// Adds the segments of the streets and the bus stops as devices, after all others.

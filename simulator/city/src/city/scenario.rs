@@ -199,6 +199,25 @@ impl Course {
         Self { acts: changes.iter().map(act).collect(), usual }
     }
 
+    /// Adds rain over a `part` of the districts.
+    pub(crate) fn add_rain(&mut self, from: Timestamp, duration: SignedDuration, rain_mm_h: f64, part: [f64; 2]) {
+        let change = Change {
+            day: 0,
+            at: Time::MIN,
+            duration,
+            ramp: duration / 8,
+            part,
+            traffic: 1.0,
+            crowd: 1.0,
+            wind: 1.0,
+            rain_mm_h,
+            temperature: 0.0,
+            power: true,
+            dials: toml::Table::new(),
+        };
+        self.acts.push(Act { change, from, to: from + duration, dials: None });
+    }
+
     /// The effect at `moment` in a district; `remoteness` is the share of all districts nearer to the centre.
     pub(crate) fn effect(&self, moment: Timestamp, remoteness: f64) -> Effect {
         Effect::of(self.in_force(moment, remoteness), moment)

@@ -90,6 +90,11 @@ impl Traffic {
         !self.junctions.is_empty() && self.next_s <= at.as_second()
     }
 
+    /// Leaves out the time until shortly before `at`: the five minutes of a [`Passage`], and two for the queues to form.
+    pub(crate) fn skip_towards(&mut self, at: Timestamp) {
+        self.next_s = self.next_s.max((at.as_second() - 7 * 60).div_euclid(60) * 60);
+    }
+
     /// Simulates the seconds up to `at`. `conditions` gives those of a junction at the beginning of a minute.
     pub(crate) fn advance(&mut self, at: Timestamp, mut conditions: impl FnMut(Ordinal, Timestamp) -> Conditions) {
         // After a long pause, the cars from before it have left.

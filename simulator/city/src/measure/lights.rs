@@ -150,10 +150,13 @@ fn is_fed(site: &Site<'_>) -> bool {
 }
 
 fn is_defective(site: &Site<'_>) -> bool {
+    if site.city.faults.is_repaired(site.device, site.at) {
+        return false;
+    }
     let day = site.causes.local.day;
     let month = day.div_euclid(30);
     let fails = |day| site.draw(Subject::Day, day).chance(FAILURES_A_DAY);
-    (month * 30..=day).any(fails) || ageing(site).is_some_and(|span| site.at >= span.end)
+    site.is_broken() || (month * 30..=day).any(fails) || ageing(site).is_some_and(|span| site.at >= span.end)
 }
 
 /// From when to its failure a lamp wears out, if that has begun and it is not replaced yet.

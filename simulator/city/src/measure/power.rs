@@ -170,9 +170,11 @@ pub(super) fn battery_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
     })
 }
 
-/// Without any command, a battery is half full.
+/// Without any command, a battery is half full. In a live town it is at its lowest level, since `grid` would count a
+/// loss for the days in which its baseline lives on that charge.
 pub(super) fn charge_kwh(site: &Site<'_>) -> f64 {
-    let account = site.account(battery_kwh(site) / 2.0);
+    let share = if site.city.plan.is_live { 0.1 } else { 0.5 };
+    let account = site.account(battery_kwh(site) * share);
     (account.amount - ordered_kw(site) * site.hours_since(account.at)).clamp(0.0, battery_kwh(site))
 }
 

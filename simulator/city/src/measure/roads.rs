@@ -11,6 +11,9 @@ const SEEN: f64 = 0.3;
 /// Speed of a bus between stops on a free road, and its mean speed with stops, km/h. Assumed.
 const BUS_KMH: f64 = 38.0;
 const MEAN_KMH: f64 = 22.0;
+/// Cars queue before a flooded road, and pass it at walking pace: km/h, and the share of time with a car on the loop.
+const FLOODED_KMH: f64 = 6.0;
+const FLOODED_OCCUPANCY: f64 = 0.7;
 
 pub(super) fn flow_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
     let plan = &site.city.plan;
@@ -27,11 +30,13 @@ pub(super) fn flow_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
         let vehicles = plan.cars_per_h(number) / 12.0 * site.causes.flow * (1.0 + tilt);
         (vehicles * SEEN, segment.length_m, free_kmh * site.causes.speed_share * noise())
     };
-    let kmh = kmh.max(3.0);
+    let is_flooded = site.is_broken();
+    let kmh = if is_flooded { FLOODED_KMH * noise() } else { kmh.max(3.0) };
     Some(match signal {
         Signal::TrafficFlowSensorIntensity => rounded(site.noise(signal).count(vehicles)),
         Signal::TrafficFlowSensorAverageVehicleSpeed => rounded(kmh.round()),
         Signal::TrafficFlowSensorTravelTime => rounded((length_m / (kmh / 3.6)).round()),
+        Signal::TrafficFlowSensorOccupancy if is_flooded => rounded((FLOODED_OCCUPANCY / noise()).min(1.0)),
         // Share of time with a car over the loop, for a length of 6 m with its gap; five minutes are 300 s.
         Signal::TrafficFlowSensorOccupancy => rounded((vehicles * 6.0 / (kmh / 3.6) / 300.0).min(1.0)),
         Signal::TrafficFlowSensorCongested => Value::Boolean(kmh < 0.4 * free_kmh),

@@ -34,6 +34,7 @@ pub(super) fn bin_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
         }
         Signal::WasteContainerStatus => {
             let status = match site.draw(Subject::Day, site.causes.local.day).share() {
+                _ if site.is_broken() => "burning",
                 share if share < 0.001 => "lidOpen",
                 share if share < 0.0013 => "moved",
                 share if share < 0.0014 => "burning",

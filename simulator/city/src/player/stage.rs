@@ -14,7 +14,8 @@ use super::order::Desired;
 use super::pace::Pace;
 use super::publisher::RecordPublisher;
 use super::report::{PlayReport, PlayStatus};
-use super::{PlayOptions, Seating, order};
+use super::townspeople::Townspeople;
+use super::{PlayEnded, PlayOptions, Seating, order};
 use crate::city::dials::Obedience;
 use crate::clock::wall_clock;
 use crate::device::DeviceIndex;
@@ -31,8 +32,11 @@ const EVENTS_MAX: usize = 1_024;
 /// At the end, devices count as finished after this time without a command.
 const QUIET: Duration = Duration::from_secs(1);
 
+#[derive(Debug)]
 pub(super) struct Stage {
     pub(super) world: World,
+    /// Only a live town has them, from its present on.
+    pub(super) townspeople: Option<Townspeople>,
     catalog: SignalCatalog,
     seating: Seating,
     gateways: Vec<ActiveGateway>,
@@ -57,6 +61,7 @@ pub(super) struct Stage {
     slow: Vec<SlowAnswer>,
 }
 
+#[derive(Debug)]
 struct SlowAnswer {
     at: Instant,
     gateway: usize,
@@ -81,6 +86,7 @@ impl Stage {
         Self {
             pace: Pace::new(position, options.speed),
             led_to: None,
+            townspeople: None,
             beats,
             started: now,
             patience: options.patience,
@@ -104,6 +110,9 @@ impl Stage {
     pub(super) async fn play(mut self, stop: &CancellationToken, status: &watch::Sender<PlayStatus>) -> PlayReport {
         let mut statuses = interval(STATUS_INTERVAL);
         statuses.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        // What came before counts neither for the pace nor for the latency.
+        self.started = Instant::now();
+        self.latencies = Latencies::default();
         let mut give_up = None;
         while !self.is_over(give_up) {
             let last_moment = give_up.unwrap_or(self.started);
@@ -140,6 +149,13 @@ impl Stage {
         self.beat(true);
     }
 
+    /// Sends readings that the world has produced for `at`, outside of its regular reports.
+    pub(super) fn send(&mut self, at: Timestamp, mut readings: Vec<TimedReading>) {
+        self.position = at;
+        self.take(&mut readings);
+        self.beat(false);
+    }
+
     /// Whether everything up to `until` has been sent and has its outcome.
     pub(super) fn is_at(&self, until: Timestamp) -> bool {
         self.position >= until && self.publisher.is_idle() && self.gateways.iter().all(ActiveGateway::is_settled)
@@ -155,9 +171,9 @@ impl Stage {
         commands_executed + commands_failed + commands_ignored
     }
 
-    /// Why the first failed stream ended.
-    pub(super) fn failure(&self) -> Option<&str> {
-        self.failures.first().map(String::as_str)
+    /// Fails with the reason why the first failed stream ended.
+    pub(super) fn check_streams(&self) -> Result<(), PlayEnded> {
+        self.failures.first().map_or(Ok(()), |reason| Err(PlayEnded { reason: reason.clone() }))
     }
 
     /// Ends a play in which nothing is pending.
@@ -177,6 +193,11 @@ impl Stage {
     fn beat(&mut self, moves_on: bool) {
         if moves_on {
             self.measure();
+            let mut readings = Vec::new();
+            if let Some(people) = &mut self.townspeople {
+                people.go_on(&mut self.world, self.position, &mut readings);
+            }
+            self.take(&mut readings);
         }
         self.publisher.go_on(&mut self.world);
         self.end_wishes();

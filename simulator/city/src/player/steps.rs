@@ -17,7 +17,7 @@ pub struct Steps {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the simulation ended before its last step: {reason}")]
 pub struct PlayEnded {
-    reason: String,
+    pub(super) reason: String,
 }
 
 impl Steps {
@@ -65,6 +65,6 @@ impl Steps {
 
     async fn turn(&mut self) -> Result<(), PlayEnded> {
         self.stage.turn(true).await;
-        self.stage.failure().map_or(Ok(()), |reason| Err(PlayEnded { reason: reason.to_owned() }))
+        self.stage.check_streams()
     }
 }

@@ -27,6 +27,8 @@ pub(super) struct GeneratedTown {
     pub(super) network: Network,
     /// Outlines of parks, woods and fields.
     pub(super) open: Vec<Vec<Spot>>,
+    /// Outlines of the blocks on land.
+    pub(super) blocks: Vec<Vec<Spot>>,
     /// Outlines of the sea and of the piers in it.
     pub(super) sea: Vec<Spot>,
     pub(super) piers: Vec<Vec<Spot>>,
@@ -71,7 +73,9 @@ impl GeneratedTown {
         let open = blocks.open.iter().map(outline).collect();
         let piers = frame.piers.iter().map(outline).collect();
         let sea = frame.sea.iter().map(|spot| warp.place(*spot)).collect();
-        Self { network, open, sea, piers, core_m: extent.core_m, coast: frame.coast, rings: frame.rings }
+        // The piers are the first faces.
+        let blocks = blocks.faces.iter().skip(frame.piers.len()).map(outline).collect();
+        Self { network, open, blocks, sea, piers, core_m: extent.core_m, coast: frame.coast, rings: frame.rings }
     }
 }
 

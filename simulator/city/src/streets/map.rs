@@ -114,6 +114,7 @@ impl StreetMap {
             network,
             names,
             open: Vec::new(),
+            blocks: Vec::new(),
             sea: Vec::new(),
             piers: Vec::new(),
             core_m: CORE_M,

@@ -38,7 +38,7 @@ impl World {
             part.kinds.contains(&kind) && city.is_played(kind, ordinal)
         };
         let devices = (0..city.plan.device_count()).map(DeviceIndex).filter(is_played).collect();
-        Self { start, city: Box::new(city), part: Some(devices), replay: None }
+        Self { start, city: Box::new(city), part: Some(devices), replay: None, has_titles: false }
     }
 }
 

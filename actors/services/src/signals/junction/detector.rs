@@ -5,6 +5,8 @@
 
 use prost::Message;
 
+use kvarter_control::kinds::signals::text;
+
 use super::{Flow, Junction, Lane};
 
 /// A detector is blind after missing this many vehicles. With random arrivals, one gap in 3,000 is that long.
@@ -196,7 +198,7 @@ impl Junction {
     pub(super) fn detector_fault(&self) -> Option<String> {
         let is_stuck = |lane: &Flow| lane.cars > 0 && lane.detector.inactive_s >= INACTIVE_MAX_S;
         if let Some(index) = self.lanes.iter().position(is_stuck) {
-            return Some(format!("has vehicles in lane {} that never move", index + 1));
+            return Some(text::lane_stuck(index + 1));
         }
         let detectors = || self.lanes.iter().map(|lane| &lane.detector);
         let is_long_blind =
@@ -204,7 +206,7 @@ impl Junction {
         let unseen: f64 = detectors().filter(is_long_blind).map(|detector| detector.usual).sum();
         let usual: f64 = detectors().map(|detector| detector.usual).sum();
         let attribute = if self.loops.is_some() { "loopStates" } else { "laneArrivals" };
-        (unseen > BLIND_SHARE_MAX * usual).then(|| format!("misses most of its traffic in `{attribute}`"))
+        (unseen > BLIND_SHARE_MAX * usual).then(|| text::misses_traffic(attribute))
     }
 
     /// The lanes whose detectors have certainly failed, from 1.
@@ -220,11 +222,11 @@ impl Junction {
         for (number, Flow { detector, cars, .. }) in (1..).zip(&self.lanes) {
             let is_unused = *cars == 0 && detector.usual == 0.0 && detector.unchanged_s >= BLIND_AFTER_S;
             if detector.is_blind() {
-                doubts.push(format!("lane {number} sees no new vehicles and gets green for its usual flow"));
+                doubts.push(text::lane_blind(number));
             } else if is_unused && usual >= SHARES_VEHICLES_MIN {
-                doubts.push(format!("lane {number} has never seen a vehicle and gets its shortest green"));
+                doubts.push(text::lane_unused(number));
             } else if !detector.is_sound() {
-                doubts.push(format!("lane {number} is not counted in `laneCounts`"));
+                doubts.push(text::lane_not_counted(number));
             }
         }
         doubts

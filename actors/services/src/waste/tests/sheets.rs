@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::*;
 
 /// Like [`city`], with trucks that report nothing and whose shifts begin at 06:00. It is Monday at 01:00.
-fn town(trucks: &[&str], bins: &[(f64, f64, f64)]) -> Harness {
+pub(super) fn town(trucks: &[&str], bins: &[(f64, f64, f64)]) -> Harness {
     let mut town = city(bins);
     town.retire("a/truck");
     for truck in trucks {
@@ -29,7 +29,7 @@ fn tours(town: &Harness, truck: &str) -> Vec<String> {
     rows(town.reported(truck, PLANNED_TOURS), 6).iter().map(in_words).collect()
 }
 
-fn emptyings(town: &Harness, bin: usize) -> Vec<Vec<Value>> {
+pub(super) fn emptyings(town: &Harness, bin: usize) -> Vec<Vec<Value>> {
     rows(town.reported(&format!("b/{bin}"), PLANNED_EMPTYINGS), 5)
 }
 

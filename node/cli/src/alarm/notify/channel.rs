@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use kvarter_tours::link::is_same_crew;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
@@ -10,7 +11,8 @@ use super::format::Format;
 use super::lease::Role;
 use super::ledger::Ledger;
 use super::notice::{Change, Event, Notice};
-use super::receiver::Receiver;
+use super::pace::Pace;
+use super::receiver::{Receiver, Topic};
 use super::store::Store;
 use super::watcher::{Snapshot, View};
 use super::webhook::Refused;
@@ -46,6 +48,7 @@ pub(super) struct Channel<'a> {
     saved: Ledger,
     /// When the receiver last accepted a request.
     sent: Option<Instant>,
+    pace: Pace,
     /// Changes in one notice. It falls when the receiver refuses a request as too large.
     changes_max: usize,
     outcome: watch::Sender<Outcome>,
@@ -62,7 +65,17 @@ impl<'a> Channel<'a> {
     ) -> Self {
         let is_pagerduty = matches!(receiver.format(), Some(Format::PagerDuty { .. }));
         let changes_max = if is_pagerduty { PAGERDUTY_CHANGES_MAX } else { usize::MAX };
-        Self { receiver, store, saved: ledger.clone(), ledger, sent: None, changes_max, outcome, output }
+        Self {
+            receiver,
+            store,
+            saved: ledger.clone(),
+            ledger,
+            sent: None,
+            pace: Pace::default(),
+            changes_max,
+            outcome,
+            output,
+        }
     }
 
     /// Ends only if the output cannot be written.
@@ -88,6 +101,9 @@ impl<'a> Channel<'a> {
 
     /// Sends notices until the receiver has all changes of the latest view.
     async fn catch_up(&mut self, views: &watch::Receiver<View>) -> anyhow::Result<()> {
+        if self.must_wait(&views.borrow()) {
+            return Ok(());
+        }
         loop {
             let view = views.borrow().clone();
             let role = view.role(&self.receiver.record);
@@ -111,6 +127,13 @@ impl<'a> Channel<'a> {
         }
     }
 
+    /// Systems that track alarms do their own grouping.
+    fn must_wait(&self, view: &View) -> bool {
+        let is_paced =
+            self.receiver.topic == Topic::Alarms && !self.receiver.format().is_some_and(Format::tracks_alarms);
+        is_paced && view.outage.is_none() && view.latest().is_some_and(|it| self.pace.must_wait(&it.alarms, now_s()))
+    }
+
     fn next_notice(&mut self, view: &View, role: &Role) -> Option<Notice> {
         let format = self.receiver.format();
         let tracks_alarms = format.is_some_and(Format::tracks_alarms);
@@ -123,6 +146,10 @@ impl<'a> Channel<'a> {
             unwanted.for_each(|change| self.ledger.confirm(&change));
         }
         changes.truncate(self.changes_max);
+        if self.receiver.topic != Topic::Alarms {
+            // A crew cannot look up the work orders that a text only counts.
+            changes.truncate(Notice::described(&changes));
+        }
         let needs_refresh = matches!(format, Some(Format::Alertmanager))
             && *role == Role::Holder
             && self.ledger.open().next().is_some()
@@ -141,28 +168,44 @@ impl<'a> Channel<'a> {
         let role = if has_repeated_alerts { &Role::Holder } else { role };
         match role {
             Role::Holder => {
-                if let Some(snapshot) = view.latest() {
-                    changes.extend(self.ledger.changes(&self.relevant(snapshot), severity, now_s()));
+                if let Some(alarms) = view.latest().and_then(|it| self.relevant(it)) {
+                    changes.extend(self.ledger.changes(&alarms, severity, now_s()));
                 }
             }
             Role::Standby { delivered } => {
-                if let Some(snapshot) = view.snapshot(delivered) {
-                    self.ledger.adopt(&self.relevant(snapshot), severity, now_s());
+                if let Some(alarms) = view.snapshot(delivered).and_then(|it| self.relevant(it)) {
+                    self.ledger.adopt(&alarms, severity, now_s());
                 }
             }
         }
         changes
     }
 
-    /// An alarm about this receiver could reach it only when it is over.
-    fn relevant<'s>(&self, snapshot: &'s Snapshot) -> Vec<&'s Alarm> {
+    /// `None` while the work orders that it wants have not been read.
+    fn relevant<'s>(&self, snapshot: &'s Snapshot) -> Option<Vec<&'s Alarm>> {
+        let addressed = snapshot.alarms.iter().filter(|it| it.routing.addressee.as_ref() == Some(&self.receiver.name));
+        if let Topic::WorkOrders { crew } = &self.receiver.topic {
+            let is_wanted = |order: &&Alarm| {
+                crew.as_ref().zip(order.work_order.as_ref()).is_none_or(|(crew, it)| is_same_crew(crew, &it.crew))
+            };
+            return Some(snapshot.work_orders.as_ref()?.iter().filter(is_wanted).chain(addressed).collect());
+        }
+        // An alarm about this receiver could reach it only when it is over.
         let own = format!("{CITY}/{}", self.receiver.record);
-        snapshot.alarms.iter().filter(|alarm| alarm.source != own).collect()
+        Some(
+            snapshot
+                .alarms
+                .iter()
+                .filter(|alarm| alarm.source != own && alarm.routing.addressee.is_none())
+                .chain(addressed)
+                .collect(),
+        )
     }
 
     async fn send(&mut self, notice: &Notice) -> anyhow::Result<()> {
         self.receiver.send(notice, &self.ledger).await?;
         self.sent = Some(Instant::now());
+        self.pace.note_message(now_s());
         self.ledger.pending = None;
         notice.changes.iter().for_each(|change| self.ledger.confirm(change));
         let count = notice.changes.len();

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::{Context as _, anyhow, bail, ensure};
+use anyhow::{Context as _, bail, ensure};
+use kvarter_connectors::mail::{MailServer, MailSettings};
+use kvarter_connectors::text_file::secret_toml;
 use lettre::message::Mailbox;
 use serde::Deserialize;
 
 use super::format::Format;
-use super::mail::{MailServer, MailSettings};
-use super::receiver::{Destination, Receiver};
+use super::receiver::{Destination, Receiver, Topic};
 use super::webhook::Webhook;
 use crate::alarm::record::Severity;
 
@@ -34,6 +35,9 @@ struct Settings {
 struct ReceiverSettings {
     name: String,
     severity: Option<Severity>,
+    #[serde(default)]
+    work_orders: bool,
+    crew: Option<String>,
     webhook: Option<String>,
     #[serde(default)]
     headers: BTreeMap<String, String>,
@@ -56,7 +60,7 @@ impl Config {
     }
 
     pub(super) fn parse(text: &str) -> anyhow::Result<Self> {
-        let settings: Settings = toml::from_str(text).map_err(|error| without_values(&error, text))?;
+        let settings: Settings = secret_toml(text)?;
         ensure!(!settings.receiver.is_empty(), "there is no [[receiver]]: see `kvarter alarm notify --help`");
         let mail_server = settings.mail_server.map(MailServer::new).transpose().context("[mail_server]")?.map(Arc::new);
         let mut names = BTreeSet::new();
@@ -65,9 +69,11 @@ impl Config {
             let name = receiver.name.clone();
             let severity = receiver.severity.unwrap_or(Severity::Medium);
             ensure!(names.insert(name.clone()), "receiver `{name}` is defined twice");
+            let topic = receiver.topic().with_context(|| format!("receiver `{name}`"))?;
             let destinations =
                 receiver.destinations(mail_server.as_ref()).with_context(|| format!("receiver `{name}`"))?;
-            receivers.extend(destinations.into_iter().map(|it| Receiver::new(name.clone(), severity, it)));
+            receivers
+                .extend(destinations.into_iter().map(|it| Receiver::new(name.clone(), severity, topic.clone(), it)));
         }
         let heartbeat = settings.heartbeat.map(|heartbeat| Webhook::new(&heartbeat.url, &BTreeMap::new()));
         Ok(Self { receivers, heartbeat: heartbeat.transpose().context("[heartbeat]")? })
@@ -75,6 +81,16 @@ impl Config {
 }
 
 impl ReceiverSettings {
+    fn topic(&self) -> anyhow::Result<Topic> {
+        if !self.work_orders {
+            ensure!(self.crew.is_none(), "`crew` applies only with `work_orders = true`");
+            return Ok(Topic::Alarms);
+        }
+        ensure!(self.severity.is_none(), "work orders have no `severity`: make another receiver for alarms");
+        ensure!(self.crew.as_ref().is_none_or(|crew| !crew.trim().is_empty()), "`crew` is empty: leave it out");
+        Ok(Topic::WorkOrders { crew: self.crew.clone() })
+    }
+
     fn destinations(mut self, mail_server: Option<&Arc<MailServer>>) -> anyhow::Result<Vec<Destination>> {
         let is_file_name = !self.name.is_empty() && !self.name.contains(['/', '\\', '.']);
         ensure!(is_file_name, "its name must not be empty, nor contain `/`, `\\` or `.`");
@@ -92,19 +108,6 @@ impl ReceiverSettings {
         let mut addresses = BTreeSet::new();
         self.mail.retain(|to| addresses.insert(to.email.to_string()));
         Ok(self.mail.into_iter().map(|to| Destination::Mail { server: Arc::clone(server), to }).collect())
-    }
-}
-
-/// The library's own message shows the whole line, and a value of the wrong type in double quotes.
-fn without_values(error: &toml::de::Error, text: &str) -> anyhow::Error {
-    let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-    let line = before.matches('\n').count() + 1;
-    let message = error.message();
-    match (message.find('"'), message.rfind('"')) {
-        (Some(first), Some(last)) if first < last => {
-            anyhow!("line {line}: {}…{}", &message[..=first], &message[last..])
-        }
-        _ => anyhow!("line {line}: {message}"),
     }
 }
 
@@ -126,6 +129,8 @@ mod tests {
             ("webhok = 'https://hooks.example/s3cret'".to_owned(), "line 3: unknown field `webhok`"),
             (format!("{hook}\nheaders = 'Bearer s3cret'"), "line 4: invalid type: string \"…\", expected a map"),
             (format!("{hook}\nheaders = {{ Key = \"s3cret\\n\" }}"), "header `Key` has a character"),
+            (format!("{hook}\ncrew = 'Roads'"), "only with `work_orders = true`"),
+            (format!("{hook}\nwork_orders = true\nseverity = 'high'"), "work orders have no `severity`"),
             (format!("{hook}\nformat = 'discord'"), "`format` must be kvarter, slack, teams"),
             (format!("{hook}\nformat = 'pagerduty'"), "needs a `routing_key`"),
             (format!("{hook}\nrouting_key = 's3cret'"), "`routing_key` applies only to"),

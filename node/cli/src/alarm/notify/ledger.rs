@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::incidents::MESSAGE;
 use super::notice::{Change, Event, Notice};
 use crate::alarm::record::{Alarm, Severity, State};
 
@@ -88,7 +89,14 @@ impl Ledger {
     }
 
     fn change(&mut self, alarm: &Alarm, severity: Severity) -> Option<Change> {
-        let is_wanted = alarm.severity >= severity;
+        if alarm.routing.is_muted {
+            // If the receiver knows it, it gets the end together with that of the incident.
+            if alarm.state == State::Cleared {
+                self.closed.insert(alarm.name.clone(), alarm.raised_s);
+            }
+            return None;
+        }
+        let is_wanted = alarm.severity >= severity || alarm.rule == MESSAGE;
         let event = match self.open.get_mut(&alarm.name) {
             Some(known) => {
                 if known.description.is_empty() {

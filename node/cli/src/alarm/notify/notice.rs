@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::incidents::{INCIDENT, MESSAGE};
 use crate::alarm::record::{Alarm, State};
 use crate::alarm::word;
 
@@ -44,21 +45,41 @@ impl Change {
 
     fn identity(&self) -> String {
         let Self { event, alarm } = self;
-        // Other events happen once each time that an alarm is raised or returns.
-        let version = if *event == Event::Changed { alarm.version } else { 0 };
+        // Other events happen once each time that an alarm is raised or returns. A work order has no time of its return.
+        let version = if *event == Event::Changed || alarm.work_order.is_some() { alarm.version } else { 0 };
         format!("{} {} {} {} {version}\n", word(event), alarm.name, alarm.raised_s, alarm.last_cleared_s)
     }
 
     fn headline(&self) -> String {
+        if let Some(order) = &self.alarm.work_order {
+            let event = match (self.event, &*order.status) {
+                (Event::Cleared, "open" | "acknowledged") => "reassigned or removed",
+                (Event::Cleared, status) => status,
+                (Event::Raised, _) => "to do",
+                _ => "changed",
+            };
+            return format!("work order {event}: {}", self.alarm.summary());
+        }
         format!("{} {}: {}", word(&self.event), word(&self.alarm.severity), self.alarm.summary())
+    }
+
+    fn lines(&self) -> String {
+        format!("{}\n  {}\n", self.headline(), self.details())
     }
 
     fn details(&self) -> String {
         let alarm = &self.alarm;
         let raised = time(alarm.raised_s);
+        if let Some(order) = &alarm.work_order {
+            let place = order.location.as_ref().map(|location| format!(", at {location}")).unwrap_or_default();
+            return format!("{} of {raised}{place}", alarm.name);
+        }
         match alarm.state {
             State::Cleared => format!("from {raised} to {}", time(alarm.cleared_s)),
-            State::Active | State::Escalated if alarm.has_record() => {
+            State::Active | State::Escalated if alarm.rule == INCIDENT => {
+                format!("since {raised}; to take the lead: kvarter incident take {}", alarm.name)
+            }
+            State::Active | State::Escalated if alarm.has_record() && alarm.rule != MESSAGE => {
                 format!("since {raised}; to acknowledge it: kvarter alarm acknowledge {}", alarm.name)
             }
             _ => format!("since {raised}"),
@@ -72,6 +93,16 @@ impl Notice {
         Self { id: format!("{:016x}", xxh3_64(identities.as_bytes())), changes }
     }
 
+    /// How many of the first `changes` a text describes; at least one.
+    pub(super) fn described(changes: &[Change]) -> usize {
+        let mut bytes = 0;
+        let fits = |change: &&Change| {
+            bytes += change.lines().len();
+            bytes <= TEXT_BYTES_MAX
+        };
+        changes.iter().take(DESCRIBED_MAX).take_while(fits).count().max(1)
+    }
+
     pub(super) fn subject(&self) -> String {
         if let [change] = &self.changes[..] {
             return change.headline();
@@ -80,20 +111,22 @@ impl Notice {
             let count = self.changes.iter().filter(|change| change.event == event).count();
             (count > 0).then(|| format!("{count} {}", word(&event)))
         });
-        format!("alarms: {}", counts.into_iter().flatten().collect::<Vec<_>>().join(", "))
+        let topic = if self.has_work_orders() { "work orders" } else { "alarms" };
+        format!("{topic}: {}", counts.into_iter().flatten().collect::<Vec<_>>().join(", "))
+    }
+
+    fn has_work_orders(&self) -> bool {
+        self.changes.iter().any(|change| change.alarm.work_order.is_some())
     }
 
     /// Plain text: a line for each of the first changes, followed by an indented one with its details.
     pub(super) fn text(&self) -> String {
-        let mut text = String::new();
-        for (index, change) in self.changes.iter().enumerate() {
-            let lines = format!("{}\n  {}\n", change.headline(), change.details());
-            if index == DESCRIBED_MAX || text.len() + lines.len() > TEXT_BYTES_MAX {
-                return format!("{text}and {} more: kvarter alarm list --all\n", self.changes.len() - index);
-            }
-            text += &lines;
+        let described = Self::described(&self.changes);
+        let text: String = self.changes.iter().take(described).map(Change::lines).collect();
+        match self.changes.len().saturating_sub(described) {
+            0 => text,
+            more => format!("{text}and {more} more: kvarter alarm list --all\n"),
         }
-        text
     }
 }
 

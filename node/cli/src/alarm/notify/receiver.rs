@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use kvarter_connectors::mail::{Mail, MailServer};
 use lettre::message::Mailbox;
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_64;
@@ -10,7 +11,6 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::format::Format;
 use super::host_name;
 use super::ledger::Ledger;
-use super::mail::MailServer;
 use super::notice::{Change, Event, Notice};
 use super::webhook::Webhook;
 use crate::alarm::now_s;
@@ -23,9 +23,19 @@ pub(super) struct Receiver {
     pub(super) name: String,
     /// The lowest severity that it wants.
     pub(super) severity: Severity,
+    pub(super) topic: Topic,
     pub(super) destination: Destination,
     /// Last part of the name of its record in the cluster. Notifiers have the same only if they would send the same.
     pub(super) record: String,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub(super) enum Topic {
+    Alarms,
+    /// Without a crew, all.
+    WorkOrders {
+        crew: Option<String>,
+    },
 }
 
 pub(super) enum Destination {
@@ -34,16 +44,19 @@ pub(super) enum Destination {
 }
 
 impl Receiver {
-    pub(super) fn new(name: String, severity: Severity, destination: Destination) -> Self {
-        let target = match &destination {
+    pub(super) fn new(name: String, severity: Severity, topic: Topic, destination: Destination) -> Self {
+        let mut target = match &destination {
             Destination::Webhook { webhook, format } => format!("{} {}", webhook.identity(), json!(format)),
             Destination::Mail { to, .. } => to.email.to_string(),
         };
+        if let Topic::WorkOrders { crew } = &topic {
+            target += &format!(" work orders {}", json!(crew));
+        }
         // Half of the hash tells receivers apart, and is too short to reveal a secret address.
         let hash = xxh3_64(format!("{name} {} {target}", json!(severity)).as_bytes()) >> 32;
         let readable = |sign: char| if sign.is_ascii_alphanumeric() { sign.to_ascii_lowercase() } else { '-' };
         let readable: String = name.chars().map(readable).take(READABLE_CHARS_MAX).collect();
-        Self { record: format!("receiver-{readable}-{hash:08x}"), name, severity, destination }
+        Self { record: format!("receiver-{readable}-{hash:08x}"), name, severity, topic, destination }
     }
 
     pub(super) fn mail_address(&self) -> Option<&str> {
@@ -70,7 +83,15 @@ impl Receiver {
                 }
                 Ok(())
             }
-            Destination::Mail { server, to } => server.send(to, notice).await,
+            Destination::Mail { server, to } => {
+                let mail = Mail {
+                    id: notice.id.clone(),
+                    subject: notice.subject(),
+                    text: notice.text(),
+                    unsubscribe_url: None,
+                };
+                server.send(to, mail).await
+            }
         }
     }
 

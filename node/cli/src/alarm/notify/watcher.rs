@@ -14,10 +14,12 @@ use tokio::time::{Instant, sleep, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::channel::Outcome;
+use super::incidents::alarms;
 use super::lease::{self, Lease, Role, Status, leases};
-use super::receiver::Receiver;
+use super::receiver::{Receiver, Topic};
+use super::work_orders::{self, WorkOrders};
 use super::{host_name, log_error};
-use crate::alarm::record::{Alarm, Severity, alarms};
+use crate::alarm::record::{Alarm, Severity};
 use crate::output::Output;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -33,6 +35,7 @@ pub(super) type Outcomes<'a> = [(&'a Receiver, watch::Receiver<Outcome>)];
 /// All alarms at one poll.
 pub(super) struct Snapshot {
     pub(super) alarms: Vec<Alarm>,
+    pub(super) work_orders: WorkOrders,
     /// Covers all that can cause a message.
     pub(super) digest: String,
 }
@@ -59,10 +62,14 @@ pub(super) struct Watcher<'a> {
 }
 
 impl Snapshot {
-    pub(super) fn new(alarms: Vec<Alarm>) -> Self {
+    pub(super) fn new(alarms: Vec<Alarm>, work_orders: WorkOrders) -> Self {
         let essentials = |it: &Alarm| json!([it.name, it.raised_s, it.state, it.severity, it.description]).to_string();
-        let essentials: String = alarms.iter().map(essentials).collect();
-        Self { digest: format!("{:016x}", xxh3_64(essentials.as_bytes())), alarms }
+        let mut content: String = alarms.iter().filter(|it| !it.routing.is_muted).map(essentials).collect();
+        for order in work_orders.as_deref().unwrap_or_default() {
+            content += &essentials(order);
+            content.extend(order.work_order.as_ref().map(|details| &*details.crew));
+        }
+        Self { digest: format!("{:016x}", xxh3_64(content.as_bytes())), alarms, work_orders }
     }
 }
 
@@ -107,14 +114,19 @@ impl<'a> Watcher<'a> {
     pub(super) async fn run(&mut self, connection: &ConnectionArguments) -> anyhow::Result<Infallible> {
         let client = self.connect(connection).await?;
         self.client = Some(client.clone());
+        let orders = watch::Sender::default();
+        let wants_orders = self.outcomes.iter().any(|(receiver, _)| receiver.topic != Topic::Alarms);
+        let following = work_orders::follow(&client, &orders, self.output);
         let polling = async {
             loop {
-                self.poll(&client).await?;
+                let latest = orders.borrow().clone();
+                self.poll(&client, latest).await?;
                 sleep(POLL_INTERVAL).await;
             }
         };
         tokio::select! {
             ended = polling => ended,
+            ended = following, if wants_orders => ended,
             never = connection.follow_certificate(&client) => match never {},
         }
     }
@@ -137,9 +149,9 @@ impl<'a> Watcher<'a> {
         }
     }
 
-    async fn poll(&mut self, client: &Client) -> std::io::Result<()> {
+    async fn poll(&mut self, client: &Client, orders: WorkOrders) -> std::io::Result<()> {
         let snapshot = match alarms(client).await {
-            Ok(alarms) => Snapshot::new(alarms),
+            Ok(alarms) => Snapshot::new(alarms, orders),
             Err(error) => return self.on_failure(&error.to_string()),
         };
         self.answered = Instant::now();

@@ -27,14 +27,14 @@ enum Written {
     Local(DateTime),
 }
 
-pub(super) struct Times<'a> {
+pub(crate) struct Times<'a> {
     format: Option<&'a str>,
     /// In the zone of times without an offset.
     pub(super) now: Zoned,
 }
 
 impl<'a> Times<'a> {
-    pub(super) fn new(format: Option<&'a str>, now: Zoned) -> Self {
+    pub(crate) fn new(format: Option<&'a str>, now: Zoned) -> Self {
         Self { format, now }
     }
 
@@ -68,6 +68,18 @@ impl<'a> Times<'a> {
             time_us: exact_us(time),
             repeated_us: repeated.filter(|time| *time <= self.now.timestamp()).map(exact_us),
         })
+    }
+
+    /// What local clocks showed at a past time.
+    pub(crate) fn read_local(&self, text: &str) -> Result<DateTime, String> {
+        let local = match self.parse(text)? {
+            Written::Exact(time) => self.now.time_zone().to_datetime(time),
+            Written::Local(local) => local,
+        };
+        if local.year() < 2000 || local.date() > self.now.date() {
+            return Err(format!("`{text}` is before the year 2000 or in the future"));
+        }
+        Ok(local)
     }
 
     fn parse(&self, text: &str) -> Result<Written, String> {

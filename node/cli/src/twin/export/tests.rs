@@ -91,6 +91,14 @@ fn lines_lists_times_and_records_are_read_back_unchanged() {
     }
 }
 
+#[test]
+fn the_name_of_a_road_gives_no_device_a_label() {
+    let devices = [device("road", "road_segment", &[("roadName", "Algade".into())])];
+    for format in FORMATS {
+        assert_eq!(import(&exported(&devices.clone().map(twin), format), "").unwrap().devices, devices);
+    }
+}
+
 /// Formulas, quotes, separators, white space, and what reads as a number or as no value.
 fn hostile_text() -> impl Strategy<Value = String> {
     prop_oneof!["[-=+@'\" \t\r\n\0,;|01.eø{\u{a0}\u{feff}]{1,8}", "\\PC{1,12}", "null|N/A|-|id|true|1\\.100|1,100|0042"]

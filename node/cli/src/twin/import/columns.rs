@@ -6,7 +6,7 @@ use std::str::FromStr;
 use anyhow::{Context as _, ensure};
 use csv::StringRecord;
 
-use super::heading::{Heading, plain};
+use super::heading::{Heading, Role, plain};
 use super::place::is_missing;
 use kvarter_connectors::unit;
 
@@ -74,6 +74,10 @@ impl Field {
         (Self::Geometry, &["geometry", "wkt", "wkbgeometry", "geom", "thegeom", "geometri", "geoshape", "geojson"]),
     ];
 
+    pub(super) fn name(self) -> &'static str {
+        self.names()[0]
+    }
+
     fn names(self) -> &'static [&'static str] {
         Self::NAMES.iter().find(|(field, _)| *field == self).map_or(&[], |(_, names)| names)
     }
@@ -87,16 +91,24 @@ impl Field {
     }
 }
 
-/// Whether a column with this heading could be taken for a field in a list that has `device`.
+pub(super) fn is_street(heading: &Heading) -> bool {
+    const STREET_HEADINGS: [&str; 7] = ["vej", "vejnavn", "gade", "gadenavn", "streetname", "road", "roadname"];
+    STREET_HEADINGS.contains(&plain(&heading.text).as_str())
+}
+
+/// Whether a column with this heading could be taken for a field or the street, in a list that has `device`.
 pub(in crate::twin) fn is_field(heading: &str) -> bool {
     let heading = Heading::new(heading);
+    if is_street(&heading) {
+        return true;
+    }
     let names = [plain(&heading.text), coordinate_name(&heading)];
     names
         .iter()
         .any(|name| Field::named(name).is_some() || DANISH_DISTRICTS.contains(&name.as_str()) || name == "featureid")
 }
 
-/// `place=WGS84` or `binCapacity=Størrelse`: assigns a column to a field or a property.
+/// `place=WGS84`, `label:street=Vej` or `binCapacity=Størrelse`: assigns a column to a field, a label or a property.
 #[derive(Clone, Debug)]
 pub(super) struct Mapping {
     pub(super) target: Target,
@@ -106,6 +118,7 @@ pub(super) struct Mapping {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Target {
     Field(Field),
+    Label(String),
     /// With the unit of the column, if the user gives one: `binCapacity[m3]=Size`.
     Property {
         name: String,
@@ -121,6 +134,9 @@ impl FromStr for Mapping {
         let heading = Heading::new(target);
         let target = match Field::named(target) {
             Some(field) => Target::Field(field),
+            None if heading.role == Some(Role::Label) => {
+                Target::Label(heading.label_key().ok_or("a label begins with a letter, e.g. label:street=Vej")?)
+            }
             None if target.ends_with([']', ')']) => Target::Property { name: heading.name, unit: heading.unit },
             None => Target::Property { name: heading.rest, unit: None },
         };
@@ -331,7 +347,7 @@ impl Columns {
 
     /// `id from device, kind, place from WGS84`
     pub(super) fn meaning(&self) -> String {
-        let fields: Vec<_> = self.fields.iter().map(|(field, column)| self.source(field.names()[0], *column)).collect();
+        let fields: Vec<_> = self.fields.iter().map(|(field, column)| self.source(field.name(), *column)).collect();
         fields.join(", ")
     }
 

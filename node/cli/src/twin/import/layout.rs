@@ -5,7 +5,7 @@ use kvarter_api::v1::{Attribute, Kind, KindClass, ValueType};
 use kvarter_connectors::unit;
 use kvarter_conventions::unit_symbol;
 
-use super::columns::{Columns, FEATURE_ID, Field, Target, Wanted, column_named};
+use super::columns::{Columns, FEATURE_ID, Field, Target, Wanted, column_named, is_street};
 use super::heading::{Heading, Role, plain};
 
 /// Words that lists use for the same property. A heading matches if the property's name or a title is in its group.
@@ -13,6 +13,8 @@ const SYNONYMS: [&[&str]; 2] = [
     &["volume", "volumen", "rumfang", "capacity", "kapacitet"],
     &["powerrating", "ratedpower", "maerkeeffekt", "nomineleffekt", "wattage"],
 ];
+/// The label by which the page finds and orders the devices of a street.
+pub(super) const STREET_LABEL: &str = "street";
 /// Shorter names are part of too many others to suggest a property.
 const SIMILAR_LETTERS_MIN: usize = 4;
 
@@ -38,13 +40,14 @@ pub(super) struct Layout {
 impl Layout {
     pub(super) fn new(kind: Kind, columns: &Columns, wanted: &Wanted) -> Self {
         let properties = properties(&kind, columns, wanted);
-        let mut layout = Self { kind, properties, labels: Vec::new(), left_out: Vec::new() };
+        let mut layout = Self { kind, properties, labels: mapped_labels(columns, wanted), left_out: Vec::new() };
         // Columns such as `label:tank` go first, so that the `tank` of another kind does not take their key.
         let mut headings: Vec<_> = columns.headings.iter().enumerate().collect();
         headings.sort_by_key(|(_, heading)| heading.role.is_none());
         for (column, heading) in headings {
             let is_property = layout.properties.iter().any(|property| property.column == column);
-            if heading.text.is_empty() || is_property || !is_free(columns, column) {
+            let is_label = layout.labels.iter().any(|(labelled, _)| *labelled == column);
+            if heading.text.is_empty() || is_property || is_label || !is_free(columns, column) {
                 continue;
             }
             match layout.label_key(heading, wanted) {
@@ -53,7 +56,21 @@ impl Layout {
                 Err(reason) => layout.left_out.push((column, reason)),
             }
         }
+        // The column keeps its own label too, which scripts rely on. One place stays free for the label `id`.
+        if layout.labels.len() + 1 < LABELS_MAX
+            && let Some(column) = layout.unused_street(columns, wanted)
+        {
+            layout.labels.insert(0, (column, STREET_LABEL.to_owned()));
+        }
         layout
+    }
+
+    /// A column with streets, unless the street has a label already or the user has chosen the labels.
+    fn unused_street(&self, columns: &Columns, wanted: &Wanted) -> Option<usize> {
+        if !wanted.labels.is_empty() || self.labels.iter().any(|(_, key)| key == STREET_LABEL) {
+            return None;
+        }
+        columns.headings.iter().position(|heading| is_street(heading) && !wanted.is_skipped(heading))
     }
 
     /// The error says why the column is no label.
@@ -90,6 +107,11 @@ impl Layout {
             return None;
         }
         let (text, kind) = (&heading.text, &self.kind.name);
+        if self.unused_street(columns, wanted) == Some(column) {
+            return Some(format!(
+                "there is no room for the label `street`; to set it, add --map 'label:street={text}'"
+            ));
+        }
         if let Some((attribute, _)) = named_by(heading, self.kind.attributes.iter())
             && !is_settable(&self.kind, attribute)
         {
@@ -131,6 +153,14 @@ pub(in crate::twin) fn geometry_attribute(kind: &Kind) -> Option<&Attribute> {
 /// The property that `typed` means, by name or title.
 pub(super) fn property_named<'k>(kind: &'k Kind, typed: &str) -> Option<&'k Attribute> {
     best_match(typed, settable(kind))
+}
+
+fn mapped_labels(columns: &Columns, wanted: &Wanted) -> Vec<(usize, String)> {
+    let labels = wanted.mappings.iter().filter_map(|mapping| {
+        let Target::Label(key) = &mapping.target else { return None };
+        Some((column_named(&columns.headings, &mapping.column)?, key.clone()))
+    });
+    labels.collect()
 }
 
 fn properties(kind: &Kind, columns: &Columns, wanted: &Wanted) -> Vec<PropertyColumn> {

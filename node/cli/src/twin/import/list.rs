@@ -12,7 +12,7 @@ use kvarter_geo::Crs;
 
 use super::columns::{Columns, Field, Mapping, Target, Wanted};
 use super::heading::plain;
-use super::layout::Layout;
+use super::layout::{Layout, STREET_LABEL};
 use super::name::device_name;
 use super::place::PlaceReader;
 use super::property::{PropertyReader, is_quantity};
@@ -47,7 +47,15 @@ pub(super) struct Entry {
 
 impl List {
     pub(super) fn open(arguments: &ImportArguments, kinds: Vec<Kind>, zone: TimeZone) -> anyhow::Result<Self> {
-        let content = Content::open(&arguments.file)?;
+        Self::read(&Content::open(&arguments.file)?, arguments, kinds, zone)
+    }
+
+    pub(super) fn read(
+        content: &Content,
+        arguments: &ImportArguments,
+        kinds: Vec<Kind>,
+        zone: TimeZone,
+    ) -> anyhow::Result<Self> {
         let mut wanted = Wanted {
             mappings: arguments.map.clone(),
             labels: arguments.labels.clone(),
@@ -60,9 +68,9 @@ impl List {
             ensure!(arguments.sheet.is_none(), "GeoJSON has no sheets: leave out --sheet");
             let geometry = Mapping { target: Target::Field(Field::Geometry), column: geojson::GEOMETRY.to_owned() };
             wanted.mappings.insert(0, geometry);
-            geojson::read(&content)?
+            geojson::read(content)?
         } else {
-            (read_table(&content, arguments.sheet.as_deref(), &wanted)?, None)
+            (read_table(content, arguments.sheet.as_deref(), &wanted)?, None)
         };
         let crs = match (&arguments.crs, own_crs) {
             (Some(crs), _) => crs.clone(),
@@ -215,7 +223,9 @@ fn add_labels(
     }
     if let Some(id) = foreign_id.filter(|id| id.len() <= LABEL_VALUE_BYTES_MAX && !labels.contains_key(ID_LABEL)) {
         if labels.len() == LABELS_MAX {
-            left_out.extend(labels.pop_last().map(|(key, _)| key));
+            let last = labels.keys().rfind(|key| *key != STREET_LABEL).expect("there are several labels").clone();
+            labels.remove(&last);
+            left_out.push(last);
         }
         labels.insert(ID_LABEL.to_owned(), id.to_owned());
     }

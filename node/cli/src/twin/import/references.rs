@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{Attribute, Device};
+use kvarter_api::v1::{Attribute, Device, Twin};
 use kvarter_conventions::{district_of, short};
 
 use super::hashes::Hashes;
 use super::layout::Layout;
-use super::pass::Cluster;
 use crate::import::plan::BATCH_TWINS;
 
 const ANY_KIND: &str = "any";
@@ -49,8 +48,12 @@ impl<'l> References<'l> {
         attribute.refers_to.iter().any(|kind| self.listed.contains(&key(target, kind)))
     }
 
-    /// A sentence for each target that does not exist or has another kind.
-    pub(super) async fn warnings(&self, cluster: &Cluster<'_>, row_word: &str) -> anyhow::Result<Vec<String>> {
+    /// A sentence for each target that does not exist or has another kind. `twins` looks up full names.
+    pub(super) async fn warnings(
+        &self,
+        twins: impl AsyncFn(Vec<String>) -> anyhow::Result<BTreeMap<String, Twin>>,
+        row_word: &str,
+    ) -> anyhow::Result<Vec<String>> {
         let open = self.targets.iter().filter(|((target, _), uses)| !self.is_listed(target, uses.attribute));
         let mut open: Vec<_> = open.map(|((target, _), uses)| (target, uses)).collect();
         open.sort_by_key(|(_, uses)| uses.first_row);
@@ -58,7 +61,7 @@ impl<'l> References<'l> {
         let mut more = 0;
         for batch in open.chunks(BATCH_TWINS) {
             let names: BTreeSet<_> = batch.iter().map(|(target, _)| *target).collect();
-            let registered = cluster.twins(names.into_iter()).await?;
+            let registered = twins(names.into_iter().cloned().collect()).await?;
             for (target, Uses { attribute, first_row, count }) in batch {
                 let kind = registered.get(*target).and_then(|twin| twin.device.as_ref()).map(|device| &device.kind);
                 let problem = match kind {

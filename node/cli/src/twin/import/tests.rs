@@ -257,3 +257,17 @@ fn columns_that_were_labels_in_released_versions_stay_labels() {
     assert_eq!(lamps[0].location, None);
     assert_eq!(lamps[0].labels["bydel"], "Midtbyen");
 }
+
+#[test]
+fn a_column_of_streets_sets_the_label_that_the_page_uses() {
+    let labels = |list, options: &str| devices(list, &format!("{BINS} {options}")).remove(0).labels;
+    let narrow = "Nr;VEJNAVN\nB 1;Bøgevej\n";
+    assert_eq!(labels(narrow, "")["street"], "Bøgevej");
+    assert_eq!(labels(narrow, "")["vejnavn"], "Bøgevej");
+    assert!(!labels(narrow, "--skip vejnavn").contains_key("street"));
+
+    let wide = "Nr;a1;a2;a3;a4;a5;a6;a7;a8;Vej\nB 1;1;2;3;4;5;6;7;8;Åvej\n";
+    let summary = import(wide.as_bytes(), BINS).unwrap().summary;
+    assert!(summary.contains("--map 'label:street=Vej'"), "{summary}");
+    assert_eq!(labels(wide, "--map label:street=Vej")["street"], "Åvej");
+}

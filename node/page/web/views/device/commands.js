@@ -3,6 +3,7 @@ import { change, stream } from "../../api.js";
 import { ValueInput } from "../../fields.js";
 import { typedArguments } from "../../parse.js";
 import { useWork } from "../../parts.js";
+import { Card } from "../../parts/layout.js";
 import { html, useEffect, useState } from "../../vendor/preact.js";
 import { moment, shown, t, titleOf, unitOf } from "../../words.js";
 
@@ -76,9 +77,8 @@ export function Commands({ name, kind }) {
     });
   };
   if (!kind.commands?.length) return null;
-  return html`<section>
-    <h2>${t().commands}</h2>
-    <div class="tabs">${kind.commands.map((command) => html`<button type="button" title=${command.description} aria-pressed=${command === chosen} onClick=${() => open(command === chosen ? null : command)}>${titleOf(command)}</button>`)}</div>
+  return html`<${Card} title=${t().device.commands}>
+    <div class="actions">${kind.commands.map((command) => html`<button type="button" aria-pressed=${command === chosen} onClick=${() => open(command === chosen ? null : command)}>${titleOf(command)}</button>`)}</div>
     ${chosen && html`<form key=${action} class="inline" onSubmit=${submit} onInput=${() => setRequestId(crypto.randomUUID())}>
       ${(chosen.arguments ?? []).map((one) => html`<label>${titleOf(one)} <${ValueInput} attribute=${one} /> ${unitOf(one)}</label>`)}
       <button class="main" disabled=${isBusy}>${t().send}</button>
@@ -88,5 +88,5 @@ export function Commands({ name, kind }) {
       <${Sent} command=${states[0]} kind=${kind} />
       <ol>${states.map((one) => html`<li class=${one.state}><time>${moment(Date.parse(one.stateTime ?? ""))}</time> ${t().commandStates[/** @type {keyof ReturnType<typeof t>["commandStates"]} */ (one.state)]}${one.detail && `: ${one.detail}`}</li>`)}</ol>
     </li>`)}</ul>
-  </section>`;
+  <//>`;
 }

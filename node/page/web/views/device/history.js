@@ -1,66 +1,129 @@
 // The history of one attribute of a twin, and what people and services did to it meanwhile.
 import { Chart, isCharted } from "../../chart.js";
 import { behindMs, deviceNow } from "../../city.js";
-import { Badge, useRead } from "../../parts.js";
+import { dayOf } from "../../clock.js";
+import { holderTitle } from "../../holders.js";
+import { Act, Badge, Detail, errorText, isService, useRead } from "../../parts.js";
+import { Chips } from "../../parts/choices.js";
+import { Icon } from "../../parts/icon.js";
+import { Card } from "../../parts/layout.js";
 import { place, refine } from "../../place.js";
+import { Sentences } from "../../sentences.js";
+import { districtOf } from "../../town.js";
 import { html, useEffect, useState } from "../../vendor/preact.js";
-import { moment, shown, t, titleOf, translated } from "../../words.js";
+import { moment, shown as written, t, titleOf, translated } from "../../words.js";
+import { downloadHistory } from "./download.js";
+import { POINTS_MAX, periodOf, timesOf } from "./period.js";
+import { valuesOf } from "./twin.js";
 
-/** @typedef {import("../../types.js").Attribute} Attribute */
+/**
+ * @typedef {import("../../types.js").Attribute} Attribute @typedef {import("./twin.js").Shown} Shown
+ * @typedef {import("./period.js").Period} Period @typedef {import("../../chart.js").Point} Point
+ * @typedef {{time: string, event: string, who?: string, value?: import("../../types.js").Value}} Event
+ */
 
-const SPANS_S = { hour: 3600, day: 86400, week: 604800, month: 2592000 };
-const EVENTS_SHOWN = 12;
+const LINES_MAX = 50;
+const EVERY_MS = 5000;
 
-/** @param {{name: string, attributes: Attribute[], device: number}} props */
-export function History({ name, attributes, device }) {
-  const numeric = attributes.filter((one) => ["VALUE_TYPE_NUMBER", "VALUE_TYPE_INTEGER"].includes(one.type));
-  const { query } = place.value;
-  const attribute = attributes.find((one) => one.name === query.get("attribute")) ?? numeric[0] ?? attributes[0];
-  const span = /** @type {keyof typeof SPANS_S} */ (query.get("span") ?? "hour");
-  // The span moves on in steps, so that equal requests have equal answers.
-  const step = Math.max(5, SPANS_S[span] / 500);
-  const end = Math.ceil(deviceNow(device) / 1000 / step) * step;
-  const begin = end - SPANS_S[span];
-  const time = (/** @type {number} */ seconds) => new Date(seconds * 1000).toISOString();
-  const request = attribute && { name, attribute: attribute.name, beginTime: time(begin), endTime: time(end), pointsMax: 500 };
-  const { data, error } = useRead("TwinService/GetTwinHistory", request ?? null, 5000);
-  // What people did has the time of their clocks, which differ from those of simulated devices.
-  const wallEnd = Math.ceil(Date.now() / 1000 / step) * step;
-  const isSimulated = behindMs(device) > 0;
-  const wall = isSimulated && request ? { ...request, beginTime: time(wallEnd - SPANS_S[span]), endTime: time(wallEnd), pointsMax: 1 } : null;
-  const done = useRead("TwinService/GetTwinHistory", wall, 5000).data;
-  const [last, setLast] = useState({ key: "", data: /** @type {any} */ (null), begin, end });
-  const key = `${name} ${attribute?.name} ${span}`;
-  useEffect(() => {
-    if (data) setLast({ key, data, begin, end });
-  }, [data]);
-  if (!attribute) return null;
-  const kept = last.key === key ? last : null;
-  const points = kept?.data.points ?? [];
-  const events = ((isSimulated ? done : kept?.data)?.events ?? []).slice(-EVENTS_SHOWN).reverse();
-  return html`<section>
-    <h2>${t().history}</h2>
-    <div class="fields">
-      <label>${t().attribute} <select onChange=${(/** @type {any} */ event) => refine({ attribute: event.target.value })}>
-        ${attributes.map((one) => html`<option value=${one.name} selected=${one === attribute}>${titleOf(one)}</option>`)}
-      </select></label>
-      <span class="tabs" role="group" aria-label=${t().history}>${Object.keys(SPANS_S).map((one) => html`<button type="button" aria-pressed=${one === span} onClick=${() => refine({ span: one === "hour" ? "" : one })}>
-        ${t().spans[/** @type {keyof typeof SPANS_S} */ (one)]}</button>`)}</span>
-    </div>
-    ${error && html`<p class="error" role="alert">${error.message}</p>`}
-    ${kept?.data.warnings && html`<p class="error" role="status">${t().historyIncomplete} (${kept.data.warnings.join("; ")})</p>`}
-    ${kept && points.length === 0 && html`<p class="empty">${t().noHistory}</p>`}
-    ${points.length > 0 && isCharted(attribute) && html`<${Chart} points=${points} attribute=${kept?.data.attribute ?? attribute} from=${kept?.begin ?? begin} to=${kept?.end ?? end} label=${`${titleOf(attribute)}, ${t().spans[span]}`} />`}
-    ${kept?.data.uncertainCount && html`<p><${Badge} state="warning">${t().uncertainValues(Number(kept.data.uncertainCount))}<//></p>`}
-    ${points.length > 0 && !isCharted(attribute) && html`<ol class="events">${points.slice(-EVENTS_SHOWN).reverse().map((/** @type {any} */ point) => html`<li><time>${moment(Date.parse(point.time), deviceNow(device))}</time> ${translated(point.sentences) ?? shown(point.value, attribute)}</li>`)}</ol>`}
-    ${events.length > 0 && html`<h3>${t().events}</h3>
-      <ol class="events">${events.map((/** @type {any} */ event) => html`<li><time>${moment(Date.parse(event.time))}</time> ${eventText(event, attribute)}</li>`)}</ol>`}
-  </section>`;
+/** @param {Event} event @param {Shown} shown @param {Attribute} attribute */
+function eventText({ event, who, value }, { kind }, attribute) {
+  if (event === "retired") return t().device.retiredBefore;
+  if (event === "released") return t().device.givenBackBy(holderTitle(who));
+  if (event !== "command") return t().device.setToBy(written(value, attribute), holderTitle(who));
+  const [name, ...given] = (value?.text ?? "").split(" ");
+  const command = kind.commands?.find((one) => one.name === name);
+  const values = given.map((part) => {
+    const [argumentName, text = part] = part.split("=");
+    return written(Number.isNaN(Number(text)) ? { text } : { number: Number(text) }, command?.arguments?.find((one) => one.name === argumentName));
+  });
+  return t().device.sentBy([titleOf(command ?? { name }), ...values].join(" "), holderTitle(who));
 }
 
-/** @param {{event: string, who?: string, value?: import("../../types.js").Value}} event @param {Attribute} attribute */
-function eventText({ event, who = "", value }, attribute) {
-  if (event === "retired") return t().retiredBefore;
-  if (event === "command") return t().commanded(who, value?.text ?? "");
-  return event === "released" ? t().released(who) : t().wants(who, shown(value, attribute));
+/** The newest of some things that happened. @param {{items: {time: string}[], text: (item: any) => unknown, nowMs?: number, label: string}} props */
+function Lines({ items, text, nowMs, label }) {
+  return html`<div class="lines" tabindex="0" role="group" aria-label=${label}>
+    <ol class="events">${items.slice(-LINES_MAX).reverse().map((item) => html`<li><time>${moment(Date.parse(item.time), nowMs)}</time> <span>${text(item)}</span></li>`)}</ol>
+    ${items.length > LINES_MAX && html`<p class="small quiet">${t().device.onlyNewest(LINES_MAX)}</p>`}
+  </div>`;
+}
+
+/** @param {{shown: Shown, attribute: Attribute, period: Period}} props */
+function Course({ shown, attribute, period }) {
+  const { twin, device } = shown;
+  const request = { name: twin.device.name, attribute: attribute.name, ...timesOf(period), pointsMax: POINTS_MAX };
+  const { data, error } = useRead("TwinService/GetTwinHistory", request, EVERY_MS);
+  // What people did has the time of their clocks, which differ from those of simulated devices.
+  const wallPeriod = behindMs(device) > 0 ? periodOf(place.value.query, Date.now()) : null;
+  const wall = useRead("TwinService/GetTwinHistory", wallPeriod && { ...request, ...timesOf(wallPeriod), pointsMax: 1 }, EVERY_MS);
+  // The last answer stays while a span moves on.
+  const [kept, keep] = useState({ data: /** @type {any} */ (null), period });
+  useEffect(() => {
+    if (data) keep({ data, period });
+  }, [data]);
+  const points = /** @type {Point[]} */ (kept.data?.points ?? []);
+  const events = /** @type {Event[]} */ ((wallPeriod ? wall.data : kept.data)?.events ?? []);
+  const label = `${titleOf(attribute)}, ${moment(period.beginMs)} – ${moment(period.endMs)}`;
+  const isSaid = isService(shown.kind.name) && attribute.type === "VALUE_TYPE_TEXT";
+  const pointText = (/** @type {Point} */ { sentences, value }) => {
+    if (isSaid && !sentences) return html`<${Sentences} text=${value?.text ?? ""} kind=${shown.kind.name} district=${districtOf(shown.twin.device)} />`;
+    return translated(sentences)?.replaceAll("`", "") ?? written(value, attribute);
+  };
+  return html`
+    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
+    ${kept.data?.warnings && html`<p class="error" role="status">${t().device.historyIncomplete} <${Detail} text=${kept.data.warnings.join("; ")} /></p>`}
+    ${points.length === 0 && html`<p class="no-history quiet">${kept.data ? t().device.noHistory : !error && `${t().loading}…`}</p>`}
+    ${points.length > 0 && (isCharted(attribute)
+      ? html`<${Chart} points=${points} attribute=${kept.data.attribute ?? attribute} from=${kept.period.beginMs / 1000} to=${kept.period.endMs / 1000} label=${label} />`
+      : html`<${Lines} items=${points} text=${pointText} nowMs=${deviceNow(device)} label=${label} />`)}
+    ${kept.data?.uncertainCount && html`<p><${Badge} state="warning">${t().device.uncertainValues(Number(kept.data.uncertainCount))}<//></p>`}
+    ${events.length > 0 && html`<details><summary>${t().device.events}</summary>
+      <${Lines} items=${events} text=${(/** @type {Event} */ event) => eventText(event, shown, attribute)} label=${t().device.events} />
+    </details>`}`;
+}
+
+/** A field that keeps a half-typed date while the page is drawn again. @param {{label: string, day: string, onChoose: (day: string) => void}} props */
+function DayField({ label, day, onChoose }) {
+  const [text, setText] = useState(day);
+  useEffect(() => setText(day), [day]);
+  const type = (/** @type {any} */ event) => {
+    setText(event.target.value);
+    // While a year is typed, it is 0002, 0020 and 0202.
+    if (event.target.value >= "1970") onChoose(event.target.value);
+  };
+  return html`<label>${label} <input type="date" value=${text} onInput=${type} /></label>`;
+}
+
+/** What a history opens with: a chart if possible. Of a list, it would only show the length. @param {Shown} shown @param {Attribute[]} attributes */
+function firstShown({ twin }, attributes) {
+  const single = attributes.filter((one) => one.type !== "VALUE_TYPE_LIST");
+  const reported = single.filter((one) => valuesOf(twin, one).reported);
+  const charted = reported.filter(isCharted);
+  return charted.find((one) => one.unit) ?? charted[0] ?? reported[0] ?? single[0] ?? attributes[0];
+}
+
+/** @param {{shown: Shown, attributes: Attribute[]}} props */
+export function History({ shown, attributes }) {
+  const { query } = place.value;
+  const attribute = attributes.find((one) => one.name === query.get("attribute")) ?? firstShown(shown, attributes);
+  const period = periodOf(query, deviceNow(shown.device));
+  const from = period ? dayOf(period.beginMs) : (query.get("from") ?? "");
+  const to = period ? dayOf(period.endMs - 1) : (query.get("to") ?? "");
+  const spans = Object.entries(t().device.spans).map(([id, title]) => ({ id, title }));
+  const download = period && html`<${Act} work=${() => downloadHistory(shown.twin.device, attribute, period)}><${Icon} name="download" />${t().device.download}<//>`;
+  return html`<${Card} title=${t().device.history}>
+    <div class="history">
+      <${Chips} label=${t().device.period} choices=${spans} chosen=${period?.span} onChoose=${(/** @type {string} */ span) => refine({ span, from: "", to: "" })} />
+      <div class="fields">
+        <label>${t().device.shownValue} <select onChange=${(/** @type {any} */ event) => refine({ attribute: event.target.value })}>
+          ${attributes.map((one) => html`<option value=${one.name} selected=${one === attribute}>${titleOf(one)}</option>`)}
+        </select></label>
+        <${DayField} label=${t().device.from} day=${from} onChoose=${(/** @type {string} */ day) => refine({ span: "", from: day, to })} />
+        <${DayField} label=${t().device.to} day=${to} onChoose=${(/** @type {string} */ day) => refine({ span: "", from, to: day })} />
+        ${download}
+      </div>
+      ${period
+        ? html`<${Course} key=${`${attribute.name} ${period.span || from + to}`} shown=${shown} attribute=${attribute} period=${period} />`
+        : html`<p class="error" role="alert">${t().device.wrongDays}</p>`}
+    </div>
+  <//>`;
 }

@@ -109,6 +109,20 @@ impl AuditedCall {
         })
     }
 
+    /// An earlier call to the method at `path`, whose work continues. Only its [`Self::items`] are recorded.
+    pub(crate) fn resume(auditor: &Arc<Auditor>, path: &str, message: &[u8]) -> Arc<Self> {
+        let length = u32::try_from(message.len()).expect("a request is short").to_be_bytes();
+        Arc::new(Self {
+            auditor: Arc::clone(auditor),
+            method: METHODS.get(path),
+            address: None,
+            caller: OnceLock::new(),
+            request: Mutex::new([&[0][..], &length[..], message].concat()),
+            is_handled: AtomicBool::new(true),
+            is_routine: AtomicBool::new(false),
+        })
+    }
+
     /// The caller has proved who it is, even if it is not admitted.
     pub(crate) fn identify(&self, identity: &Identity) {
         self.caller.get_or_init(|| (identity.subject.clone(), identity.credential.clone()));

@@ -66,7 +66,7 @@ pub(crate) fn hold_time_from_public(time: Option<prost_types::Duration>, field: 
     }
 }
 
-fn duration(milliseconds: u64) -> prost_types::Duration {
+pub(crate) fn duration(milliseconds: u64) -> prost_types::Duration {
     let seconds = i64::try_from(milliseconds / 1_000).unwrap_or(i64::MAX);
     prost_types::Duration { seconds, nanos: i32::try_from(milliseconds % 1_000).expect("below a second") * 1_000_000 }
 }

@@ -20,6 +20,7 @@ pub fn to_public(kind: &Kind) -> v1::Kind {
         safe_state: safe_state.map(|(name, safe)| (name.clone(), value::to_public(safe.to_message()))).collect(),
         alarm_titles: titles_to_public(&kind.alarm_titles),
         reasons: titles_to_public(&kind.reasons),
+        texts: titles_to_public(&kind.texts),
         inputs: kind.inputs.iter().map(input_to_public).collect(),
         class: match kind.class {
             Class::Device => v1::KindClass::Device,
@@ -88,6 +89,7 @@ pub fn from_public(kind: &v1::Kind) -> Result<Kind, Status> {
         safe_state: kind.safe_state.iter().map(safe).collect::<Result<_, Status>>()?,
         alarm_titles: titles_from_public(&kind.alarm_titles),
         reasons: titles_from_public(&kind.reasons),
+        texts: titles_from_public(&kind.texts),
         is_retired: false,
     })))
 }

@@ -33,21 +33,7 @@ pub(crate) async fn get(caller: &Caller, request: BatchGetTwinsRequest) -> Resul
         }
     }
     let consistency = Some(twin::consistency_from_public(consistency));
-    let districts: BTreeSet<_> = devices.iter().map(DeviceName::district).collect();
-    let found = districts.into_iter().map(async |district| Some((district, caller.shard_of(district).await.ok()?)));
-    // A device in an unknown district does not exist.
-    let shards: BTreeMap<_, _> = join_all(found).await.into_iter().flatten().collect();
-    let mut groups: BTreeMap<ShardId, Vec<String>> = BTreeMap::new();
-    for device in &devices {
-        if let Some(shard) = shards.get(device.district()) {
-            groups.entry(*shard).or_default().push(device.short());
-        }
-    }
-    let reads = groups.into_iter().map(|(shard, names)| caller.ask(shard, message::ReadTwins { names, consistency }));
-    let reads = try_join_all(reads).await?;
-    let age_ms = reads.iter().map(|read| read.age_ms).max().unwrap_or_default();
-    let twins = reads.into_iter().flat_map(|read| read.twins).map(|twin| (twin.name.clone(), twin));
-    let mut twins: BTreeMap<String, message::Twin> = twins.collect();
+    let (mut twins, age_ms) = read(caller, &devices, consistency).await?;
     let catalog = caller.catalog();
     let mut response = BatchGetTwinsResponse { age_ms, ..BatchGetTwinsResponse::default() };
     for (device, public) in devices.iter().zip(names) {
@@ -57,4 +43,27 @@ pub(crate) async fn get(caller: &Caller, request: BatchGetTwinsRequest) -> Resul
         }
     }
     Ok(response)
+}
+
+/// The twins that exist, by their short names, and the age of the oldest in milliseconds.
+pub(crate) async fn read(
+    caller: &Caller,
+    devices: &[DeviceName],
+    consistency: Option<message::Consistency>,
+) -> Result<(BTreeMap<String, message::Twin>, u32), Status> {
+    let districts: BTreeSet<_> = devices.iter().map(DeviceName::district).collect();
+    let found = districts.into_iter().map(async |district| Some((district, caller.shard_of(district).await.ok()?)));
+    // A device in an unknown district does not exist.
+    let shards: BTreeMap<_, _> = join_all(found).await.into_iter().flatten().collect();
+    let mut groups: BTreeMap<ShardId, Vec<String>> = BTreeMap::new();
+    for device in devices {
+        if let Some(shard) = shards.get(device.district()) {
+            groups.entry(*shard).or_default().push(device.short());
+        }
+    }
+    let reads = groups.into_iter().map(|(shard, names)| caller.ask(shard, message::ReadTwins { names, consistency }));
+    let reads = try_join_all(reads).await?;
+    let age_ms = reads.iter().map(|read| read.age_ms).max().unwrap_or_default();
+    let twins = reads.into_iter().flat_map(|read| read.twins).map(|twin| (twin.name.clone(), twin));
+    Ok((twins.collect(), age_ms))
 }

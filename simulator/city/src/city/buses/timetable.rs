@@ -16,6 +16,7 @@ const PERIODS: [(f64, f64); 5] = [(0.0, 6.0), (7.0, 8.0), (9.0, 11.0), (15.0, 16
 const FIRST_H: f64 = 5.0;
 const LAST_H: f64 = 24.25;
 const MINUTE_S: i64 = 60;
+const DAY_S: i64 = 86_400;
 /// The least break at the end of a line, and as a share of the trip.
 const BREAK_MIN_S: i64 = 5 * MINUTE_S;
 const BREAK_SHARE: f64 = 0.15;
@@ -69,7 +70,7 @@ impl Timetable {
             let line = plan.bus_line_number(bus);
             // Buses of a line leave at equal distances.
             let (own, all) = ((bus / lines), (buses - line) / lines + 1);
-            let block = |is_free| timetable.block(plan.name(), (bus, line), (own, all), is_free);
+            let block = |is_free| timetable.block(plan, (bus, line), (own, all), is_free);
             let block = [false, true].map(block);
             timetable.blocks.push(block);
         }
@@ -77,11 +78,15 @@ impl Timetable {
     }
 
     /// The trips of a bus on a day.
-    fn block(&self, town: &str, (bus, line): (Ordinal, u32), (own, all): (u32, u32), is_free: bool) -> Vec<Trip> {
+    fn block(&self, plan: &Plan, (bus, line): (Ordinal, u32), (own, all): (u32, u32), is_free: bool) -> Vec<Trip> {
         let round_s = 2 * self.trip_s(line, (is_free, false, 2));
         let mut start_s = whole_minutes(FIRST_H * 3_600.0 + round_s as f64 * f64::from(own) / f64::from(all));
         let mut trips = Vec::new();
-        while start_s < whole_minutes(LAST_H * 3_600.0) {
+        // A night bus is back in time for its first trip of the next day.
+        let night_end_s = start_s + DAY_S - round_s;
+        let end_s = if plan.is_live { night_end_s } else { whole_minutes(LAST_H * 3_600.0) };
+        let town = plan.name();
+        while start_s < end_s || plan.is_live && trips.len() % 2 == 1 {
             let is_back = trips.len() % 2 == 1;
             let hour = start_s as f64 / 3_600.0;
             let period = PERIODS.iter().rposition(|(begin, _)| *begin <= hour).unwrap_or_default();
@@ -134,6 +139,7 @@ impl Timetable {
                 records.push(Record {
                     name,
                     kind: "timetable",
+                    title: None,
                     place: None,
                     content: [
                         ("status", "valid".to_owned()),

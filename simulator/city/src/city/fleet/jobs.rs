@@ -46,8 +46,10 @@ impl Jobs {
     pub(super) fn order(&mut self, plan: &Plan, vans: usize, at: Timestamp, causes: &Causes) -> u32 {
         let mut draw = Draw::new(plan.seed, Subject::Job, 0, at.as_second());
         let mut wanted = 0;
-        for number in (0..vans).filter(|_| ORDERING.contains(&causes.local.hour)) {
-            if !draw.chance(JOBS * causes.people / 60.0) {
+        let is_open = plan.is_live || ORDERING.contains(&causes.local.hour);
+        let people = if plan.is_live { causes.people.max(1.0) } else { causes.people };
+        for number in (0..vans).filter(|_| is_open) {
+            if !draw.chance(JOBS * people / 60.0) {
                 continue;
             }
             wanted += 1;
@@ -86,7 +88,7 @@ impl Jobs {
                 ("volume", Kind::Number(job.volume)),
             ];
             let name = format!("districts/{}", job.name.replace('/', "/devices/"));
-            Record { name, kind: "job", place: Some(job.from), content }
+            Record { name, kind: "job", title: None, place: Some(job.from), content }
         };
         self.open.iter_mut().filter(|job| !job.is_published).map(record).collect()
     }

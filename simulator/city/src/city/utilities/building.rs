@@ -36,6 +36,7 @@ pub(crate) struct Building {
     pub(crate) places: f64,
     /// Local hours in which it is used on workdays.
     hours: Range<f64>,
+    is_used_on_weekends: bool,
     attendance: f64,
     loss_w_k: f64,
     walls_wh_k: f64,
@@ -51,6 +52,7 @@ impl Building {
         let mut build = Draw::new(plan.seed, Subject::Build, plan.device(SimulatedKind::Building, ordinal).0, 0);
         Self {
             places: build.between(50.0, 800.0).round(),
+            is_used_on_weekends: plan.is_live && ordinal.is_multiple_of(3),
             attendance: build.between(0.7, 1.0),
             hours: f64::from(7 + build.below(3))..f64::from(15 + build.below(5)),
             loss_w_k: build.between(0.7, 1.3),
@@ -64,7 +66,7 @@ impl Building {
     }
 
     pub(crate) fn is_open(&self, local: &LocalTime) -> bool {
-        !local.is_weekend() && self.hours.contains(&local.hour)
+        (self.is_used_on_weekends || !local.is_weekend()) && self.hours.contains(&local.hour)
     }
 
     /// Share of its places that are taken.

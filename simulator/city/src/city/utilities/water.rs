@@ -81,10 +81,24 @@ pub(crate) fn share(main: u32) -> f64 {
     (1..=MAINS).flat_map(way).filter(|passed| *passed == main).count() as f64 / f64::from(MAINS)
 }
 
+/// The node at which the district of `site` loses water. A live town has no leaks by chance, since `leaks` takes the
+/// imported weeks of its past as usual.
+fn leaking_node(site: &Site<'_>) -> Option<u32> {
+    let plan = &site.city.plan;
+    if plan.is_live {
+        let is_broken = |pipe: &u32| site.city.faults.is_broken(plan.device(SimulatedKind::WaterPipe, *pipe), site.at);
+        return plan
+            .in_district(SimulatedKind::WaterPipe, site.district())
+            .find(is_broken)
+            .map(|pipe| pipe % MAINS + 1);
+    }
+    let mut week = Draw::new(plan.seed, Subject::Leak, site.district().0, site.causes.local.day / 7);
+    week.chance(LEAKY).then(|| 1 + week.below(MAINS))
+}
+
 /// Through a main of the district of `site`.
 pub(crate) fn flow_m3_h(site: &Site<'_>, main: u32) -> f64 {
-    let mut week = Draw::new(site.city.plan.seed, Subject::Leak, site.district().0, site.causes.local.day / 7);
-    let leaks = week.chance(LEAKY) && way(1 + week.below(MAINS)).any(|passed| passed == main);
+    let leaks = leaking_node(site).is_some_and(|node| way(node).any(|passed| passed == main));
     USE_M3_H * Sum::Water.rate(&site.causes) * share(main) + LEAK_M3_H * f64::from(leaks)
 }
 

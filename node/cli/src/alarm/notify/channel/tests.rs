@@ -1,5 +1,6 @@
 //! A channel against a local webhook, with views that the tests supply.
 
+use kvarter_api::v1::{DesiredValue, Device, Twin};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -34,7 +35,7 @@ impl Setup {
 
     async fn poll(&self, channel: &mut Channel<'_>, alarms: &[Alarm], role: Role) -> anyhow::Result<()> {
         let roles = [(self.config.receivers[0].record.clone(), role)].into();
-        self.view.send_modify(|view| view.advance(Snapshot::new(alarms.to_vec()), roles));
+        self.view.send_modify(|view| view.advance(Snapshot::new(alarms.to_vec(), None), roles));
         channel.catch_up(&self.view.subscribe()).await
     }
 
@@ -77,7 +78,7 @@ async fn an_acknowledgement_sends_no_message() {
 async fn a_standby_takes_over_with_what_the_holder_has_not_delivered() {
     let setup = Setup::new("kvarter", &[]).await;
     let mut channel = setup.channel();
-    let standby = |alarms: &[Alarm]| Role::Standby { delivered: Snapshot::new(alarms.to_vec()).digest };
+    let standby = |alarms: &[Alarm]| Role::Standby { delivered: Snapshot::new(alarms.to_vec(), None).digest };
     let alarms = [alarm("a"), alarm("b")];
     setup.poll(&mut channel, &alarms[..1], standby(&[])).await.unwrap();
     setup.poll(&mut channel, &alarms, standby(&alarms[..1])).await.unwrap();
@@ -118,4 +119,57 @@ async fn alertmanager_gets_firing_alerts_again() {
     setup.poll(&mut channel, &[alarm("a")], Role::Holder).await.unwrap();
     let names: Vec<_> = setup.server.bodies().iter().map(|body| body[0]["labels"]["alarm"].clone()).collect();
     assert_eq!(names, ["a", "a"]);
+}
+
+fn work_order(version: u64, crew: &str, status: &str) -> Alarm {
+    let content = [("assignedTo", crew), ("status", status), ("device", "lamp"), ("description", "Dark")];
+    let value = |(name, text): (&str, &str)| DesiredValue {
+        attribute: name.to_owned(),
+        value: Some(text.into()),
+        ..DesiredValue::default()
+    };
+    let twin = Twin {
+        device: Some(Device { name: "districts/quay/devices/order".to_owned(), ..Device::default() }),
+        desired: content.map(value).to_vec(),
+        register_time: Some(prost_types::Timestamp::default()),
+        version,
+        ..Twin::default()
+    };
+    super::super::work_orders::read(&twin).unwrap()
+}
+
+#[tokio::test]
+async fn a_crew_gets_each_change_of_its_own_work_orders_once_across_restarts() {
+    let mut setup = Setup::new("kvarter", &[]).await;
+    setup.config.receivers[0].topic = Topic::WorkOrders { crew: Some("Hold Øst".to_owned()) };
+    let life = [("", "open"), ("hold øst", "open"), ("hold øst", "done"), ("hold øst", "open"), ("Vest", "open")];
+    for (version, (crew, status)) in (1..).zip(life) {
+        for orders in [None, Some([work_order(version, crew, status)].into())] {
+            setup.view.send_modify(|view| view.advance(Snapshot::new(vec![alarm("a")], orders), [].into()));
+            setup.channel().catch_up(&setup.view.subscribe()).await.unwrap();
+        }
+    }
+    let bodies = setup.server.bodies();
+    let headlines: Vec<_> = bodies.iter().filter_map(|body| body["text"].as_str()?.lines().next()).collect();
+    let events = ["to do", "done", "to do", "reassigned or removed"];
+    assert_eq!(headlines, events.map(|event| format!("work order {event}: quay/lamp: Dark")));
+    assert_ne!(bodies[0]["id"], bodies[2]["id"], "a reopened order is no repeat");
+    assert!(!bodies[0].to_string().contains("hold"));
+}
+
+#[tokio::test]
+async fn messages_are_spaced_only_during_a_storm_and_none_is_lost() {
+    let setup = Setup::new("kvarter", &[]).await;
+    let mut channel = setup.channel();
+    let mut member = Alarm { raised_s: now_s(), ..alarm("member") };
+    member.routing.incident = "city/incident-1".to_owned();
+    member.routing.is_muted = true;
+    let mut alarms = vec![member; 20];
+    for name in ["a", "b", "c", "d", "e", "f"] {
+        alarms.push(alarm(name));
+        setup.poll(&mut channel, &alarms, Role::Holder).await.unwrap();
+    }
+    assert_eq!(setup.server.bodies().len(), 4);
+    setup.poll(&mut channel, &alarms[1..], Role::Holder).await.unwrap();
+    assert_eq!(setup.server.bodies()[4]["news"].as_array().unwrap().len(), 2);
 }

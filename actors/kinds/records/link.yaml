@@ -1,0 +1,50 @@
+name: link
+title: {en: Link for a driver or crew, da: Link til chauffør eller hold}
+class: record
+description: A secret address of the portal that shows a vehicle's tour or a crew's work orders. Only links of the district city count.
+source: Kvarter
+closed: [expired, revoked]
+kept_days: 7
+attributes:
+  - number: 1
+    name: status
+    title: {en: Status, da: Status}
+    type: enum
+    values: [active, expired, revoked]
+    value_titles:
+      active: {en: Active, da: Aktivt}
+      expired: {en: Expired, da: Udløbet}
+      revoked: {en: Revoked, da: Spærret}
+    description: It is held at active until the link ends.
+  - number: 2
+    name: digest
+    title: {en: Digest of the secret, da: Fingeraftryk af nøglen}
+    type: text
+    description: SHA-256, in hexadecimal digits. The secret itself is not stored.
+  - number: 3
+    name: vehicle
+    title: {en: Vehicle, da: Køretøj}
+    type: text
+    refers_to: [fleet_vehicle]
+    description: The vehicle whose tour it shows, as DISTRICT/DEVICE.
+  - number: 4
+    name: crew
+    title: {en: Crew, da: Hold}
+    type: text
+    personal_days: 90
+    description: It shows the work orders that are assigned to this name, in any letter case.
+  - number: 5
+    name: expiresAt
+    title: {en: Valid until, da: Gyldigt til}
+    type: integer
+    unit: SEC
+    time: true
+    description: Seconds since 1970.
+  - number: 6
+    name: portal
+    title: {en: Address of the portal, da: Portalens adresse}
+    type: text
+    bytes_max: 300
+    description: The default for the next link.
+safe_state:
+  status: expired

@@ -1,0 +1,35 @@
+//! Local days and hours in the city's time zone, also across a change of the clocks.
+
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use kvarter_control::{DAY_S, HOUR_S, Time};
+
+/// Its days are local days since 1970.
+#[derive(Clone, Copy)]
+pub(crate) struct Calendar<'a>(pub(crate) &'a TimeZone);
+
+impl Calendar<'_> {
+    pub(crate) fn day(self, at_s: f64) -> i64 {
+        (time(at_s + self.offset_s(at_s)).0 / 1_000_000).div_euclid(86_400)
+    }
+
+    /// When the clocks show `hour` on `day`.
+    pub(crate) fn time_s(self, day: i64, hour: f64) -> f64 {
+        let shown_s = day as f64 * DAY_S + hour * HOUR_S;
+        shown_s - self.offset_s(shown_s - self.offset_s(shown_s))
+    }
+
+    /// What the clocks show at `at_s`.
+    pub(crate) fn hour(self, at_s: f64) -> f64 {
+        (at_s + self.offset_s(at_s)).rem_euclid(DAY_S) / HOUR_S
+    }
+
+    fn offset_s(self, at_s: f64) -> f64 {
+        Timestamp::from_microsecond(time(at_s).0).map_or(0.0, |at| self.0.to_offset(at).seconds().into())
+    }
+}
+
+/// For seconds since 1970.
+pub(crate) fn time(at_s: f64) -> Time {
+    Time::default().plus_seconds(at_s)
+}

@@ -1,0 +1,219 @@
+//! Incidents from their first sign to their end, with the example playbooks.
+
+use kvarter_control::kinds::alarm::Severity;
+use kvarter_control::kinds::incident::Status;
+use kvarter_control::kinds::incident_step::{self as step, Decision};
+use kvarter_control::kinds::{
+    FloodLevel, Luminaire, Pump, alarm, flood_level, incident, incident_entry, luminaire, pump, report,
+};
+use kvarter_control::test_harness::{Harness, at};
+use kvarter_control::{Kind, record_name};
+
+use super::*;
+
+const FIRST: &str = "city/incident-1";
+
+pub(crate) fn apply_examples(harness: &mut Harness) {
+    for document in EXAMPLE_PLAYBOOKS {
+        let name = Playbook::record(&Playbook::parse(document).unwrap().name);
+        harness.register::<kinds::Playbook>(&name, None);
+        let with_unattended_pumps = document.replace("set: {kind: pump", "wait: false\n    set: {kind: pump");
+        harness.set(&name, playbook::DOCUMENT, &with_unattended_pumps);
+    }
+}
+
+/// Returns the name of the alarm.
+pub(crate) fn raise<K: Kind>(
+    harness: &mut Harness,
+    rule: &str,
+    severity: Severity,
+    source: &str,
+    north_m: f64,
+) -> String {
+    let name = format!("city/{}", record_name(&format!("{rule} {source}")));
+    harness.register::<kinds::Alarm>(&name, Some(at(north_m)));
+    harness.label(&name, "about_kind", K::NAME);
+    harness.set(&name, alarm::STATUS, alarm::Status::Active);
+    harness.set(&name, alarm::RULE, rule);
+    harness.set(&name, alarm::SEVERITY, severity);
+    harness.set(&name, alarm::ALERT_SOURCE, source);
+    harness.set(&name, alarm::RAISED_AT, harness.now.seconds());
+    name
+}
+
+fn town() -> Harness {
+    let mut harness = Harness::new::<Operations>();
+    apply_examples(&mut harness);
+    harness.register::<Pump>("a/pump", Some(at(0.0)));
+    harness.register::<Pump>("far/pump", Some(at(50_000.0)));
+    harness.register::<Luminaire>("a/lamp", Some(at(50.0)));
+    harness.run();
+    harness
+}
+
+fn flood(harness: &mut Harness, source: &str, north_m: f64) -> String {
+    raise::<FloodLevel>(harness, "flood", Severity::Critical, source, north_m)
+}
+
+fn flooded_town() -> (Harness, [String; 2]) {
+    let mut harness = town();
+    let alarms = [flood(&mut harness, "a/one", 0.0), flood(&mut harness, "a/two", 100.0)];
+    pass(&mut harness, 1);
+    (harness, alarms)
+}
+
+fn pass(harness: &mut Harness, minutes: u32) {
+    (0..3 * minutes).for_each(|_| harness.run_after(Duration::from_secs(20)));
+}
+
+fn count(harness: &Harness, event: Event) -> usize {
+    let entries = harness.names::<kinds::IncidentEntry>();
+    entries.iter().filter(|name| harness.in_force(name, incident_entry::EVENT) == Some(event)).count()
+}
+
+#[test]
+fn signs_belong_together_by_cause_place_and_time() {
+    let mut harness = town();
+    let old = flood(&mut harness, "a/old", 0.0);
+    harness.advance(Duration::from_hours(2));
+    let near = flood(&mut harness, "a/one", 0.0);
+    raise::<FloodLevel>(&mut harness, "high_water", Severity::High, "a/one", 0.0);
+    let far = flood(&mut harness, "far/one", 50_000.0);
+    let other = raise::<Pump>(&mut harness, "blocked", Severity::High, "a/pump", 0.0);
+    pass(&mut harness, 1);
+    assert_eq!(count(&harness, Event::Opened), 0, "one gauge is not enough");
+    for name in ["city/report-1", "city/report-2", "city/report-3"] {
+        harness.register::<kinds::Report>(name, Some(at(200.0)));
+        harness.set(name, report::CATEGORY, "flooding");
+    }
+    pass(&mut harness, 1);
+    assert_eq!(
+        [near, old, far, other].map(|name| harness.in_force(&name, alarm::INCIDENT)),
+        [Some(FIRST), None, None, None]
+    );
+    assert_eq!(harness.in_force(FIRST, incident::DESCRIPTION), Some("stage 4 in a; alarms: 2, reports: 3"));
+    flood(&mut harness, "far/two", 50_100.0);
+    pass(&mut harness, 1);
+    assert_eq!(count(&harness, Event::Opened), 2);
+}
+
+#[test]
+fn steps_wait_for_people_happen_once_and_end_with_the_incident() {
+    let (mut harness, _) = flooded_town();
+    assert_eq!(["a/pump", "far/pump"].map(|name| harness.ordered(name, pump::SPEED)), [Some(100.0), None]);
+    assert_eq!(harness.ordered("a/lamp", luminaire::DIMMING_LEVEL), None);
+    harness.set("city/incident-1-step-4", step::DECISION, Decision::Approve);
+    harness.set("city/incident-1-step-5", step::DECISION, Decision::Approve);
+    for _ in 0..15 {
+        harness.restart();
+        pass(&mut harness, 1);
+        assert_eq!(harness.ordered("a/lamp", luminaire::DIMMING_LEVEL), Some(100.0));
+    }
+    assert_eq!(
+        harness.in_force("city/incident-1-step-5", step::STATUS),
+        Some(step::Status::Waiting),
+        "a warning needs its release"
+    );
+    assert_eq!([Event::StepDone, Event::NoReceiver].map(|event| count(&harness, event)), [3, 1]);
+    assert_eq!(harness.names::<kinds::WorkOrder>().len(), 1);
+
+    harness.set("city/incident-1-step-3", step::DECISION, Decision::Skip);
+    pass(&mut harness, 1);
+    assert_eq!(harness.ordered("a/pump", pump::SPEED), None);
+    harness.set(FIRST, incident::STATUS, Status::Closed);
+    harness.run();
+    harness.restart();
+    pass(&mut harness, 1);
+    assert_eq!(harness.ordered("a/lamp", luminaire::DIMMING_LEVEL), None);
+    assert_eq!(count(&harness, Event::Opened), 1, "its alarms open no other");
+}
+
+#[test]
+fn what_nobody_takes_escalates() {
+    let mut harness = town();
+    for source in ["a/one", "a/two"] {
+        raise::<FloodLevel>(&mut harness, "high_water", Severity::High, source, 0.0);
+    }
+    pass(&mut harness, 15);
+    assert_eq!(harness.in_force(FIRST, incident::SEVERITY), Some(incident::Severity::High));
+    pass(&mut harness, 1);
+    assert_eq!(harness.in_force(FIRST, incident::SEVERITY), Some(incident::Severity::Critical));
+    harness.set(FIRST, incident::TAKEN_AT, harness.now.seconds());
+    pass(&mut harness, 20);
+    assert_eq!(count(&harness, Event::Escalated), 1);
+}
+
+#[test]
+fn a_stage_falls_one_level_at_a_time_and_a_calm_incident_waits_only_for_its_lead() {
+    for (is_taken, end) in [(false, Status::Closed), (true, Status::Calm)] {
+        let (mut harness, alarms) = flooded_town();
+        if is_taken {
+            harness.set(FIRST, incident::TAKEN_AT, harness.now.seconds());
+        }
+        alarms.iter().for_each(|name| harness.set(name, alarm::STATUS, alarm::Status::Cleared));
+        for stages in [r#"["a",4]"#, r#"["a",3]"#, r#"["a",2]"#, "[]"] {
+            assert_eq!(harness.metric(operations::STAGES), Some(stages));
+            pass(&mut harness, 31);
+        }
+        assert_eq!(harness.in_force(FIRST, incident::STATUS), Some(end));
+    }
+}
+
+#[test]
+fn frozen_and_dead_gauges_open_nothing_and_are_named_in_an_incident() {
+    let mut harness = town();
+    harness.register::<FloodLevel>("a/dead", Some(at(0.0)));
+    harness.register::<FloodLevel>("a/frozen", Some(at(0.0)));
+    for _ in 0..7 {
+        harness.report("a/frozen", flood_level::CURRENT_LEVEL, 2.0);
+        pass(&mut harness, 10);
+    }
+    for source in ["a/dead", "a/frozen", "a/one"] {
+        flood(&mut harness, source, 0.0);
+    }
+    pass(&mut harness, 1);
+    assert_eq!(count(&harness, Event::Opened), 0);
+    flood(&mut harness, "a/two", 0.0);
+    pass(&mut harness, 1);
+    assert_eq!(harness.in_force(FIRST, incident::DOUBTED), Some(r#"["a/dead","a/frozen"]"#));
+}
+
+#[test]
+fn a_flood_of_ten_thousand_alarms_is_one_incident_that_hides_no_fire() {
+    let mut harness = town();
+    for number in 0..10_000 {
+        raise::<Pump>(&mut harness, "blocked", Severity::High, &format!("a/pump-{number}"), number.into());
+    }
+    let fire = raise::<kinds::WasteContainer>(&mut harness, "burning", Severity::Critical, "a/bin", 0.0);
+    harness.run();
+    assert_eq!(harness.in_force(FIRST, incident::ALARMS), Some(10_000));
+    assert_eq!(harness.in_force(&fire, alarm::INCIDENT), None);
+    assert!(harness.stored()[0].len() < 100_000 && harness.names::<kinds::IncidentEntry>().len() < 30);
+}
+
+#[test]
+fn while_it_advises_it_opens_nothing_and_forgets_nothing() {
+    let mut harness = town();
+    harness.set_mode("city/operations", Mode::Advise);
+    flood(&mut harness, "a/one", 0.0);
+    flood(&mut harness, "a/two", 0.0);
+    pass(&mut harness, 1);
+    assert_eq!(harness.metric(operations::OPEN), Some(0));
+    harness.set_mode("city/operations", Mode::Automatic);
+    pass(&mut harness, 1);
+    assert_eq!(harness.in_force(FIRST, incident::ALARMS), Some(2));
+}
+
+#[test]
+fn an_alarm_leaves_a_flood_when_it_turns_critical_or_is_raised_again_alone() {
+    let mut harness = town();
+    let alarms: Vec<_> = (0..12)
+        .map(|number| raise::<Pump>(&mut harness, "blocked", Severity::High, &format!("a/pump-{number}"), 0.0))
+        .collect();
+    pass(&mut harness, 6);
+    harness.set(&alarms[0], alarm::SEVERITY, Severity::Critical);
+    harness.set(&alarms[1], alarm::RAISED_AT, harness.now.seconds());
+    pass(&mut harness, 1);
+    assert_eq!(harness.in_force(FIRST, incident::STATUS), Some(Status::Open));
+    assert_eq!([0, 1, 2].map(|index| harness.in_force(&alarms[index], alarm::INCIDENT)), [None, None, Some(FIRST)]);
+}

@@ -1,0 +1,273 @@
+//! One report in one run: its status, its date, and what the citizen is told.
+//!
+//! The service's own values in the record are what the citizen knows. Each difference from them becomes an update.
+
+use kvarter_control::kinds::report::{self, Status};
+use kvarter_control::kinds::{Report, WorkOrder, work_order};
+use kvarter_control::{Attribute, DAY_S, Mode, Scope, Twin};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::Reports;
+use super::category::Category;
+use super::history::{Entry, Origin, PROMISE_DAYS_MAX};
+use super::updates::{Event, Updates};
+use super::work::{self, Work};
+use crate::calendar::Calendar;
+
+/// A crew can undo its tap for this long before the citizen hears of it.
+const UNDO_S: u64 = 60;
+/// For this long, a closed report opens again with its work order.
+const FOLLOWED_S: f64 = DAY_S;
+/// A longer chain of duplicates counts as a circle.
+const DUPLICATE_DEPTH: usize = 8;
+
+pub(super) fn is_closed(status: Status) -> bool {
+    !matches!(status, Status::Open | Status::Ordered | Status::Started)
+}
+
+/// The town does no work for such a report, so it counts neither for the promises nor against them.
+fn is_declined(status: Status) -> bool {
+    matches!(status, Status::Forwarded | Status::Rejected)
+}
+
+pub(super) fn is_new(report: Twin<'_, Report>) -> bool {
+    report.ordered(report::STATUS).is_none()
+}
+
+pub(super) fn reported_s(report: Twin<'_, Report>) -> i64 {
+    let registered_s = report.registered().seconds();
+    whole(report.reported_at().filter(|at_s| (1.0..registered_s).contains(at_s)).unwrap_or(registered_s))
+}
+
+#[expect(clippy::cast_possible_truncation, reason = "saturates")]
+fn whole(number: f64) -> i64 {
+    number as i64
+}
+
+pub(super) struct Case<'run, 'a> {
+    pub(super) report: Twin<'a, Report>,
+    pub(super) service: &'run mut Reports,
+    pub(super) work: &'run mut Work<'a>,
+    pub(super) scope: &'run mut Scope<'a, Reports>,
+}
+
+impl<'a> Case<'_, 'a> {
+    /// Returns whether the citizen has got an update.
+    pub(super) fn advance(&mut self) -> bool {
+        let report = self.report;
+        let is_settled =
+            self.was_closed() && report.closed_at().is_some_and(|at_s| at_s + FOLLOWED_S < self.scope.now.seconds());
+        if let Some(order) = report.target(report::WORK_ORDER)
+            && !is_settled
+            && !self.work.follow(&order)
+        {
+            self.work.keep(&order);
+            return false;
+        }
+        let original = self.original();
+        let Some(status) = self.next_status(original, is_settled) else { return false };
+
+        let mut updates = Updates::of(report);
+        let mut promised_s = report.promised_by().map(whole);
+        let mut told_s = report.ordered(report::EXPECTED_BY).map(whole);
+        if is_new(report) {
+            promised_s = promised_s.or_else(|| self.promise(reported_s(report), 0));
+            told_s = promised_s;
+            self.set_time(report::REPORTED_AT, Some(reported_s(report)));
+            self.set_time(report::PROMISED_BY, promised_s);
+            updates.add(reported_s(report), Event::Received, promised_s, "");
+        }
+        let expected_s = if is_closed(status) { told_s } else { self.expected_s(original, told_s) };
+        let closed_s = is_closed(status).then(|| report.closed_at().map_or(self.now_s(), whole));
+        let answer = updates.new_answer(report.answer().or_else(|| original?.answer()).unwrap_or_default());
+        let is_new_duplicate = original.is_some() && !updates.has(Event::Duplicate);
+        let event = self.status_event(status, is_new_duplicate).or_else(|| other_event(told_s, expected_s, &answer));
+        if let Some(event) = event {
+            let time_s = if is_new(report) { closed_s.unwrap_or(self.now_s()) } else { self.now_s() };
+            updates.add(time_s, event, if is_closed(status) { None } else { expected_s }, &answer);
+        }
+
+        let has_update = is_new(report) || event.is_some();
+        if has_update {
+            self.scope.set(report, report::UPDATES, &updates.list());
+            self.learn(status, closed_s);
+        }
+        self.scope.set(report, report::STATUS, status);
+        self.set_time(report::EXPECTED_BY, expected_s);
+        self.set_time(report::CLOSED_AT, closed_s);
+        self.set_time(report::REOPENED_AT, report.reopened_at().map(whole));
+        self.evaluate_promise(status, promised_s, closed_s);
+        has_update
+    }
+
+    /// The report that this one is a duplicate of. One that was reopened after that was closed stands alone.
+    fn original(&self) -> Option<Twin<'a, Report>> {
+        let next = |report: &Twin<'a, Report>| {
+            let original: Twin<'a, Report> = self.scope.linked(*report, report::DUPLICATE_OF)?;
+            let stands_alone = original.closed_at().is_some() && report.reopened_at() >= original.closed_at();
+            (!stands_alone).then_some(original)
+        };
+        let chain: Vec<_> = std::iter::successors(next(&self.report), next).take(DUPLICATE_DEPTH).collect();
+        if chain.len() < DUPLICATE_DEPTH { chain.last().copied() } else { None }
+    }
+
+    /// Also orders work that is missing. `None`: the report waits for a later run.
+    fn next_status(&mut self, original: Option<Twin<'a, Report>>, is_settled: bool) -> Option<Status> {
+        let report = self.report;
+        let by_staff = if is_new(report) { report.status() } else { report.overridden(report::STATUS) };
+        if by_staff.is_some_and(is_closed) {
+            return by_staff;
+        }
+        if let Some(original) = original {
+            self.scope.unset(report, report::WORK_ORDER);
+            if let Some(receiver) = original.forwarded_to() {
+                self.scope.set(report, report::FORWARDED_TO, receiver);
+            }
+            return original.ordered(report::STATUS);
+        }
+        if self.was_closed() {
+            if report.reopened_at().map(whole) != report.ordered(report::REOPENED_AT).map(whole) {
+                self.scope.unset(report, report::WORK_ORDER);
+                return Some(Status::Open);
+            }
+            if is_settled || !self.order().is_some_and(work::is_open) {
+                return report.ordered(report::STATUS);
+            }
+        }
+        if let Some(order) = self.order() {
+            return Some(self.follow_order(order));
+        }
+        let category = Category::of(report, self.scope);
+        let is_surveyed = self.work.survey(report, &category);
+        if is_surveyed && self.work.order(self.scope, report, &category) {
+            return Some(Status::Ordered);
+        }
+        (is_surveyed || !is_new(report)).then_some(Status::Open)
+    }
+
+    /// Its work order, unless that is withdrawn, or staff have since named another device.
+    fn order(&self) -> Option<Twin<'a, WorkOrder>> {
+        let order: Twin<'a, WorkOrder> = self.scope.linked(self.report, report::WORK_ORDER)?;
+        let has_same_device = self.report.target(report::DEVICE).as_deref() == self.report.ordered(report::DEVICE);
+        (has_same_device && order.status() != Some(work_order::Status::Withdrawn)).then_some(order)
+    }
+
+    fn follow_order(&mut self, order: Twin<'a, WorkOrder>) -> Status {
+        let is_oldest_report = self.work.keep(order.full_name());
+        if let Some(promised_s) = self.report.promised_by()
+            && is_oldest_report
+            && work::is_own(order)
+        {
+            self.scope.set(order, work_order::EXPECTED_BY, promised_s);
+        }
+        let may_be_undone = order.visited_at().is_some_and(|at_s| self.now_s().abs_diff(at_s) < UNDO_S);
+        match order.status() {
+            _ if may_be_undone && !work::is_open(order) => {
+                self.report.ordered(report::STATUS).unwrap_or(Status::Ordered)
+            }
+            Some(work_order::Status::Done) => Status::Done,
+            Some(work_order::Status::Dismissed) => Status::Dismissed,
+            Some(work_order::Status::Acknowledged) => Status::Started,
+            _ if order.assigned_to().is_some_and(|crew| !crew.is_empty()) => Status::Started,
+            _ => Status::Ordered,
+        }
+    }
+
+    /// The date of an open report, of which the citizen was last told `told_s`.
+    fn expected_s(&self, original: Option<Twin<'a, Report>>, told_s: Option<i64>) -> Option<i64> {
+        if let Some(original) = original {
+            return original.ordered(report::EXPECTED_BY).map(whole);
+        }
+        let now_s = self.now_s();
+        let by_staff =
+            self.report.overridden(report::EXPECTED_BY).or_else(|| self.order()?.overridden(work_order::EXPECTED_BY));
+        match by_staff.map(whole) {
+            Some(date_s) if date_s >= now_s => Some(date_s),
+            _ if self.was_closed() => self.promise(now_s, 0),
+            // What has taken long will take long, and the citizen gets few new dates.
+            _ if told_s? < now_s => self.promise(now_s, self.day(now_s) - self.day(reported_s(self.report))),
+            _ => told_s,
+        }
+    }
+
+    /// The last second of the day to promise at `at_s`.
+    fn promise(&self, at_s: i64, days_min: i64) -> Option<i64> {
+        if days_min > PROMISE_DAYS_MAX {
+            return None;
+        }
+        let today = self.day(at_s);
+        let days = Category::of(self.report, self.scope).promise(&self.service.history, today)?.max(days_min);
+        Some(whole(self.calendar().time_s(today + days + 1, 0.0)) - 1)
+    }
+
+    fn status_event(&self, status: Status, is_new_duplicate: bool) -> Option<Event> {
+        let has_changed = self.report.ordered(report::STATUS) != Some(status);
+        if is_closed(status) {
+            has_changed.then_some(Event::Became(status))
+        } else if self.was_closed() {
+            Some(Event::Reopened)
+        } else if is_new_duplicate {
+            Some(Event::Duplicate)
+        } else {
+            (has_changed && status == Status::Started).then_some(Event::Became(status))
+        }
+    }
+
+    fn learn(&mut self, status: Status, closed_s: Option<i64>) {
+        let opened_s = reported_s(self.report);
+        let minute = self.day(opened_s) * 24 * 60 + whole(self.calendar().hour(opened_s as f64) * 60.0);
+        let days = closed_s.map(|closed_s| self.day(closed_s) - self.day(opened_s));
+        let entry = Entry::new(minute, xxh3_64(self.report.name().as_bytes()), days);
+        // Staff may have changed the category.
+        self.service.history.forget(entry);
+        if !is_declined(status) {
+            self.service.history.learn(&Category::of(self.report, self.scope).code, entry, Origin::Own);
+        }
+    }
+
+    /// Counts the first promise once, when its outcome is known.
+    fn evaluate_promise(&mut self, status: Status, promised_s: Option<i64>, closed_s: Option<i64>) {
+        let Some(promised_s) = promised_s else { return };
+        let is_in_time = closed_s.unwrap_or(self.now_s()) <= promised_s;
+        if is_declined(status) || (is_in_time && closed_s.is_none()) || self.scope.mode() != Mode::Automatic {
+            return;
+        }
+        self.scope.set(self.report, report::PROMISE_KEPT, is_in_time);
+        if self.report.promise_kept().is_none() {
+            self.service.kept_promises += i64::from(is_in_time);
+            self.service.broken_promises += i64::from(!is_in_time);
+        }
+    }
+
+    fn set_time(&mut self, attribute: Attribute<Report, f64>, time_s: Option<i64>) {
+        match time_s {
+            Some(time_s) => self.scope.set(self.report, attribute, time_s as f64),
+            None => self.scope.unset(self.report, attribute),
+        }
+    }
+
+    fn was_closed(&self) -> bool {
+        self.report.ordered(report::STATUS).is_some_and(is_closed)
+    }
+
+    fn now_s(&self) -> i64 {
+        whole(self.scope.now.seconds())
+    }
+
+    fn day(&self, at_s: i64) -> i64 {
+        self.calendar().day(at_s as f64)
+    }
+
+    fn calendar(&self) -> Calendar<'a> {
+        Calendar(self.scope.time_zone())
+    }
+}
+
+/// The event for a new date or a new answer.
+fn other_event(told_s: Option<i64>, expected_s: Option<i64>, answer: &str) -> Option<Event> {
+    if expected_s.unwrap_or(i64::MAX) > told_s.unwrap_or(i64::MAX) {
+        Some(Event::Delayed)
+    } else {
+        (expected_s != told_s || !answer.is_empty()).then_some(Event::Answered)
+    }
+}

@@ -1,0 +1,101 @@
+//! What a shard does for orders: it keeps what their commands replace, restores that, and protects their records.
+//!
+//! Deliberately not here: selection and waves, which the node's API runs as the order's author.
+
+use std::sync::Arc;
+
+use kvarter_access::ORDER_KIND;
+
+use crate::decide::Decider;
+use crate::decide::commands::{holder_of, sets};
+use crate::kind::Kind;
+use crate::message::{self, Failure, FailureReason, shard_reply::Reply};
+use crate::state::wishes::Wish;
+use crate::{DeviceNumber, Priority};
+use kvarter_control::Value;
+
+/// Orders for one attribute that can be undone one after the other. Twins are stored in pages of bounded size.
+const UNDO_DEPTH_MAX: usize = 4;
+
+/// How long a device without a controller and without a safe state is asked to return to its earlier value.
+const RETURN_US: i64 = 60 * 1_000_000;
+
+impl Decider<'_> {
+    /// `FORBIDDEN` unless the cluster itself asks: an order's record says with whose rights it acts.
+    pub(super) fn check_is_no_order(&self, kind: &str) -> Result<(), Failure> {
+        if kind != ORDER_KIND || self.caller.is_empty() {
+            return Ok(());
+        }
+        let text = "only the cluster writes the record of an order: start, halt or undo it with `kvarter order`";
+        Err(Failure { is_denial: true, ..Failure::new(FailureReason::Forbidden, text) })
+    }
+
+    /// What the device reports now of the attributes that `action` sets.
+    pub(super) fn undoable(&self, number: DeviceNumber, kind: &Kind, action: &str) -> message::Undoable {
+        let reported = sets(kind, action).filter_map(|(_, attribute)| {
+            let value = self.scratch.device(number)?.reported_attribute(attribute.number)?.value;
+            Some((attribute.number.to_message(), value.to_message()))
+        });
+        message::Undoable { reported: reported.collect() }
+    }
+
+    /// What `wish` is about to replace.
+    pub(super) fn earlier(&self, number: DeviceNumber, wish: &Wish, undoable: &message::Undoable) -> message::Earlier {
+        let replaced = self.scratch.device(number).and_then(|twin| twin.twin.wishes.at(&wish.place()));
+        let mut earlier = message::Earlier {
+            replaced: replaced.map(|replaced| Box::new(replaced.to_message())),
+            reported: undoable.reported.get(&wish.attribute.to_message()).cloned(),
+        };
+        forget_beyond(&mut earlier, UNDO_DEPTH_MAX);
+        earlier
+    }
+
+    /// Ends the values that the command still holds, and restores what they replaced. A repeat changes nothing.
+    pub(super) fn undo_command(&mut self, request: &message::UndoCommand) -> Result<Reply, Failure> {
+        let twin = self.scratch.required(&request.name)?;
+        let (number, kind) = (twin.number(), twin.twin.identity.kind);
+        let holder = holder_of(&request.id);
+        let held: Vec<Wish> = twin.wishes().iter().filter(|wish| *wish.holder == *holder).cloned().collect();
+        let kind = self.kind(kind)?;
+        let mut position = None;
+        for wish in held {
+            let restored = self.restored(number, &kind, &wish);
+            position = Some(match restored {
+                Some(same) if same.place() == wish.place() => self.change_wishes(number, &[same], &[]),
+                other => self.change_wishes(number, other.as_slice(), &[wish.place()]),
+            });
+        }
+        Ok(Reply::Done(message::Done { position }))
+    }
+
+    /// What follows the undone `wish`. `None`: the other values of its attribute decide.
+    fn restored(&self, number: DeviceNumber, kind: &Kind, wish: &Wish) -> Option<Wish> {
+        let earlier = wish.earlier.as_ref().map(Arc::as_ref);
+        let replaced = earlier.and_then(|earlier| earlier.replaced.as_deref()).and_then(Wish::from_message);
+        if replaced.as_ref().is_some_and(|replaced| replaced.until_us.is_none_or(|until_us| until_us > self.now.0)) {
+            return replaced;
+        }
+        if self.rivals(number, wish).any(|rival| rival.priority != Priority::Limit) {
+            return None;
+        }
+        let Some(reported) = earlier.and_then(|earlier| earlier.reported.as_ref()).and_then(Value::from_message) else {
+            return self.heir(number, kind, wish);
+        };
+        let has_safe_state = Self::safe_wish(kind, wish).is_some();
+        let for_us = if has_safe_state { i64::from(kind.safe_after_s) * 1_000_000 } else { RETURN_US };
+        Some(Wish {
+            until_us: Some(self.now.0.saturating_add(for_us)),
+            tolerance: wish.tolerance,
+            ..Wish::new(wish.attribute, Priority::Default, reported)
+        })
+    }
+}
+
+/// Keeps `depth` replaced values, each of which has replaced the next.
+fn forget_beyond(earlier: &mut message::Earlier, depth: usize) {
+    let Some(replaced) = &mut earlier.replaced else { return };
+    match &mut replaced.earlier {
+        Some(before) if depth > 1 => forget_beyond(before, depth - 1),
+        before => *before = None,
+    }
+}

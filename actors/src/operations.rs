@@ -1,0 +1,133 @@
+//! What shards demand of the records of the operations centre: valid content, and the rights to write it. Pure.
+//!
+//! The service `operations` acts with the cluster's rights. So a caller who writes a record that makes it act must have the
+//! rights for that action. Deliberately not here: the service itself.
+
+mod playbook;
+mod warning;
+
+use std::collections::BTreeMap;
+
+use kvarter_access::{Permission, Rights};
+use kvarter_control::kinds::{self, incident, incident_entry, incident_step};
+use kvarter_control::playbook::Playbook;
+use kvarter_control::{AttributeKey, Value, ValueRef};
+
+pub use self::playbook::parse_playbook;
+pub(crate) use self::playbook::read_playbook;
+use crate::{Catalog, Kind, Priority, TwinRef, message};
+
+/// Attributes that tell these kinds from those that a town has given the same names before.
+const PLAYBOOK: AttributeKey = kinds::playbook::DOCUMENT.key;
+const WARNING: AttributeKey = kinds::warning::MESSAGE_TYPE.key;
+const OTHERS: [AttributeKey; 3] = [incident::PLAYBOOK.key, incident_step::ACTION.key, incident_entry::EVENT.key];
+
+fn has(kind: &Kind, key: AttributeKey) -> bool {
+    kind.name == key.kind && kind.attribute_named(key.name).is_some()
+}
+
+pub(crate) fn is_of_operations(kind: &Kind) -> bool {
+    [PLAYBOOK, WARNING].into_iter().chain(OTHERS).any(|key| has(kind, key))
+}
+
+/// A registration, a patch or the retirement of one of these records.
+pub(crate) struct RecordWrite<'a> {
+    kind: &'a Kind,
+    name: &'a str,
+    known: Option<TwinRef<'a>>,
+    /// `None` removes the value.
+    values: BTreeMap<&'a str, Option<ValueRef<'a>>>,
+    /// `None` for a registration or a retirement.
+    patch: Option<&'a message::PatchDesired>,
+}
+
+impl<'a> RecordWrite<'a> {
+    /// `None` for other kinds.
+    pub(crate) fn of_registration(
+        kind: &'a Kind,
+        device: &'a message::DeviceRegistration,
+        known: Option<TwinRef<'a>>,
+    ) -> Option<Self> {
+        let values = device.properties.iter().map(|(name, value)| (name.as_str(), ValueRef::from_message(value)));
+        is_of_operations(kind).then(|| Self { kind, name: &device.name, known, values: values.collect(), patch: None })
+    }
+
+    pub(crate) fn of_patch(kind: &'a Kind, patch: &'a message::PatchDesired, known: TwinRef<'a>) -> Option<Self> {
+        let set = patch.set.iter().map(|it| (it.name.as_str(), it.value.as_ref().and_then(ValueRef::from_message)));
+        let values = patch.clear.iter().map(|name| (name.as_str(), None)).chain(set);
+        is_of_operations(kind).then(|| Self {
+            kind,
+            name: &patch.name,
+            known: Some(known),
+            values: values.collect(),
+            patch: Some(patch),
+        })
+    }
+
+    /// Retiring acts, too: without its cancellation, a warning is in force again.
+    pub(crate) fn of_retirement(kind: &'a Kind, name: &'a str, known: TwinRef<'a>) -> Option<Self> {
+        is_of_operations(kind).then(|| Self { kind, name, known: Some(known), values: BTreeMap::new(), patch: None })
+    }
+
+    pub(crate) fn check_content(&self, catalog: &Catalog, now_s: f64) -> Result<(), String> {
+        if self.patch.is_some_and(|patch| patch.set.len() + patch.clear.len() > self.values.len()) {
+            return Err("an attribute is named twice".to_owned());
+        }
+        if has(self.kind, WARNING) {
+            return warning::check(self, now_s);
+        }
+        if !has(self.kind, PLAYBOOK) {
+            return Ok(());
+        }
+        // A second priority could hide a document from the check of rights.
+        if self.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message()) {
+            return Err("a playbook is written with the priority `operator`".to_owned());
+        }
+        if self.value(PLAYBOOK.name).is_some() {
+            let record = Playbook::record(&read_playbook(self.text(PLAYBOOK.name), catalog)?.name);
+            if record != self.name {
+                return Err(format!("this document belongs in the record `{record}`"));
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn check_rights(&self, rights: &Rights) -> Result<(), String> {
+        if !has(self.kind, PLAYBOOK) {
+            if rights.allows_everywhere(Permission::Steer) {
+                return Ok(());
+            }
+            return Err(
+                "to lead incidents and release warnings, you need the role operator or admin for the whole city"
+                    .to_owned(),
+            );
+        }
+        if !rights.allows_everywhere(Permission::EditRecords) {
+            return Err("to change playbooks, you need the permission `edit-records` for the whole city".to_owned());
+        }
+        // The stored document counts too, since a change of the status puts it to use.
+        let stored = self.stored(PLAYBOOK.name).and_then(Value::text);
+        let documents = stored.into_iter().chain([self.text(PLAYBOOK.name)]);
+        let steps = documents.filter_map(|document| parse_playbook(document).ok()).flat_map(|playbook| playbook.steps);
+        match steps.filter_map(|step| step.set).find(|set| !rights.allows_for_kind(Permission::Steer, &set.kind)) {
+            Some(set) => Err(format!(
+                "this playbook sets values of the kind `{}`: you need the permission `steer` for all such devices",
+                set.kind
+            )),
+            None => Ok(()),
+        }
+    }
+
+    fn value(&self, attribute: &str) -> Option<ValueRef<'a>> {
+        *self.values.get(attribute)?
+    }
+
+    /// Empty if it is not written.
+    fn text(&self, attribute: &str) -> &'a str {
+        if let Some(ValueRef::Text(text)) = self.value(attribute) { text } else { "" }
+    }
+
+    fn stored(&self, attribute: &str) -> Option<&'a Value> {
+        self.known?.in_force(self.kind.attribute_named(attribute)?.number)
+    }
+}

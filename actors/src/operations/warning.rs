@@ -1,0 +1,72 @@
+//! Checks a warning by the rules of CAP 1.2, including those that its XML schema cannot express.
+
+use kvarter_control::{Value, ValueRef};
+
+use super::RecordWrite;
+
+const REQUIRED: [&str; 11] = [
+    "messageType",
+    "sender",
+    "category",
+    "urgency",
+    "severity",
+    "certainty",
+    "event",
+    "eventDa",
+    "headline",
+    "headlineDa",
+    "area",
+];
+
+/// The time of sending may differ from the cluster's by this much, seconds.
+const CLOCK_ERROR_S: f64 = 300.0;
+const VALID_DAYS: f64 = 30.0;
+
+/// A warning is registered with all its content and then only expires.
+pub(super) fn check(write: &RecordWrite<'_>, now_s: f64) -> Result<(), String> {
+    if write.known.is_some() {
+        let is_same = |(name, value): (&&str, &Option<ValueRef<'_>>)| write.stored(name).map(Value::as_ref) == *value;
+        let is_repeat = write.patch.is_none() && write.values.iter().all(is_same);
+        let is_expiry = write.values.len() == 1 && write.text("status") == "expired";
+        return require(is_repeat || is_expiry, "this warning is already released: update or cancel it");
+    }
+    if let Some(missing) = REQUIRED.iter().find(|name| write.text(name).trim().is_empty()) {
+        return Err(format!("a warning needs `{missing}`"));
+    }
+    require(write.value("status").is_none(), "leave out the `status` of a warning: the cluster sets it")?;
+    require(write.name.starts_with("city/"), "a warning is a record of the district `city`")?;
+    require(is_token(write.text("sender")), "`sender` must not contain spaces, commas, < or &")?;
+    let references = write.text("references");
+    if write.text("messageType") == "Alert" {
+        require(references.is_empty(), "only an update or a cancellation has `references`")?;
+    } else {
+        require(
+            references.split(' ').all(is_reference),
+            "`references` must name the earlier messages as sender,identifier,sent",
+        )?;
+    }
+    let seconds = |name| write.value(name).and_then(ValueRef::number).unwrap_or_default().floor();
+    require(
+        (seconds("sentAt") - now_s).abs() <= CLOCK_ERROR_S,
+        "`sentAt` is not the present time: check this computer's clock",
+    )?;
+    let valid_s = seconds("expiresAt") - seconds("sentAt");
+    require(
+        valid_s > 0.0 && valid_s <= VALID_DAYS * kvarter_control::DAY_S,
+        &format!("a warning must expire after it is sent, and within {VALID_DAYS} days"),
+    )
+}
+
+fn require(holds: bool, fault: &str) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(fault.to_owned()) }
+}
+
+fn is_token(text: &str) -> bool {
+    !text.is_empty() && !text.contains(|sign: char| sign.is_whitespace() || sign.is_control() || ",<&".contains(sign))
+}
+
+fn is_reference(text: &str) -> bool {
+    let parts: Vec<&str> = text.split(',').collect();
+    let [sender, identifier, sent] = parts[..] else { return false };
+    is_token(sender) && is_token(identifier) && !sent.contains(['Z', '.']) && sent.parse::<jiff::Timestamp>().is_ok()
+}

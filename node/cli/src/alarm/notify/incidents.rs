@@ -1,0 +1,106 @@
+//! Incidents as receivers get them: an open incident is one alarm that mutes its members, and each `notify` step is another.
+
+#[cfg(test)]
+mod alertmanager;
+#[cfg(test)]
+mod planted;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use kvarter_api::v1::{Twin, Value};
+use kvarter_api::{ApiError, Client, DeviceName};
+use kvarter_control::playbook::{SERVICE, Step};
+use kvarter_conventions::last_part;
+
+use crate::alarm::now_s;
+use crate::alarm::record::{self, Alarm, Content, Routing, Severity, State, records};
+
+/// Their rules. No kind can have a rule with a hyphen.
+pub(super) const INCIDENT: &str = "open-incident";
+pub(super) const MESSAGE: &str = "playbook-message";
+
+/// A new alarm waits at most this long for the service to check it, seconds.
+const DELAY_MAX_S: u64 = 20;
+
+/// All alarms, with the incidents and the messages of their playbooks.
+pub(super) async fn alarms(client: &Client) -> Result<Vec<Alarm>, ApiError> {
+    // In this order, each answer has all that the service had done by the time of the previous one.
+    let name = DeviceName::from_short(SERVICE).expect("a valid name");
+    let service = client.twins_named(&[name], Duration::ZERO).await?.pop();
+    let alarms = record::alarms(client).await?;
+    let Some(service) = service.filter(|twin| twin.value("stages").is_some()) else { return Ok(alarms) };
+    let incidents = records(client, "incident").await?;
+    let steps = if incidents.is_empty() { Vec::new() } else { records(client, "incident_step").await? };
+    let is_automatic = service.value("mode").and_then(Value::text) == Some("automatic");
+    let checked_s = is_automatic.then(|| service.value("checkedUntil").and_then(Value::number).unwrap_or_default());
+    Ok(combine(alarms, &incidents, &steps, checked_s, now_s()))
+}
+
+/// `checked_s`: when the newest alarm that the service has seen was raised. `None` while it is not automatic.
+fn combine(
+    mut alarms: Vec<Alarm>,
+    incidents: &[Twin],
+    steps: &[Twin],
+    checked_s: Option<f64>,
+    now_s: i64,
+) -> Vec<Alarm> {
+    let mut all: Vec<Alarm> = incidents.iter().filter_map(|twin| of_incident(twin, now_s)).collect();
+    if let Some(checked_s) = checked_s {
+        let open: BTreeMap<&str, Severity> =
+            all.iter().filter(|it| it.state != State::Cleared).map(|it| (&*it.name, it.severity)).collect();
+        for alarm in &mut alarms {
+            let is_new = alarm.state != State::Cleared && alarm.raised_s.abs_diff(now_s) < DELAY_MAX_S;
+            let is_unchecked = is_new && alarm.raised_s as f64 > checked_s;
+            // A less severe incident does not reach all receivers of the alarm.
+            let is_covered = open.get(last_part(&alarm.routing.incident)).is_some_and(|it| *it >= alarm.severity);
+            alarm.routing.is_muted = is_unchecked || is_covered;
+        }
+    }
+    all.extend(steps.iter().filter_map(|step| of_step(step, incidents)));
+    all.append(&mut alarms);
+    all
+}
+
+fn of_incident(twin: &Twin, now_s: i64) -> Option<Alarm> {
+    let content = Content::of(twin);
+    let severity = <Severity as clap::ValueEnum>::from_str(&content.text("severity"), true).ok()?;
+    let (state, cleared_s) = match content.number("closedAt") {
+        0 if content.text("status") == "calm" => (State::Cleared, now_s),
+        0 if content.number("takenAt") > 0 => (State::Acknowledged, 0),
+        0 if content.number("escalations") > 0 => (State::Escalated, 0),
+        0 => (State::Active, 0),
+        closed_s => (State::Cleared, closed_s),
+    };
+    Some(Alarm {
+        rule: INCIDENT.to_owned(),
+        state,
+        raised_s: content.number("openedAt"),
+        cleared_s,
+        version: twin.version,
+        ..Alarm::local(content.name()?, severity, &content.text("cause"), content.text("description"))
+    })
+}
+
+/// It ends when its incident is closed.
+fn of_step(twin: &Twin, incidents: &[Twin]) -> Option<Alarm> {
+    let content = Content::of(twin);
+    if content.text("status") != "done" {
+        return None;
+    }
+    let notification = Step::decode(&content.text("action"))?.notify?;
+    let name = content.text("incident");
+    let incident = incidents.iter().map(Content::of).find(|incident| incident.name() == Some(last_part(&name)))?;
+    let cleared_s = incident.number("closedAt");
+    let source = format!("{} ({})", incident.text("cause"), last_part(&name));
+    Some(Alarm {
+        rule: MESSAGE.to_owned(),
+        state: if cleared_s > 0 { State::Cleared } else { State::Active },
+        raised_s: content.number("doneAt"),
+        cleared_s,
+        routing: Routing { addressee: notification.to, ..Routing::default() },
+        ..Alarm::local(content.name()?, Severity::High, &source, notification.text)
+    })
+}

@@ -1,0 +1,73 @@
+//! Reads work orders in the form of alarms, so that ledgers, leases and retries apply to both.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kvarter_api::v1::Twin;
+use kvarter_api::{Client, TwinSelection};
+use kvarter_conventions::short;
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use super::log_error;
+use super::notice::time;
+use crate::alarm::record::{Alarm, Content, Severity, State, WorkDetails};
+use crate::output::Output;
+
+const KIND: &str = "work_order";
+/// A list of work orders looks at all twins of the city.
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
+
+/// `None` until they have been read.
+pub(super) type WorkOrders = Option<Arc<[Alarm]>>;
+
+/// Work orders are in all shards, so they have a loop of their own, which cannot delay alarms.
+pub(super) async fn follow(
+    client: &Client,
+    orders: &watch::Sender<WorkOrders>,
+    mut output: Output,
+) -> anyhow::Result<Infallible> {
+    let mut is_failing = false;
+    loop {
+        let selection = TwinSelection { kind: Some(KIND.to_owned()), ..TwinSelection::default() };
+        let twins = client.twins(selection).collect().await;
+        match &twins {
+            Ok(twins) => drop(orders.send_replace(Some(twins.iter().filter_map(read).collect()))),
+            Err(_) if is_failing => {}
+            Err(error) => log_error(&mut output, &format!("cannot read the work orders: {error}"))?,
+        }
+        is_failing = twins.is_err();
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// The description has everything whose change needs a message.
+pub(super) fn read(twin: &Twin) -> Option<Alarm> {
+    let record = twin.device.as_ref()?;
+    let content = Content::of(twin);
+    let name = short(&record.name);
+    let status = Some(content.text("status")).filter(|it| !it.is_empty()).unwrap_or_else(|| "open".to_owned());
+    let is_closed = ["done", "dismissed", "withdrawn"].contains(&&*status);
+    let due_s = content.number("expectedBy");
+    let mut parts = vec![record.title.clone().unwrap_or_default(), content.text("description")];
+    if due_s > 0 {
+        parts.push(format!("due {}", time(due_s)));
+    }
+    if twin.value("inaccessible") == Some(&true.into()) {
+        parts.push("the crew could not get to it".to_owned());
+    }
+    parts.retain(|part| !part.is_empty());
+    let description = if parts.is_empty() { "no description".to_owned() } else { parts.join("; ") };
+    let device = content.text("device");
+    let source = if device.is_empty() { name.clone() } else { kvarter_control::resolve(&device, &name) };
+    let location = record.location.map(|at| format!("{:.5},{:.5}", at.latitude, at.longitude));
+    Some(Alarm {
+        rule: KIND.to_owned(),
+        state: if is_closed { State::Cleared } else { State::Active },
+        raised_s: twin.register_time?.seconds,
+        version: twin.version,
+        work_order: Some(WorkDetails { status, due_s, location, crew: content.text("assignedTo") }),
+        ..Alarm::local(&name, Severity::Medium, &source, description)
+    })
+}

@@ -1,0 +1,190 @@
+//! `kvarter inbox`: staff read citizens' reports and decide on them. The service `reports` then informs the citizen.
+
+pub(crate) mod categories;
+mod record;
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::process::ExitCode;
+
+use anyhow::ensure;
+use clap::builder::NonEmptyStringValueParser;
+use kvarter_api::v1::{DesiredValue, PatchDesiredRequest, Priority, Value};
+use kvarter_api::{Client, DeviceName};
+use serde_json::json;
+
+use self::categories::Categories;
+use self::record::{CitizenReport, KIND};
+use crate::alarm::record::{CITY, records};
+use crate::call::Call;
+use crate::output::Output;
+use crate::time;
+
+#[derive(Debug, clap::Subcommand)]
+pub(super) enum InboxCommand {
+    /// List the open reports: the overdue ones first, then the newest
+    List {
+        /// Also closed reports
+        #[arg(long)]
+        all: bool,
+    },
+    /// Show a report with its updates and comments
+    #[command(visible_alias = "show")]
+    Get(Named),
+    /// Make the text and the photos of a report public
+    Publish {
+        #[command(flatten)]
+        report: Named,
+        /// Replace the citizen's text, for example to remove a name
+        #[arg(long)]
+        text: Option<String>,
+    },
+    /// Keep the text and the photos private; the work goes on
+    Unpublish(Named),
+    /// Write to those who follow a report
+    Answer(Answered),
+    /// Close a report that somebody else is responsible for
+    #[command(after_help = "\
+Examples:
+  kvarter inbox forward report-17 --to 'the Road Directorate'
+
+The citizen is told who has the report now. Kvarter sends nothing to that authority.")]
+    Forward {
+        #[command(flatten)]
+        report: Named,
+        /// The authority or company
+        #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+        to: String,
+        /// A public answer
+        #[arg(long, value_name = "TEXT")]
+        answer: Option<String>,
+    },
+    /// Close a report without work, say why, and keep it private
+    Reject(Answered),
+    /// Let a report share the work, the date and the outcome of another
+    Duplicate {
+        #[command(flatten)]
+        report: Named,
+        /// The original report
+        #[arg(long, value_name = "REPORT")]
+        of: String,
+    },
+    /// Open a closed report again, or separate a duplicate from its original
+    Reopen(Named),
+    /// List the categories, with what a report of today is promised
+    Categories,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Named {
+    /// Its name in `kvarter inbox list`, or the number that the citizen has got
+    report: String,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Answered {
+    #[command(flatten)]
+    named: Named,
+    /// The public answer
+    #[arg(value_parser = NonEmptyStringValueParser::new())]
+    answer: String,
+}
+
+impl Call for InboxCommand {
+    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+        let mut set: Vec<(&str, Value)> = Vec::new();
+        let mut clear = Vec::new();
+        let success = |()| ExitCode::SUCCESS;
+        let named = match self {
+            Self::List { all } => return list(all, client, output).await.map(success),
+            Self::Get(named) => return named.find(client).await?.print(client, output).await.map(success),
+            Self::Categories => return Ok(Categories::read(client).await?.print(output).map(success)?),
+            Self::Publish { report, text } => {
+                set.push(("published", true.into()));
+                set.extend(text.map(|text| ("description", text.into())));
+                report
+            }
+            Self::Unpublish(report) => {
+                set.push(("published", false.into()));
+                report
+            }
+            Self::Answer(Answered { named, answer }) => {
+                set.push(("answer", answer.into()));
+                named
+            }
+            Self::Forward { report, to, answer } => {
+                set.extend([("status", "forwarded".into()), ("forwardedTo", to.into())]);
+                set.extend(answer.map(|answer| ("answer", answer.into())));
+                report
+            }
+            Self::Reject(Answered { named, answer }) => {
+                set.extend([("status", "rejected".into()), ("answer", answer.into()), ("published", false.into())]);
+                named
+            }
+            Self::Duplicate { report, of } => {
+                set.push(("duplicateOf", original(&report.find(client).await?, &of, client).await?.into()));
+                report
+            }
+            Self::Reopen(report) => {
+                set.push(("reopenedAt", time::now().as_second().into()));
+                clear.extend(["status", "duplicateOf", "forwardedTo", "answer"].map(str::to_owned));
+                report
+            }
+        };
+        let is_reopened = !clear.is_empty();
+        let desired = |(attribute, value): (&str, Value)| DesiredValue {
+            attribute: attribute.to_owned(),
+            value: Some(value),
+            ..DesiredValue::default()
+        };
+        let request = PatchDesiredRequest {
+            name: DeviceName::new(CITY, &named.find(client).await?.name)?.to_string(),
+            set: set.into_iter().map(desired).collect(),
+            clear,
+            priority: Priority::Operator.into(),
+            ..PatchDesiredRequest::default()
+        };
+        client.patch_desired(request).await?;
+        let report = named.find(client).await?;
+        let state =
+            if is_reopened && !report.is_open() { "opens again in a few seconds".into() } else { report.state() };
+        output.say(&json!(report), format!("{}: {state}", report.name))?;
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+impl Named {
+    async fn find(&self, client: &Client) -> anyhow::Result<CitizenReport> {
+        CitizenReport::find(&self.report, client).await
+    }
+}
+
+async fn list(all: bool, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    let mut reports: Vec<_> = records(client, KIND).await?.iter().rev().filter_map(CitizenReport::of).collect();
+    reports.retain(|report| all || report.is_open());
+    reports.sort_by_key(|report| Reverse((report.is_overdue, report.reported_s)));
+    if output.is_json() {
+        reports.iter().try_for_each(|report| output.json(&json!(report)))?;
+    } else if reports.is_empty() {
+        output.line(if all { "no reports" } else { "no open reports" })?;
+    } else {
+        output.line(CitizenReport::table(&reports, &time::shown_zone(client, *output).await))?;
+    }
+    Ok(())
+}
+
+/// The full name of the report `typed`, or of its own original.
+async fn original(duplicate: &CitizenReport, typed: &str, client: &Client) -> anyhow::Result<String> {
+    let name = &duplicate.name;
+    ensure!(duplicate.is_open(), "`{name}` is closed: run `kvarter inbox reopen {name}` first");
+    let mut seen = BTreeSet::from([name.clone()]);
+    let mut next = typed.to_owned();
+    loop {
+        let report = CitizenReport::find(&next, client).await?;
+        ensure!(seen.insert(report.name.clone()), "`{}` would be a duplicate of itself", report.name);
+        if report.duplicate_of.is_empty() {
+            return Ok(format!("{CITY}/{}", report.name));
+        }
+        next = report.duplicate_of;
+    }
+}

@@ -1,0 +1,113 @@
+//! The categories of reports: the town's records, or the built-in ones before the service has written them.
+
+use std::collections::BTreeMap;
+
+use kvarter_api::v1::{Device, Value};
+use kvarter_api::{Client, DeviceName};
+use kvarter_control::kinds::report_category;
+use kvarter_control::{TEXT_BYTES_MAX, truncate};
+use kvarter_conventions::{NAME_PART_BYTES_MAX, name_part};
+use serde::Serialize;
+use serde_json::json;
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::alarm::record::{CITY, Content, records};
+use crate::output::Output;
+use crate::table::Table;
+
+const KIND: &str = "report_category";
+const PREFIX: &str = "category-";
+
+#[derive(Default, Serialize)]
+struct Category {
+    code: String,
+    title_en: String,
+    title_da: String,
+    device_kinds: String,
+    is_hidden: bool,
+    /// 0: no date.
+    promise_days: Option<i64>,
+}
+
+/// By code.
+pub(crate) struct Categories(BTreeMap<String, Category>);
+
+impl Categories {
+    pub(crate) async fn read(client: &Client) -> anyhow::Result<Self> {
+        let mut all = Vec::new();
+        for &(code, english, danish) in report_category::text::ALL {
+            all.push(Category {
+                code: code.into(),
+                title_en: english.into(),
+                title_da: danish.into(),
+                ..Category::default()
+            });
+        }
+        for twin in records(client, KIND).await? {
+            let content = Content::of(&twin);
+            let Some(code) = content.name().and_then(|name| name.strip_prefix(PREFIX)) else { continue };
+            all.push(Category {
+                code: code.to_owned(),
+                title_en: content.text("titleEn"),
+                title_da: content.text("titleDa"),
+                device_kinds: content.text("deviceKinds"),
+                is_hidden: !["", "offered"].contains(&&*content.text("status")),
+                promise_days: twin.value("promiseDays").map(|_| content.number("promiseDays")),
+            });
+        }
+        Ok(Self(all.into_iter().map(|category| (category.code.clone(), category)).collect()))
+    }
+
+    /// The code of the category with this code or title, or else a new one.
+    pub(crate) fn code(&self, text: &str) -> String {
+        let text = text.to_lowercase();
+        let is_meant = |it: &&Category| [&it.title_en, &it.title_da].iter().any(|title| title.to_lowercase() == text);
+        if let Some(category) = self.0.get(&text).or_else(|| self.0.values().find(is_meant)) {
+            return category.code.clone();
+        }
+        let code = name_part(&text);
+        let fits = (1..=NAME_PART_BYTES_MAX - PREFIX.len()).contains(&code.len());
+        if fits { code } else { name_part(&format!("{code:.36} {:x}", xxh3_64(text.as_bytes()))) }
+    }
+
+    pub(crate) fn title(&self, code: &str) -> Option<&str> {
+        let Category { title_en, title_da, code, .. } = self.0.get(code)?;
+        [title_en, title_da, code].into_iter().map(String::as_str).find(|title| !title.is_empty())
+    }
+
+    /// The record of a category that the portal does not offer.
+    pub(crate) fn hidden(code: &str, title: &str) -> anyhow::Result<Device> {
+        let title = truncate(title, TEXT_BYTES_MAX);
+        let content = [("status", "hidden"), ("titleEn", title), ("titleDa", title)];
+        Ok(Device {
+            name: DeviceName::new(CITY, &format!("{PREFIX}{code}"))?.to_string(),
+            kind: KIND.to_owned(),
+            properties: content.map(|(attribute, text)| (attribute.to_owned(), Value::from(text))).into(),
+            ..Device::default()
+        })
+    }
+
+    pub(super) fn print(&self, output: &mut Output) -> std::io::Result<()> {
+        if output.is_json() {
+            return self.0.values().try_for_each(|category| output.json(&json!(category)));
+        }
+        let mut table = Table::new(&["CODE", "ENGLISH", "DANISH", "PORTAL", "PROMISE", "DEVICES"]);
+        for Category { code, title_en, title_da, device_kinds, is_hidden, promise_days } in self.0.values() {
+            let promise = match promise_days {
+                None => "-".to_owned(),
+                Some(0) => "no date".to_owned(),
+                Some(1) => "1 day".to_owned(),
+                Some(days) => format!("{days} days"),
+            };
+            table.row([
+                code,
+                title_en,
+                title_da,
+                &if *is_hidden { "hidden" } else { "offered" },
+                &promise,
+                device_kinds,
+            ]);
+        }
+        output.line(table)
+    }
+}

@@ -1,0 +1,256 @@
+//! `kvarter incident`: what the control room does with incidents. The manual is `node/docs/guide/incidents.md`.
+//!
+//! Commands only write records; the service `operations` acts on them within some seconds.
+
+mod dossier;
+mod playbook;
+mod record;
+mod report;
+mod show;
+mod warning;
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context as _, ensure};
+use kvarter_api::v1::{Device, Point, Value};
+use kvarter_api::{Client, DistrictName, TwinSelection};
+use serde_json::json;
+
+use self::dossier::Dossier;
+pub use self::playbook::apply_example_playbooks;
+use self::record::{Record, new_record, register};
+use crate::call::Call;
+use crate::language::Language;
+use crate::output::Output;
+use crate::{time, value};
+
+/// Together as long as a change of the leader and some runs of the service.
+const END_POLLS: u32 = 60;
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+#[derive(Debug, clap::Subcommand)]
+pub(super) enum IncidentCommand {
+    /// List the incidents that are not closed, and the stages of districts
+    #[command(after_help = "Examples:\n  kvarter incident list\n  kvarter incident list --all --json")]
+    List {
+        /// Also closed incidents
+        #[arg(long)]
+        all: bool,
+    },
+    /// Show an incident with its steps, warnings and log
+    #[command(visible_alias = "show", after_help = "Examples:\n  kvarter incident get 1")]
+    Get(Chosen),
+    /// Open an incident that no sensor has found; only a person closes it
+    #[command(after_help = "Examples:\n  kvarter incident open burst-main --district harbour --at 56.15,10.21")]
+    Open {
+        /// Name of a playbook
+        playbook: String,
+        /// The district in which it is
+        #[arg(long)]
+        district: String,
+        /// Its place
+        #[arg(long, value_name = "LAT,LON", value_parser = value::parse_place, allow_hyphen_values = true)]
+        at: Option<Point>,
+    },
+    /// Take the lead, which ends the escalation
+    #[command(after_help = "Examples:\n  kvarter incident take 1")]
+    Take(Chosen),
+    /// Let a step be carried out, or tick off a task
+    #[command(after_help = "Examples:\n  kvarter incident approve 1 4")]
+    Approve(ChosenStep),
+    /// Decide against a step, or end the values that it has set
+    #[command(after_help = "Examples:\n  kvarter incident skip 1 4")]
+    Skip(ChosenStep),
+    /// Set the stage of an incident and its districts
+    #[command(after_help = "Examples:\n  kvarter incident stage 1 5")]
+    Stage {
+        #[command(flatten)]
+        chosen: Chosen,
+        /// 2 watch, 3 alert, 4 emergency, 5 crisis
+        #[arg(value_parser = clap::value_parser!(i64).range(2..=5))]
+        stage: i64,
+    },
+    /// Add a note to the log
+    #[command(after_help = "Examples:\n  kvarter incident note 1 underpass is closed")]
+    Note {
+        #[command(flatten)]
+        chosen: Chosen,
+        /// The note
+        #[arg(required = true)]
+        text: Vec<String>,
+    },
+    /// Close an incident, which ends the values that its playbook has set
+    #[command(after_help = "Examples:\n  kvarter incident close 1")]
+    Close(Chosen),
+    /// Write the report on an incident, as one page of HTML
+    #[command(
+        after_help = "Examples:\n  kvarter incident report 1\n  kvarter incident report 1 --language da --out skybrud.html"
+    )]
+    Report {
+        #[command(flatten)]
+        chosen: Chosen,
+        /// The file to write [default: incident-NUMBER.html]
+        #[arg(long, value_name = "FILE")]
+        out: Option<PathBuf>,
+        /// Language of the report
+        #[arg(long, value_enum, default_value_t = Language::En)]
+        language: Language,
+    },
+    /// Release, update and cancel warnings to the public
+    #[command(subcommand)]
+    Warning(warning::WarningCommand),
+    /// Tell the cluster which incidents to look for, and what to do then
+    #[command(subcommand)]
+    Playbook(playbook::PlaybookCommand),
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Chosen {
+    /// Number or name of the incident
+    incident: String,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct ChosenStep {
+    #[command(flatten)]
+    chosen: Chosen,
+    /// Number of the step, as `kvarter incident get` shows it
+    step: u32,
+}
+
+impl Chosen {
+    async fn read(&self, client: &Client) -> anyhow::Result<Record> {
+        let typed = self.incident.to_lowercase();
+        let number = typed.trim_start_matches("city/").trim_start_matches("incident-");
+        let record = Record::read(client, "incident", &format!("incident-{number}")).await?;
+        record.with_context(|| format!("there is no incident `{typed}`: see `kvarter incident list --all`"))
+    }
+
+    async fn read_unclosed(&self, client: &Client) -> anyhow::Result<Record> {
+        let incident = self.read(client).await?;
+        ensure!(incident.text("status") != "closed", "{} is closed", incident.name());
+        Ok(incident)
+    }
+}
+
+impl ChosenStep {
+    async fn read(&self, client: &Client, incident: &Record) -> anyhow::Result<Record> {
+        let name = incident.name();
+        let step = Record::read(client, "incident_step", &format!("{name}-step-{}", self.step)).await?;
+        step.with_context(|| format!("{name} has no step {}: see `kvarter incident get {name}`", self.step))
+    }
+
+    async fn decide(&self, client: &Client, output: &mut Output, is_approved: bool) -> anyhow::Result<()> {
+        let incident = self.chosen.read_unclosed(client).await?;
+        let record = self.read(client, &incident).await?;
+        let step = record.step()?;
+        if is_approved {
+            ensure!(
+                step.warn.is_none(),
+                "this step is a warning: kvarter incident warning release {} {}",
+                incident.name(),
+                self.step
+            );
+        } else {
+            ensure!(record.text("status") != "done" || step.set.is_some(), "step {} is already done", self.step);
+        }
+        let (decision, outcome) = if is_approved { ("approve", "approved") } else { ("skip", "skipped") };
+        record.set(client, "decision", decision.into()).await?;
+        confirm(output, incident.name(), &format!("step {} {outcome}", self.step))
+    }
+}
+
+impl Call for IncidentCommand {
+    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+        match self {
+            Self::List { all } => show::list(client, output, all).await?,
+            Self::Get(chosen) => {
+                show::one(&Dossier::read(client, chosen.read(client).await?, Language::En).await?, output)?
+            }
+            Self::Open { playbook, district, at } => open(client, output, &playbook, &district, at).await?,
+            Self::Take(chosen) => {
+                let incident = chosen.read_unclosed(client).await?;
+                incident.set(client, "takenAt", time::now().as_second().into()).await?;
+                confirm(output, incident.name(), "you have the lead")?;
+            }
+            Self::Approve(step) => step.decide(client, output, true).await?,
+            Self::Skip(step) => step.decide(client, output, false).await?,
+            Self::Stage { chosen, stage } => {
+                let incident = chosen.read_unclosed(client).await?;
+                incident.set(client, "stage", stage.into()).await?;
+                confirm(output, incident.name(), &format!("stage {stage}"))?;
+            }
+            Self::Note { chosen, text } => {
+                note(client, output, &chosen.read(client).await?, text.join(" ").trim()).await?
+            }
+            Self::Close(chosen) => {
+                let incident = chosen.read(client).await?;
+                if incident.text("status") != "closed" {
+                    incident.set(client, "status", "closed".into()).await?;
+                }
+                wait_for_end(client, output, &chosen).await?;
+                confirm(output, incident.name(), "closed")?;
+                warning::remind(client, output, &incident).await?;
+            }
+            Self::Report { chosen, out, language } => {
+                let dossier = Dossier::read(client, chosen.read(client).await?, language).await?;
+                let file = out.unwrap_or_else(|| format!("{}.html", dossier.incident.name()).into());
+                std::fs::write(&file, report::html(&dossier))
+                    .with_context(|| format!("cannot write {}", file.display()))?;
+                output.say(&json!({ "file": file.display().to_string() }), format!("wrote {}", file.display()))?;
+            }
+            Self::Warning(command) => command.run(client, output).await?,
+            Self::Playbook(command) => command.run(client, output).await?,
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+fn confirm(output: &mut Output, name: &str, outcome: &str) -> anyhow::Result<()> {
+    Ok(output.say(&json!({ "name": name, "outcome": outcome }), format!("{name}: {outcome}"))?)
+}
+
+/// So that a report which is written next is complete.
+async fn wait_for_end(client: &Client, output: &mut Output, chosen: &Chosen) -> anyhow::Result<()> {
+    for _ in 0..END_POLLS {
+        if chosen.read(client).await?.number("closedAt").is_some() {
+            return Ok(());
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    Ok(output.note("the service has not ended its steps yet: see `kvarter service check city/operations`")?)
+}
+
+async fn open(
+    client: &Client,
+    output: &mut Output,
+    playbook: &str,
+    district: &str,
+    at: Option<Point>,
+) -> anyhow::Result<()> {
+    playbook::in_use(client, playbook).await?;
+    let district = DistrictName::from_typed(district)?;
+    let short = kvarter_conventions::last_part(district.as_str()).to_owned();
+    // Fails for a district that does not exist.
+    client.twins(TwinSelection { district: Some(district), ..TwinSelection::default() }).next().await?;
+    // The service counts its own incidents, and could take the next number at the same moment.
+    let name = format!("incident-{}", time::now().strftime("%y%m%d-%H%M%S"));
+    ensure!(
+        Record::read(client, "incident", &name).await?.is_none(),
+        "another incident was opened in this second: try again"
+    );
+    let record = new_record("incident", &name, [("playbook", playbook.into())]);
+    register(client, Device { location: at, labels: [("district".to_owned(), short)].into(), ..record }).await?;
+    confirm(output, &name, "opened")
+}
+
+async fn note(client: &Client, output: &mut Output, incident: &Record, text: &str) -> anyhow::Result<()> {
+    ensure!(!text.is_empty(), "the note is empty");
+    let content = [("status", "written"), ("incident", &incident.short_name()), ("event", "note"), ("detail", text)]
+        .map(|(attribute, text)| (attribute, Value::from(text)));
+    let name = format!("{}-note-{}", incident.name(), time::now().as_microsecond());
+    register(client, new_record("incident_entry", &name, content)).await?;
+    confirm(output, incident.name(), "noted")
+}

@@ -1,0 +1,167 @@
+//! `kvarter incident playbook`. The cluster checks each document; only the categories of reports are checked here.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use anyhow::{Context as _, bail};
+use kvarter_api::Client;
+use kvarter_connectors::text_file;
+use kvarter_control::playbook::Playbook;
+use kvarter_conventions::last_part;
+use kvarter_services::EXAMPLE_PLAYBOOKS;
+
+use super::confirm;
+use super::record::{Record, new_record, register};
+use crate::output::Output;
+use crate::table::Table;
+
+pub(super) const NONE: &str =
+    "no playbooks, so no incidents are found: start with `kvarter incident playbook apply --examples`";
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum PlaybookCommand {
+    /// Check playbooks, and add or replace them; open incidents keep their steps
+    #[command(
+        visible_alias = "put",
+        after_help = "\
+Examples:
+  kvarter incident playbook apply --examples
+  kvarter incident playbook apply cloudburst.yaml
+
+`kvarter incident playbook get cloudburst` prints a document to start from. You need the permission to steer all devices of the kinds that a playbook sets."
+    )]
+    Apply {
+        /// YAML files, one playbook each; the first that is refused ends the command
+        #[arg(required_unless_present = "examples")]
+        files: Vec<PathBuf>,
+        /// Add the built-in examples that are not in use; they set no value without a person
+        #[arg(long)]
+        examples: bool,
+    },
+    /// List the playbooks in use
+    #[command(after_help = "Examples:\n  kvarter incident playbook list")]
+    List,
+    /// Print the document of a playbook, or else of the built-in example with that name
+    #[command(after_help = "Examples:\n  kvarter incident playbook get cloudburst")]
+    Get {
+        /// Name of the playbook
+        name: String,
+    },
+    /// Stop using a playbook
+    #[command(after_help = "Examples:\n  kvarter incident playbook remove power-cut")]
+    Remove {
+        /// Name of the playbook
+        name: String,
+    },
+}
+
+impl PlaybookCommand {
+    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+        match self {
+            Self::Apply { files, examples } => {
+                for (name, document) in built_in().filter(|_| examples) {
+                    let is_changed = find(client, &name).await?.is_none() && apply(client, document).await?.1;
+                    confirm(output, &name, outcome(is_changed))?;
+                }
+                for file in files {
+                    let applied = apply(client, &text_file::read(&file)?).await;
+                    let (name, is_changed) = applied.with_context(|| file.display().to_string())?;
+                    confirm(output, &name, outcome(is_changed))?;
+                }
+                Ok(())
+            }
+            Self::List => list(client, output).await,
+            Self::Get { name } => {
+                let document = match (find(client, &name).await?, built_in().find(|example| example.0 == name)) {
+                    (Some(record), _) => record.text("document").to_owned(),
+                    (None, Some((_, document))) => document.to_owned(),
+                    (None, None) => bail!(missing(&name)),
+                };
+                let printable = document.replace(|sign: char| sign.is_control() && !"\n\t".contains(sign), "");
+                Ok(output.say(&serde_json::json!({ "name": name, "document": document }), printable.trim_end())?)
+            }
+            Self::Remove { name } => {
+                let record = Record::read(client, "playbook", last_part(&Playbook::record(&name))).await?;
+                record.with_context(|| missing(&name))?.set(client, "status", "removed".into()).await?;
+                confirm(output, &name, "removed")
+            }
+        }
+    }
+}
+
+/// Does nothing in a cluster that has playbooks, in use or removed.
+pub async fn apply_example_playbooks(client: &Client) -> anyhow::Result<()> {
+    if Record::list(client, "playbook", None).await?.is_empty() {
+        for document in EXAMPLE_PLAYBOOKS {
+            apply(client, document).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Names and documents.
+fn built_in() -> impl Iterator<Item = (String, &'static str)> {
+    EXAMPLE_PLAYBOOKS
+        .into_iter()
+        .map(|document| (Playbook::parse(document).expect("examples are valid").name, document))
+}
+
+fn outcome(is_changed: bool) -> &'static str {
+    if is_changed { "applied" } else { "unchanged" }
+}
+
+fn missing(name: &str) -> String {
+    format!("there is no playbook `{name}`: see `kvarter incident playbook list`")
+}
+
+async fn find(client: &Client, name: &str) -> anyhow::Result<Option<Record>> {
+    Ok(all_in_use(client).await?.into_iter().find(|record| record.short_name() == Playbook::record(name)))
+}
+
+pub(super) async fn in_use(client: &Client, name: &str) -> anyhow::Result<Record> {
+    find(client, name).await?.with_context(|| missing(name))
+}
+
+pub(super) async fn all_in_use(client: &Client) -> anyhow::Result<Vec<Record>> {
+    let mut records = Record::list(client, "playbook", None).await?;
+    records.retain(|record| record.text("status") != "removed");
+    Ok(records)
+}
+
+/// Returns the playbook's name, and whether it has changed.
+async fn apply(client: &Client, document: &str) -> anyhow::Result<(String, bool)> {
+    let playbook = kvarter_actors::parse_playbook(document).map_err(anyhow::Error::msg)?;
+    check_categories(client, &playbook).await?;
+    let content = [("status", "active".into()), ("document", document.into())];
+    let is_changed =
+        register(client, new_record("playbook", last_part(&Playbook::record(&playbook.name)), content)).await?;
+    Ok((playbook.name, is_changed))
+}
+
+async fn check_categories(client: &Client, playbook: &Playbook) -> anyhow::Result<()> {
+    let mut known: BTreeSet<String> = client.kind("report_category").await?.texts.into_keys().collect();
+    let records = Record::list(client, "report_category", None).await?;
+    known.extend(records.iter().map(|record| record.name().trim_start_matches("category-").to_owned()));
+    for (sign, number) in playbook.signs.iter().zip(1..) {
+        if let Some(category) = sign.report.as_ref().filter(|category| !known.contains(*category)) {
+            bail!("sign {number}: `report`: `{category}` is not one of {}", Vec::from_iter(known).join(", "));
+        }
+    }
+    Ok(())
+}
+
+async fn list(client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    let records = all_in_use(client).await?;
+    if output.is_json() {
+        return Ok(records.iter().try_for_each(|record| output.json(&record.json()))?);
+    }
+    let mut table = Table::new(&["PLAYBOOK", "TITLE", "SIGNS", "STEPS", "AUTHOR"]);
+    for record in &records {
+        let author = record.holder("document");
+        match Playbook::parse(record.text("document")) {
+            Ok(it) => table.row([&it.name, &it.title.en, &it.signs.len(), &it.steps.len(), &author]),
+            Err(_) => table.row([&record.name(), &"cannot be read", &"", &"", &author]),
+        }
+    }
+    Ok(if table.is_empty() { output.line(NONE) } else { output.line(table) }?)
+}

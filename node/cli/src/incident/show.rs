@@ -1,0 +1,78 @@
+//! Incidents in the terminal.
+
+use kvarter_api::Client;
+use prost_types::Timestamp;
+use serde_json::Value;
+
+use super::dossier::{Dossier, People};
+use super::playbook;
+use super::record::Record;
+use crate::output::Output;
+use crate::table::Table;
+use crate::{subjects, time};
+
+pub(super) async fn list(client: &Client, output: &mut Output, with_closed: bool) -> anyhow::Result<()> {
+    let mut incidents = Record::list(client, "incident", None).await?;
+    incidents.retain(|incident| with_closed || incident.text("status") != "closed");
+    incidents.reverse();
+    if output.is_json() {
+        return Ok(incidents.iter().try_for_each(|incident| output.json(&incident.json()))?);
+    }
+    let people = People::read(client, incidents.iter().collect()).await?;
+    let zone = time::shown_zone(client, *output).await;
+    let mut table = Table::new(&["INCIDENT", "CAUSE", "STAGE", "STATUS", "DISTRICTS", "LEAD", "SINCE"]);
+    for incident in &incidents {
+        let lead = people.name(incident.holder("takenAt"));
+        table.row([
+            &incident.name(),
+            &incident.text("playbook"),
+            &incident.number("stage").map(|stage| stage.to_string()).unwrap_or_default(),
+            &incident.text("status"),
+            &incident.cells::<String>("districts").join(", "),
+            &if lead.is_empty() { "nobody" } else { lead },
+            &time::show_message(Timestamp { seconds: incident.registered_s(), nanos: 0 }, &zone),
+        ]);
+    }
+    if !table.is_empty() {
+        output.line(table)?;
+    } else if subjects::has_scope(client).await? {
+        output.line("no incidents that you may read")?;
+    } else {
+        output.line(if playbook::all_in_use(client).await?.is_empty() { playbook::NONE } else { "no incidents" })?;
+    }
+
+    let Some(service) = Record::read(client, "operations", "operations").await? else { return Ok(()) };
+    let mut stages = Table::new(&["DISTRICT", "STAGE"]);
+    for row in service.cells::<Value>("stages").chunks_exact(2) {
+        stages.row([&row[0].as_str().unwrap_or_default(), &row[1]]);
+    }
+    output.line(if stages.is_empty() { "all districts are at stage 1".to_owned() } else { format!("\n{stages}") })?;
+    if service.text("mode") != "automatic" {
+        output.note("no incident is opened or advanced until: kvarter service set city/operations automatic")?;
+    }
+    if !service.text("problem").is_empty() {
+        output.note(service.text("problem"))?;
+    }
+    Ok(())
+}
+
+pub(super) fn one(dossier: &Dossier, output: &mut Output) -> anyhow::Result<()> {
+    if output.is_json() {
+        let mut json = dossier.incident.json();
+        json["lead"] = dossier.incident.holder("takenAt").into();
+        json["steps"] = dossier.steps.iter().map(|(record, _)| record.json()).collect();
+        json["warnings"] = dossier.warnings.iter().map(Record::json).collect();
+        json["log"] = dossier.log.iter().map(Record::json).collect();
+        return Ok(output.json(&json)?);
+    }
+    let mut facts = Table::new(&[dossier.incident.name(), &dossier.cause().replace(char::is_control, " ")]);
+    dossier.facts().iter().for_each(|(label, value)| facts.row([label, value]));
+    output.line(facts)?;
+    for section in dossier.sections() {
+        let heading: Vec<String> = section.heading.iter().map(|title| title.to_uppercase()).collect();
+        let mut table = Table::new(&Vec::from_iter(heading.iter().map(String::as_str)));
+        section.rows.iter().for_each(|row| table.row_of(row));
+        output.line(format!("\n{table}"))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,190 @@
+//! `kvarter link`: makes, lists and revokes the links with which drivers and crews open their work in the portal.
+
+use std::io::{self, Write as _};
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow, ensure};
+use kvarter_api::v1::{DesiredValue, Device, PatchDesiredRequest, Priority, Twin, Value};
+use kvarter_api::{Client, DeviceName};
+use kvarter_conventions::last_part;
+use kvarter_tours::link::{Assignment, CITY, KIND, Link, digest};
+use serde_json::json;
+
+use crate::call::Call;
+use crate::output::Output;
+use crate::service::instance::Instance;
+use crate::table::Table;
+use crate::tour::twins_of;
+use crate::{duration, time};
+
+/// The name of a crew is personal data, and is kept no longer.
+const VALID_DAYS_MAX: u64 = 90;
+
+#[derive(Debug, clap::Subcommand)]
+pub(super) enum LinkCommand {
+    /// Make a link and print it; it cannot be shown again
+    Create(CreateArguments),
+    /// List the links, including those that ended within the last week
+    List,
+    /// End a link at once
+    Revoke {
+        /// Its name, as `kvarter link list` shows it, or the link itself
+        link: String,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  kvarter link create --vehicle depot/truck-1 --portal https://portal.example.org
+  kvarter link create --crew 'Lighting crew' --for 30d
+
+Everybody who has the link can see that work and mark it as done. A vehicle's link shows the tour of the day on which \
+it is opened. With a link, a vehicle gets tours without a gateway.")]
+pub(super) struct CreateArguments {
+    /// Show the tour of this vehicle, as DISTRICT/DEVICE
+    #[arg(long, value_parser = DeviceName::from_typed, required_unless_present = "crew", conflicts_with = "crew")]
+    vehicle: Option<DeviceName>,
+    /// Show the work orders that are assigned to this name
+    #[arg(long, value_name = "NAME")]
+    crew: Option<String>,
+    /// How long it works, up to 90d
+    #[arg(long = "for", value_name = "TIME", value_parser = parse_validity, default_value = "24h")]
+    validity: Duration,
+    /// Public address of `kvarter portal`; by default that of the previous link
+    #[arg(long, value_name = "URL", env = "KVARTER_PORTAL_PUBLIC_URL", value_parser = parse_portal)]
+    portal: Option<String>,
+}
+
+impl Call for LinkCommand {
+    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+        let links: Vec<Link> = twins_of(client, KIND).await?.iter().filter_map(Link::of).collect();
+        match self {
+            Self::Create(arguments) => arguments.run(client, links.last(), output).await?,
+            Self::List => list(client, &links, output).await?,
+            Self::Revoke { link } => {
+                let typed = last_part(link.split('?').next().unwrap_or_default());
+                let found = links.iter().find(|it| last_part(it.name.as_str()) == typed || it.digest == digest(typed));
+                let name = &found.context("there is no such link: see `kvarter link list`")?.name;
+                set_status(client, name, "revoked", None).await?;
+                let name = name.short();
+                output.say(&json!({ "name": name, "status": "revoked" }), format!("revoked {name}"))?;
+            }
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+impl CreateArguments {
+    async fn run(self, client: &Client, previous: Option<&Link>, output: &mut Output) -> anyhow::Result<()> {
+        let portal = self.portal.or_else(|| parse_portal(&previous?.portal).ok());
+        let portal = portal.context("give the address of the portal, such as --portal https://portal.example.org")?;
+        let assignment: (&str, Value) = if let Some(vehicle) = &self.vehicle {
+            check_vehicle(client, vehicle).await?;
+            ("vehicle", vehicle.short().into())
+        } else {
+            let crew = self.crew.as_deref().unwrap_or_default().trim();
+            ensure!(!crew.is_empty(), "--crew needs the name to which work orders are assigned");
+            ("crew", crew.into())
+        };
+        let random = ring::rand::generate(&ring::rand::SystemRandom::new());
+        let random = random.map_err(|_unspecified| anyhow!("the system has no random numbers"))?;
+        let secret = format!("{:032x}", u128::from_be_bytes(random.expose()));
+        let digest = digest(&secret);
+        let name = DeviceName::new(CITY, &format!("link-{digest:.12}"))?;
+        let expires = time::now().checked_add(self.validity)?;
+        let url = format!("{portal}/go/{secret}");
+        let content = [
+            assignment,
+            ("digest", digest.into()),
+            ("expiresAt", expires.as_second().into()),
+            ("portal", portal.into()),
+        ];
+        let properties = content.into_iter().map(|(attribute, value)| (attribute.to_owned(), value)).collect();
+        let record = Device { name: name.to_string(), kind: KIND.to_owned(), properties, ..Device::default() };
+        client.register_all(vec![record]).await??;
+        set_status(client, &name, "active", Some(self.validity)).await?;
+        Ok(output.say(&json!({ "name": name.short(), "url": url, "expires": format!("{expires:.0}") }), &url)?)
+    }
+}
+
+/// Warns if the driver would find no tour.
+async fn check_vehicle(client: &Client, name: &DeviceName) -> anyhow::Result<()> {
+    let vehicle = client.twin(name, Duration::ZERO).await?.twin.unwrap_or_default();
+    let name = name.short();
+    let device = vehicle.device.as_ref().filter(|device| device.kind == "fleet_vehicle");
+    let device =
+        device.with_context(|| format!("`{name}` is no vehicle: see `kvarter twin list --kind fleet_vehicle`"))?;
+    let warn = |cause: &str| writeln!(io::stderr(), "warning: `{name}` gets no tours until {cause}");
+    if device.location.is_none() && vehicle.value("location").is_none() {
+        warn("it is registered with the location of its depot")?;
+    }
+    let service = match vehicle.value("serviceProvided").and_then(Value::text) {
+        Some("garbageCollection") => "waste",
+        Some(_) => "fleet",
+        None => return Ok(warn("its `serviceProvided` is garbageCollection or cargoTransport")?),
+    };
+    let is_automatic = |twin: &Twin| Instance(twin).mode() == "automatic";
+    if !twins_of(client, service).await?.iter().any(is_automatic) {
+        warn(&format!("the service `{service}` is automatic"))?;
+    }
+    Ok(())
+}
+
+async fn list(client: &Client, links: &[Link], output: &mut Output) -> anyhow::Result<()> {
+    let zone = time::shown_zone(client, *output).await;
+    let mut table = Table::new(&["LINK", "FOR", "STATUS", "UNTIL"]);
+    for link in links {
+        let name = link.name.short();
+        let status = link.status(time::now());
+        let (sort, whose) = match &link.assignment {
+            Assignment::Vehicle(vehicle) => ("vehicle", vehicle.short()),
+            Assignment::Crew(crew) => ("crew", crew.clone()),
+        };
+        if output.is_json() {
+            output
+                .json(&json!({ "name": name, sort: whose, "status": status, "expires": link.expires.to_string() }))?;
+        } else {
+            table.row([&name, &format!("{sort} {whose}"), &status, &time::show(link.expires, &zone)]);
+        }
+    }
+    if links.is_empty() {
+        output.note("there are no links: see `kvarter link create --help`")?;
+    } else if !output.is_json() {
+        output.line(table)?;
+    }
+    Ok(())
+}
+
+/// After `hold`, the kind's default `expired` closes the record.
+async fn set_status(client: &Client, link: &DeviceName, status: &str, hold: Option<Duration>) -> anyhow::Result<()> {
+    let request = PatchDesiredRequest {
+        name: link.to_string(),
+        set: vec![DesiredValue { attribute: "status".to_owned(), value: Some(status.into()), ..Default::default() }],
+        priority: Priority::Operator.into(),
+        hold_time: hold.map(TryInto::try_into).transpose()?,
+        ..PatchDesiredRequest::default()
+    };
+    let is_in_force = client.patch_desired(request).await?.outranked_by.is_empty();
+    ensure!(is_in_force, "a higher priority holds its status: see `kvarter twin get {}`", link.short());
+    Ok(())
+}
+
+fn parse_validity(text: &str) -> Result<Duration, String> {
+    let validity = duration::parse(text)?;
+    if (Duration::from_secs(1)..=Duration::from_hours(24 * VALID_DAYS_MAX)).contains(&validity) {
+        Ok(validity)
+    } else {
+        Err(format!("a link works for 1s to {VALID_DAYS_MAX}d"))
+    }
+}
+
+fn parse_portal(text: &str) -> Result<String, &'static str> {
+    match reqwest::Url::parse(text) {
+        Ok(url) if ["http", "https"].contains(&url.scheme()) && url.path() == "/" => {
+            Ok(url.origin().ascii_serialization())
+        }
+        _ => Err("write an address without a path, such as https://portal.example.org"),
+    }
+}

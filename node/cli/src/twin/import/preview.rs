@@ -1,0 +1,183 @@
+//! `kvarter read-list`: the dry run of an import, in the process that a node starts for `PreviewList`.
+//!
+//! It has no connection to the cluster. The node sends the file through a pipe, and looks up twins as its caller.
+
+use std::collections::BTreeMap;
+use std::io::{Read as _, Write as _, stdin, stdout};
+use std::process::ExitCode;
+
+use anyhow::{Context as _, ensure};
+use futures::executor::block_on;
+use jiff::tz::TimeZone;
+use kvarter_api::v1::list_row::Outcome as RowOutcome;
+use kvarter_api::v1::{
+    BatchGetTwinsResponse, Kind, ListColumn, ListRow, PreviewListRequest, PreviewListResponse, Twin,
+};
+use kvarter_api::{DeviceName, DistrictName};
+use kvarter_server::{ListJob, ListProgress, kind_from_public};
+use prost::Message;
+use rustix::process::{Resource, Rlimit, getrlimit, nice, setrlimit};
+
+use super::columns::Mapping;
+use super::list::{Entry, List};
+use super::pass::{Batches, Filled, Outcome, compare};
+use super::refusal::Refusal;
+use super::summary::Summary;
+use super::survey::Survey;
+use super::{ImportArguments, geojson};
+use crate::import::plan::Change;
+use crate::sheet::{Content, DecimalMark, Sheet};
+
+const ROWS_MAX: usize = 10_000;
+/// Bytes of memory, bytes of a temporary file, seconds of processor time, and no core dump.
+const LIMITS: [(Resource, u64); 4] =
+    [(Resource::Data, 256 << 20), (Resource::Fsize, 64 << 20), (Resource::Cpu, 60), (Resource::Core, 0)];
+
+pub(crate) fn run() -> anyhow::Result<ExitCode> {
+    for (resource, most) in LIMITS {
+        let limit = Some(getrlimit(resource).current.map_or(most, |current| current.min(most)));
+        setrlimit(resource, Rlimit { current: limit, maximum: limit })?;
+    }
+    nice(10)?;
+    let ListJob { request, kinds, time_zone } = receive()?;
+    let request = request.context("the job has no request")?;
+    let content = Content::of_bytes(request.file_name.as_ref(), &request.content)?;
+    let mut preview = PreviewListResponse::default();
+    if let Err(error) = read(&request, &content, kinds, &time_zone, &mut preview) {
+        preview.problem = format!("{error:#}");
+        preview.rows.clear();
+    }
+    if preview.columns.is_empty() {
+        // The caller needs them to name the columns that were not recognised.
+        let headings = headings(&request, &content).unwrap_or_default().into_iter();
+        preview.columns = headings.map(|heading| ListColumn { heading, ..ListColumn::default() }).collect();
+    }
+    preview.columns.retain(|column| !column.heading.is_empty());
+    send(&ListProgress { names: Vec::new(), preview: Some(preview) })?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Fails if the list is wrong as a whole.
+fn read(
+    request: &PreviewListRequest,
+    content: &Content,
+    kinds: Vec<Kind>,
+    time_zone: &str,
+    preview: &mut PreviewListResponse,
+) -> anyhow::Result<()> {
+    let mut checking_kinds = BTreeMap::new();
+    for kind in &kinds {
+        checking_kinds.insert(kind.name.clone(), kind_from_public(kind)?);
+    }
+    let list = List::read(content, &arguments(request)?, kinds, TimeZone::get(time_zone)?)?;
+    let mut survey = Survey::new(&list);
+    let mut batches = Batches::new(&list)?;
+    while let Some(batch) = batches.next()? {
+        ensure!(
+            preview.rows.len() + batch.len() <= ROWS_MAX,
+            "the file has more than {ROWS_MAX} rows: split it, or use `kvarter twin import`"
+        );
+        preview.columns = columns(&list, &batches.filled);
+        let entries = batch.iter().filter_map(|(_, entry)| entry.as_ref().ok());
+        let known = twins(entries.map(|entry| entry.device.name.clone()).collect())?;
+        for (row, entry) in batch {
+            let result = entry.and_then(|mut entry| {
+                let twin = known.get(&entry.device.name);
+                let kind = &checking_kinds[&entry.device.kind];
+                compare(&mut entry.device, twin, kind).map(|change| (entry, change))
+            });
+            preview.rows.push(to_public(row, &result));
+            survey.add(Outcome { row, result })?;
+        }
+    }
+    survey.check(&batches.filled)?;
+    preview.warnings = Summary::new(&survey, &batches.filled).warnings;
+    if let Some(references) = &survey.references {
+        preview.warnings.extend(block_on(references.warnings(async |names: Vec<String>| twins(names), list.row_word))?);
+    }
+    Ok(())
+}
+
+fn arguments(request: &PreviewListRequest) -> anyhow::Result<ImportArguments> {
+    let map: Result<Vec<Mapping>, String> = request.mappings.iter().map(|mapping| mapping.parse()).collect();
+    Ok(ImportArguments {
+        file: request.file_name.clone().into(),
+        kind: given(&request.kind).map(str::to_owned),
+        district: given(&request.district).map(str::parse::<DistrictName>).transpose()?,
+        crs: given(&request.crs).map(str::parse::<kvarter_geo::Crs>).transpose()?,
+        sheet: given(&request.sheet).map(str::to_owned),
+        map: map.map_err(anyhow::Error::msg)?,
+        labels: request.labels.clone(),
+        skip: request.skipped.clone(),
+        decimal: request.decimal_comma.map(|is_comma| if is_comma { DecimalMark::Comma } else { DecimalMark::Point }),
+        strict: false,
+        dry_run: true,
+    })
+}
+
+fn given(text: &str) -> Option<&str> {
+    (!text.is_empty()).then_some(text)
+}
+
+fn headings(request: &PreviewListRequest, content: &Content) -> anyhow::Result<Vec<String>> {
+    let sheet = if geojson::is_json(&content.start()?) {
+        geojson::read(content)?.0
+    } else {
+        Sheet::read(content, given(&request.sheet), |_| 0)?
+    };
+    Ok(sheet.header().to_vec())
+}
+
+/// What each column means for the kinds that are `filled`.
+fn columns(list: &List, filled: &Filled) -> Vec<ListColumn> {
+    let layouts = || filled.keys().map(|kind| &list.layouts[kind]);
+    let column = |index: usize| {
+        let property = layouts().flat_map(|layout| &layout.properties).find(|property| property.column == index);
+        let label = layouts().flat_map(|layout| &layout.labels).find(|(column, _)| *column == index);
+        ListColumn {
+            heading: list.columns.headings[index].text.clone(),
+            field: list.columns.field_in(index).map(|field| field.name().to_owned()).unwrap_or_default(),
+            property: property.map(|property| property.attribute.name.clone()).unwrap_or_default(),
+            label: label.map(|(_, key)| key.clone()).unwrap_or_default(),
+        }
+    };
+    (0..list.columns.headings.len()).map(column).collect()
+}
+
+fn to_public(number: u64, result: &Result<(Entry, Change), Refusal>) -> ListRow {
+    let outcome = match result {
+        Ok((_, Change::New)) => RowOutcome::New,
+        Ok((_, Change::Changed)) => RowOutcome::Changed,
+        Ok((_, Change::Unchanged)) => RowOutcome::Unchanged,
+        Err(_) => RowOutcome::Refused,
+    };
+    ListRow {
+        number,
+        outcome: outcome.into(),
+        device: result.as_ref().ok().map(|(entry, _)| entry.device.clone()),
+        refusal: result.as_ref().err().map(|refusal| refusal.reason.clone()).unwrap_or_default(),
+    }
+}
+
+/// The registered ones among the twins with these full names, as far as the node's caller may read them.
+fn twins(mut names: Vec<String>) -> anyhow::Result<BTreeMap<String, Twin>> {
+    names.retain(|name| name.parse::<DeviceName>().is_ok());
+    send(&ListProgress { names, preview: None })?;
+    let BatchGetTwinsResponse { twins, .. } = receive()?;
+    Ok(twins.into_iter().filter_map(|twin| Some((twin.device.as_ref()?.name.clone(), twin))).collect())
+}
+
+fn send(progress: &ListProgress) -> anyhow::Result<()> {
+    let mut output = stdout().lock();
+    output.write_all(&u32::try_from(progress.encoded_len())?.to_be_bytes())?;
+    output.write_all(&progress.encode_to_vec())?;
+    Ok(output.flush()?)
+}
+
+fn receive<M: Message + Default>() -> anyhow::Result<M> {
+    let mut length = [0; 4];
+    stdin().read_exact(&mut length)?;
+    let mut bytes = vec![0; u32::from_be_bytes(length) as usize];
+    stdin().read_exact(&mut bytes)?;
+    Ok(M::decode(bytes.as_slice())?)
+}

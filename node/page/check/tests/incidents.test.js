@@ -1,0 +1,62 @@
+// The control room leads a cloudburst from Today to its end, and the portal serves only what was released.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import axe from "axe-core";
+import { launchBrowser } from "./browser.js";
+import { Cluster, cookieFor, until } from "./cluster.js";
+import { openPage } from "./page.js";
+
+const HEADLINE = "Water <b>&</b> mud";
+const location = { latitude: 56.15, longitude: 10.2 };
+
+test("an operator takes a cloudburst, approves a step, releases and cancels a warning, and closes it", async (context) => {
+  const cluster = await Cluster.start(1);
+  context.after(() => cluster.stop());
+  await cluster.run("incident", "playbook", "apply", "--examples");
+  const reports = Array.from({ length: 6 }, (_, number) => ({ name: `districts/city/devices/report-${number}`, kind: "report", location, properties: { category: { text: "flooding" } } }));
+  const devices = [{ name: "districts/quay/devices/district", kind: "district", title: "Kajen", location }, { name: "districts/quay/devices/lamp", kind: "luminaire", location }];
+  await cluster.call("TwinService/BatchRegisterDevices", { devices });
+  await cluster.call("TwinService/BatchRegisterDevices", { devices: reports });
+  const browser = await launchBrowser();
+  context.after(() => browser.close());
+  /** @type {string[]} */
+  const problems = [];
+  const page = await openPage(browser, cluster, "/", { problems, viewport: { width: 390, height: 844 } });
+  const click = (/** @type {string} */ name, within = "main") => page.locator(within).getByRole("button", { name, exact: true }).click();
+  const portal = await cluster.portal();
+  const feed = async () => (await fetch(new URL("/warnings.atom", portal))).text();
+
+  await page.getByRole("link", { name: "Cloudburst: Kajen" }).click();
+  await cluster.run("service", "set", "city/operations", "sender=town.example");
+  await click("Take the lead");
+  await click("Approve", 'li:has-text("Turn the street lights up")');
+  await click("Add a note");
+  await page.getByLabel("Note", { exact: true }).fill("<i>Underpass</i> closed");
+  await page.keyboard.press("Enter");
+  await page.getByText("Note: <i>Underpass</i> closed").waitFor();
+  assert.doesNotMatch(await feed(), /<entry>/);
+
+  await click("Review warning");
+  await page.getByLabel("Headline in English").fill(HEADLINE);
+  await page.evaluate(axe.source);
+  const faults = await page.evaluate(async () => (await /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run("main", { preload: false })).violations.map(({ id }) => id));
+  assert.deepEqual(faults, []);
+  await click("Release to the public");
+  const released = await until("the warning in the feed", async () => /cap\+xml" href="([^"]+)"/.exec(await feed())?.[1]);
+  assert.match(await (await fetch(released)).text(), /<headline>Water &lt;b&gt;&amp;&lt;\/b&gt; mud<\/headline>/);
+  await page.getByText("Done · 1 device").waitFor();
+
+  const cookie = await cookieFor((await cluster.run("page", "open")).trim());
+  const reader = await openPage(browser, cluster, "/incidents/1", { problems, locale: "da-DK", cookie });
+  await reader.getByText("Udført: Skru op for gadelyset").waitFor();
+  assert.equal(await reader.locator(".row button, .inbox-head button").count(), 0);
+
+  for (const name of ["Cancel warning", "Close incident"]) {
+    await click(name);
+    await click(name, "dialog.confirm");
+    await page.locator("dialog.confirm").waitFor({ state: "detached" });
+  }
+  await page.getByText("To hand over the report").waitFor();
+  await assert.rejects(cluster.run("incident", "warning", "update", "1", "5"), /not in force/);
+  assert.deepEqual(problems, []);
+});

@@ -1,0 +1,257 @@
+// The portal in an empty town: a citizen on a phone, another system by Open311, and the limits.
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readdir, utimes, writeFile } from "node:fs/promises";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { after, before, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import axe from "axe-core";
+import { launchBrowser } from "./browser.js";
+import { Cluster, PATIENCE_MS, until } from "./cluster.js";
+
+const LAMP = { latitude: 56.15, longitude: 10.21 };
+const TEXT = "Dark <b>since</b> Monday & sparks, see http://spam.example";
+const KEY = "0123456789abcdef0123";
+
+/** @type {Cluster} */
+let cluster;
+/** @type {import("playwright-core").Browser} */
+let browser;
+/** @type {import("playwright-core").Page} */
+let phone;
+/** @type {import("node:child_process").ChildProcess | undefined} */
+let portal;
+let url = "";
+let photo = new Blob();
+/** @type {string[]} */
+const mails = [];
+/** @type {string[]} */
+const problems = [];
+
+const mailServer = createServer((socket) => {
+  /** @type {string[] | undefined} */
+  let mail;
+  socket.write("220 test\r\n");
+  const lines = createInterface({ input: socket, crlfDelay: Infinity });
+  lines.on("error", () => socket.destroy());
+  lines.on("line", (line) => {
+    if (mail && line !== ".") return void mail.push(line);
+    if (mail) mails.push(mail.join("\n").replaceAll("=\n", ""));
+    mail = line === "DATA" ? [] : undefined;
+    socket.write(mail ? "354 go on\r\n" : "250 ok\r\n");
+  });
+});
+
+const inData = (/** @type {string} */ name) => join(cluster.directory, name);
+const twinName = (/** @type {string} */ name) => `districts/${name.replace("/", "/devices/")}`;
+const statusOf = async (/** @type {string} */ path, options = {}) => (await fetch(new URL(path, url), options)).status;
+const textOf = async (/** @type {string} */ path) => (await fetch(new URL(path, url))).text();
+const open311 = async (/** @type {string} */ path) => JSON.parse(await textOf(`/open311/v2/${path}`));
+const twins = async (/** @type {string} */ kind) => (await cluster.call("TwinService/ListTwins", { parent: "districts/-", kind })).twins ?? [];
+const link = (/** @type {string} */ name) => phone.getByRole("link", { name });
+const button = (/** @type {string} */ name) => phone.getByRole("button", { name, exact: true });
+
+/** The values of the first record of a kind. @param {string} kind */
+async function contentOf(kind) {
+  const [{ desired }] = await twins(kind);
+  return Object.fromEntries(desired.map((/** @type {any} */ { attribute, value }) => [attribute, value]));
+}
+
+/** @param {string} name @param {string} attribute @param {object} value */
+function set(name, attribute, value) {
+  return cluster.call("TwinService/PatchDesired", { name: twinName(name), set: [{ attribute, value }], priority: "PRIORITY_OPERATOR" });
+}
+
+/** @param {string} path @param {Record<string, string | Blob>} fields */
+function post(path, fields, headers = {}) {
+  const body = new FormData();
+  for (const [name, value] of Object.entries(fields)) body.append(name, value);
+  return fetch(new URL(path, url), { method: "POST", body, headers });
+}
+
+async function stopPortal() {
+  if (portal?.kill()) assert.deepEqual(await once(portal, "exit"), [0, null]);
+}
+
+/** Replaces the portal with a new one that has the same narrow role as that of `dev`. @param {string[]} options */
+async function startPortal(...options) {
+  await stopPortal();
+  const files = ["--profile", "dev-portal/client.toml", "--photos", "photos", "--mail", "mail.toml", "--api-keys", "keys"];
+  const words = files.map((word) => (word.startsWith("--") ? word : inData(word)));
+  const started = spawn(process.env.KVARTER ?? "", ["portal", "--listen", "127.0.0.1:0", ...words, ...options]);
+  portal = started;
+  const [line] = await once(createInterface({ input: started.stderr }), "line");
+  url = /^listening on (.*)/.exec(line)?.[1] ?? assert.fail(line);
+}
+
+/** Checks WCAG 2.2 AA in both colour schemes. `SCREENSHOTS` names a directory for pictures. @param {string} name */
+async function inspect(name) {
+  await phone.waitForLoadState();
+  await phone.evaluate(axe.source);
+  for (const colorScheme of /** @type {const} */ (["dark", "light"])) {
+    await phone.emulateMedia({ colorScheme });
+    const runOnly = colorScheme === "dark" ? ["cat.color"] : ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
+    const options = { runOnly, preload: false, rules: { "color-contrast-enhanced": { enabled: false } } };
+    const { violations } = await phone.evaluate((options) => /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run(options), options);
+    assert.deepEqual(violations.map(({ id, nodes }) => `${name}: ${id} at ${nodes[0].target}`), []);
+    if (process.env.SCREENSHOTS) await phone.screenshot({ path: join(process.env.SCREENSHOTS, `portal-${name}-${colorScheme}.png`), caret: "initial" });
+  }
+  assert.equal(await phone.evaluate(() => document.documentElement.scrollWidth), 390);
+}
+
+/** Reloads the page until it has `text`, slowly enough for one client's limits. @param {RegExp} text */
+function shows(text) {
+  return until(`the page says ${text}`, async () => text.test(await textOf(phone.url())) ? phone.reload() : pause(200, null));
+}
+
+before(async () => {
+  [cluster, browser] = await Promise.all([Cluster.start(), launchBrowser(), once(mailServer.listen(0, "127.0.0.1"), "listening")]);
+  const line = JSON.stringify({ type: "LineString", coordinates: [[10.207, 56.1497], [10.209, 56.15], [10.2125, 56.15]] });
+  const devices = [
+    { name: twinName("old-town/lamp-1"), kind: "luminaire", location: LAMP },
+    { name: twinName("old-town/road-1"), kind: "road_segment", properties: { roadName: { text: "Møllestien" }, location: { text: line } } },
+  ];
+  await cluster.call("TwinService/BatchRegisterDevices", { devices });
+  (await cluster.device("old-town/lamp-1")).types("status=defectiveLamp");
+  const { port } = /** @type {import("node:net").AddressInfo} */ (mailServer.address());
+  await writeFile(inData("mail.toml"), `[mail_server]\nserver = "smtp://127.0.0.1:${port}"\nfrom = "town@example.org"`);
+  await writeFile(inData("keys"), KEY);
+  await cluster.portal();
+  await startPortal();
+  phone = await browser.newPage({ viewport: { width: 390, height: 844 }, locale: "en-GB", hasTouch: true, geolocation: LAMP, permissions: ["geolocation"] });
+  phone.setDefaultTimeout(PATIENCE_MS);
+  photo = new Blob([new Uint8Array(await phone.screenshot({ clip: { x: 0, y: 0, width: 120, height: 80 } }))]);
+  phone.on("pageerror", (error) => problems.push(String(error)));
+  phone.on("console", (message) => message.text().includes("Content Security Policy") && problems.push(message.text()));
+});
+
+after(async () => {
+  await Promise.all([browser?.close(), stopPortal(), cluster?.stop(), mailServer.close()]);
+});
+
+test("a citizen reports a dark lamp on a phone, and learns that it was repaired", async () => {
+  await phone.goto(url);
+  await link("Report a problem").tap();
+  await link("Call 112").waitFor();
+  await inspect("what");
+  await link("Street light").tap();
+  await phone.getByLabel("Street").fill("moellestien 7");
+  await button("Find").tap();
+  await phone.getByText("Street light · Møllestien").waitFor();
+  await shows(/Defective lamp, 62 m away.*The lamp told us/);
+  await inspect("where");
+  await link("Move west").press("ArrowRight");
+  await phone.getByText("41 m away").waitFor();
+  await phone.locator(".map").tap({ position: { x: 135, y: 130 } });
+  await phone.getByText("103 m away").waitFor();
+  await button("Use my position").tap();
+  await phone.getByText(", 0 m away").waitFor();
+
+  await link("Yes, tell me when it is repaired").tap();
+  await phone.waitForURL(/details/);
+  await phone.getByLabel("What is wrong?").fill(TEXT);
+  await link("Call 112").waitFor();
+  await phone.getByLabel("photos").setInputFiles({ name: "lamp.png", mimeType: "image/png", buffer: Buffer.from(await photo.arrayBuffer()) });
+  await phone.getByLabel("E-mail").fill("citizen@example.org");
+  await inspect("details");
+  await button("Send the report").tap();
+  await phone.getByText(TEXT).waitFor();
+  await shows(/Expected by.*The lamp told us/);
+  await inspect("promise");
+  const own = new URL(phone.url());
+  const id = own.pathname.split("/")[2];
+
+  const report = await contentOf("report");
+  const publicPhoto = `/photos/${id}/${report.photos.text}.jpg`;
+  assert.deepEqual([await statusOf(report.photoLinks.text), await statusOf(publicPhoto)], [200, 404]);
+  for (const path of [`${own.pathname}?key=wrong`, "/open311/v2/requests.xml", "/report/lamp?at=56.15,10.21"]) {
+    assert.doesNotMatch(await textOf(path), /spam|\.jpg|citizen@/);
+  }
+  assert.equal((await post(own.pathname, { action: "erase" })).status, 403);
+  await set(`city/report-${id}`, "published", { boolean: true });
+
+  const settings = await until("a mail", () => mails[0]?.match(/\/mails\/\w+\/\w+/)?.[0]);
+  assert.equal((await post(`${settings}0`, { action: "confirm" })).status, 404);
+  await phone.goto(url + settings);
+  await button("Yes, keep me informed").tap();
+  await until("the promise is noted as sent", async () => Number((await contentOf("report_follower")).mailedUpdate?.integer));
+
+  await stopPortal();
+  await set(`city/work-report-${id}`, "status", { text: "done" });
+  await startPortal();
+  await until("the last mail", () => mails[2]);
+  assert.match(mails.join("\n"), /Confirm that.*Received\. Expected by.*Repaired\./s);
+  assert.doesNotMatch(mails.join("\n"), /spam/);
+  assert.equal(await statusOf(publicPhoto), 200);
+  assert.match(await textOf(`/open311/v2/requests/${id}.xml`), /<description>Dark &lt;b&gt;since/);
+  const updates = (await open311("servicerequestupdates.json")).map((/** @type {any} */ update) => `${update.update_id} ${update.status}`);
+  assert.deepEqual(updates, [`${id}-1 open`, `${id}-2 closed`]);
+  await phone.goto(url + own.pathname + own.search);
+  await link("Dansk").tap();
+  await phone.getByText("Udbedret", { exact: true }).waitFor();
+  await inspect("repaired");
+
+  await post(settings, { "List-Unsubscribe": "One-Click" });
+  await post(phone.url(), { action: "reopen", description: TEXT });
+  await phone.getByLabel("Slet min tekst").check();
+  await button("Slet").tap();
+  await phone.getByText(TEXT).waitFor({ state: "detached" });
+  const stored = JSON.stringify(await Promise.all(["report", "report_comment", "report_follower"].map(twins)));
+  assert.match(stored, /reopenedAt/);
+  assert.doesNotMatch(stored, /spam|citizen@/);
+  assert.deepEqual([await readdir(inData("photos")), mails.length, problems], [[], 3, []]);
+});
+
+test("what is sent twice is stored once, and what is refused not at all", async () => {
+  const count = (await twins("report")).length;
+  const form = { token: "a".repeat(32), address: "By the church" };
+  const pages = await Promise.all([form, form].map((fields) => post("/report/tree/details", fields)));
+  assert.equal(pages[0].url, pages[1].url);
+  assert.match(await (await post("/report/tree/details", { ...form, email: "me" })).text(), /not valid.*By the church/);
+
+  const request = { service_code: "sign", lat: "56.15", long: "10.21", jurisdiction_id: "x", "attribute[unknown]": "1" };
+  /** @type {[Record<string, string | Blob>, number][]} */
+  const cases = [
+    [{}, 201], [{}, 201], [{ api_key: "wrong" }, 403], [{ service_code: "none" }, 404], [{ long: "" }, 400],
+    [{ lat: "10.21", long: "56.15" }, 400], [{ description: "x".repeat(4001) }, 400], [{ media: new Blob(["<svg/>"]) }, 400],
+    [{ media_url: "file:///photo.jpg" }, 400],
+  ];
+  for (const [change, status] of cases) {
+    const response = await post("/open311/v2/requests.xml", { ...request, ...change });
+    assert.equal(response.status, status, Object.keys(change).join());
+    assert.match(await response.text(), status === 201 ? /<service_requests><request>/ : /<errors><error><code>/);
+  }
+  assert.equal((await twins("report")).length, count + 2);
+
+  const { service_request_id } = await until("it is listed", async () => (await open311("requests.json?service_code=sign"))[0]);
+  const update = async () => (await post("/open311/v2/servicerequestupdates.json", { service_request_id, update_id: "7", status: "CLOSED" })).json();
+  const [{ update_id }] = await update();
+  assert.deepEqual(await update(), [{ update_id }]);
+});
+
+test("a photo is deleted with its report", async () => {
+  const report = async (/** @type {string} */ address_string) =>
+    (await (await post("/open311/v2/requests.json", { service_code: "bin", address_string, photo0: photo })).json())[0].service_request_id;
+  const [gone, kept] = await Promise.all(["here", "there"].map(report));
+  await cluster.call("TwinService/RetireDevice", { name: twinName(`city/report-${gone}`) });
+  await writeFile(inData("photos/foreign.jpg"), "");
+  for (const file of await readdir(inData("photos"))) await utimes(inData(`photos/${file}`), 1, 1);
+  await startPortal();
+  await until("it is deleted", async () => !(await readdir(inData("photos"))).join().includes(gone));
+  assert.deepEqual((await readdir(inData("photos"))).map((file) => file.split(".")[0]), ["foreign", `report-${kept}`]);
+});
+
+test("each client behind a proxy has its own limit, and reports are taken after a node has died", async () => {
+  await startPortal("--trusted-proxy", "127.0.0.1", "--client-reports-max", "1");
+  const send = async (/** @type {string} */ client, api_key = "") =>
+    (await post("/open311/v2/requests.json", { service_code: "other", address_string: client, api_key }, { "x-forwarded-for": client })).status;
+  assert.deepEqual([await send("192.0.2.1"), await send("192.0.2.9, 192.0.2.1"), await send("192.0.2.2")], [201, 429, 201]);
+  const { shards, districts } = await cluster.call("ClusterAdmin/GetClusterStatus");
+  const { shard } = districts.find((/** @type {any} */ district) => district.name === "districts/city");
+  await cluster.kill(Number(shards.find((/** @type {any} */ one) => one.shard === shard).leader));
+  assert.equal(await statusOf("/open311/v2/requests.json"), 200);
+  await until("a report is taken", async () => (await send("192.0.2.1", KEY)) === 201);
+});

@@ -1,0 +1,150 @@
+// The page's modules that need no cluster: durations, titles, routes, and the tables of systems and icons.
+import assert from "node:assert/strict";
+import { readFile, readdir } from "node:fs/promises";
+import { after, before, test } from "node:test";
+import { launchBrowser } from "./browser.js";
+
+const WEB = new URL("../../web/", import.meta.url);
+
+/** @type {import("playwright-core").Browser} */
+let browser;
+/** An empty page that can import the modules. @type {import("playwright-core").Page} */
+let page;
+
+before(async () => {
+  browser = await launchBrowser();
+  page = await browser.newPage({ locale: "en-GB", timezoneId: "America/Los_Angeles" });
+  await page.route("**/", (route) => route.fulfill({ contentType: "text/html", body: "" }));
+  await page.route("**/*.js", async (route) => {
+    const file = new URL(`.${new URL(route.request().url()).pathname}`, WEB);
+    await route.fulfill({ contentType: "text/javascript", body: await readFile(file) });
+  });
+  await page.goto("http://kvarter.example/");
+});
+
+after(() => browser?.close());
+
+/** The systems of a city with one twin of each kind. @param {import("../../web/types.js").Kind[]} catalog */
+function systemsOf(catalog) {
+  return page.evaluate(async (catalog) => {
+    const [{ City, city }, { kinds }, { systems }] = await Promise.all([import("/city.js"), import("/parts.js"), import("/systems.js")]);
+    kinds.value = new Map(catalog.map((kind) => [kind.name, kind]));
+    city.value = Object.assign(new City(), { count: catalog.length, kinds: [...kinds.value.keys()], kind: Uint16Array.from(catalog.keys()) });
+    return systems.value;
+  }, catalog);
+}
+
+test("a duration is read in both languages, and an unclear one is refused", async () => {
+  const read = { "2 h 15 min": "2 h 15 min", "90m": "1 h 30 min", "1,5 time": "1 h 30 min", "half an hour": "30 min", "en uge og 2 t.": "7 days 2 h" };
+  const refused = ["", "5", "0 min", "-1 h", "1 h 30", "1,500 h", "2 months", "1 h or so"];
+  const found = await page.evaluate(async (texts) => {
+    const [{ parseDuration }, { duration }] = await Promise.all([import("/parts/duration.js"), import("/words.js")]);
+    return texts.map((text) => {
+      try {
+        return duration(parseDuration(text, "For"));
+      } catch (error) {
+        return String(error).split(", such as")[0];
+      }
+    });
+  }, [...Object.keys(read), ...refused]);
+  assert.deepEqual(found, [...Object.values(read), ...refused.map((text) => `Error: For: “${text}” is not a duration`)]);
+});
+
+test("a setting in seconds is typed with a unit", async () => {
+  const found = await page.evaluate(async () => {
+    const { typedSetting } = await import("/parts/setting.js");
+    return ["1 h 30 min", "0", "-0.125 s", "5"].map((text) => {
+      const form = new FormData();
+      form.set("wait", text);
+      try {
+        return typedSetting(form, { name: "wait", type: "VALUE_TYPE_NUMBER", unit: "SEC" });
+      } catch {
+        return "refused";
+      }
+    });
+  });
+  assert.deepEqual(found, [{ number: 5400 }, { number: 0 }, { number: -0.125 }, "refused"]);
+});
+
+test("times are those of the town in a browser elsewhere, also when the clocks change", async () => {
+  const found = await page.evaluate(async () => {
+    const [{ parseLocalTime, timeZone }, { timeSplits }, { periodOf }, { moment, timeOfDay }] =
+      await Promise.all([import("/clock.js"), import("/chart.js"), import("/views/device/period.js"), import("/words.js")]);
+    timeZone.value = "Europe/Copenhagen";
+    const utc = (/** @type {number} */ ms) => new Date(ms).toJSON()?.slice(5, 16);
+    const now = Date.parse("2026-10-25T06:00Z");
+    const { beginMs = 0, endMs = 0 } = periodOf(new URLSearchParams("span=night"), now) ?? {};
+    return {
+      typed: ["03-29T01:59", "03-29T02:30", "03-29T03:00", "10-25T02:30", "10-25T03:00", "02-30T12:00"].map((time) => utc(parseLocalTime(`2026-${time}:00`))),
+      night: [beginMs, endMs].map(utc),
+      shown: [beginMs, endMs].map((ms) => moment(ms, now)),
+      axis: timeSplits(beginMs / 1000, endMs / 1000, 6 * 3600).map((split) => timeOfDay(split * 1000)),
+    };
+  });
+  assert.deepEqual(found, {
+    typed: ["03-29T00:59", undefined, "03-29T01:00", "10-25T00:30", "10-25T02:00", undefined],
+    night: ["10-24T16:00", "10-25T07:00"],
+    shown: ["24 Oct, 18:00", "08:00:00"],
+    axis: ["18:00", "00:00", "06:00"],
+  });
+});
+
+test("a twin without a title is named by its kind, number and place", async () => {
+  const titles = await page.evaluate(async () => {
+    const { twinTitle } = await import("/words.js");
+    const lamp = { name: "districts/old-town/devices/lamp-12", kind: "street_lamp" };
+    const gate = { ...lamp, name: "districts/old-town/devices/north-gate" };
+    return [{ ...lamp, title: "By the church" }, { ...lamp, labels: { street: "Algade" } }, lamp, gate].map(twinTitle);
+  });
+  assert.deepEqual(titles, ["By the church", "Street lamp 12, Algade", "Street lamp 12, Old town", "Street lamp, North gate"]);
+});
+
+test("the town's own ids tell the lamps of a street apart", async () => {
+  const titles = await page.evaluate(async (ids) => {
+    const { twinTitle } = await import("/words.js");
+    return ids.map((id) => twinTitle({ name: `districts/town/devices/${id}`, kind: "lamp", labels: { street: "Algade" } }));
+  }, ["l5", "1234567", "lamp-12a", "pole-b-4-07", "north-gate"]);
+  assert.deepEqual(titles, ["Lamp L5, Algade", "Lamp 1234567, Algade", "Lamp 12A, Algade", "Lamp B-4-07, Algade", "Lamp, North gate, Algade"]);
+});
+
+test("the alarm of a gateway names its only device, or counts its devices", async () => {
+  const texts = await page.evaluate(async () => {
+    const [{ Source }, { html, render }] = await Promise.all([import("/views/alarms/wording.js"), import("/vendor/preact.js")]);
+    const device = { name: "districts/quay/devices/l1", kind: "lamp" };
+    return [["quay/l1"], ["quay/l1", "quay/l2"]].map((members) => {
+      const alarm = { rule: "gateway_gone", source: "client:harbour 3d7543a1", members, memberCount: members.length };
+      const line = document.createElement("p");
+      render(html`<${Source} alarm=${alarm} member=${device} />`, line);
+      return line.textContent;
+    });
+  });
+  assert.deepEqual(texts, ["Lamp L1, Quay, behind the gateway “harbour”", "2 devices behind the gateway “harbour”"]);
+});
+
+test("a route has required and optional parameters", async () => {
+  const matches = await page.evaluate(async () => {
+    const { matchRoute } = await import("/place.js");
+    return ["/systems/waste", "/systems/waste/inputs", "/systems/", "/systems/waste/inputs/more"].map((path) => matchRoute("/systems/:system/:tab?", path));
+  });
+  const base = "/systems/waste";
+  assert.deepEqual(matches, [{ parameters: { system: "waste" }, base }, { parameters: { system: "waste", tab: "inputs" }, base }, null, null]);
+});
+
+test("a new service is a system with its inputs, and a new kind is in Other", async () => {
+  const service = { name: "fountains", class: "KIND_CLASS_SERVICE", inputs: [{ kind: "fountain", attribute: "flow" }] };
+  const systems = await systemsOf([{ name: "luminaire" }, { name: "fountain" }, { name: "bench" }, service]);
+  assert.deepEqual(systems.map(({ title, kinds }) => [title, ...kinds]), [["Lighting", "luminaire"], ["Fountains", "fountain"], ["Other", "bench"]]);
+});
+
+test("every built-in kind has a system and an icon", async () => {
+  const files = await readdir(new URL("../../../actors/kinds", WEB), { recursive: true });
+  const names = files.flatMap((file) => /(\w+)\.yaml$/.exec(file)?.[1] ?? []);
+  const systems = await systemsOf(names.map((name) => ({ name })));
+  assert.deepEqual(systems.find(({ id }) => id === "other")?.kinds, undefined);
+  const missing = await page.evaluate(async ([names, icons]) => {
+    const [{ iconOf }, { ICONS }] = await Promise.all([import("/systems.js"), import("/vendor/icons.js")]);
+    return [...names.map(iconOf), ...icons].filter((icon) => !ICONS[icon]);
+  }, [names, systems.map(({ icon }) => icon)]);
+  assert.ok(names.length > 50);
+  assert.deepEqual(missing, []);
+});

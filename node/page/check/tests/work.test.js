@@ -1,0 +1,279 @@
+// Daily jobs with a device, work orders and alarms, and the clicks that each takes. They are done on a phone, where there is least room.
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { after, afterEach, before, beforeEach, test } from "node:test";
+import axe from "axe-core";
+import { launchBrowser } from "./browser.js";
+import { Cluster, PATIENCE_MS, cookieFor, until } from "./cluster.js";
+import { openPage, redraw, show, type } from "./page.js";
+
+/** @typedef {import("playwright-core").Page} Page */
+
+const NUMBER = "VALUE_TYPE_NUMBER";
+const HOUR_MS = 3_600_000;
+/** The town's date must not change during the tests, so its midnight is hours away: at 15:00 or 20:00 UTC. The browser is elsewhere. */
+const AHEAD_HOURS = Math.abs(new Date().getUTCHours() - 15) <= 2 ? 4 : 9;
+/** The names of these zones have the opposite sign. */
+const TOWN = { zone: `Etc/GMT-${AHEAD_HOURS}`, aheadMs: AHEAD_HOURS * HOUR_MS };
+const PHONE = { viewport: { width: 390, height: 844 }, timezoneId: "America/Los_Angeles" };
+const FORMULA = '=1+1;@A1 "æ"';
+const FLOW = { type: NUMBER, unit: "P1", minimum: 0, maximum: 100, title: { en: "Flow", da: "Gennemstrømning" } };
+const VALVE = {
+  name: "valve",
+  description: "Lets water through.",
+  source: "this test",
+  attributes: [
+    { number: 1, name: "heat", type: NUMBER, unit: "CEL", derived: true, title: { en: "Heat", da: "Varme" } },
+    { number: 2, name: "flowSetpoint", ...FLOW, writable: true },
+    { number: 3, name: "visits", type: "VALUE_TYPE_LIST", derived: true },
+    { number: 200, name: "reason", type: "VALUE_TYPE_TEXT", derived: true },
+    { number: 201, name: "plan", type: "VALUE_TYPE_LIST", derived: true, columns: [{ name: "time", type: NUMBER, unit: "SEC", time: true }, { name: "flow", ...FLOW }] },
+  ],
+  alarms: ["hot high: heat > 90"],
+  alarmTitles: { hot: { title: { en: "Too hot", da: "For varm" } } },
+};
+const COOLER = {
+  name: "cooler",
+  description: "Opens valves.",
+  source: "this test",
+  class: "KIND_CLASS_SERVICE",
+  reasons: { warm: { title: { en: "Opens, since it is {heat} °C.", da: "Åbner, da den er {heat} °C." } } },
+};
+
+/** @type {Cluster} */
+let cluster;
+/** @type {import("playwright-core").Browser} */
+let browser;
+/** @type {Page} */
+let page;
+/** In Danish, and read-only. @type {Page} */
+let danish;
+let clicks = 0;
+/** @type {string[]} */
+const problems = [];
+
+const full = (/** @type {string} */ name) => `districts/quay/devices/${name}`;
+const valves = Array.from({ length: 26 }, (_, number) => `valve-${number + 1}`);
+
+before(async () => {
+  browser = await launchBrowser();
+  cluster = await Cluster.start(1, { KVARTER_NODE__CITY__TIME_ZONE: TOWN.zone });
+  for (const kind of [VALVE, COOLER]) await cluster.call("KindService/PutKind", { kind });
+  const task = { status: { text: "open" }, device: { text: "valve-1" }, description: { text: "Tighten valve-1." } };
+  const devices = [
+    { name: full("valve-0"), kind: "valve", title: FORMULA },
+    ...valves.map((name) => ({ name: full(name), kind: "valve", labels: { street: "Algade" } })),
+    { name: "districts/transit/devices/2", kind: "bus_stop", title: "School" },
+    { name: full("2"), kind: "valve" },
+    { name: full("drip"), kind: "work_order", title: "It drips", properties: task },
+  ];
+  await cluster.call("TwinService/BatchRegisterDevices", { devices });
+  await step({});
+  page = await openPage(browser, cluster, "/work", { problems, ...PHONE });
+  const cookie = await cookieFor((await cluster.run("page", "open")).trim());
+  danish = await openPage(browser, cluster, "/work", { problems, ...PHONE, locale: "da-DK", cookie });
+  await page.evaluate(axe.source);
+}, { timeout: 2 * PATIENCE_MS });
+
+after(async () => {
+  await browser?.close();
+  await cluster?.stop();
+});
+
+beforeEach(() => {
+  clicks = 0;
+});
+
+afterEach(() => assert.deepEqual(problems.splice(0), []));
+
+/** The service takes a step. @param {object} content */
+async function step(content) {
+  const { cursor } = await cluster.call("ServiceSteps/GetServiceState", { name: full("cooler") });
+  await cluster.call("ServiceSteps/StepService", { name: full("cooler"), kind: "cooler", expected: cursor, cursor, observeTime: new Date().toISOString(), ...content });
+}
+
+/** Clicks a button, which has to be within the width of the phone. @param {string} name @param {Page | import("playwright-core").Locator} [within] */
+async function click(name, within = page) {
+  const button = within.getByRole("button", { name, exact: true });
+  const { x, width } = (await button.boundingBox()) ?? { x: -1, width: 0 };
+  assert.ok(x >= 0 && x + width <= PHONE.viewport.width, `${name} is off the screen`);
+  clicks += 1;
+  await button.click();
+}
+
+/** @param {string} name @param {string} attribute */
+async function desiredOf(name, attribute) {
+  const { twin } = await cluster.call("TwinService/GetTwin", { name: full(name) });
+  return twin.desired?.find((/** @type {any} */ one) => one.attribute === attribute);
+}
+
+async function assertAccessible() {
+  const faults = await page.evaluate(async () => {
+    const { violations } = await /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run("main", { resultTypes: ["violations"], preload: false });
+    const main = /** @type {HTMLElement} */ (document.querySelector("main"));
+    return [...violations.map(({ id }) => id), ...(main.scrollWidth > main.clientWidth ? ["wider than the phone"] : [])];
+  });
+  assert.deepEqual(faults, []);
+}
+
+const FLOW_WISH = { wishes: [{ device: full("valve-1"), values: { flowSetpoint: { number: 8.111 } } }] };
+
+test("a service says what it would do, and a device says why, with its plan as a chart", async () => {
+  const nowS = Math.floor(Date.now() / 1000);
+  const values = { visits: { text: "[1]" }, reason: { text: "cooler.warm heat=31" }, plan: { text: JSON.stringify([nowS, 8, nowS + 3600, 60]) } };
+  await step({ ...FLOW_WISH, derived: [{ device: full("valve-1"), values }] });
+  await show(page, "/device/quay/cooler", '.advice li:has-text("Would set “Flow” to 8.11 %")');
+  await page.locator(".advice").getByRole("link", { name: "Valve 1, Algade" }).click();
+  await page.locator(".why", { hasText: "Opens, since it is 31 °C." }).waitFor();
+  await page.getByRole("img", { name: "Plan: Flow" }).locator("canvas").waitFor();
+  assert.doesNotMatch(await page.locator("main").innerText(), /valve-1|flowSetpoint|cooler\.warm/);
+  assert.equal(await page.locator(".history select").inputValue(), "reason");
+  await page.getByText("Technical details").click();
+  await page.getByText("quay/valve-1").waitFor();
+  await show(danish, "/device/quay/valve-1", '.why:has-text("Åbner, da den er 31 °C.")');
+});
+
+test("advice for the whole city names a stop whose id another district has too, and the stop has its board", async () => {
+  const arrivals = JSON.stringify(["2A", "Harbour", "morning", Math.round(Date.now() / 1000) + 1200]);
+  await cluster.call("TwinService/PatchDesired", { name: "districts/transit/devices/2", set: [{ attribute: "arrivals", value: { text: arrivals } }] });
+  await show(page, "/device/transit/2", '.departures:has-text("Harbour")');
+  // Only built-in services advise across districts, so the advice is given to its component.
+  const list = await page.evaluateHandle(async (text) => {
+    const [{ Advice }, { html, render }] = await Promise.all([import("/views/device/advice.js"), import("/vendor/preact.js")]);
+    const service = { device: { name: "districts/city/devices/public-transport" }, reported: [{ attribute: "advice", value: { text } }] };
+    const parent = document.createElement("div");
+    render(html`<${Advice} service=${service} />`, parent);
+    return parent;
+  }, `2 arrivals=${arrivals}`);
+  await until("the stop is named", async () => /School.*Would update “Arrivals”/.test((await list.textContent()) ?? ""));
+  await list.evaluate(async (parent) => (await import("/vendor/preact.js")).render(null, parent));
+});
+
+test("a device is taken for an hour in two clicks, or for any time, and given back in one", async () => {
+  await cluster.call("TwinService/PatchDesired", { name: full("cooler"), set: [{ attribute: "mode", value: { text: "automatic" } }] });
+  await step(FLOW_WISH);
+  const minutesLeft = async () => Math.ceil((Date.parse((await desiredOf("valve-1", "flowSetpoint")).untilTime) - Date.now()) / 300_000) * 5;
+  await show(page, "/device/quay/valve-1", '.control:has-text("Set by Cooler")');
+  await click("Take over: Flow");
+  await type(page.getByLabel("Set Flow"), "40 %");
+  await click("Take over");
+  await page.getByText(/^Taken over by you until/).waitFor();
+  assert.deepEqual([clicks, (await desiredOf("valve-1", "flowSetpoint")).value, await minutesLeft()], [2, { number: 40 }, 60]);
+  assert.match(await page.locator(".why").innerText(), /^Taken over\. What the service would do: .*Opens/);
+  await show(danish, "/device/quay/valve-1", '.control:has-text("Derefter: 8,11 %")');
+  assert.equal(await danish.locator("main button:not(.history *)").count(), 0);
+
+  await click("Change: Flow");
+  await page.getByLabel("For how long").fill("a while");
+  await click("Take over");
+  await page.getByText("is not a duration").waitFor();
+  await assertAccessible();
+  await page.getByLabel("For how long").fill("2 h 35 min");
+  await click("Take over");
+  await until("the time is longer", async () => (await minutesLeft()) === 155);
+
+  await step(FLOW_WISH);
+  await click("Give back: Flow");
+  await page.getByRole("button", { name: "Take over: Flow" }).waitFor();
+  assert.equal((await desiredOf("valve-1", "flowSetpoint")).holder, "quay/cooler");
+  assert.match(await page.locator(".why").innerText(), /^Why\? /);
+});
+
+test("last night is one click away, and a spreadsheet of it one more, in which a title stays text", async () => {
+  const midnightMs = new Date(Date.now() + TOWN.aheadMs).setUTCHours(0, 0, 0, 0) - TOWN.aheadMs;
+  const yesterday = new Date(midnightMs - HOUR_MS).toISOString().slice(0, 10);
+  for (const [hours, number] of [[7, 1], [5, -2.5], [1, 3]]) {
+    await step({ derived: [{ device: full("valve-0"), values: { heat: { number } } }], observeTime: new Date(midnightMs - hours * HOUR_MS).toISOString() });
+  }
+  const download = async (/** @type {Page} */ shown, /** @type {string} */ name) => {
+    const [file] = await Promise.all([shown.waitForEvent("download"), click(name, shown)]);
+    return (await readFile(await file.path(), "utf8")).split("\r\n");
+  };
+  const title = `"'=1+1;'@A1 ""æ"""`;
+  await until("history has all", async () => {
+    const request = { name: full("valve-0"), attribute: "heat", beginTime: `${yesterday}T00:00:00Z` };
+    return (await cluster.call("TwinService/GetTwinHistory", request)).points?.length === 3;
+  });
+  await show(page, "/device/quay/valve-0", '[data-name="quay/valve-0"] .history');
+  assert.match(await page.locator("time.now").innerText(), new RegExp(`GMT\\+${AHEAD_HOURS}`));
+  await click("Last night");
+  await page.locator(".history canvas").waitFor();
+  assert.deepEqual(await download(page, "Download as a spreadsheet"), [
+    "\ufeffTime,Heat [°C],Remark,Title,Hours ahead of UTC",
+    `${yesterday} 19:00:00,-2.5,,${title},${AHEAD_HOURS}`,
+    `${yesterday} 23:00:00,3,,${title},${AHEAD_HOURS}`,
+    "",
+  ]);
+  assert.equal(clicks, 2);
+
+  await show(danish, "/device/quay/valve-0", '[data-name="quay/valve-0"] .history');
+  await danish.getByLabel("Fra", { exact: true }).fill("2999-01-01");
+  await danish.getByText("Vælg en første dag").waitFor();
+  for (const label of ["Til", "Fra"]) await danish.getByLabel(label, { exact: true }).fill(yesterday);
+  await redraw(danish);
+  const lines = await download(danish, "Hent som regneark");
+  assert.deepEqual(lines.slice(1, 3), [`${yesterday} 17:00:00;1;;${title};${AHEAD_HOURS}`, `${yesterday} 19:00:00;-2,5;;${title};${AHEAD_HOURS}`]);
+});
+
+test("one click assigns a work order, and one closes it", async () => {
+  await show(page, "/work", '.work li:has-text("Tighten Valve 1, Algade.")');
+  await show(danish, "/work", ".work li");
+  assert.equal(await danish.locator(".work button, .assignee").count(), 0);
+  await type(page.getByLabel("Assign to"), "Crew 2");
+  await click("Assign");
+  await page.getByText("Assigned to Crew 2").waitFor();
+  assert.deepEqual([clicks, (await desiredOf("drip", "assignedTo")).value], [1, { text: "Crew 2" }]);
+
+  await click("Set a due date");
+  await page.getByLabel("Due date").fill("2100-01-08");
+  await assertAccessible();
+  await click("Set");
+  await page.getByText(/^Due Friday,? 8 January/).waitFor();
+  assert.equal((await desiredOf("drip", "expectedBy")).value.number, (Date.parse("2100-01-08T23:59:59Z") - TOWN.aheadMs) / 1000);
+
+  await click("Close");
+  await click("Undo");
+  await page.locator(".work li").waitFor();
+  assert.equal((await desiredOf("drip", "status")).value.text, "open");
+  clicks = 0;
+  await click("Close");
+  await page.getByText("No work is waiting").waitFor();
+  assert.deepEqual([clicks, (await desiredOf("drip", "status")).value.text], [1, "done"]);
+  await show(page, "/work?show=closed", '.work li:has-text("Closed by you: done")');
+  await show(page, "/device/quay/drip", '.state:has-text("Closed")');
+});
+
+test("26 alarms are acknowledged in two clicks, and others see who shelved one and until when", async () => {
+  await step({ derived: valves.map((name) => ({ device: full(name), values: { heat: { number: 95.5 } } })) });
+  await show(page, "/alarms", 'text="Select all 26"');
+  await page.getByText("Select all 26").click();
+  await assertAccessible();
+  const bar = page.locator(".inbox-bar");
+  await click("Acknowledge", bar);
+  await bar.waitFor({ state: "detached" });
+  const { twins } = await cluster.call("TwinService/ListTwins", { parent: "districts/-", kind: "alarm" });
+  assert.equal(twins.filter((/** @type {any} */ twin) => twin.desired.some((/** @type {any} */ one) => one.attribute === "acknowledgedAt")).length, 26);
+  await until("all say so", async () => (await page.getByText(/^Acknowledged by you/).count()) === 26);
+
+  for (const number of [3, 4]) await page.getByRole("checkbox", { name: `Select Too hot, Valve ${number}, Algade` }).check();
+  await click("Shelve…");
+  await click("7 days");
+  await click("Shelve");
+  await show(danish, "/alarms?show=shelved", '.alarm:nth-child(2):has-text("Valve")');
+  const day = new Date(Date.now() + TOWN.aheadMs + 7 * 24 * HOUR_MS).getUTCDate();
+  assert.match(await danish.locator(".alarm").first().innerText(), new RegExp(`^For varm: Varme er 95,5 °C, og grænsen er 90 °C[^]*Udsat af dig til ${day}\\. `));
+  assert.equal(await danish.locator(".alarms :is(button, input)").count(), 0);
+});
+
+test("alarms whose change fails stay selected", async () => {
+  await show(page, "/alarms?show=shelved", 'text="Select all 2"');
+  await page.getByText("Select all 2").click();
+  // An answer that is no JSON fails without an error in the browser's log.
+  await page.route(/PatchDesired/, (route) => route.fulfill({ body: "" }), { times: 1 });
+  const bar = page.locator(".inbox-bar");
+  await click("End shelving", bar);
+  await bar.getByText("1 alarm is left").waitFor();
+  await bar.getByText("1 selected").waitFor();
+  await click("End shelving", bar);
+  await page.locator(".empty-state").waitFor();
+});

@@ -1,0 +1,41 @@
+// Who is logged in, with which roles.
+import { caller } from "../access.js";
+import { logOut } from "../api.js";
+import { ownName } from "../holders.js";
+import { Act, kindName } from "../parts.js";
+import { Icon } from "../parts/icon.js";
+import { html } from "../vendor/preact.js";
+import { districtTitle, moment, t } from "../words.js";
+
+/** @param {string} role */
+export function roleTitle(role) {
+  return /** @type {Record<string, string>} */ (t().frame.roles)[role] ?? role;
+}
+
+/** @param {import("../access.js").Scope} [scope] */
+export function scopeText({ districts = [], kinds: kindNames = [], labels = {} } = {}) {
+  const parts = [
+    kindNames.map(kindName).join(", "),
+    districts.map(districtTitle).join(", "),
+    Object.entries(labels).map(([label, value]) => `${label}=${value}`).join(", "),
+  ];
+  return parts.filter(Boolean).join(" · ") || t().frame.wholeCity;
+}
+
+/** @param {{showHelp: () => void}} props */
+export function Account({ showHelp }) {
+  if (!caller.value) return null;
+  const { bindings = [] } = caller.value;
+  const roles = [...new Set(bindings.map((binding) => roleTitle(binding.role)))];
+  return html`<details class="account">
+    <summary><${Icon} name="circle-user" size=${20} /><span class="account-name">${ownName()} <span class="quiet">${roles.join(", ")}</span></span></summary>
+    <div>
+      <strong>${ownName()}</strong>
+      <ul>${bindings.map(({ role, scope, untilTime }) => html`<li>
+        ${roleTitle(role)}: <span class="quiet">${scopeText(scope)}${untilTime && `, ${t().until(moment(Date.parse(untilTime)))}`}</span>
+      </li>`)}</ul>
+      <button type="button" onClick=${showHelp}>${t().frame.help}</button>
+      <${Act} work=${logOut}>${t().frame.logOut}<//>
+    </div>
+  </details>`;
+}

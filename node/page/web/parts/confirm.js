@@ -1,0 +1,33 @@
+// A button that asks before it does something that cannot be undone.
+import { useWork } from "../parts.js";
+import { html, useEffect, useRef, useState } from "../vendor/preact.js";
+import { t } from "../words.js";
+
+/** @typedef {{question: string, consequence: string, action: string, work: () => Promise<void>}} Props `action` is on both buttons. */
+
+/** @param {Props & {close: () => void}} props */
+function Question({ question, consequence, action, work, close }) {
+  const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
+  const { isBusy, error, run } = useWork();
+  useEffect(() => dialog.current?.showModal(), []);
+  const confirm = () => run(async () => {
+    await work();
+    dialog.current?.close();
+  });
+  return html`<dialog class="confirm" ref=${dialog} onClose=${close} aria-label=${question}>
+    <h2>${question}</h2>
+    <p>${consequence}</p>
+    ${error && html`<p class="error" role="alert">${error}</p>`}
+    <div class="actions">
+      <button type="button" onClick=${() => dialog.current?.close()}>${t().cancel}</button>
+      <button type="button" class="danger" disabled=${isBusy} onClick=${confirm}>${action}</button>
+    </div>
+  </dialog>`;
+}
+
+/** @param {Props & {label?: string}} props `label` names the first button for screen readers. */
+export function Confirmed({ label, ...props }) {
+  const [isAsking, setAsking] = useState(false);
+  return html`<button type="button" aria-label=${label} onClick=${() => setAsking(true)}>${props.action}</button>
+    ${isAsking && html`<${Question} ...${props} close=${() => setAsking(false)} />`}`;
+}

@@ -1,0 +1,132 @@
+// The twins of the city's services, read only while a view shows them, and what they say about themselves.
+import { present } from "./city.js";
+import { getTwins, kinds } from "./parts.js";
+import { place, untilVisible } from "./place.js";
+import { districtOf, namesOf } from "./town.js";
+import { signal, useEffect } from "./vendor/preact.js";
+import { full, plainValue } from "./words.js";
+
+/**
+ * @typedef {import("./types.js").Twin} Twin
+ * @typedef {{kind: import("./types.js").Kind, twins: Twin[]}} Service A service, with its twins in some districts.
+ */
+
+const INTERVAL_MIN_MS = 4000;
+/** The interval grows with the square root of the number of twins: 30 s for 100. */
+const INTERVAL_FACTOR_MS = 3000;
+/** Attributes with lower numbers are common to all services. */
+export const OWN_FROM = 10;
+
+/** @type {import("./vendor/preact.js").Signal<{twins: Twin[] | null, error: Error | null}>} */
+const answer = signal({ twins: null, error: null });
+let users = 0;
+/** The kinds that the open view shows. @type {string[]} */
+let wanted = [];
+let reading = new AbortController();
+
+/** @param {AbortSignal} stop */
+async function follow(stop) {
+  while (!stop.aborted) {
+    await untilVisible();
+    const isReady = present().isComplete && kinds.value.size > 0;
+    if (isReady) await look(stop);
+    const intervalMs = Math.max(INTERVAL_MIN_MS, INTERVAL_FACTOR_MS * Math.sqrt(answer.value.twins?.length ?? 0));
+    await new Promise((resolve) => setTimeout(resolve, isReady ? intervalMs : 50));
+  }
+}
+
+/** @param {AbortSignal} stop */
+async function look(stop) {
+  const names = namesOf((kind) => wanted.includes(kind));
+  names.sort((one, other) => one.localeCompare(other, "en", { numeric: true }));
+  try {
+    const twins = await getTwins(names.map(full), stop);
+    if (!stop.aborted) answer.value = { twins, error: null };
+  } catch (error) {
+    if (!stop.aborted) answer.value = { ...answer.value, error: /** @type {Error} */ (error) };
+  }
+}
+
+/** Reads at once, and drops an answer that is on its way: it may be from before a change. */
+export function lookAtServices() {
+  reading.abort();
+  reading = new AbortController();
+  if (users > 0) follow(reading.signal);
+}
+
+/**
+ * The services of these kinds that run in a district. `services` is `null` before the first answer.
+ * @param {string[]} kindNames The same in all parts of a view. @param {string} [district] Empty: anywhere.
+ * @returns {{services: Service[] | null, error: Error | null}}
+ */
+export function useServices(kindNames, district = "") {
+  useEffect(() => {
+    users += 1;
+    if (users === 1 || String(wanted) !== String(kindNames)) {
+      wanted = kindNames;
+      lookAtServices();
+    }
+    return () => {
+      users -= 1;
+      if (users > 0) return;
+      reading.abort();
+      answer.value = { twins: null, error: null };
+    };
+  }, [String(kindNames)]);
+  const { twins, error } = answer.value;
+  const services = twins && kindNames.flatMap((name) => {
+    const kind = kinds.value.get(name);
+    const own = twins.filter(({ device }) => device.kind === name && (!district || districtOf(device) === district));
+    return kind && own.length > 0 ? [{ kind, twins: own }] : [];
+  });
+  return { services, error };
+}
+
+/** The district that the address chooses; empty for the whole city. */
+export function chosenDistrict() {
+  return place.value.query.get("district") ?? "";
+}
+
+/** @param {Twin} twin @param {string} name */
+export function reportedOf(twin, name) {
+  return twin.reported?.find((one) => one.attribute === name);
+}
+
+/** @param {Twin} twin @param {string} name */
+export function textOf(twin, name) {
+  return String(plainValue(reportedOf(twin, name)?.value) ?? "");
+}
+
+/** The mode that is set. A service reports it only with its next step. @param {Twin} twin */
+export function modeOf(twin) {
+  return twin.desired?.find((one) => one.attribute === "mode")?.value?.text || textOf(twin, "mode") || "advise";
+}
+
+/** @param {Twin} twin */
+export function hasStopped({ activity }) {
+  return activity !== undefined && !activity.running;
+}
+
+/** Whether a person has to look at it. @param {Twin} twin */
+export function hasProblem(twin) {
+  return hasStopped(twin) || Boolean(textOf(twin, "problem") || textOf(twin, "refused"));
+}
+
+/** The sum of a metric over the districts where the service runs now; `null` if none has it. @param {Service} service @param {string} name */
+export function sumOf({ twins }, name) {
+  const values = twins.filter((twin) => !hasStopped(twin)).map((twin) => plainValue(reportedOf(twin, name)?.value));
+  const numbers = values.filter((value) => typeof value === "number");
+  return numbers.length > 0 ? numbers.reduce((sum, value) => sum + value) : null;
+}
+
+/** The numbers that a service reports, without its gains. @param {import("./types.js").Kind} kind */
+export function metricsOf({ attributes = [] }) {
+  const numeric = attributes.filter(({ type }) => ["VALUE_TYPE_NUMBER", "VALUE_TYPE_INTEGER"].includes(type));
+  return numeric.filter(({ number = 0, name, writable }) => number >= OWN_FROM && !writable && !/^(gain|possibleGain)(Money|Co2)?$/.test(name));
+}
+
+/** The metric that says most about a service. Its values can be added over districts. @param {import("./types.js").Kind} kind */
+export function headlineOf(kind) {
+  const named = /\{(\w+)\}/.exec(kind.headline ?? "")?.[1];
+  return kind.attributes?.find((one) => one.name === named) ?? metricsOf(kind).at(0);
+}

@@ -1,0 +1,144 @@
+// The city's systems: which services and kinds belong together, and their icons. A kind or a service that is not listed here still appears.
+import { twinCounts } from "./city.js";
+import { isService, kindName, kinds } from "./parts.js";
+import { both } from "./text/both.js";
+import { computed } from "./vendor/preact.js";
+import { language } from "./words.js";
+
+/** @typedef {{id: string, icon: string, title: string, services: string[], kinds: string[]}} System Only the services and kinds that the city has. */
+
+/**
+ * Services and kinds, each with its icon. `uses`: kinds of other systems that this one shows too.
+ * @type {{id: string, icon: string, title: {en: string, da: string}, services: Record<string, string>, kinds: Record<string, string>, uses?: string[]}[]}
+ */
+const TABLE = [
+  {
+    id: "lighting", icon: "lightbulb", title: both("Lighting", "Belysning"),
+    services: { lighting: "lightbulb" },
+    kinds: { luminaire: "lightbulb", cabinet: "toggle-right", presence_sensor: "radar" },
+  },
+  {
+    id: "traffic", icon: "traffic-cone", title: both("Traffic", "Trafik"),
+    services: { signals: "traffic-cone", congestion: "car" },
+    kinds: { traffic_signal: "traffic-cone", traffic_flow_sensor: "car", road_segment: "route" },
+  },
+  {
+    id: "buses", icon: "bus", title: both("Buses", "Busser"),
+    services: { public_transport: "bus" },
+    kinds: { bus: "bus", bus_stop: "signpost", timetable: "calendar-clock" },
+  },
+  {
+    id: "parking", icon: "square-parking", title: both("Parking", "Parkering"),
+    services: { parking_guidance: "square-parking" },
+    kinds: { garage: "square-parking", parking_bay: "circle-parking", parking_sign: "signpost" },
+  },
+  {
+    id: "waste", icon: "trash-2", title: both("Waste", "Affald"),
+    services: { waste: "trash-2", bin_forecast: "chart-line" },
+    kinds: { waste_container: "trash-2" },
+    uses: ["fleet_vehicle", "tour", "zone"],
+  },
+  {
+    id: "fleets", icon: "truck", title: both("Fleets", "Flåder"),
+    services: { fleet: "truck", sharing: "bike" },
+    kinds: { fleet_vehicle: "truck", sharing_station: "bike", tour: "route", logbook: "list-checks", job: "package", zone: "leaf" },
+  },
+  {
+    id: "energy", icon: "zap", title: both("Energy", "Energi"),
+    services: { grid: "zap", charging: "plug-zap", charging_budget: "gauge" },
+    kinds: {
+      transformer: "utility-pole", solar: "solar-panel", wind_turbine: "fan", battery: "battery-charging", ev_charger: "plug-zap",
+      electricity_meter: "gauge", electricity_price: "coins", forecast: "chart-line",
+    },
+  },
+  {
+    id: "heat", icon: "flame", title: both("Heat and buildings", "Varme og bygninger"),
+    services: { district_heating: "flame", buildings: "building-2" },
+    kinds: { heat_plant: "factory", heat_source: "flame", heat_meter: "thermometer", building: "building-2" },
+  },
+  {
+    id: "water", icon: "droplets", title: both("Water and floods", "Vand og skybrud"),
+    services: { water_supply: "droplet", leaks: "droplets", flood: "waves" },
+    kinds: {
+      water_pipe: "git-commit-horizontal", water_tank: "cylinder", water_pump: "circle-arrow-up", water_gauge: "gauge", water_meter: "droplet",
+      basin: "dam", pump: "circle-arrow-up", flood_level: "waves",
+    },
+  },
+  {
+    id: "air", icon: "wind", title: both("Air and noise", "Luft og støj"),
+    services: { hot_spots: "wind" },
+    kinds: { air_quality: "wind", noise: "volume-2", weather: "cloud-sun" },
+  },
+  {
+    id: "citizens", icon: "users", title: both("Citizens", "Borgere"),
+    services: { reports: "inbox" },
+    kinds: { report: "message-square-warning", report_category: "shapes", citizen_reports: "inbox" },
+  },
+  {
+    id: "operations", icon: "wrench", title: both("Operations", "Drift"),
+    services: { maintenance: "wrench", city_figures: "chart-column", alarms: "bell", operations: "siren" },
+    kinds: { receiver: "send", probe: "flask-conical" },
+    uses: ["work_order"],
+  },
+];
+
+const OTHER = { id: "other", icon: "shapes", title: both("Other", "Andet") };
+
+/** Kinds that have a view of their own, and no system. */
+const APART = { alarm: "bell", link: "key-round", work_order: "clipboard-list", bulk_order: "list-checks", connector: "database", district: "map" };
+const OF_INCIDENTS = { incident: "siren", incident_step: "list-checks", incident_entry: "history", playbook: "file-text", warning: "triangle-alert" };
+
+/** Records that are shown only with their report. */
+const OF_REPORTS = { report_comment: "file-text", report_follower: "user", past_reports: "history" };
+
+const ICONS = new Map([...TABLE.flatMap((row) => [row.services, row.kinds]), APART, OF_INCIDENTS, OF_REPORTS].flatMap((icons) => Object.entries(icons)));
+
+/** The icon of a kind or a service. @param {string} kind */
+export function iconOf(kind) {
+  return ICONS.get(kind) ?? (isService(kind) ? "workflow" : "cpu");
+}
+
+/** A text, so that `systems` changes only when a kind comes or goes. */
+const presentKinds = computed(() => [...twinCounts.value.keys()].sort().join());
+
+/** The systems of which the user may read a twin, in the order of the menu. @type {import("./vendor/preact.js").ReadonlySignal<System[]>} */
+export const systems = computed(() => {
+  const spoken = language.value === "da" ? "da" : "en";
+  const present = presentKinds.value.split(",").filter((kind) => kinds.value.has(kind));
+  const existing = (/** @type {string[]} */ names) => [...new Set(names)].filter((name) => present.includes(name));
+  const listed = TABLE.filter((row) => existing(Object.keys({ ...row.services, ...row.kinds })).length > 0).map((row) => ({
+    id: row.id,
+    icon: row.icon,
+    title: row.title[spoken],
+    services: existing(Object.keys(row.services)),
+    kinds: existing([...Object.keys(row.kinds), ...(row.uses ?? [])]),
+  }));
+  const unlisted = present.filter((kind) => !ICONS.has(kind));
+  const added = unlisted.filter(isService).map((service) => ({
+    // No name of a kind has a hyphen.
+    id: `service-${service}`,
+    icon: iconOf(service),
+    title: kindName(service),
+    services: [service],
+    kinds: existing(kinds.value.get(service)?.inputs?.map((input) => input.kind) ?? []),
+  }));
+  const rest = unlisted.filter((kind) => !isService(kind) && !added.some((system) => system.kinds.includes(kind)));
+  const other = { ...OTHER, title: OTHER.title[spoken], services: [], kinds: rest };
+  return [...listed, ...added, ...(rest.length > 0 ? [other] : [])];
+});
+
+/** The system that a kind or a service belongs to. @param {string} kind */
+export function systemOf(kind) {
+  const id = TABLE.find((row) => Object.hasOwn(row.kinds, kind))?.id;
+  return systems.value.find((system) => (id ? system.id === id : system.services.includes(kind) || system.kinds.includes(kind)));
+}
+
+/** In all languages. @param {System} system */
+export function titlesOf({ id, title }) {
+  return Object.values(TABLE.find((row) => row.id === id)?.title ?? { title });
+}
+
+/** @param {{id: string}} system @param {string} [tab] */
+export function systemAddress({ id }, tab) {
+  return tab ? `/systems/${id}/${tab}` : `/systems/${id}`;
+}

@@ -1,0 +1,42 @@
+// Texts of citizens' reports.
+import { both } from "./both.js";
+
+export const reports = {
+  groups: {
+    review: both("To review", "Nye"),
+    overdue: both("Overdue", "Forsinkede"),
+    open: both("Open", "Åbne"),
+    closed: both("Closed", "Lukkede"),
+  },
+  empty: both("No reports here", "Ingen henvendelser her"),
+  emptyHint: both("What citizens report on the portal arrives here.", "Her lander det, borgerne anmelder på portalen."),
+  search: both("Number, street or text", "Nummer, vej eller tekst"),
+  number: both((/** @type {string} */ id) => `No. ${id}`, (id) => `Nr. ${id}`),
+  overdue: both("Overdue", "Forsinket"),
+  noDate: both("No date can be promised", "Der kan ikke loves en dato"),
+  expected: both((/** @type {string} */ day) => `Expected by ${day}`, (day) => `Forventes senest ${day}`),
+  noPlace: both("It has no place on the map.", "Den har ingen placering på kortet."),
+  textHidden: both("Your role does not show the text and the photos.", "Din rolle viser ikke tekst og fotos."),
+  photo: both((/** @type {number} */ number) => `Photo ${number}`, (number) => `Foto ${number}`),
+  isPublic: both("The text and the photos are public.", "Tekst og fotos er offentlige."),
+  isPrivate: both("The text and the photos are not public.", "Tekst og fotos er ikke offentlige."),
+  publish: both("Publish", "Offentliggør"),
+  unpublish: both("Keep private", "Hold privat"),
+  separate: both("Not a duplicate", "Ikke en dublet"),
+  isReopening: both("It opens again in a few seconds.", "Den genåbnes om få sekunder."),
+  forms: {
+    answer: both("Answer", "Svar"),
+    edit: both("Edit", "Ret"),
+    forward: both("Forward", "Videresend"),
+    reject: both("Reject", "Afvis"),
+    duplicate: both("Mark as duplicate", "Markér som dublet"),
+  },
+  publicAnswer: both("Public answer", "Offentligt svar"),
+  forwardHint: both("The citizen is told who has it now. Send it to them yourself.", "Borgeren får at vide, hvem der har sagen nu. Send den selv til dem."),
+  showReport: both("Show the report", "Vis henvendelsen"),
+  showWork: both("Show the work", "Vis opgaven"),
+  updates: both("What the citizen is told", "Det får borgeren at vide"),
+  comments: both("Comments", "Kommentarer"),
+  newComment: both("New comment", "Ny kommentar"),
+  markRead: both("Mark as read", "Markér som læst"),
+};

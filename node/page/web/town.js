@@ -1,0 +1,62 @@
+// What the town says about itself in records: the titles of its districts, and its currency.
+import { visibility } from "./access.js";
+import { GONE, city, present } from "./city.js";
+import { getTwins } from "./parts.js";
+import { computed, effect, signal } from "./vendor/preact.js";
+import { full } from "./words.js";
+
+const INTERVAL_MS = 60_000;
+
+/** By the id of the district. That of `city` names the town. @type {import("./vendor/preact.js").Signal<Map<string, string>>} */
+export const districtTitles = signal(new Map());
+
+/** `{district}/{device}` of the twins of some kinds, from the map: a list would have to look at every device. @param {(kind: string) => boolean} isWanted */
+export function namesOf(isWanted) {
+  const { count, kind, kinds, names, state } = city.peek();
+  const wanted = kinds.map(isWanted);
+  const found = [];
+  for (let device = 0; device < count; device += 1) {
+    if (wanted[kind[device]] && state[device] !== GONE) found.push(names[device]);
+  }
+  return found;
+}
+
+/** @param {{name: string}} device */
+export function districtOf({ name }) {
+  return name.split("/")[1];
+}
+
+/** `{district}/{device}` of a twin that another one names. @param {string} name @param {import("./types.js").Twin} twin */
+export function resolved(name, twin) {
+  return name.includes("/") ? name : `${districtOf(twin.device)}/${name}`;
+}
+
+/** Reads the titles when a district gets its record, and again from time to time. */
+export function followDistricts() {
+  // A record without a status counts as closed on the map, so `namesOf` would leave it out.
+  const listed = computed(() => {
+    const { kind, kinds, names } = present();
+    const own = kinds.indexOf("district");
+    return own < 0 ? "" : [...new Set(names.filter((_, device) => kind[device] === own))].join();
+  });
+  const look = async () => {
+    const records = await getTwins(listed.peek().split(",").filter(Boolean).map(full));
+    const titles = records.flatMap(({ device }) => (device.title ? [/** @type {const} */ ([districtOf(device), device.title])] : []));
+    if (JSON.stringify(titles) !== JSON.stringify([...districtTitles.peek()])) districtTitles.value = new Map(titles);
+  };
+  // After a failure, the old titles stay until the next round.
+  effect(() => {
+    void [listed.value, visibility.value];
+    setTimeout(() => look().catch(() => {}));
+  });
+  setInterval(() => document.hidden || look().catch(() => {}), INTERVAL_MS);
+}
+
+/** The currency in which money is shown. Services count in euros. @param {AbortSignal} [signal] */
+export async function readCurrency(signal) {
+  const [forecast] = await getTwins([full("city/forecast")], signal);
+  const { currency, exchangeRate } = forecast?.device.properties ?? {};
+  const code = currency?.text?.toUpperCase() ?? "";
+  const perEuro = exchangeRate?.number ?? 0;
+  return /^[A-Z]{3}$/.test(code) && perEuro > 0 ? { code, perEuro } : { code: "EUR", perEuro: 1 };
+}

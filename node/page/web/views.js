@@ -1,0 +1,120 @@
+// All views, in the order of the menu. A new one is a file in `views/` and a line in `VIEWS`.
+import { maySeeCluster, maySome } from "./access.js";
+import { alarms, isOpen, isSerious } from "./alarms.js";
+import { twinCounts } from "./city.js";
+import { isService, kinds } from "./parts.js";
+import { matchRoute, place } from "./place.js";
+import { systems } from "./systems.js";
+import { html } from "./vendor/preact.js";
+import { AddView, EditView } from "./views/add.js";
+import { AlarmsView } from "./views/alarms.js";
+import { ClusterView } from "./views/cluster.js";
+import { ConnectorsView, maySeeConnectors } from "./views/connectors.js";
+import { DeviceView } from "./views/device.js";
+import { DevicesView, mayAdd } from "./views/devices.js";
+import { ImportView } from "./views/import.js";
+import { IncidentView } from "./views/incident.js";
+import { IncidentsView } from "./views/incidents.js";
+import { maySeeIncidents } from "./views/incidents/record.js";
+import { LinksView, mayMakeLinks } from "./views/links.js";
+import { OrdersView, isOrderable } from "./views/orders.js";
+import { ReportsView, maySeeReports, reportBadge } from "./views/reports.js";
+import { RolesView, maySeeRoles } from "./views/roles.js";
+import { ServicesView } from "./views/services.js";
+import { SystemView } from "./views/system.js";
+import { TodayView } from "./views/today.js";
+import { WallView } from "./views/wall.js";
+import { WorkView } from "./views/work.js";
+import { t } from "./words.js";
+
+/**
+ * @typedef {object} View
+ * @property {keyof typeof import("./text.js").en.views} id Names its title, and the entry of the menu that is marked while it is shown.
+ * @property {string} route See `matchRoute`. The parameters are the properties of `View`.
+ * @property {(parameters: any) => any} View
+ * @property {"top" | "bottom"} [menu] Absent: it is not in the menu.
+ * @property {string} [icon]
+ * @property {string} [key] Opens it after `g`.
+ * @property {() => boolean} [isOffered] Absent: to all who may read something.
+ * @property {() => {count: number, tone?: import("./types.js").Tone}} [badge] Beside its entry in the menu.
+ * @property {(parameters: any) => string | undefined} [title] Of the browser's tab.
+ */
+
+/** @type {View[]} */
+const VIEWS = [
+  { id: "today", route: "/", View: TodayView, menu: "top", icon: "sun", key: "c" },
+  { id: "incidents", route: "/incidents", View: IncidentsView, menu: "top", icon: "siren", isOffered: maySeeIncidents, badge: incidentBadge },
+  { id: "incidents", route: "/incidents/:number", View: IncidentView, isOffered: maySeeIncidents },
+  { id: "alarms", route: "/alarms", View: AlarmsView, menu: "top", icon: "bell", key: "a", badge: alarmBadge },
+  { id: "work", route: "/work", View: WorkView, menu: "top", icon: "clipboard-list", key: "j", isOffered: maySeeWork, badge: workBadge },
+  { id: "work", route: "/links", View: LinksView, isOffered: mayMakeLinks, title: () => t().links.title },
+  { id: "reports", route: "/reports", View: ReportsView, menu: "top", icon: "inbox", isOffered: maySeeReports, badge: reportBadge },
+  { id: "orders", route: "/orders", View: OrdersView, menu: "top", icon: "list-checks", key: "o", isOffered: mayOrder },
+  { id: "devices", route: "/devices", View: DevicesView, menu: "top", icon: "cpu", key: "d" },
+  { id: "devices", route: "/add", View: AddView, isOffered: mayAdd, title: () => t().add.addDevice },
+  { id: "devices", route: "/edit/:district/:device", View: EditView, isOffered: mayAdd },
+  { id: "devices", route: "/import", View: ImportView, isOffered: mayAdd, title: () => t().add.importList },
+  { id: "devices", route: "/device/:district/:device", View: OneDevice },
+  { id: "systems", route: "/systems/:system/:tab?", View: SystemView, title: ({ system }) => systems.value.find(({ id }) => id === system)?.title },
+  { id: "services", route: "/services", View: ServicesView, key: "s", isOffered: maySeeServices },
+  { id: "cluster", route: "/cluster", View: ClusterView, menu: "bottom", icon: "server", key: "k", isOffered: maySeeCluster },
+  { id: "connectors", route: "/connectors", View: ConnectorsView, menu: "bottom", icon: "database", isOffered: maySeeConnectors },
+  { id: "roles", route: "/roles", View: RolesView, menu: "bottom", icon: "key-round", isOffered: maySeeRoles },
+  { id: "wall", route: "/wall", View: WallView, menu: "bottom", icon: "monitor", key: "w" },
+];
+
+/** @param {{district: string, device: string}} parameters */
+function OneDevice({ district, device }) {
+  return html`<${DeviceView} name=${`${district}/${device}`} />`;
+}
+
+/** @returns {{count: number, tone: import("./types.js").Tone}} */
+function alarmBadge() {
+  const open = alarms.value?.filter(isOpen) ?? [];
+  return { count: open.length, tone: open.some(isSerious) ? "alarm" : "warning" };
+}
+
+/** @returns {{count: number, tone: import("./types.js").Tone}} */
+function incidentBadge() {
+  return { count: twinCounts.value.get("incident") ?? 0, tone: "alarm" };
+}
+
+function workBadge() {
+  return { count: twinCounts.value.get("work_order") ?? 0 };
+}
+
+function maySeeWork() {
+  return maySome("read", { kind: "work_order" });
+}
+
+/** Until the kinds are known, any counts. @param {(kind: import("./types.js").Kind) => boolean} isWanted */
+function hasKind(isWanted) {
+  return kinds.value.size === 0 || [...kinds.value.values()].some(isWanted);
+}
+
+function mayOrder() {
+  return maySome("steer") && hasKind(isOrderable);
+}
+
+function maySeeServices() {
+  return maySome("read") && hasKind((kind) => isService(kind.name) && maySome("read", { kind: kind.name }));
+}
+
+/** The views that have something for the user. */
+export function offeredViews() {
+  return VIEWS.filter((view) => view.isOffered?.() ?? maySome("read"));
+}
+
+/** The view of the address, offered or not. An unknown address has the first view. */
+export function currentView() {
+  for (const view of VIEWS) {
+    const match = matchRoute(view.route, place.value.path);
+    if (match) return { view, ...match };
+  }
+  return { view: VIEWS[0], parameters: {}, base: "/" };
+}
+
+/** The address of a view without required parameters. @param {View} view */
+export function addressOf({ route }) {
+  return route.split("/:")[0];
+}

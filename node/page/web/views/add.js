@@ -1,0 +1,169 @@
+// Adds a device, or edits and moves one: a form built from its kind, beside a map with its pin.
+import { may, maySome } from "../access.js";
+import { change } from "../api.js";
+import { present } from "../city.js";
+import { CityMap } from "../map.js";
+import { InputError, editable, parseValue } from "../parse.js";
+import { KindChoice, errorText, getTwins, isDeviceKind, kinds, useRead, useWork } from "../parts.js";
+import { Confirmed } from "../parts/confirm.js";
+import { DistrictField } from "../parts/district.js";
+import { Panel } from "../parts/layout.js";
+import { go, place } from "../place.js";
+import { streets } from "../streets.js";
+import { isTwinName, readRegistration, register } from "../twins.js";
+import { html, useEffect, useMemo, useRef, useState } from "../vendor/preact.js";
+import { full, short, t, twinTitle } from "../words.js";
+import { mayRegister, neighbourhoodOf, nextId, useOnlyKind } from "./add/place.js";
+import { PropertyField, typedProperties } from "./add/properties.js";
+
+/**
+ * @typedef {import("../types.js").Device} Device
+ * @typedef {{kind: string, district: string, id: string, title: string, street: string, position: string}} Fields
+ */
+
+/** About 10 cm. */
+const DEGREE_DECIMALS = 6;
+
+/** @param {string} position @throws {InputError} */
+function pointOf(position) {
+  if (!position.trim()) return undefined;
+  const { point } = parseValue({ name: "position", type: "VALUE_TYPE_POINT" }, position, t().add.position);
+  const { latitude = 0, longitude = 0 } = point ?? {};
+  if (Math.abs(latitude) > 90 || Math.abs(longitude) > 180) throw new InputError(`${t().add.position}: ${t().forms.notA(position, t().forms.expected.point)}`);
+  return { latitude, longitude };
+}
+
+/** There is none while the position is being typed. @param {string} position */
+function pinOf(position) {
+  try {
+    return pointOf(position);
+  } catch {
+    return undefined;
+  }
+}
+
+/** @param {Device} device @returns {Fields} */
+function fieldsOf({ name, kind, title = "", labels, location }) {
+  const [district, id] = short(name).split("/");
+  return { kind, district, id, title, street: labels?.street ?? "", position: location ? editable({ point: location }) : "" };
+}
+
+/** A new device with the typed name. @param {Fields} fields @returns {Promise<Device>} */
+async function unregistered({ kind, district, id }) {
+  if (!kind) throw new InputError(t().add.chooseKind);
+  if (!district) throw new InputError(t().add.chooseDistrict);
+  if (!isTwinName(`${district}/${id}`)) throw new InputError(t().add.badId);
+  const name = full(`${district}/${id}`);
+  // A registration would change the device that has this name.
+  if ((await getTwins([name])).length > 0) throw new InputError(t().add.idTaken(id));
+  return { name, kind };
+}
+
+/** @param {Device} device @param {Partial<Fields>} changed @param {Device["properties"]} properties */
+async function save(device, { title, street, position }, properties) {
+  const labels = { ...device.labels };
+  if (street !== undefined) labels.street = street.trim();
+  if (labels.street === "") delete labels.street;
+  const location = position === undefined ? device.location : pointOf(position);
+  await register({ ...device, title: title?.trim(), labels, location, properties });
+}
+
+/** @param {{device: Device}} props */
+function Retire({ device }) {
+  const retire = async () => {
+    await change("TwinService/RetireDevice", { name: device.name });
+    go("/devices");
+  };
+  return html`<${Confirmed} action=${t().add.retire} question=${t().add.retireQuestion(twinTitle(device))} consequence=${t().add.retireConsequence} work=${retire} />`;
+}
+
+/** @param {{device?: Device}} props Absent: a new one. */
+function DeviceForm({ device }) {
+  const words = t().add;
+  const [typed, setTyped] = useState(/** @type {Partial<Fields>} */ ({}));
+  const [near, setNear] = useState({ district: "", street: "" });
+  const edited = useRef(new Set()).current;
+  const { isBusy, error, run } = useWork();
+  const { query } = place.value;
+  const suggested = { kind: query.get("kind") ?? "", district: near.district || (query.get("district") ?? ""), street: near.street, title: "", position: "" };
+  const chosen = { ...(device ? fieldsOf(device) : suggested), ...typed };
+  const { kind, district } = chosen;
+  const freeId = useMemo(() => (kind && !device ? nextId(kind, district) : ""), [kind, district, present().count]);
+  const fields = { id: freeId, ...chosen };
+  const system = useOnlyKind(kind);
+  const pin = pinOf(fields.position);
+  useEffect(() => {
+    if (device || !pin) return undefined;
+    let isLatest = true;
+    neighbourhoodOf(pin).then((found) => isLatest && setNear(found));
+    return () => {
+      isLatest = false;
+    };
+  }, [fields.position, present().isComplete, streets.value]);
+
+  const mayConfigure = device ? may("configure", device) : maySome("configure", { district, kind });
+  const attributes = mayConfigure ? (kinds.value.get(kind)?.attributes ?? []).filter((attribute) => attribute.property) : [];
+  const write = (/** @type {Partial<Fields>} */ changed) => setTyped((old) => ({ ...old, ...changed }));
+  const input = (/** @type {keyof Fields} */ name) => ({
+    value: fields[name],
+    autocomplete: "off",
+    onInput: (/** @type {any} */ event) => write({ [name]: event.target.value }),
+  });
+  const onPlace = (/** @type {{latitude: number, longitude: number}} */ { latitude, longitude }) =>
+    write({ position: `${latitude.toFixed(DEGREE_DECIMALS)}, ${longitude.toFixed(DEGREE_DECIMALS)}` });
+  const submit = (/** @type {any} */ event) => {
+    event.preventDefault();
+    const form = new FormData(event.target);
+    run(async () => {
+      const properties = typedProperties(form, attributes.filter(({ name }) => edited.has(name)));
+      const current = await (device ? readRegistration(device.name) : unregistered(fields));
+      await save(current, device ? typed : fields, properties);
+      go(`/device/${short(current.name)}`);
+    });
+  };
+  const at = device?.location ? `${device.location.latitude ?? 0},${device.location.longitude ?? 0},17` : (query.get("at") ?? "");
+  return html`<div class="split device-editor">
+    <${CityMap} system=${system} at=${at} pin=${pin} onPlace=${onPlace} />
+    <${Panel} isMain title=${device ? words.editTitle(twinTitle(device)) : words.addDevice} subtitle=${words.pinHint}>
+      <form class="device-form" onSubmit=${submit}>
+        <div class="padded stacked">
+          ${!device && html`<div class="pair">
+            <label class="field">${t().kind} <${KindChoice} value=${kind} filter=${mayRegister} any=${words.choose} onChange=${(/** @type {string} */ one) => write({ kind: one })} /></label>
+            <${DistrictField} value=${district} permission="register" none=${words.choose} mayBeNew onChange=${(/** @type {string} */ one) => write({ district: one })} />
+          </div>`}
+          <label class="field">${t().title} <input ...${input("title")} /></label>
+          <label class="field">${words.street} <input ...${input("street")} /></label>
+          <label class="field">${words.position} <input ...${input("position")} placeholder=${words.positionHint} /></label>
+          ${!device && kind && html`<label class="field">${words.id} <input ...${input("id")} autocapitalize="off" aria-describedby="id-hint" /></label>
+            <p id="id-hint" class="hint">${words.idHint}</p>`}
+          ${attributes.length > 0 && html`<h2>${words.properties}</h2>
+            <div class="pair" key=${kind}>${attributes.map((attribute) => html`<${PropertyField} key=${attribute.name} attribute=${attribute} district=${district}
+              initial=${device?.properties?.[attribute.name]} onEdit=${() => edited.add(attribute.name)} />`)}</div>`}
+        </div>
+        <div class="form-foot">
+          ${error && html`<p class="error" role="alert">${error}</p>`}
+          <button class="main" disabled=${isBusy}>${device ? words.save : words.addIt}</button>
+          <a class="button" href=${device ? `/device/${short(device.name)}` : "/devices"}>${t().cancel}</a>
+          ${device && mayConfigure && html`<${Retire} device=${device} />`}
+        </div>
+      </form>
+    <//>
+  </div>`;
+}
+
+export function AddView() {
+  return html`<${DeviceForm} />`;
+}
+
+/** @param {Device} device */
+export function mayEdit(device) {
+  return isDeviceKind(device.kind) && may("register", device);
+}
+
+/** @param {{district: string, device: string}} parameters */
+export function EditView({ district, device: id }) {
+  const { data, error } = useRead("TwinService/BatchGetTwins", { names: [full(`${district}/${id}`)] }, 60_000);
+  const device = /** @type {Device | undefined} */ (data?.twins?.[0].device);
+  if (device && mayEdit(device)) return html`<${DeviceForm} device=${device} />`;
+  return html`<section class="page"><p class="empty">${(error && errorText(error)) ?? (data ? t().add.notEditable : `${t().loading}…`)}</p></section>`;
+}

@@ -1,0 +1,94 @@
+// An alarm in people's words.
+import { ruleTitle } from "../../alarms.js";
+import { holderTitle } from "../../holders.js";
+import { Badge, Detail, attributeOf, kindName } from "../../parts.js";
+import { Sentences } from "../../sentences.js";
+import { allIn, recognise } from "../../sentences/templates.js";
+import { TwinLink, isTwinName, useDevices } from "../../twins.js";
+import { html } from "../../vendor/preact.js";
+import { districtTitle, shortMoment, t, titleOf, valueTitle } from "../../words.js";
+
+/**
+ * @typedef {import("../../alarms.js").Alarm} Alarm
+ * @typedef {{alarm: Alarm, device?: import("../../types.js").Device | null}} Props `device`: the cause, if it has been read.
+ */
+
+const GATEWAY_RULES = ["gateway_gone", "gateway_silent"];
+/** The codes of texts that add nothing to the title of their rule, and of those that add only an attribute. */
+const SAID_BY_RULE = ["silent", ...GATEWAY_RULES, "has_value"];
+const ABOUT_ATTRIBUTE = ["uncertain", "out_of_range", "ignored"];
+
+/** The code and values of a text that is one sentence of the kind `alarm`. @param {string} text */
+function meaningOf(text) {
+  const parts = recognise(text);
+  const [sentence] = allIn(parts);
+  return parts.length === 1 && sentence?.template.kind === "alarm" ? { code: sentence.template.code, values: sentence.values } : { code: "", values: {} };
+}
+
+/** @param {{severity: Alarm["severity"]}} props */
+export function Severity({ severity }) {
+  const state = { critical: "alarm", high: "alarm", medium: "warning", low: "warning", informational: "normal" }[severity];
+  return html`<${Badge} state=${state}>${valueTitle(attributeOf("alarm", "severity"), severity)}<//>`;
+}
+
+/** What the description adds to the rule's title. @param {Alarm} alarm @param {string} kind */
+function detailOf({ rule, source, description }, kind) {
+  const { code, values } = meaningOf(description);
+  if (!description || SAID_BY_RULE.includes(code)) return "";
+  if (ABOUT_ATTRIBUTE.includes(code)) return titleOf(attributeOf(kind, values.attribute) ?? { name: values.attribute });
+  if (rule === "service_refused") return html`<${Detail} text=${description} />`;
+  return html`<${Sentences} text=${description} kind=${kind} district=${isTwinName(source) ? source.split("/")[0] : ""} />`;
+}
+
+/** The kind of an alarm's cause. @param {Props} props */
+export function kindOf({ alarm, device }) {
+  return device?.kind ?? alarm.labels?.about_kind ?? "";
+}
+
+/** What is wrong: the title of the rule, and what the description adds. @param {Props} props */
+export function Problem({ alarm, device }) {
+  const kind = kindOf({ alarm, device });
+  const detail = detailOf(alarm, kind);
+  return html`<span class="rule">${ruleTitle(alarm, kind)}</span>${detail && html`<span class="detail">: ${detail}</span>`}`;
+}
+
+/** The twin that an alarm is shown with: its cause, or the only device of a lost gateway. Empty if there is none. @param {Alarm} alarm */
+export function subjectOf({ rule, source, members, memberCount }) {
+  if (isTwinName(source)) return source;
+  return GATEWAY_RULES.includes(rule) && memberCount === 1 ? (members[0] ?? "") : "";
+}
+
+/** The source of a gateway's alarm is its client and the id of its stream, such as `client:harbour 3d7543a1`. @param {Props} props */
+function GatewaySource({ alarm, device }) {
+  const only = subjectOf(alarm);
+  const read = useDevices(only && device === undefined ? [only] : []).get(only);
+  const devices = only ? html`<${TwinLink} name=${only} device=${device ?? read} />,` : t().devicesCount(alarm.memberCount);
+  const client = alarm.source.replace(/ [\da-f]+$/, "");
+  const name = client.startsWith("person:") ? holderTitle(client) : client.replace(/^client:/, "");
+  return html`${devices} <span title=${alarm.source}>${t().alarms.behindGateway(name)}</span>`;
+}
+
+/**
+ * The cause, with a link if it is a device. It reads the device if `device` is absent.
+ * @param {Props & {member?: Props["device"]}} props `member`: likewise, the only device of a lost gateway.
+ */
+export function Source({ alarm, device, member }) {
+  const isDevice = isTwinName(alarm.source);
+  const read = useDevices(isDevice && device === undefined ? [alarm.source] : []).get(alarm.source);
+  const { code, values } = meaningOf(isDevice ? "" : alarm.source);
+  if (code === "group") return html`${kindName(values.kind)}, ${districtTitle(values.district)}: ${t().devicesCount(alarm.memberCount)}`;
+  if (!isDevice && GATEWAY_RULES.includes(alarm.rule)) return html`<${GatewaySource} alarm=${alarm} device=${member} />`;
+  // The source of these repeats their description, or is the name of another rule.
+  if (alarm.rule === "cluster") return t().views.cluster;
+  if (alarm.rule === "overflow") return `${t().views.alarms}: ${alarm.memberCount}`;
+  return html`${isDevice ? html`<${TwinLink} name=${alarm.source} device=${device === undefined ? read : device} />` : alarm.source}
+    ${alarm.memberCount > 0 && ` ${t().alarms.members(alarm.memberCount)}`}`;
+}
+
+/** Who has dealt with an alarm, and until when. @param {Props} props */
+export function Handling({ alarm }) {
+  if (alarm.state === "cleared") return t().alarms.clearedAt(shortMoment(alarm.clearedMs));
+  if (alarm.state === "shelved") return t().alarms.shelvedBy(holderTitle(alarm.shelvedBy), shortMoment(alarm.shelvedUntilMs));
+  if (alarm.state === "acknowledged") return t().alarms.acknowledgedBy(holderTitle(alarm.acknowledgedBy), shortMoment(alarm.acknowledgedMs));
+  return t().alarmStates[alarm.state];
+}

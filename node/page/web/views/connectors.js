@@ -1,0 +1,92 @@
+// Connectors: whether each runs, what it has brought in, and which messages it has refused.
+import { maySome } from "../access.js";
+import { tick } from "../city.js";
+import { tableOf } from "../list.js";
+import { Heading, attributeOf, errorText, listTwins, usePolled, withCode } from "../parts.js";
+import { Figure } from "../parts/figures.js";
+import { Icon } from "../parts/icon.js";
+import { Card, Empty, Row } from "../parts/layout.js";
+import { reportedOf } from "../services.js";
+import { html } from "../vendor/preact.js";
+import { number, plainValue, relative, short, t, titleOf, valueTitle } from "../words.js";
+
+/** @typedef {import("../types.js").Twin} Twin */
+
+const KIND = "connector";
+const CONNECTORS_MAX = 100;
+const COUNTS = ["devices", "messagesAccepted", "messagesRefused", "messagesSent"];
+/** A connector reports every 30 s. */
+const SILENT_AFTER_MS = 90_000;
+
+export function maySeeConnectors() {
+  return maySome("read", { kind: KIND });
+}
+
+/** @param {string} attribute */
+function attributeTitle(attribute) {
+  return titleOf(attributeOf(KIND, attribute) ?? { name: attribute });
+}
+
+/** @param {Twin} twin @returns {{icon: string, tone: import("../types.js").Tone, title: string, reportedMs: number, isRunning: boolean}} */
+function stateOf(twin) {
+  const { value, observeTime = "" } = reportedOf(twin, "status") ?? {};
+  const reportedMs = Date.parse(observeTime);
+  const title = valueTitle(attributeOf(KIND, "status"), value?.text ?? "");
+  const isHeard = Boolean(twin.connectivity?.connected) && Date.now() - reportedMs < SILENT_AFTER_MS;
+  if (value?.text === "stopped") return { icon: "circle-stop", tone: "warning", title, reportedMs, isRunning: false };
+  if (!isHeard) return { icon: "unplug", tone: "alarm", title: t().states.noContact, reportedMs, isRunning: false };
+  if (value?.text === "failing") return { icon: "triangle-alert", tone: "alarm", title, reportedMs, isRunning: true };
+  return { icon: "circle-check", tone: "good", title, reportedMs, isRunning: true };
+}
+
+/** @param {{twin: Twin}} props */
+function Refusals({ twin }) {
+  const attribute = attributeOf(KIND, "refusals");
+  const rows = (attribute && tableOf(attribute, reportedOf(twin, "refusals")?.value)?.rows) ?? [];
+  if (rows.length === 0) return null;
+  return html`<h3 class="list-head">${attributeTitle("refusals")}</h3>
+    <ul>${rows.map(([time, origin, reason]) => html`<${Row} key=${origin.text} icon="circle-x" tone="warning" title=${withCode(reason.text ?? "")}
+      subtitle=${`${origin.text} · ${relative(Number(plainValue(time)) * 1000)}`} />`)}</ul>`;
+}
+
+/** @param {{twin: Twin}} props */
+function Connector({ twin }) {
+  void tick.value;
+  const valueOf = (/** @type {string} */ attribute) => plainValue(reportedOf(twin, attribute)?.value);
+  const { icon, tone, title, reportedMs, isRunning } = stateOf(twin);
+  const name = short(twin.device.name);
+  const acceptedMs = Number(valueOf("lastAcceptedAt")) * 1000;
+  const error = isRunning && valueOf("error");
+  const heading = html`<a href=${`/device/${name}`}>${twin.device.title || name.split("/")[1]}</a>`;
+  return html`<${Card} isFlush icon="database" title=${heading} aside=${html`<span class="standing" data-tone=${tone}><${Icon} name=${icon} />${title}</span>`}>
+    <div class=${isRunning ? "padded connector" : "padded connector old"}>
+      <p class="quiet">${valueOf("source")}</p>
+      ${error && html`<p class="error">${withCode(String(error))}</p>`}
+      <div class="figures">${COUNTS.map((count) => html`
+        <${Figure} key=${count} value=${valueOf(count) === null ? "–" : number(Number(valueOf(count)))} note=${attributeTitle(count)} />`)}
+      </div>
+      <p class="small quiet">
+        ${acceptedMs > 0 ? t().connectors.lastAccepted(relative(acceptedMs)) : t().connectors.noneAccepted}${" "}
+        ${isRunning || Number.isNaN(reportedMs) ? t().connectors.sinceStart : t().connectors.lastReport(relative(reportedMs))}
+      </p>
+    </div>
+    <${Refusals} twin=${twin} />
+  <//>`;
+}
+
+/** @param {object} request @param {AbortSignal} signal */
+function listConnectors(request, signal) {
+  return listTwins(request, { max: CONNECTORS_MAX + 1, signal });
+}
+
+export function ConnectorsView() {
+  const { data, error } = usePolled(listConnectors, { parent: "districts/-", kind: KIND, pageSize: CONNECTORS_MAX + 1 }, 3000);
+  const twins = /** @type {Twin[]} */ (data?.twins ?? []);
+  return html`<section class="page">
+    <div><${Heading}>${t().views.connectors}<//><p class="quiet">${t().connectors.hint}</p></div>
+    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
+    ${data && twins.length === 0 && html`<${Card}><${Empty} icon="database" title=${t().connectors.none}>${withCode(t().connectors.howToStart)}<//><//>`}
+    <div class="cards top-aligned">${twins.slice(0, CONNECTORS_MAX).map((twin) => html`<${Connector} key=${twin.device.name} twin=${twin} />`)}</div>
+    ${twins.length > CONNECTORS_MAX && html`<p class="quiet">${t().onlyFirst(CONNECTORS_MAX)}</p>`}
+  </section>`;
+}

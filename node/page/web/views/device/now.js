@@ -1,0 +1,84 @@
+// What a twin does now: its main values, why, who controls it, and the buttons that take it over and give it back.
+import { isCharted } from "../../chart.js";
+import { Act, Badge, Quality, isService, patch } from "../../parts.js";
+import { Figure } from "../../parts/figures.js";
+import { Icon } from "../../parts/icon.js";
+import { Reason } from "../../reason.js";
+import { OWN_FROM } from "../../services.js";
+import { html, useState } from "../../vendor/preact.js";
+import { duration, isShare, plainValue, quantity, reasonOf, shown as written, t, titleOf } from "../../words.js";
+import { SetForm, heldText } from "./set.js";
+import { OPERATOR, ageOf, allowedPriorities, isControl, valuesOf } from "./twin.js";
+
+/** @typedef {import("./twin.js").Shown} Shown @typedef {{shown: Shown, attribute: import("../../types.js").Attribute}} Props */
+
+const FIGURES_MAX = 3;
+
+/** The first readings of a kind say most about its twins. @param {Shown} shown */
+function mainAttributes({ twin, kind }) {
+  const readings = (kind.attributes ?? []).filter((one) => isCharted(one) && !one.property && one.summary !== "direction" && valuesOf(twin, one).reported);
+  const own = isService(kind.name) ? readings.filter((one) => (one.number ?? 0) >= OWN_FROM && !one.writable) : readings;
+  return own.slice(0, FIGURES_MAX);
+}
+
+/** @param {Props} props */
+function MainValue({ shown, attribute }) {
+  const { reported } = valuesOf(shown.twin, attribute);
+  const age = ageOf(shown, attribute);
+  const amount = plainValue(reported?.value);
+  const isPercent = isShare(attribute);
+  const isQuantity = typeof amount === "number" && (isPercent || (attribute.unit && attribute.unit !== "SEC"));
+  const figure = isQuantity ? quantity(isPercent ? amount * 100 : amount, isPercent ? "P1" : attribute.unit) : { value: written(reported?.value, attribute) };
+  const note = html`${titleOf(attribute)}<${Quality} quality=${reported?.quality} />
+    ${age.isOld && html` <${Badge} state="noContact">${t().ago(duration(age.ms))}<//>`}`;
+  return html`<div class=${[age.isOld && "old", typeof amount !== "number" && "word"].filter(Boolean).join(" ")}>
+    <${Figure} ...${figure} note=${note} />
+  </div>`;
+}
+
+/** @param {Props} props */
+function Control({ shown, attribute }) {
+  const [isOpen, setOpen] = useState(false);
+  const { reported, desired, outranked } = valuesOf(shown.twin, attribute);
+  const maySet = allowedPriorities(shown, attribute).length > 0;
+  const isTaken = [desired, ...outranked].some((one) => one?.priority === OPERATOR);
+  const title = titleOf(attribute);
+  const action = isTaken ? t().device.change : t().device.takeOver;
+  const giveBack = async () => {
+    await patch({ name: shown.twin.device.name, clear: [attribute.name] });
+    shown.again();
+  };
+  return html`<li class=${isTaken ? "control taken" : "control"}>
+    <${Icon} name=${isTaken ? "hand" : "workflow"} tone=${isTaken ? "accent" : "quiet"} />
+    <div class="control-text">
+      <strong>${title}${desired && `: ${written(desired.value, attribute)}`}</strong>
+      <div class="small quiet">${desired ? heldText(desired, desired.priority === OPERATOR ? t().device.takenBy : undefined) : t().device.ownControl}</div>
+      ${outranked.map((one) => html`<div class="small quiet">${t().device.afterwards(written(one.value, attribute))} · ${heldText(one)}</div>`)}
+    </div>
+    ${maySet && html`<div class="actions">
+      <button type="button" aria-expanded=${isOpen} aria-label=${`${action}: ${title}`} onClick=${() => setOpen(!isOpen)}>${action}</button>
+      ${isTaken && html`<${Act} class="main" work=${giveBack} label=${`${t().device.giveBack}: ${title}`}><${Icon} name="undo-2" />${t().device.giveBack}<//>`}
+    </div>`}
+    ${maySet && isOpen && html`<${SetForm} shown=${shown} attribute=${attribute} initial=${desired?.value ?? reported?.value} close=${() => setOpen(false)} />`}
+  </li>`;
+}
+
+/** @param {Shown} shown */
+const controlsOf = (shown) => (shown.kind.attributes ?? []).filter((one) => isControl(shown, one));
+
+/** Whether `Now` has anything to show. @param {Shown} shown */
+export function hasNow(shown) {
+  return mainAttributes(shown).length > 0 || controlsOf(shown).length > 0 || Boolean(reasonOf(shown.twin.reported));
+}
+
+/** @param {{shown: Shown}} props */
+export function Now({ shown }) {
+  const main = mainAttributes(shown);
+  const controls = controlsOf(shown);
+  const reason = reasonOf(shown.twin.reported);
+  return html`<div class="twin-now">
+    ${main.length > 0 && html`<div class="figures">${main.map((one) => html`<${MainValue} key=${one.name} shown=${shown} attribute=${one} />`)}</div>`}
+    ${reason && html`<${Reason} twin=${shown.twin} />`}
+    ${controls.length > 0 && html`<ul>${controls.map((one) => html`<${Control} key=${one.name} shown=${shown} attribute=${one} />`)}</ul>`}
+  </div>`;
+}

@@ -1,0 +1,48 @@
+// The form that sets one attribute of a twin, and the words for who has set one.
+import { holderTitle } from "../../holders.js";
+import { InlineForm, isRecord, patch } from "../../parts.js";
+import { DAY_MS, DurationField, HOUR_MS, MINUTE_MS, parseDuration } from "../../parts/duration.js";
+import { SettingInput, typedSetting } from "../../parts/setting.js";
+import { districtOf } from "../../town.js";
+import { html } from "../../vendor/preact.js";
+import { shortMoment, t, titleOf } from "../../words.js";
+import { OPERATOR, allowedPriorities, isControl } from "./twin.js";
+
+/** @typedef {import("../../types.js").Attribute} Attribute @typedef {import("../../types.js").Value} Value */
+
+const HOLDS_MS = [15 * MINUTE_MS, HOUR_MS, 4 * HOUR_MS, DAY_MS];
+
+/** Such as "Set by you until 14:00". @param {import("../../types.js").Desired} desired @param {(who: string) => string} [sentence] */
+export function heldText({ holder, caller, priority, untilTime }, sentence = t().device.setBy) {
+  // A value without a holder stays for a while after its holder has released it.
+  const who = !holder && untilTime ? t().device.lastValueKept : sentence(holderTitle(caller ?? holder));
+  // A service renews its values before they end.
+  return untilTime && priority !== "PRIORITY_SERVICE" ? `${who} ${t().until(shortMoment(Date.parse(untilTime)))}` : who;
+}
+
+/**
+ * A control is given back after an hour, unless another time is chosen. Other values stay.
+ * @param {{shown: import("./twin.js").Shown, attribute: Attribute, initial: Value | undefined, close: () => void}} props
+ */
+export function SetForm({ shown, attribute, initial, close }) {
+  const { twin, kind, again } = shown;
+  const [priority] = allowedPriorities(shown, attribute);
+  const id = `set-${attribute.name}`;
+  const isTakeover = isControl(shown, attribute);
+  const canEnd = attribute.writable && priority === OPERATOR && !isRecord(kind.name);
+  const submit = async (/** @type {FormData} */ form) => {
+    const set = [{ attribute: attribute.name, value: typedSetting(form, attribute) }];
+    const hold = String(form.get("hold-time") ?? "").trim();
+    const holdTime = hold ? `${parseDuration(hold, t().device.holdFor) / 1000}s` : undefined;
+    await patch({ name: twin.device.name, set, priority, holdTime });
+    again();
+  };
+  return html`<${InlineForm} submit=${submit} close=${close} action=${isTakeover ? t().device.takeOver : t().take}>
+    <div class="set-value">
+      <label for=${id}>${t().device.setTo(titleOf(attribute))}</label>
+      <${SettingInput} attribute=${attribute} initial=${initial} id=${id} district=${isRecord(kind.name) ? undefined : districtOf(twin.device)} />
+    </div>
+    ${canEnd && html`<${DurationField} name="hold-time" label=${t().device.holdFor} initialMs=${isTakeover ? HOUR_MS : undefined}
+      commonMs=${HOLDS_MS} emptyTitle=${t().device.untilGivenBack} />`}
+  <//>`;
+}

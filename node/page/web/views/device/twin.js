@@ -1,0 +1,66 @@
+// Reads one twin, and answers what its view and its panel both ask about it.
+import { may, permissionToSet } from "../../access.js";
+import { present } from "../../city.js";
+import { isCommanded, isRecord, isService, kinds, useRead } from "../../parts.js";
+import { ageMs, full, twinTitle } from "../../words.js";
+import { KIND as WORK_ORDER, taskTitle, workOrderOf } from "../work/order.js";
+
+/** @typedef {import("../../types.js").Attribute} Attribute @typedef {import("../../types.js").Twin} Twin */
+/**
+ * @typedef {{twin: Twin, kind: import("../../types.js").Kind, device: number, again: () => void}} Shown
+ *   `device`: the twin's number in the city, or -1. `again` reads the twin at once.
+ */
+
+export const OPERATOR = "PRIORITY_OPERATOR";
+const DEFAULT = "PRIORITY_DEFAULT";
+/** A value older than this many intervals is old. */
+const INTERVALS = 3;
+
+/** @param {string} name `{district}/{device}` @returns {{shown: Shown | null, isMissing: boolean, error: Error | null}} */
+export function useTwin(name) {
+  // `GetTwin` would count as a denial, each second, if the address names a twin that the user may not read.
+  const { data, error, again } = useRead("TwinService/BatchGetTwins", { names: [full(name)] }, 1000);
+  const twin = /** @type {Twin | undefined} */ (data?.twins?.[0]);
+  const kind = twin && kinds.value.get(twin.device.kind);
+  const shown = twin && kind ? { twin, kind, device: present().numberOf(name), again } : null;
+  return { shown, isMissing: Boolean(data) && !twin, error };
+}
+
+/** @param {Shown} shown */
+export function headingOf({ twin, kind }) {
+  return kind.name === WORK_ORDER ? taskTitle(workOrderOf(twin)) : twinTitle(twin.device);
+}
+
+/** All that a twin has for an attribute. @param {Twin} twin @param {{name: string}} attribute */
+export function valuesOf(twin, { name }) {
+  return {
+    property: twin.device.properties?.[name],
+    reported: twin.reported?.find((one) => one.attribute === name),
+    desired: twin.desired?.find((one) => one.attribute === name),
+    outranked: (twin.outranked ?? []).filter((one) => one.attribute === name),
+  };
+}
+
+/** The age of an attribute's reading, `Infinity` if it is not known, and whether a newer one is overdue. @param {Shown} shown @param {Attribute} attribute */
+export function ageOf({ twin, device }, attribute) {
+  const ms = ageMs(valuesOf(twin, attribute).reported?.observeTime, device);
+  return { ms, isOld: ms !== Infinity && ms > INTERVALS * (attribute.intervalS || Infinity) * 1000 };
+}
+
+/** Whether a command or a service controls the device by this attribute, so that people take it over for a while. @param {Shown} shown @param {Attribute} attribute */
+export function isControl({ twin, kind }, attribute) {
+  if (isRecord(kind.name) || isService(kind.name) || !attribute.writable || attribute.property || attribute.type === "VALUE_TYPE_LIST") return false;
+  const { desired, outranked } = valuesOf(twin, attribute);
+  return isCommanded(kind, attribute.name) || [desired, ...outranked].some((one) => one?.priority === "PRIORITY_SERVICE");
+}
+
+/**
+ * The priorities with which the user may set or clear an attribute. A writable property also has a value of the default priority.
+ * @param {Shown} shown @param {Attribute} attribute
+ */
+export function allowedPriorities({ twin, kind }, attribute) {
+  if (!attribute.writable && !attribute.property) return [];
+  if (attribute.personalDays && !may("read-personal", twin.device)) return [];
+  const priorities = attribute.property && attribute.writable ? [OPERATOR, DEFAULT] : [OPERATOR];
+  return priorities.filter((priority) => may(permissionToSet(kind, attribute, priority === DEFAULT), twin.device));
+}

@@ -1,0 +1,84 @@
+// How a list is read: what its rows leave open, and what its columns mean.
+import { KindChoice, kinds } from "../../parts.js";
+import { DistrictField } from "../../parts/district.js";
+import { html, useState } from "../../vendor/preact.js";
+import { t, titleOf } from "../../words.js";
+import { mayRegister } from "../add/place.js";
+
+/**
+ * @typedef {{kind: string, district: string, crs: string, decimal: string, sheet: string, uses: Record<string, string>}} Options
+ *   `uses`: by heading, a field, a property or `SKIP`. Other columns are recognised by their headings.
+ * @typedef {{options: Options, onChange: (changed: Partial<Options>) => void}} Props
+ */
+
+/** @type {Options} */
+export const NO_OPTIONS = { kind: "", district: "", crs: "", decimal: "", sheet: "", uses: {} };
+
+const SKIP = "-";
+const OTHER = "other";
+const SYSTEMS = { "EPSG:25832": "UTM 32 (EPSG:25832)", "EPSG:25833": "UTM 33 (EPSG:25833)" };
+
+/** As `PreviewList` has them. @param {Options} options */
+export function requestOf({ kind, district, crs, decimal, sheet, uses }) {
+  const chosen = Object.entries(uses).filter(([, use]) => use);
+  return {
+    kind,
+    district: district && `districts/${district}`,
+    crs,
+    sheet,
+    decimalComma: decimal ? decimal === "comma" : undefined,
+    mappings: chosen.filter(([, use]) => use !== SKIP).map(([heading, use]) => `${use}=${heading}`),
+    skipped: chosen.filter(([, use]) => use === SKIP).map(([heading]) => heading),
+  };
+}
+
+/** @param {Props & {isWorkbook: boolean}} props */
+export function Defaults({ options, onChange, isWorkbook }) {
+  const words = t().importing;
+  const [isOtherSystem, setOtherSystem] = useState(false);
+  const keep = (/** @type {keyof Options} */ name) => (/** @type {any} */ event) => onChange({ [name]: event.target.value });
+  const chooseSystem = (/** @type {any} */ { target: { value } }) => {
+    setOtherSystem(value === OTHER);
+    onChange({ crs: value === OTHER ? "" : value });
+  };
+  return html`<div class="pair">
+    <label class="field">${t().kind}
+      <${KindChoice} value=${options.kind} filter=${mayRegister} any=${words.asInFile} onChange=${(/** @type {string} */ kind) => onChange({ kind })} />
+    </label>
+    <${DistrictField} value=${options.district} permission="register" none=${words.asInFile} mayBeNew onChange=${(/** @type {string} */ district) => onChange({ district })} />
+    <label class="field">${words.coordinates} <select value=${isOtherSystem ? OTHER : options.crs} onInput=${chooseSystem}>
+      <option value="">${words.degrees}</option>
+      ${Object.entries(SYSTEMS).map(([code, title]) => html`<option value=${code}>${title}</option>`)}
+      <option value=${OTHER}>${words.otherSystem}</option>
+    </select></label>
+    ${isOtherSystem && html`<label class="field">${words.epsg} <input autocomplete="off" placeholder="EPSG:3006" value=${options.crs} onInput=${keep("crs")} /></label>`}
+    <label class="field">${words.numbers} <select value=${options.decimal} onInput=${keep("decimal")}>
+      <option value="">${words.asInFile}</option>
+      <option value="comma">${words.decimalComma}</option>
+      <option value="point">${words.decimalPoint}</option>
+    </select></label>
+    ${isWorkbook && html`<label class="field">${words.sheet} <input autocomplete="off" placeholder=${words.firstSheet} value=${options.sheet} onInput=${keep("sheet")} /></label>`}
+  </div>`;
+}
+
+/** @param {Props & {preview: import("./preview.js").Preview}} props */
+export function Columns({ options, onChange, preview: { columns = [], rows = [] } }) {
+  const words = t().importing;
+  const kindNames = new Set([options.kind, ...rows.map((row) => row.device?.kind ?? "")]);
+  const properties = [...kindNames].flatMap((name) => kinds.value.get(name)?.attributes ?? []).filter((attribute) => attribute.property);
+  /** @type {Record<string, string>} */
+  const titles = { ...words.fields, "label:street": t().add.street, ...Object.fromEntries(properties.map((one) => [one.name, titleOf(one)])), [SKIP]: words.leftOut };
+  const recognised = (/** @type {import("./preview.js").ListColumn} */ { heading, field, property, label }) => {
+    const use = field ?? property;
+    if (options.uses[heading]) return words.automatic;
+    if (use) return titles[use] ?? titleOf({ name: use });
+    if (label) return titles[`label:${label}`] ?? t().label;
+    return rows.length > 0 ? words.leftOut : words.automatic;
+  };
+  return html`<div class="column-uses">${columns.map((column) => html`<label key=${column.heading}><span>${column.heading}</span>
+    <select value=${options.uses[column.heading] ?? ""} onInput=${(/** @type {any} */ event) => onChange({ uses: { ...options.uses, [column.heading]: event.target.value } })}>
+      <option value="">${recognised(column)}</option>
+      <optgroup label=${t().add.choose}>${Object.entries(titles).map(([use, title]) => html`<option key=${use} value=${use}>${title}</option>`)}</optgroup>
+    </select>
+  </label>`)}</div>`;
+}

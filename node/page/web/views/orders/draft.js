@@ -1,0 +1,129 @@
+// The form of a new order. It is sent only after a review, which names its devices and its hold time.
+import { change, read } from "../../api.js";
+import { NEVER_REPORTED, NO_CONTACT, present } from "../../city.js";
+import { ValueInput } from "../../fields.js";
+import { typedArguments, typedValue } from "../../parse.js";
+import { Act, Badge, kinds, useWork } from "../../parts.js";
+import { DurationField, HOUR_MS, parseDuration } from "../../parts/duration.js";
+import { Icon } from "../../parts/icon.js";
+import { Card } from "../../parts/layout.js";
+import { place, refine } from "../../place.js";
+import { html, useEffect, useRef, useState } from "../../vendor/preact.js";
+import { short, t, titleOf, twinTitle, unitOf } from "../../words.js";
+import { SelectionFields, readSelection, useSelection } from "./selection.js";
+import { commandText, holdText, selectionText } from "./wording.js";
+
+/**
+ * @typedef {import("./wording.js").Plan} Plan @typedef {import("../../types.js").CommandKind} CommandKind
+ * @typedef {{plan: Plan, deviceCount?: number, devices?: import("../../types.js").Device[], undoable?: boolean}} Preview
+ * @typedef {{draft: string, request: {plan: object, requestId: string}, preview: Preview}} Review `draft` says what it was made from.
+ */
+
+const NAMED_MAX = 60;
+/** As the cluster's, for a kind that names none. */
+const HOLD_DEFAULT_MS = 4 * HOUR_MS;
+
+// No argument of a command has a hyphen in its name.
+const WAVE_SIZE = { name: "wave-size", type: "VALUE_TYPE_INTEGER", minimum: 1, maximum: 200 };
+const FAILURES_MAX = { name: "failures-max", type: "VALUE_TYPE_INTEGER", minimum: 0 };
+const HOLD_TIME = "hold-time";
+const TITLE = "order-title";
+
+/** @param {FormData} form @param {CommandKind} command */
+function typedPlan(form, command) {
+  const texts = t().orders;
+  const hold = String(form.get(HOLD_TIME) ?? "").trim();
+  return {
+    title: String(form.get(TITLE)).trim(),
+    action: command.name,
+    arguments: typedArguments(form, command),
+    holdTime: hold ? `${parseDuration(hold, texts.holdFor) / 1000}s` : undefined,
+    waveSize: typedValue(form, WAVE_SIZE, texts.wave).integer,
+    failuresMax: typedValue(form, FAILURES_MAX, texts.failuresMax).integer,
+    priority: "PRIORITY_OPERATOR",
+  };
+}
+
+/** @param {{commands: CommandKind[], command: CommandKind}} props */
+function CommandFields({ commands, command }) {
+  const texts = t().orders;
+  return html`<div class="order-fields">
+      <label class="field">${texts.command} <select value=${command.name} onInput=${(/** @type {any} */ event) => refine({ command: event.target.value })}>
+        ${commands.map((one) => html`<option value=${one.name}>${titleOf(one)}</option>`)}
+      </select></label>
+      ${(command.arguments ?? []).map((one) => html`<label class="field" key=${`${command.name} ${one.name}`}>
+        ${titleOf(one)}${unitOf(one) && `, ${unitOf(one)}`} <${ValueInput} attribute=${one} /></label>`)}
+    </div>
+    ${command.sets && html`<${DurationField} key=${command.name} name=${HOLD_TIME} label=${texts.holdFor} emptyTitle=${texts.noEnd}
+      initialMs=${command.holdS ? command.holdS * 1000 : HOLD_DEFAULT_MS} />`}
+    <label class="field">${texts.title} <input name=${TITLE} autocomplete="off" placeholder=${texts.titleHint} /></label>
+    <details><summary>${texts.waves}</summary><p class="small quiet">${texts.wavesHint}</p><div class="order-fields">
+      <label class="field">${texts.wave} <${ValueInput} attribute=${WAVE_SIZE} initial=${{ integer: "50" }} isOptional /></label>
+      <label class="field">${texts.failuresMax} <${ValueInput} attribute=${FAILURES_MAX} initial=${{ integer: "0" }} isOptional /></label>
+    </div></details>`;
+}
+
+/** @param {import("../../types.js").Device} device */
+function lacksContact({ name }) {
+  const city = present();
+  return [NO_CONTACT, NEVER_REPORTED].includes(city.state[city.numberOf(short(name))]);
+}
+
+/** A repeated click has the same `requestId`, and so starts no second order. @param {Review & {onSent: () => void}} props */
+function Summary({ request, preview: { plan, deviceCount = 0, devices = [], undoable }, onSent }) {
+  const element = useRef(/** @type {HTMLElement | null} */ (null));
+  useEffect(() => element.current?.scrollIntoView({ block: "nearest" }), []);
+  const named = devices.slice(0, NAMED_MAX);
+  const send = () => change("OrderService/StartOrder", request).then(onSent);
+  if (deviceCount === 0) return html`<p class="order-review" ref=${element}>${t().noDevices}</p>`;
+  return html`<div class="order-review" ref=${element}>
+    <p><strong>${commandText(plan)}</strong> · ${selectionText(plan)}</p>
+    <p>${undoable ? `${holdText(plan, Date.now())} ${t().orders.overridesServices}` : t().orders.notUndoable}</p>
+    <ul class="order-devices small">
+      ${named.map((device) => html`<li key=${device.name}><a href=${`/device/${short(device.name)}`}>${twinTitle(device)}</a>
+        ${lacksContact(device) && html` <${Badge} state="noContact" />`}</li>`)}
+      ${deviceCount > named.length && html`<li>${t().more(deviceCount - named.length)}</li>`}
+    </ul>
+    ${devices.some(lacksContact) && html`<p class="small">${t().orders.unreachable}</p>`}
+    <${Act} class="main" work=${send}>${t().orders.send(deviceCount)}<//>
+  </div>`;
+}
+
+/** @param {{onClose: () => void}} props */
+export function Draft({ onClose }) {
+  const { query } = place.value;
+  const selected = useSelection();
+  const { selection } = selected;
+  const kind = kinds.value.get(query.get("kind") ?? "");
+  const commands = kind?.commands ?? [];
+  const command = commands.find(({ name }) => name === query.get("command")) ?? commands[0];
+  const { isBusy, error, run } = useWork();
+  const [edits, setEdits] = useState(0);
+  const [review, setReview] = useState(/** @type {Review | null} */ (null));
+  const draft = JSON.stringify([String(query), command?.name, edits]);
+  const edit = () => setEdits((count) => count + 1);
+  // The common durations fill their field without an input event.
+  const click = (/** @type {any} */ event) => event.target.closest(".chips button") && edit();
+  const submit = (/** @type {any} */ event) => {
+    event.preventDefault();
+    const form = new FormData(event.target);
+    if (!selection || !command) return;
+    run(async () => {
+      const plan = { ...(await readSelection(query)), ...typedPlan(form, command) };
+      const preview = await read("OrderService/PreviewOrder", { plan });
+      setReview({ draft, preview, request: { plan, requestId: crypto.randomUUID() } });
+    });
+  };
+  const isReviewed = review?.draft === draft;
+  const close = html`<button type="button" class="bare" aria-label=${t().close} onClick=${onClose}><${Icon} name="x" /></button>`;
+  return html`<${Card} title=${t().orders.new} aside=${close}>
+    <form class="order" onSubmit=${submit} onInput=${edit} onClick=${click}>
+      <${SelectionFields} ...${selected} />
+      ${selected.error && html`<p class="error" role="status">${selected.error}</p>`}
+      ${command && html`<${CommandFields} key=${kind?.name} commands=${commands} command=${command} />`}
+      <div><button class=${isReviewed ? "" : "main"} disabled=${isBusy || !selection || !command}>${t().orders.review}</button></div>
+      ${error && html`<p class="error" role="alert">${error}</p>`}
+    </form>
+    <div aria-live="polite">${review && isReviewed && html`<${Summary} key=${review.request.requestId} ...${review} onSent=${onClose} />`}</div>
+  <//>`;
+}

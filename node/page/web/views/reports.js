@@ -1,0 +1,86 @@
+// The inbox of citizens' reports, beside their map.
+import { maySome } from "../access.js";
+import { present, twinCounts } from "../city.js";
+import { CityMap } from "../map.js";
+import { errorText, kinds, usePolled } from "../parts.js";
+import { Tabs } from "../parts/choices.js";
+import { Empty, Panel, Row } from "../parts/layout.js";
+import { place, refine } from "../place.js";
+import { CLOSED_MAX } from "../records.js";
+import { iconOf } from "../systems.js";
+import { html, useEffect, useRef, useState } from "../vendor/preact.js";
+import { shortMoment, t } from "../words.js";
+import { useOnlyKind } from "./add/place.js";
+import { Details, Progress } from "./reports/details.js";
+import { KIND, hasNewComment, readReports } from "./reports/report.js";
+
+/** @typedef {import("./reports/report.js").Report} Report */
+
+const ROWS = 50;
+/** All open reports are read each time, so a large inbox is read less often. */
+const EVERY_MS = { small: 3000, large: 20_000 };
+const LARGE_FROM = 500;
+
+/** @type {Record<string, (report: Report) => boolean>} */
+const GROUPS = {
+  review: (report) => hasNewComment(report) || !(report.isClosed || report.isReviewed),
+  overdue: (report) => report.isOverdue,
+  open: (report) => !report.isClosed,
+  closed: (report) => report.isClosed,
+};
+
+/** A town that takes no reports has no inbox. */
+export function maySeeReports() {
+  return maySome("read", { kind: KIND }) && (place.value.path === "/reports" || [KIND, "report_category"].some((kind) => twinCounts.value.has(kind)));
+}
+
+export function reportBadge() {
+  return { count: twinCounts.value.get(KIND) ?? 0 };
+}
+
+/** @param {{all: Report[]}} props */
+function Inbox({ all }) {
+  const [rows, setRows] = useState(ROWS);
+  const [search, setSearch] = useState("");
+  const words = t().reports;
+  const group = Object.keys(GROUPS).find((id) => id === place.value.query.get("show")) ?? "review";
+  const found = all.filter(({ id, title, address, description }) => `${id} ${title} ${address} ${description}`.toLowerCase().includes(search.trim().toLowerCase()));
+  const listed = found.filter(GROUPS[group]);
+  const tabs = Object.entries(words.groups).map(([id, title]) => ({ id, title, count: found.filter(GROUPS[id]).length }));
+  return html`<div class="report-search">
+      <input type="search" aria-label=${words.search} placeholder=${words.search} value=${search} onInput=${(/** @type {any} */ event) => setSearch(event.target.value)} />
+    </div>
+    <${Tabs} label=${t().state} choices=${tabs} chosen=${group} onChoose=${(/** @type {string} */ show) => refine({ show })} />
+    ${listed.length === 0 && html`<${Empty} title=${words.empty}>${all.length === 0 && words.emptyHint}<//>`}
+    <ul class="reports">${listed.slice(0, rows).map((report) => html`
+      <${Row} key=${report.name} icon=${iconOf(KIND)} title=${report.title} href=${`/reports?show=${group}&report=${report.name}`}
+        subtitle=${html`<p class="report-start">${report.description}</p><${Progress} report=${report} />`} />`)}
+    </ul>
+    ${listed.length > rows && html`<p class="padded"><button type="button" onClick=${() => setRows(rows + ROWS)}>${t().more(listed.length - rows)}</button></p>`}
+    ${group === "closed" && all.filter(GROUPS.closed).length >= CLOSED_MAX && html`<p class="padded quiet">${t().device.onlyNewest(CLOSED_MAX)}</p>`}`;
+}
+
+export function ReportsView() {
+  const isReady = present().isComplete && kinds.value.has(KIND);
+  const { data, error, again } = usePolled(readReports, isReady ? {} : null, reportBadge().count < LARGE_FROM ? EVERY_MS.small : EVERY_MS.large);
+  const all = /** @type {Report[]} */ (data ?? []);
+  // A work order links here with its own name.
+  const asked = place.value.query.get("report");
+  const chosen = all.find(({ name, workOrder }) => asked && [name, workOrder].includes(asked));
+  const choose = (/** @type {string} */ report) => refine({ report });
+  const view = useRef(/** @type {HTMLElement | null} */ (null));
+  useEffect(() => {
+    const panel = /** @type {HTMLElement | null | undefined} */ (view.current?.querySelector(".panel"));
+    // The link or button that had the focus has left with the panel's content.
+    if (document.activeElement === document.body) panel?.focus({ preventScroll: true, focusVisible: false });
+  }, [chosen?.name]);
+  const subtitle = chosen && [t().reports.number(chosen.id), chosen.reportedMs && shortMoment(chosen.reportedMs)].filter(Boolean).join(" · ");
+  return html`<div class="split" ref=${view}>
+    <${CityMap} system=${useOnlyKind(KIND)} selected=${chosen?.name} pin=${chosen?.record.location} onSelect=${choose} />
+    <${Panel} key=${chosen?.name} isMain title=${chosen?.title ?? t().views.reports} subtitle=${subtitle} onClose=${chosen && (() => choose(""))}>
+      ${error && html`<p class="padded error" role="alert">${errorText(error)}</p>`}
+      ${!data && !error && html`<p class="padded quiet">${t().loading}…</p>`}
+      ${data && (chosen ? html`<${Details} report=${chosen} all=${all} again=${again} />` : html`<${Inbox} all=${all} />`)}
+    <//>
+  </div>`;
+}

@@ -1,0 +1,79 @@
+// Roles: who has which one where. Admins grant and revoke them, and make links with which people log in.
+import { caller, mayEverywhere, maySome } from "../access.js";
+import { change } from "../api.js";
+import { roleTitle, scopeText } from "../frame/account.js";
+import { Act, Heading, errorText, useRead } from "../parts.js";
+import { Confirmed } from "../parts/confirm.js";
+import { Card, Row } from "../parts/layout.js";
+import { html, useState } from "../vendor/preact.js";
+import { moment, t } from "../words.js";
+import { GrantForm } from "./roles/grant.js";
+
+/** @typedef {{subject: string, role: string, scope?: import("../access.js").Scope, untilTime?: string, subjectName?: string, configured?: boolean}} Binding */
+
+const LINK_VALID = "86400s";
+const ICONS = { person: "user", group: "users", client: "key-round" };
+
+export function maySeeRoles() {
+  return maySome("grant") || mayEverywhere("audit");
+}
+
+/** @param {Binding} binding @returns {{sort?: keyof typeof ICONS, name: string}} */
+function holderOf({ subject, subjectName }) {
+  const [, sort, name] = /^(person|group|client):(.*)$/s.exec(subject) ?? [];
+  return sort ? { sort: /** @type {keyof typeof ICONS} */ (sort), name: subjectName ?? name } : { name: t().roles.certificates };
+}
+
+/** @param {{binding: Binding, again: () => void}} props */
+function Granted({ binding, again }) {
+  const { subject, role, scope, untilTime, configured } = binding;
+  const { name } = holderOf(binding);
+  const revoke = async () => {
+    // Without a scope, the role would end in all scopes.
+    await change("AccessService/RevokeRole", { subject, role, scope: scope ?? {} });
+    again();
+  };
+  const facts = [scopeText(scope), untilTime && t().until(moment(Date.parse(untilTime))), configured && t().roles.configured];
+  return html`<li class="binding">
+    <span>${roleTitle(role)} <span class="quiet">· ${facts.filter(Boolean).join(" · ")}</span></span>
+    ${!configured && maySome("grant") && html`<${Confirmed} action=${t().roles.revoke} label=${`${t().roles.revoke}: ${name}, ${roleTitle(role)}, ${scopeText(scope)}`}
+      question=${t().roles.revokeQuestion(roleTitle(role), name)} consequence=${t().roles.revokeConsequence(scopeText(scope))} work=${revoke} />`}
+  </li>`;
+}
+
+/** @param {{bindings: Binding[], again: () => void}} props All have the same subject. */
+function Holder({ bindings, again }) {
+  const [link, setLink] = useState("");
+  const [{ subject }] = bindings;
+  const { sort, name } = holderOf(bindings[0]);
+  const isCaller = subject === caller.value?.subject;
+  const makeLink = async () => setLink((await change("PageService/CreatePersonalLink", { person: subject, validTime: LINK_VALID })).address);
+  const mayLink = sort === "person" && !isCaller && mayEverywhere("manage-clients");
+  const subtitle = [sort && t().roles.sorts[sort], isCaller && t().roles.you].filter(Boolean).join(" · ");
+  return html`<${Row} icon=${sort ? ICONS[sort] : "shield-alert"} tone=${sort ? "quiet" : "warning"} title=${name} subtitle=${subtitle}>
+    <ul>${bindings.map((binding) => html`<${Granted} key=${JSON.stringify([binding.role, binding.scope])} binding=${binding} again=${again} />`)}</ul>
+    ${mayLink && html`<${Act} class="plain flush-left" work=${makeLink} label=${`${t().roles.makeLink}: ${name}`}>${t().roles.makeLink}<//>`}
+    ${link && html`<div class="stacked" role="status">
+      <label class="field">${t().roles.link} <input readonly value=${link} onFocus=${(/** @type {any} */ event) => event.target.select()} /></label>
+      <p class="hint">${t().roles.linkHint}</p>
+    </div>`}
+  <//>`;
+}
+
+export function RolesView() {
+  const { data, error, again } = useRead("AccessService/ListBindings", {}, 5000);
+  /** @type {Map<string, Binding[]>} */
+  const bySubject = new Map();
+  for (const binding of data?.bindings ?? []) bySubject.set(binding.subject, [...(bySubject.get(binding.subject) ?? []), binding]);
+  const holders = [...bySubject.values()].sort(([one], [other]) => holderOf(one).name.localeCompare(holderOf(other).name, t().locale));
+  return html`<section class="page">
+    <${Heading}>${t().views.roles}<//>
+    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
+    <div class="with-aside">
+      <${Card} isFlush title=${t().roles.granted}>
+        <ul class="holders">${holders.map((bindings) => html`<${Holder} key=${bindings[0].subject} bindings=${bindings} again=${again} />`)}</ul>
+      <//>
+      ${maySome("grant") && html`<${Card} title=${t().roles.grantTitle} icon="user-plus"><${GrantForm} onGranted=${again} /><//>`}
+    </div>
+  </section>`;
+}

@@ -1,0 +1,64 @@
+// One system of the city: its map, and beside it the mode, the main figures and four tabs. A twin that is selected takes their place.
+import { present } from "../city.js";
+import { CityMap } from "../map.js";
+import { useTours } from "../map/tours.js";
+import { errorText, kinds } from "../parts.js";
+import { Tabs } from "../parts/choices.js";
+import { Empty, Panel } from "../parts/layout.js";
+import { place, refine } from "../place.js";
+import { chosenDistrict, hasProblem, useServices } from "../services.js";
+import { systemAddress, systems } from "../systems.js";
+import { html, useEffect } from "../vendor/preact.js";
+import { t } from "../words.js";
+import { TwinPanel } from "./device/panel.js";
+import { Inputs } from "./system/inputs.js";
+import { DistrictChoice, ModeSwitch } from "./system/mode.js";
+import { Now } from "./system/now.js";
+import { TourChoice } from "./system/now/tours.js";
+import { Headline, Results } from "./system/results.js";
+import { Settings } from "./system/settings.js";
+
+const TABS = { now: Now, results: Results, inputs: Inputs, settings: Settings };
+
+/** @param {{system: import("../systems.js").System, tab: string, tours: import("../map/tours.js").Tours}} props */
+function SystemPanel({ system, tab, tours }) {
+  const { services, error } = useServices(system.services, chosenDistrict());
+  const problemCount = services?.flatMap(({ twins }) => twins).filter(hasProblem).length;
+  const ids = /** @type {(keyof typeof TABS)[]} */ (system.services.length > 0 ? Object.keys(TABS) : ["now"]);
+  const chosen = ids.find((id) => id === tab) ?? "now";
+  const search = String(place.value.query);
+  const choices = ids.map((id) => ({
+    id,
+    title: t().system.tabs[id],
+    href: systemAddress(system, id) + (search && `?${search}`),
+    count: id === "inputs" ? problemCount : 0,
+    tone: "warning",
+  }));
+  return html`<${Panel} isMain title=${system.title} subtitle=${html`<${DistrictChoice} system=${system} />`} aside=${html`<${ModeSwitch} system=${system} />`}>
+    ${error && chosen === "now" && html`<p class="padded error" role="alert">${errorText(error)}</p>`}
+    ${system.services.length > 0 && html`<div class="system-figures"><${Headline} system=${system} /></div>
+      <${Tabs} label=${system.title} choices=${choices} chosen=${chosen} />`}
+    <${TABS[chosen]} system=${system} tours=${tours} />
+  <//>`;
+}
+
+/** @param {{system: string, tab?: string}} parameters */
+export function SystemView({ system: id, tab = "now" }) {
+  const system = systems.value.find((one) => one.id === id);
+  const tours = useTours(system);
+  const { query } = place.value;
+  const selected = query.get("device") ?? "";
+  useEffect(() => {
+    // The button that was used has gone with its panel.
+    if (selected && document.activeElement === document.body) /** @type {HTMLElement | null} */ (document.querySelector(".system > .panel"))?.focus({ preventScroll: true });
+  }, [selected]);
+  if (!system) return present().isComplete && kinds.value.size > 0 && html`<h1 class="unseen">${t().views.systems}</h1><${Empty} icon="shapes" title=${t().system.unknown} />`;
+  return html`<div class=${tab === "now" || selected ? "split system" : "split system panel-first"}>
+    <${CityMap} system=${system} tours=${tours} selected=${selected} onSelect=${(/** @type {string} */ device) => refine({ device })}
+      at=${query.get("at") ?? ""} onMove=${(/** @type {string} */ at) => refine({ at })}>
+      ${selected && html`<h1 class="unseen">${system.title}</h1>`}
+      <${TourChoice} tours=${tours} />
+    <//>
+    ${selected ? html`<${TwinPanel} name=${selected} onClose=${() => refine({ device: "" })} />` : html`<${SystemPanel} system=${system} tab=${tab} tours=${tours} />`}
+  </div>`;
+}

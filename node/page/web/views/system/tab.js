@@ -1,0 +1,21 @@
+// What the tabs Results, Inputs and Settings share: a section for each service.
+import { errorText, kindName } from "../../parts.js";
+import { Empty } from "../../parts/layout.js";
+import { html } from "../../vendor/preact.js";
+import { t } from "../../words.js";
+
+/** @typedef {import("../../services.js").Service} Service */
+
+/**
+ * @param {{services: Service[] | null, error: Error | null, aside?: (service: Service) => any, content: (service: Service) => any}} props
+ *   `aside` is at the right of the service's title.
+ */
+export function ServiceSections({ services, error, aside, content }) {
+  return html`${error && html`<p class="padded error" role="alert">${errorText(error)}</p>`}
+    ${!services && !error && html`<p class="padded quiet">${t().loading}…</p>`}
+    ${services?.length === 0 && html`<${Empty} icon="workflow" title=${t().services.noServices} />`}
+    ${services?.map((service) => html`<section key=${service.kind.name} class="service">
+      <div class="service-head"><h2>${kindName(service.kind.name)}</h2>${aside?.(service)}</div>
+      ${content(service)}
+    </section>`)}`;
+}

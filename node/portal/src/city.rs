@@ -1,0 +1,247 @@
+//! The modules' only way to the cluster. Reads are cached and writes have a budget, so the cluster's load has a bound
+//! that does not depend on the number of visitors.
+
+mod cached;
+
+use std::any::{Any, TypeId};
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use kvarter_api::v1::{DesiredValue, Device, ErrorReason, Kind, PatchDesiredRequest, Priority, Twin, Value};
+use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
+use kvarter_connectors::guard::RateLimit;
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use tokio_util::task::TaskTracker;
+
+pub(crate) use self::cached::Snapshot;
+use self::cached::{Cached, Fetched};
+use crate::Problem;
+use crate::limits::{Refusals, SparseLog};
+use crate::monitoring::{Metrics, count_outcome};
+
+/// Twins of one kind in the copy.
+const LISTED_MAX: usize = 200_000;
+/// After a list, the cluster is left alone for this long, and for a further time for each twin in it.
+const LIST_PAUSE: Duration = Duration::from_millis(400);
+const LIST_PAUSE_PER_TWIN: Duration = Duration::from_millis(1);
+/// A town that is being set up sees its first streets or stops soon.
+const EMPTY_REFRESH: Duration = Duration::from_secs(5);
+const KINDS_REFRESH: Duration = Duration::from_secs(30);
+const TWIN_REFRESH: Duration = Duration::from_secs(2);
+const TWINS_KEPT: usize = 1_000;
+/// Reads of single twins, and writes, in a second.
+const READS_MAX: u32 = 100;
+const WRITES_MAX: u32 = 80;
+
+/// What a module keeps of each twin of a kind.
+pub(crate) trait Listed: Sized + Send + Sync + 'static {
+    const KIND: &'static str;
+    /// The age at which the list is read again.
+    const REFRESH: Duration;
+
+    /// `None` leaves the twin out.
+    fn of(twin: &Twin) -> Option<Self>;
+}
+
+type CachedTwin = Arc<Cached<Option<Twin>>>;
+
+pub(crate) struct City {
+    calls: Arc<Calls>,
+    /// Only reads, which end with the process.
+    tasks: TaskTracker,
+    /// A `Cached<Vec<T>>` for each `T` that was asked for.
+    lists: Mutex<BTreeMap<TypeId, Arc<dyn Any + Send + Sync>>>,
+    /// The one used last is first.
+    twins: Mutex<VecDeque<(DeviceName, CachedTwin)>>,
+    kinds: Cached<BTreeMap<String, Kind>>,
+    writes_by_kind: Mutex<BTreeMap<String, u64>>,
+}
+
+struct Calls {
+    client: Client,
+    reads: Mutex<RateLimit>,
+    writes: Mutex<RateLimit>,
+    refusals: Refusals,
+    metrics: Metrics,
+    log: SparseLog,
+}
+
+impl City {
+    pub(crate) fn new(client: Client, metrics: Metrics) -> Self {
+        let calls = Calls {
+            client,
+            reads: RateLimit::new(READS_MAX).into(),
+            writes: RateLimit::new(WRITES_MAX).into(),
+            refusals: Refusals::new("calls", &metrics),
+            metrics,
+            log: SparseLog::new(),
+        };
+        Self {
+            calls: Arc::new(calls),
+            tasks: TaskTracker::new(),
+            lists: Mutex::default(),
+            twins: Mutex::default(),
+            kinds: Cached::default(),
+            writes_by_kind: Mutex::default(),
+        }
+    }
+
+    pub(crate) async fn all<T: Listed>(&self) -> Result<Snapshot<Vec<T>>, Problem> {
+        let writes = self.writes_by_kind.lock().get(T::KIND).copied().unwrap_or(0);
+        self.list_after(writes).await
+    }
+
+    /// Unlike [`Self::all`], it does not wait for the portal's latest writes.
+    pub(crate) async fn count<T: Listed>(&self) -> Result<usize, Problem> {
+        Ok(self.list_after::<T>(0).await?.len())
+    }
+
+    async fn list_after<T: Listed>(&self, writes: u64) -> Result<Snapshot<Vec<T>>, Problem> {
+        let list =
+            Arc::clone(self.lists.lock().entry(TypeId::of::<T>()).or_insert_with(|| Arc::<Cached<Vec<T>>>::default()));
+        let list: &Cached<Vec<T>> = list.downcast_ref().expect("it is stored by its type");
+        list.get(&self.tasks, writes, Arc::clone(&self.calls).list()).await
+    }
+
+    /// All visitors share the budget for these reads, so look for a name that a stranger gives in [`Self::all`] first.
+    pub(crate) async fn twin(&self, name: &DeviceName) -> Result<Snapshot<Option<Twin>>, Problem> {
+        let cached = self.cached_twin(name);
+        let calls = Arc::clone(&self.calls);
+        let name = name.clone();
+        let read = async move {
+            Ok(Fetched { value: calls.twin(&name).await?, fresh_for: TWIN_REFRESH, pause: Duration::ZERO })
+        };
+        cached.get(&self.tasks, 0, read).await
+    }
+
+    /// Never from the copy, for decisions that must not rest on old data.
+    pub(crate) async fn current_twin(&self, name: &DeviceName) -> Result<Option<Twin>, Problem> {
+        self.calls.twin(name).await
+    }
+
+    fn cached_twin(&self, name: &DeviceName) -> CachedTwin {
+        let mut twins = self.twins.lock();
+        let index = twins.iter().position(|(known, _)| known == name);
+        let cached = index.and_then(|index| twins.remove(index)).map(|(_, cached)| cached).unwrap_or_default();
+        twins.push_front((name.clone(), Arc::clone(&cached)));
+        twins.truncate(TWINS_KEPT);
+        cached
+    }
+
+    pub(crate) async fn kinds(&self) -> Result<Snapshot<BTreeMap<String, Kind>>, Problem> {
+        let calls = Arc::clone(&self.calls);
+        let read = async move {
+            let kinds = calls.observe(calls.client.kinds()).await?;
+            let value = kinds.into_iter().map(|kind| (kind.name.clone(), kind)).collect();
+            Ok(Fetched { value, fresh_for: KINDS_REFRESH, pause: LIST_PAUSE })
+        };
+        self.kinds.get(&self.tasks, 0, read).await
+    }
+
+    /// Creates a record, or sets the given values of the one with that name.
+    pub(crate) async fn register(&self, record: Device) -> Result<(), Problem> {
+        self.calls.spend(&self.calls.writes)?;
+        let outcome = self.calls.observe(self.calls.client.register_all(vec![record.clone()])).await;
+        self.expire(&record);
+        outcome?.map(drop).map_err(|refused| {
+            self.calls.log.warn(format_args!("the cluster refuses a record: {}", refused.reason));
+            Problem::Unavailable
+        })
+    }
+
+    /// Sets values with the priority of an operator. `Value::default()` clears one.
+    pub(crate) async fn patch<'a>(
+        &self,
+        twin: &Twin,
+        values: impl IntoIterator<Item = (&'a str, Value)>,
+    ) -> Result<(), Problem> {
+        self.write(twin, patch_request(values, 0)).await.map(drop)
+    }
+
+    /// As [`Self::patch`], but changes nothing and returns false if the twin has changed since it was read.
+    pub(crate) async fn patch_unchanged<'a>(
+        &self,
+        twin: &Twin,
+        values: impl IntoIterator<Item = (&'a str, Value)>,
+    ) -> Result<bool, Problem> {
+        self.write(twin, patch_request(values, twin.version)).await
+    }
+
+    async fn write(&self, twin: &Twin, request: PatchDesiredRequest) -> Result<bool, Problem> {
+        let device = twin.device.as_ref().ok_or(Problem::NotFound)?;
+        self.calls.spend(&self.calls.writes)?;
+        let patch = async {
+            match self.calls.client.patch_desired(PatchDesiredRequest { name: device.name.clone(), ..request }).await {
+                Err(error) if error.reason() == Some(ErrorReason::VersionConflict) => Ok(false),
+                outcome => outcome.map(|_| true),
+            }
+        };
+        let outcome = self.calls.observe(patch).await;
+        self.expire(device);
+        outcome
+    }
+
+    fn expire(&self, written: &Device) {
+        self.twins.lock().retain(|(name, _)| name.as_str() != written.name);
+        *self.writes_by_kind.lock().entry(written.kind.clone()).or_default() += 1;
+    }
+}
+
+fn patch_request<'a>(values: impl IntoIterator<Item = (&'a str, Value)>, if_version: u64) -> PatchDesiredRequest {
+    let mut request = PatchDesiredRequest { if_version, priority: Priority::Operator.into(), ..Default::default() };
+    for (attribute, value) in values {
+        let attribute = attribute.to_owned();
+        match value.kind {
+            Some(_) => request.set.push(DesiredValue { attribute, value: Some(value), ..DesiredValue::default() }),
+            None => request.clear.push(attribute),
+        }
+    }
+    request
+}
+
+impl Calls {
+    fn spend(&self, budget: &Mutex<RateLimit>) -> Result<(), Problem> {
+        self.refusals.unless(budget.lock().admit(Instant::now()))
+    }
+
+    /// Counts a call, and logs its failure. The box keeps the futures of handlers small.
+    fn observe<T>(&self, call: impl Future<Output = Result<T, ApiError>>) -> impl Future<Output = Result<T, Problem>> {
+        Box::pin(async move {
+            let outcome = call.await;
+            count_outcome(&self.metrics.calls, &outcome);
+            Ok(outcome.inspect_err(|error| self.log.warn(format_args!("a call to the cluster failed: {error}")))?)
+        })
+    }
+
+    async fn twin(&self, name: &DeviceName) -> Result<Option<Twin>, Problem> {
+        self.spend(&self.reads)?;
+        self.observe(async {
+            match self.client.twin(name, Duration::ZERO).await {
+                Err(error) if error.is_not_found() => Ok(None),
+                answer => Ok(answer?.twin),
+            }
+        })
+        .await
+    }
+
+    async fn list<T: Listed>(self: Arc<Self>) -> Result<Fetched<Vec<T>>, Problem> {
+        let mut pages = self.client.twins(TwinSelection { kind: Some(T::KIND.to_owned()), ..TwinSelection::default() });
+        let mut value = Vec::new();
+        let mut pause = LIST_PAUSE;
+        while let Some(page) = self.observe(pages.next()).await? {
+            for twin in &page {
+                value.extend(T::of(twin));
+                pause += LIST_PAUSE_PER_TWIN;
+            }
+            if value.len() > LISTED_MAX {
+                self.log.warn(format_args!("only the first {LISTED_MAX} twins of the kind {} are shown", T::KIND));
+                value.truncate(LISTED_MAX);
+                break;
+            }
+        }
+        let fresh_for = if value.is_empty() { T::REFRESH.min(EMPTY_REFRESH) } else { T::REFRESH };
+        Ok(Fetched { value, fresh_for, pause })
+    }
+}

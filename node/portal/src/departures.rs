@@ -1,0 +1,188 @@
+//! `/stops`: finds a stop, and shows its next departures with the warnings for its place. `board` computes them.
+
+mod board;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::Path;
+use axum::routing::get;
+use jiff::Timestamp;
+use kvarter_api::Warning;
+use kvarter_api::v1::{Point, Priority, Twin};
+use kvarter_conventions::{district_of_short, name_part};
+use maud::{Markup, html};
+
+use self::board::{Bus, Departure, Prediction, SILENT_MAX_S, Timetable};
+use crate::search::Search;
+use crate::{Answer, Content as _, Entry, Listed, Module, Page, Problem, Visit, icon, say};
+
+pub(crate) const MODULE: Module = Module {
+    routes: || Router::new().route("/stops", get(find)).route("/stops/{district}/{stop}", get(show)),
+    entry: Some(Entry { path: "/stops", icon: "bus", title: ("Departures", "Afgange") }),
+    assets: &[("boards.css", include_str!("../web/boards.css"))],
+};
+
+/// A bus that deviates by less is on time, as on the staff's page.
+const LATE_S: i64 = 120;
+
+struct Stop {
+    name: String,
+    title: String,
+    /// The title as searches compare it.
+    key: String,
+    place: Option<Point>,
+    predictions: Vec<Prediction>,
+}
+
+/// The time of the latest report that the service `public_transport` has used.
+struct Predicted(Timestamp);
+
+impl Listed for Stop {
+    const KIND: &str = "bus_stop";
+    const REFRESH: Duration = Duration::from_secs(5);
+
+    fn of(twin: &Twin) -> Option<Self> {
+        // What a sign reports, and what stays after the service has released the stop, may be old.
+        let arrivals = twin.desired.iter().find(|it| it.attribute == "arrivals" && it.priority() != Priority::Default);
+        let predictions = Prediction::decode(arrivals.and_then(|it| it.value.as_ref()?.text()).unwrap_or_default());
+        let title = twin.heading();
+        Some(Self {
+            name: twin.name(),
+            key: name_part(&title),
+            title,
+            place: twin.device.as_ref()?.location,
+            predictions,
+        })
+    }
+}
+
+impl Listed for Predicted {
+    const KIND: &str = "public_transport";
+    const REFRESH: Duration = Duration::from_secs(10);
+
+    fn of(twin: &Twin) -> Option<Self> {
+        (twin.text("mode") == "automatic").then_some(Self(twin.time("observedAt")?))
+    }
+}
+
+impl Listed for Warning {
+    const KIND: &str = "warning";
+    const REFRESH: Duration = Duration::from_secs(5);
+
+    fn of(twin: &Twin) -> Option<Self> {
+        Self::of(twin)
+    }
+}
+
+async fn find(visit: Visit) -> Answer {
+    let stops = visit.city().all::<Stop>().await?;
+    let timetables = visit.city().all::<Timetable>().await?;
+    let search = Search::new(&visit, stops.iter(), |stop| &stop.key)?;
+    // The two sides of a street have the same title.
+    let mut directions: BTreeMap<&str, BTreeSet<String>> =
+        search.found.iter().map(|it| (&*it.name, [].into())).collect();
+    for Timetable { pattern, .. } in timetables.iter() {
+        for (index, stop) in pattern.stops.iter().enumerate().filter(|(index, _)| board::departs(pattern, *index)) {
+            if let Some(lines) = directions.get_mut(&**stop) {
+                lines.insert(format!("{} {}", pattern.line, pattern.head_sign(index)));
+            }
+        }
+    }
+    Ok(Page::new(&visit, visit.pick("Departures", "Afgange")).asset("boards.css").render(html! {
+        (search.form(visit.pick("Name of the stop", "Stoppestedets navn")))
+        ul.rows {
+            @for stop in &search.found {
+                li { a href={ "/stops/" (stop.name) } {
+                    div.grow {
+                        strong { (stop.title) }
+                        p.quiet { (Vec::from_iter(directions[&*stop.name].iter().cloned()).join(" · ")) }
+                    }
+                    (icon("chevron-right"))
+                } }
+            }
+        }
+        (search.remark())
+    }))
+}
+
+async fn show(visit: Visit, Path((district, stop)): Path<(String, String)>) -> Answer {
+    let name = format!("{district}/{stop}");
+    let city = visit.city();
+    let (stops, timetables, buses, service, warnings) = futures::try_join!(
+        city.all::<Stop>(),
+        city.all::<Timetable>(),
+        city.all::<Bus>(),
+        city.all::<Predicted>(),
+        city.all::<Warning>()
+    )?;
+    let stop = stops.iter().find(|stop| stop.name == name).ok_or(Problem::NotFound)?;
+    let now_s = visit.now.as_second();
+    let is_predicting = service.iter().any(|Predicted(at)| now_s - at.as_second() <= SILENT_MAX_S);
+    let predictions = if is_predicting { &stop.predictions[..] } else { &[] };
+    let departures = board::departures(&name, &timetables, predictions, &buses, now_s);
+    let mut warnings = Warning::in_force(&warnings, now_s);
+    warnings.retain(|warning| warning.covers(district_of_short(&name), stop.place));
+    let clock = visit.clock(stops.read_at);
+    let subtitle = say!(visit, "Departures · updated {clock}", "Afgange · opdateret {clock}");
+    let page = Page::new(&visit, &stop.title).subtitle(subtitle).read_at(stops.read_at).read_at(buses.read_at);
+    Ok(page.live().asset("boards.css").render(html! {
+        section hidden[warnings.is_empty()] { @for warning in &warnings { (notice(&visit, warning)) } }
+        ol.rows { @for departure in &departures { (row(&visit, departure)) } }
+        section {
+            @if departures.is_empty() { p { (visit.pick("No departures within 24 hours.", "Ingen afgange det næste døgn.")) } }
+            a.button href="/stops" { (icon("search")) (visit.pick("Find another stop", "Find et andet stoppested")) }
+        }
+    }))
+}
+
+fn row(visit: &Visit, departure: &Departure<'_>) -> Markup {
+    let planned = Timestamp::from_second(departure.planned_s).unwrap_or_default();
+    let is_tomorrow = planned > visit.now && !visit.is_today(planned);
+    let timetable = if is_tomorrow {
+        visit.pick("Timetable, tomorrow", "Køreplan, i morgen")
+    } else {
+        visit.pick("Timetable; no live time", "Køreplan; ingen realtid")
+    };
+    let is_live = departure.expected_s.is_some();
+    html! {
+        li {
+            span.badge { (departure.line) }
+            div.grow {
+                strong { (departure.destination) }
+                @if let Some(at_s) = departure.expected_s { (punctuality(visit, at_s - departure.planned_s)) }
+                p.quiet.lasting[is_live] { (timetable) }
+            }
+            @if let Some(at_s) = departure.expected_s {
+                @let minutes = (at_s - visit.now.as_second()) / 60;
+                span.big.current { @if minutes > 0 { (minutes) " min" } @else { (visit.pick("Now", "Nu")) } }
+            }
+            span.big.lasting[is_live] { (visit.clock(planned)) }
+        }
+    }
+}
+
+fn punctuality(visit: &Visit, delay_s: i64) -> Markup {
+    let minutes = (delay_s.abs() + 30) / 60;
+    let (tone, text) = match delay_s {
+        _ if delay_s.abs() < LATE_S => ("good", visit.pick("On time", "Til tiden").to_owned()),
+        ..0 => ("warning", say!(visit, "{minutes} min early", "{minutes} min før tid")),
+        _ => ("warning", say!(visit, "{minutes} min late", "{minutes} min forsinket")),
+    };
+    html! { p.quiet.current.(tone) { (text) } }
+}
+
+fn notice(visit: &Visit, warning: &Warning) -> Markup {
+    let text = visit.pick(&warning.english, &warning.danish);
+    html! {
+        p.notice {
+            (icon("triangle-alert"))
+            span {
+                strong { @if warning.is_exercise { (visit.pick("Exercise: ", "Øvelse: ")) } (text.headline) }
+                br;
+                (text.instruction)
+            }
+        }
+    }
+}

@@ -1,0 +1,261 @@
+//! The next departures at a stop: the timetable, with live times for the buses that report. Pure.
+//!
+//! Times are seconds since 1970.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use kvarter_api::v1::{Twin, Value, value};
+use kvarter_conventions::district_of_short;
+use kvarter_routing::{Pattern, TripRow};
+
+use crate::{Content as _, Listed};
+
+/// A bus that is silent for longer has no live time.
+pub(super) const SILENT_MAX_S: i64 = 180;
+/// A bus that is further from a planned time runs the same trip of another day.
+const DEVIATION_S: i64 = 3 * 3_600;
+const AHEAD_S: i64 = 24 * 3_600;
+/// A departure stays for the time that a bus stands at the stop.
+const BOARDING_S: i64 = 45;
+const ROWS: usize = 10;
+
+pub(super) struct Timetable {
+    pub(super) pattern: Pattern,
+    trips: Vec<TripRow>,
+}
+
+/// A row of a stop's `arrivals`.
+pub(super) struct Prediction {
+    line: String,
+    trip: String,
+    arrival_s: i64,
+}
+
+pub(super) struct Bus {
+    trip: String,
+    /// The district of its timetable, if several have its trip.
+    home: String,
+    /// Of the stop at which it is, or to which it drives.
+    sequence: u32,
+    seen_s: i64,
+    delay_s: Option<i64>,
+}
+
+pub(super) struct Departure<'a> {
+    pub(super) line: &'a str,
+    pub(super) destination: &'a str,
+    pub(super) planned_s: i64,
+    /// `None`: only the timetable is known.
+    pub(super) expected_s: Option<i64>,
+    trip: &'a str,
+    pattern: &'a Pattern,
+    /// Of the stop in the pattern.
+    index: usize,
+}
+
+impl Listed for Timetable {
+    const KIND: &str = "timetable";
+    const REFRESH: Duration = Duration::from_secs(60);
+
+    fn of(twin: &Twin) -> Option<Self> {
+        let (pattern, trips) = Pattern::read(district_of_short(&twin.name()), |name| twin.value(name)?.text())?;
+        (twin.text("status") != "expired").then_some(Self { pattern, trips })
+    }
+}
+
+impl Listed for Bus {
+    const KIND: &str = "bus";
+    const REFRESH: Duration = Duration::from_secs(5);
+
+    #[expect(clippy::cast_possible_truncation, reason = "whole seconds")]
+    fn of(twin: &Twin) -> Option<Self> {
+        let Some(value::Kind::Integer(sequence)) = twin.value("currentStopSequence")?.kind else { return None };
+        let label = twin.device.as_ref()?.labels.get("timetable").cloned();
+        Some(Self {
+            trip: twin.text("tripId").to_owned(),
+            home: label.unwrap_or_else(|| district_of_short(&twin.name()).to_owned()),
+            sequence: sequence.try_into().ok()?,
+            seen_s: twin.observed_at("currentStopSequence")?.as_second(),
+            delay_s: twin.current("delay").and_then(Value::number).map(|delay_s| i64::from(delay_s as i32)),
+        })
+    }
+}
+
+impl Prediction {
+    pub(super) fn decode(list: &str) -> Vec<Self> {
+        let cells: Vec<serde_json::Value> = serde_json::from_str(list).unwrap_or_default();
+        let row = |[line, _destination, trip, arrival]: &[serde_json::Value; 4]| {
+            Some(Self {
+                line: line.as_str()?.to_owned(),
+                trip: trip.as_str()?.to_owned(),
+                arrival_s: arrival.as_i64()?,
+            })
+        };
+        cells.as_chunks().0.iter().filter_map(row).collect()
+    }
+
+    /// An import names each departure of a repeated trip `ID HH:MM:SS`.
+    fn may_be(&self, departure: &Departure<'_>) -> bool {
+        let is_trip =
+            departure.trip.strip_prefix(&self.trip).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '));
+        is_trip && self.line == departure.line && (self.arrival_s - departure.planned_s).abs() < DEVIATION_S
+    }
+}
+
+/// Whether passengers can get on at this stop of a pattern.
+pub(super) fn departs(pattern: &Pattern, index: usize) -> bool {
+    pattern.has_pickup(index) && index + 1 < pattern.stops.len()
+}
+
+/// The soonest first.
+pub(super) fn departures<'a>(
+    stop: &str,
+    timetables: &'a [Timetable],
+    predictions: &[Prediction],
+    buses: &[Bus],
+    now_s: i64,
+) -> Vec<Departure<'a>> {
+    let mut departures = planned(stop, timetables, now_s);
+    let is_heard = |bus: &Bus| now_s - bus.seen_s <= SILENT_MAX_S;
+    for prediction in predictions {
+        // No bus has the trip yet if it is the next one of a bus.
+        let bus = buses
+            .iter()
+            .filter(|bus| bus.trip == prediction.trip && now_s - bus.seen_s < DEVIATION_S)
+            .max_by_key(|bus| bus.seen_s);
+        let candidates = departures.iter_mut().filter(|it| it.expected_s.is_none() && prediction.may_be(it));
+        let nearest = candidates.min_by_key(|it| (it.planned_s - prediction.arrival_s).abs());
+        if let Some(departure) = nearest
+            && bus.is_none_or(is_heard)
+        {
+            departure.expect(prediction.arrival_s);
+        }
+    }
+    let heard: BTreeMap<_, _> =
+        buses.iter().filter(|bus| is_heard(bus)).map(|bus| ((&*bus.trip, &*bus.home), bus)).collect();
+    let has_one_operator = timetables.windows(2).all(|pair| pair[0].pattern.district == pair[1].pattern.district);
+    departures.retain_mut(|departure| {
+        let mut on_trip =
+            heard.range((departure.trip, "")..).map(|(_, bus)| *bus).take_while(|bus| bus.trip == departure.trip);
+        let bus = on_trip.find(|bus| has_one_operator || bus.home == departure.pattern.district);
+        departs(departure.pattern, departure.index) && departure.follow(bus, now_s)
+    });
+    departures.sort_by_key(Departure::time_s);
+    departures.truncate(ROWS);
+    departures
+}
+
+/// Includes arrivals at the end of a line, so that their predictions are not taken for other departures.
+fn planned<'a>(stop: &str, timetables: &'a [Timetable], now_s: i64) -> Vec<Departure<'a>> {
+    let mut departures = Vec::new();
+    for Timetable { pattern, trips } in timetables {
+        for index in (0..pattern.stops.len()).filter(|index| pattern.stops[*index] == stop) {
+            let today = pattern.day_of(now_s);
+            let days = [today.yesterday(), Ok(today), today.tomorrow()].into_iter().flatten();
+            for midnight_s in days.filter(|day| pattern.runs_on(*day)).filter_map(|day| pattern.midnight_s(day)) {
+                departures.extend(trips.iter().map(|(trip, start_s, _block)| Departure {
+                    line: &pattern.line,
+                    destination: pattern.head_sign(index),
+                    planned_s: midnight_s + start_s + pattern.departures_s[index],
+                    expected_s: None,
+                    trip,
+                    pattern,
+                    index,
+                }));
+            }
+        }
+    }
+    departures.retain(|departure| (-DEVIATION_S..AHEAD_S).contains(&(departure.planned_s - now_s)));
+    departures
+}
+
+impl Departure<'_> {
+    fn time_s(&self) -> i64 {
+        self.expected_s.unwrap_or(self.planned_s)
+    }
+
+    /// An early bus waits at its first stop, and where the timetable has a pause.
+    fn expect(&mut self, arrival_s: i64) {
+        let waits = self.index == 0 || self.pattern.arrivals_s[self.index] < self.pattern.departures_s[self.index];
+        self.expected_s = Some(if waits { arrival_s.max(self.planned_s) } else { arrival_s });
+    }
+
+    /// Uses the reports of the bus on this trip. Returns whether the departure is still to come.
+    fn follow(&mut self, bus: Option<&Bus>, now_s: i64) -> bool {
+        if let Some(bus) = bus
+            && let Some(index) = self.pattern.place(bus.sequence)
+            && self.planned_s - now_s < DEVIATION_S
+        {
+            if let Some(delay_s) = bus.delay_s
+                && self.expected_s.is_none()
+            {
+                self.expect(self.planned_s + delay_s);
+            }
+            // A live time that has passed while the bus has not is wrong.
+            self.expected_s.take_if(|at_s| *at_s < now_s - SILENT_MAX_S);
+            return index <= self.index;
+        }
+        self.time_s() >= now_s - BOARDING_S
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// 6 January 2026 at 08:00 in Copenhagen.
+    const EIGHT_S: i64 = 1_767_682_800;
+
+    /// Trips leave `a/1` at 08:00, 08:30 and 24:30 on that day only, and need five minutes to each further stop.
+    fn board(stop: &str, predictions: &[Prediction], buses: &[Bus], minute: i64) -> Vec<(i64, Option<i64>)> {
+        let record = BTreeMap::from([
+            ("line", "2A"),
+            ("stops", r#"["a/1","a/2","a/3"]"#),
+            ("stopSequences", "[1,2,3]"),
+            ("arrivalTimes", "[0,300,600]"),
+            ("departureTimes", "[0,300,600]"),
+            ("trips", r#"["t1",28800,"","t2 08:30:00",30600,"","night",88200,""]"#),
+            ("firstDay", "2026-01-06"),
+            ("operatingDays", "10"),
+            ("timezone", "Europe/Copenhagen"),
+        ]);
+        let (pattern, trips) = Pattern::read("a", |name| record.get(name).copied()).unwrap();
+        let timetables = [Timetable { pattern, trips }];
+        let minutes = |at_s: i64| (at_s - EIGHT_S) / 60;
+        let departures = departures(stop, &timetables, predictions, buses, EIGHT_S + 60 * minute);
+        departures.iter().map(|it| (minutes(it.planned_s), it.expected_s.map(minutes))).collect()
+    }
+
+    fn predicted(trip: &str, minute: i64) -> Vec<Prediction> {
+        Prediction::decode(&format!(r#"["2A","Harbour","{trip}",{}]"#, EIGHT_S + 60 * minute))
+    }
+
+    fn bus(sequence: u32, minute: i64, delay_s: Option<i64>) -> [Bus; 1] {
+        [Bus { trip: "t1".to_owned(), home: "depot".to_owned(), sequence, seen_s: EIGHT_S + 60 * minute, delay_s }]
+    }
+
+    #[test]
+    fn without_buses_it_is_the_timetable_also_after_midnight() {
+        assert_eq!(board("a/2", &[], &[], 10), [(35, None), (995, None)]);
+        assert_eq!(board("a/2", &[], &[], 980), [(995, None)]);
+        assert_eq!(board("a/3", &predicted("t1", 10), &[], 0), [], "the end of the line");
+    }
+
+    #[test]
+    fn a_late_bus_stays_and_an_early_one_goes() {
+        assert_eq!(board("a/2", &predicted("t1", 12), &bus(2, 10, None), 10)[0], (5, Some(12)));
+        assert_eq!(board("a/2", &[], &bus(2, 10, Some(480)), 10)[0], (5, Some(13)));
+        assert_eq!(board("a/2", &[], &bus(3, 4, None), 4)[0], (35, None));
+    }
+
+    #[test]
+    fn a_silent_bus_has_no_live_time() {
+        assert_eq!(board("a/2", &predicted("t1", 8), &bus(2, 0, Some(180)), 4)[0], (5, None));
+    }
+
+    #[test]
+    fn a_repeated_trip_does_not_leave_its_first_stop_early() {
+        assert_eq!(board("a/1", &predicted("t2", 22), &[], 25)[0], (30, Some(30)));
+    }
+}

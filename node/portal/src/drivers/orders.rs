@@ -1,0 +1,179 @@
+//! The work orders of a crew: those that are open, and those that it has done lately.
+
+use std::time::Duration;
+
+use jiff::{SignedDuration, Timestamp};
+use kvarter_api::DeviceName;
+use kvarter_api::v1::{Twin, Value};
+use kvarter_conventions::Point;
+use kvarter_routing::StopId;
+use kvarter_tours::link::is_same_crew;
+
+use super::round::{Refusal, Round, State, Tap, Task, dotted};
+use super::sentences::{Description, Templates};
+use crate::{Content as _, Listed, Problem, Visit, in_words, say};
+
+/// For about a shift, a mark is shown and can be undone. An inaccessible order is then to be tried again.
+const SHOWN: SignedDuration = SignedDuration::from_hours(12);
+
+#[derive(Default)]
+struct Order {
+    /// Differs from that of an earlier order with the same name.
+    id: StopId,
+    name: String,
+    crew: String,
+    title: String,
+    device: String,
+    description: Description,
+    place: Option<Point>,
+    due: Option<Timestamp>,
+    status: String,
+    /// A service still asks for it, below the status that people have set.
+    is_requested: bool,
+    visited: Option<Timestamp>,
+    is_inaccessible: bool,
+}
+
+impl Listed for Order {
+    const KIND: &str = "work_order";
+    const REFRESH: Duration = Duration::from_secs(5);
+
+    fn of(twin: &Twin) -> Option<Self> {
+        let crew = twin.text("assignedTo");
+        (!crew.is_empty()).then(|| Self {
+            id: StopId::of(&format!("{} {}", twin.name(), twin.registered_at())),
+            name: twin.name(),
+            crew: crew.to_owned(),
+            title: twin.title().to_owned(),
+            device: in_words(twin.text("device")),
+            description: Description::of(twin),
+            place: twin.place(),
+            due: twin.time("expectedBy"),
+            status: twin.text("status").to_owned(),
+            is_requested: twin.outranked.iter().any(|it| it.attribute == "status" && it.value == Some("open".into())),
+            visited: twin.time("visitedAt"),
+            is_inaccessible: twin.flag("inaccessible"),
+        })
+    }
+}
+
+impl Order {
+    /// `None` if it is not on the list of this crew.
+    fn state(&self, crew: &str, now: Timestamp) -> Option<State> {
+        let is_just_visited = self.visited.is_some_and(|time| now.duration_since(time) < SHOWN);
+        match &*self.status {
+            _ if !is_same_crew(crew, &self.crew) => None,
+            "done" if is_just_visited && !self.is_inaccessible => Some(State::Done),
+            "done" | "dismissed" | "withdrawn" => None,
+            _ if is_just_visited && self.is_inaccessible => Some(State::Inaccessible),
+            _ => Some(State::Open),
+        }
+    }
+
+    /// The values that a tap sets, or clears.
+    fn changes(&self, crew: &str, tap: Tap, now: Timestamp) -> Result<Vec<(&'static str, Value)>, Refusal> {
+        let mark = if self.is_inaccessible { State::Inaccessible } else { State::Done };
+        // The office may have reopened the order since the first attempt.
+        if self.visited.map(Timestamp::as_second) == Some(tap.at.as_second()) && mark == tap.state {
+            return Ok(Vec::new());
+        }
+        let state = self.state(crew, now).ok_or(Refusal::NotYours)?;
+        if state == tap.state {
+            return Ok(Vec::new());
+        }
+        let visited = if tap.state == State::Open { Value::default() } else { tap.at.as_second().into() };
+        let mut changes = vec![("visitedAt", visited), ("inaccessible", (tap.state == State::Inaccessible).into())];
+        if tap.state == State::Done {
+            changes.push(("status", "done".into()));
+        } else if state == State::Done {
+            changes.push(("status", if self.is_requested { Value::default() } else { "open".into() }));
+        }
+        Ok(changes)
+    }
+}
+
+/// Those that are due first come first.
+pub(super) async fn read(visit: &Visit, crew: &str) -> Result<Round, Problem> {
+    let all = visit.city().all::<Order>().await?;
+    let mut own: Vec<_> = all.iter().filter_map(|order| Some((order, order.state(crew, visit.now)?))).collect();
+    own.sort_by_key(|(order, _)| order.due.unwrap_or(Timestamp::MAX));
+    let streets = visit.streets().await;
+    let kinds = visit.city().kinds().await?;
+    let templates = Templates::of(kinds.values(), visit.language);
+    let task = |(order, state): (&Order, State)| {
+        let street = order.place.and_then(|place| streets.name_near(place)).unwrap_or_default();
+        let title = dotted(&[&order.title, street, &order.device]);
+        let due = order.due.map(|due| visit.day(due)).map(|day| say!(visit, "Due {day}", "Frist {day}"));
+        Task {
+            id: order.id,
+            title: if title.is_empty() { visit.pick("Work order", "Opgave").to_owned() } else { title },
+            detail: dotted(&[&templates.write(&order.description), &due.unwrap_or_default()]),
+            verb: visit.pick("Done", "Udført"),
+            place: order.place,
+            state,
+            ..Task::default()
+        }
+    };
+    let title = if crew.is_empty() { visit.pick("Work orders", "Opgaver") } else { crew };
+    Ok(Round { title: title.to_owned(), tasks: own.into_iter().map(task).collect(), ..Round::default() })
+}
+
+pub(super) async fn store(visit: &Visit, crew: &str, tap: Tap) -> Result<Result<(), Refusal>, Problem> {
+    let all = visit.city().all::<Order>().await?;
+    let name = all.iter().find(|order| order.id == tap.task).and_then(|order| DeviceName::from_short(&order.name).ok());
+    let Some(name) = name else { return Ok(Err(Refusal::NotYours)) };
+    let twin = visit.city().current_twin(&name).await?.unwrap_or_default();
+    let order = Order::of(&twin).filter(|order| order.id == tap.task).ok_or(Refusal::NotYours);
+    match order.and_then(|order| order.changes(crew, tap, visit.now)) {
+        Ok(changes) if !changes.is_empty() => {
+            if visit.city().patch_unchanged(&twin, changes).await? {
+                Ok(Ok(()))
+            } else {
+                Err(Problem::Busy)
+            }
+        }
+        unchanged => Ok(unchanged.map(drop)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);
+
+    fn order(status: &str, visited: Option<Timestamp>) -> Order {
+        Order { crew: "Hold Øst".to_owned(), status: status.to_owned(), visited, ..Order::default() }
+    }
+
+    fn new_status(order: &Order, crew: &str, state: State) -> Result<Option<Value>, Refusal> {
+        let changes = order.changes(crew, Tap { task: order.id, state, at: NOW }, NOW)?;
+        Ok(changes.into_iter().find(|(name, _)| *name == "status").map(|(_, value)| value))
+    }
+
+    #[test]
+    fn a_crew_closes_only_its_own_orders() {
+        assert_eq!(new_status(&order("open", None), "hold øst", State::Done), Ok(Some("done".into())));
+        assert_eq!(new_status(&order("open", None), "hold øst", State::Inaccessible), Ok(None));
+        for other in ["Hold Vest", ""] {
+            assert_eq!(new_status(&order("open", None), other, State::Done), Err(Refusal::NotYours));
+        }
+    }
+
+    #[test]
+    fn a_tap_does_not_overturn_the_office() {
+        assert_eq!(new_status(&order("open", Some(NOW)), "Hold Øst", State::Done), Ok(None), "a repeat");
+        assert_eq!(new_status(&order("done", None), "Hold Øst", State::Open), Err(Refusal::NotYours));
+        assert_eq!(new_status(&order("dismissed", None), "Hold Øst", State::Done), Err(Refusal::NotYours));
+    }
+
+    #[test]
+    fn an_undo_gives_an_order_back_to_its_service() {
+        let done = order("done", Some(NOW));
+        assert_eq!(new_status(&done, "Hold Øst", State::Open), Ok(Some("open".into())));
+        assert_eq!(
+            new_status(&Order { is_requested: true, ..done }, "Hold Øst", State::Open),
+            Ok(Some(Value::default()))
+        );
+    }
+}

@@ -1,0 +1,165 @@
+//! Reads the stops of a vehicle: from its binding sheet of today, or else from the record of its dispatched tour.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use jiff::Timestamp;
+use kvarter_api::DeviceName;
+use kvarter_api::v1::{Device, Twin, Value, value};
+use kvarter_conventions::{Point, short};
+use kvarter_routing::{Action, Stop, StopId};
+use kvarter_tours::plan;
+
+use super::{Plan, record_of};
+use crate::drivers::round::{Round, State, Task, dotted};
+use crate::drivers::sentences::{Description, Templates};
+use crate::{Content as _, Listed, Problem, Visit, in_words, say};
+
+struct Bin {
+    name: String,
+    title: String,
+    level_percent: Option<f64>,
+    /// Only if it is on a planned tour.
+    twin: Option<Box<Twin>>,
+}
+
+struct Job {
+    name: String,
+    title: String,
+    description: Description,
+}
+
+impl Listed for Bin {
+    const KIND: &str = "waste_container";
+    const REFRESH: Duration = Duration::from_secs(30);
+
+    fn of(twin: &Twin) -> Option<Self> {
+        Some(Self {
+            name: twin.name(),
+            title: title_of(twin.device.as_ref()?),
+            level_percent: twin.current("fillingLevel").and_then(Value::number).map(|level| (level * 100.0).round()),
+            twin: (twin.text("plannedEmptyings").len() > "[]".len()).then(|| Box::new(twin.clone())),
+        })
+    }
+}
+
+impl Listed for Job {
+    const KIND: &str = "job";
+    const REFRESH: Duration = Duration::from_secs(5);
+
+    fn of(twin: &Twin) -> Option<Self> {
+        Some(Self { name: twin.name(), title: twin.title().to_owned(), description: Description::of(twin) })
+    }
+}
+
+pub(super) async fn read(visit: &Visit, name: &DeviceName) -> Result<Plan, Problem> {
+    let vehicle = visit.city().twin(name).await?;
+    let vehicle = vehicle.as_ref().ok_or(Problem::NotFound)?;
+    let position = match vehicle.current("location").and_then(|value| value.kind.as_ref()) {
+        Some(value::Kind::Point(at)) => Point::from_degrees(at.latitude, at.longitude),
+        _ => None,
+    };
+    let mut round = Round { title: vehicle.heading(), is_tour: true, position, ..Round::default() };
+    let is_sheet = add_sheet(visit, vehicle, &mut round).await?;
+    if !is_sheet && let Some(record) = visit.city().twin(&record_of("tour", name)?).await?.as_ref() {
+        add_dispatched(visit, vehicle, record, &mut round).await?;
+    }
+    Ok(Plan { round, is_sheet })
+}
+
+/// Returns whether the vehicle has one.
+async fn add_sheet(visit: &Visit, truck: &Twin, round: &mut Round) -> Result<bool, Problem> {
+    let kinds = visit.city().kinds().await?;
+    let attribute = |kind: &str, name: &str| {
+        kinds.get(kind).and_then(|kind| kind.attributes.iter().find(|it| it.name == name)).ok_or(Problem::Unavailable)
+    };
+    let mut tours =
+        plan::read_tours(std::slice::from_ref(truck), attribute("fleet_vehicle", "plannedTours")?, &visit.zone);
+    tours.retain(|tour| tour.status == "binding" && visit.is_today(tour.begin.timestamp()));
+    let Some(end) = tours.first().map(|tour| tour.end.timestamp()) else { return Ok(false) };
+    let bins = visit.city().all::<Bin>().await?;
+    let bins = bins.iter().filter_map(|bin| bin.twin.as_deref());
+    plan::add_stops(&mut tours, bins, attribute(Bin::KIND, "plannedEmptyings")?, &visit.zone)
+        .map_err(|_being_replaced| Problem::Unavailable)?;
+    let waste_kinds = &attribute(Bin::KIND, "storedWasteKind")?.value_titles;
+    round.end = Some(end);
+    for stop in &tours[0].stops {
+        let name = short(&stop.device.name);
+        let time = stop.time.timestamp();
+        let mut task = Task {
+            id: StopId::on_sheet(&name, time.as_second()),
+            place: stop.device.location.and_then(|at| Point::from_degrees(at.latitude, at.longitude)),
+            // As on the printed sheet.
+            time: time.round(jiff::Unit::Minute).ok(),
+            level_percent: stop.level_percent,
+            ..task_for(visit, if stop.is_unloading { Action::Unload } else { Action::Empty })
+        };
+        if let Some(bin) = stop.bin() {
+            let waste = waste_kinds.get(&stop.waste_kind).and_then(|it| it.title.get(visit.language.code()));
+            task.title = title_of(bin);
+            task.detail = waste.cloned().unwrap_or_default();
+            task.subject = name;
+        }
+        round.tasks.push(task);
+    }
+    Ok(true)
+}
+
+async fn add_dispatched(visit: &Visit, vehicle: &Twin, record: &Twin, round: &mut Round) -> Result<(), Problem> {
+    round.end = record.time("expectedBy").filter(|end| visit.is_today(*end));
+    let is_current = match record.text("status") {
+        "underway" => true,
+        "done" => round.end.is_some(),
+        _ => false,
+    };
+    if !is_current || record.text("assignedTo") != vehicle.name() {
+        return Ok(());
+    }
+    let served: BTreeSet<StopId> = serde_json::from_str(record.text("servedStops")).unwrap_or_default();
+    let bins = visit.city().all::<Bin>().await?;
+    let bins: BTreeMap<&str, &Bin> = bins.iter().map(|bin| (&*bin.name, bin)).collect();
+    let jobs = visit.city().all::<Job>().await?;
+    let streets = visit.streets().await;
+    let kinds = visit.city().kinds().await?;
+    let templates = Templates::of(kinds.values(), visit.language);
+    for stop in Stop::decode(record.text("stops")).unwrap_or_default() {
+        let mut task = task_for(visit, stop.action);
+        if let Some(bin) = bins.get(&*stop.subject) {
+            task.title.clone_from(&bin.title);
+            task.level_percent = bin.level_percent;
+        } else if let Some(job) = jobs.iter().find(|job| job.name == stop.subject) {
+            let count = stop.quantity;
+            let pieces = if count > 1 { say!(visit, "{count} pieces", "{count} kolli") } else { String::new() };
+            let goods = dotted(&[&job.title, &templates.write(&job.description)]);
+            // The driver has to tell the goods apart.
+            let goods = if goods.is_empty() { in_words(&job.name) } else { goods };
+            task.title = dotted(&[&task.title, streets.name_near(stop.place).unwrap_or(&job.title)]);
+            task.detail = dotted(&[&goods, &pieces]);
+        }
+        if let Ok(earliest) = Timestamp::from_second(stop.not_before_s)
+            && earliest > visit.now
+        {
+            let moment = visit.moment(earliest);
+            task.detail = dotted(&[&task.detail, &say!(visit, "Not before {moment}", "Tidligst {moment}")]);
+        }
+        let state = if served.contains(&stop.id) { State::Done } else { State::Open };
+        round.tasks.push(Task { id: stop.id, subject: stop.subject, place: Some(stop.place), state, ..task });
+    }
+    Ok(())
+}
+
+fn task_for(visit: &Visit, action: Action) -> Task {
+    let [title, verb] = match action {
+        Action::Empty => visit.pick(["Empty a bin", "Emptied"], ["Tøm en beholder", "Tømt"]),
+        Action::Unload => visit.pick(["Unload at the depot", "Unloaded"], ["Læs af på depotet", "Læsset af"]),
+        Action::PickUp => visit.pick(["Pick up", "Picked up"], ["Afhent", "Afhentet"]),
+        Action::Deliver => visit.pick(["Deliver", "Delivered"], ["Levér", "Leveret"]),
+        Action::Wait => visit.pick(["Wait here for a job", "Arrived"], ["Vent her på en opgave", "Fremme"]),
+    };
+    Task { title: title.to_owned(), verb, ..Task::default() }
+}
+
+/// Many bins share a street, so one without a title also has its name.
+fn title_of(bin: &Device) -> String {
+    if bin.title().is_empty() { dotted(&[plan::address(bin), &in_words(&bin.name)]) } else { bin.title().to_owned() }
+}

@@ -1,0 +1,65 @@
+//! The front page, and the files that all pages use.
+
+use std::time::Duration;
+
+use axum::Router;
+use axum::response::Response;
+use axum::routing::get;
+use kvarter_api::v1::Twin;
+use kvarter_conventions::Point;
+use maud::html;
+
+use crate::{Content as _, Listed, MODULES, Module, Page, Visit, assets, icon};
+
+pub(crate) const MODULE: Module = Module {
+    routes,
+    entry: None,
+    assets: &[
+        ("portal.css", include_str!("../web/portal.css")),
+        ("portal.js", include_str!("../web/portal.js")),
+        ("icon.svg", include_str!("../../page/web/icon.svg")),
+    ],
+};
+
+/// Maps have links without end, and other pages are private or change by the minute.
+const ROBOTS: &str = "User-agent: *\nAllow: /$\nDisallow: /\n";
+
+pub(crate) struct District {
+    is_whole_town: bool,
+    title: String,
+    pub(crate) place: Option<Point>,
+}
+
+impl Listed for District {
+    const KIND: &str = "district";
+    const REFRESH: Duration = Duration::from_secs(60);
+
+    fn of(twin: &Twin) -> Option<Self> {
+        Some(Self {
+            is_whole_town: twin.name() == "city/district",
+            title: twin.title().to_owned(),
+            place: twin.place(),
+        })
+    }
+}
+
+fn routes() -> Router {
+    Router::new().route("/", get(front)).route("/assets/{name}", get(assets::serve)).route("/robots.txt", get(ROBOTS))
+}
+
+async fn front(visit: Visit) -> Response {
+    let districts = visit.city().all::<District>().await.map(|districts| districts.value).unwrap_or_default();
+    let town = districts.iter().find(|district| district.is_whole_town && !district.title.is_empty());
+    let title = town.map_or(visit.pick("Your town", "Din by"), |town| &town.title);
+    Page::new(&visit, title).subtitle(visit.pick("How can we help?", "Hvad kan vi hjælpe med?")).render(html! {
+        ul.rows.menu {
+            @for entry in MODULES.iter().filter_map(|module| module.entry.as_ref()) {
+                li { a href=(entry.path) {
+                    (icon(entry.icon))
+                    span.grow { (visit.pick(entry.title.0, entry.title.1)) }
+                    (icon("chevron-right"))
+                } }
+            }
+        }
+    })
+}

@@ -1,0 +1,74 @@
+//! `kvarter portal`: what the public, drivers and other systems see. It is a client of the cluster with a narrow role.
+//!
+//! ```text
+//!   server ─► limits ─► a module's handler ─► page, map ─► HTML
+//!                              └─► city: cached reads and budgeted writes ─► cluster
+//! ```
+//!
+//! A feature is a file with a `Module`, and a line in `MODULES`; `home.rs` is the smallest. Handlers get a `Visit`.
+
+mod arguments;
+mod assets;
+mod city;
+mod content;
+mod departures;
+mod drivers;
+mod form;
+mod home;
+mod limits;
+mod map;
+mod monitoring;
+mod open311;
+mod page;
+mod parking;
+mod portal;
+mod problem;
+mod reports;
+mod search;
+mod secret;
+mod server;
+mod visit;
+mod warnings;
+mod xml;
+
+use kvarter_connectors::language::{Language, say};
+
+pub use arguments::PortalArguments;
+use assets::{download, icon};
+use city::{Listed, Snapshot};
+use content::{Content, in_words};
+use form::Form;
+use map::{Map, Mark, Tone};
+use page::Page;
+use portal::Portal;
+use problem::{Answer, Problem};
+use visit::Visit;
+use xml::xml_text;
+
+/// In the order of the front page.
+const MODULES: &[Module] = &[
+    // The front page, and the files that all pages use.
+    home::MODULE,
+    reports::MODULE,
+    open311::MODULE,
+    departures::MODULE,
+    parking::MODULE,
+    drivers::MODULE,
+    warnings::MODULE,
+];
+
+/// A feature of the portal.
+struct Module {
+    routes: fn() -> axum::Router,
+    entry: Option<Entry>,
+    /// Names and contents of the files that it adds to `/assets`.
+    assets: &'static [(&'static str, &'static str)],
+}
+
+/// A link on the front page.
+struct Entry {
+    path: &'static str,
+    icon: &'static str,
+    /// In English and in Danish.
+    title: (&'static str, &'static str),
+}

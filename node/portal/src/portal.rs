@@ -1,0 +1,139 @@
+//! What all requests share, and the life of the process: checks at the start, its tasks, and the stop.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use anyhow::Context as _;
+use jiff::tz::TimeZone;
+use kvarter_api::v1::Criticality;
+use kvarter_api::{Client, ClientConfig};
+use kvarter_connectors::guard::Tokens;
+use kvarter_connectors::mail::MailServer;
+use kvarter_connectors::tls::{self, KeyPair};
+use kvarter_connectors::{log, stop_signal, text_file};
+use tokio::net::TcpListener;
+
+use crate::arguments::DEFAULT_PHOTOS;
+use crate::city::City;
+use crate::limits::Limits;
+use crate::map::Streets;
+use crate::monitoring::{self, Metrics};
+use crate::reports::mailer;
+use crate::reports::photos::{self, Photos};
+use crate::{PortalArguments, server};
+
+const ROLE: &str = "portal";
+
+pub(crate) struct Portal {
+    pub(crate) settings: PortalArguments,
+    pub(crate) city: City,
+    pub(crate) zone: TimeZone,
+    pub(crate) limits: Limits,
+    pub(crate) metrics: Metrics,
+    /// The content of `--map`.
+    pub(crate) streets: Option<Streets>,
+    pub(crate) photos: Option<Photos>,
+    pub(crate) mail: Option<MailServer>,
+    pub(crate) api_keys: Option<Tokens>,
+    origin: String,
+}
+
+impl Portal {
+    /// The public address of `path`. It never comes from a request, whose `Host` anybody can choose.
+    pub(crate) fn url(&self, path: &str) -> String {
+        format!("{}{path}", self.origin)
+    }
+
+    pub(crate) fn is_https(&self) -> bool {
+        self.origin.starts_with("https:")
+    }
+}
+
+pub(crate) async fn run(settings: PortalArguments) -> anyhow::Result<()> {
+    let tls = KeyPair::of(settings.certificate.as_deref(), settings.key.as_deref()).map(tls::acceptor).transpose()?;
+    let streets = settings.map.as_deref().map(Streets::read).transpose()?;
+    let mail = settings.mail.as_deref().map(mailer::server).transpose()?;
+    let api_keys = settings
+        .api_keys
+        .as_deref()
+        .map(|file| Tokens::parse(&text_file::read(file)?))
+        .transpose()
+        .context("--api-keys")?;
+    let photos = open_photos(&settings)?;
+    let listener = bind(settings.listen).await?;
+    let admin_listener = match settings.admin_listen {
+        Some(address) => Some(bind(address).await?),
+        None => None,
+    };
+    let local_url = format!("{}://{}", if tls.is_some() { "https" } else { "http" }, listener.local_addr()?);
+    if settings.public_url.is_none() && settings.listen.ip().is_unspecified() {
+        anyhow::ensure!(mail.is_none(), "--mail needs --public-url, for the links in the mails");
+        log(format_args!("warning: links will begin with {local_url}, which nobody can open: set --public-url"));
+    }
+    let client = connect(&settings).await?;
+    let zone = client.cluster_status().await?.time_zone;
+    let metrics = Metrics::new();
+    let portal = Arc::new(Portal {
+        city: City::new(client.clone(), metrics.clone()),
+        zone: if zone.is_empty() { TimeZone::UTC } else { TimeZone::get(&zone)? },
+        limits: Limits::new(&settings, &metrics),
+        origin: settings.public_url.clone().unwrap_or_else(|| local_url.clone()),
+        metrics,
+        streets,
+        photos,
+        mail,
+        api_keys,
+        settings,
+    });
+    let signal = stop_signal().context("cannot install signal handlers")?;
+    let stop = async {
+        tokio::select! {
+            () = signal => {}
+            () = end_of_stdin(), if portal.settings.stop_with_stdin => {}
+        }
+    };
+    log(format_args!("listening on {local_url}"));
+    tokio::select! {
+        () = server::serve(Arc::clone(&portal), listener, tls, stop) => Ok(()),
+        never = monitoring::serve(admin_listener, &portal.metrics) => match never {},
+        never = mailer::run(&portal) => match never {},
+        never = photos::sweep_hourly(&portal) => match never {},
+        never = portal.settings.connection.follow_certificate(&client) => match never {},
+    }
+}
+
+fn open_photos(settings: &PortalArguments) -> anyhow::Result<Option<Photos>> {
+    if settings.no_photos {
+        return Ok(None);
+    }
+    match Photos::open(&settings.photos).with_context(|| format!("--photos {} cannot be used", settings.photos)) {
+        Err(error) if settings.photos == DEFAULT_PHOTOS => {
+            log(format_args!("warning: reports can have no photos: {error:#}"));
+            Ok(None)
+        }
+        opened => opened.map(Some),
+    }
+}
+
+async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
+    TcpListener::bind(address).await.with_context(|| format!("cannot listen on {address}"))
+}
+
+/// A client whose calls a busy cluster refuses before all others.
+async fn connect(settings: &PortalArguments) -> anyhow::Result<Client> {
+    let config = settings.connection.connect().await?.config().clone();
+    let client = Client::connect(ClientConfig { criticality: Criticality::Low, ..config }).await?;
+    let caller = client.caller().await?;
+    let subject = caller.subject;
+    let may_serve = caller.bindings.iter().any(|binding| [ROLE, "operator", "admin"].contains(&&*binding.role));
+    anyhow::ensure!(may_serve, "{subject} lacks the role `{ROLE}`: run `kvarter role grant {ROLE} {subject}`");
+    if caller.bindings.iter().any(|binding| binding.role != ROLE) {
+        log(format_args!("warning: {subject} has more rights than a portal needs; see `kvarter portal --help`"));
+    }
+    Ok(client)
+}
+
+async fn end_of_stdin() {
+    // An error ends it, too.
+    drop(tokio::io::copy(&mut tokio::io::stdin(), &mut tokio::io::sink()).await);
+}

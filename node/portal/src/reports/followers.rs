@@ -1,0 +1,171 @@
+//! People who follow a report by e-mail: their records, and the page on which they confirm or end the mails.
+
+use std::time::Duration;
+
+use axum::extract::Path;
+use axum::response::{IntoResponse as _, Redirect};
+use jiff::Timestamp;
+use kvarter_api::DeviceName;
+use kvarter_api::v1::{Twin, Value, value};
+use lettre::Address;
+use maud::{Markup, html};
+
+use super::{record, secret};
+use crate::city::City;
+use crate::visit::language_of;
+use crate::{Answer, Content as _, Form, Language, Listed, Page, Problem, Visit, say};
+
+/// RFC 5321.
+const ADDRESS_BYTES: usize = 254;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Consent {
+    Unconfirmed,
+    Confirmed,
+    Ended,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Follower {
+    pub(super) id: String,
+    pub(super) consent: Consent,
+    pub(super) report: String,
+    /// Empty once it is erased.
+    pub(super) email: String,
+    pub(super) secret: String,
+    pub(super) language: Language,
+    pub(super) since: Timestamp,
+    /// The number of the last update that was sent; 0 after the request to confirm.
+    pub(super) mailed: Option<i64>,
+    pub(super) attempts: i64,
+    pub(super) retry_at: Option<Timestamp>,
+}
+
+impl Listed for Follower {
+    const KIND: &str = "report_follower";
+    const REFRESH: Duration = Duration::from_secs(30);
+
+    fn of(twin: &Twin) -> Option<Self> {
+        let integer = |attribute| match twin.value(attribute)?.kind {
+            Some(value::Kind::Integer(integer)) => Some(integer),
+            _ => None,
+        };
+        Some(Self {
+            id: twin.name().strip_prefix("city/follower-")?.to_owned(),
+            consent: match twin.text("status") {
+                "active" => Consent::Confirmed,
+                "ended" => Consent::Ended,
+                _ => Consent::Unconfirmed,
+            },
+            report: record::id_of(twin.text("report"))?,
+            email: twin.text("email").to_owned(),
+            secret: twin.text("secret").to_owned(),
+            language: language_of(twin.text("language")).unwrap_or(Language::En),
+            since: twin.registered_at(),
+            mailed: integer("mailedUpdate"),
+            attempts: integer("attempts").unwrap_or(0),
+            retry_at: twin.time("retryAt"),
+        })
+    }
+}
+
+pub(super) fn name_of(id: &str) -> Result<DeviceName, Problem> {
+    record::in_city(&format!("follower-{id}"))
+}
+
+pub(super) fn field(visit: &Visit, typed: &str, is_required: bool) -> Markup {
+    html! {
+        label {
+            (visit.pick("E-mail for updates", "E-mail til opdateringer")) @if !is_required { (visit.pick(" (optional)", " (valgfrit)")) }
+            input type="email" name="email" value=(typed) autocomplete="email" required[is_required];
+            span.quiet { (visit.pick(
+                "It is never public. We erase it with the report, or when you unsubscribe.",
+                "Den bliver aldrig offentlig. Vi sletter den sammen med henvendelsen, eller når du afmelder dig.",
+            )) }
+        }
+    }
+}
+
+pub(super) fn address(visit: &Visit, typed: &str) -> Result<Address, Problem> {
+    // Quotes could carry a message, and the other signs a route to another host.
+    let is_plain = typed.len() <= ADDRESS_BYTES && !typed.contains(['"', '[', '%', '!', '/', '|']);
+    let address = typed.parse().ok().filter(|address: &Address| is_plain && address.domain().contains('.'));
+    address.ok_or_else(|| {
+        Problem::Invalid(say!(
+            visit,
+            "The e-mail address is not valid. Write it like name@example.org.",
+            "E-mailadressen er ikke gyldig. Skriv den som navn@example.org."
+        ))
+    })
+}
+
+/// The mailer then asks the address to confirm, or ends the record if the address follows already. A portal without a
+/// mail server stores no address.
+pub(super) async fn subscribe(visit: &Visit, report: &str, email: &Address) -> Result<(), Problem> {
+    if visit.portal.mail.is_none() {
+        return Ok(());
+    }
+    let texts = [
+        ("status", "unconfirmed"),
+        ("report", &record::name_of(report)?.short()),
+        ("email", email.as_ref()),
+        ("language", visit.language.code()),
+        ("secret", &secret::random()),
+    ];
+    visit.city().register(record::with_texts(&name_of(&secret::random())?, Follower::KIND, &texts)).await
+}
+
+/// Erases the address.
+pub(super) async fn end(city: &City, twin: &Twin) -> Result<(), Problem> {
+    city.patch(twin, [("status", "ended".into()), ("email", Value::default())]).await
+}
+
+async fn find(visit: &Visit, id: &str, given: &str) -> Result<(Twin, Follower), Problem> {
+    visit.portal.limits.searches.admit(visit.client)?;
+    let twin = visit.city().current_twin(&name_of(id)?).await?.ok_or(Problem::NotFound)?;
+    // Digests are compared, so that the time of the comparison says nothing.
+    let follower = Follower::of(&twin).filter(|it| secret::digest([&it.secret]) == secret::digest([given]));
+    Ok((twin, follower.ok_or(Problem::NotFound)?))
+}
+
+/// Changes nothing, since mail scanners open links.
+pub(super) async fn page(visit: Visit, Path((id, secret)): Path<(String, String)>) -> Answer {
+    let (_, Follower { consent, report, .. }) = find(&visit, &id, &secret).await?;
+    let text = match consent {
+        Consent::Unconfirmed => {
+            visit.pick("Do you want e-mails about this report?", "Vil du have e-mails om denne henvendelse?")
+        }
+        Consent::Confirmed => {
+            visit.pick("We write to you when something happens.", "Vi skriver til dig, når der sker noget.")
+        }
+        Consent::Ended => visit.pick(
+            "You get no more e-mails about this report, and your address is erased.",
+            "Du får ikke flere e-mails om denne henvendelse, og din adresse er slettet.",
+        ),
+    };
+    let page = Page::new(&visit, visit.pick("Updates by e-mail", "Besked på e-mail"));
+    Ok(page.subtitle(say!(visit, "Report {report}", "Henvendelse {report}")).render(html! {
+        section { p { (text) } }
+        form.actions method="post" {
+            @if consent == Consent::Unconfirmed {
+                button.primary name="action" value="confirm" { (visit.pick("Yes, keep me informed", "Ja, hold mig orienteret")) }
+            }
+            a.button href={ "/reports/" (report) } { (visit.pick("See the report", "Se henvendelsen")) }
+            @if consent != Consent::Ended {
+                button name="action" value="end" { (visit.pick("Unsubscribe and erase my address", "Afmeld, og slet min adresse")) }
+            }
+        }
+    }))
+}
+
+pub(super) async fn act(visit: Visit, Path((id, secret)): Path<(String, String)>, form: Form) -> Answer {
+    let (twin, follower) = find(&visit, &id, &secret).await?;
+    let is_one_click = form.get("List-Unsubscribe").is_some();
+    if form.text("action") == "confirm" && follower.consent == Consent::Unconfirmed {
+        visit.city().patch(&twin, [("status", "active".into())]).await?;
+    } else if (form.text("action") == "end" || is_one_click) && follower.consent != Consent::Ended {
+        end(visit.city(), &twin).await?;
+    }
+    // RFC 8058 forbids a redirect.
+    Ok(if is_one_click { ().into_response() } else { Redirect::to(visit.uri.path()).into_response() })
+}

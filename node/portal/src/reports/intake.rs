@@ -1,0 +1,229 @@
+//! Checks and stores what citizens and other systems send: reports, and comments on them. Each can be sent again
+//! without effect, since its name follows from its content.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use kvarter_api::DeviceName;
+use kvarter_api::v1::{self, Device, Twin, Value};
+use kvarter_connectors::printable;
+use kvarter_conventions::Point;
+
+use super::catalog::Catalog;
+use super::followers::{self, Follower};
+use super::record::{self, KEY_LABEL, Report, STREET_LABEL};
+use super::{photos, secret};
+use crate::{Content as _, Listed, Problem, Visit, say};
+
+/// As in Open311.
+pub(super) const DESCRIPTION_CHARACTERS_MAX: usize = 4_000;
+pub(super) const PHOTOS_MAX: usize = 3;
+/// Room in the kinds.
+const DESCRIPTION_BYTES_MAX: usize = 8_000;
+const ADDRESS_BYTES_MAX: usize = 256;
+const URLS_BYTES_MAX: usize = 1_400;
+const LABEL_BYTES: usize = 64;
+/// Reports, comments and followers together. The rest of the district `city` is for alarms, tours and work.
+const RECORDS_MAX: usize = 12_000;
+/// A place this far beyond the town's streets is a mistake, such as swapped coordinates.
+const OUTSIDE_M: f64 = 50_000.0;
+
+pub(crate) struct Submission<'a> {
+    /// A digest of all that was sent.
+    pub(crate) key: &'a str,
+    /// Whether the key is secret, and lets its holder see and erase the text.
+    pub(crate) has_own_link: bool,
+    /// The sender has an API key.
+    pub(crate) is_trusted: bool,
+    pub(crate) category: &'a str,
+    pub(crate) place: Option<Point>,
+    pub(crate) address: &'a str,
+    pub(crate) description: &'a str,
+    pub(crate) email: &'a str,
+    pub(crate) photos: &'a [Bytes],
+    /// Photos elsewhere. The portal never fetches them.
+    pub(crate) photo_urls: Vec<String>,
+}
+
+impl Submission<'_> {
+    /// Returns the report's id.
+    pub(crate) async fn store(&self, visit: &Visit) -> Result<String, Problem> {
+        Catalog::read(visit.city(), visit.language).await?.check_offered(self.category)?;
+        let id = secret::number(self.key);
+        let record = self.record(visit, &id).await?;
+        let email = if self.email.is_empty() { None } else { Some(followers::address(visit, self.email)?) };
+        admit(visit, self.is_trusted).await?;
+        match visit.city().current_twin(&record::name_of(&id)?).await? {
+            None => {
+                photos::store(visit, &id, self.key, self.photos).await?;
+                visit.city().register(record).await?;
+            }
+            Some(earlier) if earlier.place() == self.place => {}
+            // Two keys have the same number, about once in a million reports.
+            Some(_) => {
+                return Err(Problem::Invalid(say!(
+                    visit,
+                    "Please change a word, and send it again.",
+                    "Ret et ord, og send igen."
+                )));
+            }
+        }
+        if let Some(email) = email {
+            followers::subscribe(visit, &id, &email).await?;
+        }
+        Ok(id)
+    }
+
+    async fn record(&self, visit: &Visit, id: &str) -> Result<Device, Problem> {
+        self.check(visit).await.map_err(Problem::Invalid)?;
+        let secrets = photos::secrets(self.key, self.photos.len());
+        let photo_ids: Vec<_> = secrets.iter().map(|secret| secret::digest([secret])).collect();
+        let own_links = secrets.iter().map(|secret| visit.portal.url(&photos::path(id, secret)));
+        let links: Vec<_> = own_links.chain(self.photo_urls.iter().cloned()).collect();
+        let texts = [
+            ("category", self.category),
+            ("description", &description(visit, self.description)?),
+            ("address", &plain(self.address).replace('\n', " ")),
+            ("photos", &photo_ids.join(" ")),
+            ("photoLinks", &links.join(" ")),
+        ];
+        let mut record = record::with_texts(&record::name_of(id)?, Report::KIND, &texts);
+        if self.has_own_link {
+            record.labels.insert(KEY_LABEL.to_owned(), secret::digest([self.key]));
+        }
+        if let Some(place) = self.place {
+            record.location = Some(v1::Point { latitude: place.latitude(), longitude: place.longitude() });
+            if let Some(street) = visit.streets().await.name_near(place) {
+                record.labels.insert(STREET_LABEL.to_owned(), printable(street, LABEL_BYTES));
+            }
+        }
+        Ok(record)
+    }
+
+    async fn check(&self, visit: &Visit) -> Result<(), String> {
+        if self.place.is_none() && plain(self.address).is_empty() {
+            return Err(say!(visit, "Please say where it is.", "Skriv, hvor det er."));
+        }
+        if self.address.len() > ADDRESS_BYTES_MAX {
+            return Err(say!(
+                visit,
+                "The address is too long: at most {ADDRESS_BYTES_MAX} bytes.",
+                "Adressen er for lang: højst {ADDRESS_BYTES_MAX} byte."
+            ));
+        }
+        if self.photos.len() > PHOTOS_MAX {
+            return Err(say!(visit, "Send at most {PHOTOS_MAX} photos.", "Send højst {PHOTOS_MAX} fotos."));
+        }
+        if self.photo_urls.join(" ").len() > URLS_BYTES_MAX {
+            return Err(format!("The links to photos can have {URLS_BYTES_MAX} bytes together."));
+        }
+        if let Some((place, town)) = self.place.zip(visit.streets().await.bounds())
+            && place.distance_m(town.centre()) > town.diagonal_m() / 2.0 + OUTSIDE_M
+        {
+            return Err(say!(
+                visit,
+                "That place is far outside of the town.",
+                "Stedet ligger langt uden for kommunen."
+            ));
+        }
+        Ok(())
+    }
+}
+
+/// Only staff see it.
+pub(crate) struct Comment<'a> {
+    /// The same when it is sent again.
+    pub(crate) key: &'a str,
+    pub(crate) is_trusted: bool,
+    pub(crate) text: &'a str,
+    /// `solved`, `unsolved` or empty.
+    pub(crate) claim: &'a str,
+    pub(crate) reopens: bool,
+}
+
+/// Comments are only counted.
+struct StoredComment;
+
+impl Listed for StoredComment {
+    const KIND: &str = "report_comment";
+    const REFRESH: Duration = Duration::from_secs(60);
+
+    fn of(_: &Twin) -> Option<Self> {
+        Some(Self)
+    }
+}
+
+impl Comment<'_> {
+    fn id_and_name(report: &Report, key: &str) -> Result<(String, DeviceName), Problem> {
+        let id = secret::digest([&report.id, key]);
+        let name = record::in_city(&format!("comment-{id}"))?;
+        Ok((id, name))
+    }
+
+    /// Erases the text of the comment with this key, if there is one.
+    pub(super) async fn erase(visit: &Visit, report: &Report, key: &str) -> Result<(), Problem> {
+        let (_, name) = Self::id_and_name(report, key)?;
+        match &*visit.city().twin(&name).await? {
+            Some(twin) if twin.value("description").is_some() => {
+                visit.city().patch(twin, [("description", Value::default())]).await
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the comment's id.
+    pub(crate) async fn store(&self, visit: &Visit, report: &Report) -> Result<String, Problem> {
+        let city = visit.city();
+        let (id, name) = Self::id_and_name(report, self.key)?;
+        let report = record::name_of(&report.id)?;
+        let text = description(visit, self.text)?;
+        admit(visit, self.is_trusted).await?;
+        // The text is stored first, since a report that is open again takes none from its author.
+        let stored_at = city.current_twin(&name).await?.map(|earlier| earlier.registered_at());
+        if stored_at.is_none() {
+            let texts = [("report", &*report.short()), ("description", &text), ("claim", self.claim)];
+            city.register(record::with_texts(&name, StoredComment::KIND, &texts)).await?;
+        }
+        if self.reopens
+            && let Some(twin) = city.current_twin(&report).await?
+            && Report::of(&twin).is_some_and(|report| report.can_be_reopened())
+            // A repeat completes the first attempt, but does not undo a later repair.
+            && (stored_at.is_none() || twin.time("closedAt") <= stored_at)
+        {
+            city.patch(&twin, [("reopenedAt", visit.now.as_second().into()), ("status", Value::default())]).await?;
+        }
+        Ok(id)
+    }
+}
+
+/// Whether this client may add a record now.
+pub(super) async fn admit(visit: &Visit, is_trusted: bool) -> Result<(), Problem> {
+    let limits = &visit.portal.limits;
+    if !is_trusted {
+        limits.reports.admit(visit.client)?;
+    }
+    limits.posts.admit(visit.client)?;
+    let city = visit.city();
+    let (reports, comments, followers) =
+        tokio::try_join!(city.count::<Report>(), city.count::<StoredComment>(), city.count::<Follower>())?;
+    limits.records.unless(reports + comments + followers < RECORDS_MAX)
+}
+
+fn description(visit: &Visit, typed: &str) -> Result<String, Problem> {
+    let text = plain(typed);
+    if text.chars().count() > DESCRIPTION_CHARACTERS_MAX || text.len() > DESCRIPTION_BYTES_MAX {
+        return Err(Problem::Invalid(say!(
+            visit,
+            "The description is too long: at most {DESCRIPTION_CHARACTERS_MAX} characters and {DESCRIPTION_BYTES_MAX} bytes.",
+            "Beskrivelsen er for lang: højst {DESCRIPTION_CHARACTERS_MAX} tegn og {DESCRIPTION_BYTES_MAX} byte."
+        )));
+    }
+    Ok(text)
+}
+
+/// Without the characters that control a terminal or the direction of text. Line breaks stay.
+fn plain(typed: &str) -> String {
+    let is_directional = |character| matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    let is_dropped = |character: char| (character.is_control() && character != '\n') || is_directional(character);
+    typed.replace('\t', " ").replace(is_dropped, "").trim().to_owned()
+}

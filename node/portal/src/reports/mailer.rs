@@ -1,0 +1,246 @@
+//! Sends followers their mails, and erases addresses that are no longer needed. Start at [`plan`], which is pure.
+//!
+//! What was sent is in the follower's record, so a restart loses nothing. A portal claims a mail there before it sends
+//! it, so several portals send it once. A mail has only the town's own words, never a citizen's.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use jiff::{SignedDuration, Timestamp};
+use kvarter_api::v1::{Twin, Value};
+use kvarter_connectors::mail::{Mail, MailServer, MailSettings};
+use kvarter_connectors::{log, text_file};
+use kvarter_conventions::Backoff;
+use tokio::time::sleep;
+
+use super::catalog::Catalog;
+use super::followers::{self, Consent, Follower};
+use super::record::{self, Report};
+use crate::monitoring::count_outcome;
+use crate::{Listed as _, Portal, Problem, say};
+
+const ROUND_PAUSE: Duration = Duration::from_secs(3);
+/// Without a mail server, there are only addresses from earlier runs to erase.
+const IDLE_PAUSE: Duration = Duration::from_hours(1);
+/// Leaves most of the budget of writes to visitors.
+const TASK_PAUSE: Duration = Duration::from_millis(200);
+/// Unanswered requests to confirm that one mailbox can have. Further ones are not sent.
+const UNCONFIRMED_MAX: usize = 3;
+const CONFIRMATION_TIME_MAX: SignedDuration = SignedDuration::from_hours(72);
+/// The first pause is also the time for which a portal has a mail to itself.
+const RETRY: Backoff = Backoff { first: Duration::from_mins(2), max: Duration::from_hours(4) };
+
+/// Other tables are ignored, so that the notifier's file serves.
+#[derive(serde::Deserialize)]
+struct MailFile {
+    mail_server: MailSettings,
+}
+
+pub(crate) fn server(file: &Path) -> anyhow::Result<MailServer> {
+    let parsed = text_file::secret_toml(&text_file::read(file)?);
+    parsed
+        .and_then(|MailFile { mail_server }| MailServer::new(mail_server))
+        .with_context(|| format!("--mail {}", file.display()))
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Task<'a> {
+    AskToConfirm(&'a Report),
+    SendUpdates(&'a Report),
+    End,
+    /// The report may only be newer than the copy.
+    EndIfReportIsGone,
+}
+
+/// `followers` are in the order of their registration.
+fn plan<'a>(followers: &'a [Follower], reports: &'a [Report], now: Timestamp) -> Vec<(&'a Follower, Task<'a>)> {
+    let reports: BTreeMap<_, _> = reports.iter().map(|report| (&report.id, report)).collect();
+    let mut subscriptions = BTreeSet::new();
+    let mut unconfirmed = BTreeMap::<String, usize>::new();
+    let mut task_of = |follower: &'a Follower| {
+        let is_confirmed = follower.consent == Consent::Confirmed;
+        let is_expired = !is_confirmed && now.duration_since(follower.since) > CONFIRMATION_TIME_MAX;
+        if is_expired
+            || follower.email.is_empty()
+            || !subscriptions.insert((&follower.report, follower.email.to_lowercase()))
+        {
+            return Some(Task::End);
+        }
+        let Some(report) = reports.get(&follower.report) else { return Some(Task::EndIfReportIsGone) };
+        let may_send = follower.retry_at.is_none_or(|time| time <= now);
+        if is_confirmed {
+            let has_news = report.updates.last().map(|update| update.number) > follower.mailed;
+            return (may_send && has_news).then_some(Task::SendUpdates(report));
+        }
+        let count = unconfirmed.entry(mailbox(&follower.email)).or_default();
+        *count += 1;
+        if *count > UNCONFIRMED_MAX {
+            return Some(Task::End);
+        }
+        (may_send && follower.mailed.is_none()).then_some(Task::AskToConfirm(report))
+    };
+    let current = followers.iter().filter(|follower| follower.consent != Consent::Ended);
+    current.filter_map(|follower| Some((follower, task_of(follower)?))).collect()
+}
+
+/// The same for the spellings that providers deliver to one mailbox.
+fn mailbox(email: &str) -> String {
+    let (user, domain) = email.rsplit_once('@').unwrap_or_default();
+    let domain = url::Host::parse(domain).map(|host| host.to_string()).unwrap_or_default();
+    format!("{}@{domain}", user.split('+').next().unwrap_or_default()).replace('.', "").to_lowercase()
+}
+
+pub(crate) async fn run(portal: &Portal) -> Infallible {
+    loop {
+        sleep(if portal.mail.is_some() { ROUND_PAUSE } else { IDLE_PAUSE }).await;
+        // `City` has logged a failure, and the next round finds what is left.
+        drop(round(portal).await);
+    }
+}
+
+async fn round(portal: &Portal) -> Result<(), Problem> {
+    let followers = portal.city.all::<Follower>().await?;
+    if followers.is_empty() {
+        return Ok(());
+    }
+    let reports = portal.city.all::<Report>().await?;
+    for (follower, task) in plan(&followers, &reports, Timestamp::now()) {
+        sleep(TASK_PAUSE).await;
+        let Some(twin) = portal.city.current_twin(&followers::name_of(&follower.id)?).await? else { continue };
+        if Follower::of(&twin).as_ref() != Some(follower) {
+            continue;
+        }
+        match task {
+            Task::AskToConfirm(report) | Task::SendUpdates(report) => send(portal, &twin, follower, report).await?,
+            Task::EndIfReportIsGone
+                if portal.city.current_twin(&record::name_of(&follower.report)?).await?.is_some() => {}
+            Task::End | Task::EndIfReportIsGone => followers::end(&portal.city, &twin).await?,
+        }
+    }
+    Ok(())
+}
+
+async fn send(portal: &Portal, twin: &Twin, follower: &Follower, report: &Report) -> Result<(), Problem> {
+    let Some(server) = &portal.mail else { return Ok(()) };
+    let Ok(to) = follower.email.parse() else { return followers::end(&portal.city, twin).await };
+    let catalog = Catalog::read(&portal.city, follower.language).await?;
+    let attempts = follower.attempts.saturating_add(1);
+    let retry_at = Timestamp::now() + RETRY.longest(attempts.try_into().unwrap_or(u32::MAX));
+    if !portal
+        .city
+        .patch_unchanged(twin, [("attempts", attempts.into()), ("retryAt", retry_at.as_second().into())])
+        .await?
+    {
+        return Ok(());
+    }
+    let (mail, number) = compose(portal, &catalog, follower, report);
+    let sent = Box::pin(server.send(&to, mail)).await;
+    count_outcome(&portal.metrics.mails, &sent);
+    if let Err(error) = sent {
+        let error = format!("{error:#}").replace(&follower.email, "…");
+        log(format_args!("warning: a mail about report {} is tried again at {retry_at:.0}: {error}", report.id));
+        return Ok(());
+    }
+    portal
+        .city
+        .patch(twin, [("mailedUpdate", number.into()), ("attempts", Value::default()), ("retryAt", Value::default())])
+        .await
+}
+
+/// The mail, and the number of the last update in it.
+fn compose(portal: &Portal, catalog: &Catalog, follower: &Follower, report: &Report) -> (Mail, i64) {
+    let language = follower.language;
+    let id = &report.id;
+    let about = super::joined(&[catalog.title(&report.category), &report.street]);
+    let settings = portal.url(&format!("/mails/{}/{}", follower.id, follower.secret));
+    let mail = |number: i64, subject: &str, text: String| {
+        let text = say!(language, "Report {id}: {about}\n\n{text}\n", "Henvendelse {id}: {about}\n\n{text}\n");
+        let id = format!("{}.{number}", follower.id);
+        (Mail { id, subject: format!("{subject}: {about}"), text, unsubscribe_url: Some(settings.clone()) }, number)
+    };
+    if follower.consent == Consent::Unconfirmed {
+        let hours = CONFIRMATION_TIME_MAX.as_hours();
+        let text = say!(
+            language,
+            "Confirm that you want e-mails about this report:\n{settings}\n\n\
+             If you have not asked for them, do nothing. We then erase your address after {hours} hours.",
+            "Bekræft, at du vil have e-mails om denne henvendelse:\n{settings}\n\n\
+             Hvis du ikke har bedt om dem, skal du ikke gøre noget. Så sletter vi din adresse efter {hours} timer."
+        );
+        return mail(0, language.pick("Please confirm", "Bekræft venligst"), text);
+    }
+    let unsent = report.updates.iter().filter(|update| Some(update.number) > follower.mailed);
+    let updates: String = unsent.map(|update| catalog.update(report, update, &portal.zone) + "\n").collect();
+    let page = portal.url(&report.path());
+    let text = say!(
+        language,
+        "{updates}\nSee the report:\n{page}\n\nUnsubscribe and erase your address:\n{settings}",
+        "{updates}\nSe henvendelsen:\n{page}\n\nAfmeld, og slet din adresse:\n{settings}"
+    );
+    mail(report.updates.last().map_or(0, |update| update.number), &catalog.status(report), text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::record::Update;
+    use super::*;
+    use crate::Language;
+
+    const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);
+    const SECOND: SignedDuration = SignedDuration::from_secs(1);
+
+    fn follower(email: &str) -> Follower {
+        Follower {
+            id: String::new(),
+            consent: Consent::Unconfirmed,
+            report: "7".into(),
+            email: email.into(),
+            secret: String::new(),
+            language: Language::En,
+            since: NOW,
+            mailed: None,
+            attempts: 0,
+            retry_at: None,
+        }
+    }
+
+    fn tasks(followers: &[Follower]) -> String {
+        let reports =
+            [Report { id: "7".into(), updates: vec![Update { number: 2, ..Update::default() }], ..Report::default() }];
+        let name = |(_, task): (_, Task<'_>)| format!("{task:?}").split('(').next().unwrap().to_owned();
+        plan(followers, &reports, NOW).into_iter().map(name).collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn a_mailbox_gets_three_requests_however_it_is_spelled() {
+        let spellings = [
+            "ab@example.org",
+            "AB@example.org",
+            "a.b@example.org",
+            "ab+1@EXAMPLE.org",
+            "ab+2@example.org",
+            "c@example.org",
+        ];
+        assert_eq!(tasks(&spellings.map(follower)), "AskToConfirm End AskToConfirm AskToConfirm End AskToConfirm");
+    }
+
+    #[test]
+    fn updates_go_once_to_those_who_confirmed_and_wait_for_a_claim() {
+        let asked = Follower { mailed: Some(0), ..follower("a@example.org") };
+        let confirmed = Follower { consent: Consent::Confirmed, ..asked.clone() };
+        assert_eq!(tasks(&[asked]), "");
+        assert_eq!(tasks(&[Follower { mailed: Some(2), ..confirmed.clone() }]), "");
+        assert_eq!(tasks(&[Follower { retry_at: Some(NOW + SECOND), ..confirmed.clone() }]), "");
+        assert_eq!(tasks(&[Follower { retry_at: Some(NOW), ..confirmed }]), "SendUpdates");
+    }
+
+    #[test]
+    fn an_address_ends_unconfirmed_erased_or_with_its_report() {
+        let expired = Follower { since: NOW - CONFIRMATION_TIME_MAX - SECOND, ..follower("a@example.org") };
+        let orphan = Follower { report: "8".into(), ..follower("b@example.org") };
+        assert_eq!(tasks(&[expired, follower(""), orphan]), "End End EndIfReportIsGone");
+    }
+}

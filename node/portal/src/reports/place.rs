@@ -1,0 +1,197 @@
+//! Step 2: where it is, and whether the town knows of it. Each move of the pin is a link, so no script is needed.
+//!
+//! The query has `at` (latitude,longitude), `width` of the map in metres, a search `q`, and from the script `move`: how
+//! far to move the pin, in units of the picture.
+
+use axum::extract::Path;
+use kvarter_conventions::Point;
+use maud::{Markup, html};
+
+use super::catalog::Catalog;
+use super::known::{self, Fault, Known};
+use super::record::Report;
+use crate::home::District;
+use crate::map::{Bounds, Streets, View};
+use crate::{Answer, Map, Mark, Problem, Tone, Visit, icon, say};
+
+const WIDTH_M: f64 = 400.0;
+/// How far an arrow moves the pin, in units of the picture.
+const ARROW_STEP: f64 = 20.0;
+const STREETS_SHOWN: usize = 8;
+
+pub(super) async fn page(visit: Visit, Path(category): Path<String>) -> Answer {
+    let city = visit.city();
+    let (catalog, reports, faults) =
+        tokio::try_join!(Catalog::read(city, visit.language), city.all::<Report>(), city.all::<Fault>())?;
+    catalog.check_offered(&category)?;
+    let streets = visit.streets().await;
+    let found = streets.search(visit.query.text("q"));
+    let chosen = chosen_view(&visit, &found)?;
+    let pin = chosen.map(|view| view.centre);
+    let is_visible = |fault: &&Fault| {
+        catalog.has_devices_of(&category, &fault.kind) && catalog.fault(&fault.kind, &fault.rule).is_some()
+    };
+    let known =
+        pin.map(|pin| known::nearest(pin, &category, &reports, faults.iter().filter(is_visible))).unwrap_or_default();
+    let view = match chosen {
+        Some(view) => Some(view),
+        None => overview(&visit, &streets).await,
+    };
+    let map = match view {
+        Some(view) => picker(&visit, view, pin, &known).await,
+        None => html! {},
+    };
+    let street = pin.and_then(|pin| streets.name_near(pin)).unwrap_or_default();
+    let page = super::step(&visit, 2, &[catalog.title(&category), street]).read_at(reports.read_at);
+    Ok(page.asset("report-place.js").render(html! {
+        (map)
+        @if !known.is_empty() {
+            section {
+                h2 { (visit.pick("Is it this one? We know of it.", "Er det dette? Vi kender til det.")) }
+                @for (number, known) in (1..).zip(&known) { (known.card(&visit, &catalog, &category, number)) }
+            }
+        }
+        (search(&visit, &found, pin.is_some(), streets.has_names()))
+        div.actions {
+            @if let Some(pin) = pin {
+                a.button.primary[known.is_empty()] href=(details_path(&category, pin)) {
+                    @if known.is_empty() { (visit.pick("It is here", "Det er her")) }
+                    @else { (visit.pick("No, mine is another", "Nej, mit er et andet")) }
+                }
+            } @else {
+                a.button href={ "/report/" (category) "/details" } {
+                    (visit.pick("Describe the place in words", "Beskriv stedet med ord"))
+                }
+            }
+        }
+    }))
+}
+
+pub(super) fn details_path(category: &str, place: Point) -> String {
+    format!("/report/{category}/details?at={}", coordinates(place))
+}
+
+fn coordinates(place: Point) -> String {
+    format!("{:.6},{:.6}", place.latitude(), place.longitude())
+}
+
+fn query(view: View) -> String {
+    format!("?at={}&width={:.0}", coordinates(view.centre), view.width_m)
+}
+
+/// Two numbers, with decimal points or decimal commas.
+fn pair(text: &str) -> Option<[f64; 2]> {
+    let (first, second) = text.split_once([' ', ';']).or_else(|| text.split_once(','))?;
+    let number = |text: &str| text.trim_matches([' ', ',']).replace(',', ".").parse().ok();
+    Some([number(first)?, number(second)?])
+}
+
+fn point(text: &str) -> Option<Point> {
+    let [latitude, longitude] = pair(text)?;
+    Point::from_degrees(latitude, longitude).filter(|point| point.is_on_earth())
+}
+
+/// The place in the query, if it has one.
+pub(super) fn given(visit: &Visit) -> Result<Option<Point>, Problem> {
+    let invalid = || Problem::Invalid(say!(visit, "The link has no valid place.", "Linket har ikke et gyldigt sted."));
+    visit.query.get("at").map(|text| point(text).ok_or_else(invalid)).transpose()
+}
+
+/// The view with the pin in its centre.
+fn chosen_view(visit: &Visit, found: &[(&str, Point)]) -> Result<Option<View>, Problem> {
+    let searched = if let [(_, only)] = found { Some(*only) } else { point(visit.query.text("q")) };
+    let Some(centre) = given(visit)?.or(searched) else { return Ok(None) };
+    let view = View::new(centre, visit.query.text("width").parse::<u32>().map_or(WIDTH_M, f64::from));
+    let Some(offset) = pair(visit.query.text("move")) else { return Ok(Some(view)) };
+    // A finger is too coarse for a wide view, so each move also comes closer.
+    Ok(Some(View::new(view.place_at(offset), (view.width_m / 3.0).max(WIDTH_M).min(view.width_m))))
+}
+
+/// The whole town, if anything says where it is.
+async fn overview(visit: &Visit, streets: &Streets) -> Option<View> {
+    if let Some(bounds) = streets.bounds() {
+        return Some(View::fitting(bounds));
+    }
+    let districts = visit.city().all::<District>().await.ok()?;
+    Bounds::of(districts.iter().filter_map(|district| district.place)).map(View::fitting)
+}
+
+async fn picker(visit: &Visit, view: View, pin: Option<Point>, known: &[Known<'_>]) -> Markup {
+    let mut map = Map::around(view.centre, view.width_m);
+    for (index, known) in known.iter().enumerate().rev() {
+        map = map.mark(known.place, Mark::Number(index + 1), Tone::Warning);
+    }
+    if let Some(pin) = pin {
+        map = map.mark(pin, Mark::Icon("map-pin"), Tone::Accent);
+    }
+    let map = map.render(visit, visit.pick("Map for choosing the place", "Kort til at vælge stedet")).await;
+    let moved = |offset| View::new(view.place_at(offset), view.width_m);
+    let zoomed = |factor: f64| View::new(view.centre, view.width_m * factor);
+    let controls = [
+        ("west", "arrow-right", moved([-ARROW_STEP, 0.0]), visit.pick("Move west", "Flyt mod vest")),
+        ("north", "arrow-right", moved([0.0, -ARROW_STEP]), visit.pick("Move north", "Flyt mod nord")),
+        ("south", "arrow-right", moved([0.0, ARROW_STEP]), visit.pick("Move south", "Flyt mod syd")),
+        ("east", "arrow-right", moved([ARROW_STEP, 0.0]), visit.pick("Move east", "Flyt mod øst")),
+        ("closer", "plus", zoomed(0.5), visit.pick("Zoom in", "Zoom ind")),
+        ("wider", "minus", zoomed(2.0), visit.pick("Zoom out", "Zoom ud")),
+    ];
+    html! {
+        div.picker data-query=(query(view)) {
+            (map)
+            div.controls {
+                @for (id, name, view, label) in controls { a id=(id) href=(query(view)) aria-label=(label) { (icon(name)) } }
+            }
+        }
+    }
+}
+
+fn search(visit: &Visit, found: &[(&str, Point)], has_pin: bool, has_streets: bool) -> Markup {
+    let typed = visit.query.text("q");
+    let more = found.len().saturating_sub(STREETS_SHOWN);
+    let no_position = visit.pick(
+        "Your position is not available. Choose the place in another way.",
+        "Din position er ikke tilgængelig. Vælg stedet på en anden måde.",
+    );
+    html! {
+        section {
+            @if has_pin { p.quiet { (visit.pick("Tap the map or use the arrows to move the pin.", "Tryk på kortet, eller brug pilene til at flytte nålen.")) } }
+            @else { h2 { (visit.pick("Where is it?", "Hvor er det?")) } }
+            button.primary[!has_pin] id="locate" type="button" hidden {
+                (icon("map-pin")) (visit.pick("Use my position", "Brug min position"))
+            }
+            p.notice id="no-position" role="alert" hidden { (icon("triangle-alert")) (no_position) }
+            form.search {
+                label {
+                    @if has_streets { (visit.pick("Street", "Vej")) }
+                    @else { (visit.pick("Coordinates, such as 56.15, 10.21", "Koordinater, fx 56.15, 10.21")) }
+                    input type="search" name="q" value=(typed) required;
+                }
+                button { (visit.pick("Find", "Find")) }
+            }
+            @if !typed.is_empty() && found.is_empty() && !has_pin {
+                p role="alert" { (visit.pick("We cannot find that. Try again, or describe the place in words.", "Det kan vi ikke finde. Prøv igen, eller beskriv stedet med ord.")) }
+            }
+        }
+        @if found.len() > 1 {
+            ul.rows {
+                @for (name, place) in found.iter().take(STREETS_SHOWN) {
+                    li { a href=(query(View::new(*place, WIDTH_M))) { span.grow { (name) } (icon("chevron-right")) } }
+                }
+                @if more > 0 { li.quiet { (say!(visit, "{more} more: type more of the name.", "{more} mere: skriv mere af navnet.")) } }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn coordinates_are_read_as_maps_and_people_write_them() {
+        for typed in ["56.15,10.21", "56.15, 10.21", "56,15 10,21", "56,15; 10,21", "56,15, 10,21"] {
+            assert_eq!(point(typed), Point::from_degrees(56.15, 10.21), "{typed}");
+        }
+        assert_eq!(["91,10", "NaN,1", "Algade 7", ""].map(point), [None; 4]);
+    }
+}

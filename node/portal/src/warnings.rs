@@ -1,0 +1,109 @@
+//! Released warnings: a page for people, and for other systems an Atom feed whose entries link to CAP files.
+
+use axum::Router;
+use axum::extract::Path;
+use axum::routing::get;
+use jiff::Timestamp;
+use kvarter_api::Warning;
+use maud::html;
+
+use crate::{Answer, Entry, Module, Page, Problem, Visit, download, xml_text};
+
+pub(crate) const MODULE: Module = Module {
+    routes,
+    entry: Some(Entry { path: "/warnings", icon: "triangle-alert", title: ("Warnings", "Varsler") }),
+    assets: &[],
+};
+
+const FEED: &str = "/warnings.atom";
+const CAP: &str = "application/cap+xml";
+
+/// A feed cannot say that it is old. With an older copy than this it fails, so that readers do not take it as current.
+const FEED_AGE_MAX_S: i64 = 120;
+
+fn routes() -> Router {
+    Router::new().route("/warnings", get(page)).route(FEED, get(feed)).route("/warnings/{file}", get(file))
+}
+
+async fn page(visit: Visit) -> Answer {
+    let all = visit.city().all::<Warning>().await?;
+    let in_force = Warning::in_force(&all, visit.now.as_second());
+    Ok(Page::new(&visit, visit.pick("Warnings", "Varsler")).read_at(all.read_at).live().render(html! {
+        @if in_force.is_empty() {
+            section { p { (visit.pick("The town has no warning in force.", "Kommunen har ingen gældende varsler.")) } }
+        }
+        @for warning in in_force.iter().rev() {
+            @let text = visit.pick(&warning.english, &warning.danish);
+            section {
+                h2 { (prefix(&visit, warning)) (text.headline) }
+                p { (text.instruction) }
+                p.quiet { (warning.area) " · " (visit.pick("until", "til")) " " (visit.moment(time(warning.expires_s))) }
+            }
+        }
+        section { a.button href=(FEED) { (visit.pick("Feed for other systems", "Feed til andre systemer")) } }
+    }))
+}
+
+/// The warnings in force, and the cancellations that have not expired; the newest first.
+async fn feed(visit: Visit) -> Answer {
+    let all = visit.city().all::<Warning>().await?;
+    let now_s = visit.now.as_second();
+    if now_s - all.read_at.as_second() > FEED_AGE_MAX_S {
+        return Err(Problem::Unavailable);
+    }
+    let mut current = Warning::in_force(&all, now_s);
+    current.extend(all.iter().filter(|warning| warning.is_cancellation() && warning.expires_s > now_s));
+    current.sort_by_key(|warning| std::cmp::Reverse(warning.sent_s));
+    let entries: String = current.into_iter().map(|warning| entry(&visit, warning)).collect();
+    let changes = all.iter().map(|warning| if warning.expires_s <= now_s { warning.expires_s } else { warning.sent_s });
+    let updated = time(changes.max().unwrap_or(now_s));
+    let address = xml_text(&visit.portal.url(FEED));
+    let title = visit.pick("Warnings", "Varsler");
+    let language = visit.language.code();
+    let feed = format!(
+        r#"<?xml version="1.0" encoding="UTF-8"?>
+<feed xmlns="http://www.w3.org/2005/Atom" xml:lang="{language}">
+  <id>{address}</id>
+  <title>{title}</title>
+  <updated>{updated}</updated>
+  <link rel="self" href="{address}"/>
+{entries}</feed>
+"#
+    );
+    Ok(download("application/atom+xml", feed))
+}
+
+fn entry(visit: &Visit, warning: &Warning) -> String {
+    let text = visit.pick(&warning.english, &warning.danish);
+    let address = xml_text(&visit.portal.url(&format!("/warnings/{}.xml", warning.identifier())));
+    let [headline, summary, sender] = [&text.headline, &text.instruction, &warning.sender].map(|it| xml_text(it));
+    let prefix = prefix(visit, warning);
+    let sent = time(warning.sent_s);
+    format!(
+        r#"  <entry>
+    <id>{address}</id>
+    <title>{prefix}{headline}</title>
+    <updated>{sent}</updated>
+    <author><name>{sender}</name></author>
+    <summary>{summary}</summary>
+    <link rel="alternate" type="{CAP}" href="{address}"/>
+  </entry>
+"#
+    )
+}
+
+async fn file(visit: Visit, Path(file): Path<String>) -> Answer {
+    let all = visit.city().all::<Warning>().await?;
+    let warning = all.iter().find(|warning| file.strip_suffix(".xml") == Some(&warning.identifier()));
+    Ok(download(CAP, warning.ok_or(Problem::NotFound)?.to_cap()))
+}
+
+fn prefix(visit: &Visit, warning: &Warning) -> String {
+    let exercise = if warning.is_exercise { visit.pick("Exercise: ", "Øvelse: ") } else { "" };
+    let cancelled = if warning.is_cancellation() { visit.pick("Cancelled: ", "Aflyst: ") } else { "" };
+    [exercise, cancelled].concat()
+}
+
+fn time(seconds: i64) -> Timestamp {
+    Timestamp::from_second(seconds).unwrap_or_default()
+}

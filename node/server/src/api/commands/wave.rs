@@ -1,0 +1,180 @@
+//! What `IssueCommands` and orders share: the command for all devices, and its way to one device and to its end.
+
+use std::time::Duration;
+
+use kvarter_actors::message::{self, Failure, FailureReason};
+use kvarter_actors::{Catalog, Kind};
+use kvarter_api::v1::{self, Command, CommandState, IssueCommandsTotals};
+use kvarter_cluster::ShardId;
+use kvarter_conventions::{CommandId, DeviceName};
+use tokio::time::sleep;
+use tonic::{Code, Status};
+
+use crate::api::audit::Items;
+use crate::api::call_context::DEADLINE_DEFAULT;
+use crate::api::caller::Caller;
+use crate::api::commands::Watch;
+use crate::api::conversion::command;
+use crate::api::status;
+use crate::audit;
+
+const WAVE_DEFAULT: u32 = 50;
+pub(crate) const WAVE_MAX: u32 = 200;
+
+/// Attempts to issue a command that was not, or perhaps not, accepted.
+const ATTEMPTS_MAX: u32 = 6;
+/// Pause before the next attempt, unless the shard names one.
+const ATTEMPT_PAUSE: Duration = Duration::from_millis(200);
+
+/// The fields of a request that say what each device gets.
+pub(crate) struct Template {
+    pub(crate) action: String,
+    pub(crate) arguments: Vec<v1::Argument>,
+    pub(crate) timeout: Option<prost_types::Duration>,
+    pub(crate) priority: i32,
+    pub(crate) hold_time: Option<prost_types::Duration>,
+}
+
+/// The result of a wave's command for one device.
+pub(crate) enum Outcome {
+    Dry,
+    Ended(Box<Command>),
+    Refused(String),
+}
+
+impl Template {
+    /// The command for devices of `kind`, without a name and an id.
+    pub(crate) fn checked(self, kind: &Kind) -> Result<message::IssueCommand, Status> {
+        let arguments = command::arguments_from_public(self.arguments, "arguments")?;
+        kind.check_command(&self.action, &arguments).map_err(|failure| status::of_failure(&failure))?;
+        let hold_ms = command::hold_time_from_public(self.hold_time, "hold_time")?;
+        kind.check_hold(&self.action, hold_ms).map_err(|failure| status::of_failure(&failure))?;
+        Ok(message::IssueCommand {
+            action: self.action,
+            arguments,
+            timeout_ms: command::timeout_from_public(self.timeout, "timeout")?,
+            priority: command::priority_from_public(self.priority, "priority")?,
+            hold_ms,
+            ..message::IssueCommand::default()
+        })
+    }
+}
+
+pub(crate) fn kind_named<'c>(catalog: &'c Catalog, name: &str) -> Result<&'c Kind, Status> {
+    let kind = catalog.kind(name).map(AsRef::as_ref);
+    kind.ok_or_else(|| status::invalid("kind", format!("there is no kind `{name}`")))
+}
+
+pub(crate) fn size_from_public(size: u32) -> Result<u32, Status> {
+    match size {
+        0 => Ok(WAVE_DEFAULT),
+        1..=WAVE_MAX => Ok(size),
+        size => Err(status::invalid("wave_size", format!("{size} is above {WAVE_MAX}"))),
+    }
+}
+
+/// Whether the same request may succeed later.
+pub(crate) fn is_transient(failure: &Failure) -> bool {
+    matches!(
+        failure.reason(),
+        FailureReason::NotLeader | FailureReason::Unknown | FailureReason::Overloaded | FailureReason::DiskFull
+    )
+}
+
+pub(crate) fn audited_outcome<T>(answer: &Result<T, Failure>) -> audit::Outcome {
+    answer.as_ref().err().map_or(audit::Outcome::Done, |failure| audit::Outcome::of(&status::of_failure(failure)))
+}
+
+/// Issues `template` to `device`, or finds the command from before.
+pub(crate) async fn issue(
+    caller: &Caller,
+    shard: ShardId,
+    device: &DeviceName,
+    id: &CommandId,
+    template: &message::IssueCommand,
+    audited: &Items,
+) -> Result<Watch, Failure> {
+    audited.note(device.as_str(), audit::Outcome::Unknown);
+    let issue = message::IssueCommand { name: device.short(), id: id.as_str().to_owned(), ..template.clone() };
+    let issued = issue_repeatedly(caller, shard, issue).await;
+    audited.note(device.as_str(), audited_outcome(&issued));
+    Ok(caller.follow(shard, device.clone(), id.clone(), issued?))
+}
+
+/// Once the command may exist, only an answer of its shard is more certain than `UNKNOWN`.
+async fn issue_repeatedly(
+    caller: &Caller,
+    shard: ShardId,
+    issue: message::IssueCommand,
+) -> Result<message::Command, Failure> {
+    let (mut attempts, mut unknown) = (0, None);
+    loop {
+        let failure = match caller.with_deadline(DEADLINE_DEFAULT).try_ask(shard, issue.clone()).await {
+            Ok(message::CommandRead { command: Some(command) }) => return Ok(command),
+            Ok(_) => Failure::new(FailureReason::Unknown, format!("{shard} did not return the command")),
+            Err(failure) => failure,
+        };
+        attempts += 1;
+        // The id makes repeating safe: the command is issued once, whatever earlier attempts did.
+        if !is_transient(&failure) {
+            return Err(failure);
+        }
+        if attempts >= ATTEMPTS_MAX {
+            return Err(unknown.unwrap_or(failure));
+        }
+        if failure.reason() == FailureReason::Unknown {
+            unknown = Some(failure.clone());
+        }
+        sleep(ATTEMPT_PAUSE.max(Duration::from_millis(u64::from(failure.retry_after_ms)))).await;
+    }
+}
+
+/// Follows a command to its end. Fails when this node cannot follow it.
+pub(crate) async fn outcome(mut watch: Watch) -> Result<Outcome, Status> {
+    while !watch.has_ended() {
+        match watch.changed().await {
+            Ok(()) => {}
+            Err(status) if status.code() == Code::NotFound => return Ok(Outcome::Refused(status.message().to_owned())),
+            Err(status) => return Err(status),
+        }
+    }
+    Ok(Outcome::Ended(Box::new(watch.to_public())))
+}
+
+pub(crate) fn count(totals: &mut IssueCommandsTotals, outcome: &Outcome) {
+    totals.devices += 1;
+    match outcome {
+        Outcome::Dry => {}
+        Outcome::Refused(_) => totals.refused += 1,
+        Outcome::Ended(command) => match command.state() {
+            CommandState::Succeeded => totals.succeeded += 1,
+            CommandState::Failed => totals.failed += 1,
+            CommandState::Expired => totals.expired += 1,
+            CommandState::Cancelled => totals.cancelled += 1,
+            // A final state that this program does not know.
+            CommandState::Accepted | CommandState::Delivered | CommandState::Unspecified => totals.refused += 1,
+        },
+    }
+}
+
+/// The commands that count against the limit of failures.
+pub(crate) fn failures(totals: &IssueCommandsTotals) -> u64 {
+    totals.failed + totals.expired + totals.refused
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_device_is_counted_once() {
+        let ended = |state: i32| Outcome::Ended(Box::new(Command { state, ..Command::default() }));
+        let mut totals = IssueCommandsTotals::default();
+        for outcome in (3..=6).map(ended).chain([Outcome::Dry, Outcome::Refused(String::new()), ended(3)]) {
+            count(&mut totals, &outcome);
+        }
+        let expected =
+            IssueCommandsTotals { devices: 7, succeeded: 2, failed: 1, expired: 1, cancelled: 1, refused: 1 };
+        assert_eq!(totals, expected);
+    }
+}

@@ -1,0 +1,166 @@
+//! `PreviewList`: has a child process read a list of devices, since parsers of foreign files must not run in a node.
+//!
+//! The child is this program's hidden command `read-list`. It gets a [`ListJob`], and then sends [`ListProgress`] until it
+//! has the preview. Each message on the pipes follows its length, a big-endian `u32`.
+
+use std::io;
+use std::path::PathBuf;
+use std::process::{Output, Stdio};
+
+use kvarter_api::v1::list_row::Outcome;
+use kvarter_api::v1::{BatchGetTwinsRequest, Kind, ListRow, PreviewListRequest, PreviewListResponse};
+use prost::Message;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::process::{Child, ChildStdin, ChildStdout, Command};
+use tokio::sync::Mutex;
+use tokio::time::timeout;
+use tonic::Status;
+
+use super::caller::Caller;
+use super::conversion::{kind, twin};
+use super::twins::batch;
+use super::{name, status};
+
+/// With the expansion by JSON, this fits into a request.
+const CONTENT_BYTES_MAX: usize = 2 << 20;
+/// The largest message from the child.
+const PROGRESS_BYTES_MAX: u32 = 16 << 20;
+
+/// The first message to the child.
+#[derive(Clone, PartialEq, Message)]
+pub struct ListJob {
+    #[prost(message, optional, tag = "1")]
+    pub request: Option<PreviewListRequest>,
+    #[prost(message, repeated, tag = "2")]
+    pub kinds: Vec<Kind>,
+    #[prost(string, tag = "3")]
+    pub time_zone: String,
+}
+
+/// A message from the child. Unless it has the preview, the node answers with a `BatchGetTwinsResponse` for `names`.
+#[derive(Clone, PartialEq, Message)]
+pub struct ListProgress {
+    #[prost(string, repeated, tag = "1")]
+    pub names: Vec<String>,
+    #[prost(message, optional, tag = "2")]
+    pub preview: Option<PreviewListResponse>,
+}
+
+pub(super) struct ListPreviews {
+    /// For the child's temporary files, which have no names. A node may have no other directory to write to.
+    directory: PathBuf,
+    /// Held while a child runs.
+    turn: Mutex<()>,
+}
+
+impl ListPreviews {
+    pub(super) fn new(directory: PathBuf) -> Self {
+        Self { directory, turn: Mutex::new(()) }
+    }
+
+    pub(super) async fn preview(
+        &self,
+        caller: &Caller,
+        request: PreviewListRequest,
+    ) -> Result<PreviewListResponse, Status> {
+        if request.content.len() > CONTENT_BYTES_MAX {
+            let problem = format!("the file is larger than {} MiB: use `kvarter twin import`", CONTENT_BYTES_MAX >> 20);
+            return Err(status::invalid("content", problem));
+        }
+        if !request.district.is_empty() {
+            name::parse_district(&request.district, "district")?;
+        }
+        let job = ListJob {
+            request: Some(request),
+            kinds: caller.catalog().kinds().map(|one| kind::to_public(one)).collect(),
+            time_zone: caller.time_zone().iana_name().unwrap_or("UTC").to_owned(),
+        };
+        let late = "the file was not read in time: repeat the call, split the file, or use `kvarter twin import`";
+        let mut preview =
+            timeout(caller.deadline(), self.read(caller, &job)).await.map_err(|_elapsed| status::limit(late))??;
+        for row in &mut preview.rows {
+            refuse_if_forbidden(caller, row);
+        }
+        Ok(preview)
+    }
+
+    /// Dropping the future kills the child.
+    async fn read(&self, caller: &Caller, job: &ListJob) -> Result<PreviewListResponse, Status> {
+        let _turn = self.turn.lock().await;
+        let not_started = |error| status::limit(format!("this node cannot start a process to read the file: {error}"));
+        let mut command = Command::new(own_program().map_err(not_started)?);
+        // The node's environment may have secrets.
+        command.arg("read-list").env_clear().env("TMPDIR", &self.directory).kill_on_drop(true);
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut child = command.spawn().map_err(not_started)?;
+        match exchange(caller, job, &mut child).await {
+            Ok(answer) => answer,
+            Err(error) => Err(broken_off(child, &error).await),
+        }
+    }
+}
+
+/// The outer error is that of the pipes, which are closed afterwards.
+async fn exchange(
+    caller: &Caller,
+    job: &ListJob,
+    child: &mut Child,
+) -> io::Result<Result<PreviewListResponse, Status>> {
+    let mut input = child.stdin.take().expect("it is a pipe");
+    let mut output = child.stdout.take().expect("it is a pipe");
+    send(&mut input, job).await?;
+    loop {
+        let ListProgress { names, preview } = receive(&mut output).await?;
+        if let Some(preview) = preview {
+            return Ok(Ok(preview));
+        }
+        match batch::get(caller, BatchGetTwinsRequest { names, consistency: None }).await {
+            Ok(twins) => send(&mut input, &twins).await?,
+            Err(status) => return Ok(Err(status)),
+        }
+    }
+}
+
+/// On Linux this is the running version, also when an upgrade has replaced its file.
+fn own_program() -> io::Result<PathBuf> {
+    if cfg!(target_os = "linux") { Ok(PathBuf::from("/proc/self/exe")) } else { std::env::current_exe() }
+}
+
+async fn send(input: &mut ChildStdin, message: &impl Message) -> io::Result<()> {
+    input.write_u32(message.encoded_len().try_into().map_err(io::Error::other)?).await?;
+    input.write_all(&message.encode_to_vec()).await
+}
+
+async fn receive(output: &mut ChildStdout) -> io::Result<ListProgress> {
+    let length = output.read_u32().await?;
+    if length > PROGRESS_BYTES_MAX {
+        return Err(io::ErrorKind::FileTooLarge.into());
+    }
+    let mut bytes = vec![0; length as usize];
+    output.read_exact(&mut bytes).await?;
+    ListProgress::decode(bytes.as_slice()).map_err(io::Error::other)
+}
+
+/// Logs how the child has ended. A bad file ends it by a signal or a panic, and never with the exit code 1.
+async fn broken_off(child: Child, error: &io::Error) -> Status {
+    if let Ok(Output { status: exit, stderr, .. }) = child.wait_with_output().await {
+        let stderr = String::from_utf8_lossy(&stderr);
+        tracing::warn!(%error, %exit, stderr = stderr.trim(), "the process that reads a list has ended early");
+        if exit.code() == Some(1) {
+            return status::limit("this node cannot read files, and its log says why: use `kvarter twin import`");
+        }
+    }
+    status::limit("the file is damaged, or too large when it is unpacked: save it as CSV, or use `kvarter twin import`")
+}
+
+fn refuse_if_forbidden(caller: &Caller, row: &mut ListRow) {
+    if !matches!(row.outcome(), Outcome::New | Outcome::Changed) {
+        return;
+    }
+    let checked = twin::registration_from_public(row.device.clone().unwrap_or_default(), "device")
+        .and_then(|(_, device)| caller.check_may_register(&device).map_err(|failure| status::of_failure(&failure)));
+    if let Err(status) = checked {
+        row.set_outcome(Outcome::Refused);
+        row.refusal = status.message().to_owned();
+    }
+}

@@ -1,0 +1,171 @@
+//! Checks the plan of an order, and finds its devices.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use kvarter_access::{Permission, Target};
+use kvarter_actors::{Catalog, LABEL_KEY_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX, message};
+use kvarter_api::v1::{OrderPlan, OrderPreview};
+use kvarter_conventions::district_of_short;
+use prost::Message as _;
+use tonic::Status;
+
+use super::checkpoint::Queued;
+use crate::api::caller::Caller;
+use crate::api::commands::wave::{self, Template};
+use crate::api::conversion::{command, twin};
+use crate::api::twins::batch;
+use crate::api::twins::list::{self, Selection};
+use crate::api::{name, status};
+
+/// Devices that an order may select by a filter. They are checked within one call.
+const SELECTED_MAX: u32 = 20_000;
+/// Devices that an order may name, and that a preview names. The order's record stores them.
+pub(super) const LISTED_MAX: usize = 500;
+/// The rest of a plan, which the record stores too.
+pub(super) const PLAN_BYTES_MAX: usize = 2_048;
+/// A wave must end long before shards forget its commands.
+const TIMEOUT_MAX: Duration = Duration::from_secs(600);
+
+const PAGE_SIZE: u32 = 1_000;
+
+/// A plan that its caller may carry out.
+#[derive(Default)]
+pub(super) struct Selected {
+    pub(super) preview: OrderPreview,
+    /// Empty if the plan has a filter.
+    pub(super) listed: Vec<Queued>,
+    /// What its devices have in common, which decides who may see the order.
+    pub(super) labels: BTreeMap<String, String>,
+}
+
+pub(super) async fn select(caller: &Caller, mut plan: OrderPlan) -> Result<Selected, Status> {
+    let catalog = caller.catalog();
+    let names = std::mem::take(&mut plan.devices);
+    let plan = completed(plan, &catalog)?;
+    let mut selected = Selected::default();
+    if names.is_empty() {
+        selected.add_matching(caller, &selection(&plan, &catalog)?).await?;
+    } else if plan.parent.is_empty() && plan.filter.is_none() {
+        selected.add_listed(caller, &names, &plan.kind).await?;
+    } else {
+        return Err(status::invalid("devices", "give either devices, or `parent` and `filter`"));
+    }
+    // Fewer labels show the order to fewer people.
+    selected.labels.retain(|key, _| key.len() <= LABEL_KEY_BYTES_MAX);
+    selected.labels = selected.labels.into_iter().take(LABELS_MAX).collect();
+    let declared = wave::kind_named(&catalog, &plan.kind)?.command(&plan.action);
+    selected.preview.undoable = declared.is_some_and(|declared| !declared.sets.is_empty());
+    selected.preview.plan = Some(plan);
+    Ok(selected)
+}
+
+pub(super) fn selection(plan: &OrderPlan, catalog: &Catalog) -> Result<Selection, Status> {
+    Selection::from_public(&plan.parent, plan.kind.clone(), plan.filter.clone(), None, catalog)
+}
+
+/// The command for each device, without its name and id.
+pub(super) fn command(plan: &OrderPlan, catalog: &Catalog) -> Result<message::IssueCommand, Status> {
+    let OrderPlan { action, arguments, timeout, priority, hold_time, .. } = plan.clone();
+    let template = Template { action, arguments, timeout, priority, hold_time };
+    let command = template.checked(wave::kind_named(catalog, &plan.kind)?)?;
+    Ok(message::IssueCommand { is_undoable: true, ..command })
+}
+
+pub(super) fn access_target(twin: &message::Twin) -> Target<'_> {
+    Target { name: &twin.name, kind: &twin.kind, labels: &twin.labels }
+}
+
+pub(super) async fn queued(caller: &Caller, twin: &message::Twin) -> Result<Queued, Status> {
+    let shard = caller.shard_of(district_of_short(&twin.name)).await?;
+    Ok(Queued { shard: shard.0, device: twin.device })
+}
+
+/// The plan with its defaults, if it is valid.
+fn completed(plan: OrderPlan, catalog: &Catalog) -> Result<OrderPlan, Status> {
+    let issue = command(&plan, catalog)?;
+    if Duration::from_millis(issue.timeout_ms.into()) > TIMEOUT_MAX {
+        return Err(status::invalid("timeout", format!("an order waits at most {TIMEOUT_MAX:?} for a device")));
+    }
+    if plan.title.len() > TITLE_BYTES_MAX {
+        return Err(status::invalid("title", format!("is above {TITLE_BYTES_MAX} bytes")));
+    }
+    if plan.encoded_len() > PLAN_BYTES_MAX {
+        return Err(status::invalid("filter", format!("it makes the plan longer than {PLAN_BYTES_MAX} bytes")));
+    }
+    let hold_ms = wave::kind_named(catalog, &plan.kind)?.check_hold(&plan.action, issue.hold_ms);
+    let hold_ms = hold_ms.map_err(|failure| status::of_failure(&failure))?;
+    Ok(OrderPlan {
+        timeout: Some(command::duration(issue.timeout_ms.into())),
+        priority: twin::priority_to_public(issue.priority).into(),
+        hold_time: (hold_ms > 0).then(|| command::duration(hold_ms)),
+        wave_size: wave::size_from_public(plan.wave_size)?,
+        ..plan
+    })
+}
+
+impl Selected {
+    async fn add_matching(&mut self, caller: &Caller, selection: &Selection) -> Result<(), Status> {
+        let mut token = String::new();
+        loop {
+            let page = list::page(caller, selection, &token, PAGE_SIZE).await?;
+            for twin in &page.twins {
+                self.add(caller, twin)?;
+            }
+            if page.next_page_token.is_empty() {
+                return Ok(());
+            }
+            token = page.next_page_token;
+        }
+    }
+
+    async fn add_listed(&mut self, caller: &Caller, names: &[String], kind: &str) -> Result<(), Status> {
+        if names.len() > LISTED_MAX {
+            let problem = format!("{} devices, at most {LISTED_MAX} can be named: use a filter", names.len());
+            return Err(status::invalid("devices", problem));
+        }
+        let (mut devices, mut known) = (Vec::new(), BTreeSet::new());
+        for (index, name) in names.iter().enumerate() {
+            let field = format!("devices[{index}]");
+            devices.push(name::parse_device(name, &field)?);
+            if !known.insert(name) {
+                return Err(status::invalid(field, "the device is listed twice"));
+            }
+        }
+        let (twins, _age_ms) = batch::read(caller, &devices, None).await?;
+        for (index, device) in devices.iter().enumerate() {
+            let name = device.short();
+            let twin = twins.get(&name).ok_or_else(|| status::not_found(format!("there is no device `{name}`")))?;
+            if twin.kind != kind {
+                let problem = format!("`{name}` is a {}, and the order is for the kind {kind}", twin.kind);
+                return Err(status::invalid(format!("devices[{index}]"), problem));
+            }
+            self.add(caller, twin)?;
+            self.listed.push(queued(caller, twin).await?);
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, caller: &Caller, twin: &message::Twin) -> Result<(), Status> {
+        let target = access_target(twin);
+        if !caller.rights().allows(Permission::Steer, target) {
+            let text =
+                format!("you lack the permission `steer` for `{}`: select only devices of your scope", twin.name);
+            return Err(status::forbidden(text));
+        }
+        if self.preview.device_count == SELECTED_MAX {
+            return Err(status::limit(format!(
+                "an order selects at most {SELECTED_MAX} devices: divide it by district"
+            )));
+        }
+        if self.preview.device_count == 0 {
+            self.labels = target.alarm_labels();
+        }
+        self.labels.retain(|key, value| target.has_alarm_label(key, value));
+        self.preview.device_count += 1;
+        if self.preview.devices.len() < LISTED_MAX {
+            self.preview.devices.push(twin::device_to_public(&twin.name, &twin.kind, twin.description()));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,290 @@
+//! Carries out orders, on the node that leads the shard of their records. It keeps no state of its own.
+//!
+//! A deposed leader may repeat the requests of a wave, which changes nothing: the commands have the order's id. It cannot
+//! begin a wave, since that is a write of the record at the version that it has read.
+
+use std::collections::BTreeSet;
+use std::panic::AssertUnwindSafe;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use futures::future::{BoxFuture, join_all, try_join_all};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt as _, StreamExt as _};
+use kvarter_access::{Permission, Refusal};
+use kvarter_actors::message::{self, Failure};
+use kvarter_api::v1::{
+    CommandState, HaltCause, HoldFilter, OrderPlan, OrderState, StartOrderRequest, TwinFilter, UndoOrderRequest,
+};
+use kvarter_cluster::ShardId;
+use kvarter_conventions::{CommandId, DeviceName, last_part};
+use prost::Message as _;
+use tokio::time::sleep;
+use tonic::{Code, Status};
+
+use super::checkpoint::{Checkpoint, WaveEnd};
+use super::plan;
+use super::records::{Record, Records};
+use crate::api::audit::Items;
+use crate::api::authentication::refused;
+use crate::api::boundary::Boundary;
+use crate::api::caller::Caller;
+use crate::api::commands::Watch;
+use crate::api::commands::wave::{self, Outcome};
+use crate::api::status;
+use crate::api::twins::list;
+
+/// Between two searches for orders, which also repeat a step that has failed. Also between two checks for a halt.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// A wave is not repeated later than this: shards forget commands after an hour, and would issue them again.
+const WAVE_AGE_MAX_US: i64 = 45 * 60 * 1_000_000;
+
+pub(in crate::api) struct Runner {
+    pub(in crate::api) records: Records,
+    pub(in crate::api) boundary: Boundary,
+}
+
+impl Runner {
+    /// Never returns. It may be dropped at any moment.
+    pub(in crate::api) async fn run(self) {
+        let mut names = BTreeSet::<DeviceName>::new();
+        let mut running = FuturesUnordered::<BoxFuture<'_, DeviceName>>::new();
+        loop {
+            let found = self.find_work();
+            tokio::pin!(found);
+            let found = loop {
+                tokio::select! {
+                    found = &mut found => break found,
+                    Some(name) = running.next() => {
+                        names.remove(&name);
+                    }
+                }
+            };
+            let Some(found) = found else {
+                names.clear();
+                running.clear();
+                continue;
+            };
+            for name in found {
+                if names.insert(name.clone()) {
+                    running.push(self.carry_out(name).boxed());
+                }
+            }
+        }
+    }
+
+    /// After a pause, the orders that have not ended. `None`: they are another node's.
+    async fn find_work(&self) -> Option<Vec<DeviceName>> {
+        sleep(POLL_INTERVAL).await;
+        if !self.records.is_led_here() {
+            return None;
+        }
+        let active = self.records.active().await;
+        let active = active.inspect_err(|status| tracing::info!(error = status.message(), "orders cannot be listed"));
+        Some(active.unwrap_or_default().into_iter().map(|record| record.name).collect())
+    }
+
+    /// Returns the name when the order has ended, or a step has failed.
+    async fn carry_out(&self, name: DeviceName) -> DeviceName {
+        match AssertUnwindSafe(self.take_steps(&name)).catch_unwind().await {
+            Ok(Ok(())) => {}
+            Ok(Err(status)) => tracing::info!(order = name.short(), error = status.message(), "an order has to wait"),
+            Err(_panic) => tracing::error!(order = name.short(), "the code for an order has panicked"),
+        }
+        name
+    }
+
+    async fn take_steps(&self, name: &DeviceName) -> Result<(), Status> {
+        while let Some(mut record) = self.records.read(name).await?.filter(|it| !it.checkpoint.order.has_ended()) {
+            let caller = self.caller(&record.checkpoint);
+            if let Some(begun_us) = record.checkpoint.wave_begun_us {
+                let end = self.send_wave(&caller, &record, begun_us).await?;
+                let now_us = caller.access().now_us();
+                self.records.update(record, |checkpoint| checkpoint.end_wave(begun_us, &end, now_us)).await?;
+                continue;
+            }
+            let selected = select_wave(&caller, &mut record).await;
+            let now_us = caller.access().now_us();
+            match selected {
+                Ok(()) => record.checkpoint.begin_wave(now_us),
+                Err(status) if is_final(&status) => {
+                    record.checkpoint.stop(HaltCause::Refused, status.message(), now_us)
+                }
+                Err(status) => return Err(status),
+            }
+            // If a halt came first, the next read finds it.
+            self.records.replace(&record).await?;
+        }
+        Ok(())
+    }
+
+    /// The order's actor with its current rights. Its requests appear in the audit log under the call that asked for them.
+    fn caller(&self, checkpoint: &Checkpoint) -> Caller {
+        let (method, request) = if checkpoint.is_restoring {
+            ("UndoOrder", UndoOrderRequest { name: checkpoint.order.name.clone() }.encode_to_vec())
+        } else {
+            ("StartOrder", StartOrderRequest { plan: Some(checkpoint.plan()), ..Default::default() }.encode_to_vec())
+        };
+        self.boundary.resume(checkpoint.actor(), &format!("/kvarter.v1.OrderService/{method}"), &request)
+    }
+
+    /// Fails if the wave has to be sent again.
+    async fn send_wave(&self, caller: &Caller, record: &Record, begun_us: i64) -> Result<WaveEnd, Status> {
+        let is_restoring = record.checkpoint.is_restoring;
+        if !is_restoring && caller.access().now_us().saturating_sub(begun_us) > WAVE_AGE_MAX_US {
+            return Ok(WaveEnd::Abandoned(HaltCause::Interrupted, String::new()));
+        }
+        let devices = self.records.devices(record.checkpoint.wave()).await?;
+        let wave = Wave { caller, id: command_id(&record.name), devices };
+        if is_restoring {
+            return wave.restore().await;
+        }
+        let command = match plan::command(&record.checkpoint.plan(), &caller.catalog()) {
+            Ok(command) => command,
+            Err(status) => return Ok(WaveEnd::Abandoned(HaltCause::Refused, status.message().to_owned())),
+        };
+        let issued = wave.issue(&command).await?;
+        let succeeded = AtomicU64::new(0);
+        let outcomes = try_join_all(issued.into_iter().map(|issued| outcome(issued, &succeeded)));
+        tokio::pin!(outcomes);
+        let outcomes = tokio::select! {
+            outcomes = &mut outcomes => outcomes,
+            () = self.follow_wave(&record.name, begun_us, &succeeded) => tokio::join!(outcomes, wave.cancel()).0,
+        };
+        Ok(WaveEnd::Commanded(wave.names().zip(outcomes?).collect()))
+    }
+
+    /// Stores the progress of the wave while it waits for devices. Returns when somebody has asked for a halt.
+    async fn follow_wave(&self, name: &DeviceName, begun_us: i64, succeeded: &AtomicU64) {
+        loop {
+            if let Ok(Some(mut record)) = self.records.read(name).await {
+                let checkpoint = &mut record.checkpoint;
+                if checkpoint.order.state() != OrderState::Running {
+                    return;
+                }
+                let succeeded = succeeded.load(Ordering::Relaxed);
+                if checkpoint.wave_begun_us == Some(begun_us) && succeeded > checkpoint.wave_succeeded {
+                    checkpoint.wave_succeeded = succeeded;
+                    // After a failure, the next round or the wave's end stores the count.
+                    drop(self.records.replace(&record).await);
+                }
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+}
+
+/// Checks that the actor may still steer, and lists further devices if the queue is empty.
+async fn select_wave(caller: &Caller, record: &mut Record) -> Result<(), Status> {
+    let (identity, now_us) = (caller.identity(), caller.access().now_us());
+    caller.access().policy().admit(identity, now_us).map_err(|refusal| refused(identity, refusal))?;
+    if identity.until_us.is_some_and(|until_us| until_us <= now_us) {
+        return Err(refused(identity, Refusal::Expired));
+    }
+    if !caller.rights().allows_somewhere(Permission::Steer) {
+        return Err(status::forbidden(format!("{} no longer has the permission `steer`", identity.subject)));
+    }
+    let Some(token) = record.checkpoint.page_to_list() else { return Ok(()) };
+    let mut plan = record.checkpoint.plan();
+    if record.checkpoint.is_restoring {
+        let holder = format!("command {}", command_id(&record.name));
+        let filter = TwinFilter { held: Some(HoldFilter { holder, ..HoldFilter::default() }), ..TwinFilter::default() };
+        plan = OrderPlan { parent: "districts/-".to_owned(), filter: Some(filter), ..plan };
+    }
+    let selection = plan::selection(&plan, &caller.catalog())?;
+    let page = list::page(caller, &selection, token, record.checkpoint.wave_size()).await?;
+    let mut devices = Vec::new();
+    for twin in &page.twins {
+        // The labels say who may see and halt the order, so it must not grow beyond them.
+        let is_within = record.labels.iter().all(|(key, value)| plan::access_target(twin).has_alarm_label(key, value));
+        if is_within || record.checkpoint.is_restoring {
+            devices.push(plan::queued(caller, twin).await?);
+        }
+    }
+    record.checkpoint.enqueue(devices, page.next_page_token);
+    Ok(())
+}
+
+/// The requests for the devices of one wave.
+struct Wave<'a> {
+    caller: &'a Caller,
+    id: CommandId,
+    devices: Vec<(ShardId, DeviceName)>,
+}
+
+impl Wave<'_> {
+    fn names(&self) -> impl Iterator<Item = DeviceName> {
+        self.devices.iter().map(|(_, device)| device.clone())
+    }
+
+    /// Each command, or why it was refused.
+    async fn issue(&self, command: &message::IssueCommand) -> Result<Vec<Result<Watch, String>>, Status> {
+        let audited = self.caller.audit().items();
+        let mut requests = Vec::new();
+        for (shard, device) in &self.devices {
+            requests.push(wave::issue(self.caller, *shard, device, &self.id, command, &audited));
+        }
+        join_all(requests).await.into_iter().map(refusal).collect()
+    }
+
+    /// Cancels the commands that no gateway has received. Where that fails, they end by their timeout.
+    async fn cancel(&self) {
+        let mut requests = Vec::new();
+        for (shard, device) in &self.devices {
+            let cancel = message::CancelCommand { name: device.short(), id: self.id.to_string() };
+            requests.push(self.caller.try_ask(*shard, cancel));
+        }
+        join_all(requests).await;
+    }
+
+    async fn restore(&self) -> Result<WaveEnd, Status> {
+        let audited = self.caller.audit().items();
+        let mut requests = Vec::new();
+        for (shard, device) in &self.devices {
+            requests.push(self.restore_device(*shard, device, &audited));
+        }
+        let errors = join_all(requests).await.into_iter().collect::<Result<Vec<_>, _>>()?;
+        Ok(WaveEnd::Restored(self.names().zip(errors).collect()))
+    }
+
+    /// Returns why it was refused.
+    async fn restore_device(
+        &self,
+        shard: ShardId,
+        device: &DeviceName,
+        audited: &Items,
+    ) -> Result<Option<String>, Status> {
+        let undo = message::UndoCommand { name: device.short(), id: self.id.to_string() };
+        let answer = self.caller.try_ask(shard, undo).await;
+        audited.note(device.as_str(), wave::audited_outcome(&answer));
+        Ok(refusal(answer)?.err())
+    }
+}
+
+async fn outcome(issued: Result<Watch, String>, succeeded: &AtomicU64) -> Result<Outcome, Status> {
+    let outcome = match issued {
+        Ok(watch) => wave::outcome(watch).await?,
+        Err(error) => Outcome::Refused(error),
+    };
+    if matches!(&outcome, Outcome::Ended(command) if command.state() == CommandState::Succeeded) {
+        succeeded.fetch_add(1, Ordering::Relaxed);
+    }
+    Ok(outcome)
+}
+
+/// Separates a refusal for one device from a failure after which the wave is sent again.
+fn refusal<T>(answer: Result<T, Failure>) -> Result<Result<T, String>, Status> {
+    match answer {
+        Err(failure) if wave::is_transient(&failure) => Err(status::of_failure(&failure)),
+        answer => Ok(answer.map_err(|failure| failure.message)),
+    }
+}
+
+/// Whether a repeat would fail again.
+fn is_final(status: &Status) -> bool {
+    matches!(status.code(), Code::Unauthenticated | Code::PermissionDenied | Code::InvalidArgument | Code::NotFound)
+}
+
+fn command_id(order: &DeviceName) -> CommandId {
+    CommandId::parse(last_part(order.as_str())).expect("the last part of a name is a valid id")
+}

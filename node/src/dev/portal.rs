@@ -1,0 +1,61 @@
+//! The portal of a development cluster: a process of its own, with a token that has only the role `portal`.
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+
+use anyhow::{Context as _, bail, ensure};
+use kvarter_api::Client;
+use kvarter_api::v1::RoleBinding;
+use kvarter_local::start_logged;
+use tokio::net::TcpStream;
+use tokio::process::{Child, Command};
+use tokio::time::{sleep, timeout};
+
+use super::home::{Home, PORTAL};
+
+const SUBJECT: &str = "client:dev-portal";
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_PAUSE: Duration = Duration::from_millis(50);
+
+/// Resolves when the portal listens. It ends with this program, or when the child is dropped.
+pub(super) fn start(
+    home: &Home,
+    program: &Path,
+    client: &Client,
+) -> impl Future<Output = anyhow::Result<Child>> + use<> {
+    let dir = home.dir().join(PORTAL);
+    let profile = dir.join("client.toml");
+    let address = home.portal_address();
+    let mut serve = Command::new(program);
+    serve.args(["portal", "--stop-with-stdin", "--listen", &address.to_string(), "--profile"]).arg(&profile);
+    serve.arg("--photos").arg(dir.join("photos")).stdin(Stdio::piped()).process_group(0).env_remove("KVARTER_ENDPOINT");
+    if let Some(map) = home.map_file() {
+        serve.arg("--map").arg(map);
+    }
+    let admission = admit(Command::new(program), client.clone(), home.fleet().client_profile(), profile);
+    let start = async move {
+        admission.await?;
+        let log = dir.join("portal.log");
+        let mut child = start_logged(&mut serve, &log)?;
+        while child.try_wait()?.is_none() {
+            if TcpStream::connect(address).await.is_ok() {
+                return Ok(child);
+            }
+            sleep(POLL_PAUSE).await;
+        }
+        bail!("see {}", log.display())
+    };
+    async { timeout(START_TIMEOUT, start).await.context("it takes too long")? }
+}
+
+/// Grants the role, and writes `profile` on the first start.
+async fn admit(mut program: Command, client: Client, admin_profile: PathBuf, profile: PathBuf) -> anyhow::Result<()> {
+    if !profile.exists() {
+        program.args(["client", "add", SUBJECT, "--out"]).arg(profile).arg("--profile").arg(admin_profile);
+        let added = program.env_remove("KVARTER_ENDPOINT").kill_on_drop(true).output().await?;
+        ensure!(added.status.success(), "{}", String::from_utf8_lossy(&added.stderr).trim());
+    }
+    let binding = RoleBinding { subject: SUBJECT.to_owned(), role: "portal".to_owned(), ..RoleBinding::default() };
+    client.grant_role(binding).await?;
+    Ok(())
+}

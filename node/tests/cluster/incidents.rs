@@ -1,0 +1,68 @@
+//! An incident on real nodes, from readings to messages, while the node that runs its playbook is killed.
+use std::sync::atomic::Ordering;
+use std::time::{Duration, SystemTime};
+
+use kvarter_api::{DeviceName, Gateway};
+use serde_json::Value as Json;
+use tokio::task::JoinSet;
+
+use crate::fleet::Fleet;
+use crate::notifications::{Webhooks, notifier};
+
+const PLAYBOOK: &str = "name: fires
+title: Fires
+signs: [{alarm: burning, needed: 1}]
+steps:
+  - {title: Tell the room, notify: {to: room, text: Bins are burning.}}
+  - {title: Tell another, notify: {to: moved, text: Not for the room.}}
+  - {title: Put them out, work: Put out the bins.}
+  - {title: Light, set: {kind: luminaire, values: {dimmingLevel: 93}}}
+  - {title: Clean up, wait: true, work: Replace the bins.}
+";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_killed_node_repeats_and_loses_no_step_of_a_playbook() {
+    let mut fleet = Fleet::start().await;
+    let (dir, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
+    let file = dir.path().join("fires.yaml");
+    std::fs::write(&file, PLAYBOOK).unwrap();
+    fleet.command(&["incident", "playbook", "apply", file.to_str().unwrap()]).await;
+    let webhooks = Webhooks::start(dir.path(), &mut tasks).await;
+    webhooks.is_repaired.store(true, Ordering::Relaxed);
+    let _notifier = notifier(&fleet, dir.path(), "only");
+    fleet.command(&["twin", "register", "park/lamp", "--kind", "luminaire"]).await;
+    fleet.command(&["twin", "register", "park/bin", "--kind", "waste_container"]).await;
+    fleet.automate("city/operations").await;
+    let (gateway, _deliveries) = Gateway::open(fleet.client()).await.unwrap();
+    let bin = DeviceName::new("park", "bin").unwrap();
+    gateway.add_one(&bin).await.unwrap();
+    let now = SystemTime::from(kvarter_simulator::wall_clock());
+    gateway.report(&bin, now, vec![("status".to_owned(), "burning".into())]).await.unwrap().await.unwrap();
+    webhooks.wait_for(&fleet, "raised playbook-message").await;
+    assert!(!is_lit(&fleet).await.unwrap(), "the lamp waits for a person");
+
+    for step in ["4", "5"] {
+        fleet.command(&["incident", "approve", "1", step]).await;
+    }
+    fleet.kill_leader_of_city_services().await;
+    fleet.eventually("the lamp's value", async || is_lit(&fleet).await?.then_some(())).await;
+    assert_eq!(webhooks.count("raised burning"), 0, "the incident stands for its alarm");
+    fleet.command(&["incident", "close", "1"]).await;
+    fleet.eventually("the end of the value", async || (!is_lit(&fleet).await?).then_some(())).await;
+    webhooks.wait_for(&fleet, "raised burning").await;
+
+    assert_eq!(["raised open-incident", "raised playbook-message"].map(|change| webhooks.count(change)), [1, 1]);
+    let incident: Json = serde_json::from_str(&fleet.command(&["incident", "get", "1", "--json"]).await).unwrap();
+    let count =
+        |event: &str| incident["log"].as_array().unwrap().iter().filter(|entry| entry["event"] == event).count();
+    assert_eq!(["opened", "step_done", "closed"].map(count), [1, 5, 1], "{incident:#}");
+    assert!(count("resumed") > 0, "{incident:#}");
+    let orders = fleet.command(&["twin", "list", "--kind", "work_order", "--json"]).await;
+    assert_eq!(orders.lines().count(), 2, "{orders}");
+}
+
+/// Whether the playbook holds the lamp; `None` while its shard does not answer.
+async fn is_lit(fleet: &Fleet) -> Option<bool> {
+    let lamp = fleet.client().twin(&DeviceName::new("park", "lamp").unwrap(), Duration::ZERO).await.ok()?.twin?;
+    Some(lamp.desired.iter().any(|desired| desired.value == Some(93.0.into())))
+}

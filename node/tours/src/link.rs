@@ -1,0 +1,75 @@
+//! A link of a driver or a crew, read from its record. The staff page has the same rules in `views/links/link.js`.
+
+use jiff::Timestamp;
+use kvarter_api::DeviceName;
+use kvarter_api::v1::{Twin, Value};
+
+pub const KIND: &str = "link";
+/// The district of links, tours and logbooks.
+pub const CITY: &str = "city";
+
+/// What a link shows, and all that it can change.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Assignment {
+    /// Its tour of the day.
+    Vehicle(DeviceName),
+    /// The work orders that are assigned to this name.
+    Crew(String),
+}
+
+#[derive(Clone, Debug)]
+pub struct Link {
+    pub name: DeviceName,
+    pub digest: String,
+    pub assignment: Assignment,
+    pub expires: Timestamp,
+    /// The address of the portal for which it was made.
+    pub portal: String,
+    status: String,
+}
+
+impl Link {
+    /// `None` if the record is incomplete, or could have been made with a role for only some districts or labels. Such
+    /// a link would reach further than its maker.
+    pub fn of(twin: &Twin) -> Option<Self> {
+        let record = twin.device.as_ref()?;
+        let name = DeviceName::from_typed(&record.name).ok()?;
+        if name.district() != CITY || !record.labels.is_empty() {
+            return None;
+        }
+        let text = |attribute| twin.value(attribute).and_then(Value::text).filter(|text| !text.trim().is_empty());
+        let assignment = match text("vehicle") {
+            Some(vehicle) => Assignment::Vehicle(DeviceName::from_typed(vehicle).ok()?),
+            // The name may be erased, or hidden from the caller.
+            None => Assignment::Crew(text("crew").unwrap_or_default().to_owned()),
+        };
+        Some(Self {
+            name,
+            digest: text("digest")?.to_owned(),
+            assignment,
+            expires: twin.value("expiresAt")?.time()?.try_into().ok()?,
+            portal: text("portal").unwrap_or_default().to_owned(),
+            status: text("status").unwrap_or("expired").to_owned(),
+        })
+    }
+
+    /// `active`, `expired` or `revoked`.
+    pub fn status(&self, now: Timestamp) -> &str {
+        if self.status == "active" && now >= self.expires { "expired" } else { &self.status }
+    }
+
+    pub fn is_active(&self, now: Timestamp) -> bool {
+        self.status(now) == "active"
+    }
+}
+
+/// SHA-256 in hexadecimal digits. A secret has 128 random bits, so it needs no salt.
+pub fn digest(secret: &str) -> String {
+    let digest = ring::digest::digest(&ring::digest::SHA256, secret.as_bytes());
+    digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Whether the `assignedTo` of a work order names the crew. An empty name is no crew.
+pub fn is_same_crew(crew: &str, assigned_to: &str) -> bool {
+    !crew.trim().is_empty() && crew.trim().to_lowercase() == assigned_to.trim().to_lowercase()
+}
