@@ -5,6 +5,7 @@ import re
 import subprocess
 from pathlib import Path
 from typing import NamedTuple
+from urllib.parse import quote
 
 SOURCE = Path(__file__).resolve().parent.parent
 VERSION = re.search(r'^version = "(.*)"', (SOURCE / "Cargo.toml").read_text(), re.MULTILINE)[1]
@@ -29,6 +30,19 @@ def crates(packages):
     return sorted({Part("cargo", name, version, licence.replace("/", " OR ")) for name, version, licence in found})
 
 
+def page_parts() -> dict[Part, str]:
+    """The libraries, the font and the icons of the page, each with the licence text that ends its vendored file."""
+    locked = json.loads((SOURCE / "node/page/check/package-lock.json").read_text())["packages"]
+    vendor = SOURCE / "node/page/web/vendor"
+    parts = {}
+    for file in sorted([*vendor.glob("*.js"), *vendor.glob("*.css")]):
+        notices = file.read_text(encoding="utf-8").rpartition("/*!")[2].removesuffix("*/\n")
+        _, *found = re.split(r"^([@a-z]\S*) (\d+\.\d+\.\d+)$", notices, flags=re.MULTILINE)
+        for name, version, text in zip(found[::3], found[1::3], found[2::3], strict=True):
+            parts[Part("npm", name, version, locked[f"node_modules/{name}"]["license"])] = text.strip()
+    return parts
+
+
 def bill(program, parts):
     """The list of `parts`, as the content of a file."""
     components = []
@@ -37,7 +51,7 @@ def bill(program, parts):
             "type": "library",
             "name": part.name,
             "version": part.version,
-            "purl": f"pkg:{part.ecosystem}/{part.name}@{part.version}",
+            "purl": f"pkg:{part.ecosystem}/{quote(part.name)}@{part.version}",
         }
         components.append(component | ({"licenses": [{"expression": part.licence}]} if part.licence else {}))
     described = {
@@ -51,14 +65,19 @@ def bill(program, parts):
 
 
 def licences(parts):
-    """The licences of the crates among `parts`: each text once, below the names of those that have it."""
+    """The licences of the crates and the page's parts among `parts`: each text once, below the names of those that have it."""
     metadata = json.loads(cargo("metadata", "--locked", "--format-version=1"))
     folders = {(crate["name"], crate["version"]): Path(crate["manifest_path"]).parent for crate in metadata["packages"]}
+    of_page = page_parts()
     owners = {}
     for part in parts:
-        if folder := folders.get((part.name, part.version)):
-            for text in licence_texts(folder) or ["(It comes without a text.)"]:
-                owners.setdefault(text, []).append(f"{part.name} {part.version}: {part.licence or 'see the text'}")
+        texts = []
+        if part in of_page:
+            texts = [of_page[part]]
+        elif folder := folders.get((part.name, part.version)):
+            texts = licence_texts(folder) or ["(It comes without a text.)"]
+        for text in texts:
+            owners.setdefault(text, []).append(f"{part.name} {part.version}: {part.licence or 'see the text'}")
     line = "=" * 80
     return "\n".join("\n".join([line, *names, line, "", text, ""]) for text, names in owners.items()).encode()
 

@@ -88,6 +88,24 @@ connectors: {}
   #   allowed: []
   #   resources: {}
 
+# The public portal, as node/docs/guide/portal.md explains. It needs `access.enforce`.
+portal:
+  # E.g. town.example. Empty: there is no portal. A change restarts the nodes one after the other.
+  host: ""
+  # The addresses of the ingress controller, whose X-Forwarded-For names the visitor, e.g. [10.42.0.0/16].
+  trustedProxies: []
+  # An object store for photos, e.g. s3://city/photos, with its variables in the Secret {release}-portal. Two portals then run.
+  # Empty: one portal runs, with a volume like a node's.
+  photos: ""
+  # Further arguments of `kvarter portal`, e.g. [--mail, /secrets/mail/mail.toml].
+  arguments: []
+  # Their entries are the files /secrets/{secret}/{entry}.
+  secrets: []
+  # As for the page: `className`, `secret` and `annotations`.
+  ingress: {}
+  # Empty: 512 MiB of memory.
+  resources: {}
+
 # Backups of all the cluster has, to an object store. What that asks for is in the Secret {release}-backup, whose entries are variables:
 # AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, …, and KVARTER_BACKUP_KEY, a long secret by which backups are encrypted.
 backup:

@@ -44,6 +44,25 @@ imagePullSecrets: {{ toYaml . | nindent 2 }}
 localhost {{ $name }}.{{ .Release.Namespace }}.svc *.{{ $name }}-nodes.{{ .Release.Namespace }}.svc
 {{- end }}
 
+{{- /* The spec of an Ingress from `host` to the `port` of a `service`. Optional: `className`, and the certificate's `secret`. */}}
+{{- define "kvarter.ingress" -}}
+tls:
+- hosts: [{{ .host | quote }}]
+  {{- with .secret }}
+  secretName: {{ . | quote }}
+  {{- end }}
+{{- with .className }}
+ingressClassName: {{ . | quote }}
+{{- end }}
+rules:
+- host: {{ .host | quote }}
+  http:
+    paths:
+    - path: /
+      pathType: Prefix
+      backend: {service: {name: {{ .service }}, port: {name: {{ .port }}}}}
+{{- end }}
+
 {{- define "kvarter.cron" -}}
 {{ if semverCompare ">=1.21-0" .Capabilities.KubeVersion.Version }}batch/v1{{ else }}batch/v1beta1{{ end }}
 {{- end }}
@@ -76,7 +95,7 @@ ClusterRole that is looked up, and Helm may read ClusterRoles, since the chart h
 {{- define "kvarter.clients" -}}
 {{- $own := list }}
 {{- if include "kvarter.enforcesRoles" . }}
-{{- $own = list "chart-backup" "chart-notifier" "chart-maintainer" "chart-jobs" }}
+{{- $own = list "chart-backup" "chart-notifier" "chart-maintainer" "chart-portal" "chart-jobs" }}
 {{- range $name, $_ := .Values.connectors }}{{ $own = append $own (printf "chart-connector-%s" $name) }}{{ end }}
 {{- end }}
 {{- concat .Values.clients $own | uniq | join " " }}
@@ -89,7 +108,7 @@ connectors add their own. */}}
 {{- fail "access.enforce replaces `grants` in `settings`: move them to the value access.grants" }}
 {{- end }}
 {{- $grants := list (printf "admin=client:%s" (first .Values.clients)) }}
-{{- range list "backup" "notifier" "maintainer" }}{{ $grants = append $grants (printf "%s=client:chart-%s" . .) }}{{ end }}
+{{- range list "backup" "notifier" "maintainer" "portal" }}{{ $grants = append $grants (printf "%s=client:chart-%s" . .) }}{{ end }}
 {{- range .Values.access.jobRoles }}{{ $grants = append $grants (printf "%s=client:chart-jobs" .) }}{{ end }}
 {{- range $name, $connector := .Values.connectors }}
 {{- $scope := $connector.scope }}

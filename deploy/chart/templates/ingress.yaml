@@ -8,19 +8,5 @@ metadata:
   {{- include "kvarter.metadata" (dict "context" .) | nindent 2 }}
   annotations: {{ merge (dict) ($ingress.annotations | default dict) (dict "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS") | toJson }}
 spec:
-  {{- with $ingress.className }}
-  ingressClassName: {{ . | quote }}
-  {{- end }}
-  tls:
-  - hosts: [{{ $ingress.host | quote }}]
-    {{- with $ingress.secret }}
-    secretName: {{ . | quote }}
-    {{- end }}
-  rules:
-  - host: {{ $ingress.host | quote }}
-    http:
-      paths:
-      - path: /
-        pathType: Prefix
-        backend: {service: {name: {{ include "kvarter.name" . }}, port: {name: page}}}
+  {{- include "kvarter.ingress" (merge (dict "service" (include "kvarter.name" .) "port" "page") $ingress) | nindent 2 }}
 {{- end }}

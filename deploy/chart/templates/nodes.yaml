@@ -45,6 +45,9 @@ spec:
         {{- with (.Values.ingress | default dict).host }}
         - {name: KVARTER_NODE__PAGE__ADDRESS, value: "{{ . }}:443"}
         {{- end }}
+        {{- with (.Values.portal | default dict).host }}
+        - {name: KVARTER_NODE__PAGE__PORTAL_URL, value: "https://{{ . }}"}
+        {{- end }}
         {{- /* Only on request: programs from before roles refuse the setting. */}}
         {{- if include "kvarter.enforcesRoles" . }}
         - {name: KVARTER_NODE__ACCESS__GRANTS, value: {{ include "kvarter.grants" . | quote }}}
