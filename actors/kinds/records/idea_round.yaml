@@ -1,0 +1,83 @@
+name: idea_round
+title: {en: Round of voting, da: Afstemningsrunde}
+class: record
+description: A vote in which citizens share a budget among ideas. Its name is city/round-NAME.
+source: Kvarter
+closed: [cancelled]
+attributes:
+  - number: 1
+    name: status
+    title: {en: Status, da: Status}
+    type: enum
+    values: [planned, open, closed, counted, cancelled]
+    value_titles:
+      planned: {en: Planned, da: Planlagt}
+      open: {en: Open for votes, da: Åben for stemmer}
+      closed: {en: Being counted, da: Tælles op}
+      counted: {en: Counted, da: Optalt}
+      cancelled: {en: Cancelled, da: Aflyst}
+  - number: 2
+    name: title
+    title: {en: Title, da: Titel}
+    type: text
+  - number: 3
+    name: budget
+    title: {en: Budget, da: Budget}
+    type: integer
+    minimum: 1
+    maximum: 1000000000000
+    description: In whole units of its currency. A change after the opening has no effect.
+  - number: 4
+    name: currency
+    title: {en: Currency, da: Valuta}
+    type: text
+    bytes_max: 3
+    description: A code of ISO 4217, such as DKK.
+  - number: 5
+    name: closesAt
+    title: {en: Closes, da: Lukker}
+    type: number
+    unit: SEC
+    time: true
+    description: Without it, the round is open until staff close it.
+  - number: 6
+    name: ballot
+    title: {en: Ballot, da: Stemmeseddel}
+    type: list
+    derived: true
+    bytes_max: 12500
+    columns:
+      - name: id
+        title: {en: Number, da: Nummer}
+        type: text
+      - name: title
+        title: {en: Idea, da: Forslag}
+        type: text
+      - name: cost
+        title: {en: Cost, da: Pris}
+        type: integer
+    description: The service ideas derives it once, when the round opens. A desired value has no effect.
+  - number: 7
+    name: ballotBudget
+    title: {en: Budget of the ballot, da: Stemmesedlens budget}
+    type: integer
+    derived: true
+    description: Derived together with the ballot.
+  - number: 8
+    name: winners
+    title: {en: Winners, da: Vindere}
+    type: text
+    bytes_max: 2300
+    description: The numbers of the funded ideas, separated by spaces.
+  - number: 9
+    name: voters
+    title: {en: Voters, da: Vælgere}
+    type: integer
+    minimum: 0
+  - number: 10
+    name: satisfiedVoters
+    title: {en: Voters with a funded idea, da: Vælgere med et valgt forslag}
+    type: integer
+    minimum: 0
+safe_state:
+  status: planned
