@@ -65,7 +65,7 @@ impl Role {
                 (&[Read], &["fleet_vehicle", "job", "tour", "waste_container"]),
                 (&[Read], &["report_category"]),
                 (&[Read, ReadPersonal, EditRecords], &["report", "report_comment", "report_follower"]),
-                (&[Read, ReadPersonal, EditRecords], &["idea", "idea_round"]),
+                (&[Read, ReadPersonal, EditRecords], &["ballot_box", "idea", "idea_round"]),
                 (&[Read, ReadPersonal], &["link"]),
                 (&[Read, ReadPersonal, EditRecords], &["logbook", "work_order"]),
             ],

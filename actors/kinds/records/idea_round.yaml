@@ -79,5 +79,23 @@ attributes:
     title: {en: Voters with a funded idea, da: Vælgere med et valgt forslag}
     type: integer
     minimum: 0
+  - number: 20
+    name: codeKey
+    title: {en: Key of the codes, da: Kodernes nøgle}
+    type: text
+    personal_days: 365
+    description: The secret from which the voters' codes follow.
+  - number: 21
+    name: ballotKey
+    title: {en: Fingerprint of the key, da: Nøglens fingeraftryk}
+    type: text
+    description: Set by the portal.
+  - number: 22
+    name: sealedAt
+    title: {en: Sealed, da: Forseglet}
+    type: integer
+    unit: SEC
+    time: true
+    description: When the portal began the count.
 safe_state:
   status: planned

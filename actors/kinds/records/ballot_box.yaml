@@ -1,0 +1,43 @@
+name: ballot_box
+title: {en: Ballot box, da: Stemmeurne}
+class: record
+description: Some of the encrypted ballots of a round of citizens' ideas. The portal keeps these records; do not change them.
+source: Kvarter
+closed: [emptied]
+kept_days: 1
+attributes:
+  - number: 1
+    name: status
+    title: {en: Status, da: Status}
+    type: enum
+    values: [open, sealed, emptied]
+    value_titles:
+      open: {en: Open, da: Åben}
+      sealed: {en: Sealed, da: Forseglet}
+      emptied: {en: Emptied, da: Tømt}
+  - number: 2
+    name: round
+    title: {en: Round, da: Runde}
+    type: text
+    description: As DISTRICT/DEVICE.
+  - number: 3
+    name: roll
+    title: {en: Electoral roll, da: Valgliste}
+    type: text
+    bytes_max: 4000
+    personal_days: 365
+    description: Digests of the codes that belong to this box.
+  - number: 4
+    name: envelopes
+    title: {en: Encrypted ballots, da: Krypterede stemmesedler}
+    type: text
+    bytes_max: 11000
+    personal_days: 365
+    description: The key is never in the cluster.
+  - number: 5
+    name: ballots
+    title: {en: Ballots, da: Stemmesedler}
+    type: integer
+    minimum: 0
+safe_state:
+  status: open
