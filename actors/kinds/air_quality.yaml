@@ -1,5 +1,6 @@
 name: air_quality
 title: {en: Air quality sensor, da: Luftkvalitetsmåler}
+about: things
 description: Measures pollutants in the air.
 source: Smart Data Models Environment/AirQualityObserved 0.1.4; concentrations in micrograms per cubic metre
 attributes:

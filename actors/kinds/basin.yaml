@@ -1,5 +1,6 @@
 name: basin
 title: {en: Stormwater basin, da: Regnvandsbassin}
+about: things
 description: A basin for storm water.
 source: terms of SWMM 5, with units as UN/CEFACT codes
 attributes:

@@ -1,5 +1,7 @@
 name: battery
 title: {en: Battery, da: Batteri}
+about: people
+counted: activePower
 description: A stationary battery.
 source: Smart Data Models Battery/StorageBatteryMeasurement 0.0.4; SunSpec
 attributes:

@@ -1,5 +1,7 @@
 name: building
 title: {en: Building, da: Bygning}
+about: people
+counted: peopleOccupancy
 description: A public building with its automation.
 source: Smart Data Models Building/Building 0.0.3; BACnet terms for set points
 attributes:

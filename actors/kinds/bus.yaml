@@ -1,5 +1,6 @@
 name: bus
 title: {en: Bus, da: Bus}
+about: things
 description: A bus of the public transport.
 source: Smart Data Models Transportation/Vehicle 0.2.4; VDV 452 terms for delay
 attributes:

@@ -1,5 +1,6 @@
 name: bus_stop
 title: {en: Bus stop, da: Stoppested}
+about: things
 description: A public transport stop, or the sign at it.
 source: GTFS Schedule (stops.txt); GTFS-Realtime StopTimeEvent for time; Smart Data Models UrbanMobility/GtfsStop 0.0.1
 attributes:

@@ -1,5 +1,6 @@
 name: cabinet
 title: {en: Lighting cabinet, da: Tændskab}
+about: things
 description: A control cabinet that feeds a group of street lights.
 source: Smart Data Models Streetlighting/StreetlightControlCabinet 0.1.0; TALQ 2.6 electrical meter
 attributes:

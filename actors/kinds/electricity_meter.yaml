@@ -1,5 +1,7 @@
 name: electricity_meter
 title: {en: Electricity meter, da: Elmåler}
+about: people
+counted: totalActivePower
 description: A meter of electric energy.
 source: Smart Data Models Energy/ThreePhaseAcMeasurement 0.0.4 and SmartMeteringObservation 0.0.2; DLMS/COSEM
 attributes:

@@ -1,5 +1,6 @@
 name: electricity_price
 title: {en: Electricity price, da: Elpris}
+about: things
 description: What electric energy costs now where a district is connected.
 source: day-ahead market, as Energinet publishes it for Denmark
 attributes:

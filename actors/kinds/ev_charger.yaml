@@ -1,5 +1,7 @@
 name: ev_charger
 title: {en: EV charger, da: Ladestander}
+about: people
+counted: powerActiveImport
 description: One connector of a charging station.
 source: OCPP 2.0.1 (ConnectorStatusEnumType, ChargingStateEnumType, measurands); Smart Data Models Transportation/EVChargingStation 0.1.0
 attributes:

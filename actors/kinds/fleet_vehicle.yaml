@@ -1,5 +1,7 @@
 name: fleet_vehicle
 title: {en: Fleet vehicle, da: Køretøj}
+about: people
+counted: cargoVolume
 description: A waste truck or a van that follows tours. A truck unloads at its registered location.
 source: Smart Data Models Transportation/Vehicle 0.2.4; GBFS 2.3 for cargoVolumeCapacity and availableUntil
 attributes:

@@ -1,5 +1,6 @@
 name: flood_level
 title: {en: Water level gauge, da: Vandstandsmåler}
+about: things
 description: Measures the level of a stream, basin or sewer.
 source: Smart Data Models Environment/FloodMonitoring 0.0.1
 attributes:

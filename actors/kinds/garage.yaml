@@ -1,5 +1,6 @@
 name: garage
 title: {en: Car park, da: Parkeringshus}
+about: things
 description: A parking garage that counts its cars.
 source: Smart Data Models Parking/OffStreetParking 0.1.3
 attributes:

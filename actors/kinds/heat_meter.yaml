@@ -1,5 +1,7 @@
 name: heat_meter
 title: {en: Heat meter, da: Varmemåler}
+about: people
+counted: power
 description: A meter of district heat.
 source: EN 1434 and OMS (M-Bus) terms; no Smart Data Model exists
 attributes:

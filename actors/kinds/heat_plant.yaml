@@ -1,5 +1,6 @@
 name: heat_plant
 title: {en: Heating plant, da: Varmeværk}
+about: things
 description: The plant that feeds the heat network of a district.
 source: EN 1434 terms; no Smart Data Model exists
 attributes:

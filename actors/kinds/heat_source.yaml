@@ -1,5 +1,6 @@
 name: heat_source
 title: {en: Heat source, da: Varmekilde}
+about: things
 description: A boiler, a heat pump or a supplier of surplus heat at the heat plant of a district.
 source: no Smart Data Model; named as the other kinds, with units as UN/CEFACT codes
 attributes:

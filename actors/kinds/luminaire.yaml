@@ -1,5 +1,6 @@
 name: luminaire
 title: {en: Street lamp, da: Gadelampe}
+about: things
 description: A street light that can be dimmed.
 source: Smart Data Models Streetlighting/Streetlight 0.2.1; TALQ 2.6 lamp actuator and lamp monitor
 attributes:

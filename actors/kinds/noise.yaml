@@ -1,5 +1,6 @@
 name: noise
 title: {en: Noise meter, da: Støjmåler}
+about: things
 description: A sound level meter.
 source: Smart Data Models Environment/NoiseLevelObserved 0.2.1; IEC 61672-1
 attributes:

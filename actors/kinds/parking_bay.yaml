@@ -1,5 +1,6 @@
 name: parking_bay
 title: {en: Parking bay, da: Parkeringsbås}
+about: things
 description: A single parking space with an occupancy sensor.
 source: Smart Data Models Parking/ParkingSpot 0.1.0
 attributes:

@@ -1,5 +1,6 @@
 name: parking_sign
 title: {en: Parking sign, da: P-henvisningsskilt}
+about: things
 description: A sign at a road that leads to a garage.
 source: NTCIP 1203 (dynamic message signs) in spirit
 attributes:

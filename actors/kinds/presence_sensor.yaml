@@ -1,5 +1,7 @@
 name: presence_sensor
 title: {en: Presence sensor, da: Tilstedeværelsessensor}
+about: people
+counted: presence
 description: Detects people, cyclists and vehicles on a path or a street. It may be part of a lamp.
 source: TALQ 2.6 presence sensor
 attributes:

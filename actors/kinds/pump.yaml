@@ -1,5 +1,6 @@
 name: pump
 title: {en: Stormwater pump, da: Regnvandspumpe}
+about: things
 description: A storm water pump that lowers the water at a level station when it is told to.
 source: no Smart Data Model; named as the other kinds, with units as UN/CEFACT codes
 attributes:

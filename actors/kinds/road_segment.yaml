@@ -1,5 +1,6 @@
 name: road_segment
 title: {en: Road segment, da: Vejstrækning}
+about: things
 description: A street between two crossings. With all of them, a program knows the network of streets.
 source: Smart Data Models Transportation/RoadSegment 0.4.1; it has no crossings, so startCrossing, endCrossing and oneWay are added
 attributes:

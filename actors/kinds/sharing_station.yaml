@@ -1,5 +1,6 @@
 name: sharing_station
 title: {en: Bicycle and scooter station, da: Station til delecykler og løbehjul}
+about: things
 description: A dock or a marked area for shared bicycles or scooters.
 source: GBFS 3.0 (station_information, station_status, vehicle_types)
 attributes:

@@ -1,5 +1,7 @@
 name: solar
 title: {en: Solar plant, da: Solcelleanlæg}
+about: people
+counted: activePower
 description: A photovoltaic plant.
 source: Smart Data Models GreenEnergy/PhotovoltaicMeasurement 0.0.3; SunSpec
 attributes:

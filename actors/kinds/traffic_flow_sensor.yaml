@@ -1,5 +1,6 @@
 name: traffic_flow_sensor
 title: {en: Traffic sensor, da: Trafiktæller}
+about: things
 description: Counts vehicles on a road segment and measures their speed.
 source: Smart Data Models Transportation/TrafficFlowObserved 0.0.1; travelTime as in the open data of Aarhus
 attributes:

@@ -1,5 +1,6 @@
 name: traffic_signal
 title: {en: Traffic signal, da: Signalanlæg}
+about: things
 description: The signals of one intersection.
 source: NTCIP 1202 v03 (signal control) and RSMP SXL for traffic light controllers 1.2 (S0014, M0002); no Smart Data Model exists
 attributes:

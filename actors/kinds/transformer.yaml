@@ -1,5 +1,6 @@
 name: transformer
 title: {en: Transformer, da: Transformer}
+about: things
 description: The transformer that feeds a district.
 source: no Smart Data Model; named as the other kinds, with units as UN/CEFACT codes
 attributes:

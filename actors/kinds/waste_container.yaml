@@ -1,5 +1,6 @@
 name: waste_container
 title: {en: Waste container, da: Affaldsbeholder}
+about: things
 description: A container for waste with a level sensor.
 source: Smart Data Models WasteManagement/WasteContainer 0.3.0
 attributes:

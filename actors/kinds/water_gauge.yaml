@@ -1,5 +1,6 @@
 name: water_gauge
 title: {en: Pressure and flow gauge, da: Tryk- og flowmåler}
+about: things
 description: Measures the pressure at a node of a water network, or the net inflow of the zone that has the node.
 source: terms of EPANET 2.2, with units as UN/CEFACT codes
 attributes:

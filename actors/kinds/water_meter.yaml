@@ -1,5 +1,7 @@
 name: water_meter
 title: {en: Water meter, da: Vandmåler}
+about: people
+counted: maxFlow
 description: A meter of water, of a home or of a zone.
 source: Smart Data Models WaterConsumption/WaterConsumptionObserved 0.0.2; EN 14154
 attributes:

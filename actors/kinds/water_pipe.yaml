@@ -1,5 +1,6 @@
 name: water_pipe
 title: {en: Water main, da: Vandledning}
+about: things
 description: A main between two nodes of the water network of a district, as the hydraulic model of the utility has it.
 source: terms of EPANET 2.2, with units as UN/CEFACT codes
 attributes:

@@ -1,5 +1,6 @@
 name: water_pump
 title: {en: Water pump, da: Vandpumpe}
+about: things
 description: A pump for drinking water.
 source: terms of EPANET 2.2, with units as UN/CEFACT codes
 attributes:

@@ -1,5 +1,6 @@
 name: water_tank
 title: {en: Water tank, da: Vandbeholder}
+about: things
 description: A tank or tower for drinking water.
 source: terms of EPANET 2.2, with units as UN/CEFACT codes
 attributes:

@@ -1,5 +1,6 @@
 name: weather
 title: {en: Weather station, da: Vejrstation}
+about: things
 description: A weather station.
 source: Smart Data Models Weather/WeatherObserved 0.3.4
 attributes:

@@ -1,5 +1,6 @@
 name: wind_turbine
 title: {en: Wind turbine, da: Vindmølle}
+about: things
 description: A wind turbine.
 source: the names of the kind solar, after Smart Data Models and SunSpec
 attributes:

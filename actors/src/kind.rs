@@ -23,6 +23,7 @@ mod interlock;
 mod meaning;
 mod personal;
 mod plausibility;
+mod publication;
 mod reason;
 mod shape;
 mod summary;
@@ -49,7 +50,7 @@ const WHOLE_MAX: f64 = 9_007_199_254_740_992.0;
 macro_rules! same_fields {
     (Kind: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, description, source, headline, alarms, interlocks, safe_after_s, closed, kept_days,
-            title, baseline)
+            title, baseline, about, counted)
     };
     (Attribute: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, unit, minimum, maximum, values, writable, interval_s, tolerance, change_interval_s,
@@ -129,6 +130,12 @@ pub struct Kind {
     /// For services with the attribute `gain`: what that is measured against.
     #[serde(default)]
     pub baseline: Title,
+    /// `things` or `people`, which decides how it can be published as open data. Empty: not at all.
+    #[serde(default)]
+    pub about: String,
+    /// For devices about people: open data counts those in which this attribute is above zero or true.
+    #[serde(default)]
+    pub counted: String,
     /// New devices of this kind are refused, and it is not listed; stored devices stay readable.
     #[serde(skip)]
     pub is_retired: bool,

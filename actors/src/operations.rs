@@ -1,8 +1,9 @@
-//! What shards demand of the records of the operations centre: valid content, and the rights to write it. Pure.
+//! What shards demand of the records of the operations centre and of data sets: valid content, and the rights to write it. Pure.
 //!
 //! The service `operations` acts with the cluster's rights. So a caller who writes a record that makes it act must have the
 //! rights for that action. Deliberately not here: the service itself.
 
+mod data_set;
 mod playbook;
 mod warning;
 
@@ -20,6 +21,7 @@ use crate::{Catalog, Kind, Priority, TwinRef, message};
 /// Attributes that tell these kinds from those that a town has given the same names before.
 const PLAYBOOK: AttributeKey = kinds::playbook::DOCUMENT.key;
 const WARNING: AttributeKey = kinds::warning::MESSAGE_TYPE.key;
+const DATA_SET: AttributeKey = kinds::data_set::PUBLISHED_KIND.key;
 const OTHERS: [AttributeKey; 3] = [incident::PLAYBOOK.key, incident_step::ACTION.key, incident_entry::EVENT.key];
 
 fn has(kind: &Kind, key: AttributeKey) -> bool {
@@ -27,7 +29,7 @@ fn has(kind: &Kind, key: AttributeKey) -> bool {
 }
 
 pub(crate) fn is_of_operations(kind: &Kind) -> bool {
-    [PLAYBOOK, WARNING].into_iter().chain(OTHERS).any(|key| has(kind, key))
+    [DATA_SET, PLAYBOOK, WARNING].into_iter().chain(OTHERS).any(|key| has(kind, key))
 }
 
 /// A registration, a patch or the retirement of one of these records.
@@ -73,6 +75,9 @@ impl<'a> RecordWrite<'a> {
         if self.patch.is_some_and(|patch| patch.set.len() + patch.clear.len() > self.values.len()) {
             return Err("an attribute is named twice".to_owned());
         }
+        if has(self.kind, DATA_SET) {
+            return data_set::check(self, catalog);
+        }
         if has(self.kind, WARNING) {
             return warning::check(self, now_s);
         }
@@ -93,6 +98,9 @@ impl<'a> RecordWrite<'a> {
     }
 
     pub(crate) fn check_rights(&self, rights: &Rights) -> Result<(), String> {
+        if has(self.kind, DATA_SET) {
+            return data_set::check_rights(rights);
+        }
         if !has(self.kind, PLAYBOOK) {
             if rights.allows_everywhere(Permission::Steer) {
                 return Ok(());

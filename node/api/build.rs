@@ -2,7 +2,7 @@
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const PROTOS: [&str; 18] = [
+const PROTOS: [&str; 19] = [
     "kvarter/v1/access.proto",
     "kvarter/v1/audit.proto",
     "kvarter/v1/cluster_admin.proto",
@@ -15,6 +15,7 @@ const PROTOS: [&str; 18] = [
     "kvarter/v1/import.proto",
     "kvarter/v1/kind.proto",
     "kvarter/v1/map.proto",
+    "kvarter/v1/open_data.proto",
     "kvarter/v1/order.proto",
     "kvarter/v1/page.proto",
     "kvarter/v1/service.proto",

@@ -63,7 +63,7 @@ impl Role {
                 (&[Read], &["alarm", "district", "road_segment", "warning"]),
                 (&[Read], &["bus", "bus_stop", "garage", "parking_bay", "public_transport", "timetable"]),
                 (&[Read], &["fleet_vehicle", "job", "tour", "waste_container"]),
-                (&[Read], &["report_category"]),
+                (&[Read], &["data_set", "report_category"]),
                 (&[Read, ReadPersonal, EditRecords], &["report", "report_comment", "report_follower"]),
                 (&[Read, ReadPersonal, EditRecords], &["ballot_box", "idea", "idea_round"]),
                 (&[Read, ReadPersonal], &["link"]),

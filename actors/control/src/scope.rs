@@ -76,6 +76,17 @@ impl<'a, S: Service> Scope<'a, S> {
         self.view.twins.of_kind(kind).into_iter().map(|id| self.view.twins.identity(id)).collect()
     }
 
+    /// For one of [`Self::identities`]: the last sound value of an attribute at any age, and when it was observed.
+    pub fn observation(&self, twin: &str, attribute: &str) -> Option<(ValueRef<'a>, Time)> {
+        let reported = self.view.twins.reported(self.view.twins.find(twin)?, attribute)?;
+        (reported.quality == crate::Quality::Good).then_some((reported.value, reported.observed))
+    }
+
+    /// Whether twins of a kind report the attribute themselves.
+    pub fn is_measured(&self, kind: &str, attribute: &str) -> bool {
+        self.view.twins.role(kind, attribute) == Some(crate::Role::Measured)
+    }
+
     /// Whether it is left to its local control. Desired values for it are discarded.
     pub fn is_released<K: Kind>(&self, twin: Twin<'_, K>) -> bool {
         self.released.contains(&twin.id)

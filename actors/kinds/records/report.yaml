@@ -1,6 +1,7 @@
 name: report
 title: {en: Citizen's report, da: Borgerhenvendelse}
 class: record
+about: people
 description: A problem that a citizen has reported at the registered location of this record. Reports are in the district city.
 source: Open311 GeoReport v2 (service requests)
 closed: [done, dismissed, forwarded, rejected]

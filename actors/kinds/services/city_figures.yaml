@@ -1,6 +1,7 @@
 name: city_figures
 title: {en: City indicators, da: Byens nøgletal}
 class: service
+about: things
 description: Gathers what the services of all districts report into figures of the city, by which cities can be compared.
 source: ISO 37120:2018, ISO 37122:2019 and ITU-T Y.4903, where they fit
 headline: 'counts {openWorkOrders} open work order(s)'

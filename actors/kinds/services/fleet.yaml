@@ -1,6 +1,7 @@
 name: fleet
 title: {en: Fleet management, da: Flådestyring}
 class: service
+about: things
 description: Gives jobs with time windows to vehicles, keeps these out of zones that bar them, and sends idle ones to where jobs usually come.
 source: pickup and delivery with time windows
 headline: 'has planned {plannedJobs} job(s)'

@@ -1,6 +1,7 @@
 name: leaks
 title: {en: Leak detection, da: Lækagesøgning}
 class: service
+about: things
 description: Detects and locates leaks in the water network, and proposes the valves to close.
 source: night flow; signatures from the Hazen-Williams equation
 headline: 'suspects {leaks} leak(s)'

@@ -1,6 +1,7 @@
 name: maintenance
 title: {en: Predictive maintenance, da: Tilstandsbaseret vedligehold}
 class: service
+about: things
 description: Finds devices that get warmer than the others of their group, and orders work before they fail.
 source: comparison within a group; cumulative sum
 headline: 'monitors {watchedDevices} device(s)'

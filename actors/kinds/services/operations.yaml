@@ -1,6 +1,7 @@
 name: operations
 title: {en: Operations centre, da: Driftscenter}
 class: service
+about: things
 description: Joins alarms, citizens' reports and weather into incidents, and runs their playbooks.
 source: own rule
 headline: 'has {open} open incident(s)'

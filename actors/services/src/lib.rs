@@ -20,6 +20,7 @@ mod hot_spots;
 mod leaks;
 mod lighting;
 mod maintenance;
+mod open_data;
 mod operations;
 mod parking_guidance;
 mod prices;
@@ -65,6 +66,7 @@ fn definitions() -> Vec<Definition> {
         Definition::of::<water_supply::WaterSupply>(),
         Definition::of::<lighting::Lighting>(),
         Definition::of::<congestion::Congestion>(),
+        Definition::of::<open_data::OpenData>(),
         Definition::of::<operations::Operations>(),
         Definition::of::<parking_guidance::ParkingGuidance>(),
         Definition::of::<public_transport::PublicTransport>(),

@@ -185,6 +185,8 @@ impl Kind {
         released.texts.clear();
         released.baseline.clear();
         released.headline.clear();
+        released.about.clear();
+        released.counted.clear();
         released.alarms.clear();
         released.interlocks.clear();
         released.inputs.clear();

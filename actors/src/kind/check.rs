@@ -176,6 +176,7 @@ impl Kind {
             .or_else(|| self.baseline_fault())
             .or_else(|| self.plausibility_fault())
             .or_else(|| self.personal_fault())
+            .or_else(|| self.publication_fault())
     }
 
     fn interlocks_fault(&self) -> Option<(String, String)> {

@@ -161,6 +161,10 @@ impl Kind {
         inherit_entries(&mut kind.reasons, &old.reasons);
         inherit_entries(&mut kind.texts, &old.texts);
         inherit_entries(&mut kind.baseline, &old.baseline);
+        if kind.about.is_empty() {
+            kind.about.clone_from(&old.about);
+            kind.counted.clone_from(&old.counted);
+        }
         if kind.inputs.is_empty() {
             kind.inputs.clone_from(&old.inputs);
         }

@@ -13,6 +13,7 @@ mod client;
 mod cluster;
 mod command;
 mod config;
+mod data;
 mod debug;
 mod device;
 pub mod duration;
@@ -54,6 +55,7 @@ use clap::{ArgMatches, FromArgMatches, Subcommand};
 use kvarter_connectors::language;
 
 use call::ClientCommand;
+pub use data::publish_examples;
 pub use incident::apply_example_playbooks;
 pub use output::is_closed;
 
@@ -106,6 +108,8 @@ enum Subject {
     Service(ClientCommand<service::ServiceCommand>),
     /// List the planned tours of waste trucks, and print a sheet for each driver
     Tour(ClientCommand<tour::TourCommand>),
+    /// Publish open data on the portal; list and withdraw data sets
+    Data(ClientCommand<data::DataCommand>),
     /// Give a driver or a crew a link to their work in the portal; list and revoke such links
     Link(ClientCommand<link::LinkCommand>),
     /// Read citizens' reports; publish, forward or reject them
@@ -157,6 +161,7 @@ impl Command {
             Subject::Import(command) => command.run(),
             Subject::Timetable(command) => command.run(),
             Subject::Service(command) => command.run(),
+            Subject::Data(command) => command.run(),
             Subject::Link(command) => command.run(),
             Subject::Tour(command) => command.run(),
             Subject::Inbox(command) => command.run(),

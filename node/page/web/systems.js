@@ -75,6 +75,11 @@ const TABLE = [
     kinds: { report: "message-square-warning", report_category: "shapes", citizen_reports: "inbox" },
   },
   {
+    id: "data", icon: "database", title: both("Open data", "Åbne data"),
+    services: { open_data: "database" },
+    kinds: { data_set: "database" },
+  },
+  {
     id: "operations", icon: "wrench", title: both("Operations", "Drift"),
     services: { maintenance: "wrench", city_figures: "chart-column", alarms: "bell", operations: "siren" },
     kinds: { receiver: "send", probe: "flask-conical" },

@@ -2,6 +2,7 @@
 //! that does not depend on the number of visitors.
 
 mod cached;
+mod published;
 
 use std::any::{Any, TypeId};
 use std::collections::{BTreeMap, VecDeque};
@@ -56,6 +57,7 @@ pub(crate) struct City {
     /// The one used last is first.
     twins: Mutex<VecDeque<(DeviceName, CachedTwin)>>,
     kinds: Cached<BTreeMap<String, Kind>>,
+    published: published::Copies,
     writes_by_kind: Mutex<BTreeMap<String, u64>>,
 }
 
@@ -84,6 +86,7 @@ impl City {
             lists: Mutex::default(),
             twins: Mutex::default(),
             kinds: Cached::default(),
+            published: published::Copies::default(),
             writes_by_kind: Mutex::default(),
         }
     }

@@ -22,7 +22,7 @@ pub(crate) const MODULE: Module = Module {
 };
 
 /// Maps have links without end, and other pages are private or change by the minute.
-const ROBOTS: &str = "User-agent: *\nAllow: /$\nDisallow: /\n";
+const ROBOTS: &str = "User-agent: *\nAllow: /$\nAllow: /data\nDisallow: /\n";
 
 pub(crate) struct District {
     is_whole_town: bool,

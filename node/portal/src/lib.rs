@@ -11,6 +11,7 @@ mod arguments;
 mod assets;
 mod city;
 mod content;
+mod data;
 mod departures;
 mod drivers;
 mod form;
@@ -55,6 +56,7 @@ const MODULES: &[Module] = &[
     parking::MODULE,
     drivers::MODULE,
     warnings::MODULE,
+    data::MODULE,
 ];
 
 /// A feature of the portal.

@@ -18,7 +18,7 @@ use crate::{PortalArguments, Problem};
 const CLIENT_CONNECTIONS_MAX: usize = 64;
 /// Uploads in memory; and as much again for large responses that clients have not taken yet.
 const BUFFERED_BYTES_MAX: usize = 48 << 20;
-const CLIENT_BUFFERED_BYTES_MAX: usize = 16 << 20;
+pub(crate) const CLIENT_BUFFERED_BYTES_MAX: usize = 16 << 20;
 /// Requests in a second that are costly: lists of Open311, photos, and reads of single reports.
 const SEARCHES_MAX: u32 = 40;
 const CLIENT_SEARCHES_MAX: u32 = 10;

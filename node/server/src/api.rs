@@ -26,6 +26,7 @@ mod list_preview;
 mod map;
 mod methods;
 mod name;
+mod open_data;
 mod orders;
 mod page_token;
 mod pages;
@@ -63,6 +64,7 @@ use kvarter_api::v1::feed_service_server::FeedServiceServer;
 use kvarter_api::v1::import_service_server::ImportServiceServer;
 use kvarter_api::v1::kind_service_server::KindServiceServer;
 use kvarter_api::v1::map_service_server::MapServiceServer;
+use kvarter_api::v1::open_data_service_server::OpenDataServiceServer;
 use kvarter_api::v1::order_service_server::OrderServiceServer;
 use kvarter_api::v1::page_service_server::PageServiceServer;
 use kvarter_api::v1::service_control_server::ServiceControlServer;
@@ -249,6 +251,7 @@ async fn routes(
         .add_service(limited!(ServiceStepsServer, services::Services))
         .add_service(limited!(ClusterAdminServer, admin))
         .add_service(limited!(CommandServiceServer, commands::Commands))
+        .add_service(limited!(OpenDataServiceServer, open_data::OpenData))
         .add_service(limited!(OrderServiceServer, orders))
         .add_service(limited!(PageServiceServer, pages))
         .add_service(limited!(MapServiceServer, map::MapWatches))

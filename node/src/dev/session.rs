@@ -155,6 +155,9 @@ impl Session {
         }
         let steering = Box::pin(set_default_mode(&client, AUTOMATIC, |_| true));
         let Some(()) = self.drive_until_stop(steering).await?.transpose()? else { return Ok(None) };
+        if let Some(Err(error)) = self.drive_until_stop(Box::pin(kvarter_cli::publish_examples(&client))).await? {
+            self.console.say(&format_args!("not all open data are published: {error:#}"))?;
+        }
         self.rate.look(self.started.elapsed(), prepared.readings_acknowledged());
         self.start_portal(&client).await?;
         self.show_page(&client).await?;

@@ -13,6 +13,7 @@ use crate::v1::feed_service_client::FeedServiceClient;
 use crate::v1::import_service_client::ImportServiceClient;
 use crate::v1::kind_service_client::KindServiceClient;
 use crate::v1::map_service_client::MapServiceClient;
+use crate::v1::open_data_service_client::OpenDataServiceClient;
 use crate::v1::order_service_client::OrderServiceClient;
 use crate::v1::page_service_client::PageServiceClient;
 use crate::v1::service_control_client::ServiceControlClient;
@@ -40,6 +41,7 @@ use crate::v1::{
     GetOrderRequest, HaltOrderRequest, ListOrdersRequest, ListOrdersResponse, Order, OrderPreview, PreviewOrderRequest,
     StartOrderRequest, UndoOrderRequest,
 };
+use crate::v1::{GetPublishedHistoryRequest, ListPublishedTwinsRequest};
 
 macro_rules! calls {
     ($($client:ident { $($method:ident($request:ty) -> $answer:ty: $repeat:ident,)* })*) => {$($(
@@ -65,6 +67,10 @@ calls! {
         patch_desired(PatchDesiredRequest) -> PatchDesiredResponse: Write,
         // ... or retire a device that was registered again.
         retire_device(RetireDeviceRequest) -> RetireDeviceResponse: Write,
+    }
+    OpenDataServiceClient {
+        list_published_twins(ListPublishedTwinsRequest) -> ListTwinsResponse: Read,
+        get_published_history(GetPublishedHistoryRequest) -> TwinHistory: Search,
     }
     CommandServiceClient {
         issue_command(IssueCommandRequest) -> Command: IdempotentWrite,

@@ -22,6 +22,8 @@ pub(crate) fn text(kind: &Kind) -> String {
         list(kind.commands.iter().map(command)),
         list(kind.inputs.iter().map(|input| json::input(input).to_string())),
         fields(&[
+            "about",
+            "counted",
             "headline",
             "reasons",
             "texts",

@@ -44,6 +44,8 @@ export const today = {
     "buildings.heatedBuildings": counted(["building heated", "buildings heated", "no building heated"], ["bygning opvarmes", "bygninger opvarmes", "ingen bygninger opvarmes"]),
     "leaks.leaks": counted(["suspected leak", "suspected leaks", "no leak found"], ["mulig lækage", "mulige lækager", "ingen lækage fundet"]),
     "hot_spots.hotSpots": counted(["place above its limits", "places above their limits", "no place above its limits"], ["sted over grænseværdien", "steder over grænseværdien", "ingen steder over grænseværdien"]),
+    "open_data.dataSets": counted(["data set", "data sets", "no data set"], ["datasæt", "datasæt", "ingen datasæt"]),
+    "open_data.staleSets": counted(["is out of date", "are out of date", "none is out of date"], ["er forældet", "er forældede", "ingen er forældede"]),
     "maintenance.watchedDevices": counted(["device monitored", "devices monitored"], ["enhed overvåges", "enheder overvåges"]),
   },
   /** Replace an amount of 0. */

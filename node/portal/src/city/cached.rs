@@ -68,6 +68,11 @@ impl<T> Default for Cached<T> {
 }
 
 impl<T: Send + Sync + 'static> Cached<T> {
+    /// The copy at any age, without a read.
+    pub(super) fn peek(&self) -> Option<Snapshot<T>> {
+        self.0.borrow().copy.clone()
+    }
+
     /// A higher number of `writes` expires the copy. `read` goes on if the visitor leaves.
     pub(super) async fn get(
         &self,

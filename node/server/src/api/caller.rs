@@ -8,7 +8,7 @@ mod paths;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvarter_access::{Identity, Permission, Rights, Role};
+use kvarter_access::{Binding, Identity, Permission, Rights, Role, Scope};
 use kvarter_actors::message::{self, Failure};
 use kvarter_actors::{CITY, CallContext, Catalog, City, Kind, TimeZone, check_may_register};
 use kvarter_cluster::{Ports, ShardId};
@@ -111,6 +111,14 @@ impl Caller {
         caller
     }
 
+    /// This caller with no other right than to read `scope`. Only for open data, whose handler removes what is closed.
+    pub(super) fn as_reader_of(&self, scope: Scope) -> Self {
+        let binding = Binding { role: "reader".to_owned(), scope: Some(scope), ..Binding::default() };
+        let mut caller = self.clone();
+        caller.context.rights = Some(Rights::of([&binding]));
+        caller
+    }
+
     /// Kinds describe no twin, so every caller with a role sees all.
     pub(crate) fn catalog(&self) -> Arc<Catalog> {
         self.node.city.catalog().borrow().clone()
@@ -129,6 +137,11 @@ impl Caller {
                 "`{}` of `{}` is personal data: keep `personal_days: {}`, or ask an admin to change it",
                 was.name, kind.name, was.personal_days
             )));
+        }
+        if !self.rights().allows_everywhere(Permission::Erase)
+            && self.catalog().kind(&kind.name).is_some_and(|old| kind.opens(old))
+        {
+            return Err(status::forbidden(format!("only an admin may change `about` of the kind `{}`", kind.name)));
         }
         self.node.city.put_kind(kind).await.map_err(|failure| status::of_failure(&failure))
     }

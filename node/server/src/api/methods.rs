@@ -45,7 +45,7 @@ impl Method {
             _ => need(service.strip_prefix("kvarter.v1.")?, method)?,
         };
         let is_batch = method.starts_with("Batch")
-            || matches!(method, "PreviewOrder" | "StartOrder")
+            || matches!(method, "PreviewOrder" | "StartOrder" | "ListPublishedTwins")
             || matches!(
                 method,
                 "ListTwins" | "ListServices" | "ImportReadings" | "PreviewList" | "DeleteKind" | "ErasePersonalData"
@@ -55,7 +55,7 @@ impl Method {
         Some(Self {
             need,
             deadline: if is_batch { DEADLINE_BATCH } else { DEADLINE_DEFAULT },
-            calls: if is_batch || method == "GetTwinHistory" { BATCH_CALLS } else { 1 },
+            calls: if is_batch || method.ends_with("History") { BATCH_CALLS } else { 1 },
             is_stream,
         })
     }
@@ -110,6 +110,7 @@ fn need(service: &str, method: &str) -> Option<Need> {
         ("KindService", "GetKind" | "ListKinds") => AnyRole,
         ("KindService", "PutKind" | "DeleteKind") => Somewhere(&[EditKinds]),
 
+        ("OpenDataService", "ListPublishedTwins" | "GetPublishedHistory") => Somewhere(&[Read]),
         ("MapService", "WatchMap") => Somewhere(&[Read]),
         ("PageService", "OpenPage") => Somewhere(&[Read]),
         ("PageService", "CreatePersonalLink") => Everywhere(&[ManageClients]),

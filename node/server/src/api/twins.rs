@@ -1,7 +1,7 @@
 //! TwinService: devices and their twins.
 
 pub(crate) mod batch;
-mod history;
+pub(crate) mod history;
 pub(crate) mod list;
 mod register;
 

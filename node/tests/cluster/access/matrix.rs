@@ -134,6 +134,10 @@ fn rules_of_twins() -> Vec<Rule> {
         rule("ServiceSteps/GetServiceState", "service admin", r#"{"name": "districts/DISTRICT/devices/loud-reports"}"#),
         rule("ServiceControl/ListServices", READERS, r#"{"parent": "districts/-"}"#).answers(Code::Ok, "loud-reports"),
         rule("ServiceControl/SetServiceMode", "engineer admin", mode),
+        rule("OpenDataService/ListPublishedTwins", READERS, r#"{"dataSet": "TWIN"}"#)
+            .answers(Code::NotFound, "no data set"),
+        rule("OpenDataService/GetPublishedHistory", READERS, r#"{"dataSet": "TWIN"}"#)
+            .answers(Code::NotFound, "no data set"),
         rule("TwinService/GetTwin", READERS, r#"{"name": "TWIN"}"#),
         rule("TwinService/BatchGetTwins", READERS, r#"{"names": ["TWIN"]}"#).answers(Code::Ok, "luminaire"),
         rule("TwinService/ListTwins", READERS, r#"{"parent": "districts/-"}"#).answers(Code::Ok, "devices/lamp-1"),

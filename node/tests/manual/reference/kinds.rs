@@ -91,6 +91,12 @@ fn rules(kind: &Kind) -> String {
         rules.push(format!("The record is closed when its `status` is {}", codes(&kind.closed, " or ")));
         rules.push(format!("It is retired {} d later", kind.kept_days));
     }
+    match (kind.about.as_str(), kind.counted.as_str()) {
+        ("", _) => {}
+        ("things", _) => rules.push("It can be published as open data".to_owned()),
+        (_, "") => rules.push("It is about people: open data has only counts".to_owned()),
+        (_, counted) => rules.push(format!("It is about people: open data only counts devices by `{counted}`")),
+    }
     sentences(rules)
 }
 

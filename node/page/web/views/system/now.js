@@ -8,6 +8,7 @@ import { html } from "../../vendor/preact.js";
 import { number, t } from "../../words.js";
 import { Advice, adviceOf } from "../device/advice.js";
 import { SystemNeeds } from "../today/needs.js";
+import { DataSets } from "./now/data_sets.js";
 import { Decisions, Plans } from "./now/decisions.js";
 import { StopBoard } from "./now/departures.js";
 import { TourStops } from "./now/tours.js";
@@ -54,6 +55,7 @@ export function Now({ system, tours }) {
   return html`<${SystemNeeds} system=${system} />
     ${tours.chosen && html`<${TourStops} key=${tours.chosen.id} tour=${tours.chosen} tours=${tours} />`}
     ${system.kinds.includes("bus_stop") && html`<${StopBoard} />`}
+    ${system.services.includes("open_data") && html`<${DataSets} />`}
     <${Advised} system=${system} />
     <${Plans} planned=${having("plan")} />
     ${decided.map((kind, index) => html`<${Decisions} key=${kind} kind=${kind} omitted=${tours.foreign} isFirst=${index === 0 && !tours.chosen} />`)}

@@ -11,7 +11,7 @@ const POINTS_DEFAULT: u32 = 500;
 const POINTS_MAX: u32 = 10_000;
 const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 
-pub(super) async fn get(caller: &Caller, request: GetTwinHistoryRequest) -> Result<TwinHistory, Status> {
+pub(crate) async fn get(caller: &Caller, request: GetTwinHistoryRequest) -> Result<TwinHistory, Status> {
     let GetTwinHistoryRequest { name, attribute, begin_time, end_time, points_max, raw, border_times } = request;
     let device = name::parse_device(&name, "name")?;
     if attribute.is_empty() {

@@ -1,0 +1,36 @@
+name: open_data
+title: {en: Open data, da: Åbne data}
+class: service
+about: things
+description: Checks that published data sets are fresh, and turns data about people into counts.
+source: own rule; DCAT-AP-DK 2.0
+headline: 'publishes {dataSets} data set(s)'
+attributes:
+  - number: 10
+    name: dataSets
+    title: {en: Data sets, da: Datasæt}
+    type: integer
+    minimum: 0
+  - number: 11
+    name: freshShare
+    title: {en: Data sets up to date, da: Ajourførte datasæt}
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+  - number: 12
+    name: staleSets
+    title: {en: Data sets out of date, da: Forældede datasæt}
+    type: integer
+    minimum: 0
+    description: They were not updated within two intervals.
+safe_state:
+  mode: automatic
+alarms:
+  - 'stale low: staleSets > 0'
+alarm_titles:
+  stale: {en: A published data set is out of date, da: Et udgivet datasæt er forældet}
+texts:
+  too_many_districts:
+    en: publishes no counts of {kind:name}, since there are too many districts
+    da: udgiver ingen antal for {kind:name}, da der er for mange distrikter

@@ -1,0 +1,23 @@
+//! Which counts about people are published.
+
+use std::collections::BTreeMap;
+
+/// Smaller counts are hidden, and the others are rounded down to its multiples.
+const THRESHOLD: u32 = 5;
+
+/// The visible cells of one period. A reader may know the city's exact total from elsewhere. So a small cell is hidden
+/// together with the next smallest ones, until their sum reaches the threshold.
+pub(super) fn visible(counts: &BTreeMap<String, u32>) -> BTreeMap<&str, u32> {
+    let mut rising: Vec<_> = counts.iter().map(|(district, count)| (*count, district.as_str())).collect();
+    rising.sort_unstable();
+    let mut hidden_sum = None;
+    let mut visible = BTreeMap::new();
+    for (count, district) in rising {
+        if count < THRESHOLD || hidden_sum.is_some_and(|sum| sum < THRESHOLD) {
+            *hidden_sum.get_or_insert(0) += count;
+        } else {
+            visible.insert(district, count - count % THRESHOLD);
+        }
+    }
+    visible
+}

@@ -1,0 +1,70 @@
+//! What of a kind may be open data. Shards check this when a data set is written, and nodes again whenever one is read.
+
+use kvarter_control::kinds::data_set::Content;
+
+use crate::Catalog;
+use crate::kind::{Class, Kind, ValueType};
+
+const THINGS: &str = "things";
+const PEOPLE: &str = "people";
+
+impl Kind {
+    pub fn is_about_things(&self) -> bool {
+        self.about == THINGS
+    }
+
+    /// The only form in which it can be published.
+    pub(crate) fn open_content(&self) -> Result<Content, String> {
+        match self.about.as_str() {
+            THINGS => Ok(Content::Values),
+            PEOPLE if self.class == Class::Record => Ok(Content::DailyCounts),
+            PEOPLE if !self.counted.is_empty() => Ok(Content::HourlyCounts),
+            PEOPLE => Err(format!("the kind `{}` is about people, and has no `counted` attribute", self.name)),
+            _ => Err(format!(
+                "the kind `{}` cannot be published: it says neither `about: things` nor `about: people`",
+                self.name
+            )),
+        }
+    }
+
+    /// Whether the values of an attribute can be published as they are.
+    pub fn check_open(&self, name: &str) -> Result<(), String> {
+        let attribute = self.attribute_named(name);
+        let attribute = attribute.ok_or_else(|| format!("the kind `{}` has no attribute `{name}`", self.name))?;
+        let is_text = matches!(attribute.value_type, ValueType::Text | ValueType::List);
+        let cause = if attribute.is_personal() {
+            "it is personal data"
+        } else if self.about != THINGS {
+            "data about people go out only as counts"
+        } else if is_text && (self.class != Class::Device || attribute.derived) {
+            "texts of services may tell of closed data"
+        } else {
+            return Ok(());
+        };
+        Err(format!("`{name}` of `{}` cannot be published: {cause}", self.name))
+    }
+
+    /// Whether this new form lifts the protection of a kind about people, or opens a closed built-in kind.
+    pub fn opens(&self, old: &Self) -> bool {
+        if self.about == old.about || old.about == THINGS {
+            return false;
+        }
+        if Catalog::built_in().kind(&self.name).is_some() { !self.about.is_empty() } else { old.about == PEOPLE }
+    }
+
+    pub(super) fn publication_fault(&self) -> Option<(String, String)> {
+        if !["", THINGS, PEOPLE].contains(&self.about.as_str()) {
+            return Some(("about".to_owned(), "is `things` or `people`".to_owned()));
+        }
+        if self.about == THINGS && self.class == Class::Record {
+            return Some((
+                "about".to_owned(),
+                "of a record can only be `people`, since people write records".to_owned(),
+            ));
+        }
+        let counted = self.attribute_named(&self.counted).map(|attribute| attribute.value_type);
+        let is_countable = matches!(counted, Some(ValueType::Number | ValueType::Integer | ValueType::Boolean));
+        let is_valid = self.counted.is_empty() || is_countable && self.class == Class::Device;
+        (!is_valid).then(|| ("counted".to_owned(), "names a number or a boolean of a device".to_owned()))
+    }
+}

@@ -1,0 +1,20 @@
+//! What data sets publish.
+
+use kvarter_conventions::district_of;
+
+use super::Client;
+use crate::error::ApiError;
+use crate::v1::{GetPublishedHistoryRequest, ListPublishedTwinsRequest, ListTwinsResponse, TwinHistory};
+
+impl Client {
+    /// One page of a data set's twins, with only what it publishes.
+    pub async fn published_twins(&self, request: ListPublishedTwinsRequest) -> Result<ListTwinsResponse, ApiError> {
+        self.call(None, request).await
+    }
+
+    /// The last good value of a published attribute in each period.
+    pub async fn published_history(&self, request: GetPublishedHistoryRequest) -> Result<TwinHistory, ApiError> {
+        let name = request.name.clone();
+        self.call(district_of(&name), request).await
+    }
+}

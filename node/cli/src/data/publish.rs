@@ -1,0 +1,147 @@
+//! `kvarter data publish`: writes the record of a data set.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use anyhow::{Context as _, ensure};
+use kvarter_api::v1::{Attribute, Device, Kind, KindClass, Twin, Value, ValueType};
+use kvarter_api::{Client, DeviceName, TwinSelection};
+use kvarter_conventions::DistrictName;
+
+use super::{KIND, id_of, text};
+use crate::duration;
+
+pub(super) const CC0: &str = "http://publications.europa.eu/resource/authority/licence/CC0";
+const CC_BY: &str = "http://publications.europa.eu/resource/authority/licence/CC_BY_4_0";
+
+#[derive(Debug, Default, clap::Args)]
+#[command(after_help = "\
+Example:
+  kvarter data publish bins --kind waste_container --attribute fillingLevel --title 'Levels of bins' \\
+    --licence CC-BY-4.0 --contact data@example.org --interval 1h --publisher 'Example Municipality'
+
+Things go out with their names, titles, places and the chosen attributes, including their past values. Kinds about \
+people go out only as counts by district. When you publish an id again, the options that you leave out keep their values.")]
+pub(crate) struct PublishArguments {
+    /// Its name in addresses, such as `bins` for /data/bins
+    pub(super) id: String,
+    /// The kind whose twins it has
+    #[arg(long)]
+    pub(super) kind: String,
+    /// The attributes that go out; by default all that the kind measures today, except texts
+    #[arg(long = "attribute", value_name = "NAME", value_delimiter = ',')]
+    pub(super) attributes: Vec<String>,
+    /// Only the twins of this district; '' for all
+    #[arg(long)]
+    pub(super) district: Option<String>,
+    /// What readers see in lists and catalogues
+    #[arg(long)]
+    pub(super) title: String,
+    /// The title in Danish, if it differs
+    #[arg(long, value_name = "TITLE")]
+    pub(super) title_da: Option<String>,
+    /// What the data are, and how they are collected
+    #[arg(long, value_name = "TEXT")]
+    pub(super) description: Option<String>,
+    /// The description in Danish, if it differs
+    #[arg(long, value_name = "TEXT")]
+    pub(super) description_da: Option<String>,
+    /// CC-BY-4.0, CC0-1.0, or the URL of another licence
+    #[arg(long, alias = "license", value_parser = parse_licence)]
+    pub(super) licence: String,
+    /// The public mail address for questions
+    #[arg(long, value_name = "MAIL")]
+    pub(super) contact: String,
+    /// How often you promise new data, from 1m to 366d; after twice this time without any, there is an alarm
+    #[arg(long, value_name = "TIME", value_parser = duration::parse)]
+    pub(super) interval: Duration,
+    /// The organisation that publishes it; by default that of the previous data set
+    #[arg(long, value_name = "NAME")]
+    pub(super) publisher: Option<String>,
+    /// A data theme of the EU, such as ENER, ENVI, GOVE, SOCI or TRAN; by default REGI, regions and cities
+    #[arg(long)]
+    pub(super) theme: Option<String>,
+}
+
+impl PublishArguments {
+    /// Returns what goes out, in words. `sets` are those that exist.
+    pub(super) async fn publish(&self, client: &Client, sets: &[Twin]) -> anyhow::Result<String> {
+        let name = DeviceName::new("city", &format!("data-{}", self.id)).ok();
+        let name = name.context("an id has up to 58 small letters, digits and hyphens, such as `street-lights`")?;
+        ensure!(!self.title.trim().is_empty(), "--title is empty");
+        let is_built_in = client.kind(KIND).await?.attributes.iter().any(|it| it.name == "publishedKind");
+        ensure!(is_built_in, "this cluster has its own kind `{KIND}`, so it cannot publish open data");
+        let kind = client.kind(&self.kind).await?;
+        if let Some(district) = self.district.as_deref().filter(|district| !district.is_empty()) {
+            // Listing fails for a district that does not exist.
+            let district = Some(DistrictName::new(district)?);
+            client
+                .twins(TwinSelection { district, kind: Some(kind.name.clone()), ..Default::default() })
+                .next()
+                .await?;
+        }
+        let known = sets.iter().find(|set| id_of(set) == self.id);
+        let attributes = self.chosen_attributes(&kind, known);
+        let (content, what) = match (kind.about.as_str(), kind.class()) {
+            ("people", KindClass::Record) => ("dailyCounts", "only daily counts of new records by district".to_owned()),
+            ("people", _) => ("hourlyCounts", "only hourly counts of devices in use by district".to_owned()),
+            _ => ("values", [&["names", "titles", "places"], &attributes[..]].concat().join(", ")),
+        };
+        let publisher = self.publisher.as_deref().or(known.or(sets.last()).map(|set| text(set, "publisher")));
+        let publisher = publisher.context("name the organisation, such as --publisher 'Example Municipality'")?;
+        let theme = self.theme.as_deref().or(known.map(|set| text(set, "theme"))).unwrap_or("REGI");
+        let mut values: BTreeMap<&str, Value> = BTreeMap::from([
+            ("status", "published".into()),
+            ("content", content.into()),
+            ("publishedKind", kind.name.as_str().into()),
+            ("publishedAttributes", attributes.join(",").into()),
+            ("licence", self.licence.as_str().into()),
+            ("contact", self.contact.trim().trim_start_matches("mailto:").into()),
+            ("interval", i64::try_from(self.interval.as_secs())?.into()),
+            ("publisher", publisher.into()),
+            ("theme", theme.to_uppercase().into()),
+        ]);
+        let optional = [
+            ("publishedDistrict", &self.district),
+            ("titleDa", &self.title_da),
+            ("description", &self.description),
+            ("descriptionDa", &self.description_da),
+        ];
+        values.extend(optional.into_iter().filter_map(|(name, text)| Some((name, text.as_deref()?.into()))));
+        let record = Device {
+            name: name.to_string(),
+            kind: KIND.to_owned(),
+            title: Some(self.title.trim().to_owned()),
+            properties: values.into_iter().map(|(name, value)| (name.to_owned(), value)).collect(),
+            ..Device::default()
+        };
+        client.register_all(vec![record]).await??;
+        Ok(what)
+    }
+
+    fn chosen_attributes<'a>(&'a self, kind: &'a Kind, known: Option<&'a Twin>) -> Vec<&'a str> {
+        let mut names: Vec<&str> = match known {
+            _ if !self.attributes.is_empty() => self.attributes.iter().map(|name| name.trim()).collect(),
+            _ if kind.about == "people" => vec![&kind.counted],
+            Some(set) => text(set, "publishedAttributes").split(',').collect(),
+            None => kind.attributes.iter().filter(|it| is_measurement(it, kind)).map(|it| it.name.as_str()).collect(),
+        };
+        let mut seen = BTreeSet::new();
+        names.retain(|name| !name.is_empty() && seen.insert(*name));
+        names
+    }
+}
+
+fn is_measurement(attribute: &Attribute, kind: &Kind) -> bool {
+    let is_text = matches!(attribute.r#type(), ValueType::Text | ValueType::List);
+    let is_internal = kind.class() == KindClass::Service && (attribute.writable || attribute.name == "readingsHeard");
+    !(is_text || is_internal || attribute.property || attribute.derived)
+}
+
+fn parse_licence(text: &str) -> Result<String, &'static str> {
+    match text.to_uppercase().replace([' ', '_'], "-").as_str() {
+        "CC0" | "CC0-1.0" => Ok(CC0.to_owned()),
+        "CC-BY" | "CC-BY-4.0" => Ok(CC_BY.to_owned()),
+        _ => reqwest::Url::parse(text).map(String::from).or(Err("write CC-BY-4.0, CC0-1.0, or the URL of a licence")),
+    }
+}

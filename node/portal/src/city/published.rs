@@ -1,0 +1,249 @@
+//! The copies of open data. Files are made once for all readers, and all searches of history share one pace.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use jiff::{SignedDuration, Timestamp};
+use kvarter_api::ApiError;
+use kvarter_api::v1::{
+    Attribute, GetPublishedHistoryRequest, GetTwinHistoryRequest, HistoryPoint, ListPublishedTwinsRequest, Twin,
+    TwinHistory,
+};
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep_until};
+
+use super::cached::{Cached, Fetched};
+use super::{Calls, City, LIST_PAUSE, LIST_PAUSE_PER_TWIN, Snapshot};
+use crate::Problem;
+use crate::data::{DataSet, Files, Span, Table};
+
+const CURRENT_REFRESH: Duration = Duration::from_secs(10);
+const HISTORY_REFRESH: Duration = Duration::from_secs(60);
+/// A file cannot say that it is old, so older copies are not served.
+const CURRENT_AGE_MAX: SignedDuration = SignedDuration::from_mins(3);
+const HISTORY_AGE_MAX: SignedDuration = SignedDuration::from_hours(2);
+const TWINS_MAX: usize = 100_000;
+/// Twins times attributes in a file of history. Each takes one search.
+const SERIES_MAX: usize = 10_000;
+/// Searches then take at most half of the calls that a node allows the portal.
+const SEARCH_INTERVAL: Duration = Duration::from_millis(40);
+const HISTORIES_AT_ONCE: usize = 4;
+const HISTORIES_KEPT: usize = 256;
+const HISTORY_BYTES_KEPT: usize = 128 << 20;
+
+pub(crate) struct Current {
+    pub(crate) twins: Arc<Vec<Twin>>,
+    pub(crate) files: Files,
+}
+
+/// `None`: there are too many twins.
+type CurrentCopy = Arc<Cached<Option<Arc<Current>>>>;
+type HistoryCopy = ((String, Span), Arc<Cached<Files>>);
+
+/// By [`DataSet::selection`], so that a copy ends with what it was made for.
+pub(super) struct Copies {
+    current: Mutex<BTreeMap<String, CurrentCopy>>,
+    /// The one used last is first.
+    histories: Mutex<VecDeque<HistoryCopy>>,
+    pace: Arc<Pace>,
+}
+
+struct Pace {
+    histories: Semaphore,
+    next_search: tokio::sync::Mutex<Instant>,
+}
+
+impl Default for Copies {
+    fn default() -> Self {
+        let pace = Pace { histories: Semaphore::new(HISTORIES_AT_ONCE), next_search: Instant::now().into() };
+        Self { current: Mutex::default(), histories: Mutex::default(), pace: Arc::new(pace) }
+    }
+}
+
+impl Copies {
+    fn current(&self, set: &DataSet) -> CurrentCopy {
+        let mut copies = self.current.lock();
+        copies.retain(|_, copy| copy.peek().is_none_or(|copy| no_older(copy, CURRENT_AGE_MAX).is_ok()));
+        Arc::clone(copies.entry(set.selection()).or_default())
+    }
+
+    fn history(&self, key: (String, Span)) -> Arc<Cached<Files>> {
+        let mut copies = self.histories.lock();
+        copies.retain(|(_, copy)| copy.peek().is_none_or(|copy| no_older(copy, HISTORY_AGE_MAX).is_ok()));
+        let index = copies.iter().position(|(known, _)| *known == key);
+        let copy = index.and_then(|index| copies.remove(index)).map(|(_, copy)| copy).unwrap_or_default();
+        copies.push_front((key, Arc::clone(&copy)));
+        copies.truncate(HISTORIES_KEPT);
+        let mut bytes = 0;
+        copies.retain(|(_, copy)| {
+            bytes += copy.peek().map_or(0, |files| files.bytes());
+            bytes <= HISTORY_BYTES_KEPT
+        });
+        copy
+    }
+}
+
+fn no_older<T>(copy: Snapshot<T>, age_max: SignedDuration) -> Result<Snapshot<T>, Problem> {
+    if Timestamp::now().duration_since(copy.read_at) <= age_max { Ok(copy) } else { Err(Problem::Unavailable) }
+}
+
+impl City {
+    /// Fails while the list is old, since a data set may have been withdrawn.
+    pub(crate) async fn data_set(&self, id: &str) -> Result<DataSet, Problem> {
+        let sets = no_older(self.all::<DataSet>().await?, CURRENT_AGE_MAX)?;
+        sets.iter().find(|set| set.id == id).cloned().ok_or(Problem::NotFound)
+    }
+
+    pub(crate) async fn published(&self, set: &DataSet) -> Result<Snapshot<Current>, Problem> {
+        let copy = self.published.current(set);
+        let attributes = self.attributes_of(set).await?;
+        let calls = Arc::clone(&self.calls);
+        let set = set.clone();
+        let read = Box::pin(async move {
+            let twins = if set.is_counts { Vec::new() } else { calls.published_twins(&set).await? };
+            let pause = LIST_PAUSE + LIST_PAUSE_PER_TWIN.mul_f64(twins.len() as f64);
+            let is_complete = twins.len() <= TWINS_MAX;
+            let render = move || {
+                let table = if set.is_counts {
+                    Table::of_counts([&*set.counts], &(..))
+                } else {
+                    Table::of_twins(&twins, &attributes)
+                };
+                Arc::new(Current { files: Files::of(table), twins: Arc::new(twins) })
+            };
+            let value = if is_complete { Some(in_thread(render).await?) } else { None };
+            Ok(Fetched { value, fresh_for: CURRENT_REFRESH, pause })
+        });
+        let copy = copy.get(&self.tasks, 0, read).await?;
+        let too_many = || {
+            Problem::TooLarge(format!(
+                "A data set has at most {TWINS_MAX} devices. The town can publish it by district."
+            ))
+        };
+        Ok(Snapshot { value: Option::clone(&copy).ok_or_else(too_many)?, read_at: copy.read_at })
+    }
+
+    pub(crate) async fn published_history(&self, set: &DataSet, span: Span) -> Result<Snapshot<Files>, Problem> {
+        let twins = Arc::clone(&self.published(set).await?.twins);
+        let mut attributes = self.attributes_of(set).await?;
+        attributes.retain(|attribute| !attribute.property);
+        if twins.len() * attributes.len() > SERIES_MAX {
+            let text = format!(
+                "History has at most {SERIES_MAX} series of values. The town can publish this data set by district."
+            );
+            return Err(Problem::TooLarge(text));
+        }
+        let copy = self.published.history((set.selection(), span));
+        let search =
+            Search { calls: Arc::clone(&self.calls), pace: Arc::clone(&self.published.pace), set: set.clone() };
+        let read = Box::pin(async move {
+            let permit = search.pace.histories.try_acquire();
+            search.calls.refusals.unless(permit.is_ok())?;
+            let began = Instant::now();
+            let table = if search.set.is_counts {
+                search.counts(span.seconds(Timestamp::now())).await?
+            } else {
+                search.values(&twins, &attributes, span).await?
+            };
+            let value = in_thread(|| Files::of(table)).await?;
+            // One file keeps the cluster busy for at most a tenth of the time.
+            Ok(Fetched { value, fresh_for: HISTORY_REFRESH, pause: 9 * began.elapsed() })
+        });
+        copy.get(&self.tasks, 0, read).await
+    }
+
+    /// Fails until the copy of the kinds has all of them.
+    async fn attributes_of(&self, set: &DataSet) -> Result<Vec<Attribute>, Problem> {
+        let kinds = self.kinds().await?;
+        let find = |name: &String| kinds.get(&set.kind)?.attributes.iter().find(|it| it.name == *name).cloned();
+        set.attributes.iter().map(find).collect::<Option<_>>().ok_or(Problem::Unavailable)
+    }
+}
+
+async fn in_thread<T: Send + 'static>(render: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
+    tokio::task::spawn_blocking(render).await.or(Err(Problem::Unavailable))
+}
+
+impl Calls {
+    /// Stops beyond [`TWINS_MAX`].
+    async fn published_twins(&self, set: &DataSet) -> Result<Vec<Twin>, Problem> {
+        let mut twins = Vec::new();
+        let mut page_token = String::new();
+        loop {
+            let request = ListPublishedTwinsRequest { data_set: set.record(), page_token };
+            let page = self.observe(self.client.published_twins(request)).await?;
+            twins.extend(page.twins);
+            page_token = page.next_page_token;
+            if page_token.is_empty() || twins.len() > TWINS_MAX {
+                return Ok(twins);
+            }
+        }
+    }
+}
+
+/// Reads one file of history.
+struct Search {
+    calls: Arc<Calls>,
+    pace: Arc<Pace>,
+    set: DataSet,
+}
+
+impl Search {
+    async fn values(&self, twins: &[Twin], attributes: &[Attribute], span: Span) -> Result<Table, Problem> {
+        let borders = span.borders(Timestamp::now(), self.set.interval.as_secs(), twins.len() * attributes.len());
+        let mut table = Table::of_history(attributes);
+        for twin in twins {
+            for attribute in attributes {
+                let request = GetPublishedHistoryRequest {
+                    data_set: self.set.record(),
+                    name: twin.device.as_ref().map(|device| device.name.clone()).unwrap_or_default(),
+                    attribute: attribute.name.clone(),
+                    border_times: borders.iter().map(|border| time(*border).into()).collect(),
+                };
+                let points = match self.paced(Box::pin(self.calls.client.published_history(request))).await {
+                    // It was retired meanwhile.
+                    Err(Problem::NotFound) => continue,
+                    points => points?,
+                };
+                table.add_series(twin, attribute, &points, borders[1] - borders[0]);
+            }
+        }
+        Ok(table)
+    }
+
+    async fn counts(&self, seconds: Range<i64>) -> Result<Table, Problem> {
+        // The counts of a day are stored on the next one.
+        const LATE_S: i64 = 2 * 86_400;
+        let request = GetTwinHistoryRequest {
+            name: self.set.record(),
+            attribute: "counts".to_owned(),
+            begin_time: Some(time(seconds.start).into()),
+            end_time: Some(time(seconds.end + LATE_S).into()),
+            points_max: 10_000,
+            ..GetTwinHistoryRequest::default()
+        };
+        let points = self.paced(Box::pin(self.calls.client.twin_history(request))).await?;
+        Ok(Table::of_counts(points.iter().filter_map(|point| point.value.as_ref()?.text()), &seconds))
+    }
+
+    async fn paced(
+        &self,
+        search: impl Future<Output = Result<TwinHistory, ApiError>>,
+    ) -> Result<Vec<HistoryPoint>, Problem> {
+        let mut next = self.pace.next_search.lock().await;
+        sleep_until(*next).await;
+        *next = Instant::now() + SEARCH_INTERVAL;
+        let history = self.calls.observe(search).await?;
+        if let Some(warning) = history.warnings.first() {
+            self.calls.log.warn(format_args!("the history of the data set {} may lack values: {warning}", self.set.id));
+        }
+        Ok(history.points)
+    }
+}
+
+fn time(seconds: i64) -> SystemTime {
+    Timestamp::from_second(seconds).unwrap_or_default().into()
+}

@@ -1,0 +1,66 @@
+//! Open data: the list of data sets, their pages, and their files.
+//!
+//! ```text
+//!   city::published ─► table ─► files (CSV, GeoJSON, Parquet, schema) ─► response (ETag, Range, CORS)
+//! ```
+//!
+//! Nothing here decides what is open: the cluster gives the portal only that.
+
+mod files;
+mod pages;
+mod response;
+mod set;
+mod span;
+mod table;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::Path;
+use axum::routing::get;
+use http::{HeaderMap, HeaderValue};
+use kvarter_api::v1::Twin;
+
+pub(crate) use self::files::{Files, Format};
+pub(crate) use self::response::public;
+pub(crate) use self::set::{DataSet, Part};
+pub(crate) use self::span::Span;
+pub(crate) use self::table::Table;
+use crate::{Answer, Entry, Module, Problem, Snapshot, Visit};
+
+pub(crate) const MODULE: Module = Module {
+    routes,
+    entry: Some(Entry { path: "/data", icon: "database", title: ("Open data", "Åbne data") }),
+    assets: &[("data.css", include_str!("../web/data.css"))],
+};
+
+fn routes() -> Router {
+    Router::new()
+        .route("/data", get(pages::list))
+        .route("/data/{id}", get(pages::data_set))
+        .route("/data/{id}/{file}", get(file).options(response::preflight))
+}
+
+/// The published parts of a data set's twins; none for counts.
+pub(crate) async fn twins(visit: &Visit, set: &DataSet) -> Result<Snapshot<Vec<Twin>>, Problem> {
+    let current = visit.city().published(set).await?;
+    Ok(Snapshot { value: Arc::clone(&current.twins), read_at: current.read_at })
+}
+
+async fn file(visit: Visit, Path((id, name)): Path<(String, String)>, request: HeaderMap) -> Answer {
+    let (stem, extension) = name.split_once('.').ok_or(Problem::NotFound)?;
+    let format = Format::ALL.into_iter().find(|format| format.extension() == extension).ok_or(Problem::NotFound)?;
+    let set = visit.city().data_set(&id).await?;
+    let file = if stem == Part::Current.stem() {
+        visit.city().published(&set).await?.files.get(format)
+    } else {
+        let span = Span::named(stem, visit.now).ok_or(Problem::NotFound)?;
+        visit.city().published_history(&set, span).await?.get(format)
+    };
+    let too_large =
+        visit.pick("This file would be too large. Try Parquet.", "Filen ville blive for stor. Prøv Parquet.");
+    let mut response = file.ok_or_else(|| Problem::TooLarge(too_large.to_owned()))?.respond(&request);
+    let is_fresh = if set.is_fresh(visit.now) { "true" } else { "false" };
+    response.headers_mut().insert("kvarter-fresh", HeaderValue::from_static(is_fresh));
+    Ok(response)
+}

@@ -1,0 +1,102 @@
+//! OpenDataService. The record of a data set is the right to read what it publishes, so the portal needs no role for that.
+//!
+//! Answers are built from the published parts, and not by removing the others: a new field of twins stays closed.
+
+use kvarter_access::Scope;
+use kvarter_api::v1::open_data_service_server::OpenDataService;
+use kvarter_api::v1::{
+    Device, GetPublishedHistoryRequest, GetTwinHistoryRequest, GetTwinRequest, HistoryPoint, ListPublishedTwinsRequest,
+    ListTwinsRequest, ListTwinsResponse, Quality, ReportedAttribute, Twin, TwinHistory, Value,
+};
+use tonic::{Request, Response, Status};
+
+use crate::api::caller::Caller;
+use crate::api::{name, status, twins};
+
+const PAGE_TWINS: u32 = 500;
+
+pub(crate) struct OpenData;
+
+#[tonic::async_trait]
+impl OpenDataService for OpenData {
+    async fn list_published_twins(
+        &self,
+        request: Request<ListPublishedTwinsRequest>,
+    ) -> Result<Response<ListTwinsResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        let publication = Publication::read(&caller, request.data_set).await?;
+        let list = ListTwinsRequest {
+            parent: "districts/-".to_owned(),
+            kind: publication.kind.clone(),
+            page_size: PAGE_TWINS,
+            page_token: request.page_token,
+            ..ListTwinsRequest::default()
+        };
+        let mut page = twins::list::list(&publication.reader, list).await?;
+        page.twins = page.twins.into_iter().map(|twin| publication.open_part(twin)).collect();
+        Ok(Response::new(page))
+    }
+
+    async fn get_published_history(
+        &self,
+        request: Request<GetPublishedHistoryRequest>,
+    ) -> Result<Response<TwinHistory>, Status> {
+        let (caller, GetPublishedHistoryRequest { data_set, name, attribute, border_times }) = Caller::of(request)?;
+        let publication = Publication::read(&caller, data_set).await?;
+        if !publication.attributes.contains(&attribute) {
+            return Err(status::not_found(format!("`{attribute}` is not published")));
+        }
+        if border_times.is_empty() {
+            return Err(status::invalid("border_times", "absent"));
+        }
+        let query = GetTwinHistoryRequest { name, attribute, border_times, ..GetTwinHistoryRequest::default() };
+        let history = twins::history::get(&publication.reader, query).await?;
+        let observed = history.points.into_iter().filter(|point| point.count > 0 && !point.uncertain);
+        let points = observed.map(|point| HistoryPoint { time: point.time, value: point.value, ..Default::default() });
+        Ok(Response::new(TwinHistory { points: points.collect(), warnings: history.warnings, ..Default::default() }))
+    }
+}
+
+/// What a data set names, as far as its kind still allows it.
+struct Publication {
+    kind: String,
+    attributes: Vec<String>,
+    reader: Caller,
+}
+
+impl Publication {
+    async fn read(caller: &Caller, name: String) -> Result<Self, Status> {
+        name::parse_device(&name, "data_set")?;
+        let record = twins::get(caller, GetTwinRequest { name, consistency: None }).await?.twin.unwrap_or_default();
+        let text = |attribute| record.value(attribute).and_then(Value::text).unwrap_or_default();
+        let is_data_set = record.device.as_ref().is_some_and(|device| device.kind == "data_set");
+        let has_values = is_data_set && text("status") == "published" && text("content") == "values";
+        let catalog = caller.catalog();
+        let kind = match catalog.kind(text("publishedKind")) {
+            Some(kind) if has_values && kind.is_about_things() => kind,
+            _ => return Err(status::not_found("this is no data set that publishes values")),
+        };
+        let attributes = text("publishedAttributes").split(',').filter(|name| kind.check_open(name).is_ok());
+        let mut scope = Scope { kinds: vec![kind.name.clone()], ..Scope::default() };
+        if !text("publishedDistrict").is_empty() {
+            scope.districts.push(text("publishedDistrict").to_owned());
+        }
+        let attributes = attributes.map(str::to_owned).collect();
+        Ok(Self { kind: kind.name.clone(), attributes, reader: caller.as_reader_of(scope) })
+    }
+
+    fn open_part(&self, twin: Twin) -> Twin {
+        let Device { name, kind, location, title, mut properties, .. } = twin.device.unwrap_or_default();
+        properties.retain(|attribute, _| self.attributes.contains(attribute));
+        let published = twin.reported.into_iter().filter(|reported| self.attributes.contains(&reported.attribute));
+        let reported = published.map(|reported| ReportedAttribute {
+            value: if reported.quality() == Quality::Good { reported.value } else { None },
+            attribute: reported.attribute,
+            observe_time: reported.observe_time,
+            quality: reported.quality,
+            ..ReportedAttribute::default()
+        });
+        let device = Device { name, kind, location, title, properties, ..Device::default() };
+        Twin { device: Some(device), reported: reported.collect(), ..Twin::default() }
+    }
+}
