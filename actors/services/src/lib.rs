@@ -17,6 +17,7 @@ mod fleet;
 mod flood;
 mod grid;
 mod hot_spots;
+mod ideas;
 mod leaks;
 mod lighting;
 mod maintenance;
@@ -60,6 +61,7 @@ fn definitions() -> Vec<Definition> {
         Definition::of::<fleet::Fleet>(),
         Definition::of::<grid::Grid>(),
         Definition::of::<hot_spots::HotSpots>(),
+        Definition::of::<ideas::Ideas>(),
         Definition::of::<district_heating::DistrictHeating>(),
         Definition::of::<flood::Flood>(),
         Definition::of::<leaks::Leaks>(),

@@ -15,6 +15,7 @@ mod fleet;
 mod flood;
 mod grid;
 mod hot_spots;
+mod ideas;
 mod leaks;
 mod lighting;
 mod maintenance;
@@ -65,6 +66,7 @@ safety_tests! {
     fleet,
     grid,
     hot_spots,
+    ideas,
     congestion,
     district_heating,
     flood,
@@ -154,8 +156,8 @@ fn check_faults(service: &Definition, rule: &SafetyRule) {
     let mut sound = run(service, rule, None);
     assert_eq!(sound.outcome, Ok(()), "{}", rule.text);
     assert!(sound.plant.gets_result(&mut sound.harness), "the service does nothing");
-    // Its records say what it reads.
-    assert!(!service.inputs.is_empty() || service.kind == "open_data", "it declares no inputs");
+    // These work from records.
+    assert!(!service.inputs.is_empty() || ["ideas", "open_data"].contains(&service.kind), "it declares no inputs");
     let mut failures = Vec::new();
     for input in service.inputs.iter() {
         for fault in Harness::faults_of(input).iter().copied() {
