@@ -7,6 +7,7 @@
 mod console;
 mod figures;
 mod home;
+mod ideas;
 mod interrupt;
 mod play;
 mod portal;

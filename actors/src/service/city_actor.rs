@@ -191,6 +191,10 @@ impl Running {
     /// Runs the service once, if the city needs it, and applies its decisions.
     async fn run(&mut self, city: &Arc<Inner>) -> Result<(), Failure> {
         let catalog = self.ctx.catalog.borrow().clone();
+        let starters = self.service.runs_with.iter().filter(|kind| self.service.keeps.contains(kind));
+        if starters.chain([&self.service.kind]).any(|kind| catalog.shadows_built_in(kind)) {
+            return Ok(());
+        }
         self.deliver_again(city, &catalog).await?;
         let mut twins = Vec::new();
         let mut shard_sources = BTreeMap::new();

@@ -71,8 +71,8 @@ const TABLE = [
   },
   {
     id: "citizens", icon: "users", title: both("Citizens", "Borgere"),
-    services: { reports: "inbox" },
-    kinds: { report: "message-square-warning", report_category: "shapes", citizen_reports: "inbox" },
+    services: { reports: "inbox", ideas: "lightbulb" },
+    kinds: { report: "message-square-warning", report_category: "shapes", citizen_reports: "inbox", idea: "lightbulb", idea_round: "list-checks" },
   },
   {
     id: "data", icon: "database", title: both("Open data", "Åbne data"),
@@ -90,7 +90,7 @@ const TABLE = [
 const OTHER = { id: "other", icon: "shapes", title: both("Other", "Andet") };
 
 /** Kinds that have a view of their own, and no system. */
-const APART = { alarm: "bell", link: "key-round", work_order: "clipboard-list", bulk_order: "list-checks", connector: "database", district: "map" };
+const APART = { ballot_box: "inbox", alarm: "bell", link: "key-round", work_order: "clipboard-list", bulk_order: "list-checks", connector: "database", district: "map" };
 const OF_INCIDENTS = { incident: "siren", incident_step: "list-checks", incident_entry: "history", playbook: "file-text", warning: "triangle-alert" };
 
 /** Records that are shown only with their report. */

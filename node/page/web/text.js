@@ -9,6 +9,7 @@ import { devices } from "./text/devices.js";
 import { forms } from "./text/forms.js";
 import { frame } from "./text/frame.js";
 import { gains } from "./text/gains.js";
+import { ideas } from "./text/ideas.js";
 import { incidents } from "./text/incidents.js";
 import { links } from "./text/links.js";
 import { map } from "./text/map.js";
@@ -33,6 +34,7 @@ const TEXTS = {
   devices,
   forms,
   frame,
+  ideas,
   importing,
   incidents,
   gains,

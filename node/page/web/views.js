@@ -12,6 +12,7 @@ import { ClusterView } from "./views/cluster.js";
 import { ConnectorsView, maySeeConnectors } from "./views/connectors.js";
 import { DeviceView } from "./views/device.js";
 import { DevicesView, mayAdd } from "./views/devices.js";
+import { IdeasView, maySeeIdeas } from "./views/ideas.js";
 import { ImportView } from "./views/import.js";
 import { IncidentView } from "./views/incident.js";
 import { IncidentsView } from "./views/incidents.js";
@@ -49,6 +50,7 @@ const VIEWS = [
   { id: "work", route: "/work", View: WorkView, menu: "top", icon: "clipboard-list", key: "j", isOffered: maySeeWork, badge: workBadge },
   { id: "work", route: "/links", View: LinksView, isOffered: mayMakeLinks, title: () => t().links.title },
   { id: "reports", route: "/reports", View: ReportsView, menu: "top", icon: "inbox", isOffered: maySeeReports, badge: reportBadge },
+  { id: "ideas", route: "/ideas", View: IdeasView, isOffered: maySeeIdeas },
   { id: "orders", route: "/orders", View: OrdersView, menu: "top", icon: "list-checks", key: "o", isOffered: mayOrder },
   { id: "devices", route: "/devices", View: DevicesView, menu: "top", icon: "cpu", key: "d" },
   { id: "devices", route: "/add", View: AddView, isOffered: mayAdd, title: () => t().add.addDevice },

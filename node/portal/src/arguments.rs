@@ -90,7 +90,7 @@ pub struct PortalArguments {
     /// Requests in a second from one client, which may save up those of ten seconds
     #[arg(long, value_name = "COUNT", env = "KVARTER_PORTAL_CLIENT_RATE_MAX", default_value_t = 20, value_parser = count)]
     pub(crate) client_rate_max: u32,
-    /// Reports, comments and subscriptions in an hour from all clients
+    /// Reports, comments and subscriptions in an hour from all clients; as many again for ideas and their support
     #[arg(long, value_name = "COUNT", env = "KVARTER_PORTAL_REPORTS_MAX", default_value_t = 600, value_parser = count)]
     pub(crate) reports_max: u32,
     /// The same from one client

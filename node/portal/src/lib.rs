@@ -16,6 +16,7 @@ mod departures;
 mod drivers;
 mod form;
 mod home;
+mod ideas;
 mod limits;
 mod map;
 mod monitoring;
@@ -51,6 +52,7 @@ const MODULES: &[Module] = &[
     // The front page, and the files that all pages use.
     home::MODULE,
     reports::MODULE,
+    ideas::MODULE,
     open311::MODULE,
     departures::MODULE,
     parking::MODULE,

@@ -69,6 +69,10 @@ pub(crate) struct Limits {
     pub(crate) requests: Rate,
     pub(crate) searches: Rate,
     pub(crate) reports: Rate,
+    /// Proposals and support, apart from reports so that a campaign does not keep those out.
+    pub(crate) ideas: Rate,
+    /// Supporters take turns, since their conditional writes would conflict.
+    pub(crate) supporting: tokio::sync::Mutex<()>,
     pub(crate) posts: Rate,
     pub(crate) connections: Arc<Quota>,
     pub(crate) uploads: Arc<Quota>,
@@ -91,6 +95,8 @@ impl Limits {
             searches: Rate::new(named("searches"), RateLimit::new(SEARCHES_MAX), bursting(CLIENT_SEARCHES_MAX)),
             posts: Rate::new(named("posts"), RateLimit::new(POSTS_MAX), RateLimit::new(POSTS_MAX)),
             reports: Rate::new(named("reports"), hourly(settings.reports_max), hourly(settings.client_reports_max)),
+            ideas: Rate::new(named("ideas"), hourly(settings.reports_max), hourly(settings.client_reports_max)),
+            supporting: tokio::sync::Mutex::default(),
             // The server limits the total, by closing the oldest.
             connections: Quota::new(named("connections"), usize::MAX, CLIENT_CONNECTIONS_MAX),
             records: named("records"),

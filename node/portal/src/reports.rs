@@ -5,13 +5,13 @@
 
 pub(crate) mod catalog;
 pub(crate) mod danger;
-mod details;
-mod followers;
+pub(crate) mod details;
+pub(crate) mod followers;
 pub(crate) mod intake;
 mod known;
 pub(crate) mod mailer;
 pub(crate) mod photos;
-mod place;
+pub(crate) mod place;
 mod progress;
 pub(crate) mod record;
 
@@ -51,7 +51,7 @@ fn step<'a>(visit: &'a Visit, number: u8, chosen: &[&str]) -> Page<'a> {
 }
 
 /// The parts that are not empty, on one line.
-fn joined(parts: &[&str]) -> String {
+pub(crate) fn joined(parts: &[&str]) -> String {
     parts.iter().copied().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" · ")
 }
 

@@ -47,7 +47,7 @@ impl Visit {
         }
     }
 
-    /// The only cookie: it keeps a chosen language until the browser is closed.
+    /// Keeps a chosen language until the browser is closed.
     pub(crate) fn language_cookie(&self) -> Option<HeaderValue> {
         let code = language_of(self.query.text("lang"))?.code();
         format!("lang={code}; Path=/; SameSite=Lax; HttpOnly").parse().ok()

@@ -19,6 +19,7 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
 use super::console::Console;
 use super::figures::{ClusterFigures, LOOK_INTERVAL, Observer};
 use super::home::Home;
+use super::ideas::Citizens;
 use super::interrupt::Interrupts;
 use super::play::{Play, PreparedPlay};
 use super::portal;
@@ -53,7 +54,7 @@ pub(super) struct Session {
     scene: String,
     cluster: watch::Sender<ClusterFigures>,
     play: watch::Sender<PlayStatus>,
-    /// Tasks that observe the cluster once it has formed.
+    /// Tasks that observe the cluster once it has formed, and the simulated voters.
     observers: JoinSet<()>,
     /// Processes that failed, did not start, or did not stop in order.
     failures: u64,
@@ -160,6 +161,9 @@ impl Session {
         }
         self.rate.look(self.started.elapsed(), prepared.readings_acknowledged());
         self.start_portal(&client).await?;
+        if prepared.has_past() && self.portal.is_some() {
+            self.start_ideas(&client).await?;
+        }
         self.show_page(&client).await?;
         self.scene = scene;
         self.observers.spawn(observer.clone().watch(self.cluster.clone()));
@@ -209,6 +213,19 @@ impl Session {
             }
             Some(Err(error)) => self.console.say(&format_args!("the portal did not start: {error:#}"))?,
             None => {}
+        }
+        Ok(())
+    }
+
+    async fn start_ideas(&mut self, client: &Client) -> anyhow::Result<()> {
+        let citizens = Citizens::new(&self.home, &self.program, client);
+        match self.drive_until_stop(Box::pin(citizens.propose())).await? {
+            Some(Ok(Some(invitation))) => {
+                self.console.say(&invitation)?;
+                self.observers.spawn(citizens.vote());
+            }
+            Some(Err(error)) => self.console.say(&format_args!("the town has no round of voting: {error:#}"))?,
+            Some(Ok(None)) | None => {}
         }
         Ok(())
     }

@@ -11,6 +11,8 @@ use serde_json::{Value, json};
 
 use super::{Ideas, number};
 
+/// The portal's ballot takes no more.
+const BALLOT_IDEAS_MAX: usize = 150;
 /// As in the kind.
 const BALLOT_BYTES_MAX: usize = 12_500;
 const WINNERS_BYTES_MAX: usize = 2_300;
@@ -84,7 +86,7 @@ fn ballot(round: Twin<'_, IdeaRound>, chosen: &[Twin<'_, Idea>]) -> Result<(Stri
     let cells = chosen.iter().flat_map(|idea| [json!(number(*idea)), json!(idea.title()), json!(idea.cost())]);
     let list = cells.collect::<Value>().to_string();
     let numbers: Vec<_> = chosen.iter().copied().filter_map(number).collect();
-    if list.len() > BALLOT_BYTES_MAX || numbers.join(" ").len() > WINNERS_BYTES_MAX {
+    if chosen.len() > BALLOT_IDEAS_MAX || list.len() > BALLOT_BYTES_MAX || numbers.join(" ").len() > WINNERS_BYTES_MAX {
         return Err(text::long_ballot(round.name()));
     }
     Ok((list, budget))

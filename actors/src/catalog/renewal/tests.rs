@@ -151,3 +151,9 @@ fn renewed(older: Kind, by_operators: &Kind, newer: Kind) -> Kind {
     let key = by_operators.document_key();
     Kind::from_document(&key, &documents[&key]).unwrap()
 }
+
+#[test]
+fn only_an_unrelated_kind_shadows_a_built_in_one() {
+    assert!(!pump(|pump| pump.attributes.truncate(2)).shadows_built_in("pump"));
+    assert!(pump(|pump| pump.attributes[1].name = "colour".to_owned()).shadows_built_in("pump"));
+}

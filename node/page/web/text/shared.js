@@ -9,6 +9,7 @@ export const shared = {
     alarms: both("Alarms", "Alarmer"),
     work: both("Work", "Opgaver"),
     orders: both("Orders", "Ordrer"),
+    ideas: both("Ideas and votes", "Forslag og afstemninger"),
     reports: both("Reports", "Henvendelser"),
     devices: both("Devices", "Enheder"),
     systems: both("Systems", "Systemer"),

@@ -32,6 +32,8 @@ export const today = {
   /** By service and metric, summed over the districts. */
   counts: {
     "reports.openReports": counted(["open report", "open reports", "no open report"], ["åben henvendelse", "åbne henvendelser", "ingen åbne henvendelser"]),
+    "ideas.newIdeas": counted(["new idea", "new ideas", "no new idea"], ["nyt forslag", "nye forslag", "ingen nye forslag"]),
+    "ideas.unansweredIdeas": counted(["to answer", "to answer", "none to answer"], ["skal besvares", "skal besvares", "ingen skal besvares"]),
     "lighting.lamps": counted(["lamp", "lamps"], ["lampe", "lamper"]),
     "signals.junctions": counted(["junction", "junctions"], ["kryds", "kryds"]),
     "congestion.congestedRoads": counted(["road is slow", "roads are slow", "no lasting jam"], ["vej har kø", "veje har kø", "ingen vedvarende kø"]),

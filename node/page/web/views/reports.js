@@ -75,9 +75,10 @@ export function ReportsView() {
     if (document.activeElement === document.body) panel?.focus({ preventScroll: true, focusVisible: false });
   }, [chosen?.name]);
   const subtitle = chosen && [t().reports.number(chosen.id), chosen.reportedMs && shortMoment(chosen.reportedMs)].filter(Boolean).join(" · ");
+  const toIdeas = !chosen && twinCounts.value.has("idea") && html`<a href="/ideas">${t().views.ideas}</a>`;
   return html`<div class="split" ref=${view}>
     <${CityMap} system=${useOnlyKind(KIND)} selected=${chosen?.name} pin=${chosen?.record.location} onSelect=${choose} />
-    <${Panel} key=${chosen?.name} isMain title=${chosen?.title ?? t().views.reports} subtitle=${subtitle} onClose=${chosen && (() => choose(""))}>
+    <${Panel} key=${chosen?.name} isMain title=${chosen?.title ?? t().views.reports} subtitle=${subtitle} aside=${toIdeas} onClose=${chosen && (() => choose(""))}>
       ${error && html`<p class="padded error" role="alert">${errorText(error)}</p>`}
       ${!data && !error && html`<p class="padded quiet">${t().loading}…</p>`}
       ${data && (chosen ? html`<${Details} report=${chosen} all=${all} again=${again} />` : html`<${Inbox} all=${all} />`)}

@@ -43,7 +43,7 @@ pub(super) async fn submit(visit: Visit, Path(category): Path<String>, form: For
     Ok((problem.status(), render(&visit, &category, &form, Some(&error)).await?).into_response())
 }
 
-fn token(typed: &Fields) -> String {
+pub(crate) fn token(typed: &Fields) -> String {
     typed.get("token").filter(|token| secret::is_well_formed(token)).map_or_else(secret::random, str::to_owned)
 }
 

@@ -86,7 +86,7 @@ pub(super) fn field(visit: &Visit, typed: &str, is_required: bool) -> Markup {
     }
 }
 
-pub(super) fn address(visit: &Visit, typed: &str) -> Result<Address, Problem> {
+pub(crate) fn address(visit: &Visit, typed: &str) -> Result<Address, Problem> {
     // Quotes could carry a message, and the other signs a route to another host.
     let is_plain = typed.len() <= ADDRESS_BYTES && !typed.contains(['"', '[', '%', '!', '/', '|']);
     let address = typed.parse().ok().filter(|address: &Address| is_plain && address.domain().contains('.'));

@@ -91,12 +91,7 @@ impl Submission<'_> {
         if self.has_own_link {
             record.labels.insert(KEY_LABEL.to_owned(), secret::digest([self.key]));
         }
-        if let Some(place) = self.place {
-            record.location = Some(v1::Point { latitude: place.latitude(), longitude: place.longitude() });
-            if let Some(street) = visit.streets().await.name_near(place) {
-                record.labels.insert(STREET_LABEL.to_owned(), printable(street, LABEL_BYTES));
-            }
-        }
+        locate(visit, &mut record, self.place).await;
         Ok(record)
     }
 
@@ -117,17 +112,27 @@ impl Submission<'_> {
         if self.photo_urls.join(" ").len() > URLS_BYTES_MAX {
             return Err(format!("The links to photos can have {URLS_BYTES_MAX} bytes together."));
         }
-        if let Some((place, town)) = self.place.zip(visit.streets().await.bounds())
-            && place.distance_m(town.centre()) > town.diagonal_m() / 2.0 + OUTSIDE_M
-        {
-            return Err(say!(
-                visit,
-                "That place is far outside of the town.",
-                "Stedet ligger langt uden for kommunen."
-            ));
-        }
-        Ok(())
+        check_in_town(visit, self.place).await
     }
+}
+
+/// Gives a record its location and its street.
+pub(crate) async fn locate(visit: &Visit, record: &mut Device, place: Option<Point>) {
+    if let Some(place) = place {
+        record.location = Some(v1::Point { latitude: place.latitude(), longitude: place.longitude() });
+        if let Some(street) = visit.streets().await.name_near(place) {
+            record.labels.insert(STREET_LABEL.to_owned(), printable(street, LABEL_BYTES));
+        }
+    }
+}
+
+pub(crate) async fn check_in_town(visit: &Visit, place: Option<Point>) -> Result<(), String> {
+    if let Some((place, town)) = place.zip(visit.streets().await.bounds())
+        && place.distance_m(town.centre()) > town.diagonal_m() / 2.0 + OUTSIDE_M
+    {
+        return Err(say!(visit, "That place is far outside of the town.", "Stedet ligger langt uden for kommunen."));
+    }
+    Ok(())
 }
 
 /// Only staff see it.
@@ -222,7 +227,7 @@ fn description(visit: &Visit, typed: &str) -> Result<String, Problem> {
 }
 
 /// Without the characters that control a terminal or the direction of text. Line breaks stay.
-fn plain(typed: &str) -> String {
+pub(crate) fn plain(typed: &str) -> String {
     let is_directional = |character| matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     let is_dropped = |character: char| (character.is_control() && character != '\n') || is_directional(character);
     typed.replace('\t', " ").replace(is_dropped, "").trim().to_owned()

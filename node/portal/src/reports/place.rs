@@ -33,14 +33,7 @@ pub(super) async fn page(visit: Visit, Path(category): Path<String>) -> Answer {
     };
     let known =
         pin.map(|pin| known::nearest(pin, &category, &reports, faults.iter().filter(is_visible))).unwrap_or_default();
-    let view = match chosen {
-        Some(view) => Some(view),
-        None => overview(&visit, &streets).await,
-    };
-    let map = match view {
-        Some(view) => picker(&visit, view, pin, &known).await,
-        None => html! {},
-    };
+    let map = picker(&visit, &streets, chosen, &known).await;
     let street = pin.and_then(|pin| streets.name_near(pin)).unwrap_or_default();
     let page = super::step(&visit, 2, &[catalog.title(&category), street]).read_at(reports.read_at);
     Ok(page.asset("report-place.js").render(html! {
@@ -67,11 +60,21 @@ pub(super) async fn page(visit: Visit, Path(category): Path<String>) -> Answer {
     }))
 }
 
+/// The map and the search alone, and the chosen place. The page needs `report.css` and `report-place.js`.
+pub(crate) async fn chooser(visit: &Visit) -> Result<(Markup, Option<Point>), Problem> {
+    let streets = visit.streets().await;
+    let found = streets.search(visit.query.text("q"));
+    let chosen = chosen_view(visit, &found)?;
+    let map = picker(visit, &streets, chosen, &[]).await;
+    let search = search(visit, &found, chosen.is_some(), streets.has_names());
+    Ok((html! { (map) (search) }, chosen.map(|view| view.centre)))
+}
+
 pub(super) fn details_path(category: &str, place: Point) -> String {
     format!("/report/{category}/details?at={}", coordinates(place))
 }
 
-fn coordinates(place: Point) -> String {
+pub(crate) fn coordinates(place: Point) -> String {
     format!("{:.6},{:.6}", place.latitude(), place.longitude())
 }
 
@@ -92,7 +95,7 @@ fn point(text: &str) -> Option<Point> {
 }
 
 /// The place in the query, if it has one.
-pub(super) fn given(visit: &Visit) -> Result<Option<Point>, Problem> {
+pub(crate) fn given(visit: &Visit) -> Result<Option<Point>, Problem> {
     let invalid = || Problem::Invalid(say!(visit, "The link has no valid place.", "Linket har ikke et gyldigt sted."));
     visit.query.get("at").map(|text| point(text).ok_or_else(invalid)).transpose()
 }
@@ -116,7 +119,10 @@ async fn overview(visit: &Visit, streets: &Streets) -> Option<View> {
     Bounds::of(districts.iter().filter_map(|district| district.place)).map(View::fitting)
 }
 
-async fn picker(visit: &Visit, view: View, pin: Option<Point>, known: &[Known<'_>]) -> Markup {
+async fn picker(visit: &Visit, streets: &Streets, chosen: Option<View>, known: &[Known<'_>]) -> Markup {
+    let pin = chosen.map(|view| view.centre);
+    let view = if chosen.is_some() { chosen } else { overview(visit, streets).await };
+    let Some(view) = view else { return html! {} };
     let mut map = Map::around(view.centre, view.width_m);
     for (index, known) in known.iter().enumerate().rev() {
         map = map.mark(known.place, Mark::Number(index + 1), Tone::Warning);

@@ -11,8 +11,8 @@ use serde_json::Value as Json;
 use crate::{Content as _, Listed, Problem, Snapshot, Visit};
 
 /// The label with the digest of the key in the citizen's own link.
-pub(super) const KEY_LABEL: &str = "key_digest";
-pub(super) const STREET_LABEL: &str = "street";
+pub(crate) const KEY_LABEL: &str = "key_digest";
+pub(crate) const STREET_LABEL: &str = "street";
 /// As statuses, and as events.
 const CLOSING: [&str; 4] = ["done", "dismissed", "forwarded", "rejected"];
 
@@ -153,12 +153,12 @@ pub(super) fn name_of(id: &str) -> Result<DeviceName, Problem> {
     in_city(&id.strip_prefix('_').map_or_else(|| format!("report-{id}"), str::to_owned))
 }
 
-pub(super) fn in_city(name: &str) -> Result<DeviceName, Problem> {
+pub(crate) fn in_city(name: &str) -> Result<DeviceName, Problem> {
     DeviceName::new("city", name).or(Err(Problem::NotFound))
 }
 
 /// A new record with those of `texts` that are not empty.
-pub(super) fn with_texts(name: &DeviceName, kind: &str, texts: &[(&str, &str)]) -> Device {
+pub(crate) fn with_texts(name: &DeviceName, kind: &str, texts: &[(&str, &str)]) -> Device {
     let given = texts.iter().filter(|(_, text)| !text.is_empty());
     let properties = given.map(|(attribute, text)| ((*attribute).to_owned(), (*text).into())).collect();
     Device { name: name.to_string(), kind: kind.to_owned(), properties, ..Device::default() }

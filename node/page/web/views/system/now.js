@@ -7,6 +7,7 @@ import { iconOf } from "../../systems.js";
 import { html } from "../../vendor/preact.js";
 import { number, t } from "../../words.js";
 import { Advice, adviceOf } from "../device/advice.js";
+import { IdeasEntry } from "../ideas.js";
 import { SystemNeeds } from "../today/needs.js";
 import { DataSets } from "./now/data_sets.js";
 import { Decisions, Plans } from "./now/decisions.js";
@@ -53,6 +54,7 @@ export function Now({ system, tours }) {
   // A system without a service shows what its devices report.
   const decided = (system.services.length > 0 ? having("reason") : system.kinds).filter((kind) => !SHOWN_ELSEWHERE.includes(kind));
   return html`<${SystemNeeds} system=${system} />
+    ${system.id === "citizens" && html`<${IdeasEntry} />`}
     ${tours.chosen && html`<${TourStops} key=${tours.chosen.id} tour=${tours.chosen} tours=${tours} />`}
     ${system.kinds.includes("bus_stop") && html`<${StopBoard} />`}
     ${system.services.includes("open_data") && html`<${DataSets} />`}

@@ -83,7 +83,7 @@ function sentenceOf(system, services, byKind) {
     hasOnlyRoads ? [t().today.roadSegments(byKind.get(ROAD)?.twins ?? 0)] : [],
     [(system.id === "citizens" ? t().today.reportChannels : t().devicesCount)(count("twins"))],
   ];
-  const phrases = choices.find((some) => some.length > 0)?.slice(0, 2) ?? [];
+  const phrases = choices.find((some) => some.length > 0)?.slice(0, system.id === "citizens" ? 4 : 2) ?? [];
   const sentence = [...phrases, ...(silent > 0 ? [t().today.withoutContact(silent)] : [])].join("; ");
   return sentence.charAt(0).toUpperCase() + sentence.slice(1);
 }

@@ -1,0 +1,183 @@
+// A town with an empty cluster runs a round from the first idea to the finished work, all on phones.
+import assert from "node:assert/strict";
+import { after, afterEach, before, test } from "node:test";
+import axe from "axe-core";
+import { launchBrowser } from "./browser.js";
+import { Cluster, PATIENCE_MS, until } from "./cluster.js";
+import { openPage, show } from "./page.js";
+
+/** @typedef {import("playwright-core").Page} Page */
+
+const viewport = { width: 390, height: 844 };
+const BENCH = "A <b>bench</b> by the church";
+const POND = "A pond";
+const PRIVATE = /12345678|author@example/;
+
+/** @type {Cluster} */
+let cluster;
+/** @type {import("playwright-core").Browser} */
+let browser;
+/** @type {Page} */
+let staff;
+/** @type {Page} */
+let citizen;
+let portal = "";
+/** The authors' links. */
+const links = { bench: "", pond: "" };
+/** @type {string[]} */
+const problems = [];
+
+before(async () => {
+  browser = await launchBrowser();
+  cluster = await Cluster.start(1);
+  portal = await cluster.portal();
+  staff = await openPage(browser, cluster, "/", { problems, viewport });
+  citizen = await browser.newPage({ viewport, locale: "en-GB" });
+  citizen.setDefaultTimeout(PATIENCE_MS);
+}, { timeout: 2 * PATIENCE_MS });
+
+after(async () => {
+  await browser?.close();
+  await cluster?.stop();
+});
+
+afterEach(() => assert.deepEqual(problems.splice(0), []));
+
+const publicLink = (/** @type {string} */ link) => link.split("?")[0];
+const nameOf = (/** @type {string} */ link) => `city/idea-${publicLink(link).split("/").at(-1)}`;
+const read = async (/** @type {string} */ url) => (await fetch(url, { headers: { "accept-language": "en" } })).text();
+const post = (/** @type {string} */ url, /** @type {Record<string, string>} */ form) => fetch(url, { method: "POST", body: new URLSearchParams(form) });
+const press = (/** @type {Page} */ page, /** @type {string} */ name) => page.getByRole("button", { name, exact: true }).last().click();
+const showIdea = (/** @type {string} */ link, /** @type {string} */ title) => show(staff, `/ideas?chosen=${nameOf(link)}`, `h1:text-is("${title}")`);
+
+/** @param {Page} page */
+async function assertAccessible(page) {
+  await page.screenshot({ path: `/tmp/ideas-shots/${Date.now()}.png`, fullPage: true }); // SHOT
+  await page.evaluate(axe.source);
+  const { violations } = /** @type {import("axe-core").AxeResults} */ (await page.evaluate("axe.run({ preload: false })"));
+  assert.deepEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`), []);
+}
+
+/** Opens a page of the portal once it has the text. @param {string} url @param {string} text */
+async function visit(url, text) {
+  await until(text, async () => (await read(url)).includes(text));
+  await citizen.goto(url);
+}
+
+/** Staff open a form, and send it. @param {string} action @param {Record<string, string>} fields by their names */
+async function send(action, fields) {
+  await press(staff, action);
+  const form = staff.locator("form.inline");
+  for (const [name, text] of Object.entries(fields)) await form.locator(`[name=${name}]`).fill(text);
+  await form.getByRole("button", { name: action }).click();
+  await form.waitFor({ state: "detached" });
+}
+
+/** @param {string} action */
+async function confirm(action) {
+  await press(staff, action);
+  await staff.getByRole("dialog").getByRole("button", { name: action }).click();
+}
+
+test("an idea is public only after moderation, and without what staff have removed", async () => {
+  await citizen.goto(`${portal}/ideas`);
+  await citizen.getByRole("link", { name: "Propose an idea" }).click();
+  await citizen.getByLabel("Coordinates").fill("56.15, 10.21");
+  await press(citizen, "Find");
+  await citizen.getByRole("link", { name: "It is here" }).click();
+  await citizen.getByLabel("Title").fill(BENCH);
+  await citizen.getByLabel("What should the town do").fill("For a rest. Call 12345678");
+  await citizen.getByLabel("E-mail").fill("author@example.org");
+  await assertAccessible(citizen);
+  await press(citizen, "Send the idea");
+  await citizen.getByText("Waits for moderation").waitFor();
+  await assertAccessible(citizen);
+  links.bench = citizen.url();
+  for (const url of [publicLink(links.bench), `${links.bench}0`]) assert.equal((await fetch(url)).status, 404);
+
+  const pond = { token: "a".repeat(32), title: POND, text: "For ducks." };
+  links.pond = (await post(`${portal}/ideas/new/details`, pond)).url;
+  assert.equal((await post(`${portal}/ideas/new/details`, pond)).url, links.pond);
+  assert.equal((await post(`${portal}/ideas/new/details`, { ...pond, text: "x".repeat(1001) })).status, 400);
+
+  await staff.getByText("2 new ideas").waitFor();
+  await cluster.call("TwinService/PatchDesired", {
+    name: "districts/city/devices/ideas", priority: "PRIORITY_OPERATOR", set: [{ attribute: "supportNeeded", value: { integer: "6" } }],
+  });
+  await staff.locator(".system-states").getByRole("link", { name: "Citizens" }).click();
+  await staff.getByRole("link", { name: "Ideas and votes" }).click();
+  await staff.getByRole("link", { name: BENCH }).click();
+  await send("Publish", { description: "For a rest." });
+  await showIdea(links.pond, POND);
+  await send("Publish", {});
+  await visit(`${portal}/ideas`, POND);
+  await assertAccessible(citizen);
+  await citizen.getByRole("link", { name: BENCH }).click();
+  await citizen.getByText("For a rest.").waitFor();
+  assert.doesNotMatch(await citizen.content(), PRIVATE);
+});
+
+test("only its author withdraws an idea, which erases it", async () => {
+  const { url } = await post(`${portal}/ideas/new/details`, { title: "Call 12345678", text: "12345678", email: "author@example.org" });
+  const stored = async () => JSON.stringify(await cluster.call("TwinService/GetTwin", { name: `districts/${nameOf(url).replace("/", "/devices/")}` }));
+  assert.equal((await post(publicLink(url), { action: "withdraw" })).status, 404);
+  assert.match(await stored(), PRIVATE);
+  await post(url, { action: "withdraw" });
+  assert.doesNotMatch(await stored(), PRIVATE);
+});
+
+test("each browser supports once, and enough support gets an answer with a cost", async () => {
+  const url = publicLink(links.bench);
+  await press(citizen, "Support this idea");
+  await citizen.getByText("You support this idea.").waitFor();
+  await citizen.request.post(`${url}/support`, { form: {} });
+  await citizen.reload();
+  await citizen.getByText("1 of 6 supporters").waitFor();
+  await assertAccessible(citizen);
+  const answers = await Promise.all(Array.from({ length: 6 }, () => post(`${url}/support`, {})));
+  assert.deepEqual(answers.map(({ status }) => status).sort(), [200, 200, 200, 200, 200, 400]);
+  await visit(url, "The town answers by");
+
+  await send("Answer with a cost", { answer: "There is room.", cost: "90000", currency: "dkk" });
+  await showIdea(links.bench, BENCH);
+  await send("Answer with a cost", { answer: "Oak lasts longest.", cost: "40.000", currency: "DKK" });
+  await assertAccessible(staff);
+  await visit(url, "40,000 DKK");
+});
+
+test("staff run a round, whose ballot no later change reaches", async () => {
+  await show(staff, "/ideas?show=rounds", ".report-actions");
+  await send("Create a round", { title: "Spring", budget: "100 000" });
+  for (const title of [BENCH, POND]) {
+    await press(staff, `Add: ${title}`);
+    await staff.getByRole("button", { name: `Remove: ${title}` }).waitFor();
+  }
+  await assertAccessible(staff);
+  //CODES
+  await confirm("Open the vote");
+  await visit(publicLink(links.bench), "Vote: Spring");
+  await cluster.call("TwinService/PatchDesired", {
+    name: `districts/${nameOf(links.bench).replace("/", "/devices/")}`, priority: "PRIORITY_OPERATOR", set: [{ attribute: "cost", value: { integer: "999999" } }],
+  });
+  //VOTE
+  await confirm("Close and count");
+  await staff.locator(".idea-line", { hasText: BENCH }).getByText("Funded", { exact: false }).waitFor();
+  await assertAccessible(staff);
+  await visit(publicLink(links.pond), "Not chosen");
+});
+
+test("citizens follow the work, and the town counts it", async () => {
+  await staff.getByRole("link", { name: BENCH }).click();
+  await send("Add a step", { text: "Painted", time: "2099-05-01" });
+  await staff.getByRole("button", { name: "Remove: Painted" }).waitFor();
+  await send("Add a step", { text: "Put up" });
+  await press(staff, "Mark as carried out");
+  await visit(publicLink(links.bench), "Carried out");
+  assert.match(await citizen.locator(".history").innerText(), /Painted\s+Planned for Friday 1 May 2099\s+Put up/);
+  await assertAccessible(citizen);
+  await assertAccessible(staff);
+  await until("the figure", async () => {
+    const { twin } = await cluster.call("TwinService/GetTwin", { name: "districts/city/devices/ideas" });
+    return twin.reported.some((/** @type {any} */ { attribute, value }) => attribute === "completedIdeas" && value.integer === "1");
+  });
+});

@@ -1,0 +1,125 @@
+// One round of voting: its ballot, the voters' codes, its opening and closing, and the result.
+import { may } from "../../access.js";
+import { session } from "../../api.js";
+import { dayOf, localTime } from "../../clock.js";
+import { InputError } from "../../parse.js";
+import { Act, Badge } from "../../parts.js";
+import { Confirmed } from "../../parts/confirm.js";
+import { refine } from "../../place.js";
+import { register } from "../../twins.js";
+import { html, useState } from "../../vendor/preact.js";
+import { full, number, shortMoment, t } from "../../words.js";
+import { Codes } from "./codes.js";
+import { Forms } from "./forms.js";
+import { ROUND, amount, labelOf, setValues, statusTitle } from "./records.js";
+
+/**
+ * @typedef {import("./records.js").Town} Town @typedef {import("./records.js").Values} Values
+ * @typedef {{round: import("./records.js").Round, town: Town}} Props
+ */
+
+/** @param {number | string} [closesAt] seconds @throws {InputError} */
+function checkEnd(closesAt) {
+  if (Number(closesAt) * 1000 <= Date.now()) throw new InputError(t().ideas.endHasPassed);
+}
+
+/** @param {{town: Town}} props */
+export function NewRound({ town }) {
+  // Short, since voters type its address. A second attempt has the same name.
+  const [name] = useState(() => `city/round-${dayOf(Date.now()).slice(0, 4)}-${Math.random().toFixed(5).slice(2)}`);
+  const save = async (/** @type {Values} */ { closesAt, ...values }) => {
+    checkEnd(closesAt.number);
+    await register({ name: full(name), kind: ROUND, properties: closesAt.number ? { ...values, closesAt } : values });
+    refine({ chosen: name });
+  };
+  const form = { title: t().ideas.createRound, hint: t().ideas.endHint, fields: { title: "", budget: "", currency: town.currency, closesAt: "" }, save };
+  return html`<div class="report padded"><${Forms} kind=${ROUND} forms=${[form]} /></div>`;
+}
+
+/** @param {import("./records.js").Idea} idea @param {Props["round"]} round */
+function fits({ texts }, round) {
+  return Number(texts.cost) <= round.budget && (!texts.currency || texts.currency === round.texts.currency);
+}
+
+/** The ideas that have a cost, and are not meant for another round. @param {Props} props */
+function candidatesOf({ round, town }) {
+  const others = town.rounds.filter((other) => other !== round && ["planned", "open"].includes(other.status) && other.ballot.length === 0);
+  const free = town.ideas.filter((idea) => ["ready", "unfunded"].includes(idea.status) && others.every(({ name }) => name !== idea.round));
+  return free.sort((one, other) => one.title.localeCompare(other.title, t().locale));
+}
+
+/** @param {Props} props */
+function Draft({ round, town }) {
+  const words = t().ideas;
+  const candidates = candidatesOf({ round, town });
+  if (candidates.length === 0) return html`<p class="quiet">${words.noCandidates}</p>`;
+  return html`<ul>${candidates.map((idea) => {
+    const isOn = idea.round === round.name;
+    const action = isOn ? words.remove : words.add;
+    const toggle = () => setValues(idea, { round: isOn ? {} : { text: round.name } }).then(town.again);
+    return html`<li key=${idea.name} class="idea-line">
+      <div>${idea.title}<div class="small quiet dotted">
+        <span>${amount(idea.texts.cost ?? 0, idea)}</span>
+        ${isOn && html`<span><${Badge} state="normal">${words.isOn}<//></span>`}
+        ${!fits(idea, round) && html`<span><${Badge} state="warning">${words.doesNotFit}<//></span>`}
+      </div></div>
+      ${may("edit-records", idea.record) && (isOn || fits(idea, round)) && html`<${Act} label=${`${action}: ${idea.title}`} work=${toggle}>${action}<//>`}
+    </li>`;
+  })}</ul>`;
+}
+
+/** @param {Pick<Props, "round">} props */
+function Ballot({ round }) {
+  const winners = round.texts.winners?.split(" ") ?? [];
+  return html`<ul>${round.ballot.map(([id, title, cost]) => html`<li class="idea-line">
+    <div><a href=${`/ideas?show=rounds&chosen=city/idea-${id}`}>${title}</a><div class="small quiet">${amount(cost, round)}</div></div>
+    ${winners.includes(id) && html`<${Badge} state="normal">${t().ideas.won}<//>`}
+  </li>`)}</ul>`;
+}
+
+/** @param {Props} props */
+function Actions({ round, town }) {
+  const words = t().ideas;
+  const { title, budget, currency, closesAt } = round.texts;
+  const isFixed = round.ballot.length > 0;
+  const save = (/** @type {Values} */ values) => {
+    checkEnd(values.closesAt?.number);
+    return setValues(round, values, { ifVersion: round.version }).finally(town.again);
+  };
+  const become = (/** @type {string} */ text) => () => save({ status: { text } });
+  const open = () => {
+    const chosen = candidatesOf({ round, town }).filter((idea) => idea.round === round.name);
+    if (chosen.length === 0 || !chosen.every((idea) => fits(idea, round))) throw new InputError(words.cannotOpen);
+    checkEnd(closesAt);
+    return save({ status: { text: "open" } });
+  };
+  const fields = { title, ...(!isFixed && { budget, currency }), closesAt: closesAt && localTime(Number(closesAt) * 1000) };
+  return html`<${Forms} kind=${ROUND} forms=${[{ title: words.change, hint: words.endHint, fields, save }]}>
+    ${round.status === "planned" && html`<${Confirmed} ...${words.open} work=${open} />`}
+    ${isFixed && html`<${Confirmed} ...${words.close} work=${become("closed")} />`}
+    <${Confirmed} ...${words.cancel} work=${become("cancelled")} />
+  <//>`;
+}
+
+/** @param {Props} props */
+export function RoundDetails({ round, town }) {
+  const words = t().ideas;
+  const { status, texts } = round;
+  const isFixed = round.ballot.length > 0;
+  const isActive = ["planned", "open"].includes(status);
+  const portal = session.value?.portal;
+  const facts = Object.entries({
+    budget: amount(round.budget, round),
+    closesAt: isActive && texts.closesAt && shortMoment(Number(texts.closesAt) * 1000),
+    voters: texts.voters && number(Number(texts.voters)),
+    satisfiedVoters: texts.satisfiedVoters && number(Number(texts.satisfiedVoters)),
+  });
+  return html`<div class="report padded">
+    <p role="status">${status === "open" && !isFixed ? words.isOpening : statusTitle(round)}</p>
+    <dl>${facts.filter(([, value]) => value).map(([name, value]) => html`<dt class="quiet">${labelOf(ROUND, name)}</dt><dd>${value}</dd>`)}</dl>
+    ${portal && isFixed && status !== "cancelled" && html`<a href=${`${portal}/vote/${round.id}`} target="_blank" rel="noreferrer">${words.onPortal}</a>`}
+    ${isActive && may("edit-records", round.record) && html`<${Actions} round=${round} town=${town} /><${Codes} name=${round.name} />`}
+    <h2>${labelOf(ROUND, "ballot")}</h2>
+    ${isActive && !isFixed ? html`<${Draft} round=${round} town=${town} />` : html`<${Ballot} round=${round} />`}
+  </div>`;
+}

@@ -1,0 +1,83 @@
+//! Support for an idea, once for each browser. A cookie has a random token, and the idea a digest of the token and its
+//! own id, so the records do not show which ideas have a supporter in common.
+
+use axum::extract::Path;
+use axum::response::{IntoResponse as _, Redirect};
+use http::HeaderMap;
+use http::header::{COOKIE, SET_COOKIE};
+use maud::{Markup, html};
+
+use super::record::{self, Idea};
+use crate::reports::details::token;
+use crate::{Answer, Form, Listed as _, Problem, Visit, icon, say, secret};
+
+/// The kind has room for 500 keys of this length.
+const KEY_DIGITS: usize = 8;
+/// The longest time for support.
+const COOKIE_AGE_S: u32 = 366 * 86_400;
+/// Other portals, staff and the service may change the idea at the same time.
+const ATTEMPTS_MAX: usize = 5;
+
+fn cookie(headers: &HeaderMap) -> Option<&str> {
+    let mut pairs = headers.get_all(COOKIE).iter().filter_map(|line| line.to_str().ok()).flat_map(|it| it.split(';'));
+    pairs.find_map(|pair| pair.trim().strip_prefix("supporter=")).filter(|token| secret::is_well_formed(token))
+}
+
+fn key(idea: &Idea, token: &str) -> String {
+    secret::digest([&idea.id, token])[..KEY_DIGITS].to_owned()
+}
+
+pub(super) fn offer(visit: &Visit, headers: &HeaderMap, idea: &Idea) -> Markup {
+    html! {
+        @if cookie(headers).is_some_and(|token| idea.supporter_keys.contains(&key(idea, token))) {
+            p.notice.good role="status" { (icon("check")) (visit.pick("You support this idea.", "Du støtter dette forslag.")) }
+        } @else if idea.takes_support(visit.now) {
+            form.card method="post" action={ "/ideas/" (idea.id) "/support" } {
+                // Two clicks count once, also before there is a cookie.
+                input type="hidden" name="token" value=(secret::random());
+                button.primary { (visit.pick("Support this idea", "Støt forslaget")) }
+                p.quiet { (visit.pick(
+                    "Each person may support it once. We do not ask who you are; a cookie remembers your support for a year.",
+                    "Hver person må støtte én gang. Vi spørger ikke, hvem du er; en cookie husker din støtte i et år.",
+                )) }
+            }
+        }
+    }
+}
+
+pub(super) async fn add(visit: Visit, Path(id): Path<String>, headers: HeaderMap, form: Form) -> Answer {
+    let page = Redirect::to(visit.uri.path().trim_end_matches("/support"));
+    // A form on another site comes without the cookie.
+    if headers.get("sec-fetch-site").is_some_and(|site| site == "cross-site") {
+        return Ok(page.into_response());
+    }
+    let token = cookie(&headers).map_or_else(|| token(&form), str::to_owned);
+    count(&visit, &id, &token).await?;
+    let cookie = format!("supporter={token}; Path=/ideas; Max-Age={COOKIE_AGE_S}; SameSite=Lax; HttpOnly");
+    Ok(([(SET_COOKIE, cookie)], page).into_response())
+}
+
+async fn count(visit: &Visit, id: &str, token: &str) -> Result<(), Problem> {
+    let limits = &visit.portal.limits;
+    limits.ideas.admit(visit.client)?;
+    limits.posts.admit(visit.client)?;
+    let _turn = limits.supporting.lock().await;
+    for _ in 0..ATTEMPTS_MAX {
+        let twin = visit.city().current_twin(&record::name_of(id)?).await?.ok_or(Problem::NotFound)?;
+        let idea = Idea::of(&twin).filter(Idea::is_public).ok_or(Problem::NotFound)?;
+        let key = key(&idea, token);
+        if idea.supporter_keys.contains(&key) {
+            return Ok(());
+        }
+        if !idea.takes_support(visit.now) {
+            let text = say!(visit, "This idea no longer gathers support.", "Forslaget samler ikke længere støtte.");
+            return Err(Problem::Invalid(text));
+        }
+        let keys = format!("{} {key}", idea.supporter_keys);
+        let values = [("supporters", (idea.supporters + 1.0).into()), ("supporterKeys", keys.trim().into())];
+        if visit.city().patch_unchanged(&twin, values).await? {
+            return Ok(());
+        }
+    }
+    Err(Problem::Busy)
+}
