@@ -50,6 +50,7 @@ const VIEWS = [
   ["/systems/other", ".stock li"],
   ["/alarms", ".alarms li"],
   ["/work", ".inbox .empty-state"],
+  ["/ideas", ".panel .empty-state"],
   ["/devices?kind=gauge", "td .badge"],
   ["/device/works/gauge-0?attribute=load", ".chart canvas"],
   ["/orders?kind=gauge", "form.order"],

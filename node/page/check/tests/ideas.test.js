@@ -1,5 +1,6 @@
 // A town with an empty cluster runs a round from the first idea to the finished work, all on phones.
 import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
 import { after, afterEach, before, test } from "node:test";
 import axe from "axe-core";
 import { launchBrowser } from "./browser.js";
@@ -52,7 +53,6 @@ const showIdea = (/** @type {string} */ link, /** @type {string} */ title) => sh
 
 /** @param {Page} page */
 async function assertAccessible(page) {
-  await page.screenshot({ path: `/tmp/ideas-shots/${Date.now()}.png`, fullPage: true }); // SHOT
   await page.evaluate(axe.source);
   const { violations } = /** @type {import("axe-core").AxeResults} */ (await page.evaluate("axe.run({ preload: false })"));
   assert.deepEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`), []);
@@ -153,15 +153,29 @@ test("staff run a round, whose ballot no later change reaches", async () => {
     await staff.getByRole("button", { name: `Remove: ${title}` }).waitFor();
   }
   await assertAccessible(staff);
-  //CODES
+  await staff.locator("[name=count]").fill("2");
+  const [sheet] = await Promise.all([staff.waitForEvent("download"), staff.locator("[name=count]").press("Enter")]);
+  const codes = (await readFile(await sheet.path(), "utf8")).match(/(\w{4}-){3}\w{4}/g) ?? [];
+  assert.equal(codes.length, 2);
   await confirm("Open the vote");
   await visit(publicLink(links.bench), "Vote: Spring");
   await cluster.call("TwinService/PatchDesired", {
     name: `districts/${nameOf(links.bench).replace("/", "/devices/")}`, priority: "PRIORITY_OPERATOR", set: [{ attribute: "cost", value: { integer: "999999" } }],
   });
-  //VOTE
+  await citizen.getByRole("link", { name: "Vote: Spring" }).click();
+  await citizen.waitForURL(/\/vote\//);
+  const vote = citizen.url().replace("/result", "");
+  for (const code of codes) {
+    await visit(vote, "Your printed code");
+    await citizen.getByLabel("Your printed code").fill(code);
+    await press(citizen, "Show my ballot");
+    await citizen.getByLabel(/bench.*40,000/).check();
+    await press(citizen, "Cast my vote");
+    await citizen.getByText("Your vote is in the ballot box.").waitFor();
+  }
+  assert.match(await read(publicLink(links.bench)), /40,000 DKK/);
   await confirm("Close and count");
-  await staff.locator(".idea-line", { hasText: BENCH }).getByText("Funded", { exact: false }).waitFor();
+  await staff.locator(".idea-line", { hasText: BENCH }).getByText("Funded").waitFor();
   await assertAccessible(staff);
   await visit(publicLink(links.pond), "Not chosen");
 });
