@@ -20,7 +20,7 @@
  * @typedef {{
  *   number?: number, name: string, type: string, unit?: string, minimum?: number, maximum?: number, values?: string[],
  *   writable?: boolean, description?: string, intervalS?: number, summary?: string, derived?: boolean, property?: boolean,
- *   refersTo?: string[], time?: boolean, columns?: Attribute[], sharedColumns?: number, title?: Title,
+ *   bytesMax?: number, refersTo?: string[], time?: boolean, columns?: Attribute[], sharedColumns?: number, title?: Title,
  *   valueTitles?: Record<string, {title?: Title}>, personalDays?: number, descriptionIn?: Title,
  * }} Attribute
  * @typedef {{name: string, title?: Title, description?: string, arguments?: Attribute[], sets?: Record<string, string>, holdS?: number}} CommandKind

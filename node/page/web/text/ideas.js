@@ -1,5 +1,5 @@
 // Texts of citizens' ideas and the rounds of voting.
-import { both, counted } from "./both.js";
+import { both } from "./both.js";
 
 export const ideas = {
   purpose: both("Moderate, answer, and run a vote", "Gennemse, svar, og hold afstemning"),
@@ -12,7 +12,7 @@ export const ideas = {
   search: both("Title or number", "Titel eller nummer"),
   empty: both("No ideas here", "Ingen forslag her"),
   emptyHint: both("What citizens propose on the portal arrives here.", "Her lander det, borgerne foreslår på portalen."),
-  tooLong: counted(["character too many", "characters too many"], ["tegn for meget", "tegn for meget"]),
+  tooLong: both("the text is too long; characters to remove:", "teksten er for lang; tegn der skal fjernes:"),
   publish: both("Publish", "Offentliggør"),
   publishHint: both("Remove names and other personal data. This text is public, and stays in the history.", "Fjern navne og andre personoplysninger. Teksten er offentlig og bliver i historikken."),
   answer: both("Answer with a cost", "Svar med en pris"),

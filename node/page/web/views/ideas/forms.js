@@ -27,7 +27,7 @@ function valueOf(form, attribute) {
   if (name === "currency") text = text.toUpperCase();
   if (type === "VALUE_TYPE_INTEGER" && GROUPED_DIGITS.test(text)) text = text.replace(/\D/g, "");
   const excess = new TextEncoder().encode(text).length - bytesMax;
-  if (excess > 0) throw new InputError(`${titleOf(attribute)}: ${t().ideas.tooLong(excess)}`);
+  if (excess > 0) throw new InputError(`${titleOf(attribute)}: ${t().ideas.tooLong} ${excess}`);
   form.set(name, text);
   return typedValue(form, attribute);
 }
