@@ -47,6 +47,7 @@ mod timetable;
 mod tour;
 mod twin;
 mod value;
+mod vote;
 mod whoami;
 
 use std::process::ExitCode;
@@ -112,6 +113,8 @@ enum Subject {
     Data(ClientCommand<data::DataCommand>),
     /// Give a driver or a crew a link to their work in the portal; list and revoke such links
     Link(ClientCommand<link::LinkCommand>),
+    /// Make codes for a vote on citizens' ideas, and count published ballots again
+    Vote(vote::VoteArguments),
     /// Read citizens' reports; publish, forward or reject them
     Inbox(ClientCommand<inbox::InboxCommand>),
     /// Write what the services gained in a month, as a page with plots and as CSV
@@ -163,6 +166,7 @@ impl Command {
             Subject::Service(command) => command.run(),
             Subject::Data(command) => command.run(),
             Subject::Link(command) => command.run(),
+            Subject::Vote(arguments) => arguments.run(),
             Subject::Tour(command) => command.run(),
             Subject::Inbox(command) => command.run(),
             Subject::Report(arguments) => arguments.run(),

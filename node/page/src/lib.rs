@@ -45,7 +45,7 @@ use self::files::Files;
 pub use self::login::{TokenProof, TokenRequest, TokenResponse, challenge_of};
 #[cfg(fuzzing)]
 pub use self::oidc::fuzz as fuzz_tokens;
-pub use self::oidc::{OidcConfig, Provider, ProviderError, is_safe_address};
+pub use self::oidc::{Attempt, OidcConfig, Provider, ProviderError, is_safe_address};
 pub use self::origin::origin_of;
 pub use self::session::{Links, Neighbour, Nodes, Session};
 

@@ -89,15 +89,15 @@ pub enum ProviderError {
 }
 
 /// The values of one login. They follow from a secret, and none of them reveals another.
-pub(crate) struct Attempt {
-    pub(crate) state: String,
+pub struct Attempt {
+    pub state: String,
     nonce: String,
     verifier: String,
     redirect_uri: String,
 }
 
 impl Attempt {
-    pub(crate) fn new(secret: &str, redirect_uri: String) -> Self {
+    pub fn new(secret: &str, redirect_uri: String) -> Self {
         let derived = |purpose: &str| hashed(&format!("{purpose}:{secret}"));
         Self { state: derived("state"), nonce: derived("nonce"), verifier: derived("verifier"), redirect_uri }
     }
@@ -161,7 +161,7 @@ impl Provider {
     }
 
     /// Where the person logs in. With `asks_again`, the provider does not rely on a session of its own.
-    pub(crate) async fn login_address(&self, attempt: &Attempt, asks_again: bool, now_s: i64) -> Result<Url, Refusal> {
+    pub async fn login_address(&self, attempt: &Attempt, asks_again: bool, now_s: i64) -> Result<Url, Refusal> {
         let discovered = self.discovered(None, now_s).await?;
         let mut address = Url::parse(&discovered.metadata.authorization_endpoint).expect("discovery has checked it");
         address.query_pairs_mut().extend_pairs([
@@ -181,7 +181,7 @@ impl Provider {
     }
 
     /// The person for whom the provider has issued `code`.
-    pub(crate) async fn account(&self, code: &str, attempt: &Attempt, now_s: i64) -> Result<Account, Refusal> {
+    pub async fn account(&self, code: &str, attempt: &Attempt, now_s: i64) -> Result<Account, Refusal> {
         let discovered = self.discovered(None, now_s).await?;
         let tokens = self.redeem(code, attempt, &discovered.metadata).await;
         let tokens = tokens.inspect_err(|error| tracing::warn!(%error, "a login has failed"))?;

@@ -28,7 +28,8 @@ The file of --mail:
   server = \"smtp://mail.town.example:587\"
   from = \"The town <tip@town.example>\"
 
-The portal stores only photos; all else is in the cluster. Several portals can serve a town if they share --photos.";
+The portal stores only photos, and the keys and results of votes; all else is in the cluster. \
+Several portals can serve a town if they share --photos.";
 
 /// Serve the public: citizens' reports, Open311, departures, parking, and the pages of drivers and crews
 #[derive(Debug, clap::Args)]
@@ -42,7 +43,7 @@ pub struct PortalArguments {
     /// Where people reach the portal, for links in mails and to photos. Default: the address of --listen
     #[arg(long, value_name = "URL", env = "KVARTER_PORTAL_PUBLIC_URL", value_parser = origin)]
     pub(crate) public_url: Option<String>,
-    /// Where photos are stored: a directory, or an object store such as s3://bucket/photos
+    /// Where photos and the files of votes are stored: a directory, or an object store such as s3://bucket/photos
     #[arg(long, value_name = "PLACE", env = "KVARTER_PORTAL_PHOTOS", default_value = DEFAULT_PHOTOS)]
     pub(crate) photos: String,
     /// Take reports without photos
@@ -96,6 +97,8 @@ pub struct PortalArguments {
     /// The same from one client
     #[arg(long, value_name = "COUNT", env = "KVARTER_PORTAL_CLIENT_REPORTS_MAX", default_value_t = 30, value_parser = count)]
     pub(crate) client_reports_max: u32,
+    #[command(flatten)]
+    pub(crate) login: crate::voting::login::VoterLoginArguments,
     /// Stop when standard input ends, for `kvarter dev`
     #[arg(long, hide = true)]
     pub(crate) stop_with_stdin: bool,

@@ -124,6 +124,11 @@ impl City {
         self.calls.twin(name).await
     }
 
+    /// Never from the copy, and without a budget: not for visitors' requests.
+    pub(crate) async fn current_all<T: Listed>(&self) -> Result<Vec<T>, Problem> {
+        Ok(Arc::clone(&self.calls).list().await?.value)
+    }
+
     fn cached_twin(&self, name: &DeviceName) -> CachedTwin {
         let mut twins = self.twins.lock();
         let index = twins.iter().position(|(known, _)| known == name);

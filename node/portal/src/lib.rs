@@ -30,6 +30,7 @@ mod search;
 mod secret;
 mod server;
 mod visit;
+mod voting;
 mod warnings;
 mod xml;
 
@@ -54,6 +55,7 @@ const MODULES: &[Module] = &[
     reports::MODULE,
     ideas::MODULE,
     open311::MODULE,
+    voting::MODULE,
     departures::MODULE,
     parking::MODULE,
     drivers::MODULE,

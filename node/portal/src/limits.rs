@@ -24,6 +24,9 @@ const SEARCHES_MAX: u32 = 40;
 const CLIENT_SEARCHES_MAX: u32 = 10;
 /// Reports, comments and subscriptions in a second, also with a key. This leaves calls to the cluster for drivers.
 const POSTS_MAX: u32 = 20;
+/// Codes, logins and ballots in a second. Each takes two reads from the cluster.
+const BALLOTS_MAX: u32 = 30;
+const CLIENT_BALLOTS_MAX: u32 = 20;
 /// A client may save up the requests of this many seconds.
 const BURST_S: f64 = 10.0;
 /// Clients that a rate remembers.
@@ -67,6 +70,7 @@ pub(crate) fn is_proxy(proxies: &[IpNet], address: IpAddr) -> bool {
 
 pub(crate) struct Limits {
     pub(crate) requests: Rate,
+    pub(crate) ballots: Rate,
     pub(crate) searches: Rate,
     pub(crate) reports: Rate,
     /// Proposals and support, apart from reports so that a campaign does not keep those out.
@@ -92,6 +96,7 @@ impl Limits {
                 RateLimit::new(settings.rate_max),
                 bursting(settings.client_rate_max),
             ),
+            ballots: Rate::new(named("ballots"), RateLimit::new(BALLOTS_MAX), bursting(CLIENT_BALLOTS_MAX)),
             searches: Rate::new(named("searches"), RateLimit::new(SEARCHES_MAX), bursting(CLIENT_SEARCHES_MAX)),
             posts: Rate::new(named("posts"), RateLimit::new(POSTS_MAX), RateLimit::new(POSTS_MAX)),
             reports: Rate::new(named("reports"), hourly(settings.reports_max), hourly(settings.client_reports_max)),

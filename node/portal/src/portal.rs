@@ -20,6 +20,8 @@ use crate::map::Streets;
 use crate::monitoring::{self, Metrics};
 use crate::reports::mailer;
 use crate::reports::photos::{self, Photos};
+use crate::voting::closing;
+use crate::voting::vault::Vault;
 use crate::{PortalArguments, server};
 
 const ROLE: &str = "portal";
@@ -33,6 +35,8 @@ pub(crate) struct Portal {
     /// The content of `--map`.
     pub(crate) streets: Option<Streets>,
     pub(crate) photos: Option<Photos>,
+    pub(crate) vault: Vault,
+    pub(crate) identity_provider: Option<kvarter_page::Provider>,
     pub(crate) mail: Option<MailServer>,
     pub(crate) api_keys: Option<Tokens>,
     origin: String,
@@ -60,6 +64,7 @@ pub(crate) async fn run(settings: PortalArguments) -> anyhow::Result<()> {
         .transpose()
         .context("--api-keys")?;
     let photos = open_photos(&settings)?;
+    let identity_provider = settings.login.provider()?;
     let listener = bind(settings.listen).await?;
     let admin_listener = match settings.admin_listen {
         Some(address) => Some(bind(address).await?),
@@ -81,6 +86,8 @@ pub(crate) async fn run(settings: PortalArguments) -> anyhow::Result<()> {
         metrics,
         streets,
         photos,
+        vault: Vault::below(&settings.photos),
+        identity_provider,
         mail,
         api_keys,
         settings,
@@ -97,6 +104,7 @@ pub(crate) async fn run(settings: PortalArguments) -> anyhow::Result<()> {
         () = server::serve(Arc::clone(&portal), listener, tls, stop) => Ok(()),
         never = monitoring::serve(admin_listener, &portal.metrics) => match never {},
         never = mailer::run(&portal) => match never {},
+        never = closing::run(&portal) => match never {},
         never = photos::sweep_hourly(&portal) => match never {},
         never = portal.settings.connection.follow_certificate(&client) => match never {},
     }

@@ -43,18 +43,22 @@ pub(crate) struct Photos {
     log: SparseLog,
 }
 
+/// `place` is a directory or a URL. The settings of an object store come from the environment.
+pub(crate) fn open_store(place: &str) -> anyhow::Result<Box<dyn ObjectStore>> {
+    Ok(if let Ok(url) = Url::parse(place) {
+        let (store, prefix) = object_store::parse_url_opts(&url, std::env::vars())?;
+        Box::new(PrefixStore::new(store, prefix))
+    } else {
+        std::fs::create_dir_all(place)?;
+        // Fails now if the directory cannot be written.
+        tempfile::tempfile_in(place)?;
+        Box::new(LocalFileSystem::new_with_prefix(place)?.with_fsync(true))
+    })
+}
+
 impl Photos {
-    /// `place` is a directory or a URL. The settings of an object store come from the environment.
     pub(crate) fn open(place: &str) -> anyhow::Result<Self> {
-        let store: Box<dyn ObjectStore> = if let Ok(url) = Url::parse(place) {
-            let (store, prefix) = object_store::parse_url_opts(&url, std::env::vars())?;
-            Box::new(PrefixStore::new(store, prefix))
-        } else {
-            std::fs::create_dir_all(place)?;
-            // Fails now if the directory cannot be written.
-            tempfile::tempfile_in(place)?;
-            Box::new(LocalFileSystem::new_with_prefix(place)?.with_fsync(true))
-        };
+        let store = open_store(place)?;
         Ok(Self { store, decoder: Arc::new(Semaphore::new(1)), log: SparseLog::new() })
     }
 
@@ -116,7 +120,9 @@ impl Photos {
 }
 
 /// A file can be missing: another portal has deleted it, or the cluster was restored without its photos.
-async fn if_present<T>(call: impl Future<Output = object_store::Result<T>>) -> object_store::Result<Option<T>> {
+pub(crate) async fn if_present<T>(
+    call: impl Future<Output = object_store::Result<T>>,
+) -> object_store::Result<Option<T>> {
     match call.await {
         Err(object_store::Error::NotFound { .. }) => Ok(None),
         outcome => outcome.map(Some),

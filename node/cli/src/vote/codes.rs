@@ -1,0 +1,177 @@
+//! `kvarter vote codes`: puts voters on the roll of a round, and prints their codes. The cluster gets no ids or names.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::{Context as _, anyhow, bail, ensure};
+use kvarter_api::v1::{DesiredValue, Device, PatchDesiredRequest, Priority, Twin, Value};
+use kvarter_api::{Client, DeviceName};
+use kvarter_conventions::last_part;
+use kvarter_tours::link::CITY;
+use kvarter_voting::{BOX_KIND, CodeKey, Roll, VOTERS_MAX, Voter};
+use serde_json::json;
+
+use crate::call::Call;
+use crate::output::Output;
+use crate::sheet::{Dialect, Sheet, Writer};
+use crate::tour::twins_of;
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  kvarter vote codes parks --count 500 > codes.csv
+  kvarter vote codes parks --voters residents.xlsx --column CPR > letters.csv
+
+Once a round has codes, only their holders vote. People from --voters can also log in, and have one ballot either way. \
+Repeating the command prints the same codes; a higher count or another file adds voters.")]
+pub(super) struct CodesArguments {
+    /// The round: parks for the record city/round-parks
+    round: String,
+    /// Make the codes with the numbers from 1 to N, to be handed out
+    #[arg(long, value_name = "N", required_unless_present = "voters", conflicts_with = "voters",
+        value_parser = clap::value_parser!(u64).range(1..=VOTERS_MAX as u64))]
+    count: Option<u64>,
+    /// CSV file or workbook with a row for each voter; it is printed with a further column `code`
+    #[arg(long, value_name = "FILE")]
+    voters: Option<PathBuf>,
+    /// The column with the id that the portal's --oidc-claim gives for the same person
+    #[arg(long, value_name = "HEADING", default_value = "id", conflicts_with = "count")]
+    column: String,
+}
+
+/// All rows are as long as the header.
+struct Voters {
+    roll: Roll,
+    header: Vec<String>,
+    id_column: usize,
+    rows: Vec<Vec<String>>,
+}
+
+impl Call for CodesArguments {
+    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+        let voters = match &self.voters {
+            Some(file) => Voters::read(file, &self.column)?,
+            None => Voters::numbered(self.count.unwrap_or_default()),
+        };
+        let codes = enrol(client, &find_round(client, last_part(&self.round)).await?, &voters).await?;
+        if output.is_json() {
+            for (row, code) in voters.rows.iter().zip(codes) {
+                output.json(&json!({ "id": row[voters.id_column], "code": code }))?;
+            }
+            return Ok(ExitCode::SUCCESS);
+        }
+        let mut writer = Writer::new(io::stdout().lock(), Dialect::default())?;
+        for (row, code) in [(&voters.header, "code".to_owned())].into_iter().chain(voters.rows.iter().zip(codes)) {
+            row.iter().chain([&code]).try_for_each(|cell| writer.text(cell))?;
+            writer.end_row()?;
+        }
+        writer.finish()?;
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+impl Voters {
+    fn numbered(count: u64) -> Self {
+        let rows = (1..=count).map(|number| vec![number.to_string()]).collect();
+        Self { roll: Roll::Numbered, header: vec!["number".to_owned()], id_column: 0, rows }
+    }
+
+    fn read(file: &Path, column: &str) -> anyhow::Result<Self> {
+        let is_id = |heading: &str| heading.to_lowercase() == column.to_lowercase();
+        let sheet = Sheet::open(file, |cells| cells.iter().filter(|cell| is_id(cell)).count())?;
+        let header = sheet.header().to_vec();
+        let Some(id_column) = header.iter().position(|heading| is_id(heading)) else {
+            bail!("{sheet} has no column `{column}`, only {}: choose one with --column", sheet.quoted_header());
+        };
+        let mut rows = Vec::new();
+        let mut source = sheet.rows()?;
+        while let Some((line, row)) = source.next()? {
+            let row: Vec<_> = (0..header.len()).map(|index| row.get(index).unwrap_or_default().to_owned()).collect();
+            ensure!(!row[id_column].is_empty(), "{sheet}, row {line}: `{column}` is empty");
+            ensure!(rows.len() < VOTERS_MAX, "a round can have at most {VOTERS_MAX} voters");
+            rows.push(row);
+        }
+        ensure!(!rows.is_empty(), "{sheet} has no voters");
+        Ok(Self { roll: Roll::Named, header, id_column, rows })
+    }
+}
+
+fn name(twin: &Twin) -> &str {
+    twin.device.as_ref().map_or("", |device| last_part(&device.name))
+}
+
+fn text<'a>(twin: &'a Twin, attribute: &str) -> &'a str {
+    twin.value(attribute).and_then(Value::text).unwrap_or_default()
+}
+
+async fn find_round(client: &Client, typed: &str) -> anyhow::Result<Twin> {
+    let rounds = twins_of(client, "idea_round").await?;
+    let named = |wanted: &str| rounds.iter().find(|round| name(round) == wanted);
+    let round = named(&format!("round-{typed}")).or_else(|| named(typed));
+    let round =
+        round.with_context(|| format!("there is no round `{typed}`: see `kvarter twin list --kind idea_round`"))?;
+    let takes_votes = ["", "planned", "open"].contains(&text(round, "status")) && round.value("sealedAt").is_none();
+    ensure!(takes_votes, "the round `{typed}` is over");
+    Ok(round.clone())
+}
+
+/// Returns the code of each row.
+async fn enrol(client: &Client, round: &Twin, voters: &Voters) -> anyhow::Result<Vec<String>> {
+    let round_name = DeviceName::new(CITY, name(round))?;
+    let id = name(round).strip_prefix("round-").context("the name of a round must begin with `round-`")?;
+    let mut rolls = BTreeMap::<String, BTreeSet<String>>::new();
+    for twin in twins_of(client, BOX_KIND).await?.iter().filter(|twin| text(twin, "round") == round_name.short()) {
+        rolls.insert(name(twin).to_owned(), text(twin, "roll").split_whitespace().map(str::to_owned).collect());
+    }
+    let stored = CodeKey::stored(text(round, "codeKey"));
+    let is_new = stored.is_none();
+    ensure!(
+        !is_new || (rolls.is_empty() && round.value("ballotKey").is_none()),
+        "people have already logged in to this round, and codes would give them a second ballot; \
+         or it has codes, which only the roles operator and admin can read"
+    );
+    let key = stored.map_or_else(|| new_key(voters.roll), Ok)?;
+    ensure!(
+        key.roll() == voters.roll,
+        "a round has codes from --count or from --voters: with both, a person could get two"
+    );
+    let mut codes = Vec::new();
+    let mut seen = BTreeSet::new();
+    for person in voters.rows.iter().map(|row| &row[voters.id_column]) {
+        let code = key.code(person);
+        ensure!(seen.insert(code.clone()), "the voter `{person}` is there twice");
+        let voter = Voter::of_code(&code);
+        rolls.entry(voter.box_name(id)).or_default().insert(voter.id());
+        codes.push(code);
+    }
+    ensure!(rolls.values().flatten().count() <= VOTERS_MAX, "a round can have at most {VOTERS_MAX} voters");
+    if is_new {
+        let value =
+            DesiredValue { attribute: "codeKey".to_owned(), value: Some(key.to_string().into()), ..Default::default() };
+        let request = PatchDesiredRequest {
+            name: round_name.to_string(),
+            set: vec![value],
+            if_version: round.version,
+            priority: Priority::Operator.into(),
+            ..Default::default()
+        };
+        client.patch_desired(request).await?;
+    }
+    let mut boxes = Vec::new();
+    for (name, roll) in rolls {
+        let content = [("round", round_name.short()), ("roll", Vec::from_iter(roll).join(" "))];
+        let properties = content.into_iter().map(|(attribute, text)| (attribute.to_owned(), text.into())).collect();
+        let name = DeviceName::new(CITY, &name)?.to_string();
+        boxes.push(Device { name, kind: BOX_KIND.to_owned(), properties, ..Device::default() });
+    }
+    client.register_all(boxes).await??;
+    Ok(codes)
+}
+
+fn new_key(roll: Roll) -> anyhow::Result<CodeKey> {
+    let random = ring::rand::generate(&ring::rand::SystemRandom::new());
+    let random = random.map_err(|_unspecified| anyhow!("the system has no random numbers"))?;
+    Ok(CodeKey::new(roll, &format!("{:032x}", u128::from_be_bytes(random.expose()))))
+}

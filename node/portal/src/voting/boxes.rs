@@ -1,0 +1,93 @@
+//! Puts a ballot into its voter's box exactly once. One conditional write stores the ballot and that its voter has voted.
+
+use jiff::Timestamp;
+use kvarter_api::v1::Twin;
+use kvarter_voting::{BOX_KIND, Ballot, BallotKey, Envelopes, Voter};
+use ring::rand::{SystemRandom, generate};
+
+use super::round::{Round, Stage};
+use crate::reports::record::{in_city, with_texts};
+use crate::{Content as _, Portal, Problem};
+
+/// Each conflict means that another ballot was stored in the box.
+const ATTEMPTS_MAX: usize = 8;
+
+pub(super) enum Standing {
+    UnknownCode,
+    MayVote,
+    Received,
+    VotedBefore,
+    Closed,
+    BoxFull,
+}
+
+/// Without a `ballot`, it only checks the code. After an error, the ballot may have been stored.
+pub(super) async fn vote(
+    portal: &Portal,
+    round: &Round,
+    code: &str,
+    ballot: Option<&Ballot>,
+) -> Result<Standing, Problem> {
+    let Portal { city, vault, .. } = portal;
+    let voter = Voter::of_code(code);
+    let name = in_city(&voter.box_name(&round.id))?;
+    let mut has_written = false;
+    for _ in 0..ATTEMPTS_MAX {
+        // The box is read before the round, and `closing` seals the round before the boxes. So a ballot is either
+        // counted, or its write conflicts.
+        let twin = city.current_twin(&name).await?;
+        let round = round.current(city).await?;
+        let is_open = round.stage(Timestamp::now()) == Stage::Open && twin.as_ref().is_none_or(is_open);
+        if !is_open && !has_written {
+            return Ok(Standing::Closed);
+        }
+        if !is_entitled(portal, &round, twin.as_ref(), code).await? {
+            return Ok(Standing::UnknownCode);
+        }
+        let key = vault.key(&vault.with_key(city, &round).await?).await?;
+        let Some(twin) = twin else {
+            city.register(with_texts(&name, BOX_KIND, &[("round", &round.twin.name())])).await?;
+            continue;
+        };
+        let mut envelopes = open(portal, &key, &twin)?;
+        match (envelopes.ballot_of(voter), ballot) {
+            // The client repeats a write whose answer was lost, and then gets a conflict with itself.
+            (Some(stored), Some(ballot)) if has_written && stored == ballot => return Ok(Standing::Received),
+            (Some(_), _) => return Ok(Standing::VotedBefore),
+            _ if !is_open => return Ok(Standing::Closed),
+            (None, None) => return Ok(Standing::MayVote),
+            (None, Some(ballot)) => envelopes.add(voter, ballot.clone()),
+        }
+        let nonce = generate(&SystemRandom::new()).expect("the system has random numbers").expose();
+        let Some(encrypted) = key.encrypt(&twin.name(), &envelopes, nonce) else {
+            vault.failure(format_args!("the box {} is full: the round has too many voters", twin.name()));
+            return Ok(Standing::BoxFull);
+        };
+        let count = envelopes.ballots().len() as i64;
+        has_written = true;
+        if city.patch_unchanged(&twin, [("envelopes", encrypted.into()), ("ballots", count.into())]).await? {
+            return Ok(Standing::Received);
+        }
+    }
+    Err(Problem::Unavailable)
+}
+
+async fn is_entitled(portal: &Portal, round: &Round, twin: Option<&Twin>, code: &str) -> Result<bool, Problem> {
+    if round.code_key().is_some() {
+        let id = Voter::of_code(code).id();
+        return Ok(twin.is_some_and(|twin| twin.text("roll").split(' ').any(|entry| entry == id)));
+    }
+    Ok(!round.fingerprint().is_empty() && portal.vault.key(round).await?.has_issued(code))
+}
+
+pub(super) fn is_open(twin: &Twin) -> bool {
+    matches!(twin.text("status"), "" | "open")
+}
+
+/// Fails if ballots were changed or removed.
+pub(super) fn open(portal: &Portal, key: &BallotKey, twin: &Twin) -> Result<Envelopes, Problem> {
+    let name = twin.name();
+    let is_whole = |envelopes: &Envelopes| envelopes.ballots().len() as f64 == twin.number("ballots").unwrap_or(0.0);
+    let envelopes = key.decrypt(&name, twin.text("envelopes")).filter(is_whole);
+    envelopes.ok_or_else(|| portal.vault.failure(format_args!("the ballots in {name} were changed or erased")))
+}

@@ -1,0 +1,145 @@
+//! Voters who log in by OpenID Connect. A login gives the person's code, so there is no session and no second ballot.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use axum::extract::Path;
+use axum::response::{IntoResponse as _, Redirect};
+use http::HeaderMap;
+use http::header::{COOKIE, SET_COOKIE};
+use kvarter_page::{Attempt, OidcConfig, Provider, Refusal, is_safe_address};
+use kvarter_voting::Roll;
+
+use super::ballot;
+use super::boxes::{self, Standing};
+use super::round::{Round, Stage};
+use crate::{Answer, Problem, Visit, say, secret};
+
+pub(super) const CALLBACK: &str = "/login/callback";
+/// Time that a person has at the provider.
+const LOGIN_S: u32 = 900;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct VoterLoginArguments {
+    /// OpenID Connect provider at which voters log in; its redirect URI is /login/callback at --public-url
+    #[arg(long, value_name = "URL", env = "KVARTER_PORTAL_OIDC_ISSUER", requires = "oidc_client_id", value_parser = issuer)]
+    oidc_issuer: Option<String>,
+    /// The portal's client id at that provider
+    #[arg(long, value_name = "ID", env = "KVARTER_PORTAL_OIDC_CLIENT_ID", requires = "oidc_issuer")]
+    oidc_client_id: Option<String>,
+    /// File with the client's secret. Default: a public client
+    #[arg(long, value_name = "FILE", env = "KVARTER_PORTAL_OIDC_CLIENT_SECRET_FILE", requires = "oidc_issuer")]
+    oidc_client_secret_file: Option<PathBuf>,
+    /// Authority of the provider's certificate, PEM. Default: the system's
+    #[arg(long, value_name = "FILE", env = "KVARTER_PORTAL_OIDC_CA", requires = "oidc_issuer")]
+    oidc_ca: Option<PathBuf>,
+    /// Scopes to ask for, separated by spaces
+    #[arg(long, value_name = "SCOPES", env = "KVARTER_PORTAL_OIDC_SCOPES", default_value = "openid")]
+    oidc_scopes: String,
+    /// The claim of the ID token that identifies a person: its name, or a JSON pointer
+    #[arg(long, value_name = "CLAIM", env = "KVARTER_PORTAL_OIDC_CLAIM", default_value = "sub")]
+    oidc_claim: String,
+}
+
+fn issuer(text: &str) -> Result<String, &'static str> {
+    is_safe_address(text).then(|| text.to_owned()).ok_or("it must begin with https://, unless it is on this machine")
+}
+
+impl VoterLoginArguments {
+    pub(crate) fn provider(&self) -> anyhow::Result<Option<Provider>> {
+        let Some((issuer, client_id)) = self.oidc_issuer.clone().zip(self.oidc_client_id.clone()) else {
+            return Ok(None);
+        };
+        if let Some(file) = &self.oidc_client_secret_file {
+            kvarter_connectors::text_file::read(file)?;
+        }
+        let claim = &self.oidc_claim;
+        let pointer = if claim.starts_with('/') {
+            claim.clone()
+        } else {
+            format!("/{}", claim.replace('~', "~0").replace('/', "~1"))
+        };
+        Ok(Some(Provider::new(OidcConfig {
+            issuer,
+            client_id,
+            client_secret_file: self.oidc_client_secret_file.clone().unwrap_or_default(),
+            ca: self.oidc_ca.clone().unwrap_or_default(),
+            scopes: self.oidc_scopes.clone(),
+            name_claim: pointer.clone(),
+            account_claim: pointer,
+            groups_claim: String::new(),
+            roles_claim: String::new(),
+            session_hours: 0,
+        })?))
+    }
+}
+
+/// `None` unless people can log in to this round now.
+pub(super) fn provider<'a>(visit: &'a Visit, round: &Round) -> Option<&'a Provider> {
+    if round.stage(visit.now) != Stage::Open || round.code_key().is_some_and(|key| key.roll() == Roll::Numbered) {
+        return None;
+    }
+    visit.portal.identity_provider.as_ref()
+}
+
+fn cookie(visit: &Visit, value: &str, age_s: u32) -> [(http::HeaderName, String); 1] {
+    let secure = if visit.portal.is_https() { "; Secure" } else { "" };
+    [(SET_COOKIE, format!("vote={value}; Path={CALLBACK}; Max-Age={age_s}; SameSite=Lax; HttpOnly{secure}"))]
+}
+
+fn refused(visit: &Visit, refusal: &Refusal) -> Problem {
+    visit.portal.vault.failure(format_args!("a login with the options --oidc-…: {refusal}"))
+}
+
+pub(super) async fn begin(visit: Visit, Path(id): Path<String>) -> Answer {
+    let round = Round::find(visit.city(), &id).await?;
+    let Some(provider) = provider(&visit, &round) else { return Ok(Redirect::to(&round.path()).into_response()) };
+    let value = format!("{id}.{}", secret::random());
+    let attempt = Attempt::new(&value, visit.portal.url(CALLBACK));
+    // The provider asks again, since people share the computers of libraries and homes.
+    let address = provider.login_address(&attempt, true, visit.now.as_second()).await;
+    let address = address.map_err(|refusal| refused(&visit, &refusal))?;
+    Ok((cookie(&visit, &value, LOGIN_S), Redirect::to(address.as_str())).into_response())
+}
+
+pub(super) async fn finish(mut visit: Visit, headers: HeaderMap) -> Answer {
+    // The page's links must not repeat the provider's code.
+    let query = Arc::unwrap_or_clone(std::mem::take(&mut visit.query));
+    let cookies = headers.get(COOKIE).and_then(|line| line.to_str().ok()).unwrap_or_default();
+    let value = cookies.split(';').find_map(|pair| pair.trim().strip_prefix("vote=")).unwrap_or_default();
+    let Some((id, _)) = value.rsplit_once('.') else { return Ok(Redirect::to("/vote").into_response()) };
+    let round = Round::find(visit.city(), id).await?;
+    let Some(provider) = provider(&visit, &round) else { return Ok(Redirect::to(&round.path()).into_response()) };
+    let attempt = Attempt::new(value, visit.portal.url(CALLBACK));
+    let failed = say!(visit, "You were not logged in. Please try again.", "Du blev ikke logget ind. Prøv igen.");
+    if query.text("state") != attempt.state || query.get("code").is_none() {
+        return Ok(ballot::entrance(&visit, &round, Some(&failed)));
+    }
+    visit.portal.limits.ballots.admit(visit.client)?;
+    let page = match provider.account(query.text("code"), &attempt, visit.now.as_second()).await {
+        Ok(account) => admit(&visit, &round, &account.name).await?,
+        Err(refusal) => {
+            (refused(&visit, &refusal).status(), ballot::entrance(&visit, &round, Some(&failed))).into_response()
+        }
+    };
+    Ok((cookie(&visit, "", 0), page).into_response())
+}
+
+async fn admit(visit: &Visit, round: &Round, person: &str) -> Answer {
+    // A round with a key gets no first codes, so its kind of roll is final from here on.
+    let round = visit.portal.vault.with_key(visit.city(), round).await?;
+    let code = match round.code_key() {
+        Some(key) if key.roll() == Roll::Named => key.code(person),
+        _ => visit.portal.vault.key(&round).await?.ticket(person),
+    };
+    Ok(match boxes::vote(&visit.portal, &round, &code, None).await? {
+        Standing::UnknownCode => {
+            let text = visit.pick(
+                "You are not on the list of voters. Use your code if you have one, or contact the town.",
+                "Du står ikke på valglisten. Brug din kode, hvis du har en, eller kontakt kommunen.",
+            );
+            ballot::entrance(visit, &round, Some(text))
+        }
+        standing => ballot::answer(visit, &round, &code, &standing),
+    })
+}
