@@ -3,6 +3,7 @@ import { add, importing } from "./text/add.js";
 import { alarms } from "./text/alarms.js";
 import { inLanguage } from "./text/both.js";
 import { cluster } from "./text/cluster.js";
+import { codes } from "./text/codes.js";
 import { connectors } from "./text/connectors.js";
 import { device } from "./text/device.js";
 import { devices } from "./text/devices.js";
@@ -29,6 +30,7 @@ const TEXTS = {
   add,
   alarms,
   cluster,
+  codes,
   connectors,
   device,
   devices,
