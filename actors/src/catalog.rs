@@ -13,6 +13,9 @@ use kvarter_control::kinds::SOURCES;
 use crate::kind::{DocumentError, Kind};
 pub(crate) use renewal::Renewal;
 
+/// A built-in kind is recognised by its description, or else by its class and its attributes up to this number.
+const IDENTIFYING_NUMBER: u16 = 3;
+
 /// The kinds by name. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct Catalog {
@@ -68,6 +71,15 @@ impl Catalog {
     /// The kind `name`, unless it is retired.
     pub fn current(&self, name: &str) -> Option<&Arc<Kind>> {
         self.kind(name).filter(|kind| !kind.is_retired)
+    }
+
+    /// Whether the town made a kind `name` of its own before a built-in kind got that name. Its twins start no service.
+    pub(crate) fn shadows_built_in(&self, name: &str) -> bool {
+        let program = Self::built_in();
+        let Some((stored, built_in)) = self.kind(name).zip(program.kind(name)) else { return false };
+        let mut first = built_in.attributes.iter().filter(|it| it.number.0 <= IDENTIFYING_NUMBER);
+        let lacks_one = first.any(|it| stored.attribute(it.number).is_none_or(|own| own.name != it.name));
+        stored.description != built_in.description && (stored.class != built_in.class || lacks_one)
     }
 
     /// All kinds in the order of their names, retired or not.

@@ -137,6 +137,11 @@ fn default<const VALUE: u32>() -> u32 {
     VALUE
 }
 
+/// Whether CAP allows the text as a sender or an identifier.
+pub fn is_cap_token(text: &str) -> bool {
+    !text.is_empty() && !text.contains(|sign: char| sign.is_whitespace() || sign.is_control() || ",<&".contains(sign))
+}
+
 impl Playbook {
     /// Checks only the syntax.
     pub fn parse(document: &str) -> Result<Self, Box<serde_saphyr::Error>> {
@@ -146,6 +151,10 @@ impl Playbook {
     /// The record of the playbook `name`.
     pub fn record(name: &str) -> String {
         format!("city/playbook-{name}")
+    }
+
+    pub fn warns(&self) -> bool {
+        self.steps.iter().any(|step| step.warn.is_some())
     }
 
     pub fn takes_any_alarm(&self) -> bool {

@@ -71,6 +71,12 @@ texts:
   frozen:
     en: opens no incident, since its reading has not changed for an hour
     da: udløser ingen hændelse, da målingen ikke har ændret sig i en time
+  no_sender:
+    en: warnings need a `sender`, which is an address without spaces or commas
+    da: varsler kræver en afsender, som er en adresse uden mellemrum og kommaer
+  further_critical:
+    en: 'critical alarms since the lead was taken: {count}'
+    da: 'kritiske alarmer siden ledelsen blev taget: {count}'
   unreadable_playbook:
     en: '{playbook:name} is not used, since this version cannot read it'
     da: '{playbook:name} bruges ikke, da denne udgave ikke kan læse den'

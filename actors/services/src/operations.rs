@@ -22,7 +22,7 @@ use std::time::Duration;
 use kvarter_control::kinds::incident_entry::Event;
 use kvarter_control::kinds::operations::text;
 use kvarter_control::kinds::{self, operations, playbook, warning};
-use kvarter_control::playbook::Playbook;
+use kvarter_control::playbook::{Playbook, is_cap_token};
 use kvarter_control::{Kind as _, Mode, Reach, Scope, Service, Unstored};
 use prost::Message;
 
@@ -126,6 +126,10 @@ impl Service for Operations {
 impl State {
     fn run(&mut self, city: &mut City<'_>, cache: &mut Cache) {
         let playbooks = read_playbooks(city, &mut cache.playbooks);
+        let has_sender = city.setting(operations::SENDER).is_some_and(is_cap_token);
+        if !has_sender && playbooks.values().any(|playbook| playbook.warns()) {
+            city.report_problem(text::NO_SENDER.to_owned());
+        }
         // A record may have been retired, or refused because the district is full.
         self.incidents.retain(|incident| incident.record(city).is_some());
         if !cache.has_run {

@@ -1,5 +1,6 @@
 //! Checks a warning by the rules of CAP 1.2, including those that its XML schema cannot express.
 
+use kvarter_control::playbook::is_cap_token;
 use kvarter_control::{Value, ValueRef};
 
 use super::RecordWrite;
@@ -35,7 +36,7 @@ pub(super) fn check(write: &RecordWrite<'_>, now_s: f64) -> Result<(), String> {
     }
     require(write.value("status").is_none(), "leave out the `status` of a warning: the cluster sets it")?;
     require(write.name.starts_with("city/"), "a warning is a record of the district `city`")?;
-    require(is_token(write.text("sender")), "`sender` must not contain spaces, commas, < or &")?;
+    require(is_cap_token(write.text("sender")), "`sender` must not contain spaces, commas, < or &")?;
     let references = write.text("references");
     if write.text("messageType") == "Alert" {
         require(references.is_empty(), "only an update or a cancellation has `references`")?;
@@ -61,12 +62,11 @@ fn require(holds: bool, fault: &str) -> Result<(), String> {
     if holds { Ok(()) } else { Err(fault.to_owned()) }
 }
 
-fn is_token(text: &str) -> bool {
-    !text.is_empty() && !text.contains(|sign: char| sign.is_whitespace() || sign.is_control() || ",<&".contains(sign))
-}
-
 fn is_reference(text: &str) -> bool {
     let parts: Vec<&str> = text.split(',').collect();
     let [sender, identifier, sent] = parts[..] else { return false };
-    is_token(sender) && is_token(identifier) && !sent.contains(['Z', '.']) && sent.parse::<jiff::Timestamp>().is_ok()
+    is_cap_token(sender)
+        && is_cap_token(identifier)
+        && !sent.contains(['Z', '.'])
+        && sent.parse::<jiff::Timestamp>().is_ok()
 }

@@ -208,7 +208,7 @@ impl Running {
         let mut is_needed = twins.iter().any(|twin| self.service.runs_with.contains(&twin.kind.as_str()));
         if let Some(home) = self.home() {
             let count = twins.len();
-            for kind in self.service.keeps {
+            for kind in self.service.keeps.iter().filter(|kind| !catalog.shadows_built_in(kind)) {
                 list(city, home, kind, Listing::Own, &mut twins).await?;
             }
             // Work orders may be those of another service.
@@ -297,6 +297,10 @@ impl Running {
     ) -> Result<Vec<message::Twin>, Failure> {
         let mut twins = Vec::new();
         for kind in self.service.seen_by(&*self.memory.controller) {
+            // A further kind is named by the town, and may be its own.
+            if self.service.sees.contains(&kind) && catalog.shadows_built_in(&kind) {
+                continue;
+            }
             list(city, shard, &kind, Listing::Followed, &mut twins).await?;
         }
         // Older programs list closed records, too.

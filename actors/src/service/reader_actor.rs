@@ -206,6 +206,10 @@ impl Reading {
         }
         for id in self.router.instances() {
             let is_new = !self.children.contains_key(&id);
+            if is_new && self.router.has_only_own_kinds(id, &self.ctx.catalog.borrow()) {
+                self.router.suspend(id);
+                continue;
+            }
             if is_new {
                 self.start(id);
             }

@@ -168,6 +168,13 @@ impl Router {
         runs_with(self.definition(id), &self.districts[id.district].members)
     }
 
+    /// Whether the devices that would start the service are all of the town's own kinds with built-in names.
+    pub(super) fn has_only_own_kinds(&self, id: InstanceId, catalog: &Catalog) -> bool {
+        let members = &self.districts[id.district].members;
+        let mut kinds = self.definition(id).runs_with.iter().filter(|kind| members.contains_key(**kind));
+        self.is_needed(id) && kinds.all(|kind| catalog.shadows_built_in(kind))
+    }
+
     /// The instance gets nothing until it is resumed, or a device is registered for it.
     pub(super) fn suspend(&mut self, id: InstanceId) {
         let route = self.districts[id.district].routes[id.service].take();

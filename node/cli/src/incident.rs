@@ -32,7 +32,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum IncidentCommand {
-    /// List the incidents that are not closed, and the stages of districts
+    /// List the incidents that are not closed, the warnings in force, and the stages of districts
     #[command(after_help = "Examples:\n  kvarter incident list\n  kvarter incident list --all --json")]
     List {
         /// Also closed incidents

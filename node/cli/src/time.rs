@@ -69,13 +69,24 @@ pub(crate) fn parse_local(text: &str) -> Option<DateTime> {
     Some(parse_date(date)?.to_datetime(parse_clock(time.trim())?))
 }
 
+/// Whether the text begins with a date whose month lacks that day, such as 31 February.
+pub(crate) fn has_nonexistent_day(text: &str) -> bool {
+    let parts = text.trim().split([' ', 'T']).next().and_then(date_parts);
+    parts.is_some_and(|(year, month, day)| Date::new(year, month, 1).is_ok() && Date::new(year, month, day).is_err())
+}
+
 fn parse_date(text: &str) -> Option<Date> {
+    let (year, month, day) = date_parts(text)?;
+    Date::new(year, month, day).ok()
+}
+
+fn date_parts(text: &str) -> Option<(i16, i8, i8)> {
     let (year, month, day) = match text.split(['-', '.', '/']).collect::<Vec<_>>()[..] {
         [year, month, day] if year.len() == 4 => (year, month, day),
         [day, month, year] if year.len() == 4 && !text.contains('/') => (year, month, day),
         _ => return None,
     };
-    Date::new(year.parse().ok()?, month.parse().ok()?, day.parse().ok()?).ok()
+    Some((year.parse().ok()?, month.parse().ok()?, day.parse().ok()?))
 }
 
 fn parse_clock(text: &str) -> Option<Time> {

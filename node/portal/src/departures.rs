@@ -16,6 +16,7 @@ use maud::{Markup, html};
 
 use self::board::{Bus, Departure, Prediction, SILENT_MAX_S, Timetable};
 use crate::search::Search;
+use crate::warnings::notice;
 use crate::{Answer, Content as _, Entry, Listed, Module, Page, Problem, Visit, icon, say};
 
 pub(crate) const MODULE: Module = Module {
@@ -171,18 +172,4 @@ fn punctuality(visit: &Visit, delay_s: i64) -> Markup {
         _ => ("warning", say!(visit, "{minutes} min late", "{minutes} min forsinket")),
     };
     html! { p.quiet.current.(tone) { (text) } }
-}
-
-fn notice(visit: &Visit, warning: &Warning) -> Markup {
-    let text = visit.pick(&warning.english, &warning.danish);
-    html! {
-        p.notice {
-            (icon("triangle-alert"))
-            span {
-                strong { @if warning.is_exercise { (visit.pick("Exercise: ", "Øvelse: ")) } (text.headline) }
-                br;
-                (text.instruction)
-            }
-        }
-    }
 }

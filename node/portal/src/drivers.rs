@@ -22,7 +22,7 @@ use kvarter_api::v1::Twin;
 use kvarter_tours::link::{self, Assignment, Link};
 
 use self::round::{Round, Tap};
-use crate::{Answer, Form, Listed, Module, Problem, Visit, download};
+use crate::{Answer, Form, Listed, Module, Problem, Visit, download, warnings};
 
 pub(crate) const MODULE: Module = Module {
     routes: || Router::new().route("/go/{secret}", get(page).post(tap)).route("/go/{secret}/route.gpx", get(gpx)),
@@ -47,10 +47,11 @@ impl Listed for Link {
 /// A phone names the version that it has as `known`, and gets no content while that is current.
 async fn page(visit: Visit, Path(secret): Path<String>) -> Answer {
     let round = read_round(&visit, &secret).await?;
-    if visit.query.text("known") == round.version() {
+    let notices = warnings::notices(&visit).await;
+    if visit.query.text("known") == round.version(&notices) {
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
-    view::page(&visit, &round).await
+    view::page(&visit, &round, &notices).await
 }
 
 async fn gpx(visit: Visit, Path(secret): Path<String>) -> Answer {

@@ -9,7 +9,7 @@ use kvarter_api::v1::Twin;
 use kvarter_conventions::Point;
 use maud::html;
 
-use crate::{Content as _, Listed, MODULES, Module, Page, Visit, assets, icon};
+use crate::{Content as _, Listed, MODULES, Module, Page, Visit, assets, icon, warnings};
 
 pub(crate) const MODULE: Module = Module {
     routes,
@@ -48,10 +48,12 @@ fn routes() -> Router {
 }
 
 async fn front(visit: Visit) -> Response {
-    let districts = visit.city().all::<District>().await.map(|districts| districts.value).unwrap_or_default();
+    let (districts, notices) = futures::join!(visit.city().all::<District>(), warnings::notices(&visit));
+    let districts = districts.map(|districts| districts.value).unwrap_or_default();
     let town = districts.iter().find(|district| district.is_whole_town && !district.title.is_empty());
     let title = town.map_or(visit.pick("Your town", "Din by"), |town| &town.title);
     Page::new(&visit, title).subtitle(visit.pick("How can we help?", "Hvad kan vi hjælpe med?")).render(html! {
+        (notices)
         ul.rows.menu {
             @for entry in MODULES.iter().filter_map(|module| module.entry.as_ref()) {
                 li { a href=(entry.path) {

@@ -5,9 +5,9 @@ use axum::extract::Path;
 use axum::routing::get;
 use jiff::Timestamp;
 use kvarter_api::Warning;
-use maud::html;
+use maud::{Markup, html};
 
-use crate::{Answer, Entry, Module, Page, Problem, Visit, download, xml_text};
+use crate::{Answer, Entry, Module, Page, Problem, Visit, download, icon, xml_text};
 
 pub(crate) const MODULE: Module = Module {
     routes,
@@ -37,11 +37,43 @@ async fn page(visit: Visit) -> Answer {
             section {
                 h2 { (prefix(&visit, warning)) (text.headline) }
                 p { (text.instruction) }
-                p.quiet { (warning.area) " · " (visit.pick("until", "til")) " " (visit.moment(time(warning.expires_s))) }
+                p.quiet { (extent(&visit, warning)) }
             }
         }
         section { a.button href=(FEED) { (visit.pick("Feed for other systems", "Feed til andre systemer")) } }
     }))
+}
+
+/// The warnings in force, the newest first, for the top of a page that must also work without them.
+pub(crate) async fn notices(visit: &Visit) -> Markup {
+    let all = visit.city().all::<Warning>().await.map(|all| all.value).unwrap_or_default();
+    let in_force = Warning::in_force(&all, visit.now.as_second());
+    html! {
+        @if !in_force.is_empty() {
+            section { @for warning in in_force.iter().rev() { (notice(visit, warning)) } }
+        }
+    }
+}
+
+pub(crate) fn notice(visit: &Visit, warning: &Warning) -> Markup {
+    let text = visit.pick(&warning.english, &warning.danish);
+    html! {
+        p.notice {
+            (icon("triangle-alert"))
+            span {
+                strong { @if warning.is_exercise { (visit.pick("Exercise: ", "Øvelse: ")) } (text.headline) }
+                br;
+                (text.instruction)
+                br;
+                (extent(visit, warning))
+            }
+        }
+    }
+}
+
+/// Where and until when it applies.
+fn extent(visit: &Visit, warning: &Warning) -> String {
+    format!("{} · {} {}", warning.area, visit.pick("until", "til"), visit.moment(time(warning.expires_s)))
 }
 
 /// The warnings in force, and the cancellations that have not expired; the newest first.

@@ -113,6 +113,8 @@ async function refresh() {
   known = find("#round", page).dataset.version ?? "";
   if (known !== find("#round").dataset.version) {
     const focused = document.activeElement?.closest("li")?.dataset.id ?? "";
+    const warnings = find("#warnings", page);
+    if (!warnings.isEqualNode(find("#warnings"))) find("#warnings").replaceChildren(...warnings.children);
     for (const part of ["#route", "#round"]) find(part).replaceWith(find(part, page));
     draw();
     rowOf(focused)?.querySelector("button")?.focus({ preventScroll: true });
@@ -132,7 +134,7 @@ async function sync() {
     const stored = await (await openCache())?.match(location.pathname, { ignoreVary: true });
     updatedAt = new Date(stored?.headers.get("date") ?? updatedAt);
   }
-  write(find("#offline time"), updatedAt.toLocaleString(lang, { weekday: "long", hour: "2-digit", minute: "2-digit", hourCycle: "h23" }));
+  write(find("#offline time"), updatedAt.toLocaleString(lang, { timeZone: find("#offline time").dataset.zone, weekday: "long", hour: "2-digit", minute: "2-digit", hourCycle: "h23" }));
   find("#offline").hidden = isOnline;
   isSyncing = false;
   draw();

@@ -15,7 +15,11 @@ async function scaledDown(file, sideMax) {
   const picture = await createImageBitmap(file);
   const scale = Math.min(1, sideMax / Math.max(picture.width, picture.height));
   const canvas = new OffscreenCanvas(Math.round(picture.width * scale), Math.round(picture.height * scale));
-  canvas.getContext("2d")?.drawImage(picture, 0, 0, canvas.width, canvas.height);
+  const context = /** @type {OffscreenCanvasRenderingContext2D} */ (canvas.getContext("2d"));
+  // Transparent pixels would be black in a JPEG.
+  context.fillStyle = "white";
+  context.fillRect(0, 0, canvas.width, canvas.height);
+  context.drawImage(picture, 0, 0, canvas.width, canvas.height);
   picture.close();
   const jpeg = await canvas.convertToBlob({ type: "image/jpeg", quality: 0.9 });
   return new File([jpeg], file.name, { type: jpeg.type });

@@ -58,6 +58,15 @@ impl Area {
         }
     }
 
+    /// Returns whether it is new and fits.
+    pub(super) fn add_district(&mut self, district: &str) -> bool {
+        let is_added = !self.has_district(district) && self.has_room_for(district);
+        if is_added {
+            self.districts.push(district.to_owned());
+        }
+        is_added
+    }
+
     pub(super) fn add_place(&mut self, place: Point) {
         self.add_if_apart(place);
         while self.places.len() > PLACES_MAX {

@@ -23,7 +23,7 @@ const LASTING_EVIDENCE: f64 = 0.5;
 /// After so many escalations, receivers are only reminded.
 const ESCALATIONS: u32 = 3;
 const REMINDER_S: f64 = 4.0 * HOUR_S;
-/// Further districts cause a message at most this often, seconds.
+/// Further districts and critical alarms cause a message at most this often, seconds.
 const UPDATE_S: f64 = 300.0;
 const NAMED_DISTRICTS: usize = 5;
 
@@ -69,6 +69,18 @@ pub(super) struct Incident {
     is_calm: bool,
     #[prost(bool, tag = "17")]
     pub(super) is_closed: bool,
+    /// Those that have joined since its lead was taken.
+    #[prost(uint32, tag = "18")]
+    critical_alarms: u32,
+    /// A person has opened it, or a sensor counts towards it. Reports do not confirm it, since anybody can send them.
+    #[prost(bool, tag = "19")]
+    pub(super) is_confirmed: bool,
+    /// Its area without citizens' reports.
+    #[prost(message, optional, tag = "20")]
+    confirmed_area: Option<Area>,
+    /// By step: its whole area when a person approved that step's values.
+    #[prost(btree_map = "string, message", tag = "21")]
+    approved_areas: BTreeMap<String, Area>,
 }
 
 impl Incident {
@@ -89,6 +101,8 @@ impl Incident {
         if let Some(record) = record {
             record.place().into_iter().for_each(|place| incident.area.add_place(place));
             incident.add_districts(city, record.label("district"));
+            incident.is_confirmed = true;
+            incident.confirmed_area = Some(incident.area.clone());
         }
         incident
     }
@@ -130,14 +144,43 @@ impl Incident {
         }
         observation.place.into_iter().for_each(|place| self.area.add_place(place));
         self.add_districts(city, observation.districts.iter().copied());
+        if !observation.is_report() {
+            let area = self.confirmed_area.get_or_insert_default();
+            observation.place.into_iter().for_each(|place| area.add_place(place));
+            for district in &observation.districts {
+                area.add_district(district);
+            }
+        }
+        if observation.severity() == Some(alarm::Severity::Critical) {
+            self.critical_alarms += u32::from(self.taken_s.is_some());
+            self.schedule_update();
+        }
+    }
+
+    fn schedule_update(&mut self) {
+        self.description_due_s.get_or_insert(self.described_s + UPDATE_S);
+    }
+
+    /// Where the values of a step apply. The first call after its approval fixes what the person has approved.
+    pub(super) fn steered_areas(&mut self, step: &str, is_approved: bool) -> Vec<&Area> {
+        if is_approved {
+            self.approved_areas.entry(step.to_owned()).or_insert_with(|| self.area.clone());
+        }
+        self.confirmed_area.iter().chain(self.approved_areas.get(step)).collect()
+    }
+
+    /// A later approval is for the area of that time.
+    pub(super) fn forget_approval(&mut self, step: &str) {
+        self.approved_areas.remove(step);
     }
 
     fn add_districts<'d>(&mut self, city: &mut City<'_>, districts: impl IntoIterator<Item = &'d str>) {
         for district in districts {
-            if !self.area.has_district(district) && self.area.has_room_for(district) {
-                self.area.districts.push(district.to_owned());
+            if self.area.add_district(district) {
                 self.log.write(city, Entry { detail: district, ..Event::District.into() });
-                self.description_due_s.get_or_insert(self.described_s + UPDATE_S);
+                if self.taken_s.is_none() {
+                    self.schedule_update();
+                }
             }
         }
     }
@@ -156,6 +199,8 @@ impl Incident {
                 self.log.write(city, Entry { person: record.holder(incident::TAKEN_AT), ..Event::Taken.into() });
             }
         }
+        let mut sensors = members.iter().filter(|member| !member.is_report());
+        self.is_confirmed |= playbook.is_some_and(|playbook| sensors.any(|member| member.weight(playbook) > 0.0));
         let levels = self.update_stage(city, playbook.map_or(WATCH, |playbook| playbook.stage), members);
 
         let now_s = city.now.seconds();
@@ -272,6 +317,9 @@ impl Incident {
             self.alarms,
             self.reports,
         );
+        if self.taken_s.is_some() && self.critical_alarms > 0 {
+            return format!("{summary}; {}", text::further_critical(self.critical_alarms));
+        }
         if self.escalations == 0 || self.taken_s.is_some() {
             return summary;
         }

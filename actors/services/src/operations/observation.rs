@@ -102,8 +102,8 @@ fn alarms<'a>(city: &mut City<'a>, doubted: &BTreeSet<&str>) -> Vec<Observation<
         let raised_s = record.raised_at()?;
         let stands_out = severity == Severity::Critical && critical[&Some(rule)] < CRITICAL_FLOOD;
         let may_join_flood = !stands_out && !CLUSTER_RULES.contains(&rule);
-        let members: Vec<&str> = record.members().and_then(|list| serde_json::from_str(list).ok()).unwrap_or_default();
-        let twins = members.into_iter().chain([source]).filter(|name| name.contains('/') && !name.contains(' '));
+        let twins =
+            members(record).into_iter().chain([source]).filter(|name| name.contains('/') && !name.contains(' '));
         Some(Observation {
             id: xxh3_64_with_seed(record.full_name().as_bytes(), raised_s.to_bits()),
             fact: Fact::Alarm(ActiveAlarm { record, rule, severity, may_join_flood }),
@@ -115,6 +115,11 @@ fn alarms<'a>(city: &mut City<'a>, doubted: &BTreeSet<&str>) -> Vec<Observation<
         })
     };
     records.into_iter().filter_map(observe).collect()
+}
+
+/// The devices that an alarm stands for.
+pub(super) fn members(record: Twin<'_, Alarm>) -> Vec<&str> {
+    record.members().and_then(|list| serde_json::from_str(list).ok()).unwrap_or_default()
 }
 
 fn rain<'a>(city: &City<'a>, doubted: &BTreeSet<&str>) -> Vec<Observation<'a>> {
@@ -200,6 +205,10 @@ impl Observation<'_> {
             Some((own, other)) => is_within(own, other, distance_m),
             None => !self.districts.is_disjoint(districts),
         }
+    }
+
+    pub(super) fn is_report(&self) -> bool {
+        matches!(self.fact, Fact::Report { .. })
     }
 
     /// Only alarms have one.

@@ -14,12 +14,14 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::correlation::REACH;
 use super::incident::Incident;
 use super::log::Entry;
-use super::observation::{Fact, Observation, SENSOR_RULES};
+use super::observation::{Fact, Observation, SENSOR_RULES, members};
 use super::{City, Playbooks};
 
 /// Neither heavy rain nor the water level in it stays exactly the same for this long. In dry weather both may, so their
 /// kinds have no such rule.
 const FROZEN_S: f64 = HOUR_S;
+/// Their members get no alarm `silent` of their own.
+const GATEWAY_RULES: [&str; 2] = ["gateway_gone", "gateway_silent"];
 /// Gauges in an incident's record, and in the service's problem.
 const LISTED: usize = 20;
 const NAMED: usize = 3;
@@ -32,11 +34,14 @@ pub(super) struct Sensors {
 }
 
 impl Sensors {
-    /// The devices that are silent, frozen or implausible.
+    /// The devices that are silent, frozen or implausible, and the gauges that have lost their gateway.
     pub(super) fn doubted<'a>(&mut self, city: &City<'a>) -> BTreeSet<&'a str> {
         let faults =
             city.twins::<Alarm>().into_iter().filter(|it| it.rule().is_some_and(|rule| SENSOR_RULES.contains(&rule)));
         let mut doubted: BTreeSet<&str> = faults.filter_map(|alarm| alarm.alert_source()).collect();
+        let gateways =
+            city.twins::<Alarm>().into_iter().filter(|it| it.rule().is_some_and(|rule| GATEWAY_RULES.contains(&rule)));
+        doubted.extend(gateways.flat_map(members).filter(|name| city.find::<FloodLevel>(name).is_some()));
         let levels = city.twins::<FloodLevel>().into_iter().map(|gauge| (gauge.full_name(), gauge.current_level()));
         let rains = city.twins::<Weather>().into_iter().map(|station| (station.full_name(), station.precipitation()));
         let now_s = city.input_time().seconds();

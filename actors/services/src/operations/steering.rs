@@ -45,14 +45,15 @@ impl<'l> Steering<'l> {
     }
 
     /// Returns for how many devices the step is; `None` if this run does not have them. A later step overrides an earlier one.
-    pub(super) fn keep(&mut self, city: &City<'_>, step: &str, setting: &Setting, area: &Area) -> Option<usize> {
+    pub(super) fn keep(&mut self, city: &City<'_>, step: &str, setting: &Setting, areas: &[&Area]) -> Option<usize> {
         self.steps.insert(step.to_owned());
         self.kinds.insert(setting.kind.clone());
         if !self.listing.kinds.contains(&setting.kind) {
             return None;
         }
         let mut count = 0;
-        for device in city.identities(&setting.kind).iter().filter(|device| is_selected(device, setting, area)) {
+        let is_meant = |device: &&Identity<'_>| areas.iter().any(|area| is_selected(device, setting, area));
+        for device in city.identities(&setting.kind).iter().filter(is_meant) {
             self.value_count += setting.values.len();
             if self.value_count > VALUES_MAX {
                 break;

@@ -6,12 +6,15 @@ use kvarter_control::kinds::operations::text;
 use kvarter_control::kinds::warning::MessageType;
 use kvarter_control::kinds::{IncidentStep, Receiver, Warning, WorkOrder, incident, warning, work_order};
 use kvarter_control::playbook::{Notification, Playbook, Step};
-use kvarter_control::{Twin, Value};
+use kvarter_control::{HOUR_S, Twin, Value};
 
 use super::City;
 use super::incident::Incident;
 use super::log::Entry;
 use super::steering::Steering;
+
+/// A work order is due this long after its step, which puts it ahead of routine work.
+const WORK_DUE_S: f64 = 4.0 * HOUR_S;
 
 /// A step in one run.
 struct Progress<'a> {
@@ -92,6 +95,7 @@ impl<'a> Progress<'a> {
             return Status::Done;
         }
         if self.decision == Some(Decision::Skip) {
+            incident.forget_approval(&self.name);
             return Status::Skipped;
         }
         if incident.is_closed {
@@ -103,15 +107,16 @@ impl<'a> Progress<'a> {
                 .write_once(city, Entry { subject: &self.name, person: self.person, ..Event::StepApproved.into() });
         } else if self.status == Status::Planned && incident.stage < *stage {
             return Status::Planned;
-        } else if self.step.waits() {
+        } else if self.step.waits() || set.is_some() && !incident.is_confirmed {
             return Status::Waiting;
         }
         self.carry_out(city, incident, steering)
     }
 
-    fn carry_out(&mut self, city: &mut City<'_>, incident: &Incident, steering: &mut Steering<'_>) -> Status {
+    fn carry_out(&mut self, city: &mut City<'_>, incident: &mut Incident, steering: &mut Steering<'_>) -> Status {
         if let Some(setting) = &self.step.set {
-            let Some(count) = steering.keep(city, &self.name, setting, &incident.area) else {
+            let areas = incident.steered_areas(&self.name, self.decision == Some(Decision::Approve));
+            let Some(count) = steering.keep(city, &self.name, setting, &areas) else {
                 return if matches!(self.status, Status::Done | Status::Failed) {
                     self.status
                 } else {
@@ -127,7 +132,11 @@ impl<'a> Progress<'a> {
             } else {
                 text::ordered_in_both(incident.name(), &work.en, &work.da)
             };
-            let content = [work_order::STATUS.with(work_order::Status::Open), work_order::DESCRIPTION.with(&task)];
+            let content = [
+                work_order::STATUS.with(work_order::Status::Open),
+                work_order::DESCRIPTION.with(&task),
+                work_order::EXPECTED_BY.with(city.now.seconds().floor() + WORK_DUE_S),
+            ];
             city.keep_record::<WorkOrder>(&format!("{}-work", self.name), incident.area.places().next(), &content);
         }
         // Notifiers send the steps that are done.

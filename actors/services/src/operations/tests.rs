@@ -14,6 +14,7 @@ use super::*;
 const FIRST: &str = "city/incident-1";
 
 pub(crate) fn apply_examples(harness: &mut Harness) {
+    harness.configure(operations::SENDER, "town.example");
     for document in EXAMPLE_PLAYBOOKS {
         let name = Playbook::record(&Playbook::parse(document).unwrap().name);
         harness.register::<kinds::Playbook>(&name, None);
@@ -116,6 +117,11 @@ fn steps_wait_for_people_happen_once_and_end_with_the_incident() {
     );
     assert_eq!([Event::StepDone, Event::NoReceiver].map(|event| count(&harness, event)), [3, 1]);
     assert_eq!(harness.names::<kinds::WorkOrder>().len(), 1);
+    let opened_s = harness.in_force(FIRST, incident::OPENED_AT).unwrap();
+    assert_eq!(
+        harness.in_force("city/incident-1-step-2-work", kinds::work_order::EXPECTED_BY),
+        Some(opened_s + 4.0 * kvarter_control::HOUR_S)
+    );
 
     harness.set("city/incident-1-step-3", step::DECISION, Decision::Skip);
     pass(&mut harness, 1);
@@ -216,4 +222,65 @@ fn an_alarm_leaves_a_flood_when_it_turns_critical_or_is_raised_again_alone() {
     pass(&mut harness, 1);
     assert_eq!(harness.in_force(FIRST, incident::STATUS), Some(Status::Open));
     assert_eq!([0, 1, 2].map(|index| harness.in_force(&alarms[index], alarm::INCIDENT)), [None, None, Some(FIRST)]);
+}
+
+#[test]
+fn an_unusable_sender_is_a_problem_before_any_incident() {
+    let mut harness = town();
+    for (sender, problem) in [("", text::NO_SENDER), ("Our Town", text::NO_SENDER), ("town.example", "")] {
+        harness.configure(operations::SENDER, sender);
+        pass(&mut harness, 1);
+        assert_eq!(harness.problem(), problem);
+    }
+}
+
+#[test]
+fn critical_alarms_under_a_lead_are_one_update_in_five_minutes() {
+    let (mut harness, _) = flooded_town();
+    harness.set(FIRST, incident::TAKEN_AT, harness.now.seconds());
+    for source in ["a/three", "a/four"] {
+        pass(&mut harness, 1);
+        flood(&mut harness, source, 0.0);
+    }
+    assert_eq!(harness.in_force(FIRST, incident::DESCRIPTION), Some("stage 4 in a; alarms: 2, reports: 0"));
+    pass(&mut harness, 3);
+    assert!(harness.in_force(FIRST, incident::DESCRIPTION).unwrap().ends_with(&text::further_critical(2)));
+}
+
+#[test]
+fn a_gauge_whose_gateway_is_gone_is_in_doubt() {
+    let (mut harness, _) = flooded_town();
+    harness.register::<FloodLevel>("a/gauge", Some(at(0.0)));
+    harness.report("a/gauge", flood_level::CURRENT_LEVEL, 0.2);
+    let gone = raise::<FloodLevel>(&mut harness, "gateway_gone", Severity::High, "client:harbour 5f", 0.0);
+    harness.set(&gone, alarm::MEMBERS, r#"["a/gauge","a/lamp"]"#);
+    pass(&mut harness, 1);
+    assert_eq!(harness.in_force(FIRST, incident::DOUBTED), Some(r#"["a/gauge"]"#));
+}
+
+#[test]
+fn reports_alone_steer_nothing_and_enlarge_no_step() {
+    let report_flooding = |harness: &mut Harness, north_m: u32| {
+        let name = format!("city/report-{north_m}");
+        harness.register::<kinds::Report>(&name, Some(at(north_m.into())));
+        harness.set(&name, report::CATEGORY, "flooding");
+        pass(harness, 2);
+    };
+    let lamps = |harness: &Harness| ["a/lamp", "b/lamp"].map(|name| harness.ordered(name, luminaire::DIMMING_LEVEL));
+    let mut harness = town();
+    harness.register::<kinds::District>("a/district", Some(at(0.0)));
+    harness.register::<Luminaire>("b/lamp", Some(at(2_000.0)));
+    (0..6).for_each(|north_m| report_flooding(&mut harness, north_m));
+    harness.set(FIRST, incident::STAGE, 4);
+    harness.set("city/incident-1-step-4", step::DECISION, Decision::Approve);
+    pass(&mut harness, 1);
+    report_flooding(&mut harness, 2_000);
+    assert_eq!(harness.in_force("city/incident-1-step-3", step::STATUS), Some(step::Status::Waiting));
+    assert_eq!(lamps(&harness), [Some(100.0), None]);
+
+    harness.register::<Pump>("b/pump", Some(at(2_000.0)));
+    flood(&mut harness, "b/gauge", 2_000.0);
+    pass(&mut harness, 2);
+    assert_eq!(lamps(&harness), [Some(100.0); 2]);
+    assert_eq!(["a/pump", "b/pump"].map(|name| harness.ordered(name, pump::SPEED)), [None, Some(100.0)]);
 }

@@ -66,6 +66,15 @@ fn a_kind_of_operators_is_not_taken_for_a_built_in_one() {
     assert_eq!(stored(&documents), own);
 }
 
+#[test]
+fn an_own_kind_shadows_a_built_in_one_and_a_reworded_one_does_not() {
+    for name in ["report", "incident", "warning"] {
+        let own = Kind { name: name.to_owned(), ..Kind::clone(Catalog::built_in().kind("work_order").unwrap()) };
+        assert!(Catalog::from_iter([own]).shadows_built_in(name), "{name}");
+    }
+    assert!(!pump(|pump| pump.description = "Ours.".to_owned()).shadows_built_in("pump"));
+}
+
 /// The kinds of released programs that did not store them as such in the cluster: commit, name, highest number of an
 /// attribute, commands, and XXH3 of the document.
 const RELEASED: &str = include_str!("released.txt");
@@ -97,6 +106,7 @@ fn kinds_that_released_programs_stored_become_those_of_today_where_nobody_change
                 "{name}: `released` has to say what it was in {release}"
             );
             documents.insert(released.document_key(), document);
+            assert!(!Catalog::from_iter([released]).shadows_built_in(name), "{name}");
         }
         assert!(documents.len() > 20);
         assert_eq!(start(&built_in, &mut documents), [""; 0]);

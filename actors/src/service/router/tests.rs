@@ -468,3 +468,12 @@ proptest::proptest! {
         proptest::prop_assert_eq!(steady.ordered("lamp", "dimmingLevel"), crashing.ordered("lamp", "dimmingLevel"));
     }
 }
+
+#[test]
+fn devices_of_an_own_kind_with_a_built_in_name_start_no_service() {
+    let shard = lamp(TestShard::new::<Echo>());
+    let id = shard.router.instances()[0];
+    let own = crate::Kind { name: "luminaire".to_owned(), ..crate::Kind::clone(shard.catalog.kind("pump").unwrap()) };
+    assert!(shard.router.has_only_own_kinds(id, &[own].into_iter().collect()));
+    assert!(!shard.router.has_only_own_kinds(id, &shard.catalog));
+}

@@ -10,8 +10,8 @@ use kvarter_control::playbook::Playbook;
 use kvarter_conventions::last_part;
 use kvarter_services::EXAMPLE_PLAYBOOKS;
 
-use super::confirm;
 use super::record::{Record, new_record, register};
+use super::{confirm, warning};
 use crate::output::Output;
 use crate::table::Table;
 
@@ -68,7 +68,7 @@ impl PlaybookCommand {
                     let (name, is_changed) = applied.with_context(|| file.display().to_string())?;
                     confirm(output, &name, outcome(is_changed))?;
                 }
-                Ok(())
+                remind_of_sender(client, output).await
             }
             Self::List => list(client, output).await,
             Self::Get { name } => {
@@ -95,6 +95,14 @@ pub async fn apply_example_playbooks(client: &Client) -> anyhow::Result<()> {
         for document in EXAMPLE_PLAYBOOKS {
             apply(client, document).await?;
         }
+    }
+    Ok(())
+}
+
+async fn remind_of_sender(client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    let warns = |record: &Record| Playbook::parse(record.text("document")).is_ok_and(|playbook| playbook.warns());
+    if all_in_use(client).await?.iter().any(warns) && warning::sender(client).await?.is_none() {
+        output.note(warning::NO_SENDER)?;
     }
     Ok(())
 }

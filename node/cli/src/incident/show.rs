@@ -1,6 +1,7 @@
 //! Incidents in the terminal.
 
-use kvarter_api::Client;
+use jiff::tz::TimeZone;
+use kvarter_api::{Client, Warning};
 use prost_types::Timestamp;
 use serde_json::Value;
 
@@ -40,6 +41,7 @@ pub(super) async fn list(client: &Client, output: &mut Output, with_closed: bool
     } else {
         output.line(if playbook::all_in_use(client).await?.is_empty() { playbook::NONE } else { "no incidents" })?;
     }
+    list_warnings(client, output, &zone).await?;
 
     let Some(service) = Record::read(client, "operations", "operations").await? else { return Ok(()) };
     let mut stages = Table::new(&["DISTRICT", "STAGE"]);
@@ -52,6 +54,22 @@ pub(super) async fn list(client: &Client, output: &mut Output, with_closed: bool
     }
     if !service.text("problem").is_empty() {
         output.note(service.text("problem"))?;
+    }
+    Ok(())
+}
+
+/// Also those of closed incidents.
+async fn list_warnings(client: &Client, output: &mut Output, zone: &TimeZone) -> anyhow::Result<()> {
+    let records = Record::list(client, "warning", None).await?;
+    let warnings: Vec<_> = records.iter().filter_map(|record| Warning::of(&record.0)).collect();
+    let mut table = Table::new(&["WARNING IN FORCE", "UNTIL", "HEADLINE"]);
+    for warning in Warning::in_force(&warnings, time::now().as_second()) {
+        let until = time::show_message(Timestamp { seconds: warning.expires_s, nanos: 0 }, zone);
+        let exercise = if warning.is_exercise { "Exercise: " } else { "" };
+        table.row([&warning.name, &until, &format!("{exercise}{}", warning.english.headline)]);
+    }
+    if !table.is_empty() {
+        output.line(format!("\n{table}"))?;
     }
     Ok(())
 }

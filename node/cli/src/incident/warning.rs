@@ -9,7 +9,7 @@ use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{Client, Warning};
 use kvarter_control::first_of;
-use kvarter_control::playbook::DraftWarning;
+use kvarter_control::playbook::{DraftWarning, is_cap_token};
 use serde_json::json;
 
 use super::dossier::Titles;
@@ -20,6 +20,9 @@ use crate::{duration, time};
 
 /// Districts that the area names. So many of the longest titles fit.
 const NAMED_DISTRICTS: usize = 15;
+
+pub(super) const NO_SENDER: &str =
+    "warnings need a sender without spaces or commas: kvarter service set city/operations sender=ADDRESS";
 
 type Content<'a> = BTreeMap<&'a str, Value>;
 
@@ -135,12 +138,19 @@ impl Message {
     }
 }
 
-async fn prepared(client: &Client, incident: &Record, draft: &DraftWarning) -> anyhow::Result<Content<'static>> {
+async fn setting(client: &Client, name: &str) -> anyhow::Result<Option<Value>> {
     let service = Record::read(client, "operations", "operations").await?;
-    let defaults = client.kind("operations").await?.safe_state;
-    let setting = |name| service.as_ref().and_then(|it| it.0.value(name)).or_else(|| defaults.get(name)).cloned();
-    let sender =
-        setting("sender").context("warnings have no sender yet: kvarter service set city/operations sender=ADDRESS")?;
+    let default = client.kind("operations").await?.safe_state.remove(name);
+    Ok(service.and_then(|it| it.0.value(name).cloned()).or(default))
+}
+
+/// `None` if it is missing or invalid.
+pub(super) async fn sender(client: &Client) -> anyhow::Result<Option<Value>> {
+    Ok(setting(client, "sender").await?.filter(|sender| sender.text().is_some_and(is_cap_token)))
+}
+
+async fn prepared(client: &Client, incident: &Record, draft: &DraftWarning) -> anyhow::Result<Content<'static>> {
+    let sender = sender(client).await?.context(NO_SENDER)?;
     let mut districts: Vec<String> = incident.cells("districts");
     if districts.is_empty() {
         districts.push(kvarter_actors::CITY.to_owned());
@@ -163,7 +173,7 @@ async fn prepared(client: &Client, incident: &Record, draft: &DraftWarning) -> a
     ]
     .map(|(attribute, text)| (attribute, text.into()));
     let mut content = Content::from(texts);
-    content.extend([("sender", sender), ("exercise", setting("exercise").unwrap_or(false.into()))]);
+    content.extend([("sender", sender), ("exercise", setting(client, "exercise").await?.unwrap_or(false.into()))]);
     content.extend(
         ["districts", "centre", "radius"].into_iter().filter_map(|name| Some((name, incident.0.value(name)?.clone()))),
     );

@@ -27,7 +27,6 @@ test("an operator takes a cloudburst, approves a step, releases and cancels a wa
   const feed = async () => (await fetch(new URL("/warnings.atom", portal))).text();
 
   await page.getByRole("link", { name: "Cloudburst: Kajen" }).click();
-  await cluster.run("service", "set", "city/operations", "sender=town.example");
   await click("Take the lead");
   await click("Approve", 'li:has-text("Turn the street lights up")');
   await click("Add a note");
@@ -38,6 +37,7 @@ test("an operator takes a cloudburst, approves a step, releases and cancels a wa
 
   await click("Review warning");
   await page.getByLabel("Headline in English").fill(HEADLINE);
+  await page.getByLabel("Sender").fill("town.example");
   await page.evaluate(axe.source);
   const faults = await page.evaluate(async () => (await /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run("main", { preload: false })).violations.map(({ id }) => id));
   assert.deepEqual(faults, []);
@@ -45,6 +45,15 @@ test("an operator takes a cloudburst, approves a step, releases and cancels a wa
   const released = await until("the warning in the feed", async () => /cap\+xml" href="([^"]+)"/.exec(await feed())?.[1]);
   assert.match(await (await fetch(released)).text(), /<headline>Water &lt;b&gt;&amp;&lt;\/b&gt; mud<\/headline>/);
   await page.getByText("Done · 1 device").waitFor();
+  await page.getByText("Sets “Light level” to 100").waitFor();
+  assert.match(await cluster.run("incident", "list"), /WARNING IN FORCE.*\n.*step-5-warning.*mud/);
+  const crew = (await cluster.run("link", "create", "--crew", "Drains", "--portal", portal)).trim();
+  for (const url of [portal, crew]) {
+    await until("the warning on the page", async () => (await (await fetch(`${url}?lang=en`)).text()).includes("&lt;/b&gt; mud"));
+  }
+  await click("Close incident");
+  assert.match(await page.locator("dialog.confirm").innerText(), /Stays in force.*mud\s+Ends.*street lights up\s+Will not be done.*fire service/);
+  await click("Cancel", "dialog.confirm");
 
   const cookie = await cookieFor((await cluster.run("page", "open")).trim());
   const reader = await openPage(browser, cluster, "/incidents/1", { problems, locale: "da-DK", cookie });

@@ -78,6 +78,7 @@ test("a report shows its text as text, its photo and its lamp, and is published 
   await assertAccessible();
   await type(page.getByLabel("Description"), "Dark");
   await submit();
+  await sees("Not yet published");
   await click("Publish");
   await sees("are public");
   await click("Mark as read");

@@ -3,10 +3,10 @@ import { useWork } from "../parts.js";
 import { html, useEffect, useRef, useState } from "../vendor/preact.js";
 import { t } from "../words.js";
 
-/** @typedef {{question: string, consequence: string, action: string, work: () => Promise<void>}} Props `action` is on both buttons. */
+/** @typedef {{question: string, consequence: string, action: string, work: () => Promise<void>, details?: unknown}} Props `action` is on both buttons. */
 
 /** @param {Props & {close: () => void}} props */
-function Question({ question, consequence, action, work, close }) {
+function Question({ question, consequence, details, action, work, close }) {
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const { isBusy, error, run } = useWork();
   useEffect(() => dialog.current?.showModal(), []);
@@ -17,6 +17,7 @@ function Question({ question, consequence, action, work, close }) {
   return html`<dialog class="confirm" ref=${dialog} onClose=${close} aria-label=${question}>
     <h2>${question}</h2>
     <p>${consequence}</p>
+    ${details}
     ${error && html`<p class="error" role="alert">${error}</p>`}
     <div class="actions">
       <button type="button" onClick=${() => dialog.current?.close()}>${t().cancel}</button>

@@ -33,10 +33,19 @@ export const incidents = {
   doubted: both("These sensors are silent, frozen or implausible. Have somebody look:", "Disse målere er tavse, fastlåste eller usandsynlige. Få nogen til at se efter:"),
   close: both("Close incident", "Afslut hændelsen"),
   closeQuestion: both("Close this incident?", "Vil du afslutte hændelsen?"),
-  closeConsequence: both(
-    "The values that its steps have set end. Work orders stay, and warnings stay in force until you cancel them or they expire.",
-    "De værdier, som tiltagene har sat, ophører. Arbejdsordrer består, og varsler gælder, indtil du aflyser dem, eller de udløber.",
-  ),
+  closeConsequence: both("It cannot be opened again. Its work orders stay.", "Den kan ikke genåbnes. Dens arbejdsordrer består."),
+  onClose: {
+    warning: both("Stays in force until you cancel it or it expires", "Gælder fortsat, indtil du aflyser det, eller det udløber"),
+    held: both("Ends, and the devices return to their usual control", "Ophører, og enhederne styres igen som normalt"),
+    waiting: both("Will not be done", "Bliver ikke udført"),
+  },
+  effects: {
+    set: both((/** @type {string} */ values, /** @type {string} */ devices) => `Sets ${values} until the incident is closed. Applies to: ${devices}`, (values, devices) => `Sætter ${values}, indtil hændelsen afsluttes. Gælder for: ${devices}`),
+    value: both((/** @type {string} */ name, /** @type {string} */ value) => `“${name}” to ${value}`, (name, value) => `»${name}« til ${value}`),
+    work: both("Opens a work order", "Opretter en arbejdsordre"),
+    notify: both((/** @type {string} */ to) => `Sends a message to ${to || "all receivers of alarms"}`, (to) => `Sender en besked til ${to || "alle modtagere af alarmer"}`),
+    task: both("A person does this and ticks it off.", "En person gør dette og markerer det som udført."),
+  },
   report: both((/** @type {string} */ number) => `To hand over the report: \`kvarter incident report ${number}\``, (number) => `Skriv rapporten med: \`kvarter incident report ${number} --language da\``),
   steps: both("Steps", "Tiltag"),
   needPerson: both((/** @type {number} */ count) => countEn(count, "needs a person", "need a person"), (count) => `${count} kræver handling`),
@@ -57,5 +66,5 @@ export const incidents = {
   hours: both("Valid for hours", "Gælder i timer"),
   inForce: both((/** @type {string} */ time) => `In force until ${time}`, (time) => `Gælder til ${time}`),
   notInForce: both("No longer in force", "Gælder ikke længere"),
-  noSender: both("Warnings have no sender yet. Set one in the settings of the operations centre.", "Varsler har endnu ingen afsender. Angiv en i driftscentrets indstillinger."),
+  senderHint: both("An address in the town's own domain, without spaces or commas.", "En adresse i kommunens eget domæne, uden mellemrum og kommaer."),
 };

@@ -20,6 +20,8 @@ export const reports = {
   photo: both((/** @type {number} */ number) => `Photo ${number}`, (number) => `Foto ${number}`),
   isPublic: both("The text and the photos are public.", "Tekst og fotos er offentlige."),
   isPrivate: both("The text and the photos are not public.", "Tekst og fotos er ikke offentlige."),
+  unreviewed: both("Not yet published", "Endnu ikke offentliggjort"),
+  reviewHint: both("The public sees neither the text nor the photos until the report is published. An answer does not publish it.", "Offentligheden ser hverken tekst eller fotos, før henvendelsen er offentliggjort. Et svar offentliggør den ikke."),
   publish: both("Publish", "Offentliggør"),
   unpublish: both("Keep private", "Hold privat"),
   separate: both("Not a duplicate", "Ikke en dublet"),

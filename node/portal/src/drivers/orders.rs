@@ -16,6 +16,9 @@ use crate::{Content as _, Listed, Problem, Visit, in_words, say};
 /// For about a shift, a mark is shown and can be undone. An inaccessible order is then to be tried again.
 const SHOWN: SignedDuration = SignedDuration::from_hours(12);
 
+/// About two lines on a phone.
+const JOB_CHARS: usize = 80;
+
 #[derive(Default)]
 struct Order {
     /// Differs from that of an earlier order with the same name.
@@ -58,6 +61,20 @@ impl Listed for Order {
 }
 
 impl Order {
+    /// The row's title, "job · street", and what that leaves out. Without a title, the description is the job.
+    fn words(&self, description: &str, street: &str) -> (String, String) {
+        let job = match description.char_indices().nth(JOB_CHARS) {
+            _ if !self.title.is_empty() => self.title.clone(),
+            Some((end, _)) => format!("{}…", &description[..end]),
+            None => description.to_owned(),
+        };
+        let rest = if job == description { "" } else { description };
+        if street.is_empty() {
+            return (dotted(&[&job, &self.device]), rest.to_owned());
+        }
+        (dotted(&[&job, street]), dotted(&[&self.device, rest]))
+    }
+
     /// `None` if it is not on the list of this crew.
     fn state(&self, crew: &str, now: Timestamp) -> Option<State> {
         let is_just_visited = self.visited.is_some_and(|time| now.duration_since(time) < SHOWN);
@@ -102,12 +119,12 @@ pub(super) async fn read(visit: &Visit, crew: &str) -> Result<Round, Problem> {
     let templates = Templates::of(kinds.values(), visit.language);
     let task = |(order, state): (&Order, State)| {
         let street = order.place.and_then(|place| streets.name_near(place)).unwrap_or_default();
-        let title = dotted(&[&order.title, street, &order.device]);
+        let (title, detail) = order.words(&templates.write(&order.description), street);
         let due = order.due.map(|due| visit.day(due)).map(|day| say!(visit, "Due {day}", "Frist {day}"));
         Task {
             id: order.id,
             title: if title.is_empty() { visit.pick("Work order", "Opgave").to_owned() } else { title },
-            detail: dotted(&[&templates.write(&order.description), &due.unwrap_or_default()]),
+            detail: dotted(&[&detail, &due.unwrap_or_default()]),
             verb: visit.pick("Done", "Udført"),
             place: order.place,
             state,
@@ -149,6 +166,14 @@ mod tests {
     fn new_status(order: &Order, crew: &str, state: State) -> Result<Option<Value>, Refusal> {
         let changes = order.changes(crew, Tap { task: order.id, state, at: NOW }, NOW)?;
         Ok(changes.into_iter().find(|(name, _)| *name == "status").map(|(_, value)| value))
+    }
+
+    #[test]
+    fn a_row_names_the_job_and_then_the_street() {
+        let order = Order { device: "Lamp 1".to_owned(), ..Order::default() };
+        assert_eq!(order.words("Dark", "Kajen"), ("Dark · Kajen".to_owned(), "Lamp 1".to_owned()));
+        let long = "ø".repeat(200);
+        assert_eq!(order.words(&long, ""), ("ø".repeat(JOB_CHARS) + "… · Lamp 1", long));
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher as _};
 use jiff::Timestamp;
 use kvarter_conventions::Point;
 use kvarter_routing::StopId;
+use maud::Markup;
 
 use crate::{Form, Language};
 
@@ -64,9 +65,10 @@ pub(super) enum Refusal {
 
 impl Round {
     /// Changes with anything that the page shows.
-    pub(super) fn version(&self) -> String {
+    pub(super) fn version(&self, notices: &Markup) -> String {
         let mut hasher = DefaultHasher::new();
         format!("{self:?}").hash(&mut hasher);
+        notices.0.hash(&mut hasher);
         format!("{:x}", hasher.finish())
     }
 }

@@ -10,7 +10,7 @@ use crate::{Answer, Page, Visit, icon, say, xml_text};
 /// A bin from this level on is drawn as full.
 const FULL_PERCENT: f64 = 85.0;
 
-pub(super) async fn page(visit: &Visit, round: &Round) -> Answer {
+pub(super) async fn page(visit: &Visit, round: &Round, notices: &Markup) -> Answer {
     let map = route::map(visit, round).await?;
     let end = round.end.map(|end| visit.clock(end)).map(|end| say!(visit, "done about {end}", "færdig ca. {end}"));
     let progress = if round.is_tour {
@@ -25,17 +25,18 @@ pub(super) async fn page(visit: &Visit, round: &Round) -> Answer {
             (icon("unplug"))
             span {
                 (visit.pick("No connection. Go on: your taps are sent later. Last updated ", "Ingen forbindelse. Fortsæt bare: dine tryk sendes senere. Senest opdateret "))
-                time {}
+                time data-zone=[visit.zone.iana_name()] {}
             }
         }
         noscript { p.notice { (visit.pick("Switch JavaScript on to mark stops.", "Slå JavaScript til for at markere stop.")) } }
+        div id="warnings" aria-live="polite" { (notices) }
         div id="route" { (map) }
         section.no-print id="next" aria-live="polite" tabindex="-1" hidden {
             p.quiet id="lead" {}
             h2 {}
             div { p.quiet.grow id="detail" {} a.button { (icon("send")) (visit.pick("Navigate", "Vis vej")) } }
         }
-        div id="round" data-version=(round.version()) data-progress=(dotted(&[progress, &end.unwrap_or_default()]))
+        div id="round" data-version=(round.version(notices)) data-progress=(dotted(&[progress, &end.unwrap_or_default()]))
             data-day=(visit.day(visit.now)) data-next=(visit.pick("Next", "Næste")) {
             section id="finished" hidden[!round.tasks.is_empty()] { (finished(visit, round)) }
             ol.rows id="ahead" {

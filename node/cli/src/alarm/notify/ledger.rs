@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::incidents::MESSAGE;
+use super::incidents::{INCIDENT, MESSAGE};
 use super::notice::{Change, Event, Notice};
 use crate::alarm::record::{Alarm, Severity, State};
 
@@ -72,6 +72,12 @@ impl Ledger {
         if change.event == Event::Cleared {
             self.open.remove(&alarm.name);
             self.closed.insert(alarm.name.clone(), alarm.raised_s);
+        } else if change.event == Event::Acknowledged
+            && alarm.rule == INCIDENT
+            && let Some(known) = self.open.get_mut(&alarm.name)
+        {
+            // People do not get this event, so a new description is still to be sent.
+            known.state = alarm.state;
         } else {
             self.closed.remove(&alarm.name);
             self.open.insert(alarm.name.clone(), Alarm { members: Vec::new(), ..alarm.clone() });
@@ -134,10 +140,14 @@ fn next_event(known: &Alarm, alarm: &Alarm, is_wanted: bool) -> Option<Event> {
         State::Cleared => Some(Event::Cleared),
         State::Shelved => None,
         _ if alarm.severity != known.severity => Some(Event::Changed),
-        State::Acknowledged => (known.state != State::Acknowledged).then_some(Event::Acknowledged),
+        State::Acknowledged if known.state != State::Acknowledged => Some(Event::Acknowledged),
+        // An incident goes on, since it mutes the alarms that join it.
+        State::Acknowledged if alarm.rule != INCIDENT => None,
         _ if !is_wanted => None,
         State::Escalated if known.state != State::Escalated => Some(Event::Escalated),
-        State::Active | State::Escalated => (alarm.description != known.description).then_some(Event::Changed),
+        State::Active | State::Escalated | State::Acknowledged => {
+            (alarm.description != known.description).then_some(Event::Changed)
+        }
     }
 }
 

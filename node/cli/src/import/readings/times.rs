@@ -87,6 +87,9 @@ impl<'a> Times<'a> {
             return Err("it has no time".to_owned());
         }
         let Some(format) = self.format else {
+            if time::has_nonexistent_day(text) {
+                return Err(format!("`{text}` names a day that does not exist"));
+            }
             let local = time::parse_local(text).or_else(|| parse_serial(text));
             let written = local.map(Written::Local).or_else(|| parse_exact(text).map(Written::Exact));
             return written.ok_or_else(|| {

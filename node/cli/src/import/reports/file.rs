@@ -203,6 +203,7 @@ mod tests {
         for (row, expected) in [
             ("2,lamp,2026-01-02,2026-01-01", "row 3: it was closed before"),
             ("2,lamp,2062-01-02,", "in the future"),
+            ("2,lamp,31-02-2026 10.00,", "a day that does not exist"),
             ("2,lamp,1/2/2026,", "--time-format"),
             ("1,lamp,2026-01-02,", "`1` is there twice"),
         ] {

@@ -4,7 +4,7 @@ import { Card, Row } from "../../parts/layout.js";
 import { html } from "../../vendor/preact.js";
 import { number, shown, t, titleOf, translated, valueTitle } from "../../words.js";
 import { mayLead } from "./record.js";
-import { Warning } from "./warning.js";
+import { Warning, messagesOf } from "./warning.js";
 
 /**
  * @typedef {import("./record.js").Content} Content @typedef {import("../../types.js").Title} Title
@@ -41,10 +41,10 @@ const needsPerson = (step) => ["waiting", "failed"].includes(statusOf(step));
 function settingText({ kind, labels, within_m: withinM, values }) {
   const parts = Object.entries(values).map(([name, value]) => {
     const attribute = attributeOf(kind, name);
-    return `${titleOf(attribute ?? { name })} ${shown({ [typeof value === "string" ? "text" : typeof value]: value }, attribute)}`;
+    return t().incidents.effects.value(titleOf(attribute ?? { name }), shown({ [typeof value === "string" ? "text" : typeof value]: value }, attribute));
   });
   const where = withinM ? t().incidents.within(number(withinM)) : t().incidents.inDistricts;
-  return `${[kindName(kind), ...Object.values(labels), where].join(", ")}: ${parts.join(", ")}`;
+  return t().incidents.effects.set(parts.join(", "), [kindName(kind), ...Object.values(labels), where].join(", "));
 }
 
 /** @param {Context & {step: Content}} props */
@@ -65,11 +65,25 @@ function StepRow({ step, ...context }) {
   ];
   const calmTone = status === "done" ? "good" : "quiet";
   const detail = (set && settingText(set))
-    || (work && (status === "done" ? html`<a href=${`/device/${step.name}-work`}>${translated(work)}</a>` : translated(work)))
-    || (notify && [notify.to, notify.text].filter(Boolean).join(": "))
-    || (warn && html`<${Warning} step=${step} draft=${warn} ...${context} />`);
+    || (work && (status === "done" ? html`<a href=${`/device/${step.name}-work`}>${translated(work)}</a>` : `${words.effects.work}: ${translated(work)}`))
+    || (notify && `${words.effects.notify(notify.to ?? "")}: ${notify.text}`)
+    || (warn && html`<${Warning} step=${step} draft=${warn} ...${context} />`)
+    || words.effects.task;
   return html`<${Row} icon=${ICONS[status]} tone=${needsPerson(step) ? "warning" : calmTone} title=${translated(title)}
     subtitle=${facts.filter(Boolean).join(" · ")} action=${action} children=${detail} />`;
+}
+
+/** What closing the incident does to its steps. @param {{steps: Content[], warnings: Content[]}} props */
+export function ClosingEffects({ steps, warnings }) {
+  const words = t().incidents.onClose;
+  const titles = (/** @type {Content[]} */ some) => some.map((step) => translated(actionOf(step).title));
+  const unreleased = steps.filter((step) => messagesOf({ step, warnings }).all.length === 0);
+  const groups = {
+    [words.warning]: steps.flatMap((step) => messagesOf({ step, warnings }).current?.words("headline") ?? []),
+    [words.held]: titles(steps.filter((step) => actionOf(step).set && ["running", "done"].includes(statusOf(step)))),
+    [words.waiting]: titles(unreleased.filter((step) => needsPerson(step) || statusOf(step) === "planned")),
+  };
+  return Object.entries(groups).map(([effect, items]) => items.length > 0 && html`<p><strong>${effect}:</strong> ${items.join(" · ")}</p>`);
 }
 
 /** Rows keep their places, so that no button moves under the pointer. @param {Context & {steps: Content[]}} props */

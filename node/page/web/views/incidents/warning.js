@@ -18,11 +18,14 @@ import { mayLead, readService, textValues } from "./record.js";
 const REFERENCES = 10;
 const NAMED_DISTRICTS = 15;
 
+/** What CAP allows. */
+const SENDER = /^[^\s,<&]+$/;
+
 /** @param {string} name */
 const label = (name) => titleOf(attributeOf("warning", name) ?? { name });
 
-/** The step's messages, and the one in force. @param {Props} props */
-function messagesOf({ step, warnings }) {
+/** The step's messages, and the one in force. @param {Pick<Props, "step" | "warnings">} props */
+export function messagesOf({ step, warnings }) {
   const all = warnings.filter(({ name }) => name.startsWith(`${step.name}-`));
   const last = all.at(-1);
   return { all, current: last && last.text("messageType") !== "Cancel" && last.number("expiresAt") * 1000 > Date.now() ? last : undefined };
@@ -53,7 +56,8 @@ async function send(props, texts, hours) {
   const { incident, step, draft: { category, urgency, severity, certainty } } = props;
   const { all, current } = messagesOf(props);
   const origin = current ?? (await readService());
-  if (!origin?.text("sender")) throw new InputError(t().incidents.noSender);
+  if (!origin) throw new InputError(t().incidents.notRunning);
+  if (!SENDER.test(texts.sender ?? origin.text("sender"))) throw new InputError(`${label("sender")}: ${t().incidents.senderHint}`);
   const sentS = Math.floor(Date.now() / 1000);
   const leastEndS = texts.messageType === "Cancel" ? origin.number("expiresAt") : 0;
   const properties = {
@@ -83,12 +87,15 @@ function WarningForm(latest) {
   const [warnings] = useState(latest.warnings);
   const props = { ...latest, warnings };
   const words = wordsOf(props);
-  const submit = (/** @type {FormData} */ form) => send(props, Object.fromEntries(Object.keys(words).map((name) => [name, String(form.get(name)).trim()])), Number(form.get("hours")));
+  const needsSender = !messagesOf(props).current && !SENDER.test(props.service?.text("sender") ?? "");
+  const names = [...Object.keys(words), ...(needsSender ? ["sender"] : [])];
+  const submit = (/** @type {FormData} */ form) => send(props, Object.fromEntries(names.map((name) => [name, String(form.get(name)).trim()])), Number(form.get("hours")));
   const field = (/** @type {string[]} */ [name, text]) => html`<label class="field">${label(name)}
     <${name.startsWith("headline") ? "input" : "textarea"} name=${name} lang=${name.endsWith("Da") ? "da" : "en"} required defaultValue=${text} />
   </label>`;
   return html`<${InlineForm} submit=${submit} close=${props.close} action=${t().incidents.release}>
     ${Object.entries(words).map(field)}
+    ${needsSender && html`<label class="field">${label("sender")}<input name="sender" required /><span class="small quiet">${t().incidents.senderHint}</span></label>`}
     <label class="field">${t().incidents.hours}<input type="number" name="hours" min="1" max="720" required defaultValue=${props.draft.hours} /></label>
     <p>${label("area")}: ${areaOf(props.incident)}</p>
   <//>`;

@@ -18,6 +18,7 @@ export function Progress({ report }) {
     <span>${statusTitle(report)}</span>
     ${report.isOverdue && html`<span><${Badge} state="warning">${words.overdue}<//></span>`}
     ${hasPromise && html`<span>${report.expectedMs ? words.expected(day(report.expectedMs)) : words.noDate}</span>`}
+    ${!report.isReviewed && html`<span><${Badge} state="warning">${words.unreviewed}<//></span>`}
     ${hasNewComment(report) && html`<span><${Badge} state="warning">${words.newComment}<//></span>`}
   </span>`;
 }
@@ -68,6 +69,7 @@ function UpdateItem({ timeMs, event, expectedMs, answer }) {
 /** @param {{report: Report, all: Report[], again: () => void}} props */
 export function Details({ report, all, again }) {
   const words = t().reports;
+  const privacy = report.isReviewed ? words.isPrivate : words.reviewHint;
   return html`<div class="report padded">
     <p role="status">${report.isReopening ? words.isReopening : html`<${Progress} report=${report} />`}</p>
     ${!may("read-personal", report.record) && html`<p class="quiet">${words.textHidden}</p>`}
@@ -75,7 +77,7 @@ export function Details({ report, all, again }) {
     ${report.photoLinks.map((link, index) => html`<${Photo} link=${link} number=${index + 1} />`)}
     ${!report.record.location && html`<p class="quiet">${words.noPlace}</p>`}
     <${Facts} report=${report} all=${all} />
-    <p class="small quiet" role="status">${report.published ? words.isPublic : words.isPrivate}</p>
+    <p class="small quiet" role="status">${report.published ? words.isPublic : privacy}</p>
     ${may("edit-records", report.record) && html`<${Actions} report=${report} all=${all} again=${again} />`}
     ${report.comments.length > 0 && html`<h2>${words.comments}</h2>
       <ul>${report.comments.map((comment) => html`<${CommentItem} key=${comment.record.name} comment=${comment} again=${again} />`)}</ul>`}

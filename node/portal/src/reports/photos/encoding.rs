@@ -3,7 +3,7 @@
 use std::io::Cursor;
 
 use image::codecs::jpeg::JpegEncoder;
-use image::{DynamicImage, ImageDecoder as _, ImageError, ImageReader, Limits};
+use image::{DynamicImage, ImageDecoder as _, ImageError, ImageReader, Limits, Rgb, RgbImage};
 
 /// Pixels on the longer side of a stored photo.
 pub(crate) const SIDE_MAX: u32 = 1_600;
@@ -44,8 +44,20 @@ pub(super) fn reencode(upload: &[u8]) -> Result<Vec<u8>, PhotoError> {
     }
     photo.apply_orientation(orientation);
     let mut jpeg = Vec::new();
-    JpegEncoder::new_with_quality(&mut jpeg, QUALITY).encode_image(&photo.into_rgb8())?;
+    JpegEncoder::new_with_quality(&mut jpeg, QUALITY).encode_image(&on_white(photo))?;
     Ok(jpeg)
+}
+
+/// JPEG has no transparency, and transparent pixels are usually black.
+fn on_white(photo: DynamicImage) -> RgbImage {
+    if !photo.color().has_alpha() {
+        return photo.into_rgb8();
+    }
+    let pixels = photo.into_rgba8();
+    RgbImage::from_fn(pixels.width(), pixels.height(), |x, y| {
+        let [colour @ .., alpha] = pixels.get_pixel(x, y).0.map(u16::from);
+        Rgb(colour.map(|value| u8::try_from(255 - (255 - value) * alpha / 255).expect("it is at most 255")))
+    })
 }
 
 #[cfg(test)]
@@ -62,6 +74,12 @@ mod tests {
 
     fn size(jpeg: &[u8]) -> (u32, u32) {
         image::load_from_memory_with_format(jpeg, ImageFormat::Jpeg).unwrap().dimensions()
+    }
+
+    #[test]
+    fn transparent_pixels_become_white() {
+        let stored = reencode(&encoded(&DynamicImage::new_rgba8(8, 8), ImageFormat::Png)).unwrap();
+        assert_eq!(image::load_from_memory(&stored).unwrap().get_pixel(0, 0).0, [255; 4]);
     }
 
     #[test]

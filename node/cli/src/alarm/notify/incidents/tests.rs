@@ -324,3 +324,16 @@ fn an_incident_mutes_no_alarm_that_is_more_severe() {
     };
     assert_eq!([Severity::High, Severity::Critical].map(is_muted), [true, false]);
 }
+
+#[test]
+fn an_incident_with_a_lead_still_sends_its_updates() {
+    let open = Alarm { rule: INCIDENT.to_owned(), ..test_harness::alarm("incident-1") };
+    let grown = Alarm { state: State::Acknowledged, description: "more alarms".to_owned(), ..open.clone() };
+    let mut ledger = Ledger::default();
+    let events = [&open, &grown, &grown, &grown].map(|alarm| {
+        let change = ledger.changes(&[alarm], alarm.severity, 0).pop()?;
+        ledger.confirm(&change);
+        Some(change.event)
+    });
+    assert_eq!(events, [Some(Event::Raised), Some(Event::Acknowledged), Some(Event::Changed), None]);
+}
