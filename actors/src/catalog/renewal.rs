@@ -50,18 +50,6 @@ impl Catalog {
         renewal
     }
 
-    /// Whether a town has used this name for a kind of its own, before there was a built-in kind with it. Every form
-    /// of a built-in kind has the same class and the same first attributes.
-    pub(crate) fn shadows_built_in(&self, name: &str) -> bool {
-        let signature = |kind: &Kind| {
-            let first = kind.attributes.iter().take(2).map(|attribute| attribute.name.clone());
-            (kind.class, first.collect::<Vec<_>>())
-        };
-        self.kind(name)
-            .zip(Self::built_in().kind(name))
-            .is_some_and(|(own, built_in)| signature(own) != signature(built_in))
-    }
-
     fn extend(&self, documents: &BTreeMap<String, Bytes>, renewal: &mut Renewal) -> Result<(), DocumentError> {
         let before = documents.get(KEY).map(read).transpose()?;
         let kinds = self.kinds().map(|kind| (kind.document_key(), kind.to_document())).collect();

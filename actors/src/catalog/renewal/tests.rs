@@ -165,5 +165,9 @@ fn renewed(older: Kind, by_operators: &Kind, newer: Kind) -> Kind {
 #[test]
 fn only_an_unrelated_kind_shadows_a_built_in_one() {
     assert!(!pump(|pump| pump.attributes.truncate(2)).shadows_built_in("pump"));
-    assert!(pump(|pump| pump.attributes[1].name = "colour".to_owned()).shadows_built_in("pump"));
+    let unrelated = pump(|pump| {
+        pump.description = "Ours.".to_owned();
+        pump.attributes[1].name = "colour".to_owned();
+    });
+    assert!(unrelated.shadows_built_in("pump"));
 }
