@@ -5,7 +5,7 @@ import { Act, Badge } from "../../parts.js";
 import { html } from "../../vendor/preact.js";
 import { day, t } from "../../words.js";
 import { Forms } from "./forms.js";
-import { IDEA, amount, labelOf, setValues, statusTitle } from "./records.js";
+import { IDEA, amount, labelOf, setUnlessChanged, setValues, statusTitle } from "./records.js";
 
 /** @typedef {import("./records.js").Idea} Idea @typedef {import("./records.js").Values} Values @typedef {{idea: Idea, town: import("./records.js").Town}} Props */
 
@@ -24,9 +24,9 @@ export function Stage({ idea }) {
   </span>`;
 }
 
-/** Fails if a colleague has changed the list meanwhile. @param {Props} props @param {unknown[][]} steps */
+/** @param {Props} props @param {unknown[][]} steps */
 function setSteps({ idea, town }, steps) {
-  return setValues(idea, { steps: { text: JSON.stringify(steps.flat()) } }, { ifVersion: idea.version }).finally(town.again);
+  return setUnlessChanged(idea, "steps", { steps: { text: JSON.stringify(steps.flat()) } }).finally(town.again);
 }
 
 /** An idea on a ballot has none. @param {Props} props */

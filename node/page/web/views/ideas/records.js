@@ -67,3 +67,10 @@ export function setValues({ record }, values, condition) {
   const set = Object.entries(values).filter(([attribute]) => !clear.includes(attribute)).map(([attribute, value]) => ({ attribute, value }));
   return patch({ name: record.name, set, clear, ...condition });
 }
+
+/** Fails with a conflict if `attribute` is no longer as the page shows it. @param {Idea | Round} shown @param {string} attribute @param {Values} values */
+export async function setUnlessChanged(shown, attribute, values) {
+  const [twin] = await getTwins([shown.record.name]);
+  const isSame = twin && textsOf(twin.desired)[attribute] === shown.texts[attribute];
+  return setValues(shown, values, { ifVersion: isSame ? twin.version : shown.version });
+}

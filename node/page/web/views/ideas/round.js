@@ -11,7 +11,7 @@ import { html, useState } from "../../vendor/preact.js";
 import { full, number, shortMoment, t } from "../../words.js";
 import { Codes } from "./codes.js";
 import { Forms } from "./forms.js";
-import { ROUND, amount, labelOf, setValues, statusTitle } from "./records.js";
+import { ROUND, amount, labelOf, setUnlessChanged, setValues, statusTitle } from "./records.js";
 
 /**
  * @typedef {import("./records.js").Town} Town @typedef {import("./records.js").Values} Values
@@ -84,7 +84,7 @@ function Actions({ round, town }) {
   const isFixed = round.ballot.length > 0;
   const save = (/** @type {Values} */ values) => {
     checkEnd(values.closesAt?.number);
-    return setValues(round, values, { ifVersion: round.version }).finally(town.again);
+    return setUnlessChanged(round, "status", values).finally(town.again);
   };
   const become = (/** @type {string} */ text) => () => save({ status: { text } });
   const open = () => {
