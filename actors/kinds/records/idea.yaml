@@ -1,6 +1,7 @@
 name: idea
 title: {en: Citizen's idea, da: Borgerforslag}
 class: record
+about: people
 description: What a citizen proposes for the registered location of this record. Its name is city/idea-NUMBER.
 source: Kvarter
 closed: [done, rejected, withdrawn, expired, declined, unfunded]

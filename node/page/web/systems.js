@@ -71,8 +71,8 @@ const TABLE = [
   },
   {
     id: "citizens", icon: "users", title: both("Citizens", "Borgere"),
-    services: { reports: "inbox", ideas: "lightbulb" },
-    kinds: { report: "message-square-warning", report_category: "shapes", citizen_reports: "inbox", idea: "lightbulb", idea_round: "list-checks" },
+    services: { reports: "inbox", ideas: "hand" },
+    kinds: { report: "message-square-warning", report_category: "shapes", citizen_reports: "inbox", idea: "hand", idea_round: "list-checks" },
   },
   {
     id: "data", icon: "database", title: both("Open data", "Åbne data"),

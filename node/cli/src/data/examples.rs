@@ -26,11 +26,12 @@ const EXAMPLES: &[[&str; 6]] = &[
     ["noise", "noise", "LAeq", "ENVI", "Noise", "Støj"],
     ["weather", "weather", "", "ENVI", "Weather", "Vejr"],
     ["reports", "report", "", "SOCI", "Reports of citizens", "Borgernes henvendelser"],
+    ["ideas", "idea", "", "SOCI", "Ideas of citizens", "Borgernes forslag"],
     ["city-figures", "city_figures", "", "GOVE", "The city's figures", "Byens nøgletal"],
 ];
 
 /// Their twins appear while the town runs, and their data sets are daily.
-const LATER_KINDS: [&str; 2] = ["report", "city_figures"];
+const LATER_KINDS: [&str; 3] = ["report", "idea", "city_figures"];
 
 /// Publishes the examples for which the town has devices, unless it has data sets already.
 pub async fn publish_examples(client: &Client) -> anyhow::Result<()> {

@@ -46,6 +46,7 @@ afterEach(() => assert.deepEqual(problems.splice(0), []));
 
 const publicLink = (/** @type {string} */ link) => link.split("?")[0];
 const nameOf = (/** @type {string} */ link) => `city/idea-${publicLink(link).split("/").at(-1)}`;
+const fullName = (/** @type {string} */ name) => `districts/${name.replace("/", "/devices/")}`;
 const read = async (/** @type {string} */ url) => (await fetch(url, { headers: { "accept-language": "en" } })).text();
 const post = (/** @type {string} */ url, /** @type {Record<string, string>} */ form) => fetch(url, { method: "POST", body: new URLSearchParams(form) });
 const press = (/** @type {Page} */ page, /** @type {string} */ name) => page.getByRole("button", { name, exact: true }).last().click();
@@ -105,6 +106,9 @@ test("an idea is public only after moderation, and without what staff have remov
     name: "districts/city/devices/ideas", priority: "PRIORITY_OPERATOR", set: [{ attribute: "supportNeeded", value: { integer: "6" } }],
   });
   await staff.locator(".system-states").getByRole("link", { name: "Citizens" }).click();
+  await staff.getByRole("link", { name: "Settings" }).click();
+  await staff.getByText("Supporters needed").first().waitFor();
+  await staff.getByRole("link", { name: "Now", exact: true }).click();
   await staff.getByRole("link", { name: "Ideas and votes" }).click();
   await staff.getByRole("link", { name: BENCH }).click();
   await send("Publish", { description: "For a rest." });
@@ -119,7 +123,7 @@ test("an idea is public only after moderation, and without what staff have remov
 
 test("only its author withdraws an idea, which erases it", async () => {
   const { url } = await post(`${portal}/ideas/new/details`, { title: "Call 12345678", text: "12345678", email: "author@example.org" });
-  const stored = async () => JSON.stringify(await cluster.call("TwinService/GetTwin", { name: `districts/${nameOf(url).replace("/", "/devices/")}` }));
+  const stored = async () => JSON.stringify(await cluster.call("TwinService/GetTwin", { name: fullName(nameOf(url)) }));
   assert.equal((await post(publicLink(url), { action: "withdraw" })).status, 404);
   assert.match(await stored(), PRIVATE);
   await post(url, { action: "withdraw" });
@@ -160,7 +164,12 @@ test("staff run a round, whose ballot no later change reaches", async () => {
   await confirm("Open the vote");
   await visit(publicLink(links.bench), "Vote: Spring");
   await cluster.call("TwinService/PatchDesired", {
-    name: `districts/${nameOf(links.bench).replace("/", "/devices/")}`, priority: "PRIORITY_OPERATOR", set: [{ attribute: "cost", value: { integer: "999999" } }],
+    name: fullName(nameOf(links.bench)), priority: "PRIORITY_OPERATOR", set: [{ attribute: "cost", value: { integer: "999999" } }],
+  });
+  await cluster.call("TwinService/PatchDesired", {
+    name: fullName(new URL(staff.url()).searchParams.get("chosen") ?? ""),
+    priority: "PRIORITY_OPERATOR",
+    set: ["budget", "ballotBudget"].map((attribute) => ({ attribute, value: { integer: "1" } })),
   });
   await citizen.getByRole("link", { name: "Vote: Spring" }).click();
   await citizen.waitForURL(/\/vote\//);

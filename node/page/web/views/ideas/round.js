@@ -107,6 +107,7 @@ export function RoundDetails({ round, town }) {
   const { status, texts } = round;
   const isFixed = round.ballot.length > 0;
   const isActive = ["planned", "open"].includes(status);
+  const isEditable = isActive && may("edit-records", round.record);
   const portal = session.value?.portal;
   const facts = Object.entries({
     budget: amount(round.budget, round),
@@ -118,8 +119,9 @@ export function RoundDetails({ round, town }) {
     <p role="status">${status === "open" && !isFixed ? words.isOpening : statusTitle(round)}</p>
     <dl>${facts.filter(([, value]) => value).map(([name, value]) => html`<dt class="quiet">${labelOf(ROUND, name)}</dt><dd>${value}</dd>`)}</dl>
     ${portal && isFixed && status !== "cancelled" && html`<a href=${`${portal}/vote/${round.id}`} target="_blank" rel="noreferrer">${words.onPortal}</a>`}
-    ${isActive && may("edit-records", round.record) && html`<${Actions} round=${round} town=${town} /><${Codes} name=${round.name} />`}
+    ${isEditable && html`<${Actions} round=${round} town=${town} />`}
     <h2>${labelOf(ROUND, "ballot")}</h2>
     ${isActive && !isFixed ? html`<${Draft} round=${round} town=${town} />` : html`<${Ballot} round=${round} />`}
+    ${isEditable && html`<${Codes} name=${round.name} />`}
   </div>`;
 }
