@@ -56,7 +56,10 @@ async function makeCodes(...words) {
 /** The values of all boxes. @returns {Promise<Record<string, any>[]>} */
 async function boxes() {
   const { twins } = await cluster.call("TwinService/ListTwins", { parent: "districts/city", kind: "ballot_box" });
-  return twins.map((/** @type {{desired: any[]}} */ { desired }) => Object.fromEntries(desired.map(({ attribute, value }) => [attribute, value])));
+  return twins.map((/** @type {{device: {name: string}, desired: any[]}} */ { device, desired }) => ({
+    name: device.name,
+    ...Object.fromEntries(desired.map(({ attribute, value }) => [attribute, value])),
+  }));
 }
 
 /** @param {string} photos @param {string[]} options */
@@ -111,7 +114,7 @@ async function filesOf(wanted) {
 }
 
 before(async () => {
-  [cluster, browser, provider] = await Promise.all([Cluster.start(), launchBrowser(), IdentityProvider.listen()]);
+  [cluster, browser, provider] = await Promise.all([Cluster.start(), launchBrowser(["MAP localhost 127.0.0.1"]), IdentityProvider.listen()]);
   phone = await browser.newPage({ viewport: { width: 390, height: 760 }, locale: "en-GB" });
   phone.setDefaultTimeout(PATIENCE_MS);
   await cluster.portal();
@@ -231,10 +234,10 @@ test("nothing that the cluster keeps has a choice, a voter or the key", async ()
   const records = {
     feed,
     audit: await until("all nodes answer", () => cluster.run("audit", "--json").catch(() => null)),
-    history: await cluster.run("twin", "history", "--kind", "ballot_box", "ballots", "--csv"),
+    history: single[0].name + await cluster.run("twin", "history", single[0].name, "ballots", "--json"),
     export: await cluster.run("twin", "list", "--kind", "ballot_box", "--json"),
   };
-  for (const [source, text] of Object.entries({ ...records, backup: await filesOf(/^\/backups/), disks: await filesOf(/^\/node-1/) })) {
+  for (const [source, text] of Object.entries({ ...records, backup: await filesOf(/^\/backups/), disks: await filesOf(/^\/node1/) })) {
     assert.ok(text.includes("box-"), `${source} has no boxes`);
     for (const secret of [key, "resident-", ...codes]) assert.ok(!text.includes(secret), `${source} has ${secret}`);
   }

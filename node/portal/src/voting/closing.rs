@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
+use futures::future::try_join_all;
 use jiff::Timestamp;
 use kvarter_api::v1::{Twin, Value};
 use kvarter_voting::{BOX_KIND, Election, Outcome, pabulib};
@@ -17,8 +18,9 @@ use super::vault::{BALLOTS, KEY, OUTCOME};
 use crate::{Content as _, Listed, Portal, Problem};
 
 const POLL_PAUSE: Duration = Duration::from_secs(3);
-/// Leaves half of the portal's writes to its visitors.
-const WRITE_PAUSE: Duration = Duration::from_millis(25);
+/// With the pause, this leaves half of the portal's writes to its visitors.
+const WRITES_AT_ONCE: usize = 20;
+const WRITE_PAUSE: Duration = Duration::from_millis(500);
 
 struct BallotBox(Twin);
 
@@ -88,11 +90,11 @@ async fn boxes_of(portal: &Portal, round: &Round) -> Result<Vec<Twin>, Problem> 
 
 /// Returns the boxes once no ballot can enter them.
 async fn seal_boxes(portal: &Portal, round: &Round) -> Result<Vec<Twin>, Problem> {
-    for twin in boxes_of(portal, round).await? {
-        if boxes::is_open(&twin) {
-            portal.city.patch_unchanged(&twin, [("status", "sealed".into())]).await?;
-            sleep(WRITE_PAUSE).await;
-        }
+    let mut open = boxes_of(portal, round).await?;
+    open.retain(boxes::is_open);
+    for twins in open.chunks(WRITES_AT_ONCE) {
+        try_join_all(twins.iter().map(|twin| portal.city.patch_unchanged(twin, [("status", "sealed".into())]))).await?;
+        sleep(WRITE_PAUSE).await;
     }
     let twins = boxes_of(portal, round).await?;
     if twins.iter().any(boxes::is_open) { Err(Problem::Busy) } else { Ok(twins) }
@@ -130,12 +132,12 @@ async fn destroy_secrets(portal: &Portal, round: &Round) -> Result<(), Problem> 
         // Staff can write a result by hand. The ballots are published all the same.
         count(portal, round).await?;
     }
-    for twin in boxes_of(portal, round).await? {
-        if twin.text("status") != "emptied" {
-            let emptied = [("status", "emptied".into()), ("envelopes", Value::default()), ("roll", Value::default())];
-            portal.city.patch(&twin, emptied).await?;
-            sleep(WRITE_PAUSE).await;
-        }
+    let mut filled = boxes_of(portal, round).await?;
+    filled.retain(|twin| twin.text("status") != "emptied");
+    let emptied = [("status", "emptied".into()), ("envelopes", Value::default()), ("roll", Value::default())];
+    for twins in filled.chunks(WRITES_AT_ONCE) {
+        try_join_all(twins.iter().map(|twin| portal.city.patch(twin, emptied.clone()))).await?;
+        sleep(WRITE_PAUSE).await;
     }
     portal.city.patch(&round.twin, [("codeKey", Value::default())]).await?;
     portal.vault.delete_key(round.fingerprint()).await
