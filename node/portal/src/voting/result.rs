@@ -90,6 +90,9 @@ fn method(visit: &Visit, round: &Round, outcome: &Outcome) -> Markup {
                     "Since not everybody could spend theirs, all shares were raised to {purse}. ",
                     "Da ikke alle kunne bruge deres, blev alle andele hævet til {purse}. "))
             }
+            @if outcome.tallies.iter().filter(|tally| tally.votes > 0).count() > outcome.winners.len() {
+                (visit.pick("With higher shares, the winners would cost more than the budget. ", "Med større andele ville vinderne koste mere end budgettet. "))
+            }
             (visit.pick(
                 "An idea wins if its voters can pay for it together. The idea with the most voters who still have money goes first.",
                 "Et forslag vinder, hvis dets vælgere kan betale det sammen. Forslaget med flest vælgere, der stadig har penge, kommer først."))

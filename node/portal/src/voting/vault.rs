@@ -2,6 +2,8 @@
 //!
 //! They are named by the key's fingerprint, which the round has. So a portal with another store finds none, and refuses.
 
+use std::fs::DirBuilder;
+use std::os::unix::fs::DirBuilderExt as _;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -40,8 +42,16 @@ impl Vault {
         Problem::Unavailable
     }
 
+    /// Other users of the machine cannot read a new directory.
+    fn open(&self) -> anyhow::Result<Box<dyn ObjectStore>> {
+        if url::Url::parse(&self.place).is_err() {
+            DirBuilder::new().recursive(true).mode(0o700).create(&self.place)?;
+        }
+        open_store(&self.place)
+    }
+
     async fn store(&self) -> Result<&dyn ObjectStore, Problem> {
-        let store = self.store.get_or_try_init(|| async { open_store(&self.place) }).await;
+        let store = self.store.get_or_try_init(|| async { self.open() }).await;
         Ok(store.map_err(|error| self.failure(format_args!("{} of --photos: {error:#}", self.place)))?.as_ref())
     }
 
