@@ -55,7 +55,7 @@ macro_rules! same_fields {
     (Attribute: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, unit, minimum, maximum, values, writable, interval_s, tolerance, change_interval_s,
             change_max, derived, weekly_profile, bytes_max, summary, property, refers_to, time, shared_columns,
-            personal_days, description, description_in, title)
+            personal_days, description, description_in, title, group, standard)
     };
     (CommandKind: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, description, sets, hold_s, title)
@@ -211,6 +211,12 @@ pub struct Attribute {
     /// `description` in other languages than English.
     #[serde(default)]
     pub description_in: Title,
+    /// Marks an indicator: the code of its group, whose title is in the kind's `texts`.
+    #[serde(default)]
+    pub group: String,
+    /// A standard and its name for this indicator.
+    #[serde(default)]
+    pub standard: String,
     /// Readings that are not plausible have the quality *uncertain*.
     #[serde(default)]
     pub plausible: Plausibility,

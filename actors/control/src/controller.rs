@@ -9,12 +9,13 @@ use jiff::tz::TimeZone;
 use prost::{DecodeError, Message};
 use serde::Deserialize;
 
+use crate::completeness::{COMPLETENESS, completeness};
 use crate::guard::{Deviation, InputClock};
 use crate::twin::View;
 use crate::weekly::WeeklyProfile;
 use crate::{
     AttributeKey, Change, Decisions, DesiredChange, Forecast, Input, Inspection, Kind, Lookups, Mode, Reach, Reading,
-    Scope, Service, Time, TwinId, Twins, first_of, kinds,
+    Scope, Service, Time, TwinId, Twins, Value, first_of, kinds,
 };
 
 /// The attribute in which a service says which inputs it lacks.
@@ -238,6 +239,7 @@ impl<S: Service> Controller for Guarded<S> {
             self.input_clock.observe(ctx.twins, &inputs, ctx.now);
         }
         let mut inspection = Inspection::new(ctx.twins, &inputs, self.input_clock.at(ctx.now));
+        let sees_sensors = !S::SENSORS.is_empty() && S::SENSORS.iter().all(|sensor| self.service.needs(sensor.kind));
         let mut changed_items = Vec::new();
         if S::REACH == Reach::District {
             let stored = |id| self.items.get(&id).map(|memory| memory.deviations.clone()).unwrap_or_default();
@@ -253,6 +255,10 @@ impl<S: Service> Controller for Guarded<S> {
             report_fallback(ctx, &inspection, scope);
         });
         decisions.changed_items.extend(changed_items);
+        if sees_sensors {
+            let percent = completeness(ctx.twins, S::SENSORS, &inputs, self.input_clock.at(ctx.now));
+            decisions.metrics.insert(COMPLETENESS, Value::Number(percent).rounded());
+        }
         decisions
     }
 

@@ -11,6 +11,7 @@
 //! declares its [`Input`]s. To run one, start at [`Definition`] and [`Controller`]. [`test_harness`] runs one in tests.
 
 mod attribute;
+mod completeness;
 mod controller;
 mod decisions;
 mod forecast;
@@ -34,6 +35,7 @@ mod value;
 mod weekly;
 
 pub use attribute::{Attribute, AttributeKey, Class, Kind, Numeric, Role, Text, Type};
+pub use completeness::{COMPLETENESS, completeness_of};
 pub use controller::{Context, Controller, Definition};
 pub use decisions::{Change, Decisions, DesiredChange, NewRecord};
 pub use forecast::{Forecast, Series, Tariffs};

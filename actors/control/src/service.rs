@@ -36,6 +36,10 @@ pub trait Service: Message + Default + Send + 'static {
     /// The attributes whose readings go to [`Service::on_reading`], and to their weekly profiles.
     const READS: &'static [AttributeKey] = &[];
 
+    /// The measurements on which its metrics rest. Its metric `completeness` is the share of the twins of their kinds
+    /// that have a trusted value of one of them.
+    const SENSORS: &'static [AttributeKey] = &[];
+
     /// Whether imported readings go to [`Service::on_import`]. Weekly profiles learn from them in any case.
     const LEARNS_FROM_IMPORTS: bool = false;
 

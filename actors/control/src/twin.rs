@@ -122,6 +122,11 @@ impl<'a, K: Kind> Twin<'a, K> {
         crate::Mode::named(self.desired_or_default(crate::Mode::ATTRIBUTE))
     }
 
+    /// For a service: a metric that several kinds have, such as one of [`crate::GAIN_METRICS`].
+    pub fn metric(self, name: &str) -> Option<f64> {
+        trusted_value(self.view.twins, self.id, name, Role::Measured, 0, self.view.now).ok()?.number()
+    }
+
     fn desired_or_default(self, attribute: &str) -> Option<ValueRef<'a>> {
         let twins = self.view.twins;
         twins.desired(self.id, attribute).in_force.or_else(|| twins.default_value(K::NAME, attribute))

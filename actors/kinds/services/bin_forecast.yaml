@@ -11,6 +11,11 @@ attributes:
     type: integer
     minimum: 0
     description: Bins that are full within a day unless they are emptied.
+  - number: 190
+    name: completeness
+    title: {en: Bins with sound data, da: Beholdere med gyldige data}
+    type: number
+    unit: P1
 inputs:
   - kind: waste_container
     attribute: fillingLevel

@@ -115,6 +115,11 @@ attributes:
     description: Electricity and heat, estimated from a model of each building's temperature and from the fan laws.
     description_in:
       da: El og varme, skønnet ud fra en model af hver bygnings temperatur og ud fra ventilatorlovene.
+  - number: 190
+    name: completeness
+    title: {en: Buildings with sound data, da: Bygninger med gyldige data}
+    type: number
+    unit: P1
 reasons:
   in_use:
     en: Heats to {setpoint:1} °C and ventilates to stay below {limit} ppm of CO2, since it is open or in use.

@@ -100,6 +100,11 @@ attributes:
     type: text
     derived: true
     description: Why the service charging_budget has given the district its budget.
+  - number: 190
+    name: completeness
+    title: {en: Chargers with sound data, da: Ladere med gyldige data}
+    type: number
+    unit: P1
 reasons:
   urgent:
     en: Charges with up to {power:1} kW, since the car has little time to spare before it leaves at {departure:time}.

@@ -46,6 +46,11 @@ attributes:
     description: While there are more unusual jams, new ones share one alarm of the service.
     description_in:
       da: Er der flere usædvanlige køer end dette, samles de nye i én alarm.
+  - number: 190
+    name: completeness
+    title: {en: Traffic sensors with sound data, da: Trafiksensorer med gyldige data}
+    type: number
+    unit: P1
 reasons:
   flowing:
     en: No jam, since traffic has not stayed below 40 % of its free-flow speed.

@@ -44,6 +44,11 @@ attributes:
     description: Supply temperature while no customer reports. It rises by one degree for each degree of frost.
     description_in:
       da: Fremløbstemperaturen, når ingen kundemålere sender data. Den stiger én grad for hver frostgrad.
+  - number: 190
+    name: completeness
+    title: {en: Heat meters with sound data, da: Varmemålere med gyldige data}
+    type: number
+    unit: P1
 reasons:
   customers:
     en: Aims at {supply} °C, since the water loses about {loss} K on its way to the coldest customer, who must get {promised} °C.

@@ -25,6 +25,11 @@ attributes:
     description: From a model of each basin that has an `outflowMax`, with the same inflow and an open gate. Overflows are not counted.
     description_in:
       da: Ud fra en model af hvert bassin med en udløbsgrænse, med samme tilløb og åbent spjæld. Overløb tælles ikke med.
+  - number: 190
+    name: completeness
+    title: {en: Basins with sound data, da: Bassiner med gyldige data}
+    type: number
+    unit: P1
 reasons:
   unlimited:
     en: The gate is open, since nothing limits the outflow.

@@ -47,6 +47,11 @@ attributes:
     description: Less energy drawn above the mean load of each transformer than with simulated batteries that store surplus power.
     description_in:
       da: Hvor meget mindre energi der trækkes over hver transformers middelbelastning end med simulerede batterier, der lagrer overskudsstrøm.
+  - number: 190
+    name: completeness
+    title: {en: Transformers with sound data, da: Transformere med gyldige data}
+    type: number
+    unit: P1
 reasons:
   charges_for_price:
     en: Charges with {power:1} kW at {price} EUR/MWh, to discharge at {later:time} for {later_price} EUR/MWh.

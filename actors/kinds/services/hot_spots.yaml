@@ -125,6 +125,11 @@ attributes:
     title: {en: Unusually high in the district, da: Usædvanlig højt i bydelen}
     type: boolean
     description: For two hours, at least half of three or more sensors have been above a limit and far above their usual level.
+  - number: 190
+    name: completeness
+    title: {en: Sensors with sound data, da: Sensorer med gyldige data}
+    type: number
+    unit: P1
 reasons:
   no_hot_spot:
     en: 'No hot spot: above a limit in {hours} of the last 24 hours, which is less than {hours_min}.'

@@ -65,6 +65,11 @@ attributes:
     type: text
     bytes_max: 3000
     description: The pipes and gauges that it cannot use, each with the reason; empty if it uses all.
+  - number: 190
+    name: completeness
+    title: {en: Gauges with sound data, da: Målere med gyldige data}
+    type: number
+    unit: P1
 texts:
   at_limit:
     en: it {limit:text}

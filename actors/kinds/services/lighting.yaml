@@ -127,6 +127,11 @@ attributes:
     description: Estimated from the lamps' levels and rated powers, against the levels of the previous control.
     description_in:
       da: Skønnet ud fra lampernes lysniveau og mærkeeffekt, sammenholdt med niveauerne under den tidligere styring.
+  - number: 190
+    name: completeness
+    title: {en: Lamps with sound data, da: Lamper med gyldige data}
+    type: number
+    unit: P1
 reasons:
   daylight:
     en: Off, since there is daylight.

@@ -59,6 +59,11 @@ attributes:
     description: A lamp is expected to fail when it counts this many more errors a day than it used to. Assumed.
     description_in:
       da: En lampe ventes at svigte, når den tæller så mange flere fejl om dagen end før. Værdien er en antagelse.
+  - number: 190
+    name: completeness
+    title: {en: Devices with sound data, da: Enheder med gyldige data}
+    type: number
+    unit: P1
 safe_state:
   driftMax: 12
   powerDriftMax: 10

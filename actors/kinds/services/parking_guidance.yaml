@@ -51,6 +51,11 @@ attributes:
     description: Signs lead only to garages that are expected to have this many free places on arrival.
     description_in:
       da: Skiltene henviser kun til parkeringshuse, der ventes at have så mange ledige pladser ved ankomsten.
+  - number: 190
+    name: completeness
+    title: {en: Garages and bays with sound data, da: P-huse og båse med gyldige data}
+    type: number
+    unit: P1
 reasons:
   nearest:
     en: Leads to {garage:name}, {distance} m away, the nearest open garage that is expected to have at least {room} free places.

@@ -43,6 +43,11 @@ attributes:
     summary: state
     time: true
     description: Time of the latest report that it uses, seconds since 1970.
+  - number: 190
+    name: completeness
+    title: {en: Buses with sound data, da: Busser med gyldige data}
+    type: number
+    unit: P1
 reasons:
   connection:
     en: Waits at {stop:name} until {until:time} for passengers from line {line:name}, who gain more time than those aboard lose.

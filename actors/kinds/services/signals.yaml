@@ -68,6 +68,11 @@ attributes:
     description: The wait that Webster's formula gives for the counted cars, minus the wait that the detectors show, at the signals that it controls. While it advises, an assumed 30 % of the wait that the detectors show.
     description_in:
       da: Ventetiden efter Websters formel for de talte biler minus den ventetid, detektorerne viser, i de styrede signalanlæg. Mens tjenesten kun rådgiver, antages 30 % af den ventetid, detektorerne viser.
+  - number: 190
+    name: completeness
+    title: {en: Traffic signals with sound data, da: Signalanlæg med gyldige data}
+    type: number
+    unit: P1
 reasons:
   least_delay:
     en: 'Chose phase {phase} for the least total delay. Vehicles in its lanes: {vehicles}; in the others: {others}.'

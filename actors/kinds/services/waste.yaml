@@ -153,6 +153,11 @@ attributes:
     description: Estimated after each working day, as the length of fixed rounds from the same search, less that of the service's tours.
     description_in:
       da: Skønnet efter hver arbejdsdag som længden af faste ruter, planlagt med samme metode, minus længden af tjenestens ture.
+  - number: 190
+    name: completeness
+    title: {en: Bins with sound data, da: Beholdere med gyldige data}
+    type: number
+    unit: P1
 reasons:
   overflows:
     en: 'Fills {rate} % a day, and would overflow at {full:time}; {truck:name} empties it at {at:time}.'

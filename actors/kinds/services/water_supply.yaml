@@ -36,6 +36,11 @@ attributes:
     description: From a model of each tank with the same use and level switches. An hour is expensive if it is above the mean of a day.
     description_in:
       da: Ud fra en model af hver beholder med samme forbrug og niveaustyring. En time er dyr, hvis prisen ligger over døgnets gennemsnit.
+  - number: 190
+    name: completeness
+    title: {en: Tanks with sound data, da: Beholdere med gyldige data}
+    type: number
+    unit: P1
 reasons:
   band:
     en: Is kept between {minimum} and {maximum} %, with up to {pumps} of its pumps at a time.

@@ -75,6 +75,7 @@ impl Service for BinForecast {
     type Kind = kinds::BinForecast;
     type Item = Bin;
     const RUNS_WITH: &[&str] = &[WasteContainer::NAME];
+    const SENSORS: &[AttributeKey] = &[waste_container::FILLING_LEVEL.key];
     const READS: &[AttributeKey] = &[waste_container::FILLING_LEVEL.key];
     const LEARNS_FROM_IMPORTS: bool = true;
 

@@ -66,6 +66,7 @@ impl Service for Buildings {
     type Item = ThermalModel;
     const PERIOD: Duration = Duration::from_mins(5);
     const RUNS_WITH: &[&str] = &[Building::NAME];
+    const SENSORS: &[AttributeKey] = &[kinds::building::TEMPERATURE.key];
     const READS: &[AttributeKey] = &[PEOPLE_OCCUPANCY.key, PRICES];
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {

@@ -86,6 +86,7 @@ impl Service for Charging {
     type Kind = kinds::Charging;
     type Item = Session;
     const RUNS_WITH: &[&str] = &[EvCharger::NAME];
+    const SENSORS: &[AttributeKey] = &[POWER_ACTIVE_IMPORT.key, kinds::ev_charger::CONNECTOR_STATUS.key];
     const READS: &[AttributeKey] = &[CHARGING_LIMIT.key, POWER_ACTIVE_IMPORT.key, CHARGING_STATE.key, PRICES];
 
     fn on_reading(&mut self, reading: &Reading<'_>, session: &mut Session) {

@@ -1,94 +1,213 @@
 //! Indicators of the city, computed from the metrics of its services, by which cities can be compared.
+//!
+//! Their groups, formulas and names in standards are in the kind. `parts` combines the districts.
+
+mod parts;
 
 use std::time::Duration;
 
 use kvarter_control::kinds::{
-    self, Charging, HotSpots, Lighting, ParkingGuidance, WorkOrder, charging, city_figures, hot_spots, lighting,
-    parking_guidance, work_order,
+    self, AirQuality, BinForecast, Buildings, Charging, Congestion, DistrictHeating, Fleet, Flood, Grid, HotSpots,
+    Ideas, Leaks, Lighting, Maintenance, OpenData, Operations, ParkingGuidance, PublicTransport, Reports, Sharing,
+    Signals, TrafficSignal, Waste, WaterSupply, WorkOrder, air_quality, bin_forecast, buildings, charging,
+    city_figures as own, congestion, district_heating, fleet, flood, grid, hot_spots, ideas, lighting, maintenance,
+    open_data, operations, parking_guidance, reports, signals, waste, work_order,
 };
-use kvarter_control::{Attribute, Kind, Mode, Numeric, Reach, Scope, Service, Twin, mean};
+use kvarter_control::{Attribute, GAIN_METRICS, Kind, Mode, Numeric, Reach, Scope, Service, Twin, mean};
+use kvarter_conventions::district_of_short;
 use prost::Message;
+
+use parts::{Indicator, Part, Parts};
+
+const KWH_PER_MWH: f64 = 1_000.0;
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct CityFigures {}
+
+type City<'a> = Scope<'a, CityFigures>;
+
+/// The attributes of an indicator and of its completeness, and their values.
+type Row<T> = (Attribute<kinds::CityFigures, T>, Attribute<kinds::CityFigures, f64>, Indicator);
 
 impl Service for CityFigures {
     type Kind = kinds::CityFigures;
     type Item = ();
     const REACH: Reach = Reach::City;
     const PERIOD: Duration = Duration::from_secs(30);
-    const RUNS_WITH: &[&str] =
-        &[Lighting::NAME, Charging::NAME, ParkingGuidance::NAME, HotSpots::NAME, WorkOrder::NAME];
+    const RUNS_WITH: &[&str] = &[
+        Lighting::NAME,
+        Charging::NAME,
+        ParkingGuidance::NAME,
+        HotSpots::NAME,
+        WorkOrder::NAME,
+        BinForecast::NAME,
+        Buildings::NAME,
+        Congestion::NAME,
+        DistrictHeating::NAME,
+        Fleet::NAME,
+        Flood::NAME,
+        Grid::NAME,
+        Leaks::NAME,
+        Maintenance::NAME,
+        PublicTransport::NAME,
+        Reports::NAME,
+        Signals::NAME,
+        WaterSupply::NAME,
+    ];
+    const ALSO_SEES: &[&str] =
+        &[Ideas::NAME, OpenData::NAME, Operations::NAME, Sharing::NAME, TrafficSignal::NAME, Waste::NAME];
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
-        report_lighting(scope);
-        if let Some(charged_kwh) = sum(&scope.twins(), charging::ENERGY_CHARGED) {
-            scope.report(city_figures::VEHICLE_ENERGY, charged_kwh / 1_000.0);
-        }
-        let pollutants = [
-            (hot_spots::PM25, city_figures::PM25),
-            (hot_spots::PM10, city_figures::PM10),
-            (hot_spots::NO2, city_figures::NO2),
-        ];
-        for (metric, indicator) in pollutants {
-            if let Some(mean) = mean(running(scope).into_iter().filter_map(|district| district.get(metric))) {
-                scope.report(indicator, mean);
+        let mut have_data = Vec::new();
+        for (metric, completeness, indicator) in amounts(scope) {
+            scope.report(completeness, indicator.completeness);
+            if let Some(value) = indicator.value {
+                scope.report(metric, value);
             }
+            have_data.push(indicator.completeness > 0.0);
         }
-        if let Some(count) = present_count(scope, hot_spots::HOT_SPOTS) {
-            scope.report(city_figures::HOT_SPOTS, count);
+        for (metric, completeness, indicator) in counts(scope) {
+            scope.report(completeness, indicator.completeness);
+            if let Some(value) = indicator.value {
+                #[expect(clippy::cast_possible_truncation, reason = "a sum of counts is whole")]
+                scope.report(metric, value as i64);
+            }
+            have_data.push(indicator.completeness > 0.0);
         }
-        if let Some(count) = present_count(scope, parking_guidance::AVAILABLE_SPOT_NUMBER) {
-            scope.report(city_figures::AVAILABLE_SPOT_NUMBER, count);
-        }
-        let mut orders = scope.twins::<WorkOrder>();
-        orders.retain(|order| order.status() == Some(work_order::Status::Open));
-        scope.report_count(city_figures::OPEN_WORK_ORDERS, orders.len());
+        scope.report(own::INDICATORS_WITH_DATA, percentage(have_data).unwrap_or(0.0));
+        scope.report(own::INDICATORS_WITH_DATA_COMPLETENESS, 100.0);
     }
 }
 
-fn report_lighting(scope: &mut Scope<'_, CityFigures>) {
-    let districts = scope.twins::<Lighting>();
-    if let Some(lamps) = sum(&districts, lighting::LAMPS) {
-        let automatic = districts.iter().filter(|district| district.mode() == Mode::Automatic);
-        let managed: f64 = automatic.filter_map(|district| district.number(lighting::LAMPS)).sum();
-        scope.report(city_figures::MANAGED_STREET_LIGHTING, managed / lamps.max(1.0) * 100.0);
-    }
-    if let Some(used_kwh) = sum(&districts, lighting::ENERGY_USED) {
-        scope.report(city_figures::STREET_LIGHTING_ENERGY, used_kwh / 1_000.0);
-    }
-    let mut saved_kwh = 0.0;
-    let mut baseline_kwh = 0.0;
-    for (used, saved) in districts.iter().filter_map(|district| district.energy_used().zip(district.energy_saved())) {
-        saved_kwh += saved;
-        baseline_kwh += used + saved;
-    }
-    if baseline_kwh > 0.0 {
-        scope.report(city_figures::STREET_LIGHTING_SAVED, saved_kwh / baseline_kwh * 100.0);
-    }
+fn amounts(city: &City<'_>) -> Vec<Row<f64>> {
+    let [_, money, co2] = GAIN_METRICS;
+    let lamps = of(city, lighting::LAMPS).total().value;
+    let signals = Some(city.twins::<TrafficSignal>().len() as f64);
+    let lighting_mwh = of(city, lighting::ENERGY_USED).total().per(KWH_PER_MWH);
+    let charged_mwh = of(city, charging::ENERGY_CHARGED).total().per(KWH_PER_MWH);
+    let managed = automatic(city, lighting::LAMPS).percent_of(lamps);
+    let adaptive = automatic(city, signals::JUNCTIONS).percent_of(signals);
+    vec![
+        (own::MANAGED_STREET_LIGHTING, own::MANAGED_STREET_LIGHTING_COMPLETENESS, managed),
+        (own::STREET_LIGHTING_ENERGY, own::STREET_LIGHTING_ENERGY_COMPLETENESS, lighting_mwh),
+        (own::STREET_LIGHTING_SAVED, own::STREET_LIGHTING_SAVED_COMPLETENESS, lighting_saved(city)),
+        (own::PM25, own::PM25_COMPLETENESS, pollution(city, hot_spots::PM25, air_quality::PM25)),
+        (own::PM10, own::PM10_COMPLETENESS, pollution(city, hot_spots::PM10, air_quality::PM10)),
+        (own::NO2, own::NO2_COMPLETENESS, pollution(city, hot_spots::NO2, air_quality::NO2)),
+        (own::VEHICLE_ENERGY, own::VEHICLE_ENERGY_COMPLETENESS, charged_mwh),
+        (own::ADAPTIVE_JUNCTIONS, own::ADAPTIVE_JUNCTIONS_COMPLETENESS, adaptive),
+        (own::PEAK_LOAD_AVOIDED, own::PEAK_LOAD_AVOIDED_COMPLETENESS, of(city, grid::GAIN).total()),
+        (own::STORM_WATER_HELD, own::STORM_WATER_HELD_COMPLETENESS, of(city, flood::WATER_HELD).sum()),
+        (own::CO2_SAVED, own::CO2_SAVED_COMPLETENESS, gained(city, co2)),
+        (own::MONEY_SAVED, own::MONEY_SAVED_COMPLETENESS, gained(city, money)),
+        (own::BUILDING_ENERGY_SAVED, own::BUILDING_ENERGY_SAVED_COMPLETENESS, of(city, buildings::GAIN).total()),
+        (own::WASTE_DRIVING_SAVED, own::WASTE_DRIVING_SAVED_COMPLETENESS, of(city, waste::GAIN).total()),
+        (own::TIME_LOST, own::TIME_LOST_COMPLETENESS, of(city, congestion::TIME_LOST).total()),
+        (own::BUS_DELAY, own::BUS_DELAY_COMPLETENESS, bus_delay(city)),
+        (own::KEPT_PROMISES, own::KEPT_PROMISES_COMPLETENESS, of(city, reports::KEPT_SHARE).mean()),
+        (own::FRESH_DATA_SETS, own::FRESH_DATA_SETS_COMPLETENESS, of(city, open_data::FRESH_SHARE).mean()),
+    ]
 }
 
-/// `None` if no district reports it.
-fn sum<K: Kind, T: Numeric>(districts: &[Twin<'_, K>], metric: Attribute<K, T>) -> Option<f64> {
-    districts.iter().filter_map(|district| district.number(metric)).reduce(|sum, more| sum + more)
+fn counts(city: &City<'_>) -> Vec<Row<i64>> {
+    let mut orders = city.twins::<WorkOrder>();
+    orders.retain(|order| order.status() == Some(work_order::Status::Open));
+    let open_orders = Indicator { value: Some(orders.len() as f64), completeness: 100.0 };
+    let free_spaces = of(city, parking_guidance::AVAILABLE_SPOT_NUMBER).sum();
+    let installations = of(city, district_heating::BAD_INSTALLATIONS).sum();
+    vec![
+        (own::HOT_SPOTS, own::HOT_SPOTS_COMPLETENESS, of(city, hot_spots::HOT_SPOTS).sum()),
+        (own::AVAILABLE_SPOT_NUMBER, own::AVAILABLE_SPOT_NUMBER_COMPLETENESS, free_spaces),
+        (own::OPEN_WORK_ORDERS, own::OPEN_WORK_ORDERS_COMPLETENESS, open_orders),
+        (own::BAD_HEAT_INSTALLATIONS, own::BAD_HEAT_INSTALLATIONS_COMPLETENESS, installations),
+        (own::SUSPECTED_LEAKS, own::SUSPECTED_LEAKS_COMPLETENESS, suspected_leaks(city)),
+        (own::DRIFTING_DEVICES, own::DRIFTING_DEVICES_COMPLETENESS, of(city, maintenance::DRIFTING_DEVICES).sum()),
+        (own::LATE_DELIVERIES, own::LATE_DELIVERIES_COMPLETENESS, of(city, fleet::LATE_JOBS).sum()),
+        (own::BINS_SOON_FULL, own::BINS_SOON_FULL_COMPLETENESS, of(city, bin_forecast::FULL_BY_TOMORROW).sum()),
+        (own::COMPLETED_IDEAS, own::COMPLETED_IDEAS_COMPLETENESS, of(city, ideas::COMPLETED_IDEAS).total()),
+        (own::VOTERS, own::VOTERS_COMPLETENESS, of(city, ideas::VOTERS).sum()),
+        (own::OPEN_INCIDENTS, own::OPEN_INCIDENTS_COMPLETENESS, of(city, operations::OPEN).sum()),
+        (own::DATA_SETS, own::DATA_SETS_COMPLETENESS, of(city, open_data::DATA_SETS).sum()),
+    ]
 }
 
-/// The services that are not off. The metrics of the others are those of their last run.
-fn running<'a, K: Kind>(scope: &Scope<'a, CityFigures>) -> Vec<Twin<'a, K>> {
-    scope.twins::<K>().into_iter().filter(|district| district.mode() != Mode::Off).collect()
+fn of<K: Kind, T: Numeric>(city: &City<'_>, metric: Attribute<K, T>) -> Parts {
+    Parts::of(city.twins(), |service| service.number(metric))
 }
 
-/// The sum of a count that holds only while its service runs. `None` if no district has reported it.
-fn present_count<K: Kind>(scope: &Scope<'_, CityFigures>, metric: Attribute<K, i64>) -> Option<i64> {
-    let count = |district: Twin<'_, K>| {
-        let count = district.get(metric)?;
-        Some(if district.mode() == Mode::Off { 0 } else { count })
+/// The sum of a count over the districts in which the service is automatic.
+fn automatic<K: Kind>(city: &City<'_>, count: Attribute<K, i64>) -> Indicator {
+    let steered =
+        |service: Twin<'_, K>| if service.mode() == Mode::Automatic { service.number(count) } else { Some(0.0) };
+    Parts::of(city.twins(), steered).total()
+}
+
+fn lighting_saved(city: &City<'_>) -> Indicator {
+    let saved = Parts::of(city.twins::<Lighting>(), |district| district.energy_used().and(district.energy_saved()));
+    let baseline =
+        Parts::of(city.twins::<Lighting>(), |district| Some(district.energy_used()? + district.energy_saved()?));
+    saved.total().percent_of(baseline.total().value)
+}
+
+/// The service reports a delay of 0 while no bus is on its way.
+fn bus_delay(city: &City<'_>) -> Indicator {
+    Parts::of(city.twins::<PublicTransport>(), |service| if service.buses()? > 0 { service.delay() } else { None })
+        .mean()
+}
+
+/// A service that is still learning cannot say that there is no leak.
+fn suspected_leaks(city: &City<'_>) -> Indicator {
+    let known = |service: Twin<'_, Leaks>| {
+        let count = service.leaks()?;
+        (count > 0 || service.days_to_learn().unwrap_or(0) == 0).then_some(count as f64)
     };
-    scope.twins::<K>().into_iter().filter_map(count).reduce(i64::saturating_add)
+    Parts::of(city.twins(), known).sum()
+}
+
+/// Counts only the stations that have ever measured the pollutant, since `hot_spots` also has other sensors.
+fn pollution(city: &City<'_>, metric: Attribute<HotSpots, f64>, measured: Attribute<AirQuality, f64>) -> Indicator {
+    let mut stations = city.twins::<AirQuality>();
+    stations.retain(|station| station.observed(measured).is_some());
+    let part = |service: Twin<'_, HotSpots>| {
+        let district = district_of_short(service.full_name());
+        let local = stations.iter().filter(|station| district_of_short(station.full_name()) == district);
+        let sound =
+            percentage(local.map(|station| station.get(measured).is_some() && station.suspect() != Some(true)))?;
+        Some(Part::new(service, service.get(metric), sound))
+    };
+    Parts(city.twins().into_iter().filter_map(part).collect()).mean()
+}
+
+/// The sum of one of the [`GAIN_METRICS`] over the services that have counted it.
+fn gained(city: &City<'_>, metric: &str) -> Indicator {
+    fn counted<K: Kind>(city: &City<'_>, metric: &str) -> Parts {
+        let mut services = city.twins::<K>();
+        services.retain(|service| service.metric(metric).is_some());
+        Parts::of(services, |service| service.metric(metric))
+    }
+    let services = [
+        counted::<Buildings>,
+        counted::<Charging>,
+        counted::<Fleet>,
+        counted::<Flood>,
+        counted::<Grid>,
+        counted::<Lighting>,
+        counted::<Sharing>,
+        counted::<Signals>,
+        counted::<Waste>,
+        counted::<WaterSupply>,
+    ];
+    Parts(services.into_iter().flat_map(|parts| parts(city, metric).0).collect()).total()
+}
+
+/// Of those that are true; `None` if there are none at all.
+fn percentage(all: impl IntoIterator<Item = bool>) -> Option<f64> {
+    mean(all.into_iter().map(|counts| if counts { 100.0 } else { 0.0 }))
 }
 
 #[cfg(test)]
 mod tests {
+    use kvarter_control::kinds::leaks;
     use kvarter_control::test_harness::Harness;
 
     use super::*;
@@ -106,6 +225,9 @@ mod tests {
             city.register::<HotSpots>(name, None);
             city.report(name, hot_spots::PM25, pm25);
             city.report(name, hot_spots::HOT_SPOTS, count);
+            let station = name.replace("hot-spots", "station");
+            city.register::<AirQuality>(&station, None);
+            city.report(&station, air_quality::PM25, pm25);
         }
         city
     }
@@ -115,12 +237,12 @@ mod tests {
         let mut city = city();
         city.set_mode("harbour/lighting", Mode::Automatic);
         city.run();
-        assert_eq!(city.metric(city_figures::MANAGED_STREET_LIGHTING), Some(75.0));
-        assert_eq!(city.metric(city_figures::STREET_LIGHTING_ENERGY), Some(1.0));
-        assert_eq!(city.metric(city_figures::STREET_LIGHTING_SAVED), Some(37.5));
-        assert_eq!(city.metric(city_figures::PM25), Some(6.0));
-        assert_eq!(city.metric(city_figures::HOT_SPOTS), Some(2));
-        assert_eq!(city.metric(city_figures::NO2), None);
+        assert_eq!(city.metric(own::MANAGED_STREET_LIGHTING), Some(75.0));
+        assert_eq!(city.metric(own::STREET_LIGHTING_ENERGY), Some(1.0));
+        assert_eq!(city.metric(own::STREET_LIGHTING_SAVED), Some(37.5));
+        assert_eq!(city.metric(own::PM25), Some(6.0));
+        assert_eq!(city.metric(own::HOT_SPOTS), Some(2));
+        assert_eq!(city.metric(own::NO2), None);
     }
 
     #[test]
@@ -128,7 +250,43 @@ mod tests {
         let mut city = city();
         city.set_mode("harbour/hot-spots", Mode::Off);
         city.run();
-        assert_eq!(city.metric(city_figures::PM25), Some(4.0));
-        assert_eq!(city.metric(city_figures::HOT_SPOTS), Some(0));
+        assert_eq!(city.metric(own::PM25), Some(4.0));
+        assert_eq!(city.metric(own::HOT_SPOTS), Some(0));
+    }
+
+    #[test]
+    fn a_district_whose_stations_are_silent_is_left_out_of_the_mean() {
+        let mut city = city();
+        city.advance(Duration::from_hours(4));
+        city.report("village/station", air_quality::PM25, 5.0);
+        city.run();
+        assert_eq!(city.metric(own::PM25), Some(4.0));
+        assert_eq!(city.metric(own::PM25_COMPLETENESS), Some(50.0));
+    }
+
+    #[test]
+    fn a_count_without_a_working_sensor_is_not_zero() {
+        let mut city = city();
+        city.register::<Leaks>("harbour/leaks", None);
+        city.report("harbour/leaks", leaks::LEAKS, 0);
+        for (completeness, count) in [(0.0, None), (25.0, Some(0))] {
+            city.report("harbour/leaks", leaks::COMPLETENESS, completeness);
+            city.run();
+            assert_eq!(city.metric(own::SUSPECTED_LEAKS), count);
+            assert_eq!(city.metric(own::SUSPECTED_LEAKS_COMPLETENESS), Some(completeness));
+        }
+    }
+
+    #[test]
+    fn silent_sensors_lower_the_completeness_of_their_service() {
+        let mut district = Harness::new::<crate::hot_spots::HotSpots>();
+        for station in ["one", "other"] {
+            district.register::<AirQuality>(station, None);
+        }
+        district.report("one", air_quality::NO2, 12.0);
+        district.run();
+        assert_eq!(district.metric(hot_spots::COMPLETENESS), Some(50.0));
+        district.run_after(Duration::from_hours(4));
+        assert_eq!(district.metric(hot_spots::COMPLETENESS), Some(0.0));
     }
 }

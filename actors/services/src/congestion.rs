@@ -80,6 +80,7 @@ impl Service for Congestion {
     const REACH: Reach = Reach::City;
     const PERIOD: Duration = Duration::from_secs(30);
     const RUNS_WITH: &[&str] = &[TrafficFlowSensor::NAME];
+    const SENSORS: &[AttributeKey] = &[AVERAGE_VEHICLE_SPEED.key, TRAVEL_TIME.key, OCCUPANCY.key];
     const READS: &[AttributeKey] = &[AVERAGE_VEHICLE_SPEED.key, TRAVEL_TIME.key, INTENSITY.key, OCCUPANCY.key];
 
     #[expect(clippy::cast_possible_truncation, reason = "speeds and times need no more precision")]

@@ -101,6 +101,7 @@ impl Service for DistrictHeating {
     type Item = Installation;
     const PERIOD: Duration = Duration::from_mins(15);
     const RUNS_WITH: &[&str] = &[HeatPlant::NAME];
+    const SENSORS: &[AttributeKey] = &[heat_meter::RETURN_TEMPERATURE.key];
     const READS: &[AttributeKey] = &[heat_meter::RETURN_TEMPERATURE.key];
 
     fn on_reading(&mut self, reading: &Reading<'_>, installation: &mut Installation) {

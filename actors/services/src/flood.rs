@@ -54,6 +54,7 @@ impl Service for Flood {
     type Kind = kinds::Flood;
     type Item = Trend;
     const RUNS_WITH: &[&str] = &[Basin::NAME, FloodLevel::NAME];
+    const SENSORS: &[AttributeKey] = &[basin::VOLUME.key, basin::LEVEL.key];
     const READS: &[AttributeKey] = &[basin::VOLUME.key, flood_level::CURRENT_LEVEL.key];
 
     fn on_reading(&mut self, reading: &Reading<'_>, trend: &mut Trend) {

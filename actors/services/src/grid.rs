@@ -103,6 +103,7 @@ impl Service for Grid {
     type Kind = kinds::Grid;
     type Item = Site;
     const RUNS_WITH: &[&str] = &[Transformer::NAME];
+    const SENSORS: &[AttributeKey] = &[transformer::ACTIVE_POWER.key];
     const READS: &[AttributeKey] = &[PRICES];
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {

@@ -68,6 +68,8 @@ impl Service for HotSpots {
     type Kind = kinds::HotSpots;
     type Item = Day;
     const RUNS_WITH: &[&str] = &[Noise::NAME, AirQuality::NAME];
+    const SENSORS: &[AttributeKey] =
+        &[noise::LAEQ.key, air_quality::NO2.key, air_quality::PM10.key, air_quality::PM25.key];
     const READS: &[AttributeKey] =
         &[noise::LAEQ.key, air_quality::NO2.key, air_quality::PM10.key, air_quality::PM25.key];
 

@@ -74,6 +74,7 @@ impl Service for Leaks {
     type Item = Record;
     const PERIOD: Duration = Duration::from_hours(1);
     const RUNS_WITH: &[&str] = &[WaterGauge::NAME, WaterPipe::NAME];
+    const SENSORS: &[AttributeKey] = &[water_gauge::PRESSURE.key, water_gauge::INFLOW.key];
     const READS: &[AttributeKey] =
         &[water_gauge::PRESSURE.key, water_gauge::INFLOW.key, water_pump::FLOW.key, water_tank::LEVEL.key];
     const LEARNS_FROM_IMPORTS: bool = true;

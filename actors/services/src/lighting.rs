@@ -87,6 +87,8 @@ impl Service for Lighting {
     type Kind = kinds::Lighting;
     type Item = Traffic;
     const RUNS_WITH: &[&str] = &[Luminaire::NAME];
+    const SENSORS: &[AttributeKey] =
+        &[luminaire::DIMMING_LEVEL.key, luminaire::POWER_STATE.key, luminaire::ACTIVE_POWER.key];
     const READS: &[AttributeKey] = &[traffic_flow_sensor::INTENSITY.key, presence_sensor::PRESENCE.key];
 
     fn on_reading(&mut self, reading: &Reading<'_>, traffic: &mut Traffic) {

@@ -80,6 +80,8 @@ impl Service for Maintenance {
     type Item = Health;
     const PERIOD: Duration = Duration::from_hours(1);
     const RUNS_WITH: &[&str] = &[Luminaire::NAME, Battery::NAME, Solar::NAME];
+    const SENSORS: &[AttributeKey] =
+        &[luminaire::TEMPERATURE.key, luminaire::ACTIVE_POWER.key, battery::TEMPERATURE.key, solar::TEMPERATURE.key];
     const READS: &[AttributeKey] = &[
         luminaire::TEMPERATURE.key,
         luminaire::SWITCH_ON_COUNT.key,

@@ -99,6 +99,7 @@ impl Service for ParkingGuidance {
     type Kind = kinds::ParkingGuidance;
     type Item = Counter;
     const RUNS_WITH: &[&str] = &[Garage::NAME];
+    const SENSORS: &[AttributeKey] = &[OCCUPIED_SPOT_NUMBER.key, parking_bay::STATUS.key];
     const ALSO_SEES: &[&str] = &[ParkingBay::NAME, ParkingSign::NAME];
     const READS: &[AttributeKey] = &[OCCUPIED_SPOT_NUMBER.key];
 

@@ -103,6 +103,7 @@ impl Service for PublicTransport {
     const REACH: Reach = Reach::City;
     const PERIOD: Duration = Duration::from_secs(5);
     const RUNS_WITH: &[&str] = &[kinds::Bus::NAME, BusStop::NAME, kinds::Timetable::NAME];
+    const SENSORS: &[AttributeKey] = &[CURRENT_STOP_SEQUENCE.key];
     const READS: &[AttributeKey] = &[TRIP_ID.key, CURRENT_STOP_SEQUENCE.key, CURRENT_STATUS.key];
 
     fn on_reading(&mut self, reading: &Reading<'_>, (): &mut ()) {

@@ -88,6 +88,7 @@ impl Service for Signals {
     type Item = Junction;
     const PERIOD: Duration = Duration::from_secs(2);
     const RUNS_WITH: &[&str] = &[TrafficSignal::NAME];
+    const SENSORS: &[AttributeKey] = &[LANE_ARRIVALS.key, LOOP_STATES.key];
     const READS: &[AttributeKey] =
         &[CYCLE_PHASE.key, CROSSING_CALLS.key, PHASE_LANES.key, LANE_COUNTS.key, LANE_ARRIVALS.key];
 

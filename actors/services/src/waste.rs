@@ -18,7 +18,7 @@ use kvarter_control::kinds::fleet_vehicle::{NEXT_SHIFT, ServiceProvided};
 use kvarter_control::kinds::waste::text;
 use kvarter_control::kinds::waste_container::{FILLING_LEVEL, Status};
 use kvarter_control::kinds::{self, FleetVehicle, Tour, WasteContainer, WorkOrder, Zone, waste, work_order};
-use kvarter_control::{DAY_S, Gains, HOUR_S, Kind as _, Mode, Reach, Scope, Service, record_name};
+use kvarter_control::{AttributeKey, DAY_S, Gains, HOUR_S, Kind as _, Mode, Reach, Scope, Service, record_name};
 use kvarter_routing::{Action, Stop, StopId};
 use prost::Message;
 
@@ -81,6 +81,7 @@ impl Service for Waste {
     const REACH: Reach = Reach::City;
     const PERIOD: Duration = Duration::from_secs(10);
     const RUNS_WITH: &[&str] = &[FleetVehicle::NAME];
+    const SENSORS: &[AttributeKey] = &[FILLING_LEVEL.key];
     const ALSO_SEES: &[&str] = &[kinds::Link::NAME, kinds::Logbook::NAME, Zone::NAME];
     const KEEPS: &[&str] = &[Tour::NAME, WorkOrder::NAME];
 

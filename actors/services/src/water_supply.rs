@@ -37,6 +37,7 @@ impl Service for WaterSupply {
     type Item = Tank;
     const PERIOD: Duration = Duration::from_mins(15);
     const RUNS_WITH: &[&str] = &[WaterTank::NAME];
+    const SENSORS: &[AttributeKey] = &[kinds::water_tank::LEVEL.key];
     const READS: &[AttributeKey] = &[PRICES];
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {

@@ -100,6 +100,27 @@ const SAID_SINCE: [&str; 4] = [
 /// Descriptions of attributes: as they are now, and as they were in the second release.
 const REWORDED: &[(&str, &str)] = &[
     (
+        "Lamps in districts with automatic lighting ÷ all registered lamps.",
+        "Lamps that a light performance management system steers (ISO 37122).",
+    ),
+    (
+        "Sum over all lamps of rated power × level × time.",
+        "Consumption of public street lighting (ISO 37120), since the service began.",
+    ),
+    (
+        "Energy saved ÷ energy at full light from dusk to dawn, both since the service began.",
+        "Share of the energy that lamps would use at full light from dusk to dawn.",
+    ),
+    (
+        "Mean of the districts' PM2.5 in the last 24 hours.",
+        "Fine particulate matter (ISO 37120), mean of the last day and of all districts that measure it, as the next two.",
+    ),
+    ("Mean of the districts' PM10 in the last 24 hours.", ""),
+    ("Mean of the districts' NO2 in the last 24 hours.", ""),
+    ("Free spaces in garages + free parking bays.", "Free parking places that are known in real time (ITU-T Y.4903)."),
+    ("Sum over all chargers of power × time.", "Charged into electric vehicles."),
+    ("Number of work orders whose status is open.", ""),
+    (
         "The district's share of the city's limit, including solar power. If it is not set, the city imposes no limit.",
         "What the city leaves the district while the grid is short of power, also of what the sun gives; without it, nothing is held back.",
     ),
@@ -214,6 +235,8 @@ impl Attribute {
         self.columns.clear();
         self.title.clear();
         self.description_in.clear();
+        self.group.clear();
+        self.standard.clear();
         self.value_titles.clear();
     }
 }

@@ -307,6 +307,8 @@ impl Attribute {
             Some(UNIT_FAULT)
         } else if self.description.len() > DESCRIPTION_BYTES_MAX {
             Some("description is above 1024 bytes")
+        } else if self.group.len() > NAME_BYTES_MAX || self.standard.len() > DESCRIPTION_BYTES_MAX {
+            Some("group has at most 63 bytes, and standard at most 1024")
         } else if !is_translated(&self.description_in, DESCRIPTION_BYTES_MAX) {
             Some("description_in has at most 8 languages such as da, each with a text of at most 1024 bytes")
         } else if has_range && !matches!(self.value_type, ValueType::Number | ValueType::Integer) {

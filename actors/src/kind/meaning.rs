@@ -132,6 +132,10 @@ impl Attribute {
         if self.refers_to.is_empty() {
             self.refers_to.clone_from(&old.refers_to);
         }
+        if self.group.is_empty() && self.standard.is_empty() {
+            self.group.clone_from(&old.group);
+            self.standard.clone_from(&old.standard);
+        }
         if self.columns.is_empty() {
             self.columns.clone_from(&old.columns);
             self.shared_columns = old.shared_columns;

@@ -1,11 +1,12 @@
 //! `kvarter report`: what the services gained in a month, as a page for a town council and as CSV.
 //!
 //! `counters` reads history, `gains` sums it up, and `page`, `sheet` and `summary` write the result. Nothing here knows
-//! a particular service: titles, units and baselines come from the kinds.
+//! a particular service: titles, units and baselines come from the kinds. `indicators` adds the city's indicators.
 
 mod counters;
 mod currency;
 mod gains;
+mod indicators;
 mod month;
 mod page;
 mod plot;
@@ -104,7 +105,7 @@ impl Call for Options {
             report.set_price(service, *price)?;
         }
         read(client, &mut report).await?;
-        if report.days_with_data() == 0 {
+        if report.days_with_data() == 0 && report.indicators.iter().all(|indicator| indicator.value.is_none()) {
             bail!(summary::without_data(&report));
         }
         let sheet_path = page_path.with_extension("csv");
@@ -124,6 +125,8 @@ async fn read(client: &Client, report: &mut Report) -> anyhow::Result<()> {
         let kind = twin.device.as_ref().map(|device| &device.kind);
         let Some(index) = report.services.iter().position(|service| Some(&service.kind.name) == kind) else { continue };
         report.services[index].is_running = true;
+        let indicators = indicators::read(client, &report.services[index].kind, &twin, report.month.borders()).await?;
+        report.indicators.extend(indicators);
         if report.services[index].counter().is_some() {
             twins.push((index, twin));
         }

@@ -12,6 +12,7 @@ import { frame } from "./text/frame.js";
 import { gains } from "./text/gains.js";
 import { ideas } from "./text/ideas.js";
 import { incidents } from "./text/incidents.js";
+import { indicators } from "./text/indicators.js";
 import { links } from "./text/links.js";
 import { map } from "./text/map.js";
 import { orders } from "./text/orders.js";
@@ -39,6 +40,7 @@ const TEXTS = {
   ideas,
   importing,
   incidents,
+  indicators,
   gains,
   links,
   map,

@@ -21,7 +21,7 @@
  *   number?: number, name: string, type: string, unit?: string, minimum?: number, maximum?: number, values?: string[],
  *   writable?: boolean, description?: string, intervalS?: number, summary?: string, derived?: boolean, property?: boolean,
  *   bytesMax?: number, refersTo?: string[], time?: boolean, columns?: Attribute[], sharedColumns?: number, title?: Title,
- *   valueTitles?: Record<string, {title?: Title}>, personalDays?: number, descriptionIn?: Title,
+ *   valueTitles?: Record<string, {title?: Title}>, personalDays?: number, descriptionIn?: Title, group?: string, standard?: string,
  * }} Attribute
  * @typedef {{name: string, title?: Title, description?: string, arguments?: Attribute[], sets?: Record<string, string>, holdS?: number}} CommandKind
  * @typedef {{kind: string, attribute: string, releases?: string[], required?: boolean, ageMaxS?: number, alternative?: string[], without?: string, withoutIn?: Title}} Input

@@ -17,6 +17,7 @@ import { ImportView } from "./views/import.js";
 import { IncidentView } from "./views/incident.js";
 import { IncidentsView } from "./views/incidents.js";
 import { maySeeIncidents } from "./views/incidents/record.js";
+import { IndicatorsView } from "./views/indicators.js";
 import { LinksView, mayMakeLinks } from "./views/links.js";
 import { OrdersView, isOrderable } from "./views/orders.js";
 import { ReportsView, maySeeReports, reportBadge } from "./views/reports.js";
@@ -59,6 +60,7 @@ const VIEWS = [
   { id: "devices", route: "/device/:district/:device", View: OneDevice },
   { id: "systems", route: "/systems/:system/:tab?", View: SystemView, title: ({ system }) => systems.value.find(({ id }) => id === system)?.title },
   { id: "services", route: "/services", View: ServicesView, key: "s", isOffered: maySeeServices },
+  { id: "services", route: "/indicators", View: IndicatorsView, isOffered: maySeeServices, title: () => t().indicators.title },
   { id: "cluster", route: "/cluster", View: ClusterView, menu: "bottom", icon: "server", key: "k", isOffered: maySeeCluster },
   { id: "connectors", route: "/connectors", View: ConnectorsView, menu: "bottom", icon: "database", isOffered: maySeeConnectors },
   { id: "roles", route: "/roles", View: RolesView, menu: "bottom", icon: "key-round", isOffered: maySeeRoles },

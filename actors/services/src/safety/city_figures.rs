@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use kvarter_control::kinds::{
-    Charging, HotSpots, Lighting, ParkingGuidance, charging, city_figures, hot_spots, lighting, parking_guidance,
+    AirQuality, Charging, HotSpots, Lighting, ParkingGuidance, air_quality, charging, city_figures, hot_spots,
+    lighting, parking_guidance,
 };
 use kvarter_control::test_harness::{Harness, SensorFault};
 
@@ -46,6 +47,7 @@ impl City {
             harness.register::<Charging>(&format!("{district}/charging"), None);
             harness.register::<ParkingGuidance>(&format!("{district}/parking-guidance"), None);
             harness.register::<HotSpots>(&format!("{district}/hot-spots"), None);
+            harness.register::<AirQuality>(&format!("{district}/station"), None);
         }
         Box::new(Self { energy_kwh: 10_000.0 })
     }
@@ -64,6 +66,9 @@ impl Plant for City {
             harness.report(&name("charging"), charging::ENERGY_CHARGED, self.energy_kwh);
             harness.report(&name("parking-guidance"), parking_guidance::AVAILABLE_SPOT_NUMBER, COUNT);
             harness.report(&name("hot-spots"), hot_spots::HOT_SPOTS, COUNT);
+            for pollutant in [air_quality::PM25, air_quality::PM10, air_quality::NO2] {
+                harness.report(&name("station"), pollutant, CONCENTRATION);
+            }
             for pollutant in [hot_spots::PM25, hot_spots::PM10, hot_spots::NO2] {
                 harness.report(&name("hot-spots"), pollutant, CONCENTRATION);
             }

@@ -10,6 +10,7 @@ use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS};
 
 use super::counters::{Counters, Extent};
 use super::currency::{Currency, EUR};
+use super::indicators::Indicator;
 use super::month::Month;
 
 /// Below this share of a gain, a part without money is not mentioned: a day's money may have been rounded to 0.
@@ -19,6 +20,7 @@ pub(super) struct Report {
     pub(super) month: Month,
     pub(super) currency: Currency,
     pub(super) services: Vec<Service>,
+    pub(super) indicators: Vec<Indicator>,
     pub(super) extent: Extent,
 }
 
@@ -75,7 +77,7 @@ pub(super) enum Absence {
 
 impl Report {
     pub(super) fn new(month: Month, currency: Currency, services: Vec<Service>) -> Self {
-        Self { month, currency, services, extent: Extent::default() }
+        Self { month, currency, services, indicators: Vec::new(), extent: Extent::default() }
     }
 
     /// Call it before [`Self::add`].

@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 
 use kvarter_actors::CITY;
 
+use super::currency::EUR;
 use super::gains::{Account, Gain, Report, Service};
+use super::indicators::{Indicator, is_total};
 use super::plot::{self, Scale};
 use super::words::{MINUS, NOT_COUNTED, Words};
 use crate::language::{Language, say};
@@ -27,7 +29,8 @@ pub(super) fn html(report: &Report, language: Language, town: Option<&str>) -> S
     let kicker = words.pick("Monthly report on the town's services", "Månedsrapport om byens tjenester");
     let kicker = escaped(&town.map_or_else(|| kicker.to_owned(), |town| format!("{town} · {kicker}")));
     let code = words.pick("en", "da");
-    let body = [totals(words), achieved(words), possible(words), absences(words), notes(words)].join("\n");
+    let body =
+        [totals(words), achieved(words), possible(words), indicators(words), absences(words), notes(words)].join("\n");
     format!(
         r#"<!doctype html>
 <html lang="{code}">
@@ -244,6 +247,39 @@ fn method(words: Words<'_>, service: &Service) -> String {
     }
     let label = words.pick("How it is estimated", "Sådan er det skønnet (på engelsk)");
     format!(r#"<p class="method">{label}: <span lang="en">{}</span></p>"#, escaped(&description.replace('`', "")))
+}
+
+fn indicators(words: Words<'_>) -> String {
+    let mut tables = String::new();
+    for group in words.report.indicators.chunk_by(|one, next| one.attribute.group == next.attribute.group) {
+        let title = escaped(words.translated(&group[0].group.title).unwrap_or(&group[0].attribute.group));
+        let head = head(&title, &words.pick(["Value", "Completeness"], ["Værdi", "Datadækning"]));
+        let rows: String = group.iter().map(|one| indicator(words, one)).collect();
+        tables += &format!(r#"<table class="indicators">{head}<tbody>{rows}</tbody></table>"#);
+    }
+    let heading = words.pick("The town's indicators", "Byens nøgletal");
+    let lead = words.pick(
+        "Completeness is the share of the month and of the sensors that had sound data. Totals cover only the time in \
+         which the indicators were recorded, and use no assumed prices, so they can differ from the gains above.",
+        "Datadækning er den del af måneden og af sensorerne, der havde gyldige data. Summer dækker kun den tid, hvor \
+         nøgletallene blev opgjort, og bruger ingen antagne priser, så de kan afvige fra gevinsterne ovenfor.",
+    );
+    if tables.is_empty() { tables } else { format!("<section><h2>{heading}</h2><p>{lead}</p>{tables}</section>") }
+}
+
+fn indicator<'a>(words: Words<'a>, indicator: &'a Indicator) -> String {
+    let attribute = &indicator.attribute;
+    let title = escaped(words.translated(&attribute.title).unwrap_or(&attribute.name));
+    let period = if is_total(attribute) { words.pick("total", "i alt") } else { words.pick("mean", "gennemsnit") };
+    let formula = escaped(words.pick(None, attribute.description_in.get("da")).unwrap_or(&attribute.description));
+    let standard = escaped(&attribute.standard);
+    let name = format!(r#"{title}, {period} <small>{formula} <span lang="en">{standard}</span></small>"#);
+    let rate = if attribute.unit == EUR { words.report.currency.per_eur } else { 1.0 };
+    let value = match indicator.value {
+        Some(value) => words.quantity(Some(value * rate), words.symbol(&attribute.unit)),
+        None => say!(words, "no data", "ingen data"),
+    };
+    row(&name, "", &[value, words.quantity(Some(indicator.completeness), "%")])
 }
 
 fn absences(words: Words<'_>) -> String {

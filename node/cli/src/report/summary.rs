@@ -6,6 +6,7 @@ use kvarter_conventions::unit_symbol;
 use serde_json::{Value, json};
 
 use super::gains::{Absence, Account, District, Gain, Report, Service};
+use super::indicators::Indicator;
 use super::sheet::rounded;
 use super::words::Words;
 use crate::language::Language;
@@ -90,6 +91,7 @@ pub(super) fn json(report: &Report, page: &Path, sheet: &Path) -> Value {
         "achieved": total(Account::Achieved),
         "possible": total(Account::Possible),
         "services": services.map(|service| service_json(report, service)).collect::<Vec<_>>(),
+        "indicators": report.indicators.iter().map(Indicator::json).collect::<Vec<_>>(),
         "page": page.display().to_string(),
         "csv": sheet.display().to_string(),
     })

@@ -26,7 +26,7 @@ impl<'a> Words<'a> {
     }
 
     /// The text of a kind's title in this language, or else in English, or else in any.
-    fn translated<'t>(self, title: impl IntoIterator<Item = (&'t String, &'t String)>) -> Option<&'t str> {
+    pub(super) fn translated<'t>(self, title: impl IntoIterator<Item = (&'t String, &'t String)>) -> Option<&'t str> {
         let order = |code: &'t String| (code != self.pick("en", "da"), code != "en", code);
         title.into_iter().min_by_key(|(code, _)| order(code)).map(|(_, text)| text.as_str())
     }
@@ -78,7 +78,11 @@ impl<'a> Words<'a> {
     }
 
     pub(super) fn unit(self, service: &'a Service) -> &'a str {
-        match service.unit() {
+        self.symbol(service.unit())
+    }
+
+    pub(super) fn symbol(self, unit: &'a str) -> &'a str {
+        match unit {
             EUR => self.currency(),
             HOURS => self.pick("hours", "timer"),
             code => unit_symbol(code),

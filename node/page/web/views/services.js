@@ -6,6 +6,7 @@ import { useServices } from "../services.js";
 import { systemAddress, systemOf, systems } from "../systems.js";
 import { html } from "../vendor/preact.js";
 import { t } from "../words.js";
+import { CITY_FIGURES, IndicatorsLink } from "./indicators.js";
 import { SpanChoice, chosenSpan, gainTitle } from "./system/results.js";
 import { ServiceState } from "./today/states.js";
 
@@ -40,6 +41,7 @@ export function ServicesView() {
   const ordered = gainersFirst(services ?? []);
   return html`<section class="page">
     <${Heading}>${t().views.services}<//>
+    ${ordered.some(({ kind }) => kind.name === CITY_FIGURES) && html`<${IndicatorsLink} />`}
     ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
     ${services?.length === 0 && html`<${Empty} icon="workflow" title=${t().services.noServices} />`}
     ${services?.some(hasBaseline) && html`<p class="quiet">${t().gains.allEstimates}</p><${SpanChoice} span=${span} gains=${gains} /><${GainsNotice} reading=${reading} />`}

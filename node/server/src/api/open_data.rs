@@ -85,7 +85,8 @@ impl Publication {
         Ok(Self { kind: kind.name.clone(), attributes, reader: caller.as_reader_of(scope) })
     }
 
-    fn open_part(&self, twin: Twin) -> Twin {
+    fn open_part(&self, mut twin: Twin) -> Twin {
+        mark_indicators_without_data(&mut twin.reported);
         let Device { name, kind, location, title, mut properties, .. } = twin.device.unwrap_or_default();
         properties.retain(|attribute, _| self.attributes.contains(attribute));
         let published = twin.reported.into_iter().filter(|reported| self.attributes.contains(&reported.attribute));
@@ -98,5 +99,15 @@ impl Publication {
         });
         let device = Device { name, kind, location, title, properties, ..Device::default() };
         Twin { device: Some(device), reported: reported.collect(), ..Twin::default() }
+    }
+}
+
+/// An indicator keeps its last value when its completeness falls to 0.
+fn mark_indicators_without_data(reported: &mut [ReportedAttribute]) {
+    let zeros = reported.iter().filter(|one| one.value.as_ref().and_then(Value::number) == Some(0.0));
+    let indicators: Vec<_> =
+        zeros.filter_map(|one| one.attribute.strip_suffix("Completeness")).map(str::to_owned).collect();
+    for indicator in reported.iter_mut().filter(|one| indicators.contains(&one.attribute)) {
+        indicator.set_quality(Quality::Stale);
     }
 }

@@ -163,7 +163,10 @@ pub(super) fn values(attribute: &Attribute, kinds_page: &str) -> String {
 pub(super) fn meaning(attribute: &Attribute) -> String {
     let amount = |value: f64| format!("{} {}", number(value), unit_symbol(&attribute.unit)).trim_end().to_owned();
     let any_of = |values: &[f64]| values.iter().copied().map(amount).collect::<Vec<_>>().join(" or ");
-    let mut parts = vec![english(&attribute.title), attribute.description.clone()];
+    let mut parts = vec![english(&attribute.title), attribute.description.clone(), attribute.standard.clone()];
+    if !attribute.group.is_empty() {
+        parts.push(format!("Group: {}", attribute.group));
+    }
     if attribute.change_interval_s > 0 {
         parts.push(format!("The desired value changes at most every {}", duration(attribute.change_interval_s)));
     }

@@ -11,6 +11,7 @@ import { districtOf } from "../../town.js";
 import { Prose } from "../../sentences.js";
 import { html } from "../../vendor/preact.js";
 import { day, districtTitle, number, quantity, short, shownBriefly, t, titleOf } from "../../words.js";
+import { CITY_FIGURES, IndicatorsLink } from "../indicators.js";
 import { ServiceSections } from "./tab.js";
 
 /** @typedef {import("../../services.js").Service} Service @typedef {import("../../gains/calendar.js").Span} Span @typedef {import("../../gains.js").Gains} Gains */
@@ -129,6 +130,7 @@ export function Results({ system }) {
   const span = chosenSpan("day");
   const reading = useGains(services, span);
   const content = (/** @type {Service} */ service) => {
+    if (service.kind.name === CITY_FIGURES) return html`<${IndicatorsLink} />`;
     if (!hasBaseline(service)) return html`<${Metrics} service=${service} /><p class="small quiet">${t().gains.noBaseline}</p>`;
     if (!reading.gains) return !reading.error && !reading.unasked && html`<p class="quiet">${t().loading}…</p>`;
     return html`<${Gain} service=${service} gains=${reading.gains} unit=${span.unit} />
