@@ -13,6 +13,7 @@
 
 mod connection;
 mod connector;
+pub mod data_model;
 mod directory;
 mod dry_run;
 pub mod guard;

@@ -12,6 +12,7 @@ mod assets;
 mod city;
 mod content;
 mod data;
+mod dcat;
 mod departures;
 mod drivers;
 mod form;
@@ -20,6 +21,7 @@ mod ideas;
 mod limits;
 mod map;
 mod monitoring;
+mod ngsi_ld;
 mod open311;
 mod page;
 mod parking;
@@ -56,6 +58,8 @@ const MODULES: &[Module] = &[
     ideas::MODULE,
     open311::MODULE,
     voting::MODULE,
+    dcat::MODULE,
+    ngsi_ld::MODULE,
     departures::MODULE,
     parking::MODULE,
     drivers::MODULE,

@@ -6,7 +6,7 @@ use http::{HeaderValue, StatusCode};
 use kvarter_api::ApiError;
 use maud::html;
 
-use crate::{Language, Page, Visit, open311};
+use crate::{Language, Page, Visit, ngsi_ld, open311};
 
 pub(crate) type Answer = Result<Response, Problem>;
 
@@ -55,8 +55,13 @@ impl Problem {
 
     pub(crate) fn render(&self, visit: &Visit) -> Response {
         let is_open311 = visit.uri.path().starts_with(open311::PREFIX);
-        let mut response =
-            if is_open311 { open311::error(visit, self) } else { (self.status(), self.page(visit)).into_response() };
+        let mut response = if is_open311 {
+            open311::error(visit, self)
+        } else if visit.uri.path().starts_with(ngsi_ld::PREFIX) {
+            ngsi_ld::Error::from(self.clone()).into_response()
+        } else {
+            (self.status(), self.page(visit)).into_response()
+        };
         if matches!(self, Self::Busy | Self::Unavailable) {
             response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("10"));
         }

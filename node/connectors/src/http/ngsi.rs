@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use serde_json::{Map, Value as Json};
 
 use crate::connector::Kinds;
+use crate::data_model::{model_of, term};
 use crate::mapping::{MESSAGE_ELEMENTS_MAX, read_time};
 use crate::observation::{Address, Field, Message, Observation, Refusal, is_same_name};
 use crate::values::{point, shown, text};
@@ -38,10 +39,7 @@ pub(super) fn has_entities(recording: &str) -> bool {
 impl Entities {
     pub(super) fn new(kinds: &Kinds, kind: Option<&str>) -> Self {
         let own_names = kinds.keys().map(|name| (name.clone(), name.clone()));
-        let models = kinds.values().filter_map(|kind| {
-            let model = kind.source.strip_prefix("Smart Data Models ")?.split(' ').next()?;
-            Some((term(model).to_owned(), kind.name.clone()))
-        });
+        let models = kinds.values().filter_map(|kind| Some((term(model_of(kind)?).to_owned(), kind.name.clone())));
         Self { kinds: own_names.chain(models).collect(), kind: kind.map(str::to_owned) }
     }
 
@@ -111,11 +109,6 @@ fn time(json: &Json) -> Result<Timestamp, Refusal> {
         end.parse().or_else(|_no_offset| format!("{end}Z").parse()).ok()
     };
     read_time(json).or_else(written).ok_or_else(|| format!("its time {} cannot be read", shown(json)))
-}
-
-/// The last part of an IRI.
-fn term(name: &str) -> &str {
-    name.rsplit(['/', '#', ':']).next().unwrap_or(name)
 }
 
 /// Of an attribute with several instances, the one without a `datasetId`, or else the first.

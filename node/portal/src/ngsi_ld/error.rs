@@ -1,0 +1,58 @@
+//! The errors of NGSI-LD, as problem details.
+
+use axum::response::{IntoResponse, Response};
+use http::StatusCode;
+use http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, CONTENT_TYPE};
+use serde_json::json;
+
+use crate::{Language, Problem};
+
+#[derive(Debug)]
+pub(crate) enum Error {
+    Invalid(String),
+    NotFound(String),
+    Unsupported(String),
+    TooComplex(String),
+    TooMany(String),
+    NoTenant,
+    NotAcceptable,
+    Portal(Problem),
+}
+
+impl From<Problem> for Error {
+    fn from(problem: Problem) -> Self {
+        Self::Portal(problem)
+    }
+}
+
+impl IntoResponse for Error {
+    fn into_response(self) -> Response {
+        let (status, name, detail): (_, _, &str) = match &self {
+            Self::Invalid(detail) => (StatusCode::BAD_REQUEST, "BadRequestData", detail),
+            Self::NotFound(detail) => (StatusCode::NOT_FOUND, "ResourceNotFound", detail),
+            Self::Unsupported(detail) => (StatusCode::UNPROCESSABLE_ENTITY, "OperationNotSupported", detail),
+            Self::TooComplex(detail) => (StatusCode::FORBIDDEN, "TooComplexQuery", detail),
+            Self::TooMany(detail) => (StatusCode::FORBIDDEN, "TooManyResults", detail),
+            Self::NoTenant => (StatusCode::NOT_FOUND, "NonexistentTenant", "leave out the header NGSILD-Tenant"),
+            Self::NotAcceptable => {
+                (StatusCode::NOT_ACCEPTABLE, "InvalidRequest", "accept application/json or application/ld+json")
+            }
+            Self::Portal(problem) => {
+                let name = match problem {
+                    Problem::NotFound => "ResourceNotFound",
+                    Problem::Unavailable | Problem::Busy => "InternalError",
+                    _ => "InvalidRequest",
+                };
+                (problem.status(), name, problem.text(Language::En))
+            }
+        };
+        let body = json!({
+            "type": format!("https://uri.etsi.org/ngsi-ld/errors/{name}"),
+            "title": status.canonical_reason(),
+            "status": status.as_u16(),
+            "detail": detail,
+        });
+        (status, [(CONTENT_TYPE, "application/json"), (ACCESS_CONTROL_ALLOW_ORIGIN, "*")], body.to_string())
+            .into_response()
+    }
+}
