@@ -10,11 +10,14 @@ use std::sync::{Arc, LazyLock};
 
 use kvarter_control::kinds::SOURCES;
 
-use crate::kind::{DocumentError, Kind};
+use crate::kind::{Class, DocumentError, Kind};
+use crate::service::is_built_in_service;
 pub(crate) use renewal::Renewal;
 
 /// A built-in kind is recognised by its description, or else by its class and its attributes up to this number.
 const IDENTIFYING_NUMBER: u16 = 3;
+/// All services have the same first attributes, so this one takes their place.
+const SERVICE_IDENTIFYING_NUMBER: u16 = 10;
 
 /// The kinds by name. Cheap to clone.
 #[derive(Clone, Debug, Default)]
@@ -77,9 +80,17 @@ impl Catalog {
     pub(crate) fn shadows_built_in(&self, name: &str) -> bool {
         let program = Self::built_in();
         let Some((stored, built_in)) = self.kind(name).zip(program.kind(name)) else { return false };
-        let mut first = built_in.attributes.iter().filter(|it| it.number.0 <= IDENTIFYING_NUMBER);
+        let mut first = built_in.attributes.iter().filter(|it| match built_in.class {
+            Class::Service => it.number.0 == SERVICE_IDENTIFYING_NUMBER,
+            Class::Device | Class::Record => it.number.0 <= IDENTIFYING_NUMBER,
+        });
         let lacks_one = first.any(|it| stored.attribute(it.number).is_none_or(|own| own.name != it.name));
         stored.description != built_in.description && (stored.class != built_in.class || lacks_one)
+    }
+
+    /// Whether the cluster itself runs the services of this kind: then no client takes steps for them.
+    pub fn runs_inside(&self, kind: &str) -> bool {
+        is_built_in_service(kind) && !self.shadows_built_in(kind)
     }
 
     /// All kinds in the order of their names, retired or not.

@@ -61,7 +61,7 @@ pub use priority::Priority;
 pub use read::Reader;
 pub use reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark};
 pub use request::{ACCESS_VERSION, ORDERS_VERSION};
-pub use service::{CITY, runs_inside};
+pub use service::CITY;
 pub use shard::{ProposalEnd, ProposalOutcome};
 pub use state::{
     CommandState, ReportedRef, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState, Stream, TwinRef, Wish,

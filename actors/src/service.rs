@@ -48,8 +48,8 @@ pub(crate) use reader_actor::{ReaderActor, ReaderMessage};
 /// The district of twins that belong to the whole city.
 pub const CITY: &str = "city";
 
-/// Whether the cluster itself runs the services of this kind: then no client takes steps for them.
-pub fn runs_inside(kind: &str) -> bool {
+/// By its name alone; [`Catalog::runs_inside`] also knows a town's own kinds.
+pub(crate) fn is_built_in_service(kind: &str) -> bool {
     SOURCES.iter().any(|(name, class, _)| *name == kind && *class == Class::Service)
 }
 

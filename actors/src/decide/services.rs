@@ -12,7 +12,7 @@ use crate::external_inputs::Guard;
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::request::{GUARDS_VERSION, PROBLEMS_VERSION, SERVICE_TIMES_VERSION};
-use crate::service::runs_inside;
+use crate::service::is_built_in_service;
 use crate::state::items::SERVICE_ITEM_BYTES_MAX;
 use crate::state::services::OLD_MODE_ACTIVE;
 use crate::state::wishes::Wish;
@@ -49,7 +49,8 @@ impl Decider<'_> {
         let (mut said, unknown) = self.derived(step)?;
         let number = self.service_twin(step, &kind)?;
         let mode = kind.mode(self.scratch.device(number));
-        let is_guarded = !kind.inputs.is_empty() && self.catalog.knows(GUARDS_VERSION) && !runs_inside(&kind.name);
+        let is_guarded =
+            !kind.inputs.is_empty() && self.catalog.knows(GUARDS_VERSION) && !self.catalog.runs_inside(&kind.name);
         let guard =
             if is_guarded { Guard::new(&self.scratch, self.catalog, &kind, step, mode) } else { Guard::default() };
         let cursor = step.cursor.unwrap_or_default();
@@ -312,7 +313,7 @@ fn values_of(
 
 fn check_size(step: &message::StepService) -> Result<(), Failure> {
     let item = step.items.iter().map(|item| item.value.len()).max().unwrap_or(0);
-    let state_bytes_max = if runs_inside(&step.kind) { STATE_BYTES_MAX } else { SERVICE_STATE_BYTES_MAX };
+    let state_bytes_max = if is_built_in_service(&step.kind) { STATE_BYTES_MAX } else { SERVICE_STATE_BYTES_MAX };
     let patches = step.wishes.len() + step.releases.len() + step.safe_states.len();
     if step.state.as_ref().is_some_and(|state| state.len() > state_bytes_max) {
         Err(Failure::invalid("state", format!("is above {state_bytes_max} bytes")))

@@ -13,7 +13,7 @@ use prost::{DecodeError, Message};
 use crate::TwinRef;
 use crate::kind::{Attribute, Kind, PROBLEM_BYTES_MAX};
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
-use crate::service::runs_inside;
+use crate::service::is_built_in_service;
 
 /// A loss is over at once, but is reported for a day, so that somebody sees it.
 const LOSS_SHOWN_US: i64 = 24 * 3_600 * 1_000_000;
@@ -114,7 +114,7 @@ pub(crate) fn conditions(kind: &Kind, twin: TwinRef<'_>) -> impl Iterator<Item =
         }
     });
     // An external program gets its refusals in the response to its step.
-    let refused = reported(kind.refused_attribute()).filter(|_| runs_inside(&kind.name));
+    let refused = reported(kind.refused_attribute()).filter(|_| is_built_in_service(&kind.name));
     problem.into_iter().chain(refused.map(|text| condition("service_refused", "medium", text)))
 }
 

@@ -168,11 +168,12 @@ impl Router {
         runs_with(self.definition(id), &self.districts[id.district].members)
     }
 
-    /// Whether the devices that would start the service are all of the town's own kinds with built-in names.
+    /// Whether the service, or all devices that would start it, are of the town's own kinds with built-in names.
     pub(super) fn has_only_own_kinds(&self, id: InstanceId, catalog: &Catalog) -> bool {
         let members = &self.districts[id.district].members;
         let mut kinds = self.definition(id).runs_with.iter().filter(|kind| members.contains_key(**kind));
-        self.is_needed(id) && kinds.all(|kind| catalog.shadows_built_in(kind))
+        let is_own = |kind: &&str| catalog.shadows_built_in(kind);
+        self.is_needed(id) && (is_own(&self.definition(id).kind) || kinds.all(is_own))
     }
 
     /// The instance gets nothing until it is resumed, or a device is registered for it.

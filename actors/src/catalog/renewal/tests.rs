@@ -75,6 +75,17 @@ fn an_own_kind_shadows_a_built_in_one_and_a_reworded_one_does_not() {
     assert!(!pump(|pump| pump.description = "Ours.".to_owned()).shadows_built_in("pump"));
 }
 
+#[test]
+fn an_own_service_shadows_a_built_in_one_despite_their_common_attributes() {
+    let runs_inside = |model| {
+        let model = Kind::clone(Catalog::built_in().kind(model).unwrap());
+        let own = Kind { name: "ideas".to_owned(), description: "Ours.".to_owned(), ..model };
+        Catalog::from_iter([own]).runs_inside("ideas")
+    };
+    assert!(!runs_inside("waste"));
+    assert!(runs_inside("ideas"));
+}
+
 /// The kinds of released programs that did not store them as such in the cluster: commit, name, highest number of an
 /// attribute, commands, and XXH3 of the document.
 const RELEASED: &str = include_str!("released.txt");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_actors::{message, runs_inside};
+use kvarter_actors::{Catalog, message};
 use kvarter_api::v1::service_steps_server::ServiceSteps;
 use kvarter_api::v1::{
     Device, DeviceValues, GetServiceInputsRequest, GetServiceStateRequest, InputTwin, IssueCommandRequest, Position,
@@ -39,7 +39,7 @@ impl ServiceSteps for Services {
     ) -> Result<Response<ServiceInputs>, Status> {
         let (caller, request) = Caller::of(request)?;
         let service = name::parse_device(&request.name, "name")?;
-        check_is_external(&request.kind)?;
+        check_is_external(&caller.catalog(), &request.kind)?;
         let shard = caller.shard_of(service.district()).await?;
         let replay_us = request.replay_time.map(conversion::microseconds);
         let read = message::ReadTrustedInputs { name: service.short(), kind: request.kind, replay_us };
@@ -54,7 +54,7 @@ impl ServiceSteps for Services {
         let (caller, request) = Caller::of(request)?;
         let service = name::parse_device(&request.name, "name")?;
         let shard = caller.shard_of(service.district()).await?;
-        let step = step(request, &service, shard)?;
+        let step = step(request, &service, shard, &caller.catalog())?;
         let devices =
             step.wishes.iter().map(|wishes| &wishes.name).chain(step.commands.iter().map(|order| &order.name));
         let devices = devices.chain(step.records.iter().map(|record| &record.name));
@@ -71,8 +71,8 @@ impl ServiceSteps for Services {
     }
 }
 
-fn check_is_external(kind: &str) -> Result<(), Status> {
-    if runs_inside(kind) {
+fn check_is_external(catalog: &Catalog, kind: &str) -> Result<(), Status> {
+    if catalog.runs_inside(kind) {
         return Err(status::invalid("kind", format!("`{kind}` runs in the cluster itself")));
     }
     Ok(())
@@ -88,8 +88,13 @@ fn input_twin(twin: message::TrustedTwin) -> InputTwin {
     }
 }
 
-fn step(request: StepServiceRequest, service: &DeviceName, shard: ShardId) -> Result<message::StepService, Status> {
-    check_is_external(&request.kind)?;
+fn step(
+    request: StepServiceRequest,
+    service: &DeviceName,
+    shard: ShardId,
+    catalog: &Catalog,
+) -> Result<message::StepService, Status> {
+    check_is_external(catalog, &request.kind)?;
     let observed = request.observe_time.map(conversion::microseconds);
     if observed.is_none() && !(request.figures.is_empty() && request.derived.is_empty()) {
         return Err(status::invalid("observe_time", "is required with figures and derived values"));
@@ -192,7 +197,8 @@ mod tests {
         };
         change(&mut request);
         let service = DeviceName::new("yard", "loud-reports").expect("a name");
-        step(request, &service, ShardId(3)).map_or_else(|status| status.message().to_owned(), |_| String::new())
+        step(request, &service, ShardId(3), &Catalog::built_in())
+            .map_or_else(|status| status.message().to_owned(), |_| String::new())
     }
 
     #[test]
