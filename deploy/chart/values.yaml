@@ -94,8 +94,8 @@ portal:
   host: ""
   # The addresses of the ingress controller, whose X-Forwarded-For names the visitor, e.g. [10.42.0.0/16].
   trustedProxies: []
-  # An object store for photos, e.g. s3://city/photos, with its variables in the Secret {release}-portal. Two portals then run.
-  # Empty: one portal runs, with a volume like a node's.
+  # An object store for photos and the keys of votes, e.g. s3://city-portal/photos, with its variables in the Secret {release}-portal.
+  # Do not use the bucket of the backups. Two portals then run. Empty: one portal runs, with a volume like a node's.
   photos: ""
   # Further arguments of `kvarter portal`, e.g. [--mail, /secrets/mail/mail.toml].
   arguments: []

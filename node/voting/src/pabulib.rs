@@ -22,6 +22,8 @@ pub enum FormatError {
     Twice { what: &'static str, id: String },
     #[error("the voter `{voter}` votes for `{project}`, which is not in PROJECTS")]
     UnknownProject { voter: String, project: String },
+    #[error("the voter `{0}` has more cells than the header; put `;` between cells, and `,` between projects")]
+    LongRow(String),
     #[error(transparent)]
     Csv(#[from] csv::Error),
 }
@@ -44,6 +46,11 @@ impl Section {
         index.ok_or(FormatError::Field { section: self.name, name })
     }
 
+    /// A spreadsheet pads the header with empty cells.
+    fn width(&self) -> usize {
+        self.rows[0].iter().rev().skip_while(|heading| heading.is_empty()).count()
+    }
+
     fn value(&self, key: &str) -> Option<&str> {
         self.rows.iter().find(|row| cell(row, 0).eq_ignore_ascii_case(key))?.get(1)
     }
@@ -54,10 +61,10 @@ fn cell(row: &StringRecord, column: usize) -> &str {
 }
 
 pub fn read(text: &str) -> Result<File, FormatError> {
-    let [meta, projects, votes] = sections(text)?;
+    let [meta, listed, votes] = sections(text)?;
     let budget = meta.value("budget").ok_or(FormatError::Field { section: meta.name, name: "budget" })?;
     let budget = amount(budget, "the budget".to_owned())?;
-    let projects = read_projects(&projects)?;
+    let projects = read_projects(&listed)?;
     let ballots = read_ballots(&votes, &projects)?;
     let mut warnings = Vec::new();
     for (key, found) in [("num_projects", projects.len()), ("num_votes", ballots.len())] {
@@ -68,7 +75,18 @@ pub fn read(text: &str) -> Result<File, FormatError> {
     if let Some(other) = meta.value("vote_type").filter(|it| !["approval", "choose-1"].contains(&&*it.to_lowercase())) {
         warnings.push(format!("the votes are {other}: each project with a rank or points counts as one approval"));
     }
-    Ok(File { election: Election { budget, projects, ballots }, warnings })
+    let election = Election { budget, projects, ballots };
+    warnings.extend(first_wrong_total(&listed, &election));
+    Ok(File { election, warnings })
+}
+
+/// Ballots may have been changed: a spreadsheet with decimal commas saves the vote `1,20` as `1,2`.
+fn first_wrong_total(listed: &Section, election: &Election) -> Option<String> {
+    let column = listed.column("votes").ok()?;
+    listed.rows[1..].iter().zip(&election.projects).zip(election.votes()).find_map(|((row, project), found)| {
+        let stated = cell(row, column).parse::<usize>().ok().filter(|stated| *stated != found)?;
+        Some(format!("`votes` of the project `{}` is {stated}, but the ballots give it {found}", project.id))
+    })
 }
 
 fn sections(text: &str) -> Result<[Section; 3], FormatError> {
@@ -129,6 +147,9 @@ fn read_ballots(section: &Section, projects: &[Project]) -> Result<Vec<Ballot>, 
         let voter = cell(row, voter);
         if !voters.insert(voter) {
             return Err(FormatError::Twice { what: "voter", id: voter.to_owned() });
+        }
+        if row.iter().enumerate().any(|(column, text)| !text.is_empty() && column >= section.width()) {
+            return Err(FormatError::LongRow(voter.to_owned()));
         }
         let mut points = points.map_or("", |points| cell(row, points)).split(',');
         let mut ballot = BTreeSet::new();
@@ -194,6 +215,13 @@ mod tests {
     }
 
     #[test]
+    fn a_changed_ballot_gives_a_warning() {
+        let election = read(ODD).unwrap().election;
+        let changed = write(&election, &election.count(), &[]).replace("\n3;b", "\n3;a");
+        assert_eq!(read(&changed).unwrap().warnings, ["`votes` of the project `a` is 1, but the ballots give it 2"]);
+    }
+
+    #[test]
     fn a_refusal_names_its_cause() {
         for (good, bad, cause) in [
             ("VOTES", "", "no section VOTES"),
@@ -201,6 +229,7 @@ mod tests {
             (";40;", ";NaN;", "project `b` is `NaN`"),
             (";40;b", ";40;a", "project `a` is there twice"),
             ("2;30", "1;30", "voter `1` is there twice"),
+            ("2;30", "2;30;a;1;b", "`2` has more cells"),
             ("2;30", "2;30;c", "`2` votes for `c`"),
         ] {
             let error = read(&ODD.replace(good, bad)).err().unwrap().to_string();

@@ -46,11 +46,11 @@ impl CodeKey {
         if self.0.starts_with("named:") { Roll::Named } else { Roll::Numbered }
     }
 
-    /// Letter case does not matter in `id`, nor do hyphens and spaces among digits.
+    /// Letter case does not matter in `id`, nor do a number's hyphens, spaces and leading zeros, which spreadsheets drop.
     pub fn code(&self, id: &str) -> String {
         let digits = id.replace(['-', ' '], "");
         let is_number = digits.bytes().all(|byte| byte.is_ascii_digit());
-        signed(&self.0, &if is_number { digits } else { id.trim().to_lowercase() })
+        signed(&self.0, &if is_number { digits.trim_start_matches('0').to_owned() } else { id.trim().to_lowercase() })
     }
 }
 
@@ -107,6 +107,7 @@ mod tests {
     fn other_spellings_give_the_same_voter() {
         let key = CodeKey::new(Roll::Named, "secret");
         assert_eq!(key.code("000000-0001"), key.code("0000000001"));
+        assert_eq!(key.code("000000-0001"), key.code("1"));
         assert_eq!(key.code("A@town.example"), key.code("a@town.example"));
         assert_ne!(key.code("a-b@town.example"), key.code("ab@town.example"));
         assert_eq!(Voter::of_code("AB01-1XYZ"), Voter::of_code(" aboi lxyz"));

@@ -257,6 +257,7 @@ test("the result explains itself, the sorted ballots give it again, and the key 
   await says("70.000 DKK af 90.000 DKK");
   await inspect("result");
   const file = await (await fetch(`${url}/vote/parks/ballots.pb`)).text();
+  assert.doesNotMatch(file, /were lost/);
   const rows = PEOPLE.map((_, index) => `${index + 1};${index < 20 ? [BENCHES, STAGE] : TREES}\n`);
   assert.equal(file.split("voter_id;vote\n")[1], rows.join(""));
   await writeFile(inData("ballots.pb"), file);

@@ -44,7 +44,8 @@ pub(super) async fn vote(
         if !is_entitled(portal, &round, twin.as_ref(), code).await? {
             return Ok(Standing::UnknownCode);
         }
-        let key = vault.key(&vault.with_key(city, &round).await?).await?;
+        let round = vault.with_key(city, &round).await?;
+        let key = vault.key(&round).await?;
         let Some(twin) = twin else {
             city.register(with_texts(&name, BOX_KIND, &[("round", &round.twin.name())])).await?;
             continue;
@@ -66,6 +67,10 @@ pub(super) async fn vote(
         let count = envelopes.ballots().len() as i64;
         has_written = true;
         if city.patch_unchanged(&twin, [("envelopes", encrypted.into()), ("ballots", count.into())]).await? {
+            if count == 1 {
+                // The ballot counts also without the note.
+                let _logged = vault.note_box(round.fingerprint(), &twin.name()).await;
+            }
             return Ok(Standing::Received);
         }
     }

@@ -14,7 +14,7 @@ use tokio::time::sleep;
 
 use super::boxes;
 use super::round::{Round, Stage};
-use super::vault::{BALLOTS, KEY, OUTCOME};
+use super::vault::{BALLOTS, KEY, LOST, OUTCOME};
 use crate::{Content as _, Listed, Portal, Problem};
 
 const POLL_PAUSE: Duration = Duration::from_secs(3);
@@ -100,6 +100,19 @@ async fn seal_boxes(portal: &Portal, round: &Round) -> Result<Vec<Twin>, Problem
     if twins.iter().any(boxes::is_open) { Err(Problem::Busy) } else { Ok(twins) }
 }
 
+/// Says so if boxes were retired or lost in a restore. The count goes on, since nothing would bring them back.
+async fn record_loss(portal: &Portal, round: &Round, twins: &[Twin]) -> Result<Option<String>, Problem> {
+    let filled: Vec<_> = twins.iter().filter(|twin| !twin.text("envelopes").is_empty()).map(Twin::name).collect();
+    let lost = portal.vault.lost_boxes(round.fingerprint(), &filled).await?;
+    if lost == 0 {
+        return Ok(None);
+    }
+    portal.vault.write(round.fingerprint(), LOST, lost.to_string()).await?;
+    let text = format!("ballot boxes that were lost before the count: {lost}");
+    kvarter_connectors::log(format_args!("warning: the round `{}`: {text}", round.id));
+    Ok(Some(text))
+}
+
 /// Stores the ballots and the outcome, unless that is done.
 async fn count(portal: &Portal, round: &Round) -> Result<Outcome, Problem> {
     if let Some(outcome) = stored_outcome(portal, round).await? {
@@ -107,13 +120,17 @@ async fn count(portal: &Portal, round: &Round) -> Result<Outcome, Problem> {
     }
     let key = portal.vault.key(round).await?;
     let mut election = Election { budget: round.budget, projects: round.projects.clone(), ballots: Vec::new() };
-    for twin in seal_boxes(portal, round).await? {
-        election.ballots.extend(boxes::open(portal, &key, &twin)?.ballots().cloned());
+    let twins = seal_boxes(portal, round).await?;
+    for twin in &twins {
+        election.ballots.extend(boxes::open(portal, &key, twin)?.ballots().cloned());
     }
+    let loss = record_loss(portal, round, &twins).await?;
     let own = round.clone();
     let counted = tokio::task::spawn_blocking(move || {
         let outcome = election.count();
-        let about = [("description", &*own.title), ("instance", &own.id), ("currency", own.twin.text("currency"))];
+        let mut about =
+            vec![("description", &*own.title), ("instance", &own.id), ("currency", own.twin.text("currency"))];
+        about.extend(loss.as_deref().map(|text| ("comment", text)));
         (pabulib::write(&election, &outcome, &about), outcome)
     });
     let (file, outcome) = counted.await.map_err(|error| portal.vault.failure(error))?;

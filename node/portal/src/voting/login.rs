@@ -34,7 +34,7 @@ pub(crate) struct VoterLoginArguments {
     #[arg(long, value_name = "FILE", env = "KVARTER_PORTAL_OIDC_CA", requires = "oidc_issuer")]
     oidc_ca: Option<PathBuf>,
     /// Scopes to ask for, separated by spaces
-    #[arg(long, value_name = "SCOPES", env = "KVARTER_PORTAL_OIDC_SCOPES", default_value = "openid")]
+    #[arg(long, value_name = "SCOPES", env = "KVARTER_PORTAL_OIDC_SCOPES", default_value = "openid", value_parser = scopes)]
     oidc_scopes: String,
     /// The claim of the ID token that identifies a person: its name, or a JSON pointer
     #[arg(long, value_name = "CLAIM", env = "KVARTER_PORTAL_OIDC_CLAIM", default_value = "sub")]
@@ -43,6 +43,11 @@ pub(crate) struct VoterLoginArguments {
 
 fn issuer(text: &str) -> Result<String, &'static str> {
     is_safe_address(text).then(|| text.to_owned()).ok_or("it must begin with https://, unless it is on this machine")
+}
+
+fn scopes(text: &str) -> Result<String, &'static str> {
+    let has_openid = text.split(' ').any(|scope| scope == "openid");
+    has_openid.then(|| text.to_owned()).ok_or("they must include `openid`, and have spaces between them")
 }
 
 impl VoterLoginArguments {

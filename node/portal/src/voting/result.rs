@@ -6,7 +6,7 @@ use kvarter_voting::{Outcome, Project, Tally, Verdict};
 use maud::{Markup, html};
 
 use super::round::{Round, Stage};
-use super::vault::{BALLOTS, OUTCOME};
+use super::vault::{BALLOTS, LOST, OUTCOME};
 use super::{closing, frame};
 use crate::{Answer, Problem, Visit, download, say};
 
@@ -30,7 +30,15 @@ pub(super) async fn page(visit: Visit, Path(id): Path<String>) -> Answer {
             let outcome = closing::stored_outcome(&visit.portal, &round).await?;
             let outcome = outcome.filter(|outcome| outcome.tallies.len() == round.projects.len());
             let outcome = outcome.ok_or_else(|| visit.portal.vault.missing(&round, OUTCOME))?;
-            return Ok(frame(&visit, &round).render(explanation(&visit, &round, &outcome)));
+            let lost = visit.portal.vault.read(&round, LOST).await?;
+            return Ok(frame(&visit, &round).render(html! {
+                @if let Some(lost) = lost {
+                    p.notice.alarm { (say!(visit,
+                        "Some votes are not in this result. Ballot boxes that were lost before the count: {lost}.",
+                        "Nogle stemmer er ikke med i resultatet. Stemmeurner, der gik tabt før optællingen: {lost}.")) }
+                }
+                (explanation(&visit, &round, &outcome))
+            }));
         }
         Stage::Cancelled => visit.pick("The town has cancelled this vote.", "Kommunen har aflyst afstemningen."),
         Stage::Planned => visit.pick("Voting has not begun.", "Afstemningen er ikke begyndt."),

@@ -2,6 +2,7 @@
 //!
 //! They are named by the key's fingerprint, which the round has. So a portal with another store finds none, and refuses.
 
+use std::collections::BTreeSet;
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::time::Duration;
@@ -22,6 +23,8 @@ use crate::{Problem, secret};
 pub(super) const KEY: &str = "key";
 pub(super) const BALLOTS: &str = "pb";
 pub(super) const OUTCOME: &str = "json";
+/// The number of boxes that the count missed; the file exists only if there were any.
+pub(super) const LOST: &str = "lost";
 const STORE_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) struct Vault {
@@ -89,6 +92,20 @@ impl Vault {
         self.call(if_present(self.store().await?.delete(&file(fingerprint, KEY)))).await.map(drop)
     }
 
+    /// Notes that a box got its first ballot. A box that is lost and begun again gets a second note.
+    pub(super) async fn note_box(&self, fingerprint: &str, name: &str) -> Result<(), Problem> {
+        let note = Path::from_iter([fingerprint, &format!("{}.{}", secret::random(), secret::digest([name]))]);
+        self.call(self.store().await?.put(&note, "".into())).await.map(drop)
+    }
+
+    /// How many noted boxes are not among those that are `filled` now.
+    pub(super) async fn lost_boxes(&self, fingerprint: &str, filled: &[String]) -> Result<usize, Problem> {
+        let directory = Path::from_iter([fingerprint]);
+        let notes = self.call(self.store().await?.list_with_delimiter(Some(&directory))).await?.objects;
+        let mut unmatched: BTreeSet<_> = filled.iter().map(|name| secret::digest([name])).collect();
+        Ok(notes.iter().filter_map(|note| note.location.extension()).filter(|name| !unmatched.remove(*name)).count())
+    }
+
     /// Gives the round a key unless it has one. Of several portals that try, the first to name its key wins.
     pub(super) async fn with_key(&self, city: &City, round: &Round) -> Result<Round, Problem> {
         if !round.fingerprint().is_empty() {
@@ -116,4 +133,21 @@ impl Vault {
 
 fn file(fingerprint: &str, extension: &str) -> Path {
     Path::from_iter([format!("{fingerprint}.{extension}")])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_box_that_is_gone_or_was_begun_again_is_lost() {
+        let directory = tempfile::tempdir().unwrap();
+        let vault = Vault::below(directory.path().to_str().unwrap());
+        let filled = ["city/kept", "city/again", "city/unnoted"].map(str::to_owned);
+        for (name, lost) in [("city/kept", 0), ("city/again", 0), ("city/again", 1), ("city/gone", 2)] {
+            vault.note_box("round", name).await.unwrap();
+            assert_eq!(vault.lost_boxes("round", &filled).await, Ok(lost));
+        }
+        assert_eq!(vault.lost_boxes("without-ballots", &[]).await, Ok(0));
+    }
 }
