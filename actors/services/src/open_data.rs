@@ -13,16 +13,18 @@ use std::time::Duration;
 
 use kvarter_control::kinds::data_set::{self, Content, Status};
 use kvarter_control::kinds::{self, DataSet, open_data};
-use kvarter_control::{Kind as _, Mode, Reach, Scope, Service, Time, Twin};
+use kvarter_control::{Kind as _, Mode, Reach, Scope, Service, Time, Twin, Unstored};
 use prost::Message;
 
 use self::tally::Tally;
 
 /// A data set is fresh for this many of its intervals, so that one late update raises no alarm.
 const FRESH_INTERVALS: i64 = 2;
+/// Each check lists all twins of the kind. So the next one waits this long for each, but at most half an interval.
+const PAUSE_PER_TWIN_S: f64 = 0.003;
 const SECOND_US: i64 = 1_000_000;
 
-#[derive(Clone, PartialEq, Message)]
+#[derive(Message)]
 pub(crate) struct OpenData {
     /// The kinds whose twins the next decision gets.
     #[prost(string, repeated, tag = "1")]
@@ -33,6 +35,9 @@ pub(crate) struct OpenData {
     /// A new data set waits for its twins.
     #[prost(bool, tag = "3")]
     is_waiting: bool,
+    /// By data set.
+    #[prost(message, required, tag = "4")]
+    next_checks: Unstored<BTreeMap<String, Time>>,
 }
 
 impl Service for OpenData {
@@ -55,16 +60,22 @@ impl Service for OpenData {
         let mut kinds = BTreeSet::new();
         let mut published = 0;
         let mut stale = 0;
+        let planned = std::mem::take(&mut self.next_checks.0);
         self.is_waiting = false;
         for set in scope.twins::<DataSet>() {
             let (Some(Status::Published), Some(kind)) = (set.status(), set.published_kind()) else { continue };
-            kinds.insert(kind.to_owned());
-            published += 1;
-            if !self.kinds.iter().any(|listed| listed == kind) {
-                self.is_waiting = true;
-            } else if !self.update(scope, set, kind) {
-                stale += 1;
+            let (is_fresh, next_check) = if self.kinds.iter().any(|listed| listed == kind) {
+                (self.update(scope, set, kind), Some(next_check(scope, set, kind)))
+            } else {
+                (set.last_known(data_set::FRESH) != Some(false), planned.get(set.full_name()).copied())
+            };
+            if next_check.is_none_or(|time| time.since(scope.now) <= Self::PERIOD) {
+                kinds.insert(kind.to_owned());
             }
+            self.is_waiting |= next_check.is_none();
+            self.next_checks.0.extend(next_check.map(|time| (set.full_name().to_owned(), time)));
+            published += 1;
+            stale += usize::from(!is_fresh);
         }
         self.kinds = kinds.into_iter().collect();
         scope.report_count(open_data::DATA_SETS, published);
@@ -88,6 +99,11 @@ impl OpenData {
         scope.derive(set, data_set::FRESH, is_fresh);
         is_fresh
     }
+}
+
+fn next_check(scope: &Scope<'_, OpenData>, set: Twin<'_, DataSet>, kind: &str) -> Time {
+    let pause_s = PAUSE_PER_TWIN_S * scope.identities(kind).len() as f64;
+    scope.now.plus_seconds(pause_s.min(set.interval().unwrap_or(0) as f64 / 2.0))
 }
 
 /// Places and properties are always current. So are the metrics of a service that is not off: only changes are stored.

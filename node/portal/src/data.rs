@@ -22,7 +22,7 @@ use http::{HeaderMap, HeaderValue};
 use kvarter_api::v1::Twin;
 
 pub(crate) use self::files::{Files, Format};
-pub(crate) use self::response::public;
+pub(crate) use self::response::{preflight, public};
 pub(crate) use self::set::{DataSet, Part};
 pub(crate) use self::span::Span;
 pub(crate) use self::table::Table;
@@ -38,7 +38,7 @@ fn routes() -> Router {
     Router::new()
         .route("/data", get(pages::list))
         .route("/data/{id}", get(pages::data_set))
-        .route("/data/{id}/{file}", get(file).options(response::preflight))
+        .route("/data/{id}/{file}", get(file).options(preflight))
 }
 
 /// The published parts of a data set's twins; none for counts.

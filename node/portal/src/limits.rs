@@ -77,6 +77,8 @@ pub(crate) struct Limits {
     pub(crate) ideas: Rate,
     /// Supporters take turns, since their conditional writes would conflict.
     pub(crate) supporting: tokio::sync::Mutex<()>,
+    /// Queries of entities take turns, since each keeps a thread busy with all twins of its types.
+    pub(crate) querying: tokio::sync::Mutex<()>,
     pub(crate) posts: Rate,
     pub(crate) connections: Arc<Quota>,
     pub(crate) uploads: Arc<Quota>,
@@ -102,6 +104,7 @@ impl Limits {
             reports: Rate::new(named("reports"), hourly(settings.reports_max), hourly(settings.client_reports_max)),
             ideas: Rate::new(named("ideas"), hourly(settings.reports_max), hourly(settings.client_reports_max)),
             supporting: tokio::sync::Mutex::default(),
+            querying: tokio::sync::Mutex::default(),
             // The server limits the total, by closing the oldest.
             connections: Quota::new(named("connections"), usize::MAX, CLIENT_CONNECTIONS_MAX),
             records: named("records"),

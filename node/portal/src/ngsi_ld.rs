@@ -35,11 +35,11 @@ const JSON_LD: &str = "application/ld+json";
 fn routes() -> Router {
     let unsupported = async || Error::Unsupported("the portal offers only GET of /entities and /types".into());
     let routes = Router::new()
-        .route("/entities", get(query))
-        .route("/entities/", get(query))
-        .route("/entities/{id}", get(retrieve))
-        .route("/types", get(types))
-        .route("/types/{type}", get(one_type))
+        .route("/entities", get(query).options(data::preflight))
+        .route("/entities/", get(query).options(data::preflight))
+        .route("/entities/{id}", get(retrieve).options(data::preflight))
+        .route("/types", get(types).options(data::preflight))
+        .route("/types/{type}", get(one_type).options(data::preflight))
         .route("/{*other}", any(unsupported))
         .method_not_allowed_fallback(unsupported);
     Router::new().nest(PREFIX, routes)
@@ -82,6 +82,7 @@ async fn retrieve(visit: Visit, headers: HeaderMap, Path(id): Path<String>) -> R
         return Err(Error::Invalid(format!("the id `{id}` is not a URI")));
     }
     let published = published(&visit, |name| id.split(':').nth(2) == Some(name)).await?;
+    let _turn = visit.portal.limits.querying.lock().await;
     let entity = entities(&published).find(|entity| entity.id() == id);
     let entity = entity.ok_or_else(|| Error::NotFound(format!("no entity `{id}` is published")))?;
     Ok(respond(&request, &entity.model.context, &entity.json(&request)))
@@ -91,6 +92,7 @@ async fn query(visit: Visit, headers: HeaderMap) -> Result<Response, Error> {
     let request = Request::new(&visit.query, &headers, &[&Request::PARAMETERS[..], &Query::PARAMETERS].concat())?;
     let query = Query::new(&visit.query)?;
     let published = published(&visit, |name| query.types.is_empty() || query.types.contains(&name)).await?;
+    let _turn = visit.portal.limits.querying.lock().await;
     let found: Vec<_> = entities(&published).filter(|entity| request.wants(entity) && query.selects(entity)).collect();
     let page = found.iter().skip(query.offset).take(query.limit).map(|entity| entity.json(&request)).collect();
     let mut response = respond(&request, common_context(&published), &page);
@@ -118,6 +120,7 @@ async fn one_type(visit: Visit, headers: HeaderMap, Path(name): Path<String>) ->
     let request = Request::new(&visit.query, &headers, &[])?;
     let published = published(&visit, |known| known == term(&name)).await?;
     let model = &published.first().ok_or_else(|| Error::NotFound(format!("no type `{name}` is published")))?.model;
+    let _turn = visit.portal.limits.querying.lock().await;
     let all: Vec<_> = entities(&published).collect();
     let mut names: BTreeSet<_> = published.iter().flat_map(|set| set.model.attribute_names()).collect();
     names.retain(|name| all.iter().any(|entity| entity.value(name).is_some()));
@@ -152,5 +155,24 @@ fn respond(request: &Request<'_>, context: &str, body: &Json) -> Response {
 fn link(response: &mut Response, url: &str, relation: &str, media_type: &str) {
     if let Ok(value) = format!(r#"<{url}>; rel="{relation}"; type="{media_type}""#).parse() {
         response.headers_mut().append(LINK, value);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_api::v1::{Device, Kind, Point, ReportedAttribute};
+
+    use super::*;
+
+    #[test]
+    fn a_bus_with_a_stale_position_is_not_at_its_registered_place() {
+        let has_location = |reported| {
+            let device = Some(Device { location: Some(Point::default()), ..Device::default() });
+            let twins = Arc::new(vec![Twin { device, reported, ..Twin::default() }]);
+            let published = [Published { model: Model::of(&Kind::default()), twins }];
+            entities(&published).all(|entity| entity.value("location").is_some())
+        };
+        assert!(has_location(Vec::new()));
+        assert!(!has_location(vec![ReportedAttribute { attribute: "location".into(), ..Default::default() }]));
     }
 }

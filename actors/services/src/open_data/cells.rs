@@ -6,15 +6,18 @@ use std::collections::BTreeMap;
 const THRESHOLD: u32 = 5;
 
 /// The visible cells of one period. A reader may know the city's exact total from elsewhere. So a small cell is hidden
-/// together with the next smallest ones, until their sum reaches the threshold.
+/// together with the next smallest ones, until their sum reaches the threshold. Equal cells are hidden together: a choice
+/// between them by name would tell which of the hidden ones is the small one.
 pub(super) fn visible(counts: &BTreeMap<String, u32>) -> BTreeMap<&str, u32> {
     let mut rising: Vec<_> = counts.iter().map(|(district, count)| (*count, district.as_str())).collect();
     rising.sort_unstable();
     let mut hidden_sum = None;
+    let mut largest_hidden = THRESHOLD - 1;
     let mut visible = BTreeMap::new();
     for (count, district) in rising {
-        if count < THRESHOLD || hidden_sum.is_some_and(|sum| sum < THRESHOLD) {
+        if count <= largest_hidden || hidden_sum.is_some_and(|sum| sum < THRESHOLD) {
             *hidden_sum.get_or_insert(0) += count;
+            largest_hidden = largest_hidden.max(count);
         } else {
             visible.insert(district, count - count % THRESHOLD);
         }

@@ -96,6 +96,36 @@ fn no_small_cell_can_be_recovered_from_all_that_is_published() {
 }
 
 #[test]
+fn no_table_of_four_districts_gives_away_a_small_cell() {
+    let base = SENSORS + 1;
+    let mut alike: BTreeMap<_, Vec<[u32; 4]>> = BTreeMap::new();
+    for number in 1..base.pow(4) {
+        let counts = [0, 1, 2, 3].map(|digit| number / base.pow(digit) % base);
+        let cells = ["a", "b", "c", "d"].map(str::to_owned).into_iter().zip(counts).collect();
+        let known = (counts.iter().sum::<u32>(), format!("{:?}", cells::visible(&cells)));
+        alike.entry(known).or_default().push(counts);
+    }
+    for possible in alike.values() {
+        let counts = possible[0];
+        for index in (0..4).filter(|index| counts[*index] < 5) {
+            assert!(possible.iter().any(|other| other[index] != counts[index]), "{counts:?}");
+        }
+    }
+}
+
+#[test]
+fn a_large_kind_is_listed_less_often_and_stays_stale_meanwhile() {
+    let mut city = town_with_sensors();
+    (0..11_000).for_each(|number| city.register::<PresenceSensor>(&format!("d/s-{number}"), None));
+    city.advance(3 * HOUR);
+    for listed in [0, 1, 0, 1] {
+        city.run_after(OpenData::PERIOD);
+        assert_eq!(city.service::<OpenData>().further_kinds().len(), listed);
+        assert_eq!(city.metric(open_data::STALE_SETS), Some(1));
+    }
+}
+
+#[test]
 fn counts_are_late_and_rounded_and_end_when_the_devices_are_silent() {
     let mut city = town_with_sensors();
     city.advance(HOUR - city.now.since(city.now.floor(HOUR)));

@@ -117,6 +117,7 @@ test("caches, other sites and readers of ranges are served", async () => {
   const status = async (/** @type {object} */ headers) => (await get(file, { headers })).status;
   assert.equal(await status({ "if-none-match": headers.get("etag") }), 304);
   assert.equal(await status({ range: "bytes=999999-" }), 416);
+  assert.equal((await fetch(`${url}/ngsi-ld/v1/entities`, { method: "OPTIONS" })).status, 204);
   assert.equal(await status({ range: "bytes=0-3", "if-range": '"old"' }), 200);
 });
 

@@ -26,6 +26,8 @@ const HISTORY_REFRESH: Duration = Duration::from_secs(60);
 const CURRENT_AGE_MAX: SignedDuration = SignedDuration::from_mins(3);
 const HISTORY_AGE_MAX: SignedDuration = SignedDuration::from_hours(2);
 const TWINS_MAX: usize = 100_000;
+/// Twins times attributes in the current state, which is kept in memory.
+const VALUES_MAX: usize = 400_000;
 /// Twins times attributes in a file of history. Each takes one search.
 const SERIES_MAX: usize = 10_000;
 /// Searches then take at most half of the calls that a node allows the portal.
@@ -86,6 +88,10 @@ impl Copies {
     }
 }
 
+fn twins_max(set: &DataSet) -> usize {
+    TWINS_MAX.min(VALUES_MAX / set.attributes.len().max(1))
+}
+
 fn no_older<T>(copy: Snapshot<T>, age_max: SignedDuration) -> Result<Snapshot<T>, Problem> {
     if Timestamp::now().duration_since(copy.read_at) <= age_max { Ok(copy) } else { Err(Problem::Unavailable) }
 }
@@ -101,11 +107,12 @@ impl City {
         let copy = self.published.current(set);
         let attributes = self.attributes_of(set).await?;
         let calls = Arc::clone(&self.calls);
+        let twins_max = twins_max(set);
         let set = set.clone();
         let read = Box::pin(async move {
             let twins = if set.is_counts { Vec::new() } else { calls.published_twins(&set).await? };
             let pause = LIST_PAUSE + LIST_PAUSE_PER_TWIN.mul_f64(twins.len() as f64);
-            let is_complete = twins.len() <= TWINS_MAX;
+            let is_complete = twins.len() <= twins_max;
             let render = move || {
                 let table = if set.is_counts {
                     Table::of_counts([&*set.counts], &(..))
@@ -120,7 +127,7 @@ impl City {
         let copy = copy.get(&self.tasks, 0, read).await?;
         let too_many = || {
             Problem::TooLarge(format!(
-                "A data set has at most {TWINS_MAX} devices. The town can publish it by district."
+                "A data set with these attributes has at most {twins_max} devices. The town can publish it by district."
             ))
         };
         Ok(Snapshot { value: Option::clone(&copy).ok_or_else(too_many)?, read_at: copy.read_at })
@@ -168,7 +175,7 @@ async fn in_thread<T: Send + 'static>(render: impl FnOnce() -> T + Send + 'stati
 }
 
 impl Calls {
-    /// Stops beyond [`TWINS_MAX`].
+    /// Stops beyond [`twins_max`].
     async fn published_twins(&self, set: &DataSet) -> Result<Vec<Twin>, Problem> {
         let mut twins = Vec::new();
         let mut page_token = String::new();
@@ -177,7 +184,7 @@ impl Calls {
             let page = self.observe(self.client.published_twins(request)).await?;
             twins.extend(page.twins);
             page_token = page.next_page_token;
-            if page_token.is_empty() || twins.len() > TWINS_MAX {
+            if page_token.is_empty() || twins.len() > twins_max(set) {
                 return Ok(twins);
             }
         }

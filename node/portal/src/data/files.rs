@@ -98,14 +98,22 @@ fn csv(table: &Table) -> anyhow::Result<Vec<u8>> {
     Ok(writer.into_inner()?)
 }
 
+/// Stops when the text is too long for a download.
 fn geojson(table: &Table) -> String {
     let feature = |row: &Vec<Json>| {
         let properties: Json =
             table.columns.iter().map(|column| column.name.as_str()).zip(row.iter().cloned()).collect();
         format!(r#"{{"type":"Feature","geometry":{},"properties":{properties}}}"#, table.geometry(row))
     };
-    let features: Vec<_> = table.rows.iter().map(feature).collect();
-    format!(r#"{{"type":"FeatureCollection","features":[{}]}}"#, features.join(",\n"))
+    let mut text = r#"{"type":"FeatureCollection","features":["#.to_owned();
+    for (index, row) in table.rows.iter().enumerate() {
+        if text.len() > CLIENT_BUFFERED_BYTES_MAX {
+            break;
+        }
+        text += if index == 0 { "" } else { ",\n" };
+        text += &feature(row);
+    }
+    text + "]}"
 }
 
 fn schema(table: &Table) -> Json {
@@ -169,10 +177,21 @@ fn write<T: DataType>(
 
 #[cfg(test)]
 mod tests {
-    use parquet::file::reader::SerializedFileReader;
+    use parquet::file::reader::{FileReader as _, SerializedFileReader};
     use parquet::record::RowAccessor as _;
 
     use super::*;
+    use crate::data::span::ROWS_MAX;
+
+    #[test]
+    fn the_longest_history_of_usual_rows_fits_a_download_as_geojson() {
+        let row = r#"["north-harbour/traffic-flow-1234", "2026-01-01T00:00:00Z", "averageVehicleSpeed", 43.5678, null,
+            3600, 56.1523456, 10.2123456]"#;
+        let table = Table { rows: vec![serde_json::from_str(row).unwrap(); 100], ..Table::of_history(&[]) };
+        let text = geojson(&table);
+        assert_eq!(serde_json::from_str::<Json>(&text).unwrap()["features"][99]["geometry"]["type"], "Point");
+        assert!(text.len() * ROWS_MAX / 100 <= CLIENT_BUFFERED_BYTES_MAX);
+    }
 
     #[test]
     fn the_counts_of_a_span_are_the_same_in_csv_and_parquet() {
@@ -180,7 +199,7 @@ mod tests {
         let files = Files::of(Table::of_counts(lists, &(3_600..)));
         assert_eq!(files.get(Format::Csv).unwrap().bytes, "district,time,count\nquay,1970-01-01T01:00:00Z,10\n");
         let reader = SerializedFileReader::new(files.get(Format::Parquet).unwrap().bytes).unwrap();
-        let row = reader.into_iter().next().unwrap().unwrap();
+        let row = reader.get_row_iter(None).unwrap().next().unwrap().unwrap();
         assert_eq!(row.get_string(0).unwrap(), "quay");
         assert_eq!(row.get_timestamp_millis(1).unwrap(), 3_600_000);
         assert_eq!(row.get_long(2).unwrap(), 10);

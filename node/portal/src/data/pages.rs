@@ -100,8 +100,8 @@ fn explanation(visit: &Visit, set: &DataSet) -> String {
     };
     say!(
         visit,
-        "These data concern people, so they only count {what}. Districts with fewer than five are left out, and sometimes one more.",
-        "Disse data vedrører personer og tæller derfor kun {what}. Distrikter med under fem er udeladt, og nogle gange ét mere."
+        "These data concern people, so they only count {what}. Districts with fewer than five are left out, and sometimes the next smallest.",
+        "Disse data vedrører personer og tæller derfor kun {what}. Distrikter med under fem er udeladt, og nogle gange de næstmindste."
     )
 }
 

@@ -29,7 +29,7 @@ pub(crate) fn public(request: &HeaderMap, media_type: &'static str, bytes: Bytes
     PublicFile::new(media_type, bytes).respond(request)
 }
 
-pub(super) async fn preflight() -> Response {
+pub(crate) async fn preflight() -> Response {
     (StatusCode::NO_CONTENT, HEADERS).into_response()
 }
 

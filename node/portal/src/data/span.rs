@@ -10,7 +10,7 @@ use super::Part;
 
 const DAY_S: i64 = 86_400;
 /// Periods are lengthened until a file has no more rows. Its GeoJSON then still fits a download.
-const ROWS_MAX: usize = 60_000;
+pub(super) const ROWS_MAX: usize = 50_000;
 /// As the API allows.
 const PERIODS_MAX: usize = 10_000;
 
@@ -64,8 +64,8 @@ mod tests {
         let now = "2028-03-05T12:00:00Z".parse().unwrap();
         let periods = |name, series| Some(Span::named(name, now)?.borders(now, 3_600, series).len() - 1);
         assert_eq!(periods("2028-02", 1), Some(29 * 24));
-        assert_eq!(periods("2028-03-05", 5_000), Some(12));
-        assert_eq!(periods("history", 10_000), Some(6));
+        assert_eq!(periods("2028-03-05", 5_000), Some(8));
+        assert_eq!(periods("history", 10_000), Some(5));
         assert_eq!(["2028-03-06", "2028-13", "1999-01", ""].map(|name| periods(name, 1)), [None; 4]);
     }
 }

@@ -64,7 +64,10 @@ impl Entity<'_> {
         if let Some(value) = self.property(name).or_else(|| self.reading(name)?.value.as_ref()) {
             return converted(value, self.model.attribute(name)?);
         }
+        let is_reported = self.twins.iter().flat_map(|twin| &twin.reported).any(|reading| reading.attribute == name);
         match name {
+            // A bus whose position is stale is not at its registered place.
+            _ if is_reported => None,
             "name" => self.device.title.as_deref().filter(|title| !title.is_empty()).map(Json::from),
             "location" => self.device.location.map(geojson),
             "dateObserved" if self.model.name.ends_with("Observed") => {
