@@ -109,7 +109,7 @@ const REWORDED: &[(&str, &str)] = &[
     ),
     (
         "Energy saved ÷ energy at full light from dusk to dawn, both since the service began.",
-        "Share of the energy that lamps would use at full light from dusk to dawn.",
+        "Of what lamps would have taken at full light from dusk to dawn.",
     ),
     (
         "Mean of the districts' PM2.5 in the last 24 hours.",
@@ -158,10 +158,6 @@ const REWORDED: &[(&str, &str)] = &[
         "Last part of the name of the device that it is about.",
     ),
     ("Number of lamps in the district.", "Lamps of the district."),
-    (
-        "Share of the energy that lamps would use at full light from dusk to dawn.",
-        "Of what lamps would have taken at full light from dusk to dawn.",
-    ),
     (
         "Signs lead only to garages that are expected to have this many free places on arrival.",
         "Signs lead only to garages that are expected to have so many free places when one gets there.",
