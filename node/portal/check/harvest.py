@@ -121,7 +121,7 @@ class OpenData(unittest.TestCase):
     def test_a_client_of_ngsi_ld_gets_only_what_is_published_and_good(self) -> None:
         address = urlsplit(self.url())
         client = ngsildclient.Client(address.hostname, address.port, verbose=False)
-        self.assertEqual(client.list_types(), ["CityFigures", "WasteContainer"])
+        self.assertEqual(client.types.list(), ["CityFigures", "WasteContainer"])
         self.assertEqual(client.count(type="WasteContainer"), 3)
         [full] = client.query(type="WasteContainer", q="fillingLevel>0.8")
         self.assertEqual(full.to_dict()["fillingLevel"]["value"], 0.9)

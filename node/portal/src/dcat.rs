@@ -145,11 +145,9 @@ impl Catalog<'_> {
 
     fn publisher(&mut self, name: &str) -> Object {
         let id: String = byte_serialize(name.as_bytes()).collect();
-        self.graph.add(
-            &self.portal.url(&format!("/data#publisher-{id}")),
-            "foaf:Agent",
-            [("foaf:name", Text(name.into()))],
-        )
+        let url = self.portal.url(&format!("/data#publisher-{id}"));
+        self.graph.add(&url, "org:Organization", []);
+        self.graph.add(&url, "foaf:Agent", [("foaf:name", Text(name.into()))])
     }
 
     fn theme(&mut self, code: &str) -> Option<Object> {
