@@ -17,7 +17,7 @@ attributes:
     standard: 'ISO 37122: Percentage of street lighting managed by a light performance management system'
     description: Lamps in districts with automatic lighting ÷ all registered lamps.
     description_in:
-      da: Lamper i distrikter med automatisk belysning ÷ alle registrerede lamper.
+      da: Lamper i distrikter med automatisk belysning divideret med alle registrerede lamper.
   - number: 11
     name: streetLightingEnergy
     title: {en: Street lighting consumption, da: Gadebelysningens elforbrug}
@@ -37,7 +37,7 @@ attributes:
     group: environmental
     description: Energy saved ÷ energy at full light from dusk to dawn, both since the service began.
     description_in:
-      da: Sparet energi ÷ energi ved fuldt lys fra skumring til daggry, begge siden tjenesten begyndte.
+      da: Sparet energi divideret med energi ved fuldt lys fra skumring til daggry, begge siden tjenesten begyndte.
   - number: 13
     name: pm25
     title: {en: PM2.5, da: 'PM2,5'}
@@ -118,7 +118,7 @@ attributes:
     standard: 'ITU-T Y.4903: Intersection control'
     description: Signals with working detectors in districts with automatic control ÷ all registered signals.
     description_in:
-      da: Signalanlæg med fungerende detektorer i distrikter med automatisk styring ÷ alle registrerede anlæg.
+      da: Signalanlæg med fungerende detektorer i distrikter med automatisk styring divideret med alle registrerede anlæg.
   - number: 21
     name: peakLoadAvoided
     title: {en: Peak load avoided, da: Undgået spidslast}
@@ -262,7 +262,7 @@ attributes:
     group: governance
     description: First promises that were kept ÷ all first promises whose outcome is known.
     description_in:
-      da: Overholdte første løfter ÷ alle første løfter med kendt udfald.
+      da: Overholdte første løfter divideret med alle første løfter med kendt udfald.
   - number: 37
     name: openIncidents
     title: {en: Open incidents, da: Åbne hændelser}
@@ -288,7 +288,7 @@ attributes:
     group: governance
     description: Fresh data sets ÷ all published ones.
     description_in:
-      da: Opdaterede datasæt ÷ alle offentliggjorte.
+      da: Opdaterede datasæt divideret med alle offentliggjorte.
   - number: 40
     name: indicatorsWithData
     title: {en: Indicators with data, da: Nøgletal med data}
@@ -297,7 +297,7 @@ attributes:
     group: governance
     description: Other indicators that have data ÷ all other indicators.
     description_in:
-      da: Øvrige nøgletal, der har data ÷ alle øvrige nøgletal.
+      da: Øvrige nøgletal, der har data divideret med alle øvrige nøgletal.
   - {number: 210, name: managedStreetLightingCompleteness, type: number, unit: P1,
      title: {en: Managed street lighting (completeness), da: Styret gadebelysning (datadækning)}}
   - {number: 211, name: streetLightingEnergyCompleteness, type: number, unit: P1,
