@@ -35,9 +35,9 @@ attributes:
     type: number
     unit: P1
     group: environmental
-    description: Energy saved ÷ energy at full light from dusk to dawn, both since the service began.
+    description: Energy saved ÷ energy at full light from dusk to dawn, over all nights so far.
     description_in:
-      da: Sparet energi divideret med energi ved fuldt lys fra skumring til daggry, begge siden tjenesten begyndte.
+      da: Sparet energi divideret med energi ved fuldt lys fra skumring til daggry, for alle nætter indtil nu.
   - number: 13
     name: pm25
     title: {en: PM2.5, da: 'PM2,5'}

@@ -108,7 +108,7 @@ const REWORDED: &[(&str, &str)] = &[
         "Consumption of public street lighting (ISO 37120), since the service began.",
     ),
     (
-        "Energy saved ÷ energy at full light from dusk to dawn, both since the service began.",
+        "Energy saved ÷ energy at full light from dusk to dawn, over all nights so far.",
         "Of what lamps would have taken at full light from dusk to dawn.",
     ),
     (
