@@ -60,7 +60,7 @@ const CRATES: [Crate; 23] = [
     Crate {
         dir: "node/connectors",
         name: "kvarter-connectors",
-        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features"],
+        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features", "kvarter-routing"],
         never: &["ractor", "openraft", "raft-engine", "sled"],
     },
     Crate {

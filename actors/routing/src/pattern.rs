@@ -16,7 +16,7 @@ pub struct Pattern {
     /// A digit for each stop, as the kind describes it; may be empty.
     boarding: String,
     pub stops: Vec<String>,
-    sequences: Vec<u32>,
+    pub sequences: Vec<u32>,
     pub arrivals_s: Vec<i64>,
     pub departures_s: Vec<i64>,
     first_day: Date,
@@ -26,6 +26,12 @@ pub struct Pattern {
 
 /// Id, start and block of a trip.
 pub type TripRow = (String, i64, String);
+
+/// The `trip_id` and `start_time` of a departure from `frequencies.txt`, which an import names `ID HH:MM:SS`.
+pub fn repeated_trip(id: &str, start_s: i64) -> Option<(&str, &str)> {
+    let start = || format!("{:02}:{:02}:{:02}", start_s / 3_600, start_s / 60 % 60, start_s % 60);
+    id.rsplit_once(' ').filter(|(_, time)| *time == start())
+}
 
 impl Pattern {
     /// With the id, start and block of each trip. `text` returns an attribute of the record.
@@ -89,6 +95,14 @@ impl Pattern {
     pub fn midnight_s(&self, day: Date) -> Option<i64> {
         let noon = day.at(12, 0, 0, 0).to_zoned(self.time_zone.clone()).ok()?;
         Some(noon.timestamp().as_second() - DAY_S / 2)
+    }
+
+    /// The runs within about a day of `at_s` of the trip that starts `start_s` after midnight: the service day of each,
+    /// and its start in seconds since 1970.
+    pub fn runs_around(&self, start_s: i64, at_s: i64) -> impl Iterator<Item = (Date, i64)> {
+        let day = self.day_of(at_s - start_s);
+        let days = [day.yesterday(), Ok(day), day.tomorrow()].into_iter().flatten();
+        days.filter(|day| self.runs_on(*day)).filter_map(move |day| Some((day, self.midnight_s(day)? + start_s)))
     }
 
     pub fn day_of(&self, at_s: i64) -> Date {

@@ -112,15 +112,19 @@ connectors add their own. */}}
 {{- range .Values.access.jobRoles }}{{ $grants = append $grants (printf "%s=client:chart-jobs" .) }}{{ end }}
 {{- range $name, $connector := .Values.connectors }}
 {{- $scope := $connector.scope }}
-{{- if not (hasKey $connector "scope") }}{{ $scope = include "kvarter.scope" (dict "name" $name "arguments" $connector.arguments) }}{{ end }}
+{{- if not (hasKey $connector "scope") }}{{ $scope = include "kvarter.scope" (dict "name" $name "twins" (printf "--label connector=%s" $name) "arguments" $connector.arguments) }}{{ end }}
 {{- $grants = append $grants (printf "gateway=client:chart-connector-%s %s" $name $scope | trim) }}
+{{- if eq (first $connector.arguments) "gtfs-realtime" }}
+{{- $timetable := include "kvarter.scope" (dict "name" $name "twins" "--kind timetable --kind bus_stop" "arguments" $connector.arguments) }}
+{{- $grants = append $grants (printf "reader=client:chart-connector-%s %s" $name $timetable) }}
+{{- end }}
 {{- end }}
 {{- concat $grants (.Values.access.grants | default list) | uniq | toJson }}
 {{- end }}
 
-{{- /* The default scope of the connector `name`: its label, in the districts that its `arguments` name. */}}
+{{- /* A scope of the connector `name`: these `twins`, in the districts that its `arguments` name. */}}
 {{- define "kvarter.scope" -}}
-{{- $scope := printf "--label connector=%s" .name }}
+{{- $scope := .twins }}
 {{- $words := list }}
 {{- range toStrings .arguments }}{{ $words = concat $words (regexSplit "=" . 2) }}{{ end }}
 {{- $option := "" }}

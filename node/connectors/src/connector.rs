@@ -49,8 +49,13 @@ pub(crate) trait Connector {
     /// Checks the connector's settings against the cluster's kinds, before anything is changed.
     fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()>;
 
+    /// Reads what else it needs of the cluster, also for `--try`.
+    async fn load(&mut self, _client: &Client, _naming: &Naming) -> anyhow::Result<()> {
+        Ok(())
+    }
+
     /// The messages in the file of `--try`.
-    fn recorded(&self, recording: &str) -> anyhow::Result<Vec<Message>>;
+    fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>>;
 
     /// Submits messages until `kit.stop` is cancelled, then settles those in flight. A source that fails is reported
     /// to `kit.health` and tried again; an error ends the process.
@@ -172,6 +177,7 @@ impl CommonArguments {
         let registers = !self.no_register && self.id_label.is_none();
         let template = Template { labels: labels.clone(), location: self.at, registers };
         let naming = Naming::new(district, description.has_districts, self.id_label.clone(), kinds, template);
+        connector.load(client, &naming).await?;
         if let Some(file) = &self.recorded {
             return dry_run::run(file, &connector, naming, client).await;
         }

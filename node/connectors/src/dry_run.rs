@@ -13,7 +13,6 @@ use crate::connector::{Connector, kind_named};
 use crate::log::printable;
 use crate::naming::Naming;
 use crate::observation::{FittedValue, Observation, Refusal, listed};
-use crate::text_file::decoded;
 use crate::values::{out_of_range, to_json};
 
 const RECORDING_BYTES_MAX: usize = 16 << 20;
@@ -103,11 +102,11 @@ async fn preview(observation: &Observation, naming: &mut Naming, client: &Client
     Ok(Preview { lines, refusals: fitted.refusals })
 }
 
-fn read(file: &Path) -> anyhow::Result<String> {
+fn read(file: &Path) -> anyhow::Result<Vec<u8>> {
     let source: Box<dyn std::io::Read> =
         if file == Path::new("-") { Box::new(std::io::stdin()) } else { Box::new(std::fs::File::open(file)?) };
     let mut bytes = Vec::new();
     source.take(RECORDING_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
     ensure!(bytes.len() <= RECORDING_BYTES_MAX, "it has more than {RECORDING_BYTES_MAX} bytes");
-    Ok(decoded(&bytes))
+    Ok(bytes)
 }

@@ -108,7 +108,8 @@ impl Connector for Http {
         self.mapping.check(kinds)
     }
 
-    fn recorded(&self, recording: &str) -> anyhow::Result<Vec<Message>> {
+    fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
+        let recording = &text_file::decoded(recording);
         if ngsi::has_entities(recording) {
             return self.entities.convert(recording.as_bytes()).map_err(anyhow::Error::msg);
         }

@@ -16,6 +16,7 @@ mod connector;
 pub mod data_model;
 mod directory;
 mod dry_run;
+pub mod gtfs_realtime;
 pub mod guard;
 mod health;
 mod http;
@@ -53,6 +54,7 @@ Examples:
   kvarter connect mqtt --mapping bins.yaml --district street --try recorded.txt
   kvarter connect http --listen 127.0.0.1:8080 --kind waste_container --district street
   kvarter connect prices --area DK1 --district street
+  kvarter connect gtfs-realtime --url https://buses.example/positions.pb --district transit
 
 A connector runs until it is stopped. Its twin shows its health, its counts and the last refused messages: see \
 `kvarter twin list --kind connector`.";
@@ -73,6 +75,7 @@ enum Source {
     Http(http::HttpArguments),
     Prices(provider::PricesArguments),
     Weather(provider::WeatherArguments),
+    GtfsRealtime(gtfs_realtime::GtfsRealtimeArguments),
     /// Print a format as a mapping file, to see its keys or to begin your own
     Format {
         /// The format to print
@@ -91,6 +94,7 @@ impl ConnectArguments {
             Source::Weather(arguments) => {
                 self.common.run(arguments.connector(self.common.at, self.common.is_dry_run())?)
             }
+            Source::GtfsRealtime(arguments) => self.common.run(arguments.connector(self.common.is_dry_run())?),
             Source::Format { format } => {
                 Ok(std::io::stdout().write_all(format.file().as_bytes()).map(|()| ExitCode::SUCCESS)?)
             }

@@ -75,7 +75,8 @@ impl Connector for Mqtt {
         self.mapping.check(kinds)
     }
 
-    fn recorded(&self, recording: &str) -> anyhow::Result<Vec<Message>> {
+    fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
+        let recording = &crate::text_file::decoded(recording);
         let mut messages = self.mapping.recorded(recording)?;
         for message in &mut messages {
             if message.origin.contains('/') && !self.mapping.matches(&message.origin) {

@@ -121,7 +121,7 @@ impl Naming {
         Ok((device, kind))
     }
 
-    fn only_district(&self) -> Option<&str> {
+    pub(crate) fn only_district(&self) -> Option<&str> {
         self.district.as_deref().filter(|_| !self.has_districts)
     }
 

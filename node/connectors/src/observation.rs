@@ -94,7 +94,7 @@ impl Field {
         Self { name: name.to_owned(), value: Ok(value.into()), unit: None, tolerance: 0.0, time: None }
     }
 
-    fn has_value(&self) -> bool {
+    pub(crate) fn has_value(&self) -> bool {
         self.value != Ok(Json::Null)
     }
 

@@ -8,7 +8,7 @@ mod cache;
 mod dmi;
 mod energinet;
 mod entsoe;
-mod fetch;
+pub(crate) mod fetch;
 mod met;
 mod poller;
 mod prices;
@@ -162,7 +162,8 @@ impl<P: Provider> Connector for Polling<P> {
         kind_named(kinds, P::KIND).map(drop).map_err(anyhow::Error::msg)
     }
 
-    fn recorded(&self, recording: &str) -> anyhow::Result<Vec<Message>> {
+    fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
+        let recording = &crate::text_file::decoded(recording);
         let (known, first_s) = self.provider.recorded(recording).map_err(anyhow::Error::msg)?;
         let origin = format!("the answer as of its first time, {}", timestamp(first_s));
         let fields = self.provider.fields(&known, first_s);

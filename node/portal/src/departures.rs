@@ -1,6 +1,9 @@
 //! `/stops`: finds a stop, and shows its next departures with the warnings for its place. `board` computes them.
+//! `realtime` publishes the same for other systems.
 
 mod board;
+mod entities;
+mod realtime;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,12 +18,18 @@ use kvarter_conventions::{district_of_short, name_part};
 use maud::{Markup, html};
 
 use self::board::{Bus, Departure, Prediction, SILENT_MAX_S, Timetable};
+pub(crate) use self::realtime::Editions;
 use crate::search::Search;
 use crate::warnings::notice;
 use crate::{Answer, Content as _, Entry, Listed, Module, Page, Problem, Visit, icon, say};
 
 pub(crate) const MODULE: Module = Module {
-    routes: || Router::new().route("/stops", get(find)).route("/stops/{district}/{stop}", get(show)),
+    routes: || {
+        Router::new()
+            .route("/stops", get(find))
+            .route("/stops/{district}/{stop}", get(show))
+            .route("/gtfs-realtime/{district}/{file}", get(realtime::feed))
+    },
     entry: Some(Entry { path: "/stops", icon: "bus", title: ("Departures", "Afgange") }),
     assets: &[("boards.css", include_str!("../web/boards.css"))],
 };
@@ -30,6 +39,8 @@ const LATE_S: i64 = 120;
 
 struct Stop {
     name: String,
+    /// Its GTFS `stop_id`.
+    id: Option<String>,
     title: String,
     /// The title as searches compare it.
     key: String,
@@ -39,6 +50,12 @@ struct Stop {
 
 /// The time of the latest report that the service `public_transport` has used.
 struct Predicted(Timestamp);
+
+impl Predicted {
+    fn is_current(&self, now_s: i64) -> bool {
+        now_s - self.0.as_second() <= SILENT_MAX_S
+    }
+}
 
 impl Listed for Stop {
     const KIND: &str = "bus_stop";
@@ -51,6 +68,7 @@ impl Listed for Stop {
         let title = twin.heading();
         Some(Self {
             name: twin.name(),
+            id: entities::stop_id(twin),
             key: name_part(&title),
             title,
             place: twin.device.as_ref()?.location,
@@ -120,7 +138,7 @@ async fn show(visit: Visit, Path((district, stop)): Path<(String, String)>) -> A
     )?;
     let stop = stops.iter().find(|stop| stop.name == name).ok_or(Problem::NotFound)?;
     let now_s = visit.now.as_second();
-    let is_predicting = service.iter().any(|Predicted(at)| now_s - at.as_second() <= SILENT_MAX_S);
+    let is_predicting = service.iter().any(|it| it.is_current(now_s));
     let predictions = if is_predicting { &stop.predictions[..] } else { &[] };
     let departures = board::departures(&name, &timetables, predictions, &buses, now_s);
     let mut warnings = Warning::in_force(&warnings, now_s);

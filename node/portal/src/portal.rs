@@ -15,6 +15,7 @@ use tokio::net::TcpListener;
 
 use crate::arguments::DEFAULT_PHOTOS;
 use crate::city::City;
+use crate::departures::Editions;
 use crate::limits::Limits;
 use crate::map::Streets;
 use crate::monitoring::{self, Metrics};
@@ -29,6 +30,7 @@ const ROLE: &str = "portal";
 pub(crate) struct Portal {
     pub(crate) settings: PortalArguments,
     pub(crate) city: City,
+    pub(crate) editions: Editions,
     pub(crate) zone: TimeZone,
     pub(crate) limits: Limits,
     pub(crate) metrics: Metrics,
@@ -80,6 +82,7 @@ pub(crate) async fn run(settings: PortalArguments) -> anyhow::Result<()> {
     let metrics = Metrics::new();
     let portal = Arc::new(Portal {
         city: City::new(client.clone(), metrics.clone()),
+        editions: Editions::default(),
         zone: if zone.is_empty() { TimeZone::UTC } else { TimeZone::get(&zone)? },
         limits: Limits::new(&settings, &metrics),
         origin: settings.public_url.clone().unwrap_or_else(|| local_url.clone()),

@@ -19,7 +19,7 @@ const FEED: &str = "/warnings.atom";
 const CAP: &str = "application/cap+xml";
 
 /// A feed cannot say that it is old. With an older copy than this it fails, so that readers do not take it as current.
-const FEED_AGE_MAX_S: i64 = 120;
+pub(crate) const FEED_AGE_MAX_S: i64 = 120;
 
 fn routes() -> Router {
     Router::new().route("/warnings", get(page)).route(FEED, get(feed)).route("/warnings/{file}", get(file))

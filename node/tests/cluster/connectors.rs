@@ -8,6 +8,8 @@ mod mosquitto;
 mod peer;
 mod poster;
 mod provider;
+mod site;
+mod vehicles;
 
 use std::io::{Write as _, stderr};
 use std::path::Path;
@@ -21,6 +23,7 @@ use self::mosquitto::Mosquitto;
 use self::peer::Peer;
 use self::poster::Poster;
 use self::provider::Provider;
+use self::vehicles::Vehicles;
 use crate::fleet::{Fleet, NODES};
 
 /// For how long the cluster is seen not to answer. A connector that acknowledges too early needs milliseconds.
@@ -37,6 +40,7 @@ async fn peers(dir: &Path) -> Vec<(&'static str, Box<dyn Peer>)> {
     }
     peers.push(("energinet", Box::new(Provider::prices(&dir.join("energinet")).await)));
     peers.push(("met-norway", Box::new(Provider::weather(&dir.join("met-norway")).await)));
+    peers.push((vehicles::NAME, Box::new(Vehicles::new(&dir.join(vehicles::NAME)).await)));
     peers.push(("http", Box::new(Poster::json(&dir.join("http")))));
     peers.push(("ngsi-ld", Box::new(Poster::ngsi_ld(&dir.join("ngsi-ld")))));
     peers
@@ -47,7 +51,8 @@ async fn every_connector_stores_each_acknowledged_message_once_whatever_is_kille
     let mut fleet = Fleet::start().await;
     let dir = tempfile::tempdir().unwrap();
     let peers = peers(dir.path()).await;
-    for (name, _) in &peers {
+    for (name, peer) in &peers {
+        peer.set_up(&fleet).await;
         case::add_client(name, &fleet, &dir.path().join(name)).await;
     }
     let starts = peers.into_iter().map(|(name, peer)| Case::start(name, peer, &fleet, dir.path().join(name)));

@@ -6,7 +6,7 @@ use jiff::civil::Date;
 use kvarter_control::Twin;
 use kvarter_control::kinds::{self, timetable, timetable::Status};
 use kvarter_conventions::district_of_short;
-use kvarter_routing::{Pattern, TripRow};
+use kvarter_routing::{Pattern, TripRow, repeated_trip};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Bus;
@@ -114,8 +114,9 @@ impl Timetable {
     /// The runs of a trip within about a day of `at_s`.
     fn around(&self, trip: usize, at_s: i64) -> impl Iterator<Item = Journey<'_>> {
         let known = &self.trips[trip];
-        let day = self.patterns[known.pattern].day_of(at_s - known.start_s);
-        [day.yesterday(), Ok(day), day.tomorrow()].into_iter().filter_map(move |day| self.on(trip, day.ok()?))
+        let pattern = &self.patterns[known.pattern];
+        let runs = pattern.runs_around(known.start_s, at_s);
+        runs.map(move |(day, start_s)| Journey { trip, id: &known.id, pattern, day, start_s })
     }
 
     /// `None` if the trip does not run on that day.
@@ -135,10 +136,7 @@ impl Timetable {
 impl Trip {
     /// The ids by which a bus may report it. An import names each departure of a repeated trip `ID HH:MM:SS`.
     fn ids(&self) -> impl Iterator<Item = &str> {
-        let start_s = self.start_s;
-        let is_start =
-            |time: &str| time == format!("{:02}:{:02}:{:02}", start_s / 3_600, start_s / 60 % 60, start_s % 60);
-        let repeated = self.id.rsplit_once(' ').filter(|(_, time)| is_start(time)).map(|(id, _)| id);
+        let repeated = repeated_trip(&self.id, self.start_s).map(|(id, _)| id);
         std::iter::once(self.id.as_str()).chain(repeated)
     }
 }

@@ -7,6 +7,7 @@ use anyhow::Context as _;
 use flate2::read::GzDecoder;
 use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, EXPIRES, IF_MODIFIED_SINCE, LAST_MODIFIED, RETRY_AFTER};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 use reqwest::redirect::{Attempt, Policy};
 use url::{Host, Url};
@@ -20,7 +21,7 @@ const REDIRECTS_MAX: usize = 3;
 /// How much of the text of an error answer is quoted.
 const EXCERPT_BYTES: usize = 160;
 
-pub(super) struct Fetcher {
+pub(crate) struct Fetcher {
     client: reqwest::Client,
 }
 
@@ -44,9 +45,15 @@ pub(super) struct Answer {
 }
 
 #[derive(Debug)]
-pub(super) struct Failure {
-    pub(super) reason: String,
-    pub(super) retry_at_s: Option<i64>,
+pub(crate) struct Failure {
+    pub(crate) reason: String,
+    pub(crate) retry_at_s: Option<i64>,
+}
+
+impl From<String> for Failure {
+    fn from(reason: String) -> Self {
+        Self { reason, retry_at_s: None }
+    }
 }
 
 impl Request {
@@ -66,7 +73,7 @@ impl Request {
 }
 
 impl Fetcher {
-    pub(super) fn new(base: &Url, contact: Option<&str>) -> anyhow::Result<Self> {
+    pub(crate) fn new(base: &Url, contact: Option<&str>) -> anyhow::Result<Self> {
         let program = concat!("kvarter/", env!("CARGO_PKG_VERSION"));
         let agent = contact.map_or_else(|| program.to_owned(), |contact| format!("{program} ({contact})"));
         let agent = HeaderValue::from_str(&agent).context("--contact must be a mail or web address")?;
@@ -85,6 +92,20 @@ impl Fetcher {
             client = client.tls_certs_only([]);
         }
         Ok(Self { client: client.build().context("HTTPS cannot be set up")? })
+    }
+
+    /// The bytes at `url`. A failure quotes nothing of the request or the answer, since either may have a key.
+    pub(crate) async fn download(&self, url: &Url, headers: &HeaderMap, bytes_max: usize) -> Result<Vec<u8>, Failure> {
+        let call = self.client.get(url.clone()).header(ACCEPT_ENCODING, "gzip").headers(headers.clone());
+        let response = call.send().await.map_err(cause)?;
+        let reason = match response.status() {
+            status if status.is_success() => return Ok(read_bytes(response, bytes_max).await?),
+            status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) => {
+                format!("the server answered {status}: check the key in --header-file or --url-file")
+            }
+            status => explain(status, ""),
+        };
+        Err(Failure { reason, retry_at_s: retry_at_s(response.headers(), Timestamp::now().as_second()) })
     }
 
     pub(super) async fn fetch(
@@ -117,7 +138,7 @@ impl Fetcher {
     }
 }
 
-pub(super) fn is_loopback(url: &Url) -> bool {
+pub(crate) fn is_loopback(url: &Url) -> bool {
     match url.host() {
         Some(Host::Domain(name)) => name == "localhost",
         Some(Host::Ipv4(address)) => address.is_loopback(),
@@ -126,25 +147,31 @@ pub(super) fn is_loopback(url: &Url) -> bool {
     }
 }
 
-async fn read_body(mut response: reqwest::Response) -> Result<String, String> {
-    let too_large = || format!("the answer has more than {ANSWER_BYTES_MAX} bytes");
+async fn read_body(response: reqwest::Response) -> Result<String, String> {
+    let bytes = read_bytes(response, ANSWER_BYTES_MAX).await?;
+    Ok(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').to_owned())
+}
+
+async fn read_bytes(mut response: reqwest::Response, bytes_max: usize) -> Result<Vec<u8>, String> {
     let is_compressed = header(response.headers(), &CONTENT_ENCODING) == Some("gzip");
     let mut bytes = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(cause)? {
         bytes.extend_from_slice(&chunk);
-        if bytes.len() > ANSWER_BYTES_MAX {
-            return Err(too_large());
-        }
+        check_size(&bytes, bytes_max)?;
     }
-    if is_compressed {
-        let compressed = std::mem::take(&mut bytes);
-        let mut decoder = GzDecoder::new(compressed.as_slice()).take(ANSWER_BYTES_MAX as u64 + 1);
-        decoder.read_to_end(&mut bytes).map_err(|error| format!("the answer cannot be decompressed: {error}"))?;
-    }
-    if bytes.len() > ANSWER_BYTES_MAX {
-        return Err(too_large());
-    }
-    Ok(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').to_owned())
+    if is_compressed { decompress(&bytes, bytes_max) } else { Ok(bytes) }
+}
+
+pub(crate) fn decompress(gzip: &[u8], bytes_max: usize) -> Result<Vec<u8>, String> {
+    let mut bytes = Vec::new();
+    let mut decoder = GzDecoder::new(gzip).take(bytes_max as u64 + 1);
+    decoder.read_to_end(&mut bytes).map_err(|error| format!("the answer cannot be decompressed: {error}"))?;
+    check_size(&bytes, bytes_max)?;
+    Ok(bytes)
+}
+
+fn check_size(bytes: &[u8], bytes_max: usize) -> Result<(), String> {
+    if bytes.len() > bytes_max { Err(format!("the answer has more than {bytes_max} bytes")) } else { Ok(()) }
 }
 
 fn cause(error: reqwest::Error) -> String {

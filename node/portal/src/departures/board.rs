@@ -9,12 +9,13 @@ use kvarter_api::v1::{Twin, Value, value};
 use kvarter_conventions::district_of_short;
 use kvarter_routing::{Pattern, TripRow};
 
+use super::entities::Vehicle;
 use crate::{Content as _, Listed};
 
 /// A bus that is silent for longer has no live time.
 pub(super) const SILENT_MAX_S: i64 = 180;
 /// A bus that is further from a planned time runs the same trip of another day.
-const DEVIATION_S: i64 = 3 * 3_600;
+pub(super) const DEVIATION_S: i64 = 3 * 3_600;
 const AHEAD_S: i64 = 24 * 3_600;
 /// A departure stays for the time that a bus stands at the stop.
 const BOARDING_S: i64 = 45;
@@ -22,24 +23,25 @@ const ROWS: usize = 10;
 
 pub(super) struct Timetable {
     pub(super) pattern: Pattern,
-    trips: Vec<TripRow>,
+    pub(super) trips: Vec<TripRow>,
 }
 
 /// A row of a stop's `arrivals`.
 pub(super) struct Prediction {
     line: String,
-    trip: String,
-    arrival_s: i64,
+    pub(super) trip: String,
+    pub(super) arrival_s: i64,
 }
 
 pub(super) struct Bus {
-    trip: String,
+    pub(super) trip: String,
     /// The district of its timetable, if several have its trip.
-    home: String,
+    pub(super) home: String,
     /// Of the stop at which it is, or to which it drives.
-    sequence: u32,
-    seen_s: i64,
-    delay_s: Option<i64>,
+    pub(super) sequence: u32,
+    pub(super) seen_s: i64,
+    pub(super) delay_s: Option<i64>,
+    pub(super) vehicle: Vehicle,
 }
 
 pub(super) struct Departure<'a> {
@@ -71,12 +73,14 @@ impl Listed for Bus {
     #[expect(clippy::cast_possible_truncation, reason = "whole seconds")]
     fn of(twin: &Twin) -> Option<Self> {
         let Some(value::Kind::Integer(sequence)) = twin.value("currentStopSequence")?.kind else { return None };
+        let seen_s = twin.observed_at("currentStopSequence")?.as_second();
         let label = twin.device.as_ref()?.labels.get("timetable").cloned();
         Some(Self {
             trip: twin.text("tripId").to_owned(),
             home: label.unwrap_or_else(|| district_of_short(&twin.name()).to_owned()),
             sequence: sequence.try_into().ok()?,
-            seen_s: twin.observed_at("currentStopSequence")?.as_second(),
+            seen_s,
+            vehicle: Vehicle::of(twin, seen_s),
             delay_s: twin.current("delay").and_then(Value::number).map(|delay_s| i64::from(delay_s as i32)),
         })
     }
@@ -106,6 +110,12 @@ impl Prediction {
 /// Whether passengers can get on at this stop of a pattern.
 pub(super) fn departs(pattern: &Pattern, index: usize) -> bool {
     pattern.has_pickup(index) && index + 1 < pattern.stops.len()
+}
+
+/// An early bus waits at its first stop, and where the timetable has a pause.
+pub(super) fn leaves_s(pattern: &Pattern, index: usize, planned_s: i64, arrival_s: i64) -> i64 {
+    let waits = index == 0 || pattern.arrivals_s[index] < pattern.departures_s[index];
+    if waits { arrival_s.max(planned_s) } else { arrival_s }
 }
 
 /// The soonest first.
@@ -175,10 +185,8 @@ impl Departure<'_> {
         self.expected_s.unwrap_or(self.planned_s)
     }
 
-    /// An early bus waits at its first stop, and where the timetable has a pause.
     fn expect(&mut self, arrival_s: i64) {
-        let waits = self.index == 0 || self.pattern.arrivals_s[self.index] < self.pattern.departures_s[self.index];
-        self.expected_s = Some(if waits { arrival_s.max(self.planned_s) } else { arrival_s });
+        self.expected_s = Some(leaves_s(self.pattern, self.index, self.planned_s, arrival_s));
     }
 
     /// Uses the reports of the bus on this trip. Returns whether the departure is still to come.
@@ -232,7 +240,14 @@ mod tests {
     }
 
     fn bus(sequence: u32, minute: i64, delay_s: Option<i64>) -> [Bus; 1] {
-        [Bus { trip: "t1".to_owned(), home: "depot".to_owned(), sequence, seen_s: EIGHT_S + 60 * minute, delay_s }]
+        [Bus {
+            trip: "t1".to_owned(),
+            home: "depot".to_owned(),
+            sequence,
+            seen_s: EIGHT_S + 60 * minute,
+            delay_s,
+            vehicle: Vehicle::default(),
+        }]
     }
 
     #[test]

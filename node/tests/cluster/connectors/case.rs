@@ -85,7 +85,8 @@ impl Case {
         let own = kvarter_local::connected(config, PATIENCE).await.unwrap();
         for node in NODES {
             let own = own.only(&fleet.only(node).config().endpoints[0]).unwrap();
-            let has_role = async || own.caller().await.is_ok_and(|caller| !caller.bindings.is_empty());
+            let has_role =
+                async || own.caller().await.is_ok_and(|caller| caller.bindings.iter().any(|it| it.role == "gateway"));
             self.eventually("the node knows its role", has_role).await;
         }
     }

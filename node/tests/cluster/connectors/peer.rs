@@ -6,6 +6,8 @@ use kvarter_cluster::Ports;
 use prost_types::Timestamp;
 use serde_json::{Value as Json, json};
 
+use crate::fleet::Fleet;
+
 /// So many that a flow has 3 messages of each. Nodes recognise a repeat among the last 8 readings of a device.
 const LAMPS: u32 = 20;
 /// Above the size limits of all connectors for devices.
@@ -18,6 +20,9 @@ pub(super) const CONNECTOR_LOG: &str = "connector.log";
 pub(super) trait Peer {
     /// What follows `kvarter connect`.
     fn arguments(&self) -> Vec<String>;
+
+    /// Gives the cluster what the connector needs beside the role `gateway`.
+    async fn set_up(&self, _fleet: &Fleet) {}
 
     /// Whether the connector can be sent its first message.
     fn is_ready(&self) -> bool;

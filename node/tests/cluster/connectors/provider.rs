@@ -7,14 +7,9 @@ use std::path::Path;
 use kvarter_cluster::Ports;
 use prost_types::Timestamp;
 use serde_json::{Value as Json, json};
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::watch;
-use tokio::task::JoinSet;
-use tokio::time::timeout;
 
 use super::peer::{Flaw, Peer, Traffic};
-use crate::fleet::PATIENCE;
+use super::site::Site;
 
 /// Above the size limit of an answer.
 const OVERSIZED_BYTES: usize = (4 << 20) + 1;
@@ -66,18 +61,7 @@ fn times(step_s: usize) -> impl Iterator<Item = String> {
 pub(super) struct Provider {
     format: Format,
     arguments: String,
-    server: watch::Sender<Server>,
-    _serving: JoinSet<()>,
-}
-
-#[derive(Default)]
-struct Server {
-    answer: String,
-    /// It breaks each connection in the middle of the answer.
-    is_stopped: bool,
-    /// The last answer that it has written completely.
-    fetched: String,
-    broken_calls: usize,
+    site: Site,
 }
 
 impl Provider {
@@ -90,40 +74,11 @@ impl Provider {
     }
 
     async fn new(dir: &Path, format: Format) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = listener.local_addr().unwrap();
+        let site = Site::new(format.dataset).await;
+        let address = site.address;
         let arguments = format!("{} --url http://{address} --poll-every 1 --cache {}", format.arguments, dir.display());
-        let server = watch::Sender::default();
-        let shared = server.clone();
-        let mut serving = JoinSet::new();
-        serving.spawn(async move {
-            loop {
-                let (stream, _) = listener.accept().await.unwrap();
-                // The connector may be killed in a call, and does not read all of an oversized answer.
-                drop(serve(stream, format.dataset, &shared).await);
-            }
-        });
-        Self { format, arguments, server, _serving: serving }
+        Self { format, arguments, site }
     }
-}
-
-async fn serve(stream: TcpStream, dataset: &str, server: &watch::Sender<Server>) -> std::io::Result<()> {
-    let mut stream = BufReader::new(stream);
-    let mut request = String::new();
-    while stream.read_line(&mut request).await? > "\r\n".len() {}
-    if !request.contains(dataset) {
-        return stream.write_all(b"HTTP/1.1 404 Not Found\r\nConnection: close\r\n\r\n").await;
-    }
-    let answer = server.borrow().answer.clone();
-    let head = format!("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {}\r\n\r\n", answer.len());
-    stream.write_all(head.as_bytes()).await?;
-    if server.borrow().is_stopped {
-        server.send_modify(|server| server.broken_calls += 1);
-        return stream.write_all(&answer.as_bytes()[..answer.len() / 2]).await;
-    }
-    stream.write_all(answer.as_bytes()).await?;
-    server.send_modify(|server| server.fetched = answer);
-    Ok(())
 }
 
 #[tonic::async_trait(?Send)]
@@ -137,10 +92,7 @@ impl Peer for Provider {
     }
 
     async fn send(&self, number: u32) -> bool {
-        let answer = (self.format.answer)(&number.into()).to_string();
-        let is_fetched = self.server.borrow().fetched == answer;
-        self.server.send_modify(|server| server.answer = answer);
-        is_fetched
+        self.site.offer((self.format.answer)(&number.into()).to_string())
     }
 
     async fn send_bad(&self, flaw: Flaw) -> &'static str {
@@ -150,7 +102,7 @@ impl Peer for Provider {
             Flaw::WrongType => ((self.format.answer)(&"much".into()).to_string(), self.format.wrong_type),
             Flaw::UnknownFields => (json!({ "colour": "red" }).to_string(), self.format.unknown_fields),
         };
-        self.server.send_modify(|server| server.answer = answer);
+        self.site.offer(answer);
         reason
     }
 
@@ -158,18 +110,12 @@ impl Peer for Provider {
         None
     }
 
-    /// Returns when a call has suffered from it.
     async fn stop(&self) {
-        self.server.send_modify(|server| {
-            server.is_stopped = true;
-            server.broken_calls = 0;
-        });
-        let mut server = self.server.subscribe();
-        timeout(PATIENCE, server.wait_for(|server| server.broken_calls > 0)).await.expect("it is called").unwrap();
+        self.site.stop().await;
     }
 
     async fn start(&self) {
-        self.server.send_modify(|server| server.is_stopped = false);
+        self.site.start();
     }
 
     fn flow_length(&self) -> u32 {

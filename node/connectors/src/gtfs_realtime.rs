@@ -1,0 +1,210 @@
+//! `kvarter connect gtfs-realtime`: polls an operator's vehicle positions, and reports them as buses.
+//!
+//! This file calls the server and the cluster. `fleet` decides what is new in an answer and which twin gets it, and
+//! `matching` finds a position's stop and delay on one of the `trips`. The portal writes its feeds with [`wire`].
+
+mod fleet;
+mod matching;
+mod source;
+#[cfg(test)]
+mod tests;
+mod trips;
+pub mod wire;
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use futures::future::try_join_all;
+use jiff::Timestamp;
+use kvarter_api::{Client, DistrictName};
+use kvarter_conventions::Backoff;
+use tokio::time::{Instant, sleep};
+
+use self::fleet::Fleet;
+use self::source::{FeedServer, SourceArguments, decode};
+use self::trips::Trips;
+use self::wire::FeedMessage;
+use crate::connector::{Connector, Description, Kinds, Kit, kind_named};
+use crate::naming::Naming;
+use crate::observation::Message;
+use crate::provider::fetch::Failure;
+use crate::retry::{random, through_outages};
+
+/// The label of a bus with the operator's `vehicle.id`.
+pub const VEHICLE_LABEL: &str = "vehicle";
+const KIND: &str = "bus";
+
+/// A new import is noticed after this time.
+const TIMETABLE_REFRESH: Duration = Duration::from_secs(60);
+/// After failures, the pause grows to this multiple of the usual one.
+const BACKOFF_FACTOR: u32 = 3;
+/// A longer `Retry-After` counts as this.
+const RETRY_AFTER_MAX_S: i64 = 3_600;
+
+const EXAMPLES: &str = "\
+Examples:
+  kvarter import gtfs gtfs.zip --district transit
+  kvarter connect gtfs-realtime --url https://buses.example/positions.pb --district transit
+  kvarter connect gtfs-realtime --url https://buses.example/positions.pb --header-file key.txt --district transit
+  kvarter connect gtfs-realtime --try positions.pb --district transit
+
+--district is that of the imported timetable. A position needs only a trip_id and a place: the connector finds its \
+stop and its delay. Each vehicle becomes a twin of the kind `bus`, and the portal's /stops shows live departures.";
+
+/// Read the positions of buses from an operator's GTFS-Realtime feed
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct GtfsRealtimeArguments {
+    #[command(flatten)]
+    source: SourceArguments,
+    /// Pause between two calls
+    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=120))]
+    poll_every: u64,
+    /// Do not count trips that are not in the timetable as refused; for a feed of which you have imported a part
+    #[arg(long)]
+    ignore_unknown_trips: bool,
+}
+
+pub(crate) struct GtfsRealtime {
+    /// `None` only with `--try`.
+    server: Option<FeedServer>,
+    pause: Duration,
+    fleet: Fleet,
+    /// `None` until [`Connector::load`].
+    timetable: Option<Timetable>,
+}
+
+/// The copy of a district's timetable.
+struct Timetable {
+    client: Client,
+    district: DistrictName,
+    trips: Trips,
+    read_at: Instant,
+}
+
+impl GtfsRealtimeArguments {
+    pub(crate) fn connector(self, is_dry_run: bool) -> anyhow::Result<GtfsRealtime> {
+        Ok(GtfsRealtime {
+            server: if is_dry_run { None } else { Some(self.source.server()?) },
+            pause: Duration::from_secs(self.poll_every),
+            fleet: Fleet::new(self.ignore_unknown_trips),
+            timetable: None,
+        })
+    }
+}
+
+impl Timetable {
+    async fn read(client: Client, district: DistrictName) -> anyhow::Result<Self> {
+        let trips = through_outages(|| Trips::read(&client, &district)).await;
+        let trips = trips.with_context(|| format!("the timetable cannot be read: {}", role_advice(&district)))?;
+        Ok(Self { client, district, trips, read_at: Instant::now() })
+    }
+
+    async fn refreshed(self) -> anyhow::Result<Self> {
+        let is_due = self.trips.is_empty() || self.read_at.elapsed() > TIMETABLE_REFRESH;
+        if is_due { Self::read(self.client, self.district).await } else { Ok(self) }
+    }
+
+    fn trips(&self) -> Result<&Trips, String> {
+        if self.trips.is_empty() {
+            let name = self.district.district();
+            let advice = role_advice(&self.district);
+            return Err(format!(
+                "no timetable with stops is found in `{name}`: run `kvarter import gtfs FILE --district {name}`, or {advice}"
+            ));
+        }
+        Ok(&self.trips)
+    }
+}
+
+fn role_advice(district: &DistrictName) -> String {
+    format!(
+        "grant the connector the role `reader` with --district {} --kind timetable --kind bus_stop",
+        district.district()
+    )
+}
+
+impl Connector for GtfsRealtime {
+    fn describe(&self) -> Description {
+        let origin = self.server.as_ref().map_or_else(|| "a file".to_owned(), FeedServer::origin);
+        let source = format!("GTFS-Realtime vehicle positions from {origin}");
+        Description { name: "gtfs-realtime".to_owned(), source, has_districts: false }
+    }
+
+    fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()> {
+        kind_named(kinds, KIND).map(drop).map_err(anyhow::Error::msg)
+    }
+
+    async fn load(&mut self, client: &Client, naming: &Naming) -> anyhow::Result<()> {
+        let district = naming.only_district().context("say where the timetable is: --district NAME")?;
+        self.timetable = Some(Timetable::read(client.clone(), DistrictName::new(district)?).await?);
+        self.fleet.is_by_name = naming.is_by_name();
+        // A recording is shown whole, also if it is older than what the buses have reported.
+        if self.server.is_none() {
+            return Ok(());
+        }
+        let names = naming.own_devices(client).await?;
+        for twin in through_outages(|| client.twins_named(&names, Duration::ZERO)).await? {
+            if let Some(device) = &twin.device {
+                self.fleet.resume(naming.stored_address(device).id, &twin);
+            }
+        }
+        Ok(())
+    }
+
+    fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
+        let trips = self.timetable.as_ref().expect("it is loaded").trips().map_err(anyhow::Error::msg)?;
+        let feed = decode(recording).map_err(anyhow::Error::msg)?;
+        let recorded_s = fleet::feed_time_s(&feed).unwrap_or_else(|| Timestamp::now().as_second());
+        Ok(self.fleet.clone().read(&feed, trips, recorded_s).messages)
+    }
+
+    async fn run(mut self, mut kit: Kit<'_>) -> anyhow::Result<()> {
+        kit.orders.close();
+        let server = self.server.take().expect("it is no dry run");
+        let mut timetable = self.timetable.take().expect("it is loaded");
+        let backoff = Backoff { first: self.pause, max: BACKOFF_FACTOR * self.pause };
+        let mut failures = 0;
+        while let Some(answer) = kit.stop.run_until_cancelled(server.call()).await {
+            let mut pause = self.pause;
+            match answer {
+                Ok(feed) => {
+                    failures = 0;
+                    timetable = timetable.refreshed().await?;
+                    match timetable.trips() {
+                        Ok(trips) => self.report(&feed, trips, &kit).await?,
+                        Err(problem) => kit.health.fail(problem),
+                    }
+                }
+                Err(failure) => {
+                    failures += 1;
+                    pause = pause.max(backoff.delay(failures, random())).max(asked_pause(&failure));
+                    kit.health.fail(failure.reason);
+                }
+            }
+            kit.stop.run_until_cancelled(sleep(pause)).await;
+        }
+        Ok(())
+    }
+}
+
+impl GtfsRealtime {
+    /// Waits for the commits, so that answers do not pile up while the cluster is away.
+    async fn report(&mut self, feed: &FeedMessage, trips: &Trips, kit: &Kit<'_>) -> anyhow::Result<()> {
+        let changes = self.fleet.read(feed, trips, Timestamp::now().as_second());
+        match changes.problem {
+            Some(problem) => kit.health.fail(problem),
+            None => kit.health.succeed(),
+        }
+        let mut receipts = Vec::new();
+        for message in changes.messages {
+            receipts.push(kit.intake.submit(message).await);
+        }
+        try_join_all(receipts).await.map(drop).context("the connector has ended")
+    }
+}
+
+fn asked_pause(failure: &Failure) -> Duration {
+    let pause_s = failure.retry_at_s.map_or(0, |at_s| at_s.saturating_sub(Timestamp::now().as_second()));
+    Duration::from_secs(pause_s.clamp(0, RETRY_AFTER_MAX_S).unsigned_abs())
+}

@@ -1,0 +1,327 @@
+//! Follows the buses from one answer to the next: which twin a position is for, whether it is new, and when a bus has
+//! left its trip. Pure. Times are seconds since 1970.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+use kvarter_api::v1::{self, Twin, Value, value};
+use kvarter_conventions::Point;
+use serde_json::json;
+
+use super::matching::{Match, Sighting, locate};
+use super::trips::{Run, Trips};
+use super::wire::{CANCELED, FeedMessage, KMH_PER_MPS, Position, STOPPED_AT, TripDescriptor, VehiclePosition};
+use super::{KIND, VEHICLE_LABEL};
+use crate::observation::{Address, Field, Message, Observation, listed};
+
+/// An older position is of no use to `public_transport`.
+const AGE_MAX_S: i64 = 600;
+/// The operator's clock may be ahead by this.
+const AHEAD_MAX_S: i64 = 60;
+/// A feed without a newer position is frozen. Departure boards drop live times at the same age.
+const FROZEN_S: i64 = 180;
+/// A bus that answers have lacked for this long has left its trip.
+const ABSENT_S: i64 = 60;
+/// A larger timestamp is in milliseconds.
+const SECONDS_MAX: i64 = 100_000_000_000;
+/// Vehicles without an id get numbered twins, which later trips use again.
+const UNNAMED: &str = "unnamed-bus-";
+
+#[derive(Clone)]
+pub(super) struct Fleet {
+    ignores_unknown_trips: bool,
+    /// Whether ids become names. They then get a prefix, since stops in the same district have numbers as names, too.
+    pub(super) is_by_name: bool,
+    /// The buses that are on a trip, by the id of their address.
+    tracks: BTreeMap<String, Track>,
+}
+
+/// The last report of a bus.
+#[derive(Clone)]
+struct Track {
+    /// As the timetable names it.
+    trip: String,
+    at_s: i64,
+    place: Option<Point>,
+    sequence: u32,
+    /// Between its first and its last stop.
+    is_under_way: bool,
+    /// Empty after a restart.
+    matches: Vec<Match>,
+    /// When an answer last had the bus.
+    listed_s: i64,
+}
+
+/// A position with a trip of the timetable.
+struct Entry<'a> {
+    vehicle: &'a VehiclePosition,
+    trip: &'a TripDescriptor,
+}
+
+pub(super) struct Changes {
+    pub(super) messages: Vec<Message>,
+    /// Why the feed as a whole is of no use.
+    pub(super) problem: Option<String>,
+}
+
+/// Why a position is refused.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Cause {
+    NoTripId,
+    UnknownTrip,
+    Old,
+    Future,
+    NotRunning,
+    OffRoute,
+}
+
+impl Cause {
+    /// The origin of its refusal, and the words before the ids.
+    fn texts(self) -> (&'static str, &'static str) {
+        match self {
+            Self::NoTripId => ("positions without a trip", "a trip_id is needed, but they name only a route"),
+            Self::UnknownTrip => ("unknown trips", "import the operator's current GTFS feed; the timetable lacks"),
+            Self::Old => ("old positions", "they are older than ten minutes, on the trips"),
+            Self::Future => ("positions from the future", "the operator's clock or this one is wrong, on the trips"),
+            Self::NotRunning => ("trips out of their time", "by the timetable, these do not run around this time"),
+            Self::OffRoute => ("positions off the route", "they have no place near the stops of the trips"),
+        }
+    }
+}
+
+impl Fleet {
+    pub(super) fn new(ignores_unknown_trips: bool) -> Self {
+        Self { ignores_unknown_trips, is_by_name: true, tracks: BTreeMap::new() }
+    }
+
+    /// Continues from what an earlier process has reported, so that nothing is reported twice.
+    pub(super) fn resume(&mut self, id: String, twin: &Twin) {
+        self.tracks.extend(Track::of(twin).map(|track| (id, track)));
+    }
+
+    pub(super) fn read(&mut self, feed: &FeedMessage, trips: &Trips, now_s: i64) -> Changes {
+        let mut refused = BTreeMap::<Cause, BTreeSet<&str>>::new();
+        let mut entries = Vec::new();
+        for vehicle in feed.entity.iter().filter(|it| !it.is_deleted()).filter_map(|it| it.vehicle.as_deref()) {
+            let Some(trip) = vehicle.trip.as_ref().filter(|it| it.schedule_relationship() != CANCELED) else {
+                continue;
+            };
+            match trip.trip_id().trim() {
+                id if trips.has(id) => entries.push(Entry { vehicle, trip }),
+                _ if self.ignores_unknown_trips => {}
+                "" if trip.route_id().is_empty() => {}
+                "" => drop(refused.entry(Cause::NoTripId).or_default().insert(trip.route_id())),
+                id => drop(refused.entry(Cause::UnknownTrip).or_default().insert(id)),
+            }
+        }
+        let feed_s = feed_time_s(feed).unwrap_or(now_s);
+        let mut messages = Vec::new();
+        for (entry, id) in entries.iter().zip(self.identify(&entries, trips)) {
+            match self.follow(id, entry, trips, feed_s, now_s) {
+                Ok(observation) => messages.extend(observation.map(message)),
+                Err(cause) => drop(refused.entry(cause).or_default().insert(entry.trip_id())),
+            }
+        }
+        let absent = self.tracks.extract_if(.., |_, track| now_s - track.listed_s > ABSENT_S);
+        messages.extend(absent.map(|(id, track)| message(track.end(id))));
+        for (cause, ids) in &refused {
+            let (origin, reason) = cause.texts();
+            messages.push(Message::refused(origin, format!("{reason}: {}", listed(ids.iter().copied()))));
+        }
+        // The last bus of the day may keep its trip on the way to the depot.
+        let cause = refused.iter().find(|(cause, ids)| **cause <= Cause::UnknownTrip || ids.len() > 1);
+        Changes { messages, problem: self.problem(cause.map(|(cause, _)| *cause), feed_s, now_s) }
+    }
+
+    fn problem(&self, cause: Option<Cause>, feed_s: i64, now_s: i64) -> Option<String> {
+        let mut latest_s = feed_s;
+        if self.tracks.values().any(|track| track.is_under_way) {
+            latest_s = self.tracks.values().map(|track| track.at_s).max()?;
+        }
+        if now_s - latest_s > FROZEN_S {
+            return Some(format!(
+                "the feed is frozen: it has nothing newer than {}",
+                Timestamp::from_second(latest_s).ok()?
+            ));
+        }
+        let (origin, _) = cause?.texts();
+        self.tracks.is_empty().then(|| format!("no position can be used: the feed has {origin}"))
+    }
+
+    /// The id of the address of each entry. The id of an entity is not used, since it need not last.
+    fn identify(&self, entries: &[Entry<'_>], trips: &Trips) -> Vec<String> {
+        let prefix = if self.is_by_name { "bus-" } else { "" };
+        let mut ids: Vec<_> = entries.iter().map(|entry| Some(format!("{prefix}{}", entry.vehicle_id()?))).collect();
+        let mut by_trip = BTreeMap::<_, Vec<_>>::new();
+        for (id, track) in self.tracks.iter().filter(|(id, _)| id.starts_with(UNNAMED)) {
+            by_trip.entry(trips.id_of(&track.trip)).or_default().push((id, track));
+        }
+        // Several buses run a repeated trip at once. Each is the one that was nearest.
+        let mut pairs = Vec::new();
+        for (index, entry) in entries.iter().enumerate().filter(|(index, _)| ids[*index].is_none()) {
+            for (id, track) in by_trip.get(entry.trip_id()).into_iter().flatten() {
+                let moved_m = entry.place().zip(track.place).map_or(0.0, |(now, then)| now.distance_m(then));
+                pairs.push((moved_m, index, *id));
+            }
+        }
+        pairs.sort_by(|one, other| one.0.total_cmp(&other.0));
+        let mut taken = BTreeSet::new();
+        for (_, index, id) in pairs {
+            if ids[index].is_none() && taken.insert(id) {
+                ids[index] = Some(id.clone());
+            }
+        }
+        let mut free = (1..).map(|number| format!("{UNNAMED}{number}")).filter(|id| !self.tracks.contains_key(id));
+        ids.into_iter().filter_map(|id| id.or_else(|| free.next())).collect()
+    }
+
+    /// `None` if the entry says nothing new.
+    fn follow(
+        &mut self,
+        id: String,
+        entry: &Entry<'_>,
+        trips: &Trips,
+        feed_s: i64,
+        now_s: i64,
+    ) -> Result<Option<Observation>, Cause> {
+        let own_s = seconds(entry.vehicle.timestamp);
+        let at_s = own_s.unwrap_or(feed_s);
+        if now_s - at_s > AGE_MAX_S {
+            return Err(Cause::Old);
+        }
+        if at_s - now_s > AHEAD_MAX_S {
+            return Err(Cause::Future);
+        }
+        let runs = trips.runs(entry.trip_id(), entry.trip.start_time(), at_s);
+        if runs.is_empty() {
+            return Err(Cause::NotRunning);
+        }
+        let before = self.tracks.get(&id).map(|track| track.matches_on(&runs)).unwrap_or_default();
+        let matches = locate(&runs, &entry.sighting(at_s), &before);
+        let best = *matches.first().ok_or(Cause::OffRoute)?;
+        let is_matched = |run: &&Run<'_>| run.start_s == best.start_s && best.index < run.route.stops.len();
+        let run = runs.iter().find(is_matched).expect("a match is on one of the runs");
+        let sequence = run.route.pattern.sequences[best.index];
+        let place = entry.place();
+        if let Some(last) = self.tracks.get_mut(&id) {
+            last.listed_s = now_s;
+            // Without a time of its own, a repeated position may be of any age.
+            let is_same_place = last.place == place && (place.is_some() || last.sequence == sequence);
+            let is_repeated = own_s.is_none() && is_same_place && trips.id_of(&last.trip) == entry.trip_id();
+            if at_s <= last.at_s || is_repeated {
+                return Ok(None);
+            }
+        }
+        let is_under_way = (1..run.route.stops.len() - usize::from(best.is_standing)).contains(&best.index);
+        let track = Track { trip: run.name.to_owned(), at_s, place, sequence, is_under_way, matches, listed_s: now_s };
+        self.tracks.insert(id.clone(), track);
+        Ok(Some(entry.observation(id, at_s, run, &best)))
+    }
+}
+
+impl Track {
+    fn of(twin: &Twin) -> Option<Self> {
+        let reported = twin.reported.iter().find(|reported| reported.attribute == "currentStopSequence")?;
+        let Some(value::Kind::Integer(sequence)) = reported.value.as_ref()?.kind else { return None };
+        let at_s = reported.observe_time?.seconds;
+        let place = match twin.value("location").and_then(|value| value.kind.as_ref()) {
+            Some(value::Kind::Point(point)) => Point::from_degrees(point.latitude, point.longitude),
+            _ => None,
+        };
+        let trip = twin.value("tripId").and_then(Value::text).filter(|trip| !trip.is_empty())?.to_owned();
+        let sequence = sequence.try_into().ok()?;
+        Some(Self { trip, at_s, place, sequence, is_under_way: true, matches: Vec::new(), listed_s: at_s })
+    }
+
+    /// None if the bus was on another trip.
+    fn matches_on(&self, runs: &[Run<'_>]) -> Vec<Match> {
+        let Some(run) = runs.iter().find(|run| run.name == self.trip) else { return Vec::new() };
+        if !self.matches.is_empty() {
+            return self.matches.clone();
+        }
+        let Self { at_s, place, sequence, .. } = *self;
+        let last = Sighting { at_s, place, sequence: Some(sequence), bearing: None, stop_id: None, is_standing: None };
+        locate(&[*run], &last, &[])
+    }
+
+    /// Dated just after the last position, so that any later position replaces it.
+    fn end(&self, id: String) -> Observation {
+        Observation {
+            address: Address { id, parts: Vec::new() },
+            time: Timestamp::from_millisecond(self.at_s * 1_000 + 1).ok(),
+            fields: vec![Field::new("tripId", "")],
+            ..Observation::default()
+        }
+    }
+}
+
+impl<'a> Entry<'a> {
+    fn trip_id(&self) -> &'a str {
+        self.trip.trip_id().trim()
+    }
+
+    fn vehicle_id(&self) -> Option<&str> {
+        Some(self.vehicle.vehicle.as_ref()?.id().trim()).filter(|id| !id.is_empty())
+    }
+
+    /// `None` also for 0, 0, which receivers send before they know their place.
+    fn place(&self) -> Option<Point> {
+        let position = self.vehicle.position.as_ref()?;
+        let place = Point::from_degrees(position.latitude.into(), position.longitude.into());
+        place.filter(|place| place.is_on_earth() && *place != Point::default())
+    }
+
+    /// `None` also for a negative one, which stands for "unknown".
+    fn measured<T: Into<f64>>(&self, field: impl Fn(&Position) -> Option<T>) -> Option<f64> {
+        Some(field(self.vehicle.position.as_ref()?)?.into()).filter(|number| *number >= 0.0)
+    }
+
+    fn sighting(&self, at_s: i64) -> Sighting<'_> {
+        Sighting {
+            at_s,
+            place: self.place(),
+            // 0 is also what a producer without a compass may write.
+            bearing: self.measured(|it| it.bearing).filter(|degrees| *degrees > 0.0),
+            sequence: self.vehicle.current_stop_sequence,
+            stop_id: self.vehicle.stop_id.as_deref(),
+            is_standing: self.vehicle.current_status.map(|status| status == STOPPED_AT),
+        }
+    }
+
+    fn observation(&self, id: String, at_s: i64, run: &Run<'_>, best: &Match) -> Observation {
+        let location = self.place().map(|place| v1::Point { latitude: place.latitude(), longitude: place.longitude() });
+        let fields = vec![
+            Field::new("tripId", run.name),
+            Field::new("currentStopSequence", run.route.pattern.sequences[best.index]),
+            Field::new("currentStatus", if best.is_standing { "STOPPED_AT" } else { "IN_TRANSIT_TO" }),
+            Field::new("delay", best.delay_s.round()),
+            Field::new("line", run.route.pattern.line.as_str()),
+            Field::new("location", location.map(|it| json!({ "latitude": it.latitude, "longitude": it.longitude }))),
+            Field::new("speed", self.measured(|it| it.speed).map(|speed| (speed * KMH_PER_MPS).round())),
+            Field::new("heading", self.measured(|it| it.bearing).map(f64::round)),
+            Field::new("mileageFromOdometer", self.measured(|it| it.odometer).map(|metres| metres / 1e3)),
+            Field::new("occupancy", self.vehicle.occupancy_percentage.map(|it| f64::from(it.min(100)) / 100.0)),
+        ];
+        let parts = Vec::from_iter(self.vehicle_id().map(|own| (VEHICLE_LABEL.to_owned(), own.to_owned())));
+        Observation {
+            address: Address { id, parts },
+            kind: Some(KIND.to_owned()),
+            location,
+            time: Timestamp::from_second(at_s).ok(),
+            fields: fields.into_iter().filter(Field::has_value).collect(),
+            ..Observation::default()
+        }
+    }
+}
+
+fn message(observation: Observation) -> Message {
+    Message { origin: observation.address.id.clone(), bytes: 0, observations: vec![Ok(observation)] }
+}
+
+pub(super) fn feed_time_s(feed: &FeedMessage) -> Option<i64> {
+    seconds(feed.header.as_ref()?.timestamp)
+}
+
+fn seconds(timestamp: Option<i64>) -> Option<i64> {
+    timestamp.filter(|time| *time > 0).map(|time| if time > SECONDS_MAX { time / 1_000 } else { time })
+}

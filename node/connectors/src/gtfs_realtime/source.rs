@@ -1,0 +1,102 @@
+//! The operator's server. A key may be in a header or anywhere in the address, so no text from here quotes a header,
+//! an answer, or more of the address than its origin.
+
+use std::path::PathBuf;
+
+use anyhow::{Context as _, bail};
+use http::{HeaderMap, HeaderName, HeaderValue};
+use prost::Message as _;
+use url::Url;
+
+use super::wire::FeedMessage;
+use crate::log::log;
+use crate::provider::fetch::{Failure, Fetcher, decompress, is_loopback};
+use crate::text_file::read_secret;
+
+/// Before and after decompression.
+const FEED_BYTES_MAX: usize = 16 << 20;
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+
+#[derive(Debug, clap::Args)]
+pub(super) struct SourceArguments {
+    /// Address of the feed of vehicle positions
+    #[arg(long, value_name = "URL")]
+    url: Option<String>,
+    /// File with that address, if the address has a key in it
+    #[arg(long, value_name = "FILE", conflicts_with = "url")]
+    url_file: Option<PathBuf>,
+    /// File with headers to send, one on each line, such as `X-Api-Key: KEY`
+    #[arg(long, value_name = "FILE")]
+    header_file: Option<PathBuf>,
+}
+
+pub(super) struct FeedServer {
+    url: Url,
+    headers: HeaderMap,
+    fetcher: Fetcher,
+}
+
+impl SourceArguments {
+    pub(super) fn server(self) -> anyhow::Result<FeedServer> {
+        let address = match (self.url, &self.url_file) {
+            (Some(address), _) => address,
+            (None, Some(file)) => read_secret(file)?,
+            (None, None) => bail!("say where the feed is: --url URL"),
+        };
+        let url = Url::parse(&address).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+        let url = url.context("the feed's address must begin with https:// or http://; for a file, use --try")?;
+        let headers = match &self.header_file {
+            Some(file) => headers(&read_secret(file)?).with_context(|| file.display().to_string())?,
+            None => HeaderMap::new(),
+        };
+        let has_key = self.url_file.is_some() || !headers.is_empty();
+        if has_key && url.scheme() == "http" && !is_loopback(&url) {
+            log("warning: the key is sent without encryption: use https:// if the operator offers it");
+        }
+        Ok(FeedServer { fetcher: Fetcher::new(&url, None)?, url, headers })
+    }
+}
+
+pub(super) fn headers(text: &str) -> anyhow::Result<HeaderMap> {
+    let header = |line: &str| {
+        let (name, value) = line.split_once(':')?;
+        let mut value = HeaderValue::from_str(value.trim()).ok()?;
+        value.set_sensitive(true);
+        Some((name.trim().parse::<HeaderName>().ok()?, value))
+    };
+    let lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
+    lines.map(|(number, line)| header(line).with_context(|| format!("line {number} is not `NAME: VALUE`"))).collect()
+}
+
+impl FeedServer {
+    pub(super) fn origin(&self) -> String {
+        self.url.origin().ascii_serialization()
+    }
+
+    pub(super) async fn call(&self) -> Result<FeedMessage, Failure> {
+        let bytes = self.fetcher.download(&self.url, &self.headers, FEED_BYTES_MAX).await?;
+        decode(&bytes).map_err(Failure::from)
+    }
+}
+
+/// Also from a file that is compressed with gzip.
+pub(super) fn decode(bytes: &[u8]) -> Result<FeedMessage, String> {
+    let plain = bytes.starts_with(&GZIP_MAGIC).then(|| decompress(bytes, FEED_BYTES_MAX)).transpose()?;
+    let bytes = plain.as_deref().unwrap_or(bytes);
+    let cause = match FeedMessage::decode(bytes) {
+        Ok(feed) if feed.header.is_some() => {
+            let has_positions = feed.entity.iter().any(|entity| entity.vehicle.is_some());
+            if has_positions || feed.entity.iter().all(|entity| entity.is_deleted()) {
+                return Ok(feed);
+            }
+            "it has only trip updates or alerts".to_owned()
+        }
+        _ if bytes.starts_with(b"PK") => "it is an archive, perhaps the timetable".to_owned(),
+        _ if matches!(bytes.trim_ascii_start(), [b'<' | b'{' | b'[', ..]) => {
+            "it is HTML, XML or JSON instead of Protocol Buffers".to_owned()
+        }
+        Ok(_) => "it has no header".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    Err(format!("the answer is no GTFS-Realtime feed of vehicle positions: {cause}"))
+}

@@ -1,0 +1,176 @@
+//! Feeds of buses on small routes, and what the connector makes of them.
+
+use std::collections::BTreeMap;
+
+use kvarter_conventions::Point;
+use kvarter_routing::Pattern;
+use serde_json::json;
+
+use super::fleet::{Changes, Fleet};
+use super::source::headers;
+use super::trips::{Route, Stop, Trips};
+use super::wire::{FeedEntity, FeedHeader, FeedMessage, Position, TripDescriptor, VehicleDescriptor, VehiclePosition};
+
+/// 6 January 2026 at 08:00 in Copenhagen. Other times are seconds after it.
+const EIGHT_S: i64 = 1_767_682_800;
+const DEGREE_M: f32 = 111_195.0;
+/// Metres east and north of each stop.
+type Stops = [(f32, f32); 5];
+const LOOP: Stops = [(0.0, 0.0), (600.0, 0.0), (600.0, 600.0), (0.0, 600.0), (0.0, 0.0)];
+const OUT_AND_BACK: Stops = [(0.0, 0.0), (600.0, 0.0), (1_200.0, 0.0), (600.0, 10.0), (0.0, 10.0)];
+
+struct Operator {
+    trips: Trips,
+    fleet: Fleet,
+}
+
+fn position((east_m, north_m): (f32, f32)) -> Position {
+    Position { latitude: north_m / DEGREE_M, longitude: 1.0 + east_m / DEGREE_M, ..Position::default() }
+}
+
+fn bus(trip: &str, place: (f32, f32)) -> VehiclePosition {
+    let trip = Some(TripDescriptor { trip_id: Some(trip.to_owned()), ..TripDescriptor::default() });
+    VehiclePosition { trip, position: Some(position(place)), ..VehiclePosition::default() }
+}
+
+impl Operator {
+    /// Its trips run on that day only, with two minutes between stops.
+    fn new(stops: Stops) -> Self {
+        let record = BTreeMap::from([
+            ("line", "2A"),
+            ("stops", r#"["a/0","a/1","a/2","a/3","a/4"]"#),
+            ("stopSequences", "[0,10,20,30,40]"),
+            ("arrivalTimes", "[0,120,240,360,480]"),
+            ("departureTimes", "[0,120,240,360,480]"),
+            ("trips", r#"["t",28800,"","f 08:00:00",28800,"","f 08:05:00",29100,"","night",88200,""]"#),
+            ("firstDay", "2026-01-06"),
+            ("operatingDays", "10"),
+            ("timezone", "Europe/Copenhagen"),
+        ]);
+        let (pattern, rows) = Pattern::read("a", |name| record.get(name).copied()).unwrap();
+        let stops = stops.map(position).into_iter().enumerate().map(|(index, at)| Stop {
+            id: format!("S{index}"),
+            place: Point::from_degrees(at.latitude.into(), at.longitude.into()),
+        });
+        let mut trips = Trips::default();
+        trips.add(Route { pattern, stops: stops.collect() }, rows);
+        Self { trips, fleet: Fleet::new(false) }
+    }
+
+    fn read(&mut self, at_s: i64, timestamp: Option<i64>, buses: &[VehiclePosition]) -> Changes {
+        let entity = buses.iter().map(|bus| FeedEntity { vehicle: Some(bus.clone().into()), ..FeedEntity::default() });
+        let header = Some(FeedHeader { timestamp, ..FeedHeader::default() });
+        self.fleet.read(&FeedMessage { header, entity: entity.collect() }, &self.trips, EIGHT_S + at_s)
+    }
+
+    /// For each message its origin, and then trip, stop, status and delay.
+    fn lines(&mut self, at_s: i64, buses: &[VehiclePosition]) -> Vec<String> {
+        let messages = self.read(at_s, None, buses).messages.into_iter();
+        let lines = messages.map(|message| {
+            let fields = message.observations.iter().flatten().flat_map(|it| it.fields.iter().take(4));
+            let values: Vec<_> = fields.map(|field| field.value.clone().unwrap()).collect();
+            format!("{} {}", message.origin, json!(values)).replace('"', "")
+        });
+        lines.collect()
+    }
+
+    fn delay_s(&mut self, at_s: i64, place: (f32, f32)) -> f64 {
+        let observation = self.read(at_s, None, &[bus("t", place)]).messages.remove(0).observations.remove(0).unwrap();
+        observation.fields.into_iter().find(|it| it.name == "delay").unwrap().value.unwrap().as_f64().unwrap()
+    }
+}
+
+#[test]
+fn a_bus_is_followed_round_a_loop_and_out_and_back_however_late_and_wherever_it_is_first_seen() {
+    for stops in [LOOP, OUT_AND_BACK] {
+        for (late_s, first) in [-30, 0, 200, 480, 1_500].into_iter().flat_map(|it| [(it, 0_u8), (it, 8), (it, 30)]) {
+            let mut operator = Operator::new(stops);
+            for step in first..48 {
+                let from = stops[usize::from(step / 12)];
+                let to = stops[usize::from(step / 12) + 1];
+                let part = f32::from(step % 12) / 12.0;
+                let noise_m = f32::from(step % 5) * 6.0 - 12.0;
+                let place = (from.0 + part * (to.0 - from.0) + noise_m, from.1 + part * (to.1 - from.1) - noise_m);
+                let delay_s = operator.delay_s(late_s + 10 * i64::from(step), place);
+                let is_right = (delay_s - late_s as f64).abs() <= 30.0;
+                assert!(
+                    is_right || step < first + 4,
+                    "{stops:?}, {late_s} s late, step {step} from {first}: {delay_s}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn a_bus_that_drives_to_its_start_along_the_route_has_not_begun() {
+    let mut operator = Operator::new(LOOP);
+    assert_eq!(operator.lines(-200, &[bus("t", (600.0, 0.0))]), ["unnamed-bus-1 [t,0,IN_TRANSIT_TO,0.0]"]);
+    for minute in 0..12_u8 {
+        let delay_s = operator.delay_s(60 * i64::from(minute), (f32::from(minute), 0.0));
+        assert_eq!(delay_s, 60.0 * f64::from(minute), "nor has it ended while it waits there");
+    }
+}
+
+#[test]
+fn the_twin_of_a_vehicle_without_an_id_is_used_again_for_a_trip_after_midnight() {
+    let mut operator = Operator::new(LOOP);
+    assert_eq!(operator.lines(150, &[bus("t", (600.0, 0.0))]), ["unnamed-bus-1 [t,10,STOPPED_AT,30.0]"]);
+    assert!(operator.lines(160, &[]).is_empty(), "one answer may lack it");
+    assert_eq!(operator.lines(220, &[]), ["unnamed-bus-1 []"]);
+    let night = [bus("night", (300.0, 0.0))];
+    assert_eq!(operator.lines(59_500, &night), ["unnamed-bus-1 [night,10,IN_TRANSIT_TO,40.0]"]);
+    assert_eq!(Operator::new(LOOP).lines(59_500 + 86_400, &night), ["trips out of their time []"]);
+}
+
+#[test]
+fn buses_on_a_repeated_trip_keep_their_twins_and_departures_in_any_order() {
+    let mut operator = Operator::new(LOOP);
+    operator.lines(370, &[bus("f", (0.0, 600.0)), bus("f", (300.0, 0.0))]);
+    assert_eq!(
+        operator.lines(390, &[bus("f", (400.0, 0.0)), bus("f", (0.0, 500.0))]),
+        ["unnamed-bus-2 [f 08:05:00,10,IN_TRANSIT_TO,10.0]", "unnamed-bus-1 [f 08:00:00,40,IN_TRANSIT_TO,10.0]"]
+    );
+}
+
+#[test]
+fn what_the_operator_states_counts_before_the_place() {
+    let mut stated = bus("f", (900.0, 0.0));
+    stated.vehicle = Some(VehicleDescriptor { id: Some("7".to_owned()) });
+    stated.trip.as_mut().unwrap().start_time = Some("8:00:00".to_owned());
+    stated.stop_id = Some("S2".to_owned());
+    stated.current_stop_sequence = Some(30);
+    stated.timestamp = Some((EIGHT_S + 480) * 1_000);
+    let lines = Operator::new(OUT_AND_BACK).lines(500, &[stated.clone(), stated]);
+    assert_eq!(lines, ["bus-7 [f 08:00:00,20,IN_TRANSIT_TO,300.0]"]);
+}
+
+#[test]
+fn a_frozen_feed_reports_nothing_and_fails_whatever_its_header_says() {
+    for (first, later) in [(None, None), (Some(EIGHT_S), Some(EIGHT_S)), (Some(EIGHT_S), Some(EIGHT_S + 200))] {
+        let mut operator = Operator::new(LOOP);
+        let buses = [bus("t", (100.0, 0.0))];
+        assert_eq!(operator.read(0, first, &buses).problem, None);
+        let changes = operator.read(200, later, &buses);
+        assert!(changes.messages.is_empty());
+        assert_eq!(changes.problem.unwrap(), "the feed is frozen: it has nothing newer than 2026-01-06T07:00:00Z");
+    }
+}
+
+#[test]
+fn doubtful_positions_are_refused_by_cause_and_register_no_bus() {
+    let timed = |at_s| VehiclePosition { timestamp: Some(at_s), ..bus("t", (0.0, 0.0)) };
+    let buses = [bus("x", (0.0, 0.0)), timed(1), timed(i64::MAX), bus("t", (5e3, 0.0)), bus("t", (f32::NAN, 0.0))];
+    let mut operator = Operator::new(LOOP);
+    let causes = ["unknown trips []", "old positions []", "positions from the future []", "positions off the route []"];
+    assert_eq!(operator.lines(60, &buses), causes);
+    assert_eq!(operator.read(60, None, &buses).problem.unwrap(), "no position can be used: the feed has unknown trips");
+    operator.fleet = Fleet::new(true);
+    assert!(operator.lines(60, &buses[..1]).is_empty());
+}
+
+#[test]
+fn an_error_in_the_file_of_headers_does_not_quote_it() {
+    assert_eq!(headers("X-Api-Key: a:b \r\n\r\n").unwrap()["x-api-key"], "a:b");
+    assert_eq!(headers("\ns3cret").unwrap_err().to_string(), "line 2 is not `NAME: VALUE`");
+}

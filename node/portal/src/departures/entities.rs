@@ -1,0 +1,268 @@
+//! Buses and released warnings as entities of GTFS-Realtime, with the ids of the operator's GTFS feed. Pure.
+//!
+//! Times are seconds since 1970.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::civil::Date;
+use kvarter_api::Warning;
+use kvarter_api::v1::{Quality, Twin, value};
+use kvarter_connectors::gtfs_realtime::VEHICLE_LABEL;
+use kvarter_connectors::gtfs_realtime::wire::{
+    Alert, EntitySelector, FeedEntity, KMH_PER_MPS, Position, SCHEDULED, STOP_STATUSES, STOPPED_AT, StopTimeEvent,
+    StopTimeUpdate, TimeRange, TranslatedString, Translation, TripDescriptor, TripUpdate, VehicleDescriptor,
+    VehiclePosition,
+};
+use kvarter_conventions::{ID_LABEL, last_part};
+use kvarter_routing::{Pattern, repeated_trip};
+
+use super::Stop;
+use super::board::{Bus, DEVIATION_S, SILENT_MAX_S, Timetable, leaves_s};
+use crate::Content as _;
+
+/// An import cuts ids to the last whole character within 64 bytes, so a longer one than this may be incomplete.
+const WHOLE_ID_BYTES: usize = 60;
+
+/// What only the feeds need of a bus.
+#[derive(Default)]
+pub(super) struct Vehicle {
+    id: String,
+    position: Option<Position>,
+    status: Option<i32>,
+}
+
+/// The timetable of one district.
+pub(super) struct Network<'a> {
+    district: &'a str,
+    /// Of all districts.
+    timetables: &'a [Timetable],
+    /// Those that the district's trips serve, by name.
+    stops: BTreeMap<&'a str, &'a Stop>,
+    now_s: i64,
+}
+
+/// A trip on a certain day.
+#[derive(Clone, Copy)]
+struct Run<'a> {
+    pattern: &'a Pattern,
+    trip_id: &'a str,
+    /// Only of a repeated trip.
+    start_time: Option<&'a str>,
+    day: Date,
+    start_s: i64,
+}
+
+/// A bus on its run.
+struct Journey<'a> {
+    bus: &'a Bus,
+    run: Run<'a>,
+    /// Of the stop at which it is, or to which it drives.
+    index: usize,
+}
+
+pub(super) fn stop_id(twin: &Twin) -> Option<String> {
+    let device = twin.device.as_ref()?;
+    let id = device.labels.get(ID_LABEL).map_or_else(|| last_part(&device.name), String::as_str);
+    (id.len() <= WHOLE_ID_BYTES).then(|| id.to_owned())
+}
+
+impl Vehicle {
+    /// With the values that are as recent as the bus's stop at `seen_s`, since an entity has one timestamp.
+    #[expect(clippy::cast_possible_truncation, reason = "the format has 32 bits")]
+    pub(super) fn of(twin: &Twin, seen_s: i64) -> Self {
+        const SAME_REPORT_S: i64 = 30;
+        let recent = |name: &str| {
+            let reported = twin.reported.iter().find(|it| it.attribute == name)?;
+            let is_usable = matches!(reported.quality(), Quality::Good | Quality::Stale);
+            (is_usable && seen_s - reported.observe_time?.seconds <= SAME_REPORT_S).then_some(reported.value.as_ref()?)
+        };
+        let number = |name, most: f64| recent(name)?.number().filter(|number| (0.0..=most).contains(number));
+        let position = match recent("location").and_then(|location| location.kind.as_ref()) {
+            Some(value::Kind::Point(point)) => Some(Position {
+                latitude: point.latitude as f32,
+                longitude: point.longitude as f32,
+                bearing: number("heading", 360.0).map(|degrees| degrees as f32),
+                speed: number("speed", 150.0).map(|speed| (speed / KMH_PER_MPS) as f32),
+                odometer: None,
+            }),
+            _ => None,
+        };
+        let label = twin.device.as_ref().and_then(|device| device.labels.get(VEHICLE_LABEL));
+        let status = STOP_STATUSES.into_iter().find(|(_, name)| *name == twin.text("currentStatus"));
+        Self { id: label.cloned().unwrap_or_else(|| twin.name()), position, status: status.map(|(number, _)| number) }
+    }
+}
+
+impl<'a> Network<'a> {
+    pub(super) fn new(district: &'a str, timetables: &'a [Timetable], stops: &'a [Stop], now_s: i64) -> Self {
+        let own = timetables.iter().filter(|it| it.pattern.district == district);
+        let served: BTreeSet<_> = own.flat_map(|it| &it.pattern.stops).collect();
+        let stops = stops.iter().filter(|stop| served.contains(&stop.name)).map(|stop| (&*stop.name, stop)).collect();
+        Self { district, timetables, stops, now_s }
+    }
+
+    /// The trip updates, and the vehicle positions.
+    pub(super) fn buses(&self, buses: &'a [Bus], is_predicting: bool) -> (Vec<FeedEntity>, Vec<FeedEntity>) {
+        let mut updates = Vec::new();
+        let mut positions = Vec::new();
+        for journey in self.journeys(buses) {
+            let Journey { bus, run, index } = journey;
+            let entity = FeedEntity { id: bus.vehicle.id.clone(), ..FeedEntity::default() };
+            let position = VehiclePosition {
+                trip: Some(run.descriptor()),
+                vehicle: Some(VehicleDescriptor { id: Some(bus.vehicle.id.clone()) }),
+                position: bus.vehicle.position.clone(),
+                current_stop_sequence: Some(bus.sequence),
+                current_status: bus.vehicle.status,
+                stop_id: self.stop_id(run.pattern, index),
+                timestamp: Some(bus.seen_s.min(self.now_s)),
+                occupancy_percentage: None,
+            };
+            let stop_time_update = self.stop_times(&journey, is_predicting);
+            if !stop_time_update.is_empty() {
+                let VehiclePosition { trip, vehicle, timestamp, .. } = position.clone();
+                let update = TripUpdate { trip, stop_time_update, vehicle, timestamp };
+                updates.push(FeedEntity { trip_update: Some(update.into()), ..entity.clone() });
+            }
+            positions.push(FeedEntity { vehicle: Some(position.into()), ..entity });
+        }
+        (updates, positions)
+    }
+
+    /// Of several buses on one run or with one id, only the one that has reported last.
+    fn journeys(&self, buses: &'a [Bus]) -> Vec<Journey<'a>> {
+        let mut heard: Vec<_> = buses.iter().filter(|bus| self.now_s - bus.seen_s <= SILENT_MAX_S).collect();
+        heard.sort_by_key(|bus| -bus.seen_s);
+        let runs = self.runs(&heard);
+        let mut journeys: Vec<_> = heard.into_iter().filter_map(|bus| Journey::of(bus, &runs[&*bus.trip])).collect();
+        let mut taken = BTreeSet::new();
+        let mut ids = BTreeSet::new();
+        journeys.retain(|Journey { bus, run, .. }| {
+            run.pattern.district == self.district
+                && ids.insert(&bus.vehicle.id)
+                && taken.insert((run.trip_id, run.start_s))
+        });
+        journeys.sort_by_key(|journey| &journey.bus.vehicle.id);
+        journeys
+    }
+
+    /// For each trip that one of the buses reports, the runs that it may mean.
+    fn runs(&self, buses: &[&'a Bus]) -> BTreeMap<&'a str, Vec<Run<'a>>> {
+        let mut runs: BTreeMap<_, _> = buses.iter().map(|bus| (&*bus.trip, Vec::new())).collect();
+        for Timetable { pattern, trips } in self.timetables {
+            for (name, start_s, _block) in trips {
+                let (repeated_id, start_time) = repeated_trip(name, *start_s).unzip();
+                let trip_id = repeated_id.unwrap_or(name);
+                for reported in repeated_id.into_iter().chain([name.as_str()]) {
+                    let Some(runs) = runs.get_mut(reported) else { continue };
+                    let around = pattern.runs_around(*start_s, self.now_s);
+                    runs.extend(around.map(|(day, start_s)| Run { pattern, trip_id, start_time, day, start_s }));
+                }
+            }
+        }
+        runs
+    }
+
+    /// A stop without a prediction gets the delay of the one before it, or that of the bus.
+    fn stop_times(&self, journey: &Journey<'_>, is_predicting: bool) -> Vec<StopTimeUpdate> {
+        let Journey { bus, run, .. } = journey;
+        let mut delay_s = bus.delay_s;
+        // Times have to increase, and a stop that the bus has not reached cannot be in the past.
+        let mut earliest_s = if bus.vehicle.status == Some(STOPPED_AT) { 0 } else { bus.seen_s };
+        let mut updates = Vec::new();
+        for index in journey.index..run.pattern.stops.len() {
+            let predicted_s = if is_predicting { self.predicted_s(journey, index, delay_s.unwrap_or(0)) } else { None };
+            let Some(arrival_s) = predicted_s.or(delay_s.map(|delay_s| run.arrival_s(index) + delay_s)) else {
+                continue;
+            };
+            let arrival_s = arrival_s.max(earliest_s);
+            let planned_s = run.start_s + run.pattern.departures_s[index];
+            let departure_s = leaves_s(run.pattern, index, planned_s, arrival_s).max(bus.seen_s);
+            delay_s = Some(departure_s - planned_s);
+            earliest_s = departure_s + 1;
+            // Consumers take the same id twice in a row for an error.
+            let is_repeated = index > 0 && run.pattern.stops[index - 1] == run.pattern.stops[index];
+            updates.push(StopTimeUpdate {
+                stop_sequence: Some(run.pattern.sequences[index]),
+                stop_id: if is_repeated { None } else { self.stop_id(run.pattern, index) },
+                arrival: Some(StopTimeEvent { time: Some(arrival_s) }),
+                departure: Some(StopTimeEvent { time: Some(departure_s) }),
+                schedule_relationship: run.relationship(),
+            });
+        }
+        updates
+    }
+
+    /// A trip may visit a stop twice. A prediction is for the visit to which it is nearest, given the delay so far.
+    fn predicted_s(&self, Journey { bus, run, .. }: &Journey<'_>, index: usize, delay_s: i64) -> Option<i64> {
+        let names = &run.pattern.stops;
+        let misfit_s = |visit: usize, at_s: i64| (run.arrival_s(visit) + delay_s - at_s).abs();
+        let visits = (0..names.len()).filter(|visit| names[*visit] == names[index]);
+        let predictions = self.stops.get(&*names[index])?.predictions.iter();
+        let of_trip = predictions.filter(|it| it.trip == bus.trip).map(|it| it.arrival_s);
+        let of_visit = of_trip.filter(|at_s| visits.clone().min_by_key(|visit| misfit_s(*visit, *at_s)) == Some(index));
+        of_visit.min_by_key(|at_s| misfit_s(index, *at_s))
+    }
+
+    fn stop_id(&self, pattern: &Pattern, index: usize) -> Option<String> {
+        self.stops.get(&*pattern.stops[index])?.id.clone()
+    }
+
+    /// Each warning in force, for the stops whose boards show it. The format cannot mark an exercise, so it has none.
+    pub(super) fn alerts(&self, warnings: &[Warning], page: &str) -> Vec<FeedEntity> {
+        let real = Warning::in_force(warnings, self.now_s).into_iter().filter(|warning| !warning.is_exercise);
+        real.filter_map(|warning| self.alert(warning, page)).collect()
+    }
+
+    fn alert(&self, warning: &Warning, page: &str) -> Option<FeedEntity> {
+        let covered = self.stops.values().filter(|stop| stop.id.is_some() && warning.covers(self.district, stop.place));
+        let alert = Alert {
+            active_period: vec![TimeRange { start: Some(warning.sent_s), end: Some(warning.expires_s) }],
+            informed_entity: covered.map(|stop| EntitySelector { stop_id: stop.id.clone() }).collect(),
+            url: translated(&format!("{page}?lang=da"), &format!("{page}?lang=en")),
+            header_text: translated(&warning.danish.headline, &warning.english.headline),
+            description_text: translated(&warning.danish.instruction, &warning.english.instruction),
+        };
+        let has_stops = !alert.informed_entity.is_empty();
+        has_stops.then(|| FeedEntity { id: warning.identifier(), alert: Some(alert.into()), ..FeedEntity::default() })
+    }
+}
+
+impl<'a> Journey<'a> {
+    /// As in `public_transport`, the trip is that of the bus's own district, or else of the only one that has it.
+    fn of(bus: &'a Bus, runs: &[Run<'a>]) -> Option<Self> {
+        let has_one_operator = runs.windows(2).all(|pair| pair[0].pattern.district == pair[1].pattern.district);
+        let own = runs.iter().filter(|run| has_one_operator || run.pattern.district == bus.home);
+        let journeys = own.filter_map(|run| Some(Self { bus, run: *run, index: run.pattern.place(bus.sequence)? }));
+        let misfit_s = |it: &Self| (it.run.arrival_s(it.index) + bus.delay_s.unwrap_or(0) - bus.seen_s).abs();
+        journeys.filter(|journey| misfit_s(journey) < DEVIATION_S).min_by_key(misfit_s)
+    }
+}
+
+impl Run<'_> {
+    fn arrival_s(&self, index: usize) -> i64 {
+        self.start_s + self.pattern.arrivals_s[index]
+    }
+
+    /// None for a repeated trip: its value depends on `exact_times`, which is not imported.
+    fn relationship(&self) -> Option<i32> {
+        self.start_time.is_none().then_some(SCHEDULED)
+    }
+
+    fn descriptor(&self) -> TripDescriptor {
+        TripDescriptor {
+            trip_id: Some(self.trip_id.to_owned()),
+            start_time: self.start_time.map(str::to_owned),
+            start_date: Some(self.day.strftime("%Y%m%d").to_string()),
+            schedule_relationship: self.relationship(),
+            route_id: None,
+        }
+    }
+}
+
+fn translated(danish: &str, english: &str) -> Option<TranslatedString> {
+    let texts = [("da", danish), ("en", english)].into_iter().filter(|(_, text)| !text.is_empty());
+    let translation: Vec<_> =
+        texts.map(|(code, text)| Translation { text: text.to_owned(), language: Some(code.to_owned()) }).collect();
+    (!translation.is_empty()).then_some(TranslatedString { translation })
+}
