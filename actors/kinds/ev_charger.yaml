@@ -174,6 +174,22 @@ commands:
   - name: unlock_connector
     title: {en: Unlock connector, da: Lås stikket op}
     description: Unlocks the cable (UnlockConnector).
+  - name: start_charging
+    title: {en: Start charging, da: Start opladning}
+    description: Starts a session without a driver's token (RequestStartTransaction).
+  - name: stop_charging
+    title: {en: Stop charging, da: Stop opladning}
+    description: Ends the session (RequestStopTransaction).
+  - name: set_availability
+    title: {en: Set availability, da: Sæt i eller ud af drift}
+    description: Puts the connector into or out of service, once its session has ended (ChangeAvailability).
+    arguments:
+      - name: available
+        title: {en: In service, da: I drift}
+        type: boolean
+  - name: reset
+    title: {en: Restart station, da: Genstart ladestationen}
+    description: Restarts the whole station, which ends its sessions (Reset).
 safe_state:
   chargingLimit: 4140
 safe_after_s: 900

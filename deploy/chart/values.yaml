@@ -70,7 +70,7 @@ alarms:
   # Secret with receivers.toml, and with the files that it names in /etc/kvarter, such as mail-password. Empty: nobody is notified.
   receivers: ""
 
-# Connectors by name, as node/docs/guide/connectors.md explains. Each is a Deployment {release}-connector-{name}, and one for HTTP has a
+# Connectors by name, as node/docs/guide/connectors.md explains. Each is a Deployment {release}-connector-{name}, and one for HTTP or OCPP has a
 # Service of that name on port 8080. With `access.enforce`, adding or removing one, or changing its scope, restarts the nodes one after the other.
 connectors: {}
   # bins:
@@ -84,7 +84,7 @@ connectors: {}
   #   secrets: [broker]
   #   # Of its role `gateway`, as options of `kvarter role grant`; "" is the whole city. By default, its label in the districts of its arguments.
   #   scope: --label connector=bins --district street
-  #   # For HTTP: who may connect, as `from` of a NetworkPolicy. Empty: everybody.
+  #   # For HTTP and OCPP: who may connect, as `from` of a NetworkPolicy. Empty: everybody.
   #   allowed: []
   #   resources: {}
 

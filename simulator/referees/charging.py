@@ -177,10 +177,7 @@ async def kvarter(site: Site, client: Client) -> Score:
     kinds = {f"charger-{number}": "ev_charger" for number in range(CHARGERS)} | {"market": "electricity_price"}
     limits = dict.fromkeys(range(CHARGERS), site.rating_kw)
     async with District(client, "charging", kinds, connectionLimit=float(TRANSFORMER_KW)) as district:
-        before = [site.now - BEFORE + timedelta(hours=hour) for hour in range(BEFORE // timedelta(hours=1))]
-        await district.recall(
-            "market", {at: {"price": price} for at in before if (price := site.price(at)) is not None}
-        )
+        await recall_prices(site, district)
         while True:
             cars = site.cars()
             readings = {f"charger-{number}": seen(site, cars.get(number), limits[number]) for number in limits}
@@ -191,6 +188,11 @@ async def kvarter(site: Site, client: Client) -> Score:
                 gain_eur = (await district.twin("charging")).get("gainMoney")
                 print(f"The service has counted a gain of {gain_eur} EUR against uncontrolled.", file=sys.stderr)
                 return site.score()
+
+
+async def recall_prices(site: Site, district: District) -> None:
+    before = [site.now - BEFORE + timedelta(hours=hour) for hour in range(BEFORE // timedelta(hours=1))]
+    await district.recall("market", {at: {"price": price} for at in before if (price := site.price(at)) is not None})
 
 
 def kw(limit_w: Plain | None) -> float:

@@ -172,10 +172,13 @@ def _process_of(node: int) -> int:
     return next(int(process["pid"]) for process in json.loads(fleet.read_text()) if process["id"] == node)
 
 
+def program() -> str | Path:
+    """The program that `KVARTER` names, or else the one in the `PATH`, or else this repository's debug build."""
+    return os.environ.get("KVARTER") or shutil.which("kvarter") or Path(__file__).parents[2] / "target/debug/kvarter"
+
+
 async def run_kvarter(*arguments: str) -> None:
-    """Runs the program that `KVARTER` names, or else the one in the `PATH`, or else this repository's debug build."""
-    program = os.environ.get("KVARTER") or shutil.which("kvarter") or Path(__file__).parents[2] / "target/debug/kvarter"
-    process = await asyncio.create_subprocess_exec(program, *arguments, stdout=asyncio.subprocess.DEVNULL)
+    process = await asyncio.create_subprocess_exec(program(), *arguments, stdout=asyncio.subprocess.DEVNULL)
     if await process.wait():
         raise ValueError(f"`kvarter {' '.join(arguments)}` has failed")
 

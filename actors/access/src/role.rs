@@ -18,7 +18,7 @@ pub struct Role {
 impl Role {
     pub const ADMIN: &str = "admin";
 
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self { name: "reader", purpose: "people and programs that only read", parts: &[(&[Read], &[])] },
         Self { name: "gateway", purpose: "programs that connect devices", parts: &[(&[Read, Report, Register], &[])] },
         Self {
@@ -68,6 +68,14 @@ impl Role {
                 (&[Read, ReadPersonal, EditRecords], &["ballot_box", "idea", "idea_round"]),
                 (&[Read, ReadPersonal], &["link"]),
                 (&[Read, ReadPersonal, EditRecords], &["logbook", "work_order"]),
+            ],
+        },
+        Self {
+            name: "ocpp",
+            purpose: "`kvarter connect ocpp`, beside the role `gateway`",
+            parts: &[
+                (&[Read, ReadPersonal], &["charging_token"]),
+                (&[Read, ReadPersonal, EditRecords], &["charging_session"]),
             ],
         },
         Self { name: "backup", purpose: "`kvarter backup`", parts: &[(&[BackUp], &[])] },

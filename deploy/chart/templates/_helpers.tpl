@@ -118,6 +118,10 @@ connectors add their own. */}}
 {{- $timetable := include "kvarter.scope" (dict "name" $name "twins" "--kind timetable --kind bus_stop" "arguments" $connector.arguments) }}
 {{- $grants = append $grants (printf "reader=client:chart-connector-%s %s" $name $timetable) }}
 {{- end }}
+{{- if eq (first $connector.arguments) "ocpp" }}
+{{- $districts := include "kvarter.scope" (dict "name" $name "twins" "" "arguments" $connector.arguments) }}
+{{- $grants = append $grants (printf "ocpp=client:chart-connector-%s%s --district city" $name $districts) }}
+{{- end }}
 {{- end }}
 {{- concat $grants (.Values.access.grants | default list) | uniq | toJson }}
 {{- end }}

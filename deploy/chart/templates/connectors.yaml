@@ -11,9 +11,13 @@
 {{- $command := concat (list "kvarter" "connect") $arguments (list "--name" $name) }}
 {{- $container := pick $connector "resources" }}
 {{- $pod := dict "context" $ "program" $suffix "labels" $labels "restart" "Always" "secrets" $connector.secrets "container" $container "cache" true }}
-{{- $isHttp := eq (first $arguments) "http" }}
+{{- $isHttp := has (first $arguments) (list "http" "ocpp") }}
 {{- if $isHttp }}
-{{- if not (has "--token-file" $options) }}
+{{- if eq (first $arguments) "ocpp" }}
+{{- if not (and (has "--certificate" $options) (or (has "--password-file" $options) (has "--station-ca" $options))) }}
+{{- fail (printf "connectors.%s takes charging stations, so it needs --certificate and --key, --password-file or --station-ca, and their Secrets in `secrets`" $name) }}
+{{- end }}
+{{- else if not (has "--token-file" $options) }}
 {{- fail (printf "connectors.%s listens for HTTP, so it needs --token-file /secrets/SECRET/ENTRY, and that Secret in `secrets`" $name) }}
 {{- end }}
 {{- $command = concat $command (list "--listen" "0.0.0.0:8080") }}
@@ -28,7 +32,7 @@ spec:
   selector: {{ toJson $labels }}
   ports: [{name: http, port: 8080, protocol: TCP, appProtocol: {{ lower $health.scheme }}}]
 {{- else if $connector.allowed }}
-{{- fail (printf "connectors.%s.allowed has no effect: only a connector whose first argument is `http` takes connections" $name) }}
+{{- fail (printf "connectors.%s.allowed has no effect: only a connector whose first argument is `http` or `ocpp` takes connections" $name) }}
 {{- end }}
 {{- with $connector.mapping }}
 {{- $command = concat $command (list "--mapping" "/etc/kvarter/mapping.yaml") }}

@@ -32,7 +32,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Orders that wait for the transport. Further commands fail, and the cluster repeats further desired values.
 const ORDERS_MAX: usize = 65_536;
 /// The district of the twin of a connector that has none.
-const CITY: &str = "city";
+pub(crate) const CITY: &str = "city";
 
 /// The kinds of devices, by name.
 pub(crate) type Kinds = BTreeMap<String, Arc<Kind>>;
@@ -75,6 +75,7 @@ pub(crate) struct Description {
 pub(crate) struct Kit<'a> {
     /// The connector's own twin.
     pub(crate) twin: &'a DeviceName,
+    pub(crate) directory: &'a Directory<'a>,
     pub(crate) intake: Intake,
     pub(crate) health: Health,
     /// A connector that cannot send to its devices drops this at once; their commands then fail with that reason.
@@ -212,7 +213,8 @@ async fn serve(
         tokio::time::sleep(STOP_TIMEOUT).await;
     };
     // The clone keeps the intake open while the connector ends.
-    let kit = Kit { twin, intake: intake.clone(), health: health.clone(), orders, gateway, stop: stop.clone() };
+    let kit =
+        Kit { twin, directory, intake: intake.clone(), health: health.clone(), orders, gateway, stop: stop.clone() };
     let running = pin!(connector.run(kit));
     let failed = tokio::select! {
         ended = running => return ended,

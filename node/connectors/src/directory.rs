@@ -189,6 +189,11 @@ impl<'a> Directory<'a> {
         self.entries().members.get(name).map(|member| member.address.clone())
     }
 
+    /// The devices that are attached, in any order.
+    pub(crate) fn members(&self) -> Vec<(DeviceName, Address)> {
+        self.entries().members.iter().map(|(name, member)| (name.clone(), member.address.clone())).collect()
+    }
+
     fn entries(&self) -> MutexGuard<'_, Entries> {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -32,6 +32,8 @@ pub(crate) struct Outcome {
     /// Empty: all was stored. Otherwise the message's other values were.
     pub(crate) refusals: Vec<Refusal>,
     pub(crate) has_new_device: bool,
+    /// The last device for which something was reported.
+    pub(crate) device: Option<DeviceName>,
 }
 
 #[derive(Clone)]
@@ -196,6 +198,7 @@ async fn settle_all(mut reported: mpsc::Receiver<Reported>, directory: &Director
                 let attribute = kind.attributes.iter().find(|attribute| attribute.name == reading.attribute);
                 outcome.refusals.extend(attribute.map(|it| format!("{}: {}", it.name, reason.explain(it))));
             }
+            outcome.device = Some(name);
         }
         outcome.refusals.dedup();
         if !outcome.refusals.is_empty() {

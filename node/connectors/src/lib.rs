@@ -29,6 +29,7 @@ mod mapping;
 mod mqtt;
 mod naming;
 mod observation;
+mod ocpp;
 mod provider;
 mod retry;
 mod signal;
@@ -53,13 +54,14 @@ Examples:
   kvarter connect mqtt --broker mqtt://localhost:1883 --format chirpstack --kind noise --district street
   kvarter connect mqtt --mapping bins.yaml --district street --try recorded.txt
   kvarter connect http --listen 127.0.0.1:8080 --kind waste_container --district street
+  kvarter connect ocpp --district garage
   kvarter connect prices --area DK1 --district street
   kvarter connect gtfs-realtime --url https://buses.example/positions.pb --district transit
 
 A connector runs until it is stopped. Its twin shows its health, its counts and the last refused messages: see \
 `kvarter twin list --kind connector`.";
 
-/// Bring in devices, prices and weather from MQTT, HTTP and data providers
+/// Bring in devices, prices and weather from MQTT, HTTP, OCPP and data providers
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct ConnectArguments {
@@ -73,6 +75,7 @@ pub struct ConnectArguments {
 enum Source {
     Mqtt(mqtt::MqttArguments),
     Http(http::HttpArguments),
+    Ocpp(ocpp::OcppArguments),
     Prices(provider::PricesArguments),
     Weather(provider::WeatherArguments),
     GtfsRealtime(gtfs_realtime::GtfsRealtimeArguments),
@@ -90,6 +93,7 @@ impl ConnectArguments {
         match self.source {
             Source::Mqtt(arguments) => self.common.run(arguments.connector(self.common.is_dry_run())?),
             Source::Http(arguments) => self.common.run(arguments.connector()?),
+            Source::Ocpp(arguments) => self.common.run(arguments.connector()?),
             Source::Prices(arguments) => self.common.run(arguments.connector(self.common.is_dry_run())?),
             Source::Weather(arguments) => {
                 self.common.run(arguments.connector(self.common.at, self.common.is_dry_run())?)

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
+use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use rustls_pki_types::pem::PemObject as _;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -26,13 +27,7 @@ pub struct KeyPair<'a> {
 /// Trusts the authorities in `ca`, or else those of the system.
 pub(crate) fn connector(ca: Option<&Path>, identity: Option<KeyPair<'_>>) -> anyhow::Result<TlsConnector> {
     let builder = match ca {
-        Some(file) => {
-            let mut roots = RootCertStore::empty();
-            for certificate in certificates(file)? {
-                roots.add(certificate).with_context(|| format!("{} has an invalid certificate", file.display()))?;
-            }
-            ClientConfig::builder().with_root_certificates(roots)
-        }
+        Some(file) => ClientConfig::builder().with_root_certificates(roots(file)?),
         None => ClientConfig::builder().with_platform_verifier()?,
     };
     let config = match identity {
@@ -45,7 +40,16 @@ pub(crate) fn connector(ca: Option<&Path>, identity: Option<KeyPair<'_>>) -> any
 }
 
 pub fn acceptor(pair: KeyPair<'_>) -> anyhow::Result<TlsAcceptor> {
-    let builder = ServerConfig::builder().with_no_client_auth();
+    acceptor_for_clients_of(None, pair)
+}
+
+/// Also asks clients for a certificate of an authority in `ca`. They may connect without one.
+pub(crate) fn acceptor_for_clients_of(ca: Option<&Path>, pair: KeyPair<'_>) -> anyhow::Result<TlsAcceptor> {
+    let verifier = match ca {
+        Some(file) => WebPkiClientVerifier::builder(roots(file)?.into()).allow_unauthenticated().build()?,
+        None => WebPkiClientVerifier::no_client_auth(),
+    };
+    let builder = ServerConfig::builder().with_client_cert_verifier(verifier);
     let config = builder.with_single_cert(certificates(pair.certificate)?, key(pair.key)?).context(pair.mismatch())?;
     Ok(TlsAcceptor::from(Arc::new(config)))
 }
@@ -58,6 +62,14 @@ impl<'a> KeyPair<'a> {
     fn mismatch(self) -> String {
         format!("{} must be an X.509 v3 certificate for the key in {}", self.certificate.display(), self.key.display())
     }
+}
+
+fn roots(file: &Path) -> anyhow::Result<RootCertStore> {
+    let mut roots = RootCertStore::empty();
+    for certificate in certificates(file)? {
+        roots.add(certificate).with_context(|| format!("{} has an invalid certificate", file.display()))?;
+    }
+    Ok(roots)
 }
 
 fn certificates(file: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {

@@ -96,7 +96,10 @@ const OF_INCIDENTS = { incident: "siren", incident_step: "list-checks", incident
 /** Records that are shown only with their report. */
 const OF_REPORTS = { report_comment: "file-text", report_follower: "user", past_reports: "history" };
 
-const ICONS = new Map([...TABLE.flatMap((row) => [row.services, row.kinds]), APART, OF_INCIDENTS, OF_REPORTS].flatMap((icons) => Object.entries(icons)));
+/** Records of the OCPP connector. */
+const OF_STATIONS = { charging_session: "plug-zap", charging_token: "user" };
+
+const ICONS = new Map([...TABLE.flatMap((row) => [row.services, row.kinds]), APART, OF_STATIONS, OF_INCIDENTS, OF_REPORTS].flatMap((icons) => Object.entries(icons)));
 
 /** The icon of a kind or a service. @param {string} kind */
 export function iconOf(kind) {

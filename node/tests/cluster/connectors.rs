@@ -9,6 +9,7 @@ mod peer;
 mod poster;
 mod provider;
 mod site;
+mod stations;
 mod vehicles;
 
 use std::io::{Write as _, stderr};
@@ -16,6 +17,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
+use kvarter_api::TwinSelection;
 use tokio::time::timeout;
 
 use self::case::{Case, Counts};
@@ -23,11 +25,14 @@ use self::mosquitto::Mosquitto;
 use self::peer::Peer;
 use self::poster::Poster;
 use self::provider::Provider;
+use self::stations::Stations;
 use self::vehicles::Vehicles;
 use crate::fleet::{Fleet, NODES};
 
 /// For how long the cluster is seen not to answer. A connector that acknowledges too early needs milliseconds.
 const OUTAGE: Duration = Duration::from_secs(1);
+
+const OCPP: [(&str, &str); 2] = [("ocpp-16", "ocpp1.6"), ("ocpp-201", "ocpp2.0.1")];
 
 /// By the names of their connectors.
 async fn peers(dir: &Path) -> Vec<(&'static str, Box<dyn Peer>)> {
@@ -41,6 +46,9 @@ async fn peers(dir: &Path) -> Vec<(&'static str, Box<dyn Peer>)> {
     peers.push(("energinet", Box::new(Provider::prices(&dir.join("energinet")).await)));
     peers.push(("met-norway", Box::new(Provider::weather(&dir.join("met-norway")).await)));
     peers.push((vehicles::NAME, Box::new(Vehicles::new(&dir.join(vehicles::NAME)).await)));
+    for (name, subprotocol) in OCPP {
+        peers.push((name, Box::new(Stations::new(&dir.join(name), subprotocol))));
+    }
     peers.push(("http", Box::new(Poster::json(&dir.join("http")))));
     peers.push(("ngsi-ld", Box::new(Poster::ngsi_ld(&dir.join("ngsi-ld")))));
     peers
@@ -80,6 +88,17 @@ async fn every_connector_stores_each_acknowledged_message_once_whatever_is_kille
         let sent = case.counts().sent;
         assert_eq!(case.counts(), Counts { sent, acknowledged: sent, stored: sent, doubled: 0 }, "{}", case.name);
     }
+    check_sessions(&fleet, &cases).await;
+}
+
+/// Each message of a station was a whole transaction of 1 kWh.
+async fn check_sessions(fleet: &Fleet, cases: &[Case]) {
+    let of_stations = cases.iter().filter(|case| OCPP.iter().any(|(name, _)| *name == case.name));
+    let sent: u32 = of_stations.map(|case| case.counts().sent).sum();
+    let selection = TwinSelection { kind: Some("charging_session".to_owned()), ..TwinSelection::default() };
+    let sessions = fleet.client().twins(selection).collect().await.unwrap();
+    let energies: Vec<_> = sessions.iter().map(|session| session.value("energy")?.number()).collect();
+    assert_eq!(energies, vec![Some(1.0); sent as usize]);
 }
 
 async fn each(cases: &[Case], step: impl AsyncFn(&Case)) {

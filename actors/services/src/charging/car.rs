@@ -1,6 +1,6 @@
 //! A car that needs energy: how much, how fast it can take it, and until when.
 
-use kvarter_control::kinds::ev_charger::{CHARGING_LIMIT, ChargingState, DEPARTURE_TIME};
+use kvarter_control::kinds::ev_charger::{CHARGING_LIMIT, ChargingState, DEPARTURE_TIME, ENERGY_NEEDED};
 use kvarter_control::kinds::{EvCharger, charging};
 use kvarter_control::{HOUR_S, Mode, Scope, Time, Twin};
 
@@ -42,13 +42,20 @@ pub(super) struct Postponed {
     pub(super) saving: f64,
 }
 
+/// A need of 0 from before the car's arrival is that of the car before it: not every car states its need.
+fn stated_need_kwh(charger: Twin<'_, EvCharger>, session: &Session) -> Option<f64> {
+    let arrived = session.visit.map(|visit| Time(visit.arrived_us));
+    let is_of_this_car = charger.observed(ENERGY_NEEDED) >= arrived;
+    charger.energy_needed().filter(|needed_kwh| is_of_this_car || *needed_kwh > 0.0)
+}
+
 impl<'a> Car<'a> {
     /// `None`: the charger has no car that needs energy.
     pub(super) fn at(scope: &Scope<'_, Charging>, charger: Twin<'a, EvCharger>, session: &Session) -> Option<Self> {
         let needed_kwh = match charger.charging_state()? {
             ChargingState::Idle => return None,
-            ChargingState::SuspendedEv => charger.energy_needed()?,
-            _ => charger.energy_needed().unwrap_or(UNKNOWN_CAR_KWH),
+            ChargingState::SuspendedEv => stated_need_kwh(charger, session)?,
+            _ => stated_need_kwh(charger, session).unwrap_or(UNKNOWN_CAR_KWH),
         };
         if needed_kwh == 0.0 {
             return None;
@@ -99,7 +106,7 @@ impl<'a> Car<'a> {
         }
         let risk = scope.setting(charging::EARLY_DEPARTURE_RISK).unwrap_or_default() / 100.0;
         let Some(expected) = stays::expect(&session.stays, self.visit, scope.now, risk) else { return };
-        let needed_kwh = self.charger.energy_needed().unwrap_or(expected.needed_kwh);
+        let needed_kwh = stated_need_kwh(self.charger, session).unwrap_or(expected.needed_kwh);
         if needed_kwh > 0.0 && slack_h(expected.departure, needed_kwh) >= RESERVE_H {
             self.needed_kwh = needed_kwh;
             self.departure = Some(expected.departure);

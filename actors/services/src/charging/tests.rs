@@ -63,6 +63,18 @@ fn learn_cheap_nights(street: &mut Harness) {
 }
 
 #[test]
+fn a_car_that_states_no_need_charges_after_one_that_was_full() {
+    let (mut street, names) = busy_street(1);
+    street.report(&names[0], ENERGY_NEEDED, 0.0);
+    street.report(&names[0], DEPARTURE_TIME, 0);
+    street.report(&names[0], CHARGING_STATE, ChargingState::Idle);
+    street.run_after(MINUTE);
+    street.report(&names[0], CHARGING_STATE, ChargingState::Evconnected);
+    street.run_after(MINUTE);
+    assert_eq!(limits_w(&street, &names), [11_000.0]);
+}
+
+#[test]
 fn all_cars_together_stay_below_the_limit_and_the_first_to_leave_is_charged_first() {
     let (mut street, names) = street(12);
     (1..).zip(&names).for_each(|(stays_h, name)| plug(&mut street, name, 20.0, stays_h));

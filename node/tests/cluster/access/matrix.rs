@@ -20,10 +20,10 @@ const FOREIGN: [(&str, &str); 3] = [
     ("quay/foreign-label", "quay/absent-label"),
 ];
 
-const ALL: &str = "reader gateway operator crew engineer auditor admin service notifier portal backup maintainer";
+const ALL: &str = "reader gateway operator crew engineer auditor admin service notifier portal ocpp backup maintainer";
 const READERS: &str = "reader gateway operator crew engineer admin service";
-/// The notifier and the portal read only some kinds.
-const ANY_READERS: &str = "reader gateway operator crew engineer admin service notifier portal";
+/// The notifier, the portal and the OCPP connector read only some kinds.
+const ANY_READERS: &str = "reader gateway operator crew engineer admin service notifier portal ocpp";
 const INSPECTORS: &str = "reader gateway operator crew engineer admin service maintainer";
 
 /// `TWIN` stands for a twin's name, `DEVICE` for its last part, `DISTRICT` and `SHARD` for its place.
@@ -64,7 +64,7 @@ fn rules_of_the_cluster() -> Vec<Rule> {
         rule("AccessService/GetCaller", ALL, "{}"),
         rule(
             "AccessService/GetPerson",
-            "operator crew auditor admin notifier portal",
+            "operator crew auditor admin notifier portal ocpp",
             r#"{"subject": "person:3f9a01c2b7de"}"#,
         ),
         rule("AccessService/ListBindings", ALL, "{}"),

@@ -53,6 +53,9 @@ pub(super) struct Counts {
 pub(super) async fn add_client(name: &str, fleet: &Fleet, dir: &Path) {
     let subject = format!("client:{name}");
     fleet.command(&["client", "add", name, "--out", dir.join("client.toml").to_str().unwrap()]).await;
+    if name.starts_with("ocpp") {
+        fleet.command(&["role", "grant", "ocpp", &subject, "--district", DISTRICT]).await;
+    }
     fleet.command(&["role", "grant", "gateway", &subject, "--label", &format!("connector={name}")]).await;
 }
 

@@ -1,0 +1,30 @@
+name: charging_token
+title: {en: Charging token, da: Ladebrik}
+class: record
+description: A card or key fob that may charge at the stations of its district. One of the district city may charge everywhere.
+source: OCPP 2.0.1 (IdTokenType)
+attributes:
+  - number: 1
+    name: token
+    title: {en: Token, da: Briknummer}
+    type: text
+    personal_days: 1096
+    description: As the station reads it. Letter case, spaces, colons and hyphens are ignored.
+  - number: 2
+    name: issuedTo
+    title: {en: Issued to, da: Udstedt til}
+    type: text
+    personal_days: 1096
+    description: The person or vehicle that has it.
+  - number: 3
+    name: blocked
+    title: {en: Blocked, da: Spærret}
+    type: boolean
+    description: It may not charge.
+  - number: 4
+    name: expiresAt
+    title: {en: Valid until, da: Gyldig til}
+    type: integer
+    unit: SEC
+    time: true
+    description: Seconds since 1970.

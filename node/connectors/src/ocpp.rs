@@ -1,0 +1,259 @@
+//! The OCPP connector: a central system for charging stations with OCPP 1.6J or 2.0.1.
+//!
+//! ```text
+//!   admission ─► link ─► answer ─► readings (outlet), sessions and tokens (records)
+//!                  ▲
+//!                  └──── steering ◄─ commands, and the limits in the twins
+//! ```
+//!
+//! `frame`, `request`, `meter`, `outlet`, `session`, `call` and `profile` are pure. What OCPP 1.6 calls a connector, and
+//! 2.0.1 an EVSE, is an *outlet* here. Each outlet has a twin.
+
+mod admission;
+mod answer;
+mod call;
+mod frame;
+mod link;
+mod meter;
+mod outlet;
+mod profile;
+mod records;
+mod request;
+mod session;
+mod station;
+mod steering;
+#[cfg(test)]
+mod tests;
+
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use anyhow::{Context as _, ensure};
+use jiff::Timestamp;
+use kvarter_api::v1::Value;
+use kvarter_api::{ApiError, DeviceCommand, Gateway};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use tokio::net::{TcpListener, TcpSocket};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use tokio_util::sync::CancellationToken;
+
+use self::admission::{Gate, Passwords};
+use self::frame::Frame;
+use self::outlet::Outlet;
+use self::records::Records;
+use self::request::StationRequest;
+use self::station::Stations;
+use crate::connector::{Connector, Description, Kinds, Kit, Order, kind_named};
+use crate::health::Health;
+use crate::intake::Intake;
+use crate::log::log;
+use crate::observation::{Message, Refusal};
+use crate::tls::{self, KeyPair};
+use crate::{http_server, text_file};
+
+const CHARGER_KIND: &str = "ev_charger";
+/// Open connections. Further ones wait until one is closed.
+const OCPP_CONNECTIONS_MAX: u32 = 20_000;
+/// File descriptors that are left for the connections to the cluster.
+const FILES_RESERVED: u64 = 64;
+/// Results of commands that wait for the gateway.
+const RESULTS_QUEUED: usize = 1_024;
+
+const EXAMPLES: &str = "\
+Examples:
+  kvarter connect ocpp --district garage
+  kvarter connect ocpp --district garage --listen 0.0.0.0:9000 --certificate host.pem --key host.key \\
+    --password-file stations
+
+A station connects to ws://ADDRESS/ocpp/ID, or wss:// with a certificate. Connector 1 of the station CP7 becomes the \
+twin garage/cp7-1.
+
+  kvarter twin register garage/card-1 --kind charging_token token=04A1B2C3    let a card charge
+  kvarter twin list garage --kind charging_session --csv                      export the sessions";
+
+/// Be the central system of charging stations with OCPP 1.6J or 2.0.1
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct OcppArguments {
+    /// Address and port to listen on; port 0 takes a free one. Any but a loopback address needs --certificate, and
+    /// --password-file or --station-ca
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:9000")]
+    listen: SocketAddr,
+    /// Certificate for TLS, PEM
+    #[arg(long, value_name = "FILE", requires = "key")]
+    certificate: Option<PathBuf>,
+    /// Private key of that certificate, PEM
+    #[arg(long, value_name = "FILE", requires = "certificate")]
+    key: Option<PathBuf>,
+    /// File with a line for each station: its id, a space, and its password (security profile 2)
+    #[arg(long, value_name = "FILE")]
+    password_file: Option<PathBuf>,
+    /// Authority of the stations' certificates, whose common name is the station's id, PEM (security profile 3)
+    #[arg(long, value_name = "FILE", requires = "certificate")]
+    station_ca: Option<PathBuf>,
+    /// Let every token charge, instead of those that are registered as `charging_token`
+    #[arg(long)]
+    any_token: bool,
+    /// For simulators with their own clock: what has no time gets that of its twin's last reading
+    #[arg(long)]
+    simulated_time: bool,
+}
+
+pub(crate) struct Ocpp {
+    arguments: OcppArguments,
+    gate: Gate,
+    kind_safe_w: f64,
+}
+
+type CommandResult = (DeviceCommand, Result<(), Refusal>);
+
+/// What the connections of all stations share.
+struct Central {
+    arguments: OcppArguments,
+    gate: Gate,
+    /// The safe state of the kind `ev_charger`.
+    kind_safe_w: f64,
+    stations: Stations,
+    records: Records,
+    intake: Intake,
+    health: Health,
+    results: mpsc::Sender<CommandResult>,
+    stop: CancellationToken,
+}
+
+impl OcppArguments {
+    pub(crate) fn connector(self) -> anyhow::Result<Ocpp> {
+        let authenticates = self.password_file.is_some() || self.station_ca.is_some();
+        ensure!(
+            self.listen.ip().is_loopback() || (authenticates && self.certificate.is_some()),
+            "on {}, stations have to authenticate over TLS: set --certificate and --key, and --password-file or \
+             --station-ca",
+            self.listen
+        );
+        let passwords = match &self.password_file {
+            Some(file) => Passwords::parse(&text_file::read(file)?)
+                .with_context(|| format!("{} cannot be used", file.display()))?,
+            None => Passwords::default(),
+        };
+        let pair = KeyPair::of(self.certificate.as_deref(), self.key.as_deref());
+        let tls = pair.map(|pair| tls::acceptor_for_clients_of(self.station_ca.as_deref(), pair)).transpose()?;
+        Ok(Ocpp { arguments: self, gate: Gate { tls, passwords, authenticates }, kind_safe_w: f64::INFINITY })
+    }
+}
+
+impl Ocpp {
+    fn url(&self, address: SocketAddr) -> String {
+        format!("{}://{address}/ocpp", if self.gate.tls.is_some() { "wss" } else { "ws" })
+    }
+}
+
+impl Connector for Ocpp {
+    fn describe(&self) -> Description {
+        let source = format!("charging stations at {}", self.url(self.arguments.listen));
+        Description { name: "ocpp".to_owned(), source, has_districts: false }
+    }
+
+    fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()> {
+        let kind = kind_named(kinds, CHARGER_KIND).map_err(anyhow::Error::msg)?;
+        self.kind_safe_w = kind.safe_state.get(profile::LIMIT).and_then(Value::number).unwrap_or(f64::INFINITY);
+        Ok(())
+    }
+
+    fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
+        let recording = crate::text_file::decoded(recording);
+        let lines = recording.lines().map(str::trim).filter(|line| !line.is_empty());
+        let convert = |line: &str| {
+            let (station, frame) = line.split_once(' ').context("write each line as: STATION [2, ID, ACTION, {…}]")?;
+            Ok(recorded_message(station, frame).unwrap_or_else(|refusal| Message::refused(station, refusal)))
+        };
+        lines.map(convert).collect()
+    }
+
+    async fn run(self, kit: Kit<'_>) -> anyhow::Result<()> {
+        let Kit { twin, intake, health, orders, gateway, directory, stop, .. } = kit;
+        let (records, reads) = Records::open(directory.client, twin.district(), &health).await?;
+        let address = self.arguments.listen;
+        let listener = listen(address).with_context(|| format!("cannot listen on {address}"))?;
+        log(format_args!("listening on {}", self.url(listener.local_addr()?)));
+        let stations = Stations::with_outlets(directory.members());
+        let (results, results_rx) = mpsc::channel(RESULTS_QUEUED);
+        let Self { arguments, gate, kind_safe_w } = self;
+        let central =
+            Arc::new(Central { arguments, gate, kind_safe_w, stations, records, intake, health, results, stop });
+        tokio::select! {
+            () = accept_all(listener, &central) => Ok(()),
+            Err(error) = pass_orders(orders, results_rx, &central, gateway) => Err(error.into()),
+            Err(error) = central.records.run(reads) => Err(error.into()),
+        }
+    }
+}
+
+fn recorded_message(station: &str, frame: &str) -> Result<Message, Refusal> {
+    let mut observations = Vec::new();
+    if let Frame::Call { action, payload, .. } = Frame::parse(frame.as_bytes())? {
+        let now = Timestamp::now();
+        let request = StationRequest::parse(&action, &payload, now).map_err(|error| error.to_string())?;
+        if let Some((number, report)) = request.into_report() {
+            observations = Outlet::default().observe(&station::address(station, number), report, now);
+        }
+    }
+    Ok(Message { origin: station.to_owned(), bytes: frame.len(), observations })
+}
+
+/// With a queue for all stations, since they connect at once after an outage.
+fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_reuseaddr(true)?;
+    socket.set_nodelay(true)?;
+    socket.bind(address)?;
+    socket.listen(OCPP_CONNECTIONS_MAX)
+}
+
+/// Raises the limit of open files, which is often 1,024, and returns how many connections it allows.
+fn make_room_for_connections() -> u64 {
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let wanted = (u64::from(OCPP_CONNECTIONS_MAX) + FILES_RESERVED).min(maximum.unwrap_or(u64::MAX));
+    let files = match setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum }) {
+        Ok(()) => wanted,
+        Err(_) => current.unwrap_or(wanted),
+    };
+    files.saturating_sub(FILES_RESERVED)
+}
+
+async fn accept_all(listener: TcpListener, central: &Arc<Central>) {
+    let connections_max = make_room_for_connections();
+    let mut connections = JoinSet::new();
+    loop {
+        let has_room = (connections.len() as u64) < connections_max;
+        if !has_room {
+            let refusal = format!("{connections_max} are open, which is the limit of the connector or of open files");
+            central.health.keep_refusal("further connections", &refusal);
+        }
+        tokio::select! {
+            () = central.stop.cancelled() => break,
+            Some(_ended) = connections.join_next() => {}
+            (tcp, _) = http_server::accept(&listener), if has_room => {
+                connections.spawn(link::serve(tcp, Arc::clone(central)));
+            }
+        }
+    }
+    drop(listener);
+    while connections.join_next().await.is_some() {}
+}
+
+async fn pass_orders(
+    mut orders: mpsc::Receiver<Order>,
+    mut results: mpsc::Receiver<CommandResult>,
+    central: &Central,
+    gateway: &Gateway,
+) -> Result<Infallible, ApiError> {
+    loop {
+        tokio::select! {
+            Some(order) = orders.recv() => central.stations.deliver(order),
+            Some((command, result)) = results.recv() => gateway.complete(&command, result).await?,
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! The calls, results and errors of OCPP-J. Pure.
+
+use serde_json::{Value as Json, json};
+
+use crate::log::printable;
+use crate::observation::{Refusal, quoted};
+use crate::values;
+
+/// The longest description of an error that OCPP 2.0.1 allows.
+const DESCRIPTION_BYTES: usize = 255;
+const CALL: u64 = 2;
+const CALL_RESULT: u64 = 3;
+const CALL_ERROR: u64 = 4;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum OcppVersion {
+    V16,
+    V201,
+}
+
+#[derive(Debug)]
+pub(super) enum Frame {
+    /// The id is returned as it came, also if it is a number.
+    Call { id: Json, action: String, payload: Json },
+    /// A result, or the code of an error.
+    Reply { id: String, result: Result<Json, String> },
+}
+
+/// Why a station's call gets an error.
+#[derive(Debug, PartialEq, thiserror::Error)]
+pub(super) enum CallError {
+    #[error("{0}")]
+    Malformed(Refusal),
+    #[error("the action {} is not known", quoted(.0))]
+    UnknownAction(String),
+    #[error("the action {} is not supported", quoted(.0))]
+    UnsupportedAction(String),
+    #[error("it lacks `{0}`")]
+    Missing(&'static str),
+    #[error("its `{0}` is not valid")]
+    Invalid(&'static str),
+}
+
+impl OcppVersion {
+    pub(super) const NEWEST_FIRST: [Self; 2] = [Self::V201, Self::V16];
+
+    pub(super) fn subprotocol(self) -> &'static str {
+        match self {
+            Self::V16 => "ocpp1.6",
+            Self::V201 => "ocpp2.0.1",
+        }
+    }
+}
+
+impl Frame {
+    /// A refusal quotes nothing of the frame, which may have a token.
+    pub(super) fn parse(bytes: &[u8]) -> Result<Self, Refusal> {
+        let mut json: Json = serde_json::from_slice(bytes).map_err(|error| format!("it is not JSON: {error}"))?;
+        let [sort, id, third, fourth] =
+            [0, 1, 2, 3].map(|index| json.get_mut(index).map(Json::take).unwrap_or_default());
+        match (sort.as_u64(), values::text(&id), third) {
+            (Some(CALL), Some(_), Json::String(action)) => Ok(Self::Call { id, action, payload: fourth }),
+            (Some(CALL_RESULT), Some(id), payload) => Ok(Self::Reply { id, result: Ok(payload) }),
+            (Some(CALL_ERROR), Some(id), code) => Ok(Self::Reply { id, result: Err(values::shown(&code)) }),
+            _ => Err("it is no call, result or error of OCPP-J".to_owned()),
+        }
+    }
+}
+
+pub(super) fn call(id: &str, action: &str, payload: &Json) -> Json {
+    json!([CALL, id, action, payload])
+}
+
+pub(super) fn result(id: &Json, payload: &Json) -> Json {
+    json!([CALL_RESULT, id, payload])
+}
+
+pub(super) fn error(id: &Json, error: &CallError, version: OcppVersion) -> Json {
+    let code = match (error, version) {
+        (CallError::Malformed(_), OcppVersion::V16) => "FormationViolation",
+        (CallError::Malformed(_), OcppVersion::V201) => "RpcFrameworkError",
+        (CallError::UnknownAction(_), _) => "NotImplemented",
+        (CallError::UnsupportedAction(_), _) => "NotSupported",
+        (CallError::Missing(_), _) => "ProtocolError",
+        (CallError::Invalid(_), _) => "PropertyConstraintViolation",
+    };
+    json!([CALL_ERROR, id, code, printable(&error.to_string(), DESCRIPTION_BYTES), {}])
+}

@@ -1,0 +1,242 @@
+//! Reads twins and tokens from the cluster, and writes sessions to it. All calls wait while the cluster is away.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::convert::Infallible;
+use std::time::{Duration, SystemTime};
+
+use anyhow::{Context as _, ensure};
+use jiff::Timestamp;
+use kvarter_api::v1::{AttributeCondition, Comparison, Device, KindClass, Twin, TwinFilter, Value};
+use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
+use tokio::sync::{Mutex, mpsc, oneshot};
+use tokio::time::{Instant, sleep};
+
+use super::session::{ChargingSession, Stage, Transaction, record_name};
+use crate::connector::CITY;
+use crate::health::Health;
+use crate::retry::through_outages;
+
+const SESSION_KIND: &str = "charging_session";
+const TOKEN_KIND: &str = "charging_token";
+/// A token that was blocked or removed is still accepted for this long.
+const TOKENS_KEPT: Duration = Duration::from_secs(10);
+/// Reads of twins that share a call.
+const READS_PER_CALL: usize = 1_000;
+/// Between two counts of the district's records.
+const COUNT_PAUSE: Duration = Duration::from_mins(15);
+/// From this share of the district's limit on, the connector reports a failure.
+const NEARLY_FULL_PERCENT: usize = 80;
+
+pub(super) type TwinRead = (DeviceName, oneshot::Sender<Option<Twin>>);
+
+pub(super) struct Records {
+    client: Client,
+    district: String,
+    health: Health,
+    reads: mpsc::Sender<TwinRead>,
+    tokens: Mutex<Option<TokenList>>,
+}
+
+/// Named as in OCPP. If several records have one token, the last of these counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+pub(super) enum TokenStatus {
+    Invalid,
+    Expired,
+    Accepted,
+    Blocked,
+}
+
+struct TokenList {
+    asked_at: Instant,
+    by_token: HashMap<String, TokenStatus>,
+}
+
+impl Records {
+    /// Give the receiver to [`Records::run`].
+    pub(super) async fn open(
+        client: &Client,
+        district: &str,
+        health: &Health,
+    ) -> anyhow::Result<(Self, mpsc::Receiver<TwinRead>)> {
+        for name in [SESSION_KIND, TOKEN_KIND] {
+            let kind = client.kind(name).await.with_context(|| format!("the nodes need the kind `{name}`"))?;
+            let protects_tokens = kind.attributes.iter().any(|it| it.name == "token" && it.personal_days > 0);
+            ensure!(protects_tokens, "the cluster's kind `{name}` is not the built-in one: it has no personal `token`");
+        }
+        let (reads, reads_rx) = mpsc::channel(READS_PER_CALL);
+        let district = district.to_owned();
+        Ok((
+            Self { client: client.clone(), district, health: health.clone(), reads, tokens: Mutex::default() },
+            reads_rx,
+        ))
+    }
+
+    pub(super) async fn run(&self, reads: mpsc::Receiver<TwinRead>) -> Result<Infallible, ApiError> {
+        tokio::select! {
+            failed = self.read_all(reads) => failed,
+            failed = self.watch_room() => failed,
+        }
+    }
+
+    async fn read_all(&self, mut reads: mpsc::Receiver<TwinRead>) -> Result<Infallible, ApiError> {
+        let mut round = Vec::new();
+        loop {
+            reads.recv_many(&mut round, READS_PER_CALL).await;
+            let names = Vec::from_iter(round.iter().map(|(name, _)| name.clone()).collect::<BTreeSet<_>>());
+            let twins = through_outages(|| self.client.twins_named(&names, Duration::ZERO)).await?;
+            let by_name: BTreeMap<_, _> =
+                twins.iter().filter_map(|twin| Some((twin.device.as_ref()?.name.as_str(), twin))).collect();
+            for (name, answer) in round.drain(..) {
+                // The station may have gone.
+                drop(answer.send(by_name.get(name.as_str()).copied().cloned()));
+            }
+        }
+    }
+
+    /// Also ends the failure of a session that could not be stored. Its station's next attempt renews that.
+    async fn watch_room(&self) -> Result<Infallible, ApiError> {
+        loop {
+            let limit = through_outages(|| self.client.cluster_status()).await?.district_devices_max as usize;
+            let records = self.list(&self.district, None, TwinFilter::default()).await?.len();
+            if records * 100 >= limit * NEARLY_FULL_PERCENT {
+                self.health.fail(format_args!(
+                    "the district has {records} of {limit} records, and then takes no more sessions: export and retire \
+                     old ones, or raise `city.district_devices_max`"
+                ));
+            } else {
+                self.health.succeed();
+            }
+            sleep(COUNT_PAUSE).await;
+        }
+    }
+
+    /// Linearizable.
+    pub(super) async fn twin(&self, name: &DeviceName) -> anyhow::Result<Option<Twin>> {
+        let (answer, answer_rx) = oneshot::channel();
+        self.reads.send((name.clone(), answer)).await?;
+        Ok(answer_rx.await?)
+    }
+
+    async fn list(&self, district: &str, kind: Option<&str>, filter: TwinFilter) -> Result<Vec<Twin>, ApiError> {
+        let selection = TwinSelection {
+            district: DistrictName::new(district).ok(),
+            kind: kind.map(str::to_owned),
+            class: KindClass::Record,
+            filter,
+            ..TwinSelection::default()
+        };
+        match through_outages(|| self.client.twins(selection.clone()).collect()).await {
+            Err(error) if error.is_not_found() => Ok(Vec::new()),
+            listed => listed,
+        }
+    }
+
+    /// A token is refused only by a list that is newer than the question, so a new card works at once.
+    pub(super) async fn token_status(&self, token: &str) -> Result<TokenStatus, ApiError> {
+        let asked_at = Instant::now();
+        let status_in = |list: &TokenList| list.by_token.get(&plain(token)).copied().unwrap_or(TokenStatus::Invalid);
+        let mut tokens = self.tokens.lock().await;
+        match tokens.as_ref().map(|list| (list.asked_at, status_in(list))) {
+            Some((listed_at, status)) if listed_at > asked_at => Ok(status),
+            Some((listed_at, TokenStatus::Accepted)) if listed_at.elapsed() < TOKENS_KEPT => Ok(TokenStatus::Accepted),
+            _ => Ok(status_in(tokens.insert(self.list_tokens().await?))),
+        }
+    }
+
+    async fn list_tokens(&self) -> Result<TokenList, ApiError> {
+        let mut list = TokenList { asked_at: Instant::now(), by_token: HashMap::new() };
+        for district in [self.district.as_str(), CITY] {
+            for record in self.list(district, Some(TOKEN_KIND), TwinFilter::default()).await? {
+                let token = record.value("token").and_then(Value::text).map(plain);
+                let Some(token) = token.filter(|token| !token.is_empty()) else { continue };
+                let status = list.by_token.entry(token).or_insert(TokenStatus::Invalid);
+                *status = status_of(&record).max(*status);
+            }
+        }
+        Ok(list)
+    }
+
+    /// The stored session, or else a new one.
+    pub(super) async fn session(&self, station: &str, id: &str) -> anyhow::Result<ChargingSession> {
+        let record = self.twin(&DeviceName::new(&self.district, &record_name(station, id))?).await?;
+        Ok(record.map_or_else(|| ChargingSession::new(station, id), ChargingSession::from))
+    }
+
+    /// The session that a message belongs to.
+    pub(super) async fn session_of(&self, station: &str, message: &Transaction) -> anyhow::Result<ChargingSession> {
+        if let Some(id) = &message.id {
+            let session = self.session(station, id).await?;
+            // A station may end several transactions with one id of its own.
+            let is_other_end = message.stage == Stage::Ended && session.has_ended() && !session.contains(message);
+            if !is_other_end {
+                return Ok(session);
+            }
+        }
+        if message.stage == Stage::Ended
+            && let Some(session) = self.session_ending_with(station, message).await?
+        {
+            return Ok(session);
+        }
+        let mut attempt = 0;
+        loop {
+            let session = self.session(station, &message.derive_id(station, attempt)).await?;
+            if !session.is_stored() || session.contains(message) {
+                return Ok(session);
+            }
+            attempt += 1;
+        }
+    }
+
+    /// The session that has this end, or else the only one that can have it.
+    async fn session_ending_with(&self, station: &str, end: &Transaction) -> Result<Option<ChargingSession>, ApiError> {
+        let of_station = AttributeCondition {
+            attribute: "station".to_owned(),
+            comparison: Comparison::Equal.into(),
+            value: Some(station.into()),
+        };
+        let filter = TwinFilter { r#where: vec![of_station], ..TwinFilter::default() };
+        let records = self.list(&self.district, Some(SESSION_KIND), filter).await?;
+        let mut sessions: Vec<_> = records.into_iter().map(ChargingSession::from).collect();
+        if let Some(repeated) = sessions.iter().find(|session| session.contains(end)) {
+            return Ok(Some(repeated.clone()));
+        }
+        sessions.retain(|session| session.can_end_with(end));
+        Ok(if sessions.len() == 1 { sessions.pop() } else { None })
+    }
+
+    /// Returns after the commit. A failure is also that of the connector, and so raises its alarm.
+    pub(super) async fn store(&self, station: &str, session: &ChargingSession) -> anyhow::Result<()> {
+        let record = Device {
+            name: DeviceName::new(&self.district, &record_name(station, session.id()))?.to_string(),
+            kind: SESSION_KIND.to_owned(),
+            properties: session.0.clone().into_iter().collect(),
+            ..Device::default()
+        };
+        let error = match through_outages(|| self.client.register(vec![record.clone()])).await {
+            Ok(registrations) => registrations.into_iter().map(|registration| registration.error).collect(),
+            Err(error) => error.to_string(),
+        };
+        if error.is_empty() {
+            return Ok(());
+        }
+        let failure = anyhow::anyhow!("a session cannot be stored: {error}");
+        self.health.fail(&failure);
+        Err(failure)
+    }
+}
+
+/// Lists write the number of a card in either case, and with separators.
+fn plain(token: &str) -> String {
+    token.replace([' ', ':', '-'], "").to_lowercase()
+}
+
+fn status_of(token: &Twin) -> TokenStatus {
+    let end = token.value("expiresAt").and_then(Value::time);
+    if token.value("blocked") == Some(&true.into()) {
+        TokenStatus::Blocked
+    } else if end.is_some_and(|end| end <= SystemTime::from(Timestamp::now())) {
+        TokenStatus::Expired
+    } else {
+        TokenStatus::Accepted
+    }
+}

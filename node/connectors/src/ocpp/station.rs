@@ -1,0 +1,119 @@
+//! What the connector remembers of each station from one connection to the next. Sessions and limits are in the cluster.
+
+use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, SystemTime};
+
+use jiff::Timestamp;
+use kvarter_api::{Delivery, DeviceCommand, DeviceName};
+use tokio::sync::Notify;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use super::outlet::Outlet;
+use crate::connector::Order;
+use crate::observation::Address;
+use crate::retry::random;
+
+/// Time for plugging in after the command `start_charging`.
+const START_TIMEOUT: Duration = Duration::from_mins(15);
+
+/// By their ids in lower case.
+#[derive(Default)]
+pub(super) struct Stations(Mutex<HashMap<String, Arc<Station>>>);
+
+#[derive(Default)]
+pub(super) struct Station {
+    state: Mutex<StationState>,
+    /// There may be something to send.
+    pub(super) changed: Notify,
+}
+
+#[derive(Default)]
+pub(super) struct StationState {
+    pub(super) outlets: BTreeMap<u32, Outlet>,
+    /// It has booted, and was not configured since.
+    pub(super) has_booted: bool,
+    /// With the numbers of their outlets. The cluster limits the open commands of a device.
+    commands: VecDeque<(u32, DeviceCommand)>,
+    /// For each outlet, the token of its last remote start, and when that was made.
+    start_tokens: BTreeMap<u32, (String, Instant)>,
+    connection: CancellationToken,
+}
+
+pub(super) fn address(station: &str, outlet: u32) -> Address {
+    Address { id: format!("{station}-{outlet}"), parts: Vec::new() }
+}
+
+impl Stations {
+    /// With the twins of earlier runs: a station that merely reconnects does not say which outlets it has.
+    pub(super) fn with_outlets(twins: Vec<(DeviceName, Address)>) -> Self {
+        let stations = Self::default();
+        for (twin, address) in twins {
+            if let Some((station, number)) = stations.at(&address) {
+                station.state().outlets.entry(number).or_default().twin = Some(twin);
+            }
+        }
+        stations
+    }
+
+    pub(super) fn named(&self, id: &str) -> Arc<Station> {
+        Arc::clone(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(id.to_ascii_lowercase()).or_default())
+    }
+
+    fn at(&self, address: &Address) -> Option<(Arc<Station>, u32)> {
+        let (id, outlet) = address.id.rsplit_once('-')?;
+        Some((self.named(id), outlet.parse().ok()?))
+    }
+
+    /// A command waits for its station until its deadline. Desired values only prompt a look at the twin.
+    pub(super) fn deliver(&self, order: Order) {
+        let Some((station, outlet)) = self.at(&order.address) else { return };
+        if let Delivery::Command(command) = order.delivery {
+            station.state().open_commands().push_back((outlet, command));
+        }
+        station.changed.notify_one();
+    }
+}
+
+impl Station {
+    pub(super) fn state(&self) -> MutexGuard<'_, StationState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Ends the connection before, which a mobile network often leaves open. The result is cancelled by the next one.
+    pub(super) fn connect(&self) -> CancellationToken {
+        let mut state = self.state();
+        state.connection.cancel();
+        state.connection = CancellationToken::new();
+        state.connection.clone()
+    }
+
+    pub(super) fn twins(&self) -> BTreeMap<u32, DeviceName> {
+        self.state().outlets.iter().filter_map(|(number, outlet)| Some((*number, outlet.twin.clone()?))).collect()
+    }
+
+    pub(super) fn next_command(&self) -> Option<(u32, DeviceCommand)> {
+        self.state().open_commands().pop_front()
+    }
+
+    /// A command's arguments stay in history, so a remote start has no driver's token. OCPP 1.6 allows 20 characters.
+    pub(super) fn make_start_token(&self, outlet: u32) -> String {
+        let token = format!("REMOTE{:014X}", random() >> 8);
+        self.state().start_tokens.insert(outlet, (token.clone(), Instant::now()));
+        token
+    }
+
+    pub(super) fn has_start_token(&self, token: &str) -> bool {
+        let state = self.state();
+        state.start_tokens.values().any(|(own, made)| own.eq_ignore_ascii_case(token) && made.elapsed() < START_TIMEOUT)
+    }
+}
+
+impl StationState {
+    fn open_commands(&mut self) -> &mut VecDeque<(u32, DeviceCommand)> {
+        let now = SystemTime::from(Timestamp::now());
+        self.commands.retain(|(_, command)| command.deadline > now);
+        &mut self.commands
+    }
+}

@@ -1,0 +1,153 @@
+//! The pure parts, mostly with what real stations send against the standard. `test_ocpp.py` has whole stations.
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use jiff::{SignedDuration, Timestamp};
+use serde_json::{Value as Json, json};
+
+use super::admission::Passwords;
+use super::outlet::{Outlet, OutletReport};
+use super::profile::{Allowance, RENEWAL, RateUnit};
+use super::request::StationRequest;
+use super::session::{ChargingSession, Transaction, record_name};
+use super::{meter, station};
+use crate::observation::Observation;
+
+const TIME: &str = "2026-03-01T12:00:00Z";
+
+fn now() -> Timestamp {
+    TIME.parse().unwrap()
+}
+
+fn observe(outlet: &mut Outlet, action: &str, payload: &Json) -> Vec<Observation> {
+    let (number, report) = StationRequest::parse(action, payload, now()).unwrap().into_report().unwrap();
+    outlet.observe(&station::address("CP", number), report, now()).into_iter().map(Result::unwrap).collect()
+}
+
+fn transaction(action: &str, payload: &Json) -> Transaction {
+    match StationRequest::parse(action, payload, now()).unwrap() {
+        StationRequest::Transaction(transaction, _) => transaction,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn phases_are_joined_unless_there_is_a_total_and_empty_values_are_left_out() {
+    let values = json!([
+        { "measurand": "Power.Active.Import", "phase": "L1-N", "unit": "kW", "value": "1,5" },
+        { "measurand": "Power.Active.Import", "phase": "L2", "unitOfMeasure": { "multiplier": 2 }, "value": 20 },
+        { "measurand": "Power.Active.Import", "location": "Inlet", "value": "9000" },
+        { "measurand": "Current.Import", "phase": "L1", "value": "6.5" },
+        { "measurand": "Current.Import", "phase": "L2", "value": "8.7", "context": "unheard of" },
+        { "measurand": "SoC", "value": "" },
+        { "value": "184" },
+        { "value": "60", "phase": "L1" },
+        { "value": "OCMF|{}", "format": "SignedData" },
+    ]);
+    let samples = meter::samples(&json!([{ "sampledValue": [] }, { "sampledValue": values }]), now());
+    let expected = meter::MeterSample {
+        power_w: Some(3_500.0),
+        current_a: Some(8.7),
+        register_wh: Some(184.0),
+        ..meter::MeterSample::default()
+    };
+    assert_eq!(samples, [expected]);
+}
+
+#[test]
+fn a_clock_that_is_unset_or_ahead_is_not_believed() {
+    let time = |text: &str| meter::time_of(&json!({ "timestamp": text }), now());
+    assert_eq!(["2026-03-01T12:00:00", "2026-03-01T13:00:00.000+01:00"].map(time), [Some(now()); 2]);
+    assert_eq!(["1970-01-01T00:00:00.740Z", "2026-03-01T13:00:00Z", "0"].map(time), [None; 3]);
+}
+
+#[test]
+fn changes_within_a_second_keep_their_order_and_a_repeat_keeps_its_time() {
+    let mut outlet = Outlet::default();
+    let times = ["Charging", "SuspendedEV", "Charging", "Charging"].map(|status| {
+        let payload = json!({ "connectorId": "1", "status": status, "timestamp": TIME });
+        observe(&mut outlet, "StatusNotification", &payload)[0].time.unwrap().subsec_millisecond()
+    });
+    assert_eq!(times, [0, 1, 2, 2]);
+}
+
+#[test]
+fn the_other_plug_of_an_occupied_outlet_does_not_count() {
+    let mut outlet = Outlet::default();
+    let counts = [(2, "Occupied"), (1, "Unavailable"), (2, "Available"), (1, "Faulted")].map(|(plug, status)| {
+        let payload = json!({ "evseId": 1, "connectorId": plug, "connectorStatus": status });
+        observe(&mut outlet, "StatusNotification", &payload).len()
+    });
+    assert_eq!(counts, [1, 0, 1, 1]);
+}
+
+#[test]
+fn an_unchanged_status_is_restated_by_the_clock_of_its_station() {
+    let mut outlet = Outlet::default();
+    let behind = now() - SignedDuration::from_hours(1);
+    let status = OutletReport { time: Some(behind), status: Some("Available"), ..OutletReport::default() };
+    assert!(outlet.restate(&status, now()).is_none());
+    let mut after = |minutes| outlet.restate(&OutletReport::default(), now() + SignedDuration::from_mins(minutes));
+    let restated = after(4).unwrap();
+    assert_eq!((restated.status, restated.time), (status.status, Some(behind + SignedDuration::from_secs(210))));
+    assert!(after(5).is_none());
+}
+
+#[test]
+fn a_need_falls_as_the_meter_rises() {
+    let mut outlet = Outlet::default();
+    let register = |wh: u32| json!({ "evseId": 1, "meterValue": [{ "sampledValue": [{ "value": wh }] }] });
+    observe(&mut outlet, "MeterValues", &register(1_000));
+    let needs = json!({ "evseId": 1, "chargingNeeds": { "acChargingParameters": { "energyAmount": 9_000 } } });
+    observe(&mut outlet, "NotifyEVChargingNeeds", &needs);
+    let fields = observe(&mut outlet, "MeterValues", &register(3_500)).remove(0).fields;
+    assert_eq!(fields.iter().find(|field| field.name == "energyNeeded").unwrap().value, Ok(json!(6.5)));
+}
+
+#[test]
+fn ids_and_names_of_sessions_are_the_same_in_every_release() {
+    let start = transaction("StartTransaction", &json!({ "connectorId": 1, "meterStart": 971, "timestamp": TIME }));
+    assert_eq!(start.derive_id("CP", 0), "1201918146");
+    assert_ne!(start.derive_id("CP", 1), start.derive_id("CP", 0));
+    assert_eq!(record_name("CP", "7"), "session-1a24d63855d67d81");
+}
+
+#[test]
+fn a_session_with_a_wrong_clock_and_a_meter_that_ran_backwards_says_so() {
+    let start = transaction("StartTransaction", &json!({ "connectorId": 1, "meterStart": 971, "timestamp": "1970" }));
+    let stop = transaction("StopTransaction", &json!({ "transactionId": 7, "meterStop": 0, "timestamp": TIME }));
+    let mut session = ChargingSession::new("CP", "7");
+    session.apply(&start, None, now());
+    session.apply(&stop, None, now());
+    assert_eq!((session.text("status"), session.0.get("energy")), ("incomplete", None));
+    assert_eq!(session.0["timeEstimated"], true.into());
+    let before = session.clone();
+    session.apply(&start, None, now() + SignedDuration::from_hours(1));
+    assert_eq!(session, before);
+}
+
+#[test]
+fn a_current_is_rounded_down_and_below_six_amperes_is_a_pause() {
+    let allowance = Allowance { limit_w: 0.0, until: None, safe_w: 0.0, phases: 3 };
+    assert_eq!(
+        [11_000.0, 4_140.0, 4_139.0].map(|power_w| allowance.rate(power_w, RateUnit::Amperes)),
+        [15.9, 6.0, 0.0]
+    );
+    assert_eq!(Allowance { phases: 1, ..allowance }.rate(3_680.0, RateUnit::Amperes), 16.0);
+}
+
+#[test]
+fn the_newest_high_limit_ends_before_the_oldest_low_one() {
+    let high = Allowance { limit_w: 11_000.0, until: None, safe_w: 4_140.0, phases: 3 };
+    let low = Allowance { limit_w: 0.0, ..high };
+    assert!(high.end(now()) < low.end(now() - 2 * RENEWAL));
+}
+
+#[test]
+fn a_password_counts_only_for_its_station_as_text_or_as_bytes() {
+    let passwords = Passwords::parse("# Quay\r\nA:1\t4142434445464748\r\nB 0123456789abcdef\r\n").unwrap();
+    let admits = |id, sent: &str| passwords.admit(id, &format!("Basic {}", BASE64_STANDARD.encode(sent)));
+    assert!(admits("A:1", "A:1:4142434445464748") && admits("A:1", "A:1:ABCDEFGH"));
+    assert!(!admits("B", "B:4142434445464748") && !admits("A:1", "B:0123456789abcdef") && !admits("C", "C:"));
+    assert!(["", "A short", "A:0123456789abcdef"].iter().all(|file| Passwords::parse(file).is_err()));
+}
