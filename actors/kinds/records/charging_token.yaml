@@ -3,6 +3,8 @@ title: {en: Charging token, da: Ladebrik}
 class: record
 description: A card or key fob that may charge at the stations of its district. One of the district city may charge everywhere.
 source: OCPP 2.0.1 (IdTokenType)
+closed: [withdrawn]
+kept_days: 7
 attributes:
   - number: 1
     name: token
@@ -17,10 +19,15 @@ attributes:
     personal_days: 1096
     description: The person or vehicle that has it.
   - number: 3
-    name: blocked
-    title: {en: Blocked, da: Spærret}
-    type: boolean
-    description: It may not charge.
+    name: status
+    title: {en: Status, da: Status}
+    type: enum
+    values: [active, blocked, withdrawn]
+    value_titles:
+      active: {en: Active, da: Aktiv}
+      blocked: {en: Blocked, da: Spærret}
+      withdrawn: {en: Withdrawn, da: Inddraget}
+    description: Only an active one may charge. A withdrawn one is removed after a week.
   - number: 4
     name: expiresAt
     title: {en: Valid until, da: Gyldig til}
@@ -28,3 +35,5 @@ attributes:
     unit: SEC
     time: true
     description: Seconds since 1970.
+safe_state:
+  status: active

@@ -154,7 +154,7 @@ class Ocpp(OnCluster, unittest.IsolatedAsyncioTestCase):
         await self.enterAsyncContext(by_certificate.connected(url, certified))
         self.assertEqual(await by_password.authorize("0012"), "Invalid")
         await self.kvarter("twin register city/card-2 --kind charging_token token=0012")
-        await self.kvarter("twin register city/card-3 --kind charging_token token=LOST blocked=true")
+        await self.kvarter("twin register city/card-3 --kind charging_token token=LOST status=blocked")
         await self.kvarter("twin register garage/card-4 --kind charging_token token=OLD expiresAt=2020-01-01")
         for station in self.stations:
             statuses = [await station.authorize(token) for token in (CARD, "0012", "LOST", "OLD")]

@@ -232,7 +232,7 @@ fn plain(token: &str) -> String {
 
 fn status_of(token: &Twin) -> TokenStatus {
     let end = token.value("expiresAt").and_then(Value::time);
-    if token.value("blocked") == Some(&true.into()) {
+    if token.value("status").and_then(Value::text).is_some_and(|status| status != "active") {
         TokenStatus::Blocked
     } else if end.is_some_and(|end| end <= SystemTime::from(Timestamp::now())) {
         TokenStatus::Expired
