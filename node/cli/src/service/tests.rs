@@ -263,7 +263,7 @@ lighting  automatic in 1 of 2  fallback in 1 of 2  saved 3.75 kWh of electricity
 }
 
 #[test]
-fn the_list_of_all_built_in_services_fits_one_screen() {
+fn the_list_has_one_short_line_for_each_built_in_service() {
     let mut services = Vec::new();
     for kind in built_in().iter().filter(|kind| kind.class() == KindClass::Service) {
         let service = saying(twin("a/service", &kind.name, &[]), &headline(kind).unwrap().name, 1_000);
@@ -271,6 +271,7 @@ fn the_list_of_all_built_in_services_fits_one_screen() {
         services.extend(vec![service; 8]);
     }
     let text = list::text(&services, &kinds(), false);
-    assert!((20..=25).contains(&text.lines().count()), "{text}");
+    let count = built_in().iter().filter(|kind| kind.class() == KindClass::Service).count();
+    assert_eq!(text.lines().count(), count + 2, "with the header and a hint: {text}");
     assert!(text.lines().all(|line| line.chars().count() <= 100 && !line.contains(['{', '('])), "{text}");
 }
