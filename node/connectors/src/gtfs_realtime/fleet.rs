@@ -10,7 +10,10 @@ use serde_json::json;
 
 use super::matching::{Match, Sighting, locate};
 use super::trips::{Run, Trips};
-use super::wire::{CANCELED, FeedMessage, KMH_PER_MPS, Position, STOPPED_AT, TripDescriptor, VehiclePosition};
+use super::wire::{
+    ADDED, CANCELED, DELETED, DUPLICATED, FeedMessage, KMH_PER_MPS, Position, STOPPED_AT, TripDescriptor,
+    VehiclePosition,
+};
 use super::{KIND, VEHICLE_LABEL};
 use crate::observation::{Address, Field, Message, Observation, listed};
 
@@ -24,6 +27,8 @@ const FROZEN_S: i64 = 180;
 const ABSENT_S: i64 = 60;
 /// A larger timestamp is in milliseconds.
 const SECONDS_MAX: i64 = 100_000_000_000;
+/// An extra trip may have the id of the one that it copies, which would then seem to be late.
+const OFF_TIMETABLE: [i32; 4] = [ADDED, CANCELED, DUPLICATED, DELETED];
 /// Vehicles without an id get numbered twins, which later trips use again.
 const UNNAMED: &str = "unnamed-bus-";
 
@@ -103,7 +108,8 @@ impl Fleet {
         let mut refused = BTreeMap::<Cause, BTreeSet<&str>>::new();
         let mut entries = Vec::new();
         for vehicle in feed.entity.iter().filter(|it| !it.is_deleted()).filter_map(|it| it.vehicle.as_deref()) {
-            let Some(trip) = vehicle.trip.as_ref().filter(|it| it.schedule_relationship() != CANCELED) else {
+            let Some(trip) = vehicle.trip.as_ref().filter(|it| !OFF_TIMETABLE.contains(&it.schedule_relationship()))
+            else {
                 continue;
             };
             match trip.trip_id().trim() {

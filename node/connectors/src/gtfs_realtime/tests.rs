@@ -146,6 +146,16 @@ fn what_the_operator_states_counts_before_the_place() {
 }
 
 #[test]
+fn a_bus_on_an_extra_or_removed_trip_does_not_delay_the_planned_one() {
+    let counts = [0, 1, 2, 3, 6, 7].map(|relationship| {
+        let mut stated = bus("t", (600.0, 0.0));
+        stated.trip.as_mut().unwrap().schedule_relationship = Some(relationship);
+        Operator::new(LOOP).lines(900, &[stated]).len()
+    });
+    assert_eq!(counts, [1, 0, 1, 0, 0, 0]);
+}
+
+#[test]
 fn a_frozen_feed_reports_nothing_and_fails_whatever_its_header_says() {
     for (first, later) in [(None, None), (Some(EIGHT_S), Some(EIGHT_S)), (Some(EIGHT_S), Some(EIGHT_S + 200))] {
         let mut operator = Operator::new(LOOP);

@@ -8,7 +8,10 @@ use prost::Message;
 pub const FULL_DATASET: i32 = 0;
 /// Of `schedule_relationship`.
 pub const SCHEDULED: i32 = 0;
+pub const ADDED: i32 = 1;
 pub const CANCELED: i32 = 3;
+pub const DUPLICATED: i32 = 6;
+pub const DELETED: i32 = 7;
 /// Of `current_status`.
 pub const STOPPED_AT: i32 = 1;
 pub const IN_TRANSIT_TO: i32 = 2;

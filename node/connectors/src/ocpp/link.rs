@@ -63,6 +63,8 @@ pub(super) async fn serve(tcp: TcpStream, central: Arc<Central>) {
     };
     let config = WebSocketConfig::default()
         .read_buffer_size(READ_BUFFER_BYTES)
+        // Otherwise pongs pile up for a station that pings and does not read.
+        .max_write_buffer_size(OCPP_MESSAGE_BYTES_MAX)
         .max_message_size(Some(OCPP_MESSAGE_BYTES_MAX))
         .max_frame_size(Some(OCPP_MESSAGE_BYTES_MAX));
     let (sink, stream) = WebSocket::from_raw_socket(TokioIo::new(upgraded), Role::Server, Some(config)).await.split();

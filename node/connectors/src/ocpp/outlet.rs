@@ -55,6 +55,8 @@ pub(super) struct Outlet {
 struct StandingState {
     status: Option<&'static str>,
     state: Option<String>,
+    /// When `state` began, by the station's clock.
+    since: Option<Timestamp>,
     stated: Timestamp,
     arrived: Timestamp,
 }
@@ -65,7 +67,35 @@ struct StateChange {
     fields: Vec<Field>,
 }
 
+impl StandingState {
+    fn advance(&mut self, now: Timestamp) {
+        self.stated += now.duration_since(self.arrived);
+        self.arrived = now;
+    }
+
+    /// After an outage, a station may send its present status before the transactions that it has queued. These replace
+    /// no newer state, and do not turn the clock back.
+    fn follow(&mut self, report: &OutletReport, now: Timestamp) {
+        let time = report.time.unwrap_or(now);
+        let may_be_queued = report.status.is_none();
+        self.advance(now);
+        self.stated = if may_be_queued { self.stated.max(time) } else { time };
+        self.status = report.status.or(self.status);
+        if report.state.is_some() && (!may_be_queued || self.since <= Some(time)) {
+            self.state.clone_from(&report.state);
+            self.since = Some(time);
+        }
+    }
+}
+
 impl Outlet {
+    /// Gives a station that returns the time to say what has changed, before its old state is restated.
+    pub(super) fn reconnect(&mut self, now: Timestamp) {
+        if let Some(standing) = self.standing.as_mut().filter(|standing| standing.arrived + RESTATE_PAUSE <= now) {
+            standing.advance(now - RESTATE_PAUSE + RESTATE_LAG);
+        }
+    }
+
     pub(super) fn has_state(&self) -> bool {
         self.standing.is_some()
     }
@@ -74,14 +104,12 @@ impl Outlet {
     /// it is due again. Its time continues the station's clock, however wrong that is.
     pub(super) fn restate(&mut self, report: &OutletReport, now: Timestamp) -> Option<OutletReport> {
         if (report.status.is_some() || report.state.is_some()) && self.follow_plug(report) {
-            let before = self.standing.take();
-            let status = report.status.or(before.as_ref().and_then(|before| before.status));
-            let state = report.state.clone().or(before.and_then(|before| before.state));
-            self.standing = Some(StandingState { status, state, stated: report.time.unwrap_or(now), arrived: now });
+            let stated = report.time.unwrap_or(now);
+            let first = StandingState { status: None, state: None, since: None, stated, arrived: now };
+            self.standing.get_or_insert(first).follow(report, now);
         }
         let standing = self.standing.as_mut().filter(|standing| standing.arrived + RESTATE_PAUSE <= now)?;
-        standing.stated += now.duration_since(standing.arrived);
-        standing.arrived = now;
+        standing.advance(now);
         let time = Some(standing.stated - RESTATE_LAG);
         Some(OutletReport {
             time,

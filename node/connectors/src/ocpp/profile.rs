@@ -65,9 +65,13 @@ pub(super) struct Allowance {
 impl ProfileForm {
     /// Those that a station with these settings may accept, the best first. Watts need no assumed voltage.
     pub(super) fn candidates(units: Option<&str>, stack_level_max: Option<&str>) -> Vec<Self> {
-        // "Power" or "W", as against "Current" or "A".
-        let has_watts = units.is_some_and(|units| units.contains(['w', 'W']));
-        let units = if has_watts { [RateUnit::Watts, RateUnit::Amperes] } else { [RateUnit::Amperes, RateUnit::Watts] };
+        let units = match units.unwrap_or_default() {
+            "" => vec![RateUnit::Amperes, RateUnit::Watts],
+            // "Power" or "W", as against "Current" or "A".
+            stated if stated.contains(['w', 'W']) => vec![RateUnit::Watts, RateUnit::Amperes],
+            // If it took watts for amperes, it would confirm a limit and have none.
+            _ => vec![RateUnit::Amperes],
+        };
         let stacks: &[Stack] = match stack_level_max {
             Some("0") => &[Stack::Flat],
             _ => &[Stack::OnRelative, Stack::OnAbsolute, Stack::Flat],
@@ -122,8 +126,14 @@ impl Allowance {
         let start = now - CLOCK_LAG;
         let end = self.end(now);
         let duration_s = end.as_second() - start.as_second();
-        let period =
-            |start_s, power_w| json!({ "startPeriod": start_s, "limit": json_number(self.rate(power_w, form.unit)) });
+        let period = |start_s: i64, power_w| {
+            let mut period = json!({ "startPeriod": start_s, "limit": json_number(self.rate(power_w, form.unit)) });
+            // Without it, a station assumes three.
+            if self.phases == 1 {
+                period["numberPhases"] = 1.into();
+            }
+            period
+        };
         let relative = |periods: &[Json]| json!({ "chargingRateUnit": form.unit, "chargingSchedulePeriod": periods });
         let absolute = |periods: &[Json]| {
             let mut schedule = relative(periods);

@@ -166,13 +166,10 @@ impl Records {
     pub(super) async fn session_of(&self, station: &str, message: &Transaction) -> anyhow::Result<ChargingSession> {
         if let Some(id) = &message.id {
             let session = self.session(station, id).await?;
-            // A station may end several transactions with one id of its own.
-            let is_other_end = message.stage == Stage::Ended && session.has_ended() && !session.contains(message);
-            if !is_other_end {
+            if !session.has_other_end(message) {
                 return Ok(session);
             }
-        }
-        if message.stage == Stage::Ended
+        } else if message.stage == Stage::Ended
             && let Some(session) = self.session_ending_with(station, message).await?
         {
             return Ok(session);

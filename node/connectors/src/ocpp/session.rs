@@ -103,7 +103,7 @@ impl ChargingSession {
     }
 
     pub(super) fn has_accepted(&self, token: &str) -> bool {
-        self.text("token") == token && self.0.get("authorized") == Some(&true.into())
+        self.text("token").eq_ignore_ascii_case(token) && self.0.get("authorized") == Some(&true.into())
     }
 
     /// Whether it already has this start or end.
@@ -118,10 +118,16 @@ impl ChargingSession {
             && self.number("meterStart") == message.start_wh.map(kwh)
     }
 
+    /// A station may end several transactions with one id of its own. An end that differs only in its time is a repeat.
+    pub(super) fn has_other_end(&self, message: &Transaction) -> bool {
+        let has_meter = message.register_wh.is_some_and(|wh| self.number("meterStop") == Some(kwh(wh)));
+        message.stage == Stage::Ended && self.has_ended() && !has_meter && !self.contains(message)
+    }
+
     /// Whether an end that names no transaction can be its end.
     pub(super) fn can_end_with(&self, end: &Transaction) -> bool {
         let is_later = end.time.is_none_or(|time| self.number("startedAt") <= Some(time.as_second() as f64));
-        let has_token = end.token.as_ref().is_none_or(|token| token == self.text("token"));
+        let has_token = end.token.as_ref().is_none_or(|token| token.eq_ignore_ascii_case(self.text("token")));
         self.is_active() && is_later && has_token && self.number("meterStart") <= end.register_wh.map(kwh)
     }
 

@@ -84,6 +84,9 @@ impl Station {
     /// Ends the connection before, which a mobile network often leaves open. The result is cancelled by the next one.
     pub(super) fn connect(&self) -> CancellationToken {
         let mut state = self.state();
+        for outlet in state.outlets.values_mut() {
+            outlet.reconnect(Timestamp::now());
+        }
         state.connection.cancel();
         state.connection = CancellationToken::new();
         state.connection.clone()

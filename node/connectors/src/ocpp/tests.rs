@@ -6,8 +6,9 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value as Json, json};
 
 use super::admission::Passwords;
+use super::frame::OcppVersion;
 use super::outlet::{Outlet, OutletReport};
-use super::profile::{Allowance, RENEWAL, RateUnit};
+use super::profile::{Allowance, ProfileForm, RENEWAL, RateUnit};
 use super::request::StationRequest;
 use super::session::{ChargingSession, Transaction, record_name};
 use super::{meter, station};
@@ -94,6 +95,26 @@ fn an_unchanged_status_is_restated_by_the_clock_of_its_station() {
 }
 
 #[test]
+fn a_state_from_before_or_during_an_outage_is_not_restated_after_it() {
+    let at = |minutes| now() + SignedDuration::from_mins(minutes);
+    let report = |minutes, status, state: &str| OutletReport {
+        time: Some(at(minutes)),
+        status,
+        state: Some(state.to_owned()),
+        ..OutletReport::default()
+    };
+    let mut outlet = Outlet::default();
+    outlet.restate(&report(0, Some("Available"), "Idle"), at(0));
+    outlet.reconnect(at(60));
+    assert!(outlet.restate(&OutletReport::default(), at(60)).is_none());
+    outlet.restate(&report(60, Some("Occupied"), "Charging"), at(60));
+    outlet.restate(&report(58, None, "Idle"), at(60));
+    let restated = outlet.restate(&OutletReport::default(), at(64)).unwrap();
+    assert_eq!(restated.state.as_deref(), Some("Charging"));
+    assert!(restated.time > Some(at(63)));
+}
+
+#[test]
 fn a_need_falls_as_the_meter_rises() {
     let mut outlet = Outlet::default();
     let register = |wh: u32| json!({ "evseId": 1, "meterValue": [{ "sampledValue": [{ "value": wh }] }] });
@@ -124,6 +145,29 @@ fn a_session_with_a_wrong_clock_and_a_meter_that_ran_backwards_says_so() {
     let before = session.clone();
     session.apply(&start, None, now() + SignedDuration::from_hours(1));
     assert_eq!(session, before);
+}
+
+#[test]
+fn an_end_finds_its_session_with_a_token_in_another_case_and_again_with_another_time() {
+    let start = json!({ "connectorId": 1, "idTag": "AB", "meterStart": 0, "timestamp": TIME });
+    let stop = |wh: u32, time: &str| {
+        transaction("StopTransaction", &json!({ "idTag": "ab", "meterStop": wh, "timestamp": time }))
+    };
+    let mut session = ChargingSession::new("CP", "7");
+    session.apply(&transaction("StartTransaction", &start), Some(true), now());
+    assert!(session.can_end_with(&stop(900, TIME)));
+    session.apply(&stop(900, TIME), Some(true), now());
+    assert_eq!([900, 1_800].map(|wh| session.has_other_end(&stop(wh, "2026-03-01T12:01:00Z"))), [false, true]);
+}
+
+#[test]
+fn a_station_that_takes_only_amperes_gets_no_watts_and_is_told_of_a_single_phase() {
+    let allowance = Allowance { limit_w: 3_680.0, until: None, safe_w: 3_680.0, phases: 1 };
+    let forms = ProfileForm::candidates(Some("Current"), None);
+    for (_, call) in forms.into_iter().flat_map(|form| allowance.calls(OcppVersion::V16, 1, form, now())) {
+        let period = &call["csChargingProfiles"]["chargingSchedule"]["chargingSchedulePeriod"][0];
+        assert_eq!((period["limit"].as_f64(), period["numberPhases"].as_u64()), (Some(16.0), Some(1)));
+    }
 }
 
 #[test]
