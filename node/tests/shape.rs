@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The other crates that each crate may depend on (see node/docs/architecture.md), and the libraries that it must not.
-const CRATES: [Crate; 23] = [
+const CRATES: [Crate; 24] = [
     Crate { dir: ".cargo/features", name: "kvarter-features", knows: &[], never: &["ractor", "openraft", "tonic"] },
     Crate { dir: "cluster", name: "kvarter-cluster", knows: &["kvarter-features"], never: &["ractor"] },
     Crate {
