@@ -134,6 +134,11 @@ attributes:
     property: true
     refers_to: [transformer]
     description: The transformer or connection whose power it shares. Without one, it shares the district's `connectionLimit`.
+  - number: 123
+    name: limitExpires
+    title: {en: Limit ends without contact, da: Grænsen ophører uden kontakt}
+    type: boolean
+    description: Without contact, the charger goes to its safe state by itself, even if it is paused.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}

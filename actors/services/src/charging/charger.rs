@@ -86,6 +86,8 @@ pub(super) fn check(
                 scope.set(charger, CHARGING_LIMIT, ordered_w);
                 return reserve(kept_w.max(ordered_w));
             }
+            // It is about to resume unseen.
+            Some(_) if charger.limit_expires() == Some(true) => {}
             Some(ChargingState::SuspendedEvse) if !fails_to_resume(scope, charger, session) => return Control::Steered,
             Some(_) => {}
         }

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use kvarter_control::kinds::electricity_price::PRICE;
-use kvarter_control::kinds::ev_charger::{ChargingState, DEPARTURE_TIME, ENERGY_NEEDED, POWER_MIN, POWER_RATING};
+use kvarter_control::kinds::ev_charger::{
+    ChargingState, DEPARTURE_TIME, ENERGY_NEEDED, LIMIT_EXPIRES, POWER_MIN, POWER_RATING,
+};
 use kvarter_control::kinds::{ElectricityPrice, Solar, solar};
 use kvarter_control::test_harness::{Harness, at};
 
@@ -299,6 +301,23 @@ fn a_charger_whose_car_has_paused_may_be_silent() {
     street.report(&names[0], CHARGING_STATE, ChargingState::SuspendedEv);
     street.run_after(HOUR);
     assert_eq!(street.problem(), "");
+}
+
+#[test]
+fn the_safe_state_of_a_silent_paused_charger_is_reserved_before_its_limit_expires() {
+    let (mut street, names) = street(2);
+    street.configure(charging::CONNECTION_LIMIT, 0.0);
+    plug(&mut street, &names[0], 20.0, 4);
+    street.report(&names[0], CHARGING_STATE, ChargingState::SuspendedEvse);
+    street.report(&names[0], LIMIT_EXPIRES, true);
+    street.run_after(MINUTE);
+    street.run_after(20 * MINUTE);
+    assert!(street.problem().starts_with("charger-0 has a car"), "{}", street.problem());
+
+    street.configure(charging::CONNECTION_LIMIT, 11.0);
+    plug(&mut street, &names[1], 50.0, 1);
+    street.run_after(MINUTE);
+    assert_eq!(total_w(&street, &names[1..]), 11_000.0 - 4_140.0);
 }
 
 #[test]

@@ -133,7 +133,12 @@ impl Outlet {
         let stated = report.time.unwrap_or(now);
         let changed = self.change(&report);
         let mut timed = vec![(self.order(stated, &changed), changed)];
-        timed.push((stated, present([("chargingLimit", report.limit_w.map(Json::from))])));
+        if let Some(limit_w) = report.limit_w {
+            timed.push((
+                stated,
+                present([("chargingLimit", Some(limit_w.into())), ("limitExpires", Some(true.into()))]),
+            ));
+        }
         let mut observations = Vec::new();
         for sample in report.samples {
             timed.push((sample.time.unwrap_or(now), self.measure(&sample)));
