@@ -5,6 +5,8 @@ served when its boot and its status are answered. From the second round on, it a
 """
 
 import asyncio
+import asyncio.sslproto
+import gc
 import json
 import os
 import resource
@@ -13,7 +15,7 @@ import subprocess
 import tempfile
 import time
 import uuid
-from argparse import ArgumentParser, RawDescriptionHelpFormatter
+from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
 from collections.abc import Iterator
 from contextlib import AsyncExitStack, contextmanager
 from datetime import UTC, datetime
@@ -26,6 +28,14 @@ PASSWORD = uuid.uuid4().hex
 TIMEOUT_S = 300
 CALL = 2
 CALL_RESULT = 3
+
+
+class Crowd:
+    """What the stations of one round share."""
+
+    def __init__(self, handshakes: int) -> None:
+        self.handshakes = asyncio.Semaphore(handshakes)
+        self.sockets = AsyncExitStack()
 
 
 @contextmanager
@@ -44,7 +54,7 @@ def connector(files: Path, district: str) -> Iterator[tuple[int, str]]:
             process.kill()
 
 
-async def station(number: int, address: str, tls: ssl.SSLContext, profiles: int, sockets: AsyncExitStack) -> None:
+async def station(number: int, address: str, tls: ssl.SSLContext, profiles: int, crowd: Crowd) -> None:
     """Returns when it is served, and stays connected."""
     status = {"connectorId": 1, "timestamp": datetime.now(UTC).isoformat()}
     if number % 2:
@@ -57,8 +67,9 @@ async def station(number: int, address: str, tls: ssl.SSLContext, profiles: int,
         status |= {"errorCode": "NoError", "status": "Available"}
     url = f"wss://cp{number}:{PASSWORD}@{address}/cp{number}"
     opening = connect(url, ssl=tls, subprotocols=[version], proxy=None, open_timeout=None, ping_interval=None)
-    socket = await opening
-    sockets.callback(socket.transport.abort)
+    async with crowd.handshakes:
+        socket = await opening
+    crowd.sockets.callback(socket.transport.abort)
     await socket.send(json.dumps([CALL, "boot", "BootNotification", boot]))
     is_stored = False
     while profiles > 0 or not is_stored:
@@ -82,11 +93,12 @@ def resident_mib(process: int) -> int:
     return int(Path(f"/proc/{process}/statm").read_text().split()[1]) * resource.getpagesize() >> 20
 
 
-async def measure(name: str, running: tuple[int, str], tls: ssl.SSLContext, stations: int, profiles: int) -> None:
+async def measure(name: str, running: tuple[int, str], tls: ssl.SSLContext, options: Namespace, profiles: int) -> None:
     process, address = running
     before = [time.monotonic(), processor_s(process), time.process_time()]
-    async with AsyncExitStack() as sockets, asyncio.timeout(TIMEOUT_S):
-        await asyncio.gather(*(station(number, address, tls, profiles, sockets) for number in range(stations)))
+    crowd = Crowd(options.handshakes or options.stations)
+    async with crowd.sockets, asyncio.timeout(TIMEOUT_S):
+        await asyncio.gather(*(station(number, address, tls, profiles, crowd) for number in range(options.stations)))
         after = [time.monotonic(), processor_s(process), time.process_time()]
         memory_mib = resident_mib(process)
     times = (f"{end - begin:14.1f}" for begin, end in zip(before, after, strict=True))
@@ -100,8 +112,13 @@ def kvarter(*arguments: str) -> str:
 def main() -> None:
     parser = ArgumentParser(description=__doc__, formatter_class=RawDescriptionHelpFormatter)
     parser.add_argument("--stations", type=int, default=5_000, help="how many (5000)")
-    stations = parser.parse_args().stations
+    parser.add_argument("--handshakes", type=int, help="at a time, if this script is too slow for all in 30 s (all)")
+    options = parser.parse_args()
+    stations = options.stations
     resource.setrlimit(resource.RLIMIT_NOFILE, (stations + 1_000, stations + 1_000))
+    # Otherwise the stations spend their time on buffers of 256 KiB, and on collecting garbage.
+    asyncio.sslproto.SSLProtocol.max_size = 4_096
+    gc.disable()
     district = f"stations-{uuid.uuid4().hex[:8]}"
     with tempfile.TemporaryDirectory() as directory:
         files = Path(directory)
@@ -112,13 +129,13 @@ def main() -> None:
         tls = ssl.create_default_context(cafile=files / "host.pem")
         print(f"{'':26}", *(f"{it:>14}" for it in ("served, s", "its CPU, s", "their CPU, s", "its MiB")))
         with connector(files, district) as running:
-            asyncio.run(measure("first boot", running, tls, stations, profiles=0))
+            asyncio.run(measure("first boot", running, tls, options, profiles=0))
         kvarter("service", "set", f"{district}/charging", "automatic", f"connectionLimit={5 * stations}")
         while "chargingLimit" not in json.loads(kvarter("twin", "get", f"{district}/cp0-1", "--json"))["desired"]:
             time.sleep(2)
         with connector(files, district) as running:
-            asyncio.run(measure("the connector was killed", running, tls, stations, profiles=2))
-            asyncio.run(measure("the network was down", running, tls, stations, profiles=2))
+            asyncio.run(measure("the connector was killed", running, tls, options, profiles=2))
+            asyncio.run(measure("the network was down", running, tls, options, profiles=2))
 
 
 if __name__ == "__main__":

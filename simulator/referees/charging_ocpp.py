@@ -80,16 +80,20 @@ async def through_ocpp(site: Site, client: Client, version: str) -> Score:
     district = District(client, "charging", {"market": "electricity_price"}, connectionLimit=float(TRANSFORMER_KW))
     chargers = {number: Charger(number, version) for number in range(CHARGERS)}
     twins = [f"{district.name}/devices/charger-{number}-1" for number in chargers]
+    rated: set[int] = set()
     async with AsyncExitStack() as stack:
         url = stack.enter_context(connector(district.name))
-        for number, charger in chargers.items():
+        for charger in chargers.values():
             await stack.enter_async_context(charger.station.connected(url))
             await charger.station.boot(site.now - charging.BEFORE - STEP)
-            await client.wish(twins[number], powerRating=site.rating_kw * 1_000)
         await stack.enter_async_context(district)
         await charging.recall_prices(site, district)
         while True:
             cars = site.cars()
+            # The gateway reports a charger's rating with its first car, and plans depend on those of free chargers.
+            for number in cars.keys() - rated:
+                await client.wish(twins[number], powerRating=site.rating_kw * 1_000)
+                rated.add(number)
             at = site.now - MINUTE / 2
             await asyncio.gather(*(it.report(site, cars.get(number), at) for number, it in chargers.items()))
             await district.report(site.now, {"market": {"price": site.price(site.now) or 0.0}})
