@@ -45,7 +45,7 @@ use month::Month;
   kvarter report --month 2026-12 --currency DKK --language da  December, in Danish and kroner
   kvarter report --currency DKK --price lighting=2.10          2.10 kroner for each kWh that had no price
 
-It writes one HTML page and one CSV file, and replaces earlier ones. All gains are estimates against a computed \
+It writes one HTML page and CSV files of the gains and the indicators, and replaces earlier ones. All gains are estimates against a computed \
 baseline. What services would have gained while they only advised is shown apart, and is in no total. The month must \
 still be in history, which nodes keep for 90 days by default.")]
 pub(super) struct ReportArguments {
@@ -112,8 +112,15 @@ impl Call for Options {
         let dialect = Dialect { decimal_comma: self.decimal_comma || self.language == Language::Da };
         write(&page_path, page::html(&report, self.language, self.town.as_deref()).as_bytes())?;
         write(&sheet_path, &sheet::csv(&report, self.language, dialect)?)?;
-        output
-            .say(&summary::json(&report, &page_path, &sheet_path), summary::text(&report, &page_path, &sheet_path))?;
+        let mut json = summary::json(&report, &page_path, &sheet_path);
+        let mut text = summary::text(&report, &page_path, &sheet_path);
+        if !report.indicators.is_empty() {
+            let path = page_path.with_extension("indicators.csv");
+            write(&path, &sheet::indicators_csv(&report, self.language, dialect)?)?;
+            json["indicators_csv"] = path.display().to_string().into();
+            text += &format!("\nwrote {}", path.display());
+        }
+        output.say(&json, text)?;
         Ok(ExitCode::SUCCESS)
     }
 }

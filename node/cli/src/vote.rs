@@ -54,7 +54,8 @@ impl VoteArguments {
 
 fn count(file: &Path, mut output: Output) -> anyhow::Result<()> {
     let read = pabulib::read(&text_file::read(file)?);
-    let pabulib::File { election, warnings } = read.with_context(|| format!("{} cannot be counted", file.display()))?;
+    let pabulib::File { election, warnings, selected } =
+        read.with_context(|| format!("{} cannot be counted", file.display()))?;
     for warning in warnings {
         writeln!(io::stderr(), "warning: {warning}")?;
     }
@@ -73,14 +74,24 @@ fn count(file: &Path, mut output: Output) -> anyhow::Result<()> {
         projects
             .push(json!({ "id": id, "name": name, "votes": votes, "cost": cost, "funds": funds, "result": result }));
     }
+    let differing: Option<Vec<_>> = selected.map(|selected| {
+        let counted = winners.iter().copied().collect();
+        selected.symmetric_difference(&counted).map(|index| election.projects[*index].id.as_str()).collect()
+    });
+    let comparison = match differing.as_deref() {
+        None => "the file has no column `selected` to compare with".to_owned(),
+        Some([]) => "the winners agree with the file's `selected`".to_owned(),
+        Some(ids) => format!("the winners differ from the file's `selected` in: {}", ids.join(", ")),
+    };
     let budget = election.budget;
     let winners: Vec<_> = winners.iter().map(|index| &election.projects[*index].id).collect();
     let json = json!({
         "winners": winners, "budget": budget, "spent": spent, "share": purse,
         "voters": voters, "satisfied_voters": satisfied_voters, "projects": projects,
+        "differs_from_selected": differing,
     });
     let text = format!(
-        "{table}\n\nspent: {spent:.2} of {budget:.2}\nshare of each voter: {purse:.2}\nvoters with a winner: {satisfied_voters} of {voters}"
+        "{table}\n\nspent: {spent:.2} of {budget:.2}\nshare of each voter: {purse:.2}\nvoters with a winner: {satisfied_voters} of {voters}\n{comparison}"
     );
     Ok(output.say(&json, text)?)
 }

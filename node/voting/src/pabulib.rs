@@ -32,6 +32,8 @@ pub struct File {
     pub election: Election,
     /// What may make the count differ from the official one.
     pub warnings: Vec<String>,
+    /// The indexes of the projects that the file marks as funded, if it has the column `selected`.
+    pub selected: Option<BTreeSet<usize>>,
 }
 
 struct Section {
@@ -77,7 +79,13 @@ pub fn read(text: &str) -> Result<File, FormatError> {
     }
     let election = Election { budget, projects, ballots };
     warnings.extend(first_wrong_total(&listed, &election));
-    Ok(File { election, warnings })
+    Ok(File { election, warnings, selected: read_selected(&listed) })
+}
+
+fn read_selected(listed: &Section) -> Option<BTreeSet<usize>> {
+    let column = listed.column("selected").ok()?;
+    let rows = listed.rows[1..].iter().enumerate();
+    Some(rows.filter(|(_, row)| !["", "0"].contains(&cell(row, column))).map(|(index, _)| index).collect())
 }
 
 /// Ballots may have been changed: a spreadsheet with decimal commas saves the vote `1,20` as `1,2`.
@@ -205,10 +213,12 @@ mod tests {
 
     #[test]
     fn an_odd_file_is_read_and_written_without_its_order() {
-        let File { mut election, warnings } = read(ODD).unwrap();
+        let File { mut election, warnings, selected } = read(ODD).unwrap();
+        assert_eq!(selected, None);
         assert_eq!((election.budget, warnings.len()), (100.5, 2));
         assert_eq!(election.ballots, [vec![0, 1], vec![], vec![1]]);
         let written = read(&write(&election, &election.count(), &[])).unwrap();
+        assert_eq!(written.selected, Some(election.count().winners.into_iter().collect()));
         election.ballots.sort();
         election.projects[0].name = "'=A; \"b\" c".to_owned();
         assert_eq!((written.election, written.warnings.len()), (election, 0));

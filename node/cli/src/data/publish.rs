@@ -13,6 +13,7 @@ use crate::duration;
 
 pub(super) const CC0: &str = "http://publications.europa.eu/resource/authority/licence/CC0";
 const CC_BY: &str = "http://publications.europa.eu/resource/authority/licence/CC_BY_4_0";
+const HOURLY_COUNTS: &str = "only hourly counts of devices in use by district";
 
 #[derive(Debug, Default, clap::Args)]
 #[command(after_help = "\
@@ -21,13 +22,14 @@ Example:
     --licence CC-BY-4.0 --contact data@example.org --interval 1h --publisher 'Example Municipality'
 
 Things go out with their names, titles, places and the chosen attributes, including their past values. Kinds about \
-people go out only as counts by district. When you publish an id again, the options that you leave out keep their values.")]
+people go out only as counts by district. A new data set needs --kind, --title, --licence, --contact and --interval. \
+When you publish an id again, the options that you leave out keep their values.")]
 pub(crate) struct PublishArguments {
     /// Its name in addresses, such as `bins` for /data/bins
     pub(super) id: String,
     /// The kind whose twins it has
     #[arg(long)]
-    pub(super) kind: String,
+    pub(super) kind: Option<String>,
     /// The attributes that go out; by default all that the kind measures today, except texts
     #[arg(long = "attribute", value_name = "NAME", value_delimiter = ',')]
     pub(super) attributes: Vec<String>,
@@ -36,7 +38,7 @@ pub(crate) struct PublishArguments {
     pub(super) district: Option<String>,
     /// What readers see in lists and catalogues
     #[arg(long)]
-    pub(super) title: String,
+    pub(super) title: Option<String>,
     /// The title in Danish, if it differs
     #[arg(long, value_name = "TITLE")]
     pub(super) title_da: Option<String>,
@@ -48,13 +50,13 @@ pub(crate) struct PublishArguments {
     pub(super) description_da: Option<String>,
     /// CC-BY-4.0, CC0-1.0, or the URL of another licence
     #[arg(long, alias = "license", value_parser = parse_licence)]
-    pub(super) licence: String,
+    pub(super) licence: Option<String>,
     /// The public mail address for questions
     #[arg(long, value_name = "MAIL")]
-    pub(super) contact: String,
+    pub(super) contact: Option<String>,
     /// How often you promise new data, from 1m to 366d; after twice this time without any, there is an alarm
     #[arg(long, value_name = "TIME", value_parser = duration::parse)]
-    pub(super) interval: Duration,
+    pub(super) interval: Option<Duration>,
     /// The organisation that publishes it; by default that of the previous data set
     #[arg(long, value_name = "NAME")]
     pub(super) publisher: Option<String>,
@@ -68,10 +70,16 @@ impl PublishArguments {
     pub(super) async fn publish(&self, client: &Client, sets: &[Twin]) -> anyhow::Result<String> {
         let name = DeviceName::new("city", &format!("data-{}", self.id)).ok();
         let name = name.context("an id has up to 58 small letters, digits and hyphens, such as `street-lights`")?;
-        ensure!(!self.title.trim().is_empty(), "--title is empty");
+        let known = sets.iter().find(|set| id_of(set) == self.id);
+        let missing = self.missing_options().join(", ");
+        ensure!(known.is_some() || missing.is_empty(), "`{}` is a new data set, so it needs {missing}", self.id);
+        let stored = |attribute| known.map_or("", |set| text(set, attribute));
+        let stored_title = known.and_then(|set| set.device.as_ref()).map_or("", Device::title);
+        let title = self.title.as_deref().unwrap_or(stored_title).trim();
+        ensure!(!title.is_empty(), "--title is empty");
         let is_built_in = client.kind(KIND).await?.attributes.iter().any(|it| it.name == "publishedKind");
         ensure!(is_built_in, "this cluster has its own kind `{KIND}`, so it cannot publish open data");
-        let kind = client.kind(&self.kind).await?;
+        let kind = client.kind(self.kind.as_deref().unwrap_or(stored("publishedKind"))).await?;
         if let Some(district) = self.district.as_deref().filter(|district| !district.is_empty()) {
             // Listing fails for a district that does not exist.
             let district = Some(DistrictName::new(district)?);
@@ -80,27 +88,33 @@ impl PublishArguments {
                 .next()
                 .await?;
         }
-        let known = sets.iter().find(|set| id_of(set) == self.id);
         let attributes = self.chosen_attributes(&kind, known);
         let (content, what) = match (kind.about.as_str(), kind.class()) {
             ("people", KindClass::Record) => ("dailyCounts", "only daily counts of new records by district".to_owned()),
-            ("people", _) => ("hourlyCounts", "only hourly counts of devices in use by district".to_owned()),
+            ("people", _) if !self.attributes.is_empty() => (
+                "hourlyCounts",
+                format!("no values of {}, since the kind is about people; {HOURLY_COUNTS}", attributes.join(", ")),
+            ),
+            ("people", _) => ("hourlyCounts", HOURLY_COUNTS.to_owned()),
             _ => ("values", [&["names", "titles", "places"], &attributes[..]].concat().join(", ")),
         };
         let publisher = self.publisher.as_deref().or(known.or(sets.last()).map(|set| text(set, "publisher")));
         let publisher = publisher.context("name the organisation, such as --publisher 'Example Municipality'")?;
         let theme = self.theme.as_deref().or(known.map(|set| text(set, "theme"))).unwrap_or("REGI");
+        let contact = self.contact.as_deref().unwrap_or(stored("contact"));
         let mut values: BTreeMap<&str, Value> = BTreeMap::from([
             ("status", "published".into()),
             ("content", content.into()),
             ("publishedKind", kind.name.as_str().into()),
             ("publishedAttributes", attributes.join(",").into()),
-            ("licence", self.licence.as_str().into()),
-            ("contact", self.contact.trim().trim_start_matches("mailto:").into()),
-            ("interval", i64::try_from(self.interval.as_secs())?.into()),
+            ("licence", self.licence.as_deref().unwrap_or(stored("licence")).into()),
+            ("contact", contact.trim().trim_start_matches("mailto:").into()),
             ("publisher", publisher.into()),
             ("theme", theme.to_uppercase().into()),
         ]);
+        if let Some(interval) = self.interval {
+            values.insert("interval", i64::try_from(interval.as_secs())?.into());
+        }
         let optional = [
             ("publishedDistrict", &self.district),
             ("titleDa", &self.title_da),
@@ -111,12 +125,23 @@ impl PublishArguments {
         let record = Device {
             name: name.to_string(),
             kind: KIND.to_owned(),
-            title: Some(self.title.trim().to_owned()),
+            title: Some(title.to_owned()),
             properties: values.into_iter().map(|(name, value)| (name.to_owned(), value)).collect(),
             ..Device::default()
         };
         client.register_all(vec![record]).await??;
         Ok(what)
+    }
+
+    fn missing_options(&self) -> Vec<&'static str> {
+        let options = [
+            ("--kind", self.kind.is_none()),
+            ("--title", self.title.is_none()),
+            ("--licence", self.licence.is_none()),
+            ("--contact", self.contact.is_none()),
+            ("--interval", self.interval.is_none()),
+        ];
+        options.into_iter().filter_map(|(option, is_missing)| is_missing.then_some(option)).collect()
     }
 
     fn chosen_attributes<'a>(&'a self, kind: &'a Kind, known: Option<&'a Twin>) -> Vec<&'a str> {

@@ -4,12 +4,13 @@ use anyhow::Context as _;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use jiff::Timestamp;
 use kvarter_actors::CITY;
-use kvarter_api::v1::{Attribute, HistoryPoint, Kind, Title, Twin, TwinHistory};
+use kvarter_api::v1::{Attribute, HistoryPoint, Kind, Title, Twin, TwinHistory, ValueType};
 use kvarter_api::{Client, DeviceName};
 use kvarter_control::{completeness_of, mean};
 use serde_json::json;
 
 use super::counters::may_have_changed;
+use super::currency::{Currency, EUR};
 use super::sheet::rounded;
 use crate::failure::explained_if_of_a_call;
 use crate::time;
@@ -75,12 +76,19 @@ impl Indicator {
         } else {
             days.iter().map(|(value, weight)| value * weight).sum::<f64>() / weights
         };
+        let value = if attribute.r#type() == ValueType::Integer { value.round() } else { value };
         Self {
             attribute: attribute.clone(),
             group: kind.texts.get(&attribute.group).cloned().unwrap_or_default(),
             value: (weights > 0.0).then(|| rounded(value)),
             completeness: mean(days.iter().map(|(_, weight)| *weight)).map_or(0.0, rounded),
         }
+    }
+
+    /// Money is converted from euros.
+    pub(super) fn value_in(&self, currency: &Currency) -> Option<f64> {
+        let rate = if self.attribute.unit == EUR { currency.per_eur } else { 1.0 };
+        self.value.map(|value| value * rate)
     }
 
     pub(super) fn json(&self) -> serde_json::Value {
@@ -132,5 +140,9 @@ mod tests {
         };
         assert_eq!(month(&[(1, 100.0), (4, 0.0)]), (Some(20.0), 60.0));
         assert_eq!(month(&[(0, 0.0)]), (None, 0.0));
+        let count = Attribute { r#type: ValueType::Integer.into(), ..Default::default() };
+        let counted =
+            Indicator::new(&Kind::default(), &count, &history(&[(0, 2.84)]), &history(&[(0, 100.0)]), &borders);
+        assert_eq!(counted.value, Some(3.0));
     }
 }

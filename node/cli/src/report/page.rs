@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 
 use kvarter_actors::CITY;
 
-use super::currency::EUR;
 use super::gains::{Account, Gain, Report, Service};
 use super::indicators::{Indicator, is_total};
 use super::plot::{self, Scale};
@@ -274,9 +273,8 @@ fn indicator<'a>(words: Words<'a>, indicator: &'a Indicator) -> String {
     let formula = escaped(words.pick(None, attribute.description_in.get("da")).unwrap_or(&attribute.description));
     let standard = escaped(&attribute.standard);
     let name = format!(r#"{title}, {period} <small>{formula} <span lang="en">{standard}</span></small>"#);
-    let rate = if attribute.unit == EUR { words.report.currency.per_eur } else { 1.0 };
-    let value = match indicator.value {
-        Some(value) => words.quantity(Some(value * rate), words.symbol(&attribute.unit)),
+    let value = match indicator.value_in(&words.report.currency) {
+        Some(value) => words.quantity(Some(value), words.symbol(&attribute.unit)),
         None => say!(words, "no data", "ingen data"),
     };
     row(&name, "", &[value, words.quantity(Some(indicator.completeness), "%")])

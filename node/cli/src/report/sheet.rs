@@ -5,6 +5,7 @@
 use std::io;
 
 use super::gains::{Account, Gain, Report};
+use super::indicators::is_total;
 use super::words::Words;
 use crate::language::{Language, say};
 use crate::sheet::{Dialect, Writer};
@@ -31,6 +32,31 @@ pub(super) fn csv(report: &Report, language: Language, dialect: Dialect) -> io::
                 writer.end_row()?;
             }
         }
+    }
+    writer.finish()?;
+    Ok(content)
+}
+
+/// A second file, with a row for each indicator.
+pub(super) fn indicators_csv(report: &Report, language: Language, dialect: Dialect) -> io::Result<Vec<u8>> {
+    let words = Words { report, language };
+    let mut content = Vec::new();
+    let mut writer = Writer::new(&mut content, dialect)?;
+    let headings = words.pick(
+        ["name", "indicator", "standard", "summary", "unit", "value", "completeness of the month (%)"],
+        ["navn", "nøgletal", "standard", "opgørelse", "enhed", "værdi", "datadækning for måneden (%)"],
+    );
+    headings.into_iter().try_for_each(|heading| writer.text(heading))?;
+    writer.end_row()?;
+    for indicator in &report.indicators {
+        let attribute = &indicator.attribute;
+        let title = words.translated(&attribute.title).unwrap_or(&attribute.name);
+        let summary = if is_total(attribute) { words.pick("total", "i alt") } else { words.pick("mean", "gennemsnit") };
+        let texts = [attribute.name.as_str(), title, &attribute.standard, summary, words.symbol(&attribute.unit)];
+        texts.into_iter().try_for_each(|text| writer.text(text))?;
+        write_figure(&mut writer, indicator.value_in(&report.currency).map(rounded))?;
+        writer.number(indicator.completeness)?;
+        writer.end_row()?;
     }
     writer.finish()?;
     Ok(content)

@@ -204,3 +204,13 @@ fn an_axis_has_round_ends_and_includes_zero() {
     assert_eq!(axis(&[-3.0, 12.0]), (Scale { low: -5.0, high: 15.0 }, 5.0));
     assert_eq!(axis(&[0.0]), (Scale { low: 0.0, high: 1.0 }, 0.5));
 }
+
+#[test]
+fn indicators_have_their_own_csv_in_the_chosen_currency() {
+    let attribute = Attribute { name: "saved".to_owned(), unit: "EUR".to_owned(), ..Attribute::default() };
+    let mut report = report(Vec::new());
+    let group = kvarter_api::v1::Title::default();
+    report.indicators.push(indicators::Indicator { attribute, group, value: Some(1.25), completeness: 50.0 });
+    let content = sheet::indicators_csv(&report, Language::Da, Dialect { decimal_comma: true }).unwrap();
+    assert_eq!(String::from_utf8(content).unwrap().lines().last(), Some("saved;saved;;gennemsnit;SEK;12,5;50"));
+}

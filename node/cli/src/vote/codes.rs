@@ -89,13 +89,24 @@ impl Voters {
         let mut source = sheet.rows()?;
         while let Some((line, row)) = source.next()? {
             let row: Vec<_> = (0..header.len()).map(|index| row.get(index).unwrap_or_default().to_owned()).collect();
-            ensure!(!row[id_column].is_empty(), "{sheet}, row {line}: `{column}` is empty");
+            let id = &row[id_column];
+            ensure!(!id.is_empty(), "{sheet}, row {line}: `{column}` is empty");
+            ensure!(
+                !is_scientific(id),
+                "{sheet}, row {line}: a spreadsheet has shortened `{column}` to `{id}`; \
+                 export the list again, with that column as text"
+            );
             ensure!(rows.len() < VOTERS_MAX, "a round can have at most {VOTERS_MAX} voters");
             rows.push(row);
         }
         ensure!(!rows.is_empty(), "{sheet} has no voters");
         Ok(Self { roll: Roll::Named, header, id_column, rows })
     }
+}
+
+/// Such as `1,40580E+09`. `12e34` is not, since it may be a hexadecimal id.
+fn is_scientific(id: &str) -> bool {
+    id.contains(['e', 'E']) && id.contains(['+', '.', ',']) && id.trim().replace(',', ".").parse::<f64>().is_ok()
 }
 
 fn name(twin: &Twin) -> &str {
@@ -174,4 +185,15 @@ fn new_key(roll: Roll) -> anyhow::Result<CodeKey> {
     let random = ring::rand::generate(&ring::rand::SystemRandom::new());
     let random = random.map_err(|_unspecified| anyhow!("the system has no random numbers"))?;
     Ok(CodeKey::new(roll, &format!("{:032x}", u128::from_be_bytes(random.expose()))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ids_that_a_spreadsheet_shortened_are_recognised() {
+        assert_eq!(["1,40580E+09", "1.4058e9", "1E+09"].map(is_scientific), [true; 3]);
+        assert_eq!(["140580-0000", "12e34", "e+1@example.org", "+4500000000"].map(is_scientific), [false; 4]);
+    }
 }

@@ -157,6 +157,7 @@ test("staff run a round, whose ballot no later change reaches", async () => {
     await staff.getByRole("button", { name: `Remove: ${title}` }).waitFor();
   }
   await assertAccessible(staff);
+  await staff.getByText("This round has no codes").waitFor();
   await staff.locator("[name=count]").fill("2");
   const [sheet] = await Promise.all([staff.waitForEvent("download"), staff.locator("[name=count]").press("Enter")]);
   const codes = (await readFile(await sheet.path(), "utf8")).match(/(\w{4}-){3}\w{4}/g) ?? [];

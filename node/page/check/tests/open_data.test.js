@@ -64,6 +64,7 @@ test("only engineers publish, and only what kinds allow", async () => {
   await assert.rejects(publish("x report --attribute description"), /personal data/);
   await assert.rejects(publish("x water_meter --attribute waterConsumption"), /only as counts/);
   await assert.rejects(publish("x water_meter --district north"), /all districts/);
+  await assert.rejects(cluster.run("data", "publish", "x", "--kind", "noise"), /needs --title, --licence, --contact, --interval/);
   assert.equal(await cluster.run("data", "list", "--json"), "");
 
   assert.match(await publish("reports report"), /only daily counts/);
@@ -80,7 +81,7 @@ test("files have good values with their times, and nothing else", async () => {
   await putWell("things");
   await publish("wells well");
   await putWell("things", ", {number: 4, name: later, type: number}");
-  assert.match(await publish("wells well"), /places, level, flow$/m);
+  assert.match(await cluster.run("data", "publish", "wells", "--theme", "ENVI"), /places, level, flow$/m);
   const csv = await textWith("wells/current.csv", /stale/);
   assert.deepEqual(csv.replaceAll(/[\d-]+T[\d:]+Z/g, "TIME").trim().split("\n").sort(), [
     "id,level,level_time,level_quality,flow,flow_time,flow_quality,title,latitude,longitude",
@@ -156,6 +157,7 @@ test("citizens and staff see the data sets", async (context) => {
   }
   assert.equal(await phone.locator("h1").textContent(), "<b>wells</b>");
   assert.equal(await phone.getByRole("cell", { name: "42.0" }).count(), 1);
+  assert.equal(await phone.getByText("1 af 4", { exact: true }).count(), 1);
   const staff = await openPage(browser, cluster, "/systems/data");
   await staff.getByRole("listitem").filter({ hasText: "<b>wells</b>" }).getByText("Up to date").waitFor();
 });

@@ -255,12 +255,14 @@ test("the result explains itself, the sorted ballots give it again, and the key 
   await says(`most for “${IDEAS[0].title}”`);
   await phone.getByRole("link", { name: "Dansk" }).click();
   await says("70.000 DKK af 90.000 DKK");
+  await says("20.000 DKK til overs");
   await inspect("result");
   const file = await (await fetch(`${url}/vote/parks/ballots.pb`)).text();
   assert.doesNotMatch(file, /were lost/);
   const rows = PEOPLE.map((_, index) => `${index + 1};${index < 20 ? [BENCHES, STAGE] : TREES}\n`);
   assert.equal(file.split("voter_id;vote\n")[1], rows.join(""));
   await writeFile(inData("ballots.pb"), file);
+  assert.match(await cluster.run("vote", "count", inData("ballots.pb")), /the winners agree/);
   assert.deepEqual(JSON.parse(await cluster.run("vote", "count", inData("ballots.pb"), "--json")).winners, [BENCHES, TREES]);
   assert.match(await cluster.run("twin", "get", "city/round-parks", "--json"), new RegExp(`"${BENCHES} ${TREES}"`));
   await until("the key is deleted", async () => (await keyFiles()).length === 0);

@@ -7,6 +7,10 @@ export const codes = {
     (/** @type {string} */ codes, /** @type {string} */ ballots) => `Codes: ${codes}. Votes cast: ${ballots}.`,
     (codes, ballots) => `Koder: ${codes}. Afgivne stemmer: ${ballots}.`,
   ),
+  none: both(
+    "This round has no codes. Nobody can vote, unless the portal has a login for citizens.",
+    "Runden har ingen koder. Ingen kan stemme, medmindre portalen har login for borgere.",
+  ),
   count: both("Codes in all", "Koder i alt"),
   hint: both(
     (/** @type {string} */ round) =>

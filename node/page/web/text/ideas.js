@@ -40,7 +40,10 @@ export const ideas = {
   open: {
     action: both("Open the vote", "Åbn afstemningen"),
     question: both("Open the vote?", "Vil du åbne afstemningen?"),
-    consequence: both("Its ideas, their costs and the budget cannot be changed afterwards.", "Forslagene, priserne og budgettet kan ikke ændres bagefter."),
+    consequence: both(
+      "Its ideas, their costs and the budget cannot be changed afterwards. Make the codes first, unless people log in on the portal.",
+      "Forslagene, priserne og budgettet kan ikke ændres bagefter. Lav koderne først, medmindre borgerne logger ind på portalen.",
+    ),
   },
   close: {
     action: both("Close and count", "Luk, og tæl op"),

@@ -9,6 +9,7 @@ import { systems } from "../systems.js";
 import { html, useEffect } from "../vendor/preact.js";
 import { t } from "../words.js";
 import { TwinPanel } from "./device/panel.js";
+import { CITY_FIGURES, IndicatorsLink } from "./indicators.js";
 import { Needs } from "./today/needs.js";
 import { SystemStates } from "./today/states.js";
 import { GainTiles } from "./today/tiles.js";
@@ -40,5 +41,6 @@ export function TodayView({ isWall = false, children }) {
       ${selected && !isWall ? html`<${TwinPanel} name=${selected} onClose=${() => refine({ device: "" })} />` : html`<${Needs} services=${services} hasActions=${!isWall} />`}
     </div>
     <${SystemStates} services=${error ? [] : services} />
+    ${!isWall && services?.some(({ kind }) => kind.name === CITY_FIGURES) && html`<${IndicatorsLink} />`}
   </div>`;
 }

@@ -55,6 +55,7 @@ pub(super) async fn data_set(visit: Visit, Path(id): Path<String>) -> Answer {
                 dt { (visit.pick("Licence", "Licens")) } dd { a href=(set.licence) { (licence_name(&set.licence)) } }
                 dt { (visit.pick("Contact", "Kontakt")) } dd { a href={ "mailto:" (set.contact) } { (set.contact) } }
                 dt { (visit.pick("New data", "Nye data")) } dd { (frequency(&visit, set.interval.as_mins())) }
+                @if let Ok(current) = &current { (current_values(&visit, &current.files)) }
             }
         }
         section {
@@ -67,6 +68,17 @@ pub(super) async fn data_set(visit: Visit, Path(id): Path<String>) -> Answer {
         }
         (downloads(&visit, &set))
     }))
+}
+
+fn current_values(visit: &Visit, files: &Files) -> Markup {
+    let current = files.preview.current_measurements;
+    let all = files.preview.measurements;
+    html! {
+        @if all > 0 {
+            dt { (visit.pick("Current values", "Aktuelle værdier")) }
+            dd { (say!(visit, "{current} of {all}", "{current} af {all}")) }
+        }
+    }
 }
 
 fn preview(visit: &Visit, files: &Files) -> Markup {

@@ -33,6 +33,9 @@ pub(crate) struct Table {
     pub(super) columns: Vec<Column>,
     /// A missing value is null.
     pub(super) rows: Vec<Vec<Json>>,
+    /// How many cells of the current state are for measurements, and how many of those have a value.
+    pub(super) measurements: usize,
+    pub(super) current_measurements: usize,
 }
 
 impl Table {
@@ -50,6 +53,8 @@ impl Table {
             for attribute in attributes {
                 row.push(cell(twin.value(&attribute.name), attribute));
                 if !attribute.property {
+                    table.measurements += 1;
+                    table.current_measurements += usize::from(row.last() != Some(&Json::Null));
                     let reported = twin.reported.iter().find(|reported| reported.attribute == attribute.name);
                     row.push(time_cell(twin.observed_at(&attribute.name)));
                     row.push(json!(

@@ -64,6 +64,7 @@ fn explanation(visit: &Visit, round: &Round, outcome: &Outcome) -> Markup {
     html! {
         section {
             p.big { (say!(visit, "{spent} of {budget} go to ideas", "{spent} af {budget} går til forslag")) }
+            @if round.budget - outcome.spent >= 1.0 { (remainder(visit, round, outcome, &losers)) }
             p { (say!(visit,
                 "Voters who got at least one of their ideas: {satisfied_voters} of {voters}.",
                 "Vælgere, der fik mindst ét af deres forslag: {satisfied_voters} af {voters}.")) }
@@ -82,6 +83,22 @@ fn explanation(visit: &Visit, round: &Round, outcome: &Outcome) -> Markup {
                 code { "kvarter vote count ballots.pb" }
             }
             a.button href={ (round.path()) "/ballots.pb" } download { (visit.pick("Download the ballots", "Hent stemmesedlerne")) }
+        }
+    }
+}
+
+fn remainder(visit: &Visit, round: &Round, outcome: &Outcome, losers: &[usize]) -> Markup {
+    let left = round.budget - outcome.spent;
+    let would_fit = |index: &usize| outcome.tallies[*index].votes > 0 && round.projects[*index].cost <= left;
+    let left = round.money(visit, left);
+    html! {
+        p {
+            (say!(visit, "The count leaves {left} unspent. ", "Der er {left} til overs efter optællingen. "))
+            @if losers.iter().any(would_fit) {
+                (visit.pick(
+                    "That would cover an idea that lost, but an idea can only be paid from the shares of its own voters.",
+                    "Det ville række til et forslag, der tabte, men et forslag kan kun betales af dets egne vælgeres andele."))
+            }
         }
     }
 }

@@ -88,6 +88,7 @@ export function Codes({ name }) {
   return html`<form class="stacked" onSubmit=${submit}>
     <h2>${words.title}</h2>
     ${data && html`<p>${words.turnout(number(boxes.flatMap(rollOf).length), number(ballots))}</p>`}
+    ${data && boxes.length === 0 && html`<p class="notice warning">${words.none}</p>`}
     <label class="field">${words.count} <input name="count" type="number" required min="1" max=${PRINTED_MAX} /></label>
     <label class="field">${t().links.portal} <input name="portal" type="url" required pattern="https?:.*" defaultValue=${session.value?.portal ?? ""} /></label>
     <p class="hint">${withCode(words.hint(idOf(name)))}</p>
