@@ -170,6 +170,11 @@ impl Sheet {
         &self.header
     }
 
+    /// For a file that the same spreadsheet will open.
+    pub(crate) fn dialect(&self) -> Dialect {
+        Dialect { decimal_comma: matches!(self.source.usual_mark(), Some(DecimalMark::Comma)) }
+    }
+
     /// The first headings, for an error that says which column is missing.
     pub(crate) fn quoted_header(&self) -> String {
         quoted(&self.header)

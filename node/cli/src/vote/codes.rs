@@ -46,6 +46,7 @@ struct Voters {
     roll: Roll,
     header: Vec<String>,
     id_column: usize,
+    dialect: Dialect,
     rows: Vec<Vec<String>>,
 }
 
@@ -62,7 +63,7 @@ impl Call for CodesArguments {
             }
             return Ok(ExitCode::SUCCESS);
         }
-        let mut writer = Writer::new(io::stdout().lock(), Dialect::default())?;
+        let mut writer = Writer::new(io::stdout().lock(), voters.dialect)?;
         for (row, code) in [(&voters.header, "code".to_owned())].into_iter().chain(voters.rows.iter().zip(codes)) {
             row.iter().chain([&code]).try_for_each(|cell| writer.text(cell))?;
             writer.end_row()?;
@@ -75,7 +76,13 @@ impl Call for CodesArguments {
 impl Voters {
     fn numbered(count: u64) -> Self {
         let rows = (1..=count).map(|number| vec![number.to_string()]).collect();
-        Self { roll: Roll::Numbered, header: vec!["number".to_owned()], id_column: 0, rows }
+        Self {
+            roll: Roll::Numbered,
+            header: vec!["number".to_owned()],
+            id_column: 0,
+            dialect: Dialect::default(),
+            rows,
+        }
     }
 
     fn read(file: &Path, column: &str) -> anyhow::Result<Self> {
@@ -100,7 +107,7 @@ impl Voters {
             rows.push(row);
         }
         ensure!(!rows.is_empty(), "{sheet} has no voters");
-        Ok(Self { roll: Roll::Named, header, id_column, rows })
+        Ok(Self { roll: Roll::Named, header, id_column, dialect: sheet.dialect(), rows })
     }
 }
 

@@ -142,7 +142,7 @@ test("each browser supports once, and enough support gets an answer with a cost"
   assert.deepEqual(answers.map(({ status }) => status).sort(), [200, 200, 200, 200, 200, 400]);
   await visit(url, "The town answers by");
 
-  await send("Answer with a cost", { answer: "There is room.", cost: "90000", currency: "dkk" });
+  await send("Answer with a cost", { answer: "There is room.", cost: "90.000,00", currency: "dkk" });
   await showIdea(links.bench, BENCH);
   await send("Answer with a cost", { answer: "Oak lasts longest.", cost: "40.000", currency: "DKK" });
   await assertAccessible(staff);

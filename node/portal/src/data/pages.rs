@@ -110,10 +110,18 @@ fn explanation(visit: &Visit, set: &DataSet) -> String {
     } else {
         visit.pick("devices in use, once an hour", "enheder i brug, én gang i timen")
     };
+    let when = if set.attributes.is_empty() {
+        visit.pick(
+            "A day's counts appear about 15 minutes after midnight UTC.",
+            "Døgnets tal vises cirka 15 minutter efter midnat UTC.",
+        )
+    } else {
+        visit.pick("Each count appears about 15 minutes later.", "Hver optælling vises cirka 15 minutter senere.")
+    };
     say!(
         visit,
-        "These data concern people, so they only count {what}. Districts with fewer than five are left out, and sometimes the next smallest.",
-        "Disse data vedrører personer og tæller derfor kun {what}. Distrikter med under fem er udeladt, og nogle gange de næstmindste."
+        "These data concern people, so they only count {what}. {when} Districts with fewer than five are left out, and sometimes the next smallest.",
+        "Disse data vedrører personer og tæller derfor kun {what}. {when} Distrikter med under fem er udeladt, og nogle gange de næstmindste."
     )
 }
 

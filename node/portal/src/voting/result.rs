@@ -73,7 +73,7 @@ fn explanation(visit: &Visit, round: &Round, outcome: &Outcome) -> Markup {
         @for (heading, indexes) in groups.into_iter().filter(|(_, indexes)| !indexes.is_empty()) {
             section {
                 h2 { (heading) }
-                @for index in indexes { (card(visit, round, &round.projects[*index], &tallies[*index])) }
+                @for index in indexes { (card(visit, round, &round.projects[*index], &tallies[*index], outcome.purse)) }
             }
         }
         section {
@@ -125,7 +125,7 @@ fn method(visit: &Visit, round: &Round, outcome: &Outcome) -> Markup {
     }
 }
 
-fn card(visit: &Visit, round: &Round, project: &Project, tally: &Tally) -> Markup {
+fn card(visit: &Visit, round: &Round, project: &Project, tally: &Tally, purse: f64) -> Markup {
     let (Verdict::Won { funds, .. } | Verdict::Lost { funds, .. }) = tally.verdict;
     let votes = if tally.votes == 1 { visit.pick("vote", "stemme") } else { visit.pick("votes", "stemmer") };
     html! {
@@ -133,12 +133,12 @@ fn card(visit: &Visit, round: &Round, project: &Project, tally: &Tally) -> Marku
             h3 { a href={ "/ideas/" (project.id) } { (project.name) } }
             p.quiet { (tally.votes) " " (votes) " · " (visit.pick("costs ", "koster ")) (round.money(visit, project.cost)) }
             svg.funds aria-hidden="true" { rect height="100%" width=(format!("{:.0}%", 100.0 * (funds / project.cost).min(1.0))) {} }
-            p { (reason(visit, round, project, tally)) }
+            p { (reason(visit, round, project, tally, purse)) }
         }
     }
 }
 
-fn reason(visit: &Visit, round: &Round, project: &Project, tally: &Tally) -> String {
+fn reason(visit: &Visit, round: &Round, project: &Project, tally: &Tally, purse: f64) -> String {
     match tally.verdict {
         _ if tally.votes == 0 => say!(visit, "Nobody voted for it.", "Ingen stemte på det."),
         Verdict::Won { funds, price } => {
@@ -153,6 +153,9 @@ fn reason(visit: &Visit, round: &Round, project: &Project, tally: &Tally) -> Str
             )
         }
         Verdict::Lost { funds, spent_on } => {
+            // Other ideas are the cause only if the whole shares would have been enough.
+            let shares = purse * tally.votes as f64;
+            let (funds, spent_on) = if shares + CENT < project.cost { (shares, None) } else { (funds, spent_on) };
             // Rounding up could show as much as the cost.
             let funds = round.money(visit, (funds + CENT * CENT).floor());
             match spent_on.map(|index| &round.projects[index].name) {

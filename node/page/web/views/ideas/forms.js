@@ -12,6 +12,7 @@ import { t, titleOf } from "../../words.js";
 
 const TEXT_BYTES = 256;
 const GROUPED_DIGITS = /^[1-9]\d{0,2}([.,\s]\d{3})+$/;
+const ZERO_CENTS = /[.,](00|-)$/;
 /** @type {Record<string, object | undefined>} */
 const INPUTS = {
   time: { type: "date" },
@@ -25,6 +26,7 @@ function valueOf(form, attribute) {
   let text = String(form.get(name)).trim();
   if (text === "") return {};
   if (name === "currency") text = text.toUpperCase();
+  if (type === "VALUE_TYPE_INTEGER") text = text.replace(ZERO_CENTS, "");
   if (type === "VALUE_TYPE_INTEGER" && GROUPED_DIGITS.test(text)) text = text.replace(/\D/g, "");
   const excess = new TextEncoder().encode(text).length - bytesMax;
   if (excess > 0) throw new InputError(`${titleOf(attribute)}: ${t().ideas.tooLong} ${excess}`);
