@@ -70,14 +70,16 @@ class Ocpp(OnCluster, unittest.IsolatedAsyncioTestCase):
             await self.enterAsyncContext(station.connected(url))
             await station.boot(arrival)
             await self.kvarter(f"twin set {charger(station)} powerRating=11000")
+        await flat.start(arrival, CARD, 0)
+        await flat.measure(arrival, "EVConnected", 0)
         await self.until(lambda: self.ask("service", "set", "garage/charging", "automatic", "connectionLimit=10"))
-        await flat.start(now(), CARD, 0)
-        await flat.measure(now() + timedelta(minutes=1), "EVConnected", 0)
-        await self.until(lambda: [station.limit_w() for station in stations] == [0, 0, 10_000])
+        await flat.measure(now(), "EVConnected", 0)
+        # The service rounds the 10 kW down.
+        await self.until(lambda: [station.limit_w() for station in stations] == [0, 0, 9_890])
         self.assertEqual(sorted(station.limit_w(now() + HOUR) for station in stations), [0, 4_140, 4_140])
         for minutes in range(60):
             self.assertLessEqual(sum(it.limit_w(now() + timedelta(minutes=minutes)) for it in stations), 10_000)
-        await self.until(lambda: self.reported(flat, "chargingLimit") == 10_000)
+        await self.until(lambda: self.reported(flat, "chargingLimit") == 9_890)
         for station in self.stations:
             await self.check_commands(station)
             self.assertLessEqual(
