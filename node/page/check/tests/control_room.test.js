@@ -55,7 +55,7 @@ const VIEWS = [
   ["/device/works/gauge-0?attribute=load", ".chart canvas"],
   ["/orders?kind=gauge", "form.order"],
   ["/services", ".card td"],
-  ["/indicators", ".indicators td strong"],
+  ["/indicators", ".indicators .empty-state"],
   ["/add?kind=gauge", "#id-hint"],
   ["/edit/works/gauge-0", ".device-form"],
   ["/import", ".drop"],

@@ -162,6 +162,15 @@ test("citizens and staff see the data sets", async (context) => {
   await staff.getByRole("listitem").filter({ hasText: "<b>wells</b>" }).getByText("Up to date").waitFor();
 });
 
+test("an indicator has its value, and one without sensors has none", async (context) => {
+  const browser = await launchBrowser();
+  context.after(() => browser.close());
+  await cluster.run("twin", "register", "north/repair", "--kind", "work_order", "status=open");
+  const staff = await openPage(browser, cluster, "/indicators");
+  await staff.getByRole("row").filter({ hasText: "Open work orders" }).getByText("1", { exact: true }).waitFor();
+  await staff.getByRole("row").filter({ hasText: "PM10" }).getByText("No data").waitFor();
+});
+
 test("a withdrawal ends a data set, and so does a kind that turns out to be about people", async () => {
   await cluster.run("data", "withdraw", "south");
   await until("the end", async () => (await get("south/current.csv")).status === 404);
