@@ -46,7 +46,7 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
                 let message: FeedMessage = timeout(PATIENCE, feed.next()).await.ok()?.ok()?;
                 if let Some(gap) = message.gap {
                     return Some((feed, gap));
-                } else if !message.facts.is_empty() {
+                } else if message.facts.iter().any(|fact| ordered(fact).is_some()) {
                     return None;
                 }
             }
