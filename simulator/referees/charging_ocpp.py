@@ -17,7 +17,7 @@ import referee
 from charging import CHARGERS, STEP, TRANSFORMER_KW, Score, Site
 from district import LOOK_PAUSE_S, MINUTE, STEP_MAX_S, District, program
 from ev2gym.models.ev import EV
-from ocpp_station import VERSIONS, Station
+from ocpp_station import VERSIONS, WATTS_PER_AMPERE, Station
 
 from kvarter import Client
 
@@ -64,14 +64,17 @@ def connector(district: str) -> Iterator[str]:
             process.terminate()
 
 
-async def confirmed(client: Client, charger: str) -> None:
-    """Waits until a station has accepted the limit that is desired of it."""
+async def confirmed(client: Client, charger: str, station: Station) -> None:
+    """Lets a station answer again, and waits until it has accepted the limit that is desired of it."""
+    rounding_w = 1 if station.unit == "W" else WATTS_PER_AMPERE / 10
+    station.answering.set()
     async with asyncio.timeout(STEP_MAX_S):
         while True:
             twin = await client.twin(charger)
             [desired_w] = [it.value.number for it in twin.desired if it.attribute == "chargingLimit"]
             reported = [it.value.number for it in twin.reported if it.attribute == "chargingLimit"]
-            if reported and abs(reported[0] - desired_w) <= TOLERANCE_W:
+            is_in_force = abs((station.limit_w() or 0) - desired_w) <= TOLERANCE_W + rounding_w
+            if is_in_force and reported and abs(reported[0] - desired_w) <= TOLERANCE_W:
                 return
             await asyncio.sleep(10 * LOOK_PAUSE_S)
 
@@ -94,11 +97,15 @@ async def through_ocpp(site: Site, client: Client, version: str) -> Score:
             for number in cars.keys() - rated:
                 await client.wish(twins[number], powerRating=site.rating_kw * 1_000)
                 rated.add(number)
+            # The first reading makes the service decide, but EV2Gym's cars follow a limit only from the next step on.
+            # A station that accepted it now would report the old limit's power under the new one, as if it disobeyed.
+            for charger in chargers.values():
+                charger.station.answering.clear()
             at = site.now - MINUTE / 2
             await asyncio.gather(*(it.report(site, cars.get(number), at) for number, it in chargers.items()))
             await district.report(site.now, {"market": {"price": site.price(site.now) or 0.0}})
             await district.wishes()
-            await asyncio.gather(*(confirmed(client, twin) for twin in twins))
+            await asyncio.gather(*(confirmed(client, twins[number], it.station) for number, it in chargers.items()))
             if not site.step({number: charging.kw(it.station.limit_w()) for number, it in chargers.items()}):
                 return site.score()
 

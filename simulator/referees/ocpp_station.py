@@ -3,7 +3,7 @@
 import asyncio
 import ssl
 import uuid
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import asdict
 from datetime import UTC, datetime
@@ -48,6 +48,9 @@ class Station:
         """By stack level."""
         self.received: list[tuple[str, Payload]] = []
         self.transaction: int | str | None = None
+        self.answering = asyncio.Event()
+        """While it is cleared, the calls of the central system wait."""
+        self.answering.set()
         self._sequence = 0
 
     @asynccontextmanager
@@ -56,7 +59,7 @@ class Station:
         async with connect(f"{url}/{self.name}", subprotocols=[f"ocpp{self.version}"], **options) as socket:
             self._point = VERSIONS[self.version].ChargePoint(self.name, socket, response_timeout=TIMEOUT_S)
             self._point.route_map = {action: {"_on_action": self._handler(action)} for action in ACTIONS}
-            serving = asyncio.create_task(self._point.start())
+            serving = asyncio.create_task(self._serve(socket))
             try:
                 yield self
             finally:
@@ -145,8 +148,15 @@ class Station:
             **fields,
         )
 
+    async def _serve(self, messages: AsyncIterable[str | bytes]) -> None:
+        """In the library's own loop, a call that waits would block the results of the station's calls."""
+        async with asyncio.TaskGroup() as tasks:
+            async for message in messages:
+                tasks.create_task(self._point.route_message(message))
+
     def _handler(self, action: str) -> Callable[..., Awaitable[object]]:
         async def handle(**payload: object) -> object:
+            await self.answering.wait()
             self.received.append((action, payload))
             return getattr(VERSIONS[self.version].call_result, action)(**self._answer(action, payload))
 
