@@ -190,6 +190,11 @@ inputs:
     without_in:
       da: Effekt, som en bil ikke bruger, gives ikke til andre.
   - kind: ev_charger
+    attribute: limitExpires
+    without: A paused charger that is silent is assumed to stay paused.
+    without_in:
+      da: En tavs ladestander på pause antages at forblive på pause.
+  - kind: ev_charger
     attribute: powerRating
     without: The charger gets at most 3.68 kW, or its lowest power if that is higher.
     without_in:

@@ -77,6 +77,7 @@ impl Street {
         let state = if is_charging { ChargingState::Charging } else { ChargingState::SuspendedEvse };
         harness.report(name, ev_charger::CHARGING_STATE, state);
         harness.report(name, ev_charger::CHARGING_LIMIT, limit_w);
+        harness.report(name, ev_charger::LIMIT_EXPIRES, false);
         harness.report(name, ev_charger::POWER_ACTIVE_IMPORT, power_w);
         harness.report(name, ev_charger::ENERGY_NEEDED, 60.0);
         harness.report(name, ev_charger::DEPARTURE_TIME, harness.now.0 / 1_000_000 + 3_600);
