@@ -84,6 +84,9 @@ struct Bus {
     /// Since when it reports this trip and stop; 0 if an older program has not noted that.
     #[prost(fixed32, tag = "8")]
     stop_since_s: u32,
+    /// It was first seen doing this, and so may have begun before `since_s`.
+    #[prost(bool, tag = "9")]
+    is_first_seen: bool,
 }
 
 /// What a bus did until it did something else.
@@ -133,10 +136,11 @@ impl Service for PublicTransport {
         let has_changed = has_moved_on || next.is_standing != bus.is_standing;
         // The attributes of a report come one by one.
         if has_changed && bus.since_s != now_s {
-            if is_known && self.phases.len() < PHASES_MAX {
+            if is_known && !bus.is_first_seen && self.phases.len() < PHASES_MAX {
                 self.phases.push(Phase { bus: key, did: *bus, until_s: now_s });
             }
             next.since_s = now_s;
+            next.is_first_seen = !is_known;
         }
         *bus = next;
     }

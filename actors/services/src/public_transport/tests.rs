@@ -112,6 +112,16 @@ fn a_late_bus_is_expected_late_at_all_stops_ahead() {
 }
 
 #[test]
+fn a_bus_that_is_first_seen_between_stops_is_not_taken_to_have_just_left() {
+    let mut town = Town::new();
+    town.report("1", "ten", 2, InTransitTo, 90);
+    assert_eq!(town.expected_s("a/2", "1-ten"), Some(2 * MINUTE_S));
+    town.report("1", "ten", 2, StoppedAt, 2 * MINUTE_S);
+    town.city.run();
+    assert!(town.service().stretches.is_empty(), "half a minute is not the running time");
+}
+
+#[test]
 fn running_times_are_learnt_from_the_buses_before() {
     let mut town = Town::new();
     town.drive(200);

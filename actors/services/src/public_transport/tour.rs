@@ -103,7 +103,12 @@ impl PublicTransport {
         let mut arrives_s = since_s;
         if !tour.state.is_standing && place > 0 {
             let run_s = self.run_s(&journey, place, now_s);
-            arrives_s = (since_s + whole_s(run_s)).max(now_s + whole_s(run_s * REST));
+            arrives_s = since_s + whole_s(run_s);
+            if tour.state.is_first_seen && since_s < journey.arrival_s(place) {
+                // It may be on time, and passengers would miss it if it were announced as late.
+                arrives_s = arrives_s.min(journey.arrival_s(place));
+            }
+            arrives_s = arrives_s.max(now_s + whole_s(run_s * REST));
         }
         loop {
             let stand_s = if place == 0 { 0 } else { whole_s(self.stand_s(&journey, place)) };
