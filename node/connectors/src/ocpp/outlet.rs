@@ -45,6 +45,7 @@ pub(super) struct Outlet {
     /// The time of the last reading.
     pub(super) observed: Option<Timestamp>,
     register_wh: Option<f64>,
+    measures_current: bool,
     /// What the car still needs, if it has said so.
     needed_wh: Option<f64>,
     last_change: Option<StateChange>,
@@ -180,7 +181,7 @@ impl Outlet {
             ("departureTime", needs.departure.map(|time| time.as_second().into())),
             // Stations send no meter values after a transaction, so the last ones would stay.
             ("powerActiveImport", is_idle.then(|| 0.into())),
-            ("currentImport", is_idle.then(|| 0.into())),
+            ("currentImport", (is_idle && self.measures_current).then(|| 0.into())),
         ])
     }
 
@@ -202,6 +203,7 @@ impl Outlet {
         {
             self.needed_wh = Some((needed_wh - (now_wh - before_wh)).max(0.0));
         }
+        self.measures_current |= sample.current_a.is_some();
         self.register_wh = sample.register_wh.or(self.register_wh);
         present([
             ("energyActiveImportRegister", sample.register_wh.and_then(kilo)),
