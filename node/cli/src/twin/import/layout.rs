@@ -94,6 +94,21 @@ impl Layout {
         Ok(key)
     }
 
+    /// Whether the ids are also the values of a personal attribute.
+    pub(super) fn has_personal_ids(&self, columns: &Columns) -> bool {
+        let mut personal = self.properties.iter().filter(|property| property.attribute.personal_days > 0);
+        personal.any(|property| columns.field_in(property.column) == Some(Field::Id))
+    }
+
+    /// A sentence for each personal attribute without a column, whose values may then be in names or labels.
+    pub(super) fn unset_personal(&self) -> impl Iterator<Item = String> {
+        let is_set = |attribute: &Attribute| self.properties.iter().any(|property| property.attribute == *attribute);
+        let unset = settable(&self.kind).filter(move |attribute| attribute.personal_days > 0 && !is_set(attribute));
+        unset.map(|Attribute { name, .. }| {
+            format!("no column sets `{name}`; if one has it, add --map {name}=COLUMN, since names and labels cannot be erased")
+        })
+    }
+
     /// The attribute that takes lines and areas.
     pub(super) fn geometry(&self) -> Option<&Attribute> {
         geometry_attribute(&self.kind)

@@ -104,6 +104,11 @@ impl List {
             crs,
             zone,
         };
+        ensure!(
+            !list.layouts.values().any(|layout| layout.has_personal_ids(&list.columns)),
+            "{}: the ids are personal data, and names cannot be erased: add a column `id` with running numbers",
+            list.sheet
+        );
         if let Some(kind) = &arguments.kind {
             list.layout_named(kind).with_context(|| format!("there is no kind `{kind}`: see `kvarter kind list`"))?;
         }

@@ -46,6 +46,7 @@ impl Summary {
             }
             let columns = (0..counts.len()).filter(|column| counts[*column] > 0);
             warnings.extend(columns.filter_map(|column| layout.doubt(&list.columns, column, &list.wanted)));
+            warnings.extend(layout.unset_personal());
         }
         warnings.extend(survey.refused_cells.keys().filter_map(|column| survey.advice(*column, filled)));
         if let Some(row) = survey.sum_row {

@@ -91,6 +91,15 @@ fn a_danish_list_in_utm_gives_titles_places_and_volumes() {
 }
 
 #[test]
+fn personal_data_do_not_become_names_unnoticed() {
+    let list = b"Kortnummer;issuedTo\n04A1B2C3;Van 12\n";
+    let options = "--kind charging_token --district town --map id=Kortnummer";
+    assert!(import(list, options).unwrap().summary.contains("no column sets `token`"));
+    let refusal = read(list, &format!("{options} --map token=Kortnummer")).unwrap_err();
+    assert!(refusal.to_string().contains("the ids are personal data"), "{refusal}");
+}
+
+#[test]
 fn a_property_is_found_by_name_title_or_map_and_converted_to_its_unit() {
     let mut kinds = KINDS.clone();
     let mut attributes = kinds.iter_mut().flat_map(|kind| &mut kind.attributes);
