@@ -19,7 +19,8 @@ static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::built_in);
 
 /// The kinds that the tests use.
 pub(in crate::twin) static KINDS: LazyLock<Vec<Kind>> = LazyLock::new(|| {
-    let names = "battery building job lighting luminaire road_segment waste_container water_pump water_tank work_order";
+    let names = "battery building charging_token job lighting luminaire road_segment waste_container water_pump \
+        water_tank work_order";
     names.split(' ').map(|name| kind_to_public(CATALOG.kind(name).unwrap())).collect()
 });
 
