@@ -59,7 +59,9 @@ const grammar = computed(() => {
 /** The value with which `rest` begins; empty if there is none. @param {string} rest @param {Slot} slot */
 function valueOf(rest, { format, after }) {
   if (format === "word" || format === "detail") return after ? rest.split(after)[0] : rest;
-  const [value = ""] = (PATTERNS[format] ?? NUMBER).exec(rest) ?? [];
+  // The template's next word would otherwise continue a list of names.
+  const candidate = /^, \w/.test(after) ? rest.split(after)[0] : rest;
+  const [value = ""] = (PATTERNS[format] ?? NUMBER).exec(candidate) ?? [];
   return format === "attribute" && !grammar.value.attributes.has(value) ? "" : value;
 }
 
