@@ -164,6 +164,9 @@ texts:
   no_transformer:
     en: 'shares `connectionLimit`: the district lacks its `transformer`, or its `powerRating`'
     da: 'deler `connectionLimit` med de andre: dens transformer findes ikke i distriktet eller mangler mærkeeffekt'
+  low_rating:
+    en: '{charger:name} cannot charge, since its `powerRating` is below its lowest power: write it in watts, such as 11000 (chargers affected: {count})'
+    da: '{charger:name} kan ikke lade, da mærkeeffekten er under den mindste ladeeffekt: angiv den i watt, fx 11000 (berørte ladestandere: {count})'
   no_prices:
     en: no electricity prices are known, so no car waits for a cheaper hour
     da: elpriserne kendes ikke, så ingen biler venter på en billigere time

@@ -100,6 +100,7 @@ impl Service for Charging {
         }
         self.account(scope, prices.current());
         let chargers = scope.all::<EvCharger>();
+        check_ratings(scope, &chargers);
         let stored = |charger: &Twin<'_, EvCharger>| scope.item(*charger).cloned().unwrap_or_default();
         let mut sessions: Sessions<'_> = chargers.iter().map(|charger| (charger.name(), stored(charger))).collect();
         let connections = self.connections(scope);
@@ -138,6 +139,14 @@ impl Charging {
         if self.energy_kwh > 0.0 {
             scope.report(charging::AVERAGE_PRICE, self.cost_eur / self.energy_kwh * 1_000.0);
         }
+    }
+}
+
+/// Ratings are in watts, but data sheets and the service's settings have kW.
+fn check_ratings(scope: &mut Scope<'_, Charging>, chargers: &[Twin<'_, EvCharger>]) {
+    let mut too_low = chargers.iter().filter(|it| rating_w(**it) > 0.0 && rating_w(**it) < power_min_w(**it));
+    if let Some(first) = too_low.next() {
+        scope.report_problem(text::low_rating(first.name(), 1 + too_low.count()));
     }
 }
 

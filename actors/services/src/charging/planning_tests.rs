@@ -196,6 +196,30 @@ fn cars_without_a_departure_take_long_turns_and_get_about_the_same() {
 }
 
 #[test]
+fn turns_do_not_depend_on_decisions_that_no_charger_has_followed() {
+    let [once, twice] = [&[15][..], &[14, 1]].map(|pauses| {
+        let (mut street, names) = street(7);
+        street.configure(charging::CONNECTION_LIMIT, 14.0);
+        names.iter().for_each(|name| plug_silently(&mut street, name));
+        street.run_after(MINUTE);
+        [(); 12].map(|()| {
+            obey(&mut street, &names, 11_000.0);
+            let powers_w = limits_w(&street, &names);
+            for minutes in pauses {
+                street.advance(MINUTE * *minutes);
+                for (name, power_w) in names.iter().zip(&powers_w) {
+                    street.report(name, POWER_ACTIVE_IMPORT, *power_w);
+                }
+                street.run();
+            }
+            limits_w(&street, &names)
+        })
+    });
+    assert_eq!(once, twice);
+    assert!(once.concat().iter().all(|limit_w| limit_w % 69.0 == 0.0), "tenths of an ampere: {once:?}");
+}
+
+#[test]
 fn a_car_without_a_departure_gets_its_equal_share_beside_urgent_cars() {
     let (mut street, names) = street(3);
     street.configure(charging::CONNECTION_LIMIT, 21.0);
@@ -227,6 +251,6 @@ fn a_car_without_a_departure_waits_only_at_an_accepted_risk_and_when_similar_car
         street.run_after(MINUTE);
         total_w(&street, &names)
     });
-    assert_eq!(limits_w, [11_000.0, 11_000.0, 0.0], "twelve stays cannot show a risk of 5 %");
+    assert_eq!(limits_w, [10_971.0, 10_971.0, 0.0], "twelve stays cannot show a risk of 5 %");
     assert!(street.reason(name).ends_with("Cars here seldom leave before 07:00."), "{}", street.reason(name));
 }

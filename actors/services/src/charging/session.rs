@@ -59,8 +59,7 @@ pub(super) struct Visit {
     /// What it has got less than the others while cars took turns.
     #[prost(double, tag = "4")]
     pub(super) credit_kwh: f64,
-    #[prost(bool, tag = "5")]
-    pub(super) has_turn: bool,
+    // Tag 5 said whether it had its turn.
     #[prost(bool, tag = "6")]
     pub(super) has_named_departure: bool,
 }

@@ -73,7 +73,7 @@ fn a_car_that_states_no_need_charges_after_one_that_was_full() {
     street.run_after(MINUTE);
     street.report(&names[0], CHARGING_STATE, ChargingState::Evconnected);
     street.run_after(MINUTE);
-    assert_eq!(limits_w(&street, &names), [11_000.0]);
+    assert_eq!(limits_w(&street, &names), [10_971.0], "15.9 A");
 }
 
 #[test]
@@ -435,4 +435,15 @@ fn a_charger_that_stays_at_its_rating_is_named_and_leaves_others_their_safe_stat
     assert_eq!(play(ChargingState::Evconnected, 0.0, 1), 0.0);
     assert_eq!(play(ChargingState::Charging, 3_680.0, 1), 4_140.0);
     assert_eq!(play(ChargingState::Charging, 11_000.0, 1), 0.0);
+}
+
+#[test]
+fn a_rating_in_kilowatts_is_a_problem_until_it_is_corrected() {
+    let (mut street, names) = busy_street(2);
+    street.set(&names[1], POWER_RATING, 11.0);
+    street.run_after(MINUTE);
+    assert!(street.problem().contains("charger-1 cannot charge"), "{}", street.problem());
+    street.set(&names[1], POWER_RATING, 11_000.0);
+    street.run_after(MINUTE);
+    assert_eq!(street.problem(), "");
 }
