@@ -139,6 +139,11 @@ attributes:
     title: {en: Limit ends without contact, da: Grænsen ophører uden kontakt}
     type: boolean
     description: Without contact, the charger goes to its safe state by itself, even if it is paused.
+  - number: 124
+    name: stationOffline
+    title: {en: Station is offline, da: Ladestationen er offline}
+    type: boolean
+    description: Its central system has no connection to the station.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}
@@ -200,5 +205,7 @@ safe_state:
 safe_after_s: 900
 alarms:
   - 'faulted medium: connectorStatus = Faulted for 10m'
+  - 'station_offline medium: stationOffline = true for 30s'
 alarm_titles:
   faulted: {en: Charger fault, da: Fejl på ladestanderen}
+  station_offline: {en: No contact with the charging station, da: Ingen kontakt til ladestationen}

@@ -16,6 +16,7 @@ mod frame;
 mod link;
 mod meter;
 mod outlet;
+mod presence;
 mod profile;
 mod records;
 mod request;
@@ -186,6 +187,10 @@ impl Connector for Ocpp {
         tokio::select! {
             () = accept_all(listener, &central) => Ok(()),
             Err(error) = pass_orders(orders, results_rx, &central, gateway) => Err(error.into()),
+            // A reading with the real time would move a simulator's clock.
+            Err(error) = presence::report_offline(&central, gateway), if !central.arguments.simulated_time => {
+                Err(error.into())
+            }
             Err(error) = central.records.run(reads) => Err(error.into()),
         }
     }

@@ -75,11 +75,11 @@ class Ocpp(OnCluster, unittest.IsolatedAsyncioTestCase):
         await self.until(lambda: self.ask("service", "set", "garage/charging", "automatic", "connectionLimit=10"))
         await flat.measure(now(), "EVConnected", 0)
         # The service rounds the 10 kW down.
-        await self.until(lambda: [station.limit_w() for station in stations] == [0, 0, 9_890])
+        await self.until(lambda: [station.limit_w() for station in stations] == [0, 0, 9_867])
         self.assertEqual(sorted(station.limit_w(now() + HOUR) for station in stations), [0, 4_140, 4_140])
         for minutes in range(60):
             self.assertLessEqual(sum(it.limit_w(now() + timedelta(minutes=minutes)) for it in stations), 10_000)
-        await self.until(lambda: self.reported(flat, "chargingLimit") == 9_890)
+        await self.until(lambda: self.reported(flat, "chargingLimit") == 9_867)
         for station in self.stations:
             await self.check_commands(station)
             self.assertLessEqual(
@@ -136,6 +136,22 @@ class Ocpp(OnCluster, unittest.IsolatedAsyncioTestCase):
                     ("ended", "1.5", CARD, "true"),
                 ],
             )
+
+    async def test_a_station_is_offline_until_it_returns_and_ends_its_session_with_an_id_of_its_own(self) -> None:
+        station = self.stations[0]
+        begin = now() - 2 * HOUR
+        url = self.start_connector()
+        async with station.connected(url):
+            await station.start(begin, CARD, 1_000)
+        await self.until(lambda: self.reported(station, "stationOffline"))
+        await self.enterAsyncContext(station.connected(url))
+        station.transaction = 7
+        for _ in range(2):
+            await station.stop(begin + HOUR, 8_400)
+        await self.until(lambda: self.reported(station, "stationOffline") is False)
+        export = await self.kvarter("twin list --kind charging_session --csv")
+        sessions = [(row["title"], row["status"]) for row in csv.DictReader(export.splitlines())]
+        self.assertEqual(sessions, [(f"CP_16-1, {begin:%Y-%m-%d %H:%M} UTC", "ended")])
 
     async def test_stations_prove_who_they_are_and_drivers_need_a_token(self) -> None:
         by_password, by_certificate = self.stations

@@ -114,7 +114,10 @@ impl StationLink {
 
     /// The session is stored last. If it has the message, so have the readings.
     async fn transact(&self, message: &Transaction, report: OutletReport) -> anyhow::Result<Json> {
-        let before = self.central.records.session_of(&self.id, message).await?;
+        // An unknown id may also be that of an earlier central system, for a session at another outlet.
+        let is_unambiguous = message.token.is_some() || self.station.twins().len() == 1;
+        let may_have_own_id = self.version == OcppVersion::V16 && is_unambiguous;
+        let before = self.central.records.session_of(&self.id, message, may_have_own_id).await?;
         let status = match &message.token {
             Some(token) if before.has_accepted(token) => Some(TokenStatus::Accepted),
             Some(token) => Some(self.authorize(token).await?),

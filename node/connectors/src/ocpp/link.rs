@@ -10,7 +10,7 @@ use hyper_util::rt::TokioIo;
 use serde_json::Value as Json;
 use tokio::net::TcpStream;
 use tokio::sync::{Mutex, Notify, mpsc};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message};
@@ -18,6 +18,7 @@ use tokio_tungstenite::tungstenite::{Error, Message};
 use super::Central;
 use super::admission::Handshake;
 use super::frame::{self, CallError, Frame, OcppVersion};
+use super::presence::Pings;
 use super::station::Station;
 use super::steering::Steering;
 
@@ -26,10 +27,8 @@ const OCPP_MESSAGE_BYTES_MAX: usize = 1 << 20;
 const READ_BUFFER_BYTES: usize = 2_048;
 /// Time for TLS and the HTTP request, and for writing a frame.
 const NETWORK_TIMEOUT: Duration = Duration::from_secs(30);
-/// A silent station gets a ping this often, which also keeps its router from forgetting the connection.
+/// A station gets a ping this often, which also keeps its router from forgetting the connection.
 const PING_PAUSE: Duration = Duration::from_mins(1);
-/// More than two heartbeats, since not all stations answer pings.
-const PINGS_UNANSWERED: u32 = 10;
 /// Frames that wait in each direction. Some stations call again before they have their result.
 const FRAMES_QUEUED: usize = 8;
 
@@ -69,18 +68,22 @@ pub(super) async fn serve(tcp: TcpStream, central: Arc<Central>) {
         .max_frame_size(Some(OCPP_MESSAGE_BYTES_MAX));
     let (sink, stream) = WebSocket::from_raw_socket(TokioIo::new(upgraded), Role::Server, Some(config)).await.split();
     let station = central.stations.named(&id);
-    let replaced = station.connect();
+    let connection = station.connect();
     central.health.note(format_args!("{id} has connected with {}", version.subprotocol()));
     let link = StationLink { central, station, id, version, answered: Notify::new(), sink: Mutex::new(sink) };
     let (calls, calls_rx) = mpsc::channel(FRAMES_QUEUED);
     let (replies, replies_rx) = mpsc::channel(FRAMES_QUEUED);
     let ended = tokio::select! {
         biased;
-        () = replaced.cancelled() => return,
+        () = connection.cancelled() => return,
         ended = link.answer_all(calls_rx) => ended,
         Err(error) = Steering::new(&link, replies_rx).run() => Err(error),
         ended = link.read(stream, &calls, &replies) => ended,
     };
+    // A restart of the connector is no outage of its stations.
+    if !link.central.stop.is_cancelled() {
+        connection.cancel();
+    }
     let cause = ended.err().map(|error| format!(": {error}")).unwrap_or_default();
     link.central.health.note(format_args!("{} is disconnected{cause}", link.id));
     // The station may be gone.
@@ -94,7 +97,17 @@ impl StationLink {
         calls: &mpsc::Sender<StationCall>,
         replies: &mpsc::Sender<CallReply>,
     ) -> anyhow::Result<()> {
-        while let Some(message) = self.receive(&mut stream).await? {
+        let mut pings = Pings::default();
+        let mut next_ping = Instant::now() + PING_PAUSE;
+        loop {
+            let Ok(received) = timeout_at(next_ping, self.receive(&mut stream)).await else {
+                pings.count()?;
+                self.write(Message::Ping(Vec::new().into())).await?;
+                next_ping = Instant::now() + PING_PAUSE;
+                continue;
+            };
+            let Some(message) = received? else { return Ok(()) };
+            pings.on_frame(message.is_pong());
             if !message.is_text() && !message.is_binary() {
                 continue;
             }
@@ -109,21 +122,14 @@ impl StationLink {
                 Err(refusal) => self.refuse(&"-1".into(), &CallError::Malformed(refusal)).await?,
             }
         }
-        Ok(())
     }
 
     async fn receive(&self, stream: &mut SplitStream<WebSocket>) -> anyhow::Result<Option<Message>> {
-        for _ in 0..PINGS_UNANSWERED {
-            let Ok(received) = timeout(PING_PAUSE, stream.next()).await else {
-                self.write(Message::Ping(Vec::new().into())).await?;
-                continue;
-            };
-            if matches!(received, Some(Err(Error::Capacity(_)))) {
-                self.central.health.count_refused(&self.id, &format!("it has over {OCPP_MESSAGE_BYTES_MAX} bytes"));
-            }
-            return Ok(received.transpose()?);
+        let received = stream.next().await;
+        if matches!(received, Some(Err(Error::Capacity(_)))) {
+            self.central.health.count_refused(&self.id, &format!("it has over {OCPP_MESSAGE_BYTES_MAX} bytes"));
         }
-        anyhow::bail!("it is silent")
+        Ok(received.transpose()?)
     }
 
     pub(super) async fn refuse(&self, id: &Json, error: &CallError) -> anyhow::Result<()> {

@@ -6,6 +6,7 @@ use serde_json::Value as Json;
 
 use super::CHARGER_KIND;
 use super::meter::MeterSample;
+use super::presence::OFFLINE;
 use crate::observation::{Address, Field, Observation, Refusal};
 use crate::values;
 
@@ -27,6 +28,8 @@ pub(super) struct OutletReport {
     pub(super) transaction: Option<String>,
     pub(super) needs: Option<ChargingNeeds>,
     pub(super) limit_w: Option<f64>,
+    /// Its twin says that the station is offline.
+    pub(super) has_returned: bool,
     pub(super) samples: Vec<MeterSample>,
 }
 
@@ -139,6 +142,9 @@ impl Outlet {
                 stated,
                 present([("chargingLimit", Some(limit_w.into())), ("limitExpires", Some(true.into()))]),
             ));
+        }
+        if report.has_returned {
+            timed.push((now, vec![Field::new(OFFLINE, false)]));
         }
         let mut observations = Vec::new();
         for sample in report.samples {

@@ -162,10 +162,21 @@ impl Records {
         Ok(record.map_or_else(|| ChargingSession::new(station, id), ChargingSession::from))
     }
 
-    /// The session that a message belongs to.
-    pub(super) async fn session_of(&self, station: &str, message: &Transaction) -> anyhow::Result<ChargingSession> {
+    /// The session that a message belongs to. `may_have_own_id`: an end need not have the id that its start was given.
+    pub(super) async fn session_of(
+        &self,
+        station: &str,
+        message: &Transaction,
+        may_have_own_id: bool,
+    ) -> anyhow::Result<ChargingSession> {
         if let Some(id) = &message.id {
             let session = self.session(station, id).await?;
+            if may_have_own_id
+                && session.outlet().is_none()
+                && let Some(started) = self.session_ending_with(station, message).await?
+            {
+                return Ok(started);
+            }
             if !session.has_other_end(message) {
                 return Ok(session);
             }
@@ -206,6 +217,7 @@ impl Records {
         let record = Device {
             name: DeviceName::new(&self.district, &record_name(station, session.id()))?.to_string(),
             kind: SESSION_KIND.to_owned(),
+            title: Some(session.title()),
             properties: session.0.clone().into_iter().collect(),
             ..Device::default()
         };

@@ -90,6 +90,15 @@ impl ChargingSession {
         self.number("outlet")?.to_string().parse().ok()
     }
 
+    /// Such as `CP7-1, 2026-03-01 12:00 UTC`, which suits every language.
+    pub(super) fn title(&self) -> String {
+        let outlet = self.outlet().map(|number| format!("-{number}")).unwrap_or_default();
+        let time = self.0.get("startedAt").or(self.0.get("endedAt")).and_then(Value::time);
+        let time = time.and_then(|time| Timestamp::try_from(time).ok());
+        let time = time.map(|time| time.strftime(", %F %R UTC").to_string()).unwrap_or_default();
+        format!("{}{outlet}{time}", self.text("station"))
+    }
+
     pub(super) fn is_stored(&self) -> bool {
         self.0.contains_key("status")
     }

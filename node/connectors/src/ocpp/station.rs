@@ -38,7 +38,9 @@ pub(super) struct StationState {
     commands: VecDeque<(u32, DeviceCommand)>,
     /// For each outlet, the token of its last remote start, and when that was made.
     start_tokens: BTreeMap<u32, (String, Instant)>,
-    connection: CancellationToken,
+    /// The last one since the connector's start. It is cancelled once it has ended.
+    connection: Option<CancellationToken>,
+    is_reported_offline: bool,
 }
 
 pub(super) fn address(station: &str, outlet: u32) -> Address {
@@ -59,6 +61,20 @@ impl Stations {
 
     pub(super) fn named(&self, id: &str) -> Arc<Station> {
         Arc::clone(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(id.to_ascii_lowercase()).or_default())
+    }
+
+    /// Those without a connection, each once for an outage. `includes_unseen`: also those known only from earlier runs.
+    pub(super) fn take_gone(&self, includes_unseen: bool) -> Vec<Arc<Station>> {
+        let mut gone = Vec::new();
+        for station in self.0.lock().unwrap_or_else(PoisonError::into_inner).values() {
+            let mut state = station.state();
+            let is_gone = state.connection.as_ref().map_or(includes_unseen, CancellationToken::is_cancelled);
+            if is_gone && !state.is_reported_offline {
+                state.is_reported_offline = true;
+                gone.push(Arc::clone(station));
+            }
+        }
+        gone
     }
 
     fn at(&self, address: &Address) -> Option<(Arc<Station>, u32)> {
@@ -87,9 +103,11 @@ impl Station {
         for outlet in state.outlets.values_mut() {
             outlet.reconnect(Timestamp::now());
         }
-        state.connection.cancel();
-        state.connection = CancellationToken::new();
-        state.connection.clone()
+        if let Some(before) = &state.connection {
+            before.cancel();
+        }
+        state.is_reported_offline = false;
+        state.connection.insert(CancellationToken::new()).clone()
     }
 
     pub(super) fn twins(&self) -> BTreeMap<u32, DeviceName> {

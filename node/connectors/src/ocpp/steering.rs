@@ -19,6 +19,7 @@ use super::answer::transaction_at;
 use super::call::{self, CentralCall, StationSetting};
 use super::link::{CallReply, StationLink};
 use super::outlet::OutletReport;
+use super::presence::OFFLINE;
 use super::profile::{self, Allowance, ProfileForm, RENEWAL, Stack};
 use super::{frame, meter};
 use crate::observation::Refusal;
@@ -199,6 +200,9 @@ impl<'a> Steering<'a> {
 
     async fn follow_twin(&mut self, outlet: u32) -> Result<(), SteeringError> {
         let twin = self.link.twin(outlet).await?;
+        if twin.value(OFFLINE) == Some(&true.into()) {
+            self.link.report(outlet, OutletReport { has_returned: true, ..OutletReport::default() }).await?;
+        }
         let Some(wanted) = Allowance::desired_by(&twin, self.link.central.kind_safe_w) else {
             return Ok(());
         };

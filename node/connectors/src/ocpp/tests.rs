@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 use super::admission::Passwords;
 use super::frame::OcppVersion;
 use super::outlet::{Outlet, OutletReport};
+use super::presence::Pings;
 use super::profile::{Allowance, ProfileForm, RENEWAL, RateUnit};
 use super::request::StationRequest;
 use super::session::{ChargingSession, Transaction, record_name};
@@ -112,6 +113,27 @@ fn a_state_from_before_or_during_an_outage_is_not_restated_after_it() {
     let restated = outlet.restate(&OutletReport::default(), at(64)).unwrap();
     assert_eq!(restated.state.as_deref(), Some("Charging"));
     assert!(restated.time > Some(at(63)));
+}
+
+#[test]
+fn a_station_that_answers_pings_is_gone_when_it_misses_one() {
+    let sent = [true, false].map(|is_pong| {
+        let mut pings = Pings::default();
+        pings.on_frame(is_pong);
+        (0..100).take_while(|_| pings.count().is_ok()).count()
+    });
+    assert_eq!(sent, [1, 10]);
+}
+
+#[test]
+fn a_station_is_gone_once_for_each_outage_but_not_when_it_replaces_its_connection() {
+    let stations = station::Stations::default();
+    let station = stations.named("CP");
+    assert_eq!([false, true, true].map(|includes_unseen| stations.take_gone(includes_unseen).len()), [0, 1, 0]);
+    let [replaced, current] = [station.connect(), station.connect()];
+    assert!(replaced.is_cancelled() && stations.take_gone(true).is_empty());
+    current.cancel();
+    assert_eq!(stations.take_gone(false).len(), 1);
 }
 
 #[test]

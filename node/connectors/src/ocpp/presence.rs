@@ -1,0 +1,67 @@
+//! Finds the stations that are gone, and says so in their twins. `steering` withdraws that when a station is back.
+//!
+//! The twins' own connectivity cannot say it: that is the connector's stream.
+
+use std::convert::Infallible;
+use std::time::{Duration, SystemTime};
+
+use jiff::Timestamp;
+use kvarter_api::v1::Value;
+use kvarter_api::{ApiError, Gateway, ReportError};
+use tokio::time::{Instant, sleep};
+
+use super::Central;
+
+pub(super) const OFFLINE: &str = "stationOffline";
+/// Between two looks at all stations.
+const SWEEP_PAUSE: Duration = Duration::from_secs(2);
+/// Time for stations to find a connector that has started.
+const RETURN_TIMEOUT: Duration = Duration::from_mins(1);
+/// For a station that never answers pings: more than two heartbeats.
+const PINGS_UNANSWERED: u32 = 10;
+
+/// The pings of a connection. A station that loses its power or its network does not close that.
+#[derive(Default)]
+pub(super) struct Pings {
+    since_last_frame: u32,
+    are_answered: bool,
+}
+
+impl Pings {
+    pub(super) fn on_frame(&mut self, is_pong: bool) {
+        self.since_last_frame = 0;
+        self.are_answered |= is_pong;
+    }
+
+    /// Counts a ping that is due. Fails if the station is gone.
+    pub(super) fn count(&mut self) -> anyhow::Result<()> {
+        let allowed = if self.are_answered { 1 } else { PINGS_UNANSWERED };
+        anyhow::ensure!(self.since_last_frame < allowed, "it is silent");
+        self.since_last_frame += 1;
+        Ok(())
+    }
+}
+
+pub(super) async fn report_offline(central: &Central, gateway: &Gateway) -> Result<Infallible, ApiError> {
+    let started = Instant::now();
+    loop {
+        sleep(SWEEP_PAUSE).await;
+        let now = SystemTime::from(Timestamp::now());
+        let gone = central.stations.take_gone(started.elapsed() >= RETURN_TIMEOUT);
+        let mut commits = Vec::new();
+        for twin in gone.iter().flat_map(|station| station.twins().into_values()) {
+            match gateway.report(&twin, now, vec![(OFFLINE.to_owned(), Value::from(true))]).await {
+                Ok(commit) => commits.push(commit),
+                Err(ReportError::Ended(error)) => return Err(error),
+                Err(refused) => central.health.keep_refusal("an offline station", &refused.to_string()),
+            }
+        }
+        for commit in commits {
+            commit.await?;
+        }
+        // One that has returned meanwhile has read its twins too early.
+        for station in gone {
+            station.changed.notify_one();
+        }
+    }
+}
