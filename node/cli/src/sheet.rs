@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 
-pub(crate) use numbers::{DecimalMark, Numbers, rounded};
+pub(crate) use numbers::{DecimalMark, Numbers, is_scientific, rounded};
 use source::Source;
 pub(crate) use source::{Content, Rows, Spool};
 use workbook::Workbook;

@@ -149,6 +149,11 @@ fn digits(text: &str, mark: DecimalMark) -> Option<String> {
     (is_digits(fraction) && digits.parse().is_ok_and(f64::is_finite)).then_some(digits)
 }
 
+/// Such as `1,40580E+09`. `12e34` is not, since it may be a hexadecimal id.
+pub(crate) fn is_scientific(id: &str) -> bool {
+    id.contains(['e', 'E']) && id.contains(['+', '.', ',']) && id.trim().replace(',', ".").parse::<f64>().is_ok()
+}
+
 /// Rounds to the 15 digits that spreadsheets keep, which removes the error of a multiplication.
 pub(crate) fn rounded(number: f64) -> f64 {
     format!("{number:.14e}").parse().unwrap_or(number)

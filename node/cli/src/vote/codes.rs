@@ -15,7 +15,7 @@ use serde_json::json;
 
 use crate::call::Call;
 use crate::output::Output;
-use crate::sheet::{Dialect, Sheet, Writer};
+use crate::sheet::{Dialect, Sheet, Writer, is_scientific};
 use crate::tour::twins_of;
 
 #[derive(Debug, clap::Args)]
@@ -109,11 +109,6 @@ impl Voters {
         ensure!(!rows.is_empty(), "{sheet} has no voters");
         Ok(Self { roll: Roll::Named, header, id_column, dialect: sheet.dialect(), rows })
     }
-}
-
-/// Such as `1,40580E+09`. `12e34` is not, since it may be a hexadecimal id.
-fn is_scientific(id: &str) -> bool {
-    id.contains(['e', 'E']) && id.contains(['+', '.', ',']) && id.trim().replace(',', ".").parse::<f64>().is_ok()
 }
 
 fn name(twin: &Twin) -> &str {

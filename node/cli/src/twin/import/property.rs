@@ -12,7 +12,7 @@ use super::geometry::Geometry;
 use super::layout::PropertyColumn;
 use super::place::{self, PlaceReader, is_missing};
 use super::refusal::Refusal;
-use crate::sheet::{Numbers, rounded};
+use crate::sheet::{Numbers, is_scientific, rounded};
 use crate::value;
 
 /// Spreadsheets keep 15 digits, so numbers that differ by a smaller share are the same.
@@ -44,6 +44,8 @@ impl PropertyReader<'_> {
             self.places.geometry(cell).and_then(|geometry| self.shape(attribute, &geometry))
         } else if is_reference(attribute) {
             self.reference(cell)
+        } else if attribute.r#type() == ValueType::Text && is_shortened(cell) {
+            Err(format!("a spreadsheet has shortened it to `{cell}`: format the column as text, and enter it again"))
         } else {
             value::read(attribute, cell, self.zone)
         };
@@ -77,6 +79,11 @@ pub(in crate::twin) fn is_quantity(attribute: &Attribute) -> bool {
 /// Other references, those of records, are stored as they are written.
 fn is_reference(attribute: &Attribute) -> bool {
     attribute.property && !attribute.refers_to.is_empty()
+}
+
+/// Spreadsheets write the sign of the exponent. Without it, `2.E14` may be a room.
+fn is_shortened(cell: &str) -> bool {
+    cell.contains('+') && is_scientific(cell)
 }
 
 fn is_name(text: &str) -> bool {

@@ -188,6 +188,10 @@ impl<'l> Survey<'l> {
         } else {
             "correct the values".to_owned()
         };
+        // A label cannot be erased.
+        if attribute.personal_days > 0 {
+            return Some(format!("for `{}`, {fix}", attribute.name));
+        }
         let heading = &self.list.columns.headings[column].text;
         Some(format!(
             "for `{}`, {fix}; or keep the column as a label with --label '{heading}', or --skip it",

@@ -100,6 +100,14 @@ fn personal_data_do_not_become_names_unnoticed() {
 }
 
 #[test]
+fn a_text_that_a_spreadsheet_has_shortened_is_refused() {
+    let list = b"id;token\ncard-1;4,12E+13\ncard-2;0412E013\ncard-3;41200000000017\ncard-4;2.E14\n";
+    let (cards, refused) = read(list, "--kind charging_token --district town").unwrap();
+    assert_eq!(cards.len(), 3);
+    assert!(refused[0].contains("a spreadsheet has shortened it to `4,12E+13`"), "{refused:?}");
+}
+
+#[test]
 fn a_property_is_found_by_name_title_or_map_and_converted_to_its_unit() {
     let mut kinds = KINDS.clone();
     let mut attributes = kinds.iter_mut().flat_map(|kind| &mut kind.attributes);
