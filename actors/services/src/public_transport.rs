@@ -30,10 +30,14 @@ const AHEAD_S: i64 = 30 * 60;
 /// A bus that is silent for longer is not predicted. The same age as in the kind.
 const SILENT_MAX_S: i64 = 10 * 60;
 
+/// A gap between two reports is an outage if it is longer than this, and than this many of the bus's intervals.
+const OUTAGE_S: u32 = 60;
+const OUTAGE_INTERVALS: u32 = 3;
+
 /// A bus that reports one stop for so much longer than planned has broken down, or its position is frozen. Assumed.
 const STUCK_AFTER_S: i64 = 30 * 60;
 
-/// Further buses are not followed: each takes about 45 bytes of the stored state.
+/// Further buses are not followed: each takes about 50 bytes of the stored state.
 const BUSES_MAX: usize = 4_000;
 /// Further stretches are predicted from the timetable: each takes 16 bytes of the stored state.
 const STRETCHES_MAX: usize = 20_000;
@@ -84,9 +88,15 @@ struct Bus {
     /// Since when it reports this trip and stop; 0 if an older program has not noted that.
     #[prost(fixed32, tag = "8")]
     stop_since_s: u32,
-    /// It was first seen doing this, and so may have begun before `since_s`.
+    /// It was doing this when it was first seen, or seen again after an outage, and so may have begun before `since_s`.
     #[prost(bool, tag = "9")]
     is_first_seen: bool,
+    /// Between its last two reports.
+    #[prost(uint32, tag = "10")]
+    gap_s: u32,
+    /// The last gap after which it had nothing new to report; 0 for a bus that reports only changes.
+    #[prost(uint32, tag = "11")]
+    interval_s: u32,
 }
 
 /// What a bus did until it did something else.
@@ -119,6 +129,12 @@ impl Service for PublicTransport {
         self.now_s = self.now_s.max(now_s);
         let bus = self.buses.entry(key).or_default();
         let mut next = Bus { seen_s: now_s, ..*bus };
+        if is_known && now_s > bus.seen_s {
+            next.gap_s = now_s - bus.seen_s;
+            if bus.seen_s > bus.since_s {
+                next.interval_s = bus.gap_s;
+            }
+        }
         if let Some(trip) = reading.get(TRIP_ID) {
             next.trip = trip_key(trip);
         } else if let Some(stop) = reading.number(CURRENT_STOP_SEQUENCE) {
@@ -136,11 +152,11 @@ impl Service for PublicTransport {
         let has_changed = has_moved_on || next.is_standing != bus.is_standing;
         // The attributes of a report come one by one.
         if has_changed && bus.since_s != now_s {
-            if is_known && !bus.is_first_seen && self.phases.len() < PHASES_MAX {
+            next.is_first_seen = !is_known || next.is_back_from_outage();
+            if !next.is_first_seen && !bus.is_first_seen && self.phases.len() < PHASES_MAX {
                 self.phases.push(Phase { bus: key, did: *bus, until_s: now_s });
             }
             next.since_s = now_s;
-            next.is_first_seen = !is_known;
         }
         *bus = next;
     }
@@ -236,6 +252,10 @@ impl PublicTransport {
 }
 
 impl Bus {
+    fn is_back_from_outage(&self) -> bool {
+        self.interval_s > 0 && self.gap_s > self.interval_s.saturating_mul(OUTAGE_INTERVALS).max(OUTAGE_S)
+    }
+
     /// Whether it should have left the stop at `place` long ago.
     fn is_stuck(&self, journey: &Journey<'_>, place: usize) -> bool {
         // It may wait at the end of the line for its next trip.

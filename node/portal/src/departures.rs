@@ -161,6 +161,8 @@ fn row(visit: &Visit, departure: &Departure<'_>) -> Markup {
     let is_tomorrow = planned > visit.now && !visit.is_today(planned);
     let timetable = if is_tomorrow {
         visit.pick("Timetable, tomorrow", "Køreplan, i morgen")
+    } else if departure.is_overdue(visit.now.as_second()) {
+        visit.pick("Late; no live time", "Forsinket; ingen realtid")
     } else {
         visit.pick("Timetable; no live time", "Køreplan; ingen realtid")
     };

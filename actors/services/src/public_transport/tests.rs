@@ -122,6 +122,17 @@ fn a_bus_that_is_first_seen_between_stops_is_not_taken_to_have_just_left() {
 }
 
 #[test]
+fn a_bus_that_is_seen_again_after_an_outage_is_not_taken_to_have_just_left() {
+    let mut town = Town::new();
+    town.report("1", "ten", 1, StoppedAt, 0);
+    town.report("1", "ten", 2, InTransitTo, 10);
+    town.report("1", "ten", 2, InTransitTo, 20);
+    town.report("1", "ten", 3, InTransitTo, 220);
+    assert_eq!(town.expected_s("a/3", "1-ten"), Some(4 * MINUTE_S));
+    assert!(town.service().stretches.is_empty(), "the outage is not a running time");
+}
+
+#[test]
 fn running_times_are_learnt_from_the_buses_before() {
     let mut town = Town::new();
     town.drive(200);

@@ -41,6 +41,8 @@ pub(super) struct Bus {
     pub(super) sequence: u32,
     pub(super) seen_s: i64,
     pub(super) delay_s: Option<i64>,
+    /// Also when it is stale.
+    last_delay_s: i64,
     pub(super) vehicle: Vehicle,
 }
 
@@ -82,7 +84,14 @@ impl Listed for Bus {
             seen_s,
             vehicle: Vehicle::of(twin, seen_s),
             delay_s: twin.current("delay").and_then(Value::number).map(|delay_s| i64::from(delay_s as i32)),
+            last_delay_s: twin.value("delay").and_then(Value::number).map_or(0, |delay_s| i64::from(delay_s as i32)),
         })
+    }
+}
+
+impl Bus {
+    fn is_silent(&self, now_s: i64) -> bool {
+        now_s - self.seen_s > SILENT_MAX_S
     }
 }
 
@@ -127,7 +136,6 @@ pub(super) fn departures<'a>(
     now_s: i64,
 ) -> Vec<Departure<'a>> {
     let mut departures = planned(stop, timetables, now_s);
-    let is_heard = |bus: &Bus| now_s - bus.seen_s <= SILENT_MAX_S;
     for prediction in predictions {
         // No bus has the trip yet if it is the next one of a bus.
         let bus = buses
@@ -137,18 +145,20 @@ pub(super) fn departures<'a>(
         let candidates = departures.iter_mut().filter(|it| it.expected_s.is_none() && prediction.may_be(it));
         let nearest = candidates.min_by_key(|it| (it.planned_s - prediction.arrival_s).abs());
         if let Some(departure) = nearest
-            && bus.is_none_or(is_heard)
+            && bus.is_none_or(|bus| !bus.is_silent(now_s))
         {
             departure.expect(prediction.arrival_s);
         }
     }
-    let heard: BTreeMap<_, _> =
-        buses.iter().filter(|bus| is_heard(bus)).map(|bus| ((&*bus.trip, &*bus.home), bus)).collect();
+    let mut by_trip = BTreeMap::<&str, Vec<&Bus>>::new();
+    for bus in buses.iter().filter(|bus| now_s - bus.seen_s < DEVIATION_S) {
+        by_trip.entry(&bus.trip).or_default().push(bus);
+    }
     let has_one_operator = timetables.windows(2).all(|pair| pair[0].pattern.district == pair[1].pattern.district);
     departures.retain_mut(|departure| {
-        let mut on_trip =
-            heard.range((departure.trip, "")..).map(|(_, bus)| *bus).take_while(|bus| bus.trip == departure.trip);
-        let bus = on_trip.find(|bus| has_one_operator || bus.home == departure.pattern.district);
+        let on_trip = by_trip.get(departure.trip).into_iter().flatten().copied();
+        let of_operator = on_trip.filter(|bus| has_one_operator || bus.home == departure.pattern.district);
+        let bus = of_operator.max_by_key(|bus| bus.seen_s);
         departs(departure.pattern, departure.index) && departure.follow(bus, now_s)
     });
     departures.sort_by_key(Departure::time_s);
@@ -189,12 +199,26 @@ impl Departure<'_> {
         self.expected_s = Some(leaves_s(self.pattern, self.index, self.planned_s, arrival_s));
     }
 
+    /// Whether its time has passed. It is then listed only while its bus is expected.
+    pub(super) fn is_overdue(&self, now_s: i64) -> bool {
+        self.time_s() < now_s - BOARDING_S
+    }
+
+    /// By the last report of a bus that had not left the stop at `index`. Never before the planned time.
+    fn last_expected_s(&self, bus: &Bus, index: usize) -> i64 {
+        let remaining_s = self.pattern.departures_s[self.index] - self.pattern.departures_s[index];
+        (self.planned_s + bus.last_delay_s.max(0)).max(bus.seen_s + remaining_s)
+    }
+
     /// Uses the reports of the bus on this trip. Returns whether the departure is still to come.
     fn follow(&mut self, bus: Option<&Bus>, now_s: i64) -> bool {
         if let Some(bus) = bus
             && let Some(index) = self.pattern.place(bus.sequence)
             && self.planned_s - now_s < DEVIATION_S
         {
+            if bus.is_silent(now_s) {
+                return index <= self.index && self.last_expected_s(bus, index) >= now_s - BOARDING_S;
+            }
             if let Some(delay_s) = bus.delay_s
                 && self.expected_s.is_none()
             {
@@ -204,7 +228,7 @@ impl Departure<'_> {
             self.expected_s.take_if(|at_s| *at_s < now_s - SILENT_MAX_S);
             return index <= self.index;
         }
-        self.time_s() >= now_s - BOARDING_S
+        !self.is_overdue(now_s)
     }
 }
 
@@ -246,6 +270,7 @@ mod tests {
             sequence,
             seen_s: EIGHT_S + 60 * minute,
             delay_s,
+            last_delay_s: delay_s.unwrap_or_default(),
             vehicle: Vehicle::default(),
         }]
     }
@@ -267,6 +292,14 @@ mod tests {
     #[test]
     fn a_silent_bus_has_no_live_time() {
         assert_eq!(board("a/2", &predicted("t1", 8), &bus(2, 0, Some(180)), 4)[0], (5, None));
+    }
+
+    #[test]
+    fn a_late_bus_that_falls_silent_stays_until_it_was_last_expected() {
+        let first = |buses: [Bus; 1], minute| board("a/2", &[], &buses, minute)[0];
+        assert_eq!([15, 16].map(|minute| first(bus(2, 6, Some(600)), minute)), [(5, None), (35, None)]);
+        assert_eq!([15, 16].map(|minute| first(bus(1, 10, None), minute)), [(5, None), (35, None)]);
+        assert_eq!(first(bus(3, 6, Some(600)), 10), (35, None), "it had passed the stop");
     }
 
     #[test]

@@ -13,6 +13,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::view::{Bounds, View};
+use crate::search::bare_vowels;
 use crate::{Content as _, Listed, Snapshot};
 
 /// A place further than this from a street is not named after it.
@@ -159,7 +160,7 @@ impl Streets {
 }
 
 fn search_key(name: &str) -> String {
-    name_part(name).replace('-', "")
+    bare_vowels(&name_part(name)).replace('-', "")
 }
 
 /// The lines or rings of a GeoJSON geometry. None of them is empty.
@@ -189,7 +190,7 @@ mod tests {
     #[test]
     fn a_street_is_found_as_people_type_it() {
         let streets = Streets::parse(TOWN).unwrap();
-        for typed in ["NØRRE ALLE", "noerrealle 12B, 8000 Aarhus C", "allé"] {
+        for typed in ["NØRRE ALLE", "norre alle", "noerrealle 12B, 8000 Aarhus C", "allé"] {
             assert_eq!(streets.search(typed), [("Nørre Allé", Point::from_degrees(56.15, 10.21).unwrap())], "{typed}");
         }
         assert_eq!(streets.search("12"), []);
