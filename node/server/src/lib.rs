@@ -20,6 +20,8 @@ mod node;
 mod page;
 mod telemetry;
 mod tls;
+#[cfg(test)]
+mod whole_path;
 
 #[cfg(fuzzing)]
 pub use api::fuzz_gateway;

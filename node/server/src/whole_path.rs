@@ -1,0 +1,134 @@
+//! Tests the whole path of a reading, from a gateway's message to a service's result and a file of history.
+//!
+//! `.ci/instructions` counts this test's instructions for two values of `KVARTER_READINGS`. Both runs last equally long in
+//! simulated time, so periodic work cancels out. Nothing here may depend on real time.
+
+mod test_harness;
+
+use std::time::Duration;
+
+use axum::Router;
+use kvarter_api::v1::device_gateway_client::DeviceGatewayClient;
+use kvarter_api::v1::twin_service_client::TwinServiceClient;
+use kvarter_api::v1::{
+    AttachDevices, Attachment, BatchRegisterDevicesRequest, ConnectRequest, ConnectResponse, Device, GetTwinRequest,
+    OpenStream, Reading, ReadingBatch, Value, connect_request, connect_response, reading,
+};
+use kvarter_history::{Search, Series};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, interval_at, sleep_until, timeout};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::Streaming;
+
+use self::test_harness::{SimulatedClock, SimulatedNode};
+
+const BINS: u32 = 256;
+/// In each round, a bin reports three numbers and a text.
+const ROUND_READINGS: u32 = 4 * BINS;
+const BATCH_READINGS: usize = 128;
+const BATCH_INTERVAL: Duration = Duration::from_millis(10);
+const GRANTS: [&str; 2] = ["admin=client:admin", "gateway=client:bins --district quay --kind waste_container"];
+
+/// 2026-06-01 00:00 UTC. History writes a file at the first entry of an hour.
+const HOUR_END_US: i64 = 1_780_272_000_000_000;
+/// The first round was observed five minutes earlier, so the service's period is over at the end of the hour.
+const OBSERVED_US: i64 = HOUR_END_US - 300_000_000;
+/// Simulated time for starting the cluster and its services, for the rounds, and for the results.
+const PHASE: Duration = Duration::from_secs(4);
+
+#[tokio::test(start_paused = true)]
+async fn readings_reach_a_service_and_a_file_of_history() {
+    let readings = std::env::var("KVARTER_READINGS").map_or(ROUND_READINGS, |text| text.parse().unwrap());
+    assert!(readings.is_multiple_of(ROUND_READINGS), "KVARTER_READINGS must be a multiple of {ROUND_READINGS}");
+    let rounds = readings / ROUND_READINGS;
+    let hour_end = Instant::now() + 2 * PHASE;
+    let started = SimulatedNode::start(SimulatedClock { at: hour_end, shows_us: HOUR_END_US }, &GRANTS);
+    let node = timeout(PHASE, Box::pin(started)).await.expect("the cluster starts");
+    let mut twins = TwinServiceClient::new(node.api_as("client:admin"));
+    let bin = |alias| Device { name: name(alias), kind: "waste_container".to_owned(), ..Device::default() };
+    twins.batch_register_devices(BatchRegisterDevicesRequest { devices: (0..BINS).map(bin).collect() }).await.unwrap();
+
+    let mut ticks = interval_at(hour_end - PHASE, BATCH_INTERVAL);
+    ticks.tick().await;
+    let mut gateway = BinGateway::connect(node.api_as("client:bins")).await;
+    for round in 0..rounds {
+        let observed_us = OBSERVED_US + i64::from(round) * 100_000;
+        let readings: Vec<_> = (0..BINS).flat_map(|alias| readings_of(alias, round, observed_us)).collect();
+        for batch in readings.chunks(BATCH_READINGS) {
+            ticks.tick().await;
+            gateway.report(batch).await;
+        }
+    }
+    assert!(Instant::now() < hour_end, "{readings} readings do not fit into {PHASE:?}");
+    assert_eq!(gateway.stored, u64::from(readings));
+
+    sleep_until(hour_end).await;
+    gateway.report(&readings_of(0, rounds, HOUR_END_US)).await;
+    sleep_until(hour_end + PHASE).await;
+
+    let service = GetTwinRequest { name: "districts/quay/devices/bin-forecast".to_owned(), consistency: None };
+    let service = twins.get_twin(service).await.unwrap().into_inner().twin.unwrap();
+    assert_eq!(service.value("fullByTomorrow"), Some(&Value::from(i64::from(BINS / 2))));
+    let files = node.history_files();
+    let series = Series { device: "quay/bin-0", attribute: "status" };
+    let found = Search::new(&files, Vec::new(), series, &|| false).page(OBSERVED_US..HOUR_END_US).unwrap();
+    assert_eq!(found.points.len(), rounds as usize);
+}
+
+fn name(alias: u32) -> String {
+    format!("districts/quay/devices/bin-{alias}")
+}
+
+/// Fill level, temperature, status and battery level. Every second bin is nearly full.
+fn readings_of(alias: u32, round: u32, observed_us: i64) -> [Reading; 4] {
+    let level = if alias.is_multiple_of(2) { 0.9 } else { 0.1 };
+    let status = if (alias + round).is_multiple_of(5) { "lidOpen" } else { "ok" };
+    let drift = f64::from(alias + round) / 10_000.0;
+    let reading = |attribute, value| Reading { alias, attribute, observed_us, value: Some(value) };
+    [
+        reading(1, reading::Value::Number(level + drift)),
+        reading(2, reading::Value::Number(15.0 + drift)),
+        reading(3, reading::Value::Text(status.to_owned())),
+        reading(7, reading::Value::Number(90.0 - drift)),
+    ]
+}
+
+/// The client's end of a stream to which all bins are attached.
+struct BinGateway {
+    requests: mpsc::Sender<ConnectRequest>,
+    responses: Streaming<ConnectResponse>,
+    sequence: u64,
+    /// Readings that the shard has stored.
+    stored: u64,
+}
+
+impl BinGateway {
+    async fn connect(api: Router) -> Self {
+        let (requests, rx) = mpsc::channel(1);
+        let responses = DeviceGatewayClient::new(api).connect(ReceiverStream::new(rx)).await.unwrap().into_inner();
+        let gateway = Self { requests, responses, sequence: 0, stored: 0 };
+        let devices = (0..BINS).map(|alias| Attachment { alias, device: name(alias), first: false }).collect();
+        gateway.send(connect_request::Message::Open(OpenStream::default())).await;
+        gateway.send(connect_request::Message::Attach(AttachDevices { devices })).await;
+        gateway
+    }
+
+    async fn send(&self, message: connect_request::Message) {
+        self.requests.send(ConnectRequest { message: Some(message) }).await.unwrap();
+    }
+
+    /// Returns when the readings are acknowledged.
+    async fn report(&mut self, readings: &[Reading]) {
+        self.sequence += 1;
+        let batch = ReadingBatch { sequence: self.sequence, readings: readings.to_vec() };
+        self.send(connect_request::Message::Readings(batch)).await;
+        loop {
+            let response = timeout(PHASE, self.responses.message()).await.expect("an answer").unwrap();
+            let response = response.expect("the stream stays open");
+            if let Some(connect_response::Message::Acknowledged(acknowledged)) = response.message {
+                self.stored = acknowledged.totals.expect("the bins are attached").stored;
+                return;
+            }
+        }
+    }
+}
