@@ -41,19 +41,25 @@ test("an operator takes a cloudburst, approves a step, releases and cancels a wa
   await page.evaluate(axe.source);
   const faults = await page.evaluate(async () => (await /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run("main", { preload: false })).violations.map(({ id }) => id));
   assert.deepEqual(faults, []);
+  await page.getByText("Done · 1 device").waitFor();
+  await page.getByText("Sets “Light level” to 100").waitFor();
+  // The page's polling must not learn of the warning before the dialog does.
+  const withoutWarning = (/** @type {string | null} */ text) => text?.replaceAll("-warning", "-unknown");
+  await page.route(/BatchGetTwins/, (route, request) => route.continue({ url: withoutWarning(request.url()), postData: withoutWarning(request.postData()) }));
   await click("Release to the public");
   const released = await until("the warning in the feed", async () => /cap\+xml" href="([^"]+)"/.exec(await feed())?.[1]);
   assert.match(await (await fetch(released)).text(), /<headline>Water &lt;b&gt;&amp;&lt;\/b&gt; mud<\/headline>/);
-  await page.getByText("Done · 1 device").waitFor();
-  await page.getByText("Sets “Light level” to 100").waitFor();
   assert.match(await cluster.run("incident", "list"), /WARNING IN FORCE.*\n.*step-5-warning.*mud/);
   const crew = (await cluster.run("link", "create", "--crew", "Drains", "--portal", portal)).trim();
   for (const url of [portal, crew]) {
     await until("the warning on the page", async () => (await (await fetch(`${url}?lang=en`)).text()).includes("&lt;/b&gt; mud"));
   }
   await click("Close incident");
+  await page.getByText("Will not be done").waitFor();
+  assert.equal(await page.getByText("Cancel warning").count(), 0);
   assert.match(await page.locator("dialog.confirm").innerText(), /Stays in force.*mud\s+Ends.*street lights up\s+Will not be done.*fire service/);
   await click("Cancel", "dialog.confirm");
+  await page.unrouteAll();
 
   const cookie = await cookieFor((await cluster.run("page", "open")).trim());
   const reader = await openPage(browser, cluster, "/incidents/1", { problems, locale: "da-DK", cookie });

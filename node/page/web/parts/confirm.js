@@ -3,13 +3,20 @@ import { useWork } from "../parts.js";
 import { html, useEffect, useRef, useState } from "../vendor/preact.js";
 import { t } from "../words.js";
 
-/** @typedef {{question: string, consequence: string, action: string, work: () => Promise<void>, details?: unknown}} Props `action` is on both buttons. */
+/**
+ * `action` is on both buttons. `readDetails` runs when the dialog opens, which cannot be confirmed meanwhile.
+ * @typedef {{question: string, consequence: string, action: string, work: () => Promise<void>, readDetails?: () => Promise<unknown>}} Props
+ */
 
 /** @param {Props & {close: () => void}} props */
-function Question({ question, consequence, details, action, work, close }) {
+function Question({ question, consequence, readDetails, action, work, close }) {
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const { isBusy, error, run } = useWork();
-  useEffect(() => dialog.current?.showModal(), []);
+  const [details, setDetails] = useState(/** @type {unknown} */ (null));
+  useEffect(() => {
+    if (readDetails) run(() => readDetails().then(setDetails));
+    dialog.current?.showModal();
+  }, []);
   const confirm = () => run(async () => {
     await work();
     dialog.current?.close();
@@ -17,7 +24,7 @@ function Question({ question, consequence, details, action, work, close }) {
   return html`<dialog class="confirm" ref=${dialog} onClose=${close} aria-label=${question}>
     <h2>${question}</h2>
     <p>${consequence}</p>
-    ${details}
+    ${readDetails && html`<div role="status">${details ?? (isBusy && html`<p>${t().loading}…</p>`)}</div>`}
     ${error && html`<p class="error" role="alert">${error}</p>`}
     <div class="actions">
       <button type="button" onClick=${() => dialog.current?.close()}>${t().cancel}</button>

@@ -10,14 +10,14 @@ import { t } from "../words.js";
 import { ServiceNotice, Summary, incidentTitle } from "./incidents.js";
 import { Log } from "./incidents/log.js";
 import { mayLead, useParts, useService } from "./incidents/record.js";
-import { ClosingEffects, Steps } from "./incidents/steps.js";
+import { Steps, readClosingEffects } from "./incidents/steps.js";
 
 /** @typedef {import("./incidents/record.js").Content} Content */
 
 const STAGES = [2, 3, 4, 5];
 
-/** @param {{incident: Content, steps: Content[], warnings: Content[], again: () => void}} props */
-function Actions({ incident, steps, warnings, again }) {
+/** @param {{incident: Content, again: () => void}} props */
+function Actions({ incident, again }) {
   const [isStaging, setStaging] = useState(false);
   const words = t().incidents;
   const setStage = (/** @type {FormData} */ form) => incident.set("stage", { integer: String(form.get("stage")) }).then(again);
@@ -25,7 +25,7 @@ function Actions({ incident, steps, warnings, again }) {
     <${Act} class=${incident.holder("takenAt") ? "" : "main"} work=${() => incident.set("takenAt", { number: Math.floor(Date.now() / 1000) }).then(again)}>${words.take}<//>
     <button type="button" aria-expanded=${isStaging} onClick=${() => setStaging(!isStaging)}>${words.setStage}</button>
     <${Confirmed} action=${words.close} question=${words.closeQuestion} consequence=${words.closeConsequence}
-      details=${html`<${ClosingEffects} steps=${steps} warnings=${warnings} />`}
+      readDetails=${() => readClosingEffects(incident)}
       work=${() => incident.set("status", { text: "closed" }).then(again)} />
   </div>
   ${isStaging && html`<${InlineForm} submit=${setStage} close=${() => setStaging(false)}>
@@ -56,7 +56,7 @@ export function IncidentView({ number }) {
   return html`<section class="page incident">
     <div class="inbox-head">
       <div><${Heading}>${incidentTitle(incident)}<//><p class="quiet"><${Summary} incident=${incident} /></p></div>
-      ${mayLead() && !isClosed && html`<${Actions} incident=${incident} steps=${ofKind("incident_step")} warnings=${ofKind("warning")} again=${again} />`}
+      ${mayLead() && !isClosed && html`<${Actions} incident=${incident} again=${again} />`}
     </div>
     ${failure}
     ${isClosed ? html`<p class="notice">${withCode(t().incidents.report(number))}</p>` : html`<${ServiceNotice} service=${service} /><${Doubted} names=${incident.cells("doubted")} />`}

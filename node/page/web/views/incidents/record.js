@@ -1,7 +1,7 @@
 // Reads and changes the records of the operations centre.
 import { mayEverywhere, maySome } from "../../access.js";
 import { city, twinCounts } from "../../city.js";
-import { attributeOf, getTwins, kinds, patch, usePolled } from "../../parts.js";
+import { attributeOf, getTwins, kinds, listTwins, patch, usePolled } from "../../parts.js";
 import { recordNames } from "../../records.js";
 import { full, plainValue, short, translated, valueTitle } from "../../words.js";
 
@@ -83,6 +83,9 @@ function readParts({ name }, signal) {
 /** @param {Twin[] | null} twins */
 const contentsOf = (twins) => twins?.map((twin) => new Content(twin)) ?? null;
 
+/** @param {Content} one @param {Content} other */
+const oldestFirst = (one, other) => one.registeredMs - other.registeredMs || one.name.localeCompare(other.name, "en", { numeric: true });
+
 /** The newest first; `null` until they are read. @param {number} closedMax */
 export function useIncidents(closedMax) {
   const hasNone = closedMax === 0 && !twinCounts.value.get("incident");
@@ -93,8 +96,14 @@ export function useIncidents(closedMax) {
 /** An incident with its steps, warnings and log, the oldest first. @param {string} name `city/{incident}` */
 export function useParts(name) {
   const { data, error, again } = usePolled(readParts, city.value.isComplete ? { name: full(name) } : null, EVERY_MS);
-  const parts = contentsOf(data)?.sort((one, other) => one.registeredMs - other.registeredMs || one.name.localeCompare(other.name, "en", { numeric: true }));
-  return { parts, error, again };
+  return { parts: contentsOf(data)?.sort(oldestFirst), error, again };
+}
+
+/** Unlike `useParts`, it also finds records that the map's stream has not brought yet. @param {Content} incident @param {string} kind */
+export async function readCurrentParts(incident, kind) {
+  const prefix = `${incident.name}-`;
+  const { twins } = await listTwins({ parent: "districts/city", kind, filter: { search: prefix }, consistency: {} });
+  return twins.map((twin) => new Content(twin)).filter(({ name }) => name.startsWith(prefix)).sort(oldestFirst);
 }
 
 export async function readService() {

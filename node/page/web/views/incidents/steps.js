@@ -3,7 +3,7 @@ import { Act, attributeOf, kindName } from "../../parts.js";
 import { Card, Row } from "../../parts/layout.js";
 import { html } from "../../vendor/preact.js";
 import { number, shown, t, titleOf, translated, valueTitle } from "../../words.js";
-import { mayLead } from "./record.js";
+import { mayLead, readCurrentParts } from "./record.js";
 import { Warning, messagesOf } from "./warning.js";
 
 /**
@@ -73,8 +73,9 @@ function StepRow({ step, ...context }) {
     subtitle=${facts.filter(Boolean).join(" · ")} action=${action} children=${detail} />`;
 }
 
-/** What closing the incident does to its steps. @param {{steps: Content[], warnings: Content[]}} props */
-export function ClosingEffects({ steps, warnings }) {
+/** What closing the incident does to its steps. @param {Content} incident */
+export async function readClosingEffects(incident) {
+  const [steps, warnings] = await Promise.all(["incident_step", "warning"].map((kind) => readCurrentParts(incident, kind)));
   const words = t().incidents.onClose;
   const titles = (/** @type {Content[]} */ some) => some.map((step) => translated(actionOf(step).title));
   const unreleased = steps.filter((step) => messagesOf({ step, warnings }).all.length === 0);
