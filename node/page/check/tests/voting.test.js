@@ -174,6 +174,17 @@ test("a person on the list has one ballot, by code or by login", async () => {
   await assert.rejects(makeCodes("parks", "--count", "1"), /could get two/);
 });
 
+test("a round takes no ballots while its key of the codes is changed or cleared", async () => {
+  const original = /named:[^"]+/.exec(await cluster.run("twin", "get", "city/round-parks", "--json"))?.[0];
+  for (const key of ["named:other", ""]) {
+    await set("parks", `codeKey=${key}`);
+    await logIn("parks", "ida");
+    await says("its codes were changed");
+    assert.equal(await cast(codes[2], [STAGE]), 409);
+  }
+  await set("parks", `codeKey=${original}`);
+});
+
 test("without codes, each account has one ballot until the closing time", async () => {
   await logIn("all", "guest");
   await phone.getByLabel("A fountain").check();
@@ -183,6 +194,9 @@ test("without codes, each account has one ballot until the closing time", async 
   await says("You have already voted");
   assert.equal(await cast(codes[2], ["1000000004"], `${url}/vote/all`), 403);
   await assert.rejects(makeCodes("all", "--count", "1"), /second ballot/);
+  await set("all", "codeKey=named:late");
+  await logIn("all", "guest");
+  await says("its codes were changed");
   await set("all", "closesAt=2020-01-01T12:00:00Z");
   await shows("/vote/all/result", "1 of 1");
 });
@@ -239,7 +253,7 @@ test("nothing that the cluster keeps has a choice, a voter or the key", async ()
   };
   for (const [source, text] of Object.entries({ ...records, backup: await filesOf(/^\/backups/), disks: await filesOf(/^\/node1/) })) {
     assert.ok(text.includes("box-"), `${source} has no boxes`);
-    for (const secret of [key, "resident-", ...codes]) assert.ok(!text.includes(secret), `${source} has ${secret}`);
+    for (const secret of [key.split(".")[0], "resident-", ...codes]) assert.ok(!text.includes(secret), `${source} has ${secret}`);
   }
   for (const line of Object.values(records).join("\n").split("\n").filter((line) => line.includes("box-"))) {
     assert.ok(![BENCHES, STAGE, TREES].some((id) => line.includes(id)), line);

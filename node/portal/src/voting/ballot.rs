@@ -78,6 +78,10 @@ pub(super) fn answer(visit: &Visit, round: &Round, code: &str, standing: &Standi
             "This vote is not open, and takes no ballots now.",
             "Afstemningen er ikke åben og modtager ikke stemmer nu.",
         ),
+        Standing::CodesChanged => visit.pick(
+            "This vote takes no ballots now, because its codes were changed after it began. Please contact the town.",
+            "Afstemningen modtager ikke stemmer nu, fordi koderne er ændret undervejs. Kontakt kommunen.",
+        ),
         Standing::BoxFull => visit.pick(
             "Your vote was not stored, because the ballot box is full. Please contact the town.",
             "Din stemme blev ikke gemt, fordi stemmeurnen er fuld. Kontakt kommunen.",

@@ -10,7 +10,7 @@ use crate::reports::record::{in_city, with_texts};
 use crate::{Content as _, Portal, Problem};
 
 /// Each conflict means that another ballot was stored in the box.
-const ATTEMPTS_MAX: usize = 8;
+const ATTEMPTS_MAX: usize = 9;
 
 pub(super) enum Standing {
     UnknownCode,
@@ -19,6 +19,8 @@ pub(super) enum Standing {
     VotedBefore,
     Closed,
     BoxFull,
+    /// With another `codeKey`, each person would be a new voter.
+    CodesChanged,
 }
 
 /// Without a `ballot`, it only checks the code. After an error, the ballot may have been stored.
@@ -41,10 +43,21 @@ pub(super) async fn vote(
         if !is_open && !has_written {
             return Ok(Standing::Closed);
         }
+        let has_key = !round.fingerprint().is_empty();
+        if has_key && vault.has_other_codes(&round).await? {
+            vault.failure(format_args!(
+                "`codeKey` of the round `{}` changed after voting began: set it back, or close the round",
+                round.id
+            ));
+            return if has_written { Err(Problem::Unavailable) } else { Ok(Standing::CodesChanged) };
+        }
         if !is_entitled(portal, &round, twin.as_ref(), code).await? {
             return Ok(Standing::UnknownCode);
         }
-        let round = vault.with_key(city, &round).await?;
+        if !has_key {
+            vault.with_key(city, &round).await?;
+            continue;
+        }
         let key = vault.key(&round).await?;
         let Some(twin) = twin else {
             city.register(with_texts(&name, BOX_KIND, &[("round", &round.twin.name())])).await?;

@@ -18,7 +18,7 @@ use super::round::Round;
 use crate::city::City;
 use crate::limits::SparseLog;
 use crate::reports::photos::{if_present, open_store};
-use crate::{Problem, secret};
+use crate::{Content as _, Problem, secret};
 
 pub(super) const KEY: &str = "key";
 pub(super) const BALLOTS: &str = "pb";
@@ -111,24 +111,38 @@ impl Vault {
         if !round.fingerprint().is_empty() {
             return Ok(round.clone());
         }
-        let key = secret::random();
-        let fingerprint = secret::digest([&key]);
         let mut round = round.current(city).await?;
-        self.write(&fingerprint, KEY, key).await?;
         while round.fingerprint().is_empty() {
+            let key = format!("{}.{}", secret::random(), digest_of_code_key(&round));
+            let fingerprint = secret::digest([&key]);
+            self.write(&fingerprint, KEY, key).await?;
             city.patch_unchanged(&round.twin, [("ballotKey", fingerprint.as_str().into())]).await?;
             round = round.current(city).await?;
-        }
-        if round.fingerprint() != fingerprint {
-            self.delete_key(&fingerprint).await?;
+            if round.fingerprint() != fingerprint {
+                self.delete_key(&fingerprint).await?;
+            }
         }
         Ok(round)
     }
 
     pub(super) async fn key(&self, round: &Round) -> Result<BallotKey, Problem> {
-        let key = self.read(round, KEY).await?.filter(|key| secret::digest([key]) == round.fingerprint());
-        Ok(BallotKey::new(key.ok_or_else(|| self.missing(round, KEY))?, round.projects.len()))
+        Ok(BallotKey::new(self.key_text(round).await?, round.projects.len()))
     }
+
+    /// Whether the round's `codeKey` differs from the one that it had when it got its key.
+    pub(super) async fn has_other_codes(&self, round: &Round) -> Result<bool, Problem> {
+        let key = self.key_text(round).await?;
+        Ok(key.split_once('.').is_some_and(|(_, digest)| digest != digest_of_code_key(round)))
+    }
+
+    async fn key_text(&self, round: &Round) -> Result<String, Problem> {
+        let key = self.read(round, KEY).await?.filter(|key| secret::digest([key]) == round.fingerprint());
+        key.ok_or_else(|| self.missing(round, KEY))
+    }
+}
+
+fn digest_of_code_key(round: &Round) -> String {
+    secret::digest([round.twin.text("codeKey")])
 }
 
 fn file(fingerprint: &str, extension: &str) -> Path {
