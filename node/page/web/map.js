@@ -20,6 +20,8 @@ import { t, twinTitle } from "./words.js";
 const PICK_REACH = 40;
 /** A click on a street may be this far from its nearest device, at any zoom. Web Mercator: about 110 m in Denmark. */
 const STREET_REACH = 200;
+/** More large spots would hide the streets. */
+const LARGE_SPOTS_MAX = 50;
 
 /** A mouse does not scroll the page by dragging, so its first drag may move the map. @param {PointerEvent} event */
 function focusForMouse({ pointerType, currentTarget }) {
@@ -112,9 +114,9 @@ export function CityMap({ system, tours, selected = "", onSelect, at = "", onMov
 
   useEffect(() => {
     /** @type {Mark[]} */
-    const marks = [...scene.marks, { symbol: ["ring", 19], name: selected, isInert: true }];
+    const marks = spotted.map((spot) => ({ symbol: ["dot", "strong", spots.length > LARGE_SPOTS_MAX ? 3 : 6], at: spot, isInert: true }));
+    marks.push(...scene.marks, { symbol: ["ring", 19], name: selected, isInert: true });
     for (const name of picker.picked ? picker.members : []) marks.push({ symbol: ["ring", 6], name, isInert: true });
-    for (const spot of spotted) marks.unshift({ symbol: ["dot", "strong", 6], at: spot, isInert: true });
     if (pinned) marks.push({ symbol: ["badge", "map-pin", "strong"], at: pinned });
     camera?.show({ ...scene, selected, shapes: [...scene.shapes, ...picker.shapes], marks });
   });

@@ -32,6 +32,8 @@ export class Camera {
     this.kinds = [];
     /** Where `fit` has put the view. */
     this.fittedAt = "";
+    /** The points of `enclose`, and where it has put the view. */
+    this.enclosed = { points: /** @type {number[][]} */ ([]), at: "" };
     this.painter = new Painter();
     this.layer = new Layer({ render: (frame) => this.painter.paint(/** @type {any} */ (frame)) });
     this.view = new View({ center: fromLonLat([10.2, 56.15]), zoom: 13, maxZoom: 20, minZoom: 5, enableRotation: false });
@@ -50,6 +52,7 @@ export class Camera {
     this.map.on("change:size", () => {
       this.update();
       this.frame(this.kinds);
+      if (this.at() === this.enclosed.at) this.enclose(this.enclosed.points);
     });
     this.map.on("moveend", () => {
       following.update();
@@ -116,6 +119,7 @@ export class Camera {
   enclose(points) {
     if (points.length === 0) return;
     this.view.fit(boundingExtent(points), { padding: Array(4).fill(PADDING), maxZoom: ENCLOSE_ZOOM_MAX });
+    this.enclosed = { points, at: this.at() };
     this.isPlaced = true;
   }
 

@@ -53,7 +53,7 @@ export function PreviewRows({ preview: { rows = [] } }) {
   const chosen = (choices.find(({ id }) => id === wanted) ?? choices[0])?.id;
   const listed = rows.filter((row) => row.outcome === chosen);
   return html`<${Tabs} label=${t().importing.preview} choices=${choices} chosen=${chosen} onChoose=${setWanted} />
-    <${Places} rows=${listed.slice(0, limit)} />
+    <${Places} rows=${listed} />
     <ul>${listed.slice(0, limit).map((row) => html`<${PreviewRow} key=${row.number} row=${row} />`)}</ul>
     ${listed.length > limit && html`<p class="padded"><button type="button" onClick=${() => setLimit(limit + ROWS)}>${t().more(listed.length - limit)}</button></p>`}`;
 }

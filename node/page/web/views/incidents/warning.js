@@ -95,7 +95,7 @@ function WarningForm(latest) {
   </label>`;
   return html`<${InlineForm} submit=${submit} close=${props.close} action=${t().incidents.release}>
     ${Object.entries(words).map(field)}
-    ${needsSender && html`<label class="field">${label("sender")}<input name="sender" required /><span class="small quiet">${t().incidents.senderHint}</span></label>`}
+    ${needsSender && html`<label class="field">${label("sender")}<input name="sender" required /><span>${t().incidents.senderHint}</span></label>`}
     <label class="field">${t().incidents.hours}<input type="number" name="hours" min="1" max="720" required defaultValue=${props.draft.hours} /></label>
     <p>${label("area")}: ${areaOf(props.incident)}</p>
   <//>`;
