@@ -55,7 +55,7 @@ macro_rules! same_fields {
     (Attribute: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, unit, minimum, maximum, values, writable, interval_s, tolerance, change_interval_s,
             change_max, derived, weekly_profile, bytes_max, summary, property, refers_to, time, shared_columns,
-            personal_days, description, description_in, title, group, standard)
+            personal_days, description, description_in, title, group, standard, about_people)
     };
     (CommandKind: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, description, sets, hold_s, title)
@@ -217,6 +217,9 @@ pub struct Attribute {
     /// A standard and its name for this indicator.
     #[serde(default)]
     pub standard: String,
+    /// It cannot be published, although its kind is about things.
+    #[serde(default)]
+    pub about_people: bool,
     /// Readings that are not plausible have the quality *uncertain*.
     #[serde(default)]
     pub plausible: Plausibility,

@@ -55,7 +55,9 @@ pub use kind::{
     ValueType, YamlError,
 };
 pub use kvarter_control::kinds::alarm::text as alarm_text;
-pub use kvarter_control::{Class, Definition, Input, Mode, Plausibility, TEXT_BYTES_MAX, Value, ValueRef};
+pub use kvarter_control::{
+    Class, Definition, Input, Mode, Plausibility, TEXT_BYTES_MAX, Value, ValueRef, completeness_of,
+};
 pub use operations::parse_playbook;
 pub use priority::Priority;
 pub use read::Reader;

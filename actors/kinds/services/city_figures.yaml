@@ -97,6 +97,7 @@ attributes:
     summary: counter
     minimum: 0
     group: environmental
+    about_people: true
     description: Sum over all chargers of power × time.
     description_in:
       da: Summen af effekt × tid for alle ladere.
@@ -134,6 +135,7 @@ attributes:
     title: {en: Heat installations with poor cooling, da: Varmeanlæg med dårlig afkøling}
     type: integer
     group: technical
+    about_people: true
     description: Number of installations that cool the district heating water too little.
     description_in:
       da: Antal anlæg, der afkøler fjernvarmevandet for lidt.
@@ -169,6 +171,7 @@ attributes:
     unit: KGM
     summary: balance
     group: environmental
+    about_people: true
     description: Sum over the automatic services of estimated gain × emission factor.
     description_in:
       da: Summen af skønnet gevinst × emissionsfaktor for de automatiske tjenester.
@@ -179,6 +182,7 @@ attributes:
     unit: EUR
     summary: balance
     group: economic
+    about_people: true
     description: Sum over the automatic services of estimated gain × known price.
     description_in:
       da: Summen af skønnet gevinst × kendt pris for de automatiske tjenester.
@@ -189,6 +193,7 @@ attributes:
     unit: KWH
     summary: balance
     group: economic
+    about_people: true
     description: Electricity and heat with fixed times − the same with the service, estimated.
     description_in:
       da: El og varme med faste tider − det samme med tjenesten, skønnet.
@@ -314,7 +319,7 @@ attributes:
      title: {en: Hot spots (completeness), da: Belastede steder (datadækning)}}
   - {number: 217, name: availableSpotNumberCompleteness, type: number, unit: P1,
      title: {en: Free spaces (completeness), da: Ledige pladser (datadækning)}}
-  - {number: 218, name: vehicleEnergyCompleteness, type: number, unit: P1,
+  - {number: 218, name: vehicleEnergyCompleteness, type: number, unit: P1, about_people: true,
      title: {en: Energy charged into vehicles (completeness), da: El til elbiler (datadækning)}}
   - {number: 219, name: openWorkOrdersCompleteness, type: number, unit: P1,
      title: {en: Open work orders (completeness), da: Åbne arbejdsordrer (datadækning)}}
@@ -322,7 +327,7 @@ attributes:
      title: {en: Adaptive traffic signals (completeness), da: Adaptive signalanlæg (datadækning)}}
   - {number: 221, name: peakLoadAvoidedCompleteness, type: number, unit: P1,
      title: {en: Peak load avoided (completeness), da: Undgået spidslast (datadækning)}}
-  - {number: 222, name: badHeatInstallationsCompleteness, type: number, unit: P1,
+  - {number: 222, name: badHeatInstallationsCompleteness, type: number, unit: P1, about_people: true,
      title: {en: Heat installations with poor cooling (completeness), da: Varmeanlæg med dårlig afkøling (datadækning)}}
   - {number: 223, name: suspectedLeaksCompleteness, type: number, unit: P1,
      title: {en: Suspected water leaks (completeness), da: Formodede vandlækager (datadækning)}}
@@ -330,11 +335,11 @@ attributes:
      title: {en: Devices expected to fail (completeness), da: 'Enheder, der ventes at svigte (datadækning)'}}
   - {number: 225, name: stormWaterHeldCompleteness, type: number, unit: P1,
      title: {en: Storm water held back (completeness), da: Tilbageholdt regnvand (datadækning)}}
-  - {number: 226, name: co2SavedCompleteness, type: number, unit: P1,
+  - {number: 226, name: co2SavedCompleteness, type: number, unit: P1, about_people: true,
      title: {en: CO2 saved (completeness), da: Sparet CO2 (datadækning)}}
-  - {number: 227, name: moneySavedCompleteness, type: number, unit: P1,
+  - {number: 227, name: moneySavedCompleteness, type: number, unit: P1, about_people: true,
      title: {en: Money saved (completeness), da: Sparede penge (datadækning)}}
-  - {number: 228, name: buildingEnergySavedCompleteness, type: number, unit: P1,
+  - {number: 228, name: buildingEnergySavedCompleteness, type: number, unit: P1, about_people: true,
      title: {en: Energy saved in buildings (completeness), da: Sparet energi i bygninger (datadækning)}}
   - {number: 229, name: wasteDrivingSavedCompleteness, type: number, unit: P1,
      title: {en: Driving saved in waste collection (completeness), da: Sparet kørsel ved affaldsindsamling (datadækning)}}

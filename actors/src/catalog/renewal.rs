@@ -233,6 +233,7 @@ impl Attribute {
         self.description_in.clear();
         self.group.clear();
         self.standard.clear();
+        self.about_people = false;
         self.value_titles.clear();
     }
 }

@@ -147,6 +147,9 @@ impl Attribute {
         if self.title.is_empty() && !self.is_personal() {
             self.personal_days = old.personal_days;
         }
+        if self.title.is_empty() {
+            self.about_people |= old.about_people;
+        }
         inherit_entries(&mut self.title, &old.title);
         inherit_entries(&mut self.value_titles, &old.value_titles);
         if self.description == old.description {

@@ -36,6 +36,8 @@ impl Kind {
             "it is personal data"
         } else if self.about != THINGS {
             "data about people go out only as counts"
+        } else if attribute.about_people {
+            "it can tell of one household or person; an admin can remove its mark `about_people` from the kind"
         } else if is_text && (self.class != Class::Device || attribute.derived) {
             "texts of services may tell of closed data"
         } else {
@@ -44,12 +46,18 @@ impl Kind {
         Err(format!("`{name}` of `{}` cannot be published: {cause}", self.name))
     }
 
-    /// Whether this new form lifts the protection of a kind about people, or opens a closed built-in kind.
+    /// Whether this new form lifts the protection of a kind or an attribute about people, or opens a closed built-in kind.
     pub fn opens(&self, old: &Self) -> bool {
+        let is_built_in = Catalog::built_in().kind(&self.name).is_some();
+        let stored = if is_built_in { &self.inheriting(old) } else { self };
+        let mut marked = old.attributes.iter().filter(|was| was.about_people);
+        if marked.any(|was| stored.attribute(was.number).is_some_and(|now| !now.about_people)) {
+            return true;
+        }
         if self.about == old.about || old.about == THINGS {
             return false;
         }
-        if Catalog::built_in().kind(&self.name).is_some() { !self.about.is_empty() } else { old.about == PEOPLE }
+        if is_built_in { !self.about.is_empty() } else { old.about == PEOPLE }
     }
 
     pub(super) fn publication_fault(&self) -> Option<(String, String)> {

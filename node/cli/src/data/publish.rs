@@ -14,8 +14,6 @@ use crate::duration;
 pub(super) const CC0: &str = "http://publications.europa.eu/resource/authority/licence/CC0";
 const CC_BY: &str = "http://publications.europa.eu/resource/authority/licence/CC_BY_4_0";
 const HOURLY_COUNTS: &str = "only hourly counts of devices in use by district";
-/// Sums of `city_figures` that can reveal one household. They and their completeness go out only when named.
-const HOUSEHOLD_SUMS: [&str; 3] = ["vehicleEnergy", "buildingEnergySaved", "badHeatInstallations"];
 
 #[derive(Debug, Default, clap::Args)]
 #[command(after_help = "\
@@ -162,9 +160,7 @@ impl PublishArguments {
 fn is_measurement(attribute: &Attribute, kind: &Kind) -> bool {
     let is_text = matches!(attribute.r#type(), ValueType::Text | ValueType::List);
     let is_internal = kind.class() == KindClass::Service && (attribute.writable || attribute.name == "readingsHeard");
-    let is_of_households =
-        kind.name == "city_figures" && HOUSEHOLD_SUMS.iter().any(|sum| attribute.name.starts_with(sum));
-    !(is_text || is_internal || is_of_households || attribute.property || attribute.derived)
+    !(is_text || is_internal || attribute.about_people || attribute.property || attribute.derived)
 }
 
 fn parse_licence(text: &str) -> Result<String, &'static str> {
@@ -172,20 +168,5 @@ fn parse_licence(text: &str) -> Result<String, &'static str> {
         "CC0" | "CC0-1.0" => Ok(CC0.to_owned()),
         "CC-BY" | "CC-BY-4.0" => Ok(CC_BY.to_owned()),
         _ => reqwest::Url::parse(text).map(String::from).or(Err("write CC-BY-4.0, CC0-1.0, or the URL of a licence")),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn sums_over_households_go_out_only_when_named() {
-        let attributes = ["pm10", "vehicleEnergy", "vehicleEnergyCompleteness"]
-            .map(|name| Attribute { name: name.to_owned(), ..Default::default() });
-        let kind = Kind { name: "city_figures".to_owned(), attributes: attributes.into(), ..Default::default() };
-        assert_eq!(PublishArguments::default().chosen_attributes(&kind, None), ["pm10"]);
-        let named = PublishArguments { attributes: vec!["vehicleEnergy".to_owned()], ..Default::default() };
-        assert_eq!(named.chosen_attributes(&kind, None), ["vehicleEnergy"]);
     }
 }

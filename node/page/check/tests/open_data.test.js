@@ -77,6 +77,21 @@ test("only engineers publish, and only what kinds allow", async () => {
   await assert.rejects(cluster.call("OpenDataService/ListPublishedTwins", { dataSet: name }), /no data set/);
 });
 
+test("sums over households stay closed for every client, until an admin removes their mark", async () => {
+  const chosen = await publish("figures city_figures");
+  assert.match(chosen, /pm10Completeness/);
+  assert.doesNotMatch(chosen, /vehicleEnergy|buildingEnergySaved|badHeatInstallations|moneySaved|co2Saved/);
+  const set = [{ attribute: "publishedAttributes", value: { text: "moneySaved" } }];
+  const patch = () => cluster.call("TwinService/PatchDesired", { name: "districts/city/devices/data-figures", set, priority: "PRIORITY_OPERATOR" });
+  await assert.rejects(patch(), /one household/);
+  const file = join(cluster.directory, "figures.yaml");
+  await writeFile(file, (await cluster.run("kind", "get", "city_figures", "--yaml")).replaceAll("about_people: true", "about_people: false"));
+  await assert.rejects(cluster.runWith(profileOf("engineer"), ["kind", "put", file]), /only an admin/);
+  await cluster.run("kind", "put", file);
+  await patch();
+  await cluster.run("data", "withdraw", "figures");
+});
+
 test("files have good values with their times, and nothing else", async () => {
   await putWell("things");
   await publish("wells well");

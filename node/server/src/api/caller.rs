@@ -141,7 +141,10 @@ impl Caller {
         if !self.rights().allows_everywhere(Permission::Erase)
             && self.catalog().kind(&kind.name).is_some_and(|old| kind.opens(old))
         {
-            return Err(status::forbidden(format!("only an admin may change `about` of the kind `{}`", kind.name)));
+            return Err(status::forbidden(format!(
+                "only an admin may change `about` or `about_people` of the kind `{}`",
+                kind.name
+            )));
         }
         self.node.city.put_kind(kind).await.map_err(|failure| status::of_failure(&failure))
     }

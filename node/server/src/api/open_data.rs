@@ -3,6 +3,7 @@
 //! Answers are built from the published parts, and not by removing the others: a new field of twins stays closed.
 
 use kvarter_access::Scope;
+use kvarter_actors::completeness_of;
 use kvarter_api::v1::open_data_service_server::OpenDataService;
 use kvarter_api::v1::{
     Device, GetPublishedHistoryRequest, GetTwinHistoryRequest, GetTwinRequest, HistoryPoint, ListPublishedTwinsRequest,
@@ -105,9 +106,8 @@ impl Publication {
 /// An indicator keeps its last value when its completeness falls to 0.
 fn mark_indicators_without_data(reported: &mut [ReportedAttribute]) {
     let zeros = reported.iter().filter(|one| one.value.as_ref().and_then(Value::number) == Some(0.0));
-    let indicators: Vec<_> =
-        zeros.filter_map(|one| one.attribute.strip_suffix("Completeness")).map(str::to_owned).collect();
-    for indicator in reported.iter_mut().filter(|one| indicators.contains(&one.attribute)) {
+    let zeros: Vec<_> = zeros.map(|one| one.attribute.clone()).collect();
+    for indicator in reported.iter_mut().filter(|one| zeros.contains(&completeness_of(&one.attribute))) {
         indicator.set_quality(Quality::Stale);
     }
 }

@@ -167,6 +167,9 @@ pub(super) fn meaning(attribute: &Attribute) -> String {
     if !attribute.group.is_empty() {
         parts.push(format!("Group: {}", attribute.group));
     }
+    if attribute.about_people {
+        parts.push("About people: it cannot be published".to_owned());
+    }
     if attribute.change_interval_s > 0 {
         parts.push(format!("The desired value changes at most every {}", duration(attribute.change_interval_s)));
     }
