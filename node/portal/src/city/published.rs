@@ -8,10 +8,11 @@ use std::time::{Duration, SystemTime};
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::ApiError;
 use kvarter_api::v1::{
-    Attribute, GetPublishedHistoryRequest, GetTwinHistoryRequest, HistoryPoint, ListPublishedTwinsRequest, Twin,
-    TwinHistory,
+    Attribute, GetPublishedHistoryRequest, GetTwinHistoryRequest, HistoryPoint, ListPublishedTwinsRequest,
+    ReportedAttribute, Twin, TwinHistory,
 };
 use parking_lot::Mutex;
+use prost::Message as _;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep_until};
 
@@ -28,6 +29,8 @@ const HISTORY_AGE_MAX: SignedDuration = SignedDuration::from_hours(2);
 const TWINS_MAX: usize = 100_000;
 /// Twins times attributes in the current state, which is kept in memory.
 const VALUES_MAX: usize = 400_000;
+/// Of the current states of all data sets. A further one is refused: evicting would let readers drive the cluster's load.
+const CURRENT_BYTES_MAX: usize = 192 << 20;
 /// Twins times attributes in a file of history. Each takes one search.
 const SERIES_MAX: usize = 10_000;
 /// Searches then take at most half of the calls that a node allows the portal.
@@ -39,18 +42,39 @@ const HISTORY_BYTES_KEPT: usize = 128 << 20;
 pub(crate) struct Current {
     pub(crate) twins: Arc<Vec<Twin>>,
     pub(crate) files: Files,
+    /// An estimate of its memory.
+    bytes: usize,
 }
 
-/// `None`: there are too many twins.
-type CurrentCopy = Arc<Cached<Option<Arc<Current>>>>;
+impl Current {
+    fn new(twins: Vec<Twin>, files: Files) -> Self {
+        let bytes_of = |twin: &Twin| {
+            let properties = twin.device.as_ref().map_or(0, |device| device.properties.len());
+            let values = twin.reported.capacity() + properties;
+            size_of::<Twin>() + values * size_of::<ReportedAttribute>() + twin.encoded_len()
+        };
+        let bytes = files.bytes() + twins.iter().map(bytes_of).sum::<usize>();
+        Self { twins: Arc::new(twins), files, bytes }
+    }
+}
+
+/// A refusal for its size is kept like a copy, so that it causes no more reads than one.
+type CurrentCopy = Arc<Cached<Result<Arc<Current>, Problem>>>;
 type HistoryCopy = ((String, Span), Arc<Cached<Files>>);
 
 /// By [`DataSet::selection`], so that a copy ends with what it was made for.
 pub(super) struct Copies {
-    current: Mutex<BTreeMap<String, CurrentCopy>>,
+    current: Arc<CurrentCopies>,
     /// The one used last is first.
     histories: Mutex<VecDeque<HistoryCopy>>,
     pace: Arc<Pace>,
+}
+
+#[derive(Default)]
+struct CurrentCopies {
+    by_selection: Mutex<BTreeMap<String, CurrentCopy>>,
+    /// One is read at a time, since its memory is counted only afterwards.
+    reading: tokio::sync::Mutex<()>,
 }
 
 struct Pace {
@@ -61,17 +85,27 @@ struct Pace {
 impl Default for Copies {
     fn default() -> Self {
         let pace = Pace { histories: Semaphore::new(HISTORIES_AT_ONCE), next_search: Instant::now().into() };
-        Self { current: Mutex::default(), histories: Mutex::default(), pace: Arc::new(pace) }
+        Self { current: Arc::default(), histories: Mutex::default(), pace: Arc::new(pace) }
+    }
+}
+
+impl CurrentCopies {
+    fn of(&self, selection: &str) -> CurrentCopy {
+        let mut copies = self.by_selection.lock();
+        copies.retain(|_, copy| copy.peek().is_none_or(|copy| no_older(copy, CURRENT_AGE_MAX).is_ok()));
+        Arc::clone(copies.entry(selection.to_owned()).or_default())
+    }
+
+    /// The bytes that the other data sets leave for this one.
+    fn room_for(&self, selection: &str) -> usize {
+        let copies = self.by_selection.lock();
+        let others = copies.iter().filter(|(other, _)| *other != selection).filter_map(|(_, copy)| copy.peek());
+        let used = others.map(|copy| Result::as_ref(&copy).map_or(0, |current| current.bytes)).sum();
+        CURRENT_BYTES_MAX.saturating_sub(used)
     }
 }
 
 impl Copies {
-    fn current(&self, set: &DataSet) -> CurrentCopy {
-        let mut copies = self.current.lock();
-        copies.retain(|_, copy| copy.peek().is_none_or(|copy| no_older(copy, CURRENT_AGE_MAX).is_ok()));
-        Arc::clone(copies.entry(set.selection()).or_default())
-    }
-
     fn history(&self, key: (String, Span)) -> Arc<Cached<Files>> {
         let mut copies = self.histories.lock();
         copies.retain(|(_, copy)| copy.peek().is_none_or(|copy| no_older(copy, HISTORY_AGE_MAX).is_ok()));
@@ -104,33 +138,46 @@ impl City {
     }
 
     pub(crate) async fn published(&self, set: &DataSet) -> Result<Snapshot<Current>, Problem> {
-        let copy = self.published.current(set);
+        let copies = Arc::clone(&self.published.current);
+        let selection = set.selection();
+        let copy = copies.of(&selection);
         let attributes = self.attributes_of(set).await?;
         let calls = Arc::clone(&self.calls);
         let twins_max = twins_max(set);
         let set = set.clone();
         let read = Box::pin(async move {
+            let _reading = copies.reading.lock().await;
             let twins = if set.is_counts { Vec::new() } else { calls.published_twins(&set).await? };
             let pause = LIST_PAUSE + LIST_PAUSE_PER_TWIN.mul_f64(twins.len() as f64);
-            let is_complete = twins.len() <= twins_max;
+            let fetched = |value| Ok(Fetched { value, fresh_for: CURRENT_REFRESH, pause });
+            if twins.len() > twins_max {
+                return fetched(Err(Problem::TooLarge(format!(
+                    "A data set with these attributes has at most {twins_max} devices. The town can publish it by district."
+                ))));
+            }
+            let id = set.id.clone();
             let render = move || {
                 let table = if set.is_counts {
                     Table::of_counts([&*set.counts], &(..))
                 } else {
                     Table::of_twins(&twins, &attributes)
                 };
-                Arc::new(Current { files: Files::of(table), twins: Arc::new(twins) })
+                Current::new(twins, Files::of(table))
             };
-            let value = if is_complete { Some(in_thread(render).await?) } else { None };
-            Ok(Fetched { value, fresh_for: CURRENT_REFRESH, pause })
+            let current = in_thread(render).await?;
+            if current.bytes > copies.room_for(&selection) {
+                calls.log.warn(format_args!(
+                    "the data set {id} is not served: with its {} MiB, open data would exceed {} MiB of memory; \
+                     publish fewer data sets or attributes",
+                    current.bytes.div_ceil(1 << 20),
+                    CURRENT_BYTES_MAX >> 20
+                ));
+                return fetched(Err(Problem::Unavailable));
+            }
+            fetched(Ok(Arc::new(current)))
         });
         let copy = copy.get(&self.tasks, 0, read).await?;
-        let too_many = || {
-            Problem::TooLarge(format!(
-                "A data set with these attributes has at most {twins_max} devices. The town can publish it by district."
-            ))
-        };
-        Ok(Snapshot { value: Option::clone(&copy).ok_or_else(too_many)?, read_at: copy.read_at })
+        Ok(Snapshot { value: Result::clone(&copy)?, read_at: copy.read_at })
     }
 
     pub(crate) async fn published_history(&self, set: &DataSet, span: Span) -> Result<Snapshot<Files>, Problem> {
@@ -253,4 +300,27 @@ impl Search {
 
 fn time(seconds: i64) -> SystemTime {
     Timestamp::from_second(seconds).unwrap_or_default().into()
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio_util::task::TaskTracker;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn data_sets_share_the_memory_and_each_can_replace_its_own_copy() {
+        let copies = CurrentCopies::default();
+        let current = Arc::new(Current::new(vec![Twin::default(); 1_000], Files::of(Table::of_history(&[]))));
+        let bytes = current.bytes;
+        assert!(bytes > 1_000 * size_of::<Twin>());
+        for (selection, value) in
+            [("bins", Ok(Arc::clone(&current))), ("lamps", Ok(current)), ("refused", Err(Problem::Unavailable))]
+        {
+            let read = async { Ok(Fetched { value, fresh_for: CURRENT_REFRESH, pause: LIST_PAUSE }) };
+            copies.of(selection).get(&TaskTracker::new(), 0, read).await.unwrap();
+        }
+        assert_eq!(copies.room_for("buses"), CURRENT_BYTES_MAX - 2 * bytes);
+        assert_eq!(copies.room_for("bins"), CURRENT_BYTES_MAX - bytes);
+    }
 }
