@@ -13,6 +13,7 @@ use crate::state::commands::Moment;
 
 mod commands;
 mod devices;
+mod pages;
 mod readings;
 mod services;
 mod streams;
@@ -106,6 +107,7 @@ impl ShardState {
             fact::Fact::ServiceModeSet(set) => self.apply_service_mode_set(moment, set),
             fact::Fact::RecordClosed(closed) => self.apply_record_closed(moment, closed),
             fact::Fact::DeviceForgotten(forgotten) => self.apply_device_forgotten(moment, forgotten),
+            fact::Fact::PagesFreed(_) => self.apply_pages_freed(),
         }
     }
 }

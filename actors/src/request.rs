@@ -60,6 +60,9 @@ pub const ACCESS_VERSION: u32 = 9;
 /// The first cluster version with orders, whose commands can be undone.
 pub const ORDERS_VERSION: u32 = 9;
 
+/// The first cluster version in which pages without twins are deleted.
+pub(crate) const FREED_PAGES_VERSION: u32 = 9;
+
 /// The first cluster version with imported readings.
 const IMPORTS_VERSION: u32 = 9;
 

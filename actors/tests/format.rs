@@ -426,6 +426,16 @@ fn records_have_the_bytes_that_they_always_had() {
     assert_eq!(known.collect::<Vec<_>>(), [Some("old-town/order-1".into()), Some("old-town/order-2".into()), None]);
 }
 
+/// Since cluster version 9.
+#[test]
+fn freeing_pages_has_the_bytes_that_it_always_had_and_keeps_retired_twins() {
+    let freed = message::Fact { fact: Some(Fact::PagesFreed(message::PagesFreed {})), ..Default::default() };
+    assert_eq!(hex(&freed.encode_to_vec()), "a20100");
+    let mut facts = facts_of_records();
+    facts.facts.push(freed);
+    check_pages(&facts, "records-pages.hex");
+}
+
 #[test]
 fn several_sessions_have_the_bytes_that_they_always_had() {
     let facts = facts_of_several_sessions();

@@ -82,8 +82,8 @@ impl CheckpointStore {
         CheckpointError::Storage { path: self.directory.display().to_string(), reason: error.to_string() }
     }
 
-    /// Stores the pages that changed after `since`; with `None`, replaces the checkpoint with all pages. Durable on
-    /// return. Blocks.
+    /// Stores the pages that changed after `since`, and deletes those that are not among `pages`, which are in the order
+    /// of their ids. With `None`, replaces the checkpoint with all pages. Durable on return. Blocks.
     pub(crate) fn write(
         &self,
         shard: ShardId,
@@ -96,9 +96,9 @@ impl CheckpointStore {
         let tree = self.tree(&**database, shard)?;
         let get = |key: &[u8]| tree.get(key).map_err(|error| self.failed(&error));
         let stored = get(HEADER_KEY)?.and_then(|header| wire::CheckpointHeader::decode(header.as_ref()).ok());
-        let stored = stored.and_then(|header| Some((header.sum?, header.bytes?)));
+        let stored = stored.and_then(|header| Some((header.sum?, header.bytes?, header.pages)));
         let since = since.filter(|_| stored.is_some());
-        let (mut sum, mut checkpoint_bytes) = since.and(stored).unwrap_or_default();
+        let (mut sum, mut checkpoint_bytes, mut stored_pages) = since.and(stored).unwrap_or_default();
         let mut batch = Batch::new();
         if since.is_none() {
             for item in tree.scan(&[]) {
@@ -119,6 +119,8 @@ impl CheckpointStore {
                 if let Some(before) = get(&key)?.filter(|_| since.is_some()) {
                     sum = sum.wrapping_sub(part_sum(&key, &before));
                     checkpoint_bytes = checkpoint_bytes.saturating_sub(before.len() as u64);
+                } else if parts == 0 {
+                    stored_pages += 1;
                 }
                 sum = sum.wrapping_add(part_sum(&key, &value));
                 checkpoint_bytes += value.len() as u64;
@@ -132,6 +134,18 @@ impl CheckpointStore {
                 checkpoint_bytes = checkpoint_bytes.saturating_sub(before.len() as u64);
                 batch.push((key.to_vec(), None));
                 parts += 1;
+            }
+        }
+        // The scan reads the whole checkpoint, so it runs only if pages were removed.
+        if stored_pages > pages.len() as u64 {
+            let is_removed = |id| pages.binary_search_by_key(&id, |page| page.id).is_err();
+            for item in tree.scan(&[PAGE_PREFIX]) {
+                let (key, before) = item.map_err(|error| self.failed(&error))?;
+                if parse_page_key(&key).is_some_and(|(id, _)| is_removed(id)) {
+                    sum = sum.wrapping_sub(part_sum(&key, &before));
+                    checkpoint_bytes = checkpoint_bytes.saturating_sub(before.len() as u64);
+                    batch.push((key.to_vec(), None));
+                }
             }
         }
         let header = wire::CheckpointHeader {

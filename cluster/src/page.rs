@@ -9,7 +9,7 @@ use std::sync::Arc;
 use crate::LogIndex;
 
 /// Pages in one block; clones of a table share blocks.
-const BLOCK_PAGES: usize = 64;
+const BLOCK_PAGES: u32 = 64;
 
 /// Identifies a page of a state machine by its table and its number there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -58,19 +58,20 @@ impl<P: PageContent> EncodePage for Slot<P> {
 
 #[derive(Clone)]
 struct Block<P> {
-    slots: [Option<Arc<Slot<P>>>; BLOCK_PAGES],
+    slots: [Option<Arc<Slot<P>>>; BLOCK_PAGES as usize],
 }
 
 impl<P> Default for Block<P> {
     fn default() -> Self {
-        Self { slots: [const { None }; BLOCK_PAGES] }
+        Self { slots: [const { None }; BLOCK_PAGES as usize] }
     }
 }
 
-/// A growing table of pages, cheap to clone.
+/// A table of pages, cheap to clone. Gaps between the numbers of its pages cost nothing beyond their blocks.
 #[derive(Clone)]
 pub struct PageTable<P> {
-    blocks: Vec<Arc<Block<P>>>,
+    /// The blocks that have a page, each after the number of its first slot, in ascending order.
+    blocks: Vec<(u32, Arc<Block<P>>)>,
 }
 
 impl<P> Default for PageTable<P> {
@@ -80,23 +81,33 @@ impl<P> Default for PageTable<P> {
 }
 
 impl<P: PageContent> PageTable<P> {
-    /// The page `number`, unless it was never written.
+    /// The page `number`, unless it was never written or is removed.
     pub fn page(&self, number: u32) -> Option<&P> {
-        let (block, slot) = place(number);
-        self.blocks.get(block)?.slots[slot].as_ref().map(|slot| &slot.content)
+        let (_, block) = &self.blocks[self.find_block(number).ok()?];
+        block.slots[slot_of(number)].as_ref().map(|slot| &slot.content)
     }
 
-    /// The page `number`, to be changed by the entry at `index`; a new empty page if it was never written.
+    /// The page `number`, to be changed by the entry at `index`; a new empty page if there is none.
     pub fn page_mut(&mut self, number: u32, index: LogIndex) -> &mut P {
-        let (block, slot) = place(number);
-        if self.blocks.len() <= block {
-            // Empty blocks are shared: a number far beyond the others costs one pointer for each block between.
-            self.blocks.resize(block + 1, Arc::default());
-        }
-        let slot = Arc::make_mut(&mut self.blocks[block]).slots[slot].get_or_insert_with(Arc::default);
+        let position = self.find_block(number).unwrap_or_else(|position| {
+            self.blocks.insert(position, (block_start(number), Arc::default()));
+            position
+        });
+        let (_, block) = &mut self.blocks[position];
+        let slot = Arc::make_mut(block).slots[slot_of(number)].get_or_insert_with(Arc::default);
         let slot = Arc::make_mut(slot);
         slot.changed = index;
         &mut slot.content
+    }
+
+    /// Removes the page `number`, if there is one. The next checkpoint deletes it, too.
+    pub fn remove(&mut self, number: u32) {
+        let Ok(position) = self.find_block(number) else { return };
+        let block = Arc::make_mut(&mut self.blocks[position].1);
+        block.slots[slot_of(number)] = None;
+        if block.slots.iter().all(Option::is_none) {
+            self.blocks.remove(position);
+        }
     }
 
     /// All written pages in the order of their numbers.
@@ -119,13 +130,69 @@ impl<P: PageContent> PageTable<P> {
     }
 
     fn slots(&self, first: u32) -> impl Iterator<Item = (u32, &Arc<Slot<P>>)> {
-        let (block, slot) = place(first);
-        let slots = self.blocks.iter().skip(block).flat_map(|block| block.slots.iter()).skip(slot);
-        (first..).zip(slots).filter_map(|(number, slot)| slot.as_ref().map(|slot| (number, slot)))
+        let (Ok(position) | Err(position)) = self.find_block(first);
+        let slots = self.blocks[position..].iter().flat_map(|(start, block)| {
+            (0..BLOCK_PAGES).zip(&block.slots).filter_map(move |(offset, slot)| Some((start + offset, slot.as_ref()?)))
+        });
+        slots.skip_while(move |(number, _)| *number < first)
+    }
+
+    /// The position of the block for the page `number`, or else where it belongs.
+    fn find_block(&self, number: u32) -> Result<usize, usize> {
+        // Blocks before the first gap need no search.
+        let position = (number / BLOCK_PAGES) as usize;
+        match self.blocks.get(position) {
+            Some((start, _)) if *start == block_start(number) => Ok(position),
+            _ => self.blocks.binary_search_by_key(&block_start(number), |(start, _)| *start),
+        }
     }
 }
 
-fn place(number: u32) -> (usize, usize) {
-    let number = number as usize;
-    (number / BLOCK_PAGES, number % BLOCK_PAGES)
+#[inline]
+fn block_start(number: u32) -> u32 {
+    number - number % BLOCK_PAGES
+}
+
+#[inline]
+fn slot_of(number: u32) -> usize {
+    (number % BLOCK_PAGES) as usize
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::{BTreeMap, BTreeSet};
+
+    use proptest::prelude::*;
+
+    use super::*;
+
+    impl PageContent for u8 {
+        fn encode(&self, buffer: &mut Vec<u8>) {
+            buffer.push(*self);
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn a_table_is_an_ordered_map_without_empty_blocks(changes: Vec<(u8, Option<u8>)>, first in 0..400u32) {
+            let mut table = PageTable::default();
+            let mut expected = BTreeMap::new();
+            for (number, content) in changes {
+                let number = u32::from(number % 16) * 21;
+                let view = table.clone();
+                let before = if let Some(content) = content {
+                    *table.page_mut(number, LogIndex(1)) = content;
+                    expected.insert(number, content)
+                } else {
+                    table.remove(number);
+                    expected.remove(&number)
+                };
+                prop_assert_eq!(view.page(number), before.as_ref());
+                prop_assert_eq!(table.page(number), content.as_ref());
+            }
+            prop_assert!(table.iter_from(first).eq(expected.range(first..).map(|(number, page)| (*number, page))));
+            let starts: BTreeSet<_> = expected.into_keys().map(block_start).collect();
+            prop_assert_eq!(table.blocks.len(), starts.len());
+        }
+    }
 }

@@ -27,7 +27,7 @@ pub trait StateMachine: Clone + Default + Send + Sync + 'static {
     /// beyond this state.
     fn inherit(&mut self, _index: LogIndex) {}
 
-    /// All pages ever written, in the order of their ids.
+    /// All pages, in the order of their ids.
     fn pages(&self) -> Vec<Page>;
 
     /// Decodes a state from its encoded `pages`.

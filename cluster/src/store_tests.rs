@@ -339,6 +339,27 @@ fn a_checkpoint_restores_its_pages_and_a_flipped_byte_is_noticed() {
     assert!(matches!(store.read(SHARD), Err(crate::CheckpointError::Damaged { .. })));
 }
 
+#[test]
+fn a_checkpoint_deletes_removed_pages_also_when_as_many_are_new() {
+    let directory = tempfile::tempdir().unwrap();
+    let store = CheckpointStore::open(disk(), directory.path()).unwrap();
+    let stored = |shard, state: &Payloads, since| {
+        store.write(shard, None, &crate::raft::StoredMembership::default(), &state.pages(), since).unwrap();
+        let read = store.read(shard).unwrap().unwrap();
+        (read.pages, read.bytes)
+    };
+    let mut state = Payloads::default();
+    state.apply(LogIndex(1), &vec![7; 300_000].into());
+    state.apply(LogIndex(2), &Bytes::from_static(b"removed, and written again"));
+    state.apply(LogIndex(3), &Bytes::from_static(b"kept"));
+    stored(SHARD, &state, None);
+    state.0.remove(1);
+    state.0.remove(2);
+    state.apply(LogIndex(4), &Bytes::from_static(b"new"));
+    state.apply(LogIndex(10), &Bytes::from_static(b"again"));
+    assert_eq!(stored(SHARD, &state, Some(LogIndex(3))), stored(ShardId(9), &state, None));
+}
+
 /// The state after `entries` entries of 40 kB.
 fn payloads(entries: u64) -> Payloads {
     let mut state = Payloads::default();

@@ -1,6 +1,8 @@
 //! Changes over time: expiry of commands, receipts and streams.
 
 use crate::decide::{Decider, Effect};
+use crate::message::{self, fact};
+use crate::request::FREED_PAGES_VERSION;
 use crate::state::CommandState;
 use crate::state::commands::RECEIPT_AGE_US;
 
@@ -31,7 +33,11 @@ impl Decider<'_> {
             self.end_wish(device, &wish);
         }
         let over: Vec<_> = self.scratch.twins_over(self.now).take(facts_max).map(|(device, _)| device).collect();
-        over.into_iter().for_each(|device| self.end_twin(device));
+        over.iter().for_each(|device| self.end_twin(*device));
+        let has_forgotten = over.iter().any(|device| self.scratch.twin(*device).is_none());
+        if has_forgotten && self.catalog.knows(FREED_PAGES_VERSION) {
+            self.push(fact::Fact::PagesFreed(message::PagesFreed {}));
+        }
         let streams: Vec<_> = self
             .scratch
             .streams_to_expire(self.now, self.limits.stream_age_max)

@@ -40,7 +40,11 @@ impl NameIndex {
 
     pub(crate) fn remove(&mut self, name: &str, device: DeviceNumber, index: LogIndex) {
         let (bucket, _) = place(name);
-        self.buckets.page_mut(bucket, index).entries.retain(|entry| entry.1 != device);
+        let entries = &mut self.buckets.page_mut(bucket, index).entries;
+        entries.retain(|entry| entry.1 != device);
+        if entries.is_empty() {
+            self.buckets.remove(bucket);
+        }
     }
 }
 

@@ -21,7 +21,7 @@ const ITEMS: u8 = 6;
 const RESTORED: LogIndex = LogIndex(0);
 
 impl ShardState {
-    /// All pages ever written, in the order of their ids. None has an empty encoding: each starts with its format.
+    /// All pages, in the order of their ids. None has an empty encoding: each starts with its format.
     pub(crate) fn all_pages(&self) -> Vec<Page> {
         let header = self.header.pages(HEADER);
         header

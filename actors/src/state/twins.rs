@@ -51,18 +51,31 @@ impl Twin {
 
 #[derive(Clone, Default)]
 pub(crate) struct TwinsPage {
-    twins: Vec<Option<Twin>>,
+    /// A bit for each slot that has a twin. Other slots take no memory, since one device may outlive 63 records.
+    occupied: u64,
+    /// In the order of their slots.
+    twins: Vec<Twin>,
     /// Earliest end of a desired value or twin; derived.
     due_us: Option<i64>,
 }
 
 impl TwinsPage {
     pub(crate) fn twin(&self, slot: usize) -> Option<&Twin> {
-        self.twins.get(slot)?.as_ref()
+        self.find(slot).ok().map(|position| &self.twins[position])
     }
 
     pub(crate) fn twin_mut(&mut self, slot: usize) -> Option<&mut Twin> {
-        self.twins.get_mut(slot)?.as_mut()
+        self.find(slot).ok().map(|position| &mut self.twins[position])
+    }
+
+    /// The position of the twin of `slot`, or else where it belongs.
+    fn find(&self, slot: usize) -> Result<usize, usize> {
+        if self.occupied == u64::MAX {
+            return Ok(slot);
+        }
+        let bit = 1 << slot;
+        let position = (self.occupied & (bit - 1)).count_ones() as usize;
+        if self.occupied & bit == 0 { Err(position) } else { Ok(position) }
     }
 
     /// Applies a change that may affect when something in the twin ends.
@@ -74,8 +87,10 @@ impl TwinsPage {
     }
 
     pub(crate) fn forget(&mut self, slot: usize) {
-        if let Some(twin) = self.twins.get_mut(slot) {
-            *twin = None;
+        if let Ok(position) = self.find(slot) {
+            self.occupied &= !(1 << slot);
+            self.twins.remove(position);
+            self.twins.shrink_to_fit();
         }
         self.update_due();
     }
@@ -86,18 +101,23 @@ impl TwinsPage {
     }
 
     fn update_due(&mut self) {
-        self.due_us = self.iter().filter_map(|(_, twin)| twin.due_us()).min();
+        self.due_us = self.twins.iter().filter_map(Twin::due_us).min();
     }
 
     pub(crate) fn insert(&mut self, slot: usize, twin: Twin) {
-        if self.twins.len() <= slot {
-            self.twins.resize(slot + 1, None);
+        match self.find(slot) {
+            Ok(position) => self.twins[position] = twin,
+            Err(position) => self.twins.insert(position, twin),
         }
-        self.twins[slot] = Some(twin);
+        self.occupied |= 1 << slot;
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (usize, &Twin)> {
-        self.twins.iter().enumerate().filter_map(|(slot, twin)| Some((slot, twin.as_ref()?)))
+        self.slots().map(|slot| slot as usize).zip(&self.twins)
+    }
+
+    fn slots(&self) -> impl Iterator<Item = u32> {
+        (0..PER_PAGE).filter(|slot| self.occupied & (1 << slot) != 0)
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DamagedBytes> {
@@ -116,8 +136,7 @@ impl TwinsPage {
 
 impl PageContent for TwinsPage {
     fn encode(&self, buffer: &mut Vec<u8>) {
-        let twins =
-            (0u32..).zip(&self.twins).filter_map(|(slot, twin)| Some(to_record(slot, twin.as_ref()?))).collect();
+        let twins = self.slots().zip(&self.twins).map(|(slot, twin)| to_record(slot, twin)).collect();
         page::append(&message::TwinsPage { format: page::FORMAT, twins }, buffer);
     }
 }

@@ -17,6 +17,7 @@ use kvarter_actors::message::{
 use kvarter_actors::{CallContext, City};
 use kvarter_api::v1::{MapState, MapUpdate};
 use kvarter_cluster::ShardId;
+use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{Mutex, broadcast, mpsc};
 use tokio::time::{Instant, sleep};
 use tonic::Status;
@@ -36,6 +37,8 @@ const STALENESS_MAX_MS: u32 = 2_000;
 const PART: usize = 50_000;
 /// Messages that a watcher may be behind.
 const BEHIND_MAX: usize = 16;
+/// Twins that may leave a map before it begins anew. Watchers know rows by number, so no row can be freed earlier.
+const GONE_MAX: usize = 100_000;
 
 const NO_LEVEL: u8 = 255;
 
@@ -59,9 +62,8 @@ impl Maps {
         if let Some(shared) = open.iter().filter_map(Weak::upgrade).find(|map| map.source.rights == rights) {
             return Map(shared);
         }
-        let (changes, _) = broadcast::channel(BEHIND_MAX);
         let source = Source { city: self.city.clone(), rights };
-        let map = Arc::new(Inner { source, lifetime: self.lifetime.clone(), table: Mutex::default(), changes });
+        let map = Arc::new(Inner { source, lifetime: self.lifetime.clone(), table: Mutex::default() });
         open.push(Arc::downgrade(&map));
         Map(map)
     }
@@ -73,7 +75,6 @@ struct Inner {
     source: Source,
     lifetime: Lifetime,
     table: Mutex<Table>,
-    changes: broadcast::Sender<MapUpdate>,
 }
 
 /// Whom a map asks, and with which rights.
@@ -88,12 +89,16 @@ impl Map {
         let Self(inner) = self;
         let (mut complete, mut changes) = {
             let mut table = inner.table.lock().await;
-            if !table.is_kept {
+            if table.changes.is_none() {
                 table.look(&inner.source).await;
-                table.is_kept = true;
-                inner.lifetime.tasks.spawn(Arc::clone(&inner).keep());
             }
-            (table.complete(), inner.changes.subscribe())
+            let changes = table.changes.get_or_insert_with(|| {
+                let (changes, _) = broadcast::channel(BEHIND_MAX);
+                inner.lifetime.tasks.spawn(Arc::clone(&inner).keep(changes.clone()));
+                changes
+            });
+            let changes = changes.subscribe();
+            (table.complete(), changes)
         };
         let last = complete.len() - 1;
         complete[..last].iter_mut().for_each(|part| part.complete = false);
@@ -103,22 +108,27 @@ impl Map {
         loop {
             let update = tokio::select! {
                 () = messages.closed() => return None,
-                update = changes.recv() => update.ok(),
+                update = changes.recv() => update,
             };
-            let Some(update) = update else { return Some(status::too_slow()) };
-            messages.send(update).await.ok()?;
+            match update {
+                Ok(update) => messages.send(update).await.ok()?,
+                Err(RecvError::Lagged(_)) => return Some(status::too_slow()),
+                Err(RecvError::Closed) => return Some(status::map_renewed()),
+            }
         }
     }
 }
 
 impl Inner {
-    /// Looks for changes until nobody watches.
-    async fn keep(self: Arc<Self>) {
+    /// Looks for changes until nobody watches, or too many twins are gone.
+    async fn keep(self: Arc<Self>, changes: broadcast::Sender<MapUpdate>) {
+        let gone_max = self.table.lock().await.gone() + GONE_MAX;
         let (mut pause, mut told) = (INTERVAL, Instant::now());
         while self.lifetime.drain.run_until_cancelled(sleep(pause)).await.is_some() {
             let mut table = self.table.lock().await;
-            if self.changes.receiver_count() == 0 {
-                break;
+            if changes.receiver_count() == 0 || table.gone() > gone_max {
+                *table = Table::default();
+                return;
             }
             let began = Instant::now();
             let known = table.rows.len();
@@ -128,12 +138,11 @@ impl Inner {
             if !changed.is_empty() || told.elapsed() >= QUIET_MAX {
                 for part in changed.chunks(PART).chain(changed.is_empty().then_some(&[][..])) {
                     // An error only says that the last watcher has just left.
-                    drop(self.changes.send(table.update(part, known)));
+                    drop(changes.send(table.update(part, known)));
                 }
                 told = Instant::now();
             }
         }
-        *self.table.lock().await = Table::default();
     }
 }
 
@@ -149,7 +158,8 @@ struct Row {
 
 #[derive(Default)]
 struct Table {
-    is_kept: bool,
+    /// Set while a task keeps the table current. Without it, the streams of all watchers end.
+    changes: Option<broadcast::Sender<MapUpdate>>,
     /// Every shard has answered once.
     is_complete: bool,
     shards: BTreeMap<ShardId, Shard>,
@@ -164,17 +174,17 @@ struct Table {
 }
 
 struct Shard {
-    /// Numbers of rows by the device's number in the shard.
-    rows: Vec<Option<u32>>,
+    /// Numbers of rows by the device's number in the shard. Retired twins leave gaps between those.
+    rows: BTreeMap<u32, u32>,
     /// The lowest device that had no row when it was last shown. New labels can bring an old device into a scope.
-    undescribed: Option<usize>,
+    undescribed: Option<u32>,
     answered: Instant,
 }
 
 impl Shard {
     /// The first device whose name and kind the shard has to send.
-    fn described_from(&self) -> usize {
-        self.undescribed.unwrap_or(self.rows.len())
+    fn described_from(&self) -> u32 {
+        self.undescribed.unwrap_or_else(|| self.rows.last_key_value().map_or(0, |(last, _)| last.saturating_add(1)))
     }
 }
 
@@ -220,7 +230,7 @@ impl Table {
             let described_from = self.shards.get(&id).map_or(0, Shard::described_from);
             let request = Request::ReadMap(ReadMap {
                 from,
-                described_from: u32::try_from(described_from).unwrap_or(u32::MAX),
+                described_from,
                 behind_us: self.clocks.city_behind_us(),
                 recorded: self.clocks.recorded(),
                 consistency: Some(Consistency { staleness_max_ms: STALENESS_MAX_MS }),
@@ -242,22 +252,21 @@ impl Table {
     /// Takes over a page of a shard's devices, from the number `from` on.
     fn take(&mut self, id: ShardId, from: u32, read: &MapRead, changed: &mut Vec<u32>) {
         let mut shard = self.shards.remove(&id).unwrap_or_else(|| Shard {
-            rows: Vec::new(),
+            rows: BTreeMap::new(),
             undescribed: None,
             answered: Instant::now(),
         });
         shard.answered = Instant::now();
         let described_from = shard.described_from();
-        let is_on_page =
-            |number: &mut usize| *number >= from as usize && read.next.is_none_or(|next| *number < next as usize);
-        shard.undescribed.take_if(is_on_page);
-        let (mut described, mut expected) = (read.described.iter(), from as usize);
-        for (place, number) in read.devices.iter().enumerate() {
-            let number = *number as usize;
-            for gone in expected..number.min(shard.rows.len()) {
-                self.set_gone(shard.rows[gone], changed);
+        let page = from..read.next.unwrap_or(u32::MAX).max(from);
+        shard.undescribed.take_if(|number| page.contains(number));
+        let mut described = read.described.iter();
+        let mut expected = shard.rows.range(page).peekable();
+        let mut added = Vec::new();
+        for (place, number) in read.devices.iter().copied().enumerate() {
+            while let Some((_, gone)) = expected.next_if(|(device, _)| **device < number) {
+                self.set_gone(*gone, changed);
             }
-            expected = number + 1;
             let row = Row {
                 latitude: read.latitudes[place],
                 longitude: read.longitudes[place],
@@ -267,25 +276,22 @@ impl Table {
                 is_recorded: read.recorded.get(place).copied().unwrap_or(self.clocks.city_behind_us() > 0),
             };
             let identity = if number >= described_from { described.next() } else { None };
-            if let Some(known) = shard.rows.get(number).copied().flatten() {
+            if let Some((_, &known)) = expected.next_if(|(device, _)| **device == number) {
                 let old = &mut self.rows[known as usize];
                 if *old != row {
                     *old = row;
                     changed.push(known);
                 }
             } else if let Some(identity) = identity {
-                shard.rows.resize(shard.rows.len().max(number + 1), None);
                 let new = self.add(row, &identity.name, &identity.kind);
-                shard.rows[number] = Some(new);
+                added.push((number, new));
                 changed.push(new);
             } else {
                 shard.undescribed = Some(shard.undescribed.map_or(number, |lowest| lowest.min(number)));
             }
         }
-        let end = read.next.map_or(shard.rows.len(), |next| next as usize).min(shard.rows.len());
-        for gone in expected..end {
-            self.set_gone(shard.rows[gone], changed);
-        }
+        expected.for_each(|(_, gone)| self.set_gone(*gone, changed));
+        shard.rows.extend(added);
         self.shards.insert(id, shard);
     }
 
@@ -302,8 +308,11 @@ impl Table {
         u32::try_from(self.rows.len() - 1).unwrap_or(u32::MAX)
     }
 
-    fn set_gone(&mut self, number: Option<u32>, changed: &mut Vec<u32>) {
-        let Some(number) = number else { return };
+    fn gone(&self) -> usize {
+        self.rows.iter().filter(|row| row.state == MapState::Gone).count()
+    }
+
+    fn set_gone(&mut self, number: u32, changed: &mut Vec<u32>) {
         let row = &mut self.rows[number as usize];
         if row.state != MapState::Gone {
             row.state = MapState::Gone;
@@ -314,7 +323,7 @@ impl Table {
     /// Nothing is known of a shard's devices any more once it has been silent for long.
     fn lose(&mut self, id: ShardId, changed: &mut Vec<u32>) {
         let Some(shard) = self.shards.get(&id).filter(|shard| shard.answered.elapsed() > SILENT) else { return };
-        for number in shard.rows.iter().flatten() {
+        for number in shard.rows.values() {
             let row = &mut self.rows[*number as usize];
             if !matches!(row.state, MapState::Gone | MapState::NoContact) {
                 row.state = MapState::NoContact;

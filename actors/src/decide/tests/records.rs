@@ -84,3 +84,21 @@ fn records_are_no_devices_of_their_district() {
     assert_eq!(registered.outcomes[0].error, "");
     assert_eq!(registered.outcomes[1].error, "district `a` has 1 records and may have 1");
 }
+
+#[test]
+fn pages_of_forgotten_twins_stay_until_every_program_deletes_them() {
+    let mut shard = Shard::new();
+    let forget = |shard: &mut Shard, lamps: u32| {
+        for _ in 0..lamps {
+            shard.ask_together([register([device("a/lamp", "luminaire")]), retire("a/lamp")]);
+        }
+        sweep_after(shard, DAY);
+        shard.pages().len()
+    };
+    shard.catalog = Catalog::built_in().at(8, 1);
+    assert_eq!(forget(&mut shard, 64), 6, "the header, one page of twins and four of readings");
+    shard.catalog = Catalog::built_in().at(9, 1);
+    assert_eq!(forget(&mut shard, 1), 1);
+    shard.ask(register([device("a/lamp", "luminaire")]));
+    assert_eq!(shard.state.find("a/lamp"), Some(DeviceNumber(65)), "no number is used again");
+}

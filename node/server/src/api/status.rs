@@ -174,6 +174,12 @@ pub(crate) fn too_slow() -> Status {
     answer(Code::Aborted, message, details(ErrorReason::TooSlow))
 }
 
+/// It has the reason after which released watchers of the map call again.
+pub(crate) fn map_renewed() -> Status {
+    let message = "the map begins anew without the twins that are gone, call again";
+    answer(Code::Aborted, message, details(ErrorReason::TooSlow))
+}
+
 /// Only the shard's replicas know the answer, and none answered this node in time.
 pub(crate) fn no_replica(shard: ShardId) -> Status {
     let message = format!("no replica of {shard} answers this node: see ClusterAdmin.GetClusterStatus");

@@ -225,3 +225,22 @@ fn a_damaged_line_is_reported_and_an_unfinished_one_is_not() {
     assert_eq!(summaries(&damaged), ["sound"]);
     assert_eq!(damaged.warnings, [format!("the file audit/{name} has damaged lines")]);
 }
+
+#[test]
+fn ten_years_leave_as_many_files_and_bytes_as_two() {
+    let harness = Harness::new();
+    let log = harness.open("node", CONFIG);
+    let size_after = |years: u32| {
+        for _quarter in 0..4 * years {
+            harness.pass(91 * DAY_S);
+            log.record(change("set"));
+            log.record(denial("client:x", "set"));
+            log.write().unwrap();
+            log.prune().unwrap();
+        }
+        let files = fs::read_dir(harness.directory.path().join("node")).unwrap().count();
+        log.files().index(|index| (files, index.lengths.len(), index.bytes()))
+    };
+    let after_two = size_after(2);
+    assert_eq!(size_after(8), after_two);
+}

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use fnv::FnvHashMap;
 use kvarter_access::Target;
 use kvarter_actors::{Catalog, Kind};
 use kvarter_conventions::DeviceName;
@@ -12,7 +13,7 @@ use super::filter::Filter;
 /// The devices that a reader of one shard knows. Filled before facts are translated, and kept for the next ones.
 #[derive(Default)]
 pub(crate) struct Identities {
-    by_number: Vec<Option<Identity>>,
+    by_number: FnvHashMap<u32, Identity>,
 }
 
 pub(crate) struct Identity {
@@ -54,24 +55,26 @@ impl Identities {
 
     #[inline]
     pub(crate) fn identity(&self, device: u32) -> Option<&Identity> {
-        self.by_number.get(device as usize)?.as_ref()
+        self.by_number.get(&device)
     }
 
     pub(crate) fn learn(&mut self, device: u32, known: Known<'_>, catalog: &Catalog, filter: &Filter) {
         let Known { name, kind, labels } = known;
-        let position = device as usize;
-        if position >= self.by_number.len() {
-            self.by_number.resize_with(position + 1, || None);
-        }
         let may_have_personal = catalog.kind(kind).is_none_or(|kind| kind.has_personal());
-        self.by_number[position] = Some(Identity {
+        let identity = Identity {
             name: name.to_owned(),
             public_name: DeviceName::in_full(name),
             kind: catalog.kind(kind).cloned(),
             passes: filter.passes(name, kind, labels),
             hides_personal: may_have_personal && !filter.shows_personal(Target { name, kind, labels }),
             hides_reasons: !filter.passes_reasons,
-        });
+        };
+        self.by_number.insert(device, identity);
+    }
+
+    /// Forgets a device about which no more facts follow.
+    pub(crate) fn remove(&mut self, device: u32) {
+        self.by_number.remove(&device);
     }
 
     /// Forgets everything, because kinds may have changed.

@@ -160,6 +160,7 @@ impl<'a> Translation<'a> {
             Logged::SessionsClosed(closed) => self.connectivity(place, &closed.device, false),
             Logged::StreamOpened(opened) => self.stream_connectivity(place, &opened.stream, true),
             Logged::StreamClosed(closed) => self.stream_connectivity(place, &closed.stream, false),
+            Logged::DeviceForgotten(forgotten) => self.identities.remove(forgotten.device),
             Logged::LeadershipBegan(_)
             | Logged::ReadingsReported(_)
             | Logged::ReadingsAccepted(_)
@@ -168,7 +169,7 @@ impl<'a> Translation<'a> {
             | Logged::ServiceStepped(_)
             | Logged::ServiceModeSet(_)
             | Logged::RecordClosed(_)
-            | Logged::DeviceForgotten(_) => {}
+            | Logged::PagesFreed(_) => {}
         }
     }
 
@@ -243,6 +244,7 @@ pub(crate) fn devices_of(facts: &message::Facts) -> impl Iterator<Item = u32> {
             | Logged::ServiceStepped(_)
             | Logged::ServiceModeSet(_)
             | Logged::RecordClosed(_)
+            | Logged::PagesFreed(_)
             | Logged::DeviceForgotten(_) => (None, &[]),
         };
         one.into_iter().chain(many.iter().copied())

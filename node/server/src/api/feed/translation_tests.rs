@@ -177,3 +177,20 @@ proptest! {
         prop_assert_eq!(joined, places(&all));
     }
 }
+
+#[test]
+fn a_reader_names_a_retired_device_until_it_is_forgotten() {
+    let device = u32::MAX - 1;
+    let retired = Logged::DeviceRetired(message::DeviceRetired { device, ..Default::default() });
+    let forgotten = Logged::DeviceForgotten(message::DeviceForgotten { device });
+    let filter = Filter::from_public(None, Rights::unrestricted()).unwrap();
+    let catalog = Catalog::built_in();
+    let lookup = Lookup { shard: SHARD, filter: &filter, catalog: &catalog, stream_devices: &|_| Vec::new() };
+    let mut identities = Identities::default();
+    let mut translation = Translation::new(lookup, &mut identities, Cursor::behind(LogIndex(0)));
+    translation.add(&entry(1, vec![registered(device, "luminaire"), retired, forgotten]));
+    let (messages, _) = translation.finish();
+    let names: Vec<_> = messages[0].facts.iter().map(|fact| &*fact.device).collect();
+    assert_eq!(names, ["districts/c/devices/x4294967294"; 2]);
+    assert!(!identities.knows(device));
+}

@@ -1,0 +1,135 @@
+//! The size of a shard's state over simulated years. `--nocapture` prints the figures.
+//!
+//! It is a program of its own, since `allocation_counter` replaces the allocator.
+
+#![cfg(test)]
+
+#[expect(dead_code, reason = "the tests within the crate use the rest")]
+#[path = "../src/request/samples.rs"]
+mod samples;
+
+use kvarter_actors::message::{self, shard_reply::Reply, shard_request::Request};
+use kvarter_actors::{Catalog, Decider, Limits, ShardState, ValueRef};
+use kvarter_cluster::{LogIndex, ShardId, StateMachine, Timestamp};
+use samples::{NOW_US, attach, device, dimming, opening, patch, register, retire, submit};
+
+const WEEK_US: i64 = 7 * 24 * 3_600 * 1_000_000;
+const YEAR_WEEKS: u32 = 52;
+const LAMPS: u32 = 500;
+/// A lamp lasts for ten years.
+const YEARLY_LAMPS: u32 = LAMPS / 10;
+const WEEKLY_RECORDS: u32 = 64;
+const RECORD_KINDS: [&str; 5] = ["alarm", "bulk_order", "work_order", "report", "job"];
+
+#[derive(Default)]
+struct Town {
+    state: ShardState,
+    index: LogIndex,
+    week: u32,
+}
+
+#[derive(Debug)]
+struct Size {
+    checkpoint_bytes: usize,
+    memory_bytes: i64,
+}
+
+impl Town {
+    fn now_us(&self) -> i64 {
+        NOW_US + i64::from(self.week) * WEEK_US
+    }
+
+    /// Sweeps, decides the requests, and applies the entry.
+    fn commit(&mut self, requests: impl IntoIterator<Item = Request>) {
+        let catalog = Catalog::built_in();
+        let limits = Limits::default();
+        let mut decider = Decider::new(&self.state, &catalog, &limits, Timestamp(self.now_us()));
+        decider.sweep(1_000);
+        self.index.0 += 1;
+        for request in requests {
+            let reply = decider.decide(&message::ShardRequest::new(ShardId(1), request)).unwrap().reply_at(self.index);
+            assert!(!matches!(reply, Reply::Failure(_)), "{reply:?}");
+        }
+        self.state.apply(self.index, &decider.finish());
+    }
+
+    /// Registers a lamp with a stream, a reading, a command and the item of a service.
+    fn install(&mut self, lamp: u32) {
+        let name = format!("a/lamp-{lamp}");
+        self.commit([register([device(&name, "luminaire")])]);
+        let number = self.state.find(&name).unwrap().0;
+        let step = message::StepService {
+            name: "a/lighting".into(),
+            kind: "lighting".into(),
+            items: vec![message::ServiceItem { device: number, value: "item".into() }],
+            ..Default::default()
+        };
+        self.commit([
+            Request::OpenStream(message::OpenStream { issued_us: self.now_us(), ..opening(lamp.into()) }),
+            attach(lamp.into(), &[&name]),
+            submit(lamp.into(), 0, 1, &[(number, 1, self.now_us() - NOW_US, ValueRef::Number(50.0))]),
+            Request::IssueCommand(dimming(&name, "test", 20.0, 60_000)),
+            Request::StepService(Box::new(step)),
+        ]);
+    }
+
+    /// Opens and closes the records of a week.
+    fn pass_week(&mut self) {
+        self.week += 1;
+        let catalog = Catalog::built_in();
+        let mut requests = Vec::new();
+        for (record, kind) in (0..WEEKLY_RECORDS).zip(RECORD_KINDS.iter().cycle()) {
+            let name = format!("a/record-{:03}-{record}", self.week);
+            requests.push(register([device(&name, kind)]));
+            requests.push(patch(&name, "status", ValueRef::Text(&catalog.kind(kind).unwrap().closed[0]), 0));
+        }
+        self.commit(requests);
+    }
+
+    /// The memory is what dropping the state frees.
+    fn into_size(self) -> Size {
+        let mut checkpoint = Vec::new();
+        self.state.pages().iter().for_each(|page| page.encode(&mut checkpoint));
+        let memory_bytes = -allocation_counter::measure(|| drop(self.state)).bytes_current;
+        Size { checkpoint_bytes: checkpoint.len(), memory_bytes }
+    }
+}
+
+fn size_after(years: u32) -> Size {
+    let mut town = Town::default();
+    (0..LAMPS).for_each(|lamp| town.install(lamp));
+    for year in 0..years {
+        for lamp in year * YEARLY_LAMPS..(year + 1) * YEARLY_LAMPS {
+            town.commit([retire(&format!("a/lamp-{lamp}"))]);
+            town.install(LAMPS + lamp);
+        }
+        (0..YEAR_WEEKS).for_each(|_| town.pass_week());
+    }
+    assert_eq!(town.state.counters().devices, u64::from(LAMPS));
+    let size = town.into_size();
+    println!("after {years} years: {size:?}");
+    size
+}
+
+#[test]
+fn ten_years_leave_the_state_about_as_large_as_two() {
+    let [two, ten] = [2, 10].map(size_after);
+    assert!(ten.checkpoint_bytes < two.checkpoint_bytes * 11 / 10);
+    assert!(ten.memory_bytes < two.memory_bytes * 11 / 10);
+}
+
+/// The worst case: each lamp is the only twin that is left in its pages.
+#[test]
+fn a_device_that_outlives_its_neighbours_keeps_a_few_kilobytes() {
+    let [earlier, later] = [12, 12 + YEAR_WEEKS].map(|weeks| {
+        let mut town = Town::default();
+        for lamp in 0..weeks {
+            town.install(lamp);
+            town.pass_week();
+        }
+        town.into_size().memory_bytes
+    });
+    let lamp_bytes = (later - earlier) / i64::from(YEAR_WEEKS);
+    println!("a lamp among records: {lamp_bytes} bytes");
+    assert!(lamp_bytes < 8_000);
+}
