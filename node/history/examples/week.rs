@@ -18,6 +18,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let dir = std::env::temp_dir().join(format!("kvarter-week-{}", std::process::id()));
     let mut shelf = Shelf::open(&dir)?;
     let (mut draft, mut writing) = (Draft::after(0), Duration::ZERO);
+    let names: Vec<_> = (0..devices).map(|device| format!("district-{}/lamp-{device}", device % 20)).collect();
     for minute in 0..MINUTES {
         let time_us = minute * MINUTE_US;
         // A file for each half a million rows, not for each hour.
@@ -26,9 +27,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             shelf.add(&draft)?;
             (writing, draft) = (writing + began.elapsed(), Draft::after(draft.last()));
         }
-        for device in 0..devices {
-            let names = || Some((format!("district-{}/lamp-{device}", device % 20).into(), "activePower".into()));
-            let series = draft.series(device, 1, names).ok_or("too many devices")?;
+        for (device, name) in (0..devices).zip(&names) {
+            let series = draft.series(device, 1, || Some((name, "activePower"))).ok_or("a series without names")?;
             // Watts with a decimal, as a lamp measures them.
             let noise = (minute.unsigned_abs() * 7_919 + u64::from(device) * 104_729) % 37;
             let value = Value::Number(f64::from(device % 60) + noise as f64 / 10.0);
@@ -42,9 +42,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("{:.2} µs to write a reading", writing.as_secs_f64() / millions);
     let mut times: Vec<Duration> = Vec::new();
     for search in 0..SEARCHES {
-        let number = search * 7_919 % devices;
-        let device = format!("district-{}/lamp-{number}", number % 20);
-        let series = Series { device: &device, attribute: "activePower" };
+        let series = Series { device: &names[(search * 7_919 % devices) as usize], attribute: "activePower" };
         let until_us = MINUTES * MINUTE_US;
         let query = Query {
             from_us: 0,

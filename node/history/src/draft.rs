@@ -1,8 +1,13 @@
 //! The rows after the last file of a shard, in memory.
 
-use std::collections::{HashMap, HashSet};
+mod order;
+mod texts;
+
+use std::borrow::Cow;
 use std::num::NonZeroU32;
-use std::sync::Arc;
+
+use fnv::FnvHashMap;
+pub(crate) use texts::{TextId, Texts};
 
 use crate::row::{Event, Row, Series, UNCERTAIN, Value};
 
@@ -12,6 +17,9 @@ const HOUR_US: i64 = 3_600 * 1_000_000;
 /// Binary zeros before the hash of an index that may end a nearly empty draft.
 const RARE: usize = 16;
 
+/// This much text counts as a further row, so that long texts do not take the memory of a node.
+const ROW_TEXT_BYTES: usize = 64;
+
 /// The rows of the log's entries `first` to `last`.
 #[derive(Clone, Debug, Default)]
 pub struct Draft {
@@ -20,14 +28,19 @@ pub struct Draft {
     /// When the last entry was committed, and the first one.
     pub(crate) last_us: i64,
     first_us: i64,
-    /// Device and attribute of each series, and the series of their numbers.
-    pub(crate) names: Vec<(Arc<str>, Arc<str>)>,
-    numbers: HashMap<(u32, u32), u32>,
-    texts: HashMap<Arc<str>, u32>,
-    pub(crate) words: Vec<Arc<str>>,
-    pub(crate) rows: Vec<DraftRow>,
-    /// For each series, the index of its last row, from which [`DraftRow::previous`] leads to the others.
-    last_rows: Vec<Option<RowIndex>>,
+    pub(crate) series: Vec<DraftSeries>,
+    /// The series of the numbers of a device and an attribute.
+    numbers: FnvHashMap<(u32, u32), u32>,
+    pub(crate) texts: Texts,
+    rows: Vec<DraftRow>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DraftSeries {
+    pub(crate) device: TextId,
+    pub(crate) attribute: TextId,
+    /// From here, [`DraftRow::previous`] leads to its other rows.
+    last_row: Option<RowIndex>,
 }
 
 /// Small, since there are many.
@@ -39,8 +52,7 @@ pub(crate) struct DraftRow {
     pub(crate) is_late: bool,
     pub(crate) time_us: i64,
     pub(crate) value: DraftValue,
-    /// Place in the words.
-    pub(crate) who: u32,
+    pub(crate) who: TextId,
     /// The row of the same series before it.
     previous: Option<RowIndex>,
 }
@@ -48,21 +60,18 @@ pub(crate) struct DraftRow {
 /// Counted from 1, so that an absent one takes no room.
 type RowIndex = NonZeroU32;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) enum DraftValue {
     /// The bits of an `f64`.
     Number(u64),
-    /// Place in the words.
-    Text(u32),
+    Text(TextId),
     None,
 }
 
 impl Draft {
     /// A draft for the entries after `last`.
     pub fn after(last: u64) -> Self {
-        let mut draft = Self { first: last + 1, last, ..Self::default() };
-        draft.word("");
-        draft
+        Self { first: last + 1, last, ..Self::default() }
     }
 
     /// The index of the first entry.
@@ -92,7 +101,7 @@ impl Draft {
     /// hash of the index decides: the fuller a draft is, the more indexes will do.
     pub fn is_full(&self, time_us: i64, rows_max: usize) -> bool {
         let is_other_hour = self.first_us.div_euclid(HOUR_US) != time_us.div_euclid(HOUR_US);
-        let room = rows_max.saturating_sub(self.rows.len());
+        let room = rows_max.saturating_sub(self.rows.len() + self.texts.bytes() / ROW_TEXT_BYTES);
         let is_rare = mixed(self.last).leading_zeros() as usize >= room * RARE / rows_max.max(1);
         self.last >= self.first && (is_other_hour || room <= rows_max / 4 * 3 && is_rare)
     }
@@ -106,43 +115,53 @@ impl Draft {
     }
 
     /// The series of an attribute. The numbers of device and attribute stand for their names, which `names` gives.
-    pub fn series(
+    pub fn series<'a>(
         &mut self,
         device: u32,
         attribute: u32,
-        names: impl FnOnce() -> Option<(Arc<str>, Arc<str>)>,
+        names: impl FnOnce() -> Option<(&'a str, &'a str)>,
     ) -> Option<u32> {
         if let Some(series) = self.numbers.get(&(device, attribute)) {
             return Some(*series);
         }
         let (device_name, attribute_name) = names()?;
-        let series = self.named_series(device_name, attribute_name)?;
+        let series = self.named_series(device_name, attribute_name);
         self.numbers.insert((device, attribute), series);
         Some(series)
     }
 
     /// A series that has no numbers, such as a command.
-    pub fn named_series(&mut self, device: Arc<str>, name: Arc<str>) -> Option<u32> {
-        let series = u32::try_from(self.names.len()).ok()?;
-        self.names.push((device, name));
-        self.last_rows.push(None);
-        Some(series)
+    pub fn named_series(&mut self, device: &str, name: &str) -> u32 {
+        let series = u32::try_from(self.series.len()).expect("a draft has fewer than 2^32 series");
+        // A device usually reports its attributes together.
+        let device = match self.series.last() {
+            Some(last) if self.texts[last.device] == *device => last.device,
+            _ => self.texts.push(device),
+        };
+        self.series.push(DraftSeries { device, attribute: self.texts.intern(name), last_row: None });
+        series
     }
 
-    pub fn push(&mut self, series: u32, event: Event, time_us: i64, value: &Value, who: &str) {
+    /// The device and the attribute of a series.
+    pub(crate) fn names(&self, series: u32) -> (&str, &str) {
+        let series = self.series[series as usize];
+        (&self.texts[series.device], &self.texts[series.attribute])
+    }
+
+    pub fn push(&mut self, series: u32, event: Event, time_us: i64, value: &Value<Cow<'_, str>>, who: &str) {
         let value = match value {
             Value::Number(number) => DraftValue::Number(number.to_bits()),
-            Value::Text(text) => DraftValue::Text(self.word(text)),
+            Value::Text(text) => DraftValue::Text(self.texts.push(text)),
             Value::None => DraftValue::None,
         };
-        let who = if who.is_empty() { 0 } else { self.word(who) };
+        let who = self.texts.intern(who);
         let index = u32::try_from(self.rows.len() + 1).expect("a draft has fewer than 2^32 rows");
-        let previous = std::mem::replace(&mut self.last_rows[series as usize], RowIndex::new(index));
+        let previous = std::mem::replace(&mut self.series[series as usize].last_row, RowIndex::new(index));
         self.rows.push(DraftRow { series, event, is_late: false, time_us, value, who, previous });
     }
 
     /// Adds a reading. A late one is older than its twin's value; it is not written if an earlier file has it.
-    pub fn push_reading(&mut self, series: u32, time_us: i64, value: &Value, is_late: bool) {
+    pub fn push_reading(&mut self, series: u32, time_us: i64, value: &Value<Cow<'_, str>>, is_late: bool) {
         let place = self.rows.len();
         self.push(series, Event::Reported, time_us, value, "");
         self.rows[place].is_late = is_late;
@@ -150,67 +169,30 @@ impl Draft {
 
     /// Gives the reading that was added last the quality *uncertain*.
     pub fn doubt_last_reading(&mut self) {
-        let who = self.word(UNCERTAIN);
+        let who = self.texts.intern(UNCERTAIN);
         self.rows.last_mut().expect("a reading was added").who = who;
-    }
-
-    fn word(&mut self, text: &str) -> u32 {
-        if let Some(place) = self.texts.get(text) {
-            return *place;
-        }
-        let (place, text): (_, Arc<str>) = (u32::try_from(self.words.len()).unwrap_or(0), text.into());
-        self.words.push(Arc::clone(&text));
-        self.texts.insert(text, place);
-        place
     }
 
     /// The rows of a series, in the order of the log.
     pub fn find(&self, series: Series<'_>) -> Vec<Row> {
         let row = |index: RowIndex| &self.rows[index.get() as usize - 1];
         let mut indexes = Vec::new();
-        for ((device, _), last) in self.names.iter().zip(&self.last_rows) {
-            if **device == *series.device {
-                indexes.extend(std::iter::successors(*last, |index| row(*index).previous));
-            }
+        for of_device in self.series.iter().filter(|known| self.texts[known.device] == *series.device) {
+            indexes.extend(std::iter::successors(of_device.last_row, |index| row(*index).previous));
         }
         indexes.sort_unstable();
         let of_device = indexes.into_iter().map(row);
-        let of_series =
-            of_device.filter(|row| series.includes(row.event, self.names[row.series as usize].1.as_bytes()));
+        let of_series = of_device.filter(|row| series.includes(row.event, self.names(row.series).1.as_bytes()));
         of_series.map(|row| self.row(*row)).collect()
-    }
-
-    /// The rows by device, attribute and time, with each reading once.
-    pub(crate) fn sorted(&self) -> Vec<DraftRow> {
-        let mut names: Vec<_> = self.names.iter().collect();
-        names.sort_unstable();
-        // A name that was registered again has several series, which get the same rank.
-        let ranks: Vec<usize> = self.names.iter().map(|name| names.partition_point(|other| *other < name)).collect();
-        let key = |row: &DraftRow| (ranks[row.series as usize], row.time_us);
-        let mut rows = self.rows.clone();
-        rows.sort_by_key(key);
-        // In place, since a further copy would cost as much memory as the draft.
-        let mut seen = HashSet::new();
-        rows.dedup_by(|row, kept| {
-            if key(row) != key(kept) {
-                seen = HashSet::new();
-                return false;
-            }
-            if kept.event == Event::Reported {
-                seen.insert(kept.value);
-            }
-            row.event == Event::Reported && seen.contains(&row.value)
-        });
-        rows
     }
 
     pub(crate) fn row(&self, row: DraftRow) -> Row {
         let value = match row.value {
             DraftValue::Number(bits) => Value::Number(f64::from_bits(bits)),
-            DraftValue::Text(place) => Value::Text(Arc::clone(&self.words[place as usize])),
+            DraftValue::Text(text) => Value::Text(self.texts[text].into()),
             DraftValue::None => Value::None,
         };
-        Row { time_us: row.time_us, event: row.event, value, who: Arc::clone(&self.words[row.who as usize]) }
+        Row { time_us: row.time_us, event: row.event, value, who: self.texts[row.who].into() }
     }
 }
 
@@ -233,7 +215,7 @@ mod tests {
                 ends.push(draft.last());
                 draft = Draft::after(draft.last());
             }
-            let series = draft.series(1, 1, || Some(("a".into(), "b".into()))).unwrap();
+            let series = draft.series(1, 1, || Some(("a", "b"))).unwrap();
             draft.push(series, Event::Reported, 0, &Value::None, "");
             draft.reach(index, 0);
         }
@@ -246,11 +228,37 @@ mod tests {
         assert_eq!(draft.hour_end_us(), None);
         draft.reach(1, HOUR_US + 5);
         assert_eq!(draft.hour_end_us(), Some(2 * HOUR_US));
-        let series = draft.named_series("a".into(), "b".into()).unwrap();
+        let series = draft.named_series("a", "b");
         draft.push_reading(series, 0, &Value::Number(1.0), false);
         draft.reach(2, HOUR_US + 9);
         assert_eq!(draft.hour_end_us(), Some(2 * HOUR_US));
         assert!(!draft.is_full(2 * HOUR_US - 1, 1_000) && draft.is_full(2 * HOUR_US, 1_000));
+    }
+
+    #[test]
+    fn long_texts_fill_a_draft_sooner() {
+        let is_full = |text: &str| {
+            let mut draft = Draft::after(0);
+            let series = draft.named_series("a", "b");
+            (0..10).for_each(|time_us| draft.push_reading(series, time_us, &Value::Text(text.into()), false));
+            draft.reach(1, 0);
+            draft.is_full(0, 1_000)
+        };
+        assert!(!is_full("on") && is_full(&"x".repeat(100 * ROW_TEXT_BYTES)));
+    }
+
+    #[test]
+    fn rows_are_sorted_by_names_and_time_with_each_reading_once() {
+        let mut draft = Draft::after(0);
+        let readings = [("b", 2, "on"), ("a", 2, "on"), ("b", 2, "off"), ("b", 1, "on"), ("b", 2, "on")];
+        for (device, time_us, text) in readings {
+            let series = draft.named_series(device, "state");
+            draft.push_reading(series, time_us, &Value::Text(text.into()), false);
+        }
+        let shown = |row: DraftRow| (draft.names(row.series).0, row.time_us, draft.row(row).value);
+        let expected = [("a", 2, "on"), ("b", 1, "on"), ("b", 2, "on"), ("b", 2, "off")];
+        let expected = expected.map(|(device, time_us, text)| (device, time_us, Value::Text(text.into())));
+        assert_eq!(draft.sorted().into_iter().map(shown).collect::<Vec<_>>(), expected);
     }
 
     #[test]

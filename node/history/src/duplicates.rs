@@ -46,7 +46,7 @@ impl<'a> LateReadings<'a> {
         times.sort_unstable();
         let mut by_device = BTreeMap::<_, Vec<_>>::new();
         for (time_us, index) in times.iter().copied() {
-            let (device, _) = &draft.names[rows[index].series as usize];
+            let (device, _) = draft.names(rows[index].series);
             by_device.entry(device.as_bytes()).or_default().push((time_us, index));
         }
         Self { draft, rows, times, by_device, is_stored: vec![false; rows.len()] }
@@ -72,7 +72,7 @@ impl<'a> LateReadings<'a> {
         let simultaneous = from(times, stored.time_us).iter().take_while(|(time_us, _)| *time_us == stored.time_us);
         for (_, index) in simultaneous {
             let row = self.rows[*index];
-            let is_same_attribute = self.draft.names[row.series as usize].1.as_bytes() == attribute;
+            let is_same_attribute = self.draft.names(row.series).1.as_bytes() == attribute;
             if stored.event == Event::Reported && is_same_attribute && self.draft.row(row).value == stored.value {
                 self.is_stored[*index] = true;
             }

@@ -8,6 +8,7 @@ mod reader;
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use parquet::basic::{Compression, Encoding};
 use parquet::data_type::{ByteArray, ByteArrayType, DataType, DoubleType, Int64Type};
 use parquet::errors::ParquetError;
@@ -19,7 +20,7 @@ use parquet::schema::types::ColumnPath;
 pub use reader::is_sound;
 pub(crate) use reader::{Group, Reader, Times};
 
-use crate::draft::{Draft, DraftRow, DraftValue};
+use crate::draft::{Draft, DraftRow, DraftValue, TextId, Texts};
 use crate::row::Event;
 
 const SCHEMA: &str = "message history {
@@ -46,6 +47,9 @@ const COMMITTED_US: &str = "kvarter.committed_us";
 /// More rows would be read for one series, fewer would make the footer large.
 const GROUP_ROWS: usize = 10_000;
 
+/// Texts that need a larger dictionary in one group hardly repeat, and are cheaper to write without one.
+const TEXT_DICTIONARY_BYTES_MAX: usize = 64 << 10;
+
 /// The content of a file with `rows`, which are sorted rows of `draft`.
 pub(crate) fn encode(draft: &Draft, rows: &[DraftRow]) -> Result<Vec<u8>, ParquetError> {
     let schema = Arc::new(parse_message_type(SCHEMA)?);
@@ -60,14 +64,14 @@ pub(crate) fn encode(draft: &Draft, rows: &[DraftRow]) -> Result<Vec<u8>, Parque
         .set_column_statistics_enabled(time.clone(), EnabledStatistics::Chunk)
         .set_column_dictionary_enabled(time.clone(), false)
         .set_column_encoding(time, Encoding::DELTA_BINARY_PACKED)
+        .set_column_dictionary_page_size_limit(ColumnPath::from("text"), TEXT_DICTIONARY_BYTES_MAX)
         .set_key_value_metadata(Some(vec![committed, checksums::blank(rows.len().div_ceil(GROUP_ROWS))]))
         .build();
     let mut content = Vec::new();
     let mut writer = SerializedFileWriter::new(&mut content, schema, Arc::new(properties))?;
-    let names: Vec<_> = draft.names.iter().map(|(device, attribute)| [bytes(device), bytes(attribute)]).collect();
     for rows in rows.chunks(GROUP_ROWS) {
         let mut group = writer.next_row_group()?;
-        write_group(draft, &names, rows, &mut group)?;
+        write_group(draft, rows, &mut group)?;
         group.close()?;
     }
     let metadata = writer.close()?;
@@ -77,52 +81,53 @@ pub(crate) fn encode(draft: &Draft, rows: &[DraftRow]) -> Result<Vec<u8>, Parque
 
 fn write_group<W: std::io::Write + Send>(
     draft: &Draft,
-    names: &[[ByteArray; 2]],
     rows: &[DraftRow],
     group: &mut SerializedRowGroupWriter<'_, W>,
 ) -> Result<(), ParquetError> {
-    let name = |part: usize| rows.iter().map(|row| names[row.series as usize][part].clone()).collect::<Vec<_>>();
-    let events = Event::ALL.map(|event| ByteArray::from(event.name()));
-    let numbers =
-        rows.iter().map(|row| if let DraftValue::Number(bits) = row.value { Some(f64::from_bits(bits)) } else { None });
-    let word = |place: u32| bytes(&draft.words[place as usize]);
-    let texts = rows.iter().map(|row| if let DraftValue::Text(place) = row.value { Some(word(place)) } else { None });
-    let who = rows.iter().map(|row| (row.who > 0).then(|| word(row.who)));
-    required::<ByteArrayType, _>(group, &name(0))?;
-    required::<ByteArrayType, _>(group, &name(1))?;
-    required::<Int64Type, _>(group, &rows.iter().map(|row| row.time_us).collect::<Vec<_>>())?;
-    required::<ByteArrayType, _>(
-        group,
-        &rows.iter().map(|row| events[row.event as usize].clone()).collect::<Vec<_>>(),
-    )?;
-    optional::<DoubleType, _>(group, numbers)?;
-    optional::<ByteArrayType, _>(group, texts)?;
-    optional::<ByteArrayType, _>(group, who)
+    let series = rows.iter().map(|row| draft.series[row.series as usize]);
+    let devices: Vec<_> = series.clone().map(|series| series.device).collect();
+    let attributes: Vec<_> = series.map(|series| series.attribute).collect();
+    let times_us: Vec<_> = rows.iter().map(|row| row.time_us).collect();
+    let events: Vec<_> = rows.iter().map(|row| Bytes::from_static(row.event.name().as_bytes()).into()).collect();
+    write_column::<ByteArrayType, _>(group, &byte_arrays(&draft.texts, &devices), None)?;
+    write_column::<ByteArrayType, _>(group, &byte_arrays(&draft.texts, &attributes), None)?;
+    write_column::<Int64Type, _>(group, &times_us, None)?;
+    write_column::<ByteArrayType, _>(group, &events, None)?;
+
+    let number =
+        |row: &DraftRow| if let DraftValue::Number(bits) = row.value { Some(f64::from_bits(bits)) } else { None };
+    let (numbers, levels) = optional(rows, number);
+    write_column::<DoubleType, _>(group, &numbers, Some(&levels))?;
+    let (texts, levels) = optional(rows, |row| if let DraftValue::Text(text) = row.value { Some(text) } else { None });
+    write_column::<ByteArrayType, _>(group, &byte_arrays(&draft.texts, &texts), Some(&levels))?;
+    let (who, levels) = optional(rows, |row| (row.who != TextId::EMPTY).then_some(row.who));
+    write_column::<ByteArrayType, _>(group, &byte_arrays(&draft.texts, &who), Some(&levels))
 }
 
-fn bytes(text: &str) -> ByteArray {
-    ByteArray::from(text)
+/// The values that are present, and for each row the definition level that says so.
+fn optional<T>(rows: &[DraftRow], value: impl Fn(&DraftRow) -> Option<T>) -> (Vec<T>, Vec<i16>) {
+    let levels = rows.iter().map(|row| i16::from(value(row).is_some())).collect();
+    (rows.iter().filter_map(value).collect(), levels)
 }
 
-fn required<T: DataType, W: std::io::Write + Send>(
+/// The texts with these ids, as slices of one allocation.
+fn byte_arrays(texts: &Texts, ids: &[TextId]) -> Vec<ByteArray> {
+    let runs = ids.chunk_by(TextId::eq);
+    let distinct: Vec<&str> = runs.clone().map(|run| &texts[run[0]]).collect();
+    let mut rest = Bytes::from(distinct.concat());
+    let mut arrays = Vec::with_capacity(ids.len());
+    for (run, text) in runs.zip(distinct) {
+        arrays.extend(std::iter::repeat_n(ByteArray::from(rest.split_to(text.len())), run.len()));
+    }
+    arrays
+}
+
+fn write_column<T: DataType, W: std::io::Write + Send>(
     group: &mut SerializedRowGroupWriter<'_, W>,
     values: &[T::T],
+    levels: Option<&[i16]>,
 ) -> Result<(), ParquetError> {
     let mut column = group.next_column()?.ok_or_else(|| ParquetError::General("too many columns".to_owned()))?;
-    column.typed::<T>().write_batch(values, None, None)?;
-    column.close()
-}
-
-fn optional<T: DataType, W: std::io::Write + Send>(
-    group: &mut SerializedRowGroupWriter<'_, W>,
-    values: impl Iterator<Item = Option<T::T>>,
-) -> Result<(), ParquetError> {
-    let (mut levels, mut present) = (Vec::new(), Vec::new());
-    for value in values {
-        levels.push(i16::from(value.is_some()));
-        present.extend(value);
-    }
-    let mut column = group.next_column()?.ok_or_else(|| ParquetError::General("too many columns".to_owned()))?;
-    column.typed::<T>().write_batch(&present, Some(&levels), None)?;
+    column.typed::<T>().write_batch(values, levels, None)?;
     column.close()
 }

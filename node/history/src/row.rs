@@ -37,9 +37,9 @@ impl Event {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum Value {
+pub enum Value<Text = Arc<str>> {
     Number(f64),
-    Text(Arc<str>),
+    Text(Text),
     None,
 }
 

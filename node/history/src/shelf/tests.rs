@@ -19,8 +19,8 @@ fn hour(number: i64, devices: u32) -> Draft {
     for minute in 0..60 {
         let time_us = number * HOUR_US + minute * MINUTE_US;
         for device in 0..devices {
-            let names = || Some((format!("a/lamp-{device}").into(), "dimmingLevel".into()));
-            let series = draft.series(device, 1, names).unwrap();
+            let name = format!("a/lamp-{device}");
+            let series = draft.series(device, 1, || Some((&name, "dimmingLevel"))).unwrap();
             draft.push_reading(series, time_us, &Value::Number(minute as f64), false);
         }
         draft.reach(draft.last() + 1, time_us);
@@ -31,7 +31,7 @@ fn hour(number: i64, devices: u32) -> Draft {
 /// One entry after `last` with readings of the lamp: minute and value.
 fn upload(last: u64, readings: &[(i64, f64)], is_late: bool) -> Draft {
     let mut draft = Draft::after(last);
-    let series = draft.named_series(LAMP.device.into(), LAMP.attribute.into()).unwrap();
+    let series = draft.named_series(LAMP.device, LAMP.attribute);
     for (minute, value) in readings {
         draft.push_reading(series, minute * MINUTE_US, &Value::Number(*value), is_late);
     }
@@ -153,19 +153,19 @@ fn an_uncertain_value_comes_back_marked_and_counts_in_no_summary() {
 fn texts_commands_and_retirements_come_back() {
     let (_dir, mut shelf) = shelf_with(0..0, 0);
     let mut draft = Draft::after(0);
-    let series = draft.series(7, 2, || Some(("a/lamp-7".into(), "dimmingLevel".into()))).unwrap();
-    let text = Value::Text("på vej, 🚲".into());
-    draft.push_reading(series, 1, &text, false);
-    let command = draft.named_series("a/lamp-7".into(), "set_level".into()).unwrap();
+    let series = draft.series(7, 2, || Some(("a/lamp-7", "dimmingLevel"))).unwrap();
+    let text = "på vej, 🚲";
+    draft.push_reading(series, 1, &Value::Text(text.into()), false);
+    let command = draft.named_series("a/lamp-7", "set_level");
     draft.push(command, Event::Command, 2, &Value::None, "client:anna");
-    let device = draft.named_series("a/lamp-7".into(), "".into()).unwrap();
+    let device = draft.named_series("a/lamp-7", "");
     draft.push(device, Event::Retired, 3, &Value::Text("luminaire".into()), "client:anna");
     draft.reach(1, 3);
     shelf.add(&draft).unwrap();
     let search = Search::new(&shelf, Vec::new(), LAMP, &|| false);
     let found = search.summarize(query(0..1, 10)).unwrap();
     let events: Vec<_> = found.events.iter().map(|row| row.event).collect();
-    assert_eq!((&found.points[0].value, events), (&text, vec![Event::Command, Event::Retired]));
+    assert_eq!((&found.points[0].value, events), (&Value::Text(text.into()), vec![Event::Command, Event::Retired]));
     assert_eq!(search.retired_kinds(0).unwrap(), [Arc::from("luminaire")]);
     assert_eq!(search.summarize(query(1..2, 10)).unwrap().initial, None, "the value ended with its device");
 }

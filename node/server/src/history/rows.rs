@@ -1,5 +1,7 @@
 //! What history has of a fact: nothing of personal attributes. Pure.
 
+use std::borrow::Cow;
+
 use kvarter_actors::message::{self, fact::Fact as Logged};
 use kvarter_actors::{AttributeNumber, Catalog, DeviceNumber, ReadingMark, ShardState, ValueRef};
 use kvarter_history::{Draft, Event, Value};
@@ -47,15 +49,13 @@ pub(super) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState,
                 });
                 let said = format!("{}{}", issued.action, arguments.collect::<String>());
                 let who = if issued.service.is_empty() { caller } else { &issued.service };
-                if let Some(series) = draft.named_series(name.into(), issued.action.as_str().into()) {
-                    draft.push(series, Event::Command, facts.time_us, &Value::Text(said.into()), who);
-                }
+                let series = draft.named_series(name, &issued.action);
+                draft.push(series, Event::Command, facts.time_us, &Value::Text(said.into()), who);
             }
             Some(Logged::DeviceRetired(retired)) => {
                 let Some((name, kind)) = state.identity(DeviceNumber(retired.device)) else { continue };
-                if let Some(series) = draft.named_series(name.into(), "".into()) {
-                    draft.push(series, Event::Retired, facts.time_us, &Value::Text(kind.into()), caller);
-                }
+                let series = draft.named_series(name, "");
+                draft.push(series, Event::Retired, facts.time_us, &Value::Text(kind.into()), caller);
             }
             _ => {}
         }
@@ -66,11 +66,11 @@ fn series(draft: &mut Draft, device: u32, attribute: u32, state: &ShardState, ca
     draft.series(device, attribute, || {
         let (name, kind) = state.identity(DeviceNumber(device))?;
         let attribute = catalog.kind(kind)?.attribute(AttributeNumber::from_message(attribute)?)?;
-        (!attribute.is_personal()).then(|| (name.into(), attribute.name.as_str().into()))
+        (!attribute.is_personal()).then_some((name, attribute.name.as_str()))
     })
 }
 
-fn value_of(value: ValueRef<'_>) -> Value {
+fn value_of(value: ValueRef<'_>) -> Value<Cow<'_, str>> {
     match value {
         ValueRef::Text(text) => Value::Text(text.into()),
         ValueRef::Boolean(boolean) => Value::Text(if boolean { "true" } else { "false" }.into()),
@@ -79,7 +79,7 @@ fn value_of(value: ValueRef<'_>) -> Value {
     }
 }
 
-fn text(value: &Value) -> String {
+fn text(value: &Value<Cow<'_, str>>) -> String {
     match value {
         Value::Number(number) => number.to_string(),
         Value::Text(text) => text.to_string(),

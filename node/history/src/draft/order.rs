@@ -1,0 +1,69 @@
+//! Puts the rows of a draft into the order of a file. Only the series are sorted by their names; rows are counted into place.
+
+use std::collections::HashSet;
+
+use super::{Draft, DraftRow, DraftValue};
+use crate::row::Event;
+
+/// What makes two readings of one series and time the same.
+#[derive(PartialEq, Eq, Hash)]
+enum Content<'a> {
+    Number(u64),
+    Text(&'a str),
+    None,
+}
+
+impl Draft {
+    /// The rows by device, attribute and time, with each reading once.
+    pub(crate) fn sorted(&self) -> Vec<DraftRow> {
+        let ranks = self.ranks();
+        let rank = |row: &DraftRow| ranks[row.series as usize];
+        let mut starts = vec![0; ranks.len() + 1];
+        for row in &self.rows {
+            starts[rank(row) + 1] += 1;
+        }
+        for index in 1..starts.len() {
+            starts[index] += starts[index - 1];
+        }
+        let mut rows = self.rows.clone();
+        for row in &self.rows {
+            rows[starts[rank(row)]] = *row;
+            starts[rank(row)] += 1;
+        }
+        for of_series in rows.chunk_by_mut(|one, other| rank(one) == rank(other)) {
+            of_series.sort_by_key(|row| row.time_us);
+        }
+
+        let mut seen = HashSet::new();
+        rows.dedup_by(|row, kept| {
+            if row.time_us != kept.time_us || rank(row) != rank(kept) {
+                return false;
+            }
+            let key = |row: &DraftRow| (rank(row), row.time_us, self.content(row.value));
+            if kept.event == Event::Reported {
+                seen.insert(key(kept));
+            }
+            row.event == Event::Reported && seen.contains(&key(row))
+        });
+        rows
+    }
+
+    /// The rank of each series by its names. A name that was registered again has several series of the same rank.
+    fn ranks(&self) -> Vec<usize> {
+        let mut sorted: Vec<u32> = (0..).take(self.series.len()).collect();
+        sorted.sort_by_key(|series| self.names(*series));
+        let mut ranks = vec![0; sorted.len()];
+        for (rank, same) in sorted.chunk_by(|one, other| self.names(*one) == self.names(*other)).enumerate() {
+            same.iter().for_each(|series| ranks[*series as usize] = rank);
+        }
+        ranks
+    }
+
+    fn content(&self, value: DraftValue) -> Content<'_> {
+        match value {
+            DraftValue::Number(bits) => Content::Number(bits),
+            DraftValue::Text(text) => Content::Text(&self.texts[text]),
+            DraftValue::None => Content::None,
+        }
+    }
+}
