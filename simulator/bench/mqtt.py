@@ -7,22 +7,18 @@ all its messages as fast as the broker takes them, and ends when the connector h
 
 import argparse
 import json
-import os
 import socket
-import subprocess
 import tempfile
 import time
-from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
-WAIT_MAX_S = 900
-POLL_PAUSE_S = 0.01
-"""For files. Twins are polled less often, since that starts a process."""
+from local_processes import WAIT_MAX_S, Launcher, processor_s, resident_mb, wait_for
+
 TWIN_PAUSE_S = 0.5
+"""Twins are polled less often than files, since that starts a process."""
 DISTRICT_DEVICES = 10_000
 MOSQUITTO_IN_FLIGHT = 20
 """The default of `max_inflight_messages`."""
@@ -93,63 +89,15 @@ def publish(port: int, packets: list[bytes]) -> None:
             raise SystemExit("Mosquitto has closed the publisher's connection")
 
 
-def wait_for(what: str, is_reached: Callable[[], object], pause_s: float = POLL_PAUSE_S) -> None:
-    give_up = time.monotonic() + WAIT_MAX_S
-    while not is_reached():
-        if time.monotonic() > give_up:
-            raise SystemExit(f"not within {WAIT_MAX_S} s: {what}")
-        time.sleep(pause_s)
-
-
-def processor_s(pid: int) -> float:
-    user, system = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[11:13]
-    return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
-
-
-def resident_mb(pid: int) -> float:
-    return int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 1e6
-
-
-@dataclass(frozen=True)
-class Process:
-    popen: subprocess.Popen[bytes]
-    log: Path
-
-    def has_logged(self, text: str) -> bool:
-        if self.popen.poll() is not None:
-            raise SystemExit(f"{self.log.stem} has ended:\n{self.log.read_text()}")
-        return text in self.log.read_text()
-
-
-class Bench:
+class Bench(Launcher):
     def __init__(self, program: str, mosquitto: str, directory: Path, devices: int) -> None:
-        self.program = program
+        super().__init__(program, directory)
         self.mosquitto = mosquitto
-        self.directory = directory
         self.devices = devices
         self.published = 0
         self.start_s = time.time() - 3_600
         self.profile = directory / "connector.toml"
-        self.environment = os.environ | {
-            "KVARTER_PROFILE": str(directory / "cluster/client.toml"),
-            "KVARTER_NODE__ACCESS__READINGS_PER_SECOND": str(READINGS_PER_SECOND),
-        }
-        self.environment.pop("KVARTER_ENDPOINT", None)
-
-    @contextmanager
-    def running(self, name: str, command: list[str]) -> Iterator[Process]:
-        log = self.directory / f"{name}.log"
-        with log.open("w") as output:
-            popen = subprocess.Popen(command, env=self.environment, stdout=output, stderr=output)
-        try:
-            yield Process(popen, log)
-        finally:
-            popen.terminate()
-            popen.wait()
-
-    def ask(self, *arguments: str) -> str:
-        command = [self.program, *arguments]
-        return subprocess.run(command, env=self.environment, text=True, stdout=subprocess.PIPE, check=True).stdout
+        self.environment["KVARTER_NODE__ACCESS__READINGS_PER_SECOND"] = str(READINGS_PER_SECOND)
 
     def counts(self) -> tuple[int, int]:
         """The connector's accepted and refused messages."""
@@ -217,11 +165,8 @@ def main() -> None:
     ]
     with tempfile.TemporaryDirectory() as directory:
         bench = Bench(options.program, options.mosquitto, Path(directory), options.devices)
-        dev = [options.program, "dev", "--idle", "--nodes", str(options.nodes), "--data", f"{directory}/cluster"]
-        with bench.running("cluster", dev) as cluster:
-            wait_for("the cluster", lambda: cluster.has_logged("Ctrl-C"))
-            bench.ask("client", "add", CONNECTOR, "--out", str(bench.profile))
-            bench.ask("role", "grant", "gateway", f"client:{CONNECTOR}", "--label", f"connector={CONNECTOR}")
+        with bench.cluster(options.nodes):
+            bench.add_connector(CONNECTOR, bench.profile)
             size = len(uplink(0, 1, bench.start_s)[1])
             print(f"{options.devices} devices, messages of {size} bytes with 3 readings, {options.nodes} nodes")
             print(row("devices", "MQTT", "max_inflight", "messages", "messages/s", "CPU µs each", "resident MB"))

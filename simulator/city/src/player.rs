@@ -83,6 +83,12 @@ impl Player {
         Ok(Self { client: client.clone(), stage })
     }
 
+    /// Leaves the beginning of the play out of the latencies.
+    pub fn with_warm_up(mut self, warm_up: Duration) -> Self {
+        self.stage.warm_up = warm_up;
+        self
+    }
+
     /// Plays until the world ends or `stop`. Then waits, within the time limit, until everything sent has its outcome
     /// and the devices have received no command for a second. Updates `status`.
     pub async fn run(self, stop: &CancellationToken, status: &watch::Sender<PlayStatus>) -> PlayReport {

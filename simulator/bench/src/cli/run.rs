@@ -57,6 +57,9 @@ pub(super) struct RunArgs {
     /// Stop after this time, e.g. 60s; by default at the end of the replay, or with Ctrl-C
     #[arg(long = "for", value_name = "TIME", value_parser = parse_duration)]
     duration: Option<Duration>,
+    /// Time at the beginning that is left out of the latencies
+    #[arg(long, value_name = "TIME", default_value = "0s", value_parser = parse_duration, conflicts_with = "mqtt")]
+    warm_up: Duration,
     /// Number of parallel gateway streams
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=64))]
     streams: u32,
@@ -83,7 +86,7 @@ impl RunArgs {
         let world = self.world()?;
         let client = self.connection.connect().await?;
         let options = PlayOptions { speed: self.speed, gateways: self.streams, patience: self.patience };
-        let player = Player::prepare(&client, world, options).await?;
+        let player = Player::prepare(&client, world, options).await?.with_warm_up(self.warm_up);
 
         let mut tasks = JoinSet::new();
         let stop = stop_token(self.duration, &mut tasks)?;

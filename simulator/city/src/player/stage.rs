@@ -49,6 +49,8 @@ pub(super) struct Stage {
     beats: Interval,
     started: Instant,
     patience: Duration,
+    /// The beginning of the play that is left out of the latencies.
+    pub(super) warm_up: Duration,
     /// The time up to which the world has been measured.
     position: Timestamp,
     ordered_at: Instant,
@@ -90,6 +92,7 @@ impl Stage {
             beats,
             started: now,
             patience: options.patience,
+            warm_up: Duration::ZERO,
             ordered_at: now,
             latencies: Latencies::default(),
             status: PlayStatus { simulated: position, ..PlayStatus::default() },
@@ -270,7 +273,9 @@ impl Stage {
     }
 
     fn measure_latency(&mut self, acknowledgement: &BatchAcknowledgement) {
-        self.latencies.record_many(acknowledgement.elapsed, acknowledgement.readings.len() as u64);
+        if self.started.elapsed() >= self.warm_up {
+            self.latencies.record_many(acknowledgement.elapsed, acknowledgement.readings.len() as u64);
+        }
     }
 
     fn obey_command(&mut self, gateway: usize, delivery: v1::CommandDelivery) {

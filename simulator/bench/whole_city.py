@@ -1,0 +1,133 @@
+#!/usr/bin/env python3
+"""Measures three nodes that run Copenhagen in real time: all services automatic, a map open, a connector running.
+
+Starts its own cluster on loopback, and ends it. Needs Linux. The map is the stream that the page reads; a browser
+would take the processors from the nodes. The connector gets ten messages a second by HTTP.
+"""
+
+import argparse
+import json
+import os
+import signal
+import socket
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from threading import Event
+from urllib.parse import urljoin
+from urllib.request import HTTPCookieProcessor, ProxyHandler, Request, build_opener
+
+from local_processes import WAIT_MAX_S, Launcher, processor_s, resident_mb, wait_for
+
+CONNECTOR = "bins"
+BINS = 100
+MESSAGE_PAUSE_S = 0.1
+SERVICES_START_S = 15
+"""By then, the services of the city have their twins."""
+
+
+def watch_map(link: str, stop: Event) -> None:
+    browser = build_opener(ProxyHandler({}), HTTPCookieProcessor())
+    browser.open(link, timeout=WAIT_MAX_S).close()
+    empty_message = bytes(5)
+    headers = {"content-type": "application/connect+proto"}
+    request = Request(urljoin(link, "/kvarter.v1.MapService/WatchMap"), empty_message, headers)
+    with browser.open(request, timeout=WAIT_MAX_S) as updates:
+        while not stop.is_set():
+            if not updates.read1(1 << 20):
+                raise SystemExit("the stream of the map has ended")
+
+
+def post_levels(port: int, stop: Event) -> None:
+    sensors = build_opener(ProxyHandler({}))
+    count = 0
+    while not stop.wait(MESSAGE_PAUSE_S):
+        count += 1
+        message = json.dumps({"fillingLevel": count % 53 / 100}).encode()
+        sensors.open(f"http://127.0.0.1:{port}/devices/bin-{count % BINS}", message, WAIT_MAX_S).close()
+
+
+def switch_on(launcher: Launcher) -> None:
+    names = [json.loads(line)["device"]["name"] for line in launcher.ask("service", "list", "--json").splitlines()]
+    services = sorted({name.rsplit("/", 1)[1] for name in names})
+    for service in services:
+        launcher.ask("service", "set", service, "automatic")
+    print(f"automatic: {len(names)} instances of {', '.join(services)}", flush=True)
+
+
+def measure(pids: list[int], until_s: float) -> None:
+    began_s = time.monotonic()
+    if began_s >= until_s:
+        raise SystemExit("switching the services on took the whole run: give a longer --warm-up")
+    used_s = sum(map(processor_s, pids))
+    largest_mb = []
+    while time.monotonic() < until_s:
+        largest_mb.append(max(map(resident_mb, pids)))
+        time.sleep(1)
+    seconds = time.monotonic() - began_s
+    cores = (sum(map(processor_s, pids)) - used_s) / seconds
+    mean_mb = sum(largest_mb) / len(largest_mb)
+    print(f"over {seconds:.0f} s: {cores:.2f} cores; largest node {mean_mb:.0f} MB, at most {max(largest_mb):.0f} MB")
+
+
+def kill(launcher: Launcher, pid: int) -> None:
+    def is_whole() -> bool:
+        return "3 of 3 nodes" in launcher.ask("cluster", "status")
+
+    os.kill(pid, signal.SIGKILL)
+    killed_s = time.monotonic()
+    wait_for("the node is missed", lambda: not is_whole(), 1)
+    wait_for("the node is back", is_whole, 1)
+    print(f"a killed node, which is started again after 10 s, is back after {time.monotonic() - killed_s:.0f} s")
+
+
+def play(launcher: Launcher, options: argparse.Namespace) -> None:
+    pids = [node["pid"] for node in json.loads((launcher.directory / "cluster/fleet.json").read_text())]
+    profile = launcher.directory / "connector.toml"
+    launcher.add_connector(CONNECTOR, profile)
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    connect = [launcher.program, "connect", "http", "--listen", f"127.0.0.1:{port}", "--profile", str(profile)]
+    connect += ["--name", CONNECTOR, "--kind", "waste_container", "--district", "street"]
+    simulate = [f"{launcher.program}-sim", "run", "--preset", "copenhagen", "--devices", str(options.devices)]
+    simulate += ["--speed", "1", f"--warm-up={options.warm_up}s", f"--for={options.warm_up + options.seconds + WAIT_MAX_S}s"]
+    stop = Event()
+    with launcher.running("city", simulate) as city, launcher.running("connector", connect), ThreadPoolExecutor() as pool:
+        wait_for("the registration", lambda: city.has_logged("acknowledged"), 1)
+        warm_s = time.monotonic() + options.warm_up
+        link = json.loads(launcher.ask("page", "open", "--json"))["address"]
+        clients = [pool.submit(watch_map, link, stop), pool.submit(post_levels, port, stop)]
+        try:
+            time.sleep(SERVICES_START_S)
+            switch_on(launcher)
+            time.sleep(max(0, warm_s - time.monotonic()))
+            measure(pids, warm_s + options.seconds)
+            print(city.log.read_text().splitlines()[-1], flush=True)
+        finally:
+            stop.set()
+        for client in clients:
+            client.result()
+        if options.kill:
+            kill(launcher, pids[0])
+        city.popen.send_signal(signal.SIGINT)
+        city.popen.wait()
+        print(city.log.read_text().rsplit("\n\n", 1)[-1], end="")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+    parser.add_argument("program", help="path of kvarter, with kvarter-sim beside it")
+    parser.add_argument("--devices", type=int, default=1_000_000, help="of the city")
+    parser.add_argument("--warm-up", type=int, default=120, help="seconds after the registration that are left out")
+    parser.add_argument("--seconds", type=int, default=120, help="of the measurement")
+    parser.add_argument("--kill", action="store_true", help="then kill a node, and wait until it is back")
+    options = parser.parse_args()
+    with tempfile.TemporaryDirectory() as directory:
+        launcher = Launcher(options.program, Path(directory))
+        with launcher.cluster(nodes=3):
+            play(launcher, options)
+
+
+if __name__ == "__main__":
+    main()
