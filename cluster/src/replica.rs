@@ -27,9 +27,10 @@ use content::{AnyContent, Pages, Payloads};
 pub(crate) use content::{AnyState, Content, Recents};
 
 /// Maximum that is replayed at a start: a tenth of a second for each group, or as many bytes as the last checkpoint
-/// wrote.
-const REPLAY_ENTRIES_MAX: u64 = 2_000;
+/// wrote. So checkpoints of a large state cost no more than its log.
 const REPLAY_BYTES_MAX: u64 = 4 << 20;
+/// Replaying an entry takes as long as this many bytes of its payload.
+const REPLAY_ENTRY_BYTES: u64 = 2 << 10;
 
 /// The state of one replica, shared by the Raft core, readers and the checkpoint.
 pub(crate) struct Replica {
@@ -178,7 +179,7 @@ impl Replica {
         // Saturates: an installed state is durable before it is visible.
         let entries = applied.saturating_sub(position.checkpoint.unwrap_or_default().0);
         let bytes = position.applied_bytes - position.checkpoint_applied_bytes;
-        entries >= REPLAY_ENTRIES_MAX || bytes >= REPLAY_BYTES_MAX.max(position.written_bytes)
+        bytes + entries * REPLAY_ENTRY_BYTES >= REPLAY_BYTES_MAX.max(position.written_bytes)
     }
 
     pub(crate) fn staleness(&self) -> Option<Duration> {
