@@ -5,10 +5,10 @@
 //! applied at once to a clone of the state (cheap with copy-on-write pages), which is discarded with the decider. Only
 //! readings are not, since they are too many: [`readings`] keeps their changes.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fnv::FnvHashMap;
 use kvarter_access::Rights;
 use kvarter_cluster::{LogIndex, NodeId, Timestamp};
 use prost::Message;
@@ -133,7 +133,7 @@ pub struct Decider<'a> {
     /// Kinds by their index in the state, cached.
     kinds: Vec<Option<Arc<Kind>>>,
     /// Changes by this batch's readings, by device.
-    touched: HashMap<DeviceNumber, readings::Touched>,
+    touched: FnvHashMap<DeviceNumber, readings::Touched>,
     facts: Vec<message::Fact>,
     /// Ordinal of the next fact.
     ordinal: u32,
@@ -156,7 +156,7 @@ impl<'a> Decider<'a> {
             now,
             scratch,
             kinds: Vec::new(),
-            touched: HashMap::new(),
+            touched: FnvHashMap::default(),
             facts: Vec::new(),
             ordinal: 0,
             payload_bytes: 0,

@@ -196,27 +196,13 @@ impl Reader<'_> {
         let class_of = |kind: &str| self.catalog.kind(kind).map(|kind| kind.class as i32 + 1);
         let matches = |twin: TwinRef<'_>| {
             is_in_district(twin.name(), &request.district)
-                && (request.kind.is_empty() || twin.kind() == request.kind)
                 && (request.class == 0 || class_of(twin.kind()) == Some(request.class))
                 && !(request.skips_closed && twin.twin.until_us.is_some())
                 && self.may_read(twin)
                 && filter.as_ref().is_none_or(|filter| filter.matches(twin, |attribute| self.may_see(twin, attribute)))
         };
         let (mut twins, mut bytes, mut next_device) = (Vec::new(), 0, None);
-        let from = DeviceNumber(request.from_device);
-        // Services are few compared with devices, and are listed often.
-        let service = Class::Service as i32 + 1;
-        let is_of_services = request.class == service || class_of(&request.kind) == Some(service);
-        let mut services: Vec<_> = self
-            .state
-            .services()
-            .filter(|_| is_of_services)
-            .filter_map(|it| self.state.device_named(&it.name))
-            .collect();
-        services.retain(|twin| twin.number() >= from);
-        services.sort_by_key(|twin| twin.number());
-        let devices = self.state.devices(from).take_while(|_| !is_of_services);
-        for (looked_at, twin) in services.into_iter().chain(devices).enumerate() {
+        for (looked_at, twin) in self.candidates(request).enumerate() {
             let is_match = matches(twin);
             let is_full = twins.len() == limit || bytes > LIST_BYTES_MAX;
             if looked_at == LOOKED_AT_MAX || is_match && is_full {
@@ -230,6 +216,25 @@ impl Reader<'_> {
             }
         }
         self.listed(twins, next_device)
+    }
+
+    /// The twins that a list examines, by number: those of its kind, if it names one. A service needs a record.
+    fn candidates(&self, request: &message::ListTwins) -> Box<dyn Iterator<Item = TwinRef<'_>> + '_> {
+        let from = DeviceNumber(request.from_device);
+        if !request.kind.is_empty() {
+            let is_listed = |twin: &TwinRef<'_>| {
+                twin.twin.identity.class != Class::Service || self.state.service(twin.name()).is_some()
+            };
+            return Box::new(self.state.of_kind(&request.kind, from).filter(is_listed));
+        }
+        if request.class != Class::Service as i32 + 1 {
+            return Box::new(self.state.devices(from));
+        }
+        // Services are few compared with devices, and are listed often.
+        let services = self.state.services().filter_map(|service| self.state.device_named(&service.name));
+        let mut services: Vec<_> = services.filter(|twin| twin.number() >= from).collect();
+        services.sort_by_key(|twin| twin.number());
+        Box::new(services.into_iter())
     }
 
     fn listed(&self, twins: Vec<message::Twin>, next_device: Option<u32>) -> Reply {

@@ -122,8 +122,26 @@ impl ShardState {
 
     /// Devices with number `from` or above that are not retired, by number.
     pub fn devices(&self, from: DeviceNumber) -> impl Iterator<Item = TwinRef<'_>> {
+        self.devices_on_pages(from, |_| true)
+    }
+
+    /// Those of [`Self::devices`] that are of a kind. Pages without any cost next to nothing.
+    pub(crate) fn of_kind(&self, kind: &str, from: DeviceNumber) -> impl Iterator<Item = TwinRef<'_>> + use<'_> {
+        let kind = self.header().and_then(|header| header.kind_index(kind));
+        kind.into_iter().flat_map(move |kind| {
+            let twins = self.devices_on_pages(from, move |page| page.may_have(kind));
+            twins.filter(move |twin| twin.twin.identity.kind == kind)
+        })
+    }
+
+    fn devices_on_pages(
+        &self,
+        from: DeviceNumber,
+        is_wanted: impl Fn(&twins::TwinsPage) -> bool,
+    ) -> impl Iterator<Item = TwinRef<'_>> {
         let (first_page, first_slot) = page::place(from.0, twins::PER_PAGE);
-        let twins = self.twins.iter_from(first_page).flat_map(move |(number, page)| {
+        let pages = self.twins.iter_from(first_page).filter(move |(_, page)| is_wanted(page));
+        let twins = pages.flat_map(move |(number, page)| {
             let from = if number == first_page { first_slot } else { 0 };
             page.iter().filter(move |(slot, _)| *slot >= from).map(move |(slot, twin)| (number, slot, twin))
         });

@@ -28,8 +28,8 @@ impl Decider<'_> {
         let share = self.limits.district_devices_max as usize / 2;
         let records = self.scratch.header().map_or(0, |header| header.count_of(Class::Record, district));
         if !step.records.is_empty() && records as usize + step.records.len() > share {
-            let twins = self.scratch.devices(DeviceNumber(0));
-            let alarms = twins.filter(|twin| twin.kind() == RECORD && district_of_short(twin.name()) == district);
+            let twins = self.scratch.of_kind(RECORD, DeviceNumber(0));
+            let alarms = twins.filter(|twin| district_of_short(twin.name()) == district);
             let alarms: Vec<_> = alarms.collect();
             let excess = (alarms.len() + step.records.len()).saturating_sub(share);
             let changed: BTreeSet<&str> = step.wishes.iter().map(|wish| wish.name.as_str()).collect();

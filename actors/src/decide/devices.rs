@@ -180,8 +180,8 @@ impl Decider<'_> {
         if !request.retired_or_not && self.catalog.kind(kind).is_none_or(|known| !known.is_retired) {
             return Err(Failure::new(FailureReason::Conflict, format!("kind `{kind}` is not retired")));
         }
-        let devices = self.scratch.devices(DeviceNumber(0)).filter(|device| device.kind() == kind).count() as u64;
-        let never_had = self.scratch.header().is_none_or(|header| !header.has_had(kind));
+        let devices = self.scratch.of_kind(kind, DeviceNumber(0)).count() as u64;
+        let never_had = self.scratch.header().is_none_or(|header| header.kind_index(kind).is_none());
         Ok(Reply::DevicesCounted(message::DevicesCounted { devices, never_had }))
     }
 }

@@ -50,9 +50,10 @@ impl Header {
         self.records.keys().map(|district| &**district)
     }
 
-    /// Whether a twin ever had this `kind`.
-    pub(crate) fn has_had(&self, kind: &str) -> bool {
-        self.kinds.iter().any(|known| **known == *kind)
+    /// `None`: no twin ever had this `kind`.
+    pub(crate) fn kind_index(&self, kind: &str) -> Option<KindIndex> {
+        let index = self.kinds.iter().position(|known| **known == *kind)?;
+        u16::try_from(index).ok().map(KindIndex)
     }
 
     /// The index of `kind`, assigned on first use.

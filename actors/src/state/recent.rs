@@ -5,6 +5,7 @@
 //! allocations, whatever its size. Pages are small, since a batch often changes only one device of a page.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use kvarter_cluster::{DamagedBytes, PageContent};
 
@@ -45,8 +46,9 @@ pub(crate) fn still_unchanged_s(unchanged_s: u32, last_us: i64, observed_us: i64
     u32::try_from(total_s.max(0)).unwrap_or(u32::MAX)
 }
 
-/// Identifies an observation of a device.
+/// Identifies an observation of a device. Packed, since each twin has eight.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(Rust, packed(2))]
 pub(crate) struct Observation {
     pub(crate) observed_us: i64,
     pub(crate) fingerprint: u64,
@@ -96,6 +98,8 @@ pub(crate) struct RecentPage {
     slots: [Slot; SLOTS],
     /// By slot and attribute.
     reported: Vec<Reported>,
+    /// Where those of each slot begin in `reported`, and where the last ones end; derived.
+    borders: [u32; SLOTS + 1],
     /// For uncertain attributes, by slot and attribute: the last number that was not uncertain.
     trusted: BTreeMap<(u8, AttributeNumber), f64>,
 }
@@ -130,9 +134,21 @@ impl RecentPage {
 
     /// All reported attributes of the device in `slot`, by number.
     pub(crate) fn all_reported(&self, slot: usize) -> &[Reported] {
-        let first = self.reported.partition_point(|reported| usize::from(reported.slot) < slot);
-        let end = self.reported.partition_point(|reported| usize::from(reported.slot) <= slot);
-        &self.reported[first..end]
+        &self.reported[self.range(slot)]
+    }
+
+    fn range(&self, slot: usize) -> Range<usize> {
+        self.borders[slot] as usize..self.borders[slot + 1] as usize
+    }
+
+    fn update_borders(&mut self) {
+        self.borders.fill(0);
+        for reported in &self.reported {
+            self.borders[usize::from(reported.slot) + 1] += 1;
+        }
+        for slot in 0..SLOTS {
+            self.borders[slot + 1] += self.borders[slot];
+        }
     }
 
     pub(crate) fn raise_version(&mut self, slot: usize) {
@@ -147,6 +163,7 @@ impl RecentPage {
     pub(crate) fn retire(&mut self, slot: usize) {
         self.slots[slot] = Slot { version: self.slots[slot].version, ..Slot::default() };
         self.reported.retain(|reported| usize::from(reported.slot) != slot);
+        self.update_borders();
         self.trusted.retain(|(of_slot, _), _| usize::from(*of_slot) != slot);
     }
 
@@ -196,14 +213,18 @@ impl RecentPage {
                     observed_us,
                     value: value.to_value(),
                 };
+                // Doubling would leave a quarter of this memory unused.
+                self.reported.reserve_exact(1);
                 self.reported.insert(place, reported);
+                self.update_borders();
             }
         }
     }
 
     fn find(&self, slot: usize, attribute: AttributeNumber) -> Result<usize, usize> {
-        self.reported
-            .binary_search_by_key(&(slot_byte(slot), attribute), |reported| (reported.slot, reported.attribute))
+        let first = self.range(slot).start;
+        let found = self.all_reported(slot).binary_search_by_key(&attribute, |reported| reported.attribute);
+        found.map(|index| first + index).map_err(|index| first + index)
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DamagedBytes> {
@@ -231,6 +252,8 @@ impl RecentPage {
             .zip(&decoded.quality)
             .map(|(reading, quality)| reported_from(&reading, *quality))
             .collect::<Result<_, _>>()?;
+        result.reported.shrink_to_fit();
+        result.update_borders();
         for (reported, unchanged_s) in result.reported.iter_mut().zip(decoded.unchanged_s) {
             reported.unchanged_s = unchanged_s;
         }

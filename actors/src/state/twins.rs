@@ -57,6 +57,13 @@ pub(crate) struct TwinsPage {
     twins: Vec<Twin>,
     /// Earliest end of a desired value or twin; derived.
     due_us: Option<i64>,
+    /// The [`kind_bit`] of each twin that it has had; derived.
+    kinds: u128,
+}
+
+/// Several kinds may share a bit.
+fn kind_bit(kind: KindIndex) -> u128 {
+    1 << (u32::from(kind.0) % u128::BITS)
 }
 
 impl TwinsPage {
@@ -80,10 +87,12 @@ impl TwinsPage {
 
     /// Applies a change that may affect when something in the twin ends.
     pub(crate) fn change_ends(&mut self, slot: usize, change: impl FnOnce(&mut Twin)) {
-        if let Some(twin) = self.twin_mut(slot) {
-            change(twin);
+        let Some(twin) = self.twin_mut(slot) else { return };
+        let due_us = twin.due_us();
+        change(twin);
+        if twin.due_us() != due_us {
+            self.update_due();
         }
-        self.update_due();
     }
 
     pub(crate) fn forget(&mut self, slot: usize) {
@@ -105,11 +114,16 @@ impl TwinsPage {
     }
 
     pub(crate) fn insert(&mut self, slot: usize, twin: Twin) {
+        self.kinds |= kind_bit(twin.identity.kind);
         match self.find(slot) {
             Ok(position) => self.twins[position] = twin,
             Err(position) => self.twins.insert(position, twin),
         }
         self.occupied |= 1 << slot;
+    }
+
+    pub(crate) fn may_have(&self, kind: KindIndex) -> bool {
+        self.kinds & kind_bit(kind) != 0
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (usize, &Twin)> {

@@ -167,7 +167,7 @@ impl Place {
 
 /// A device's desired values in the order of their places. Cheap to clone.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Wishes(Option<Arc<Vec<Wish>>>);
+pub(crate) struct Wishes(Option<Arc<[Wish]>>);
 
 impl Wishes {
     pub(crate) fn all(&self) -> &[Wish] {
@@ -192,19 +192,19 @@ impl Wishes {
 
     /// Adds a desired value, or replaces the one in its place.
     pub(crate) fn put(&mut self, wish: Wish) {
-        let found = self.find(&wish.place());
-        let wishes = Arc::make_mut(self.0.get_or_insert_default());
-        match found {
-            Ok(place) => wishes[place] = wish,
-            Err(place) => wishes.insert(place, wish),
+        match (self.find(&wish.place()), &mut self.0) {
+            (Ok(index), Some(wishes)) => Arc::make_mut(wishes)[index] = wish,
+            (Ok(index) | Err(index), _) => {
+                let (before, after) = self.all().split_at(index);
+                self.0 = Some(before.iter().cloned().chain([wish]).chain(after.iter().cloned()).collect());
+            }
         }
     }
 
     pub(crate) fn end(&mut self, place: &Place) {
-        if let (Ok(found), Some(wishes)) = (self.find(place), &mut self.0) {
-            Arc::make_mut(wishes).remove(found);
-            self.0.take_if(|wishes| wishes.is_empty());
-        }
+        let Ok(index) = self.find(place) else { return };
+        let rest = [&self.all()[..index], &self.all()[index + 1..]].concat();
+        self.0 = (!rest.is_empty()).then(|| rest.into());
     }
 
     fn find(&self, place: &Place) -> Result<usize, usize> {
