@@ -1,6 +1,6 @@
 //! Answers the calls of a station, each after the commit of its readings and its session.
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Twin, Value};
 use serde_json::{Value as Json, json};
 use tokio::sync::mpsc;
@@ -106,7 +106,9 @@ impl StationLink {
         let outlet = state.outlets.entry(number).or_default();
         let now = Timestamp::now();
         if self.central.arguments.simulated_time {
-            return outlet.observe(&address, report, outlet.observed.unwrap_or(now));
+            // With the time of the last power, a lower limit would seem to be exceeded.
+            let delay = SignedDuration::from_millis(report.limit_w.is_some().into());
+            return outlet.observe(&address, report, outlet.observed.map_or(now, |last| last + delay));
         }
         let restated = outlet.restate(&report, now);
         restated.into_iter().chain([report]).flat_map(|report| outlet.observe(&address, report, now)).collect()
