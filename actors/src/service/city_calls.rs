@@ -69,6 +69,8 @@ async fn list_pages(
             Some(next) => from_device = next,
             None => return Ok(listed.applied),
         }
+        // A local replica answers without waiting, so a long list would keep the thread from other tasks.
+        tokio::task::yield_now().await;
     }
 }
 

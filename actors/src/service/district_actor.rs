@@ -13,7 +13,9 @@ use kvarter_cluster::LogIndex;
 use kvarter_control::Definition;
 use prost::Message as _;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use tokio::time::{Instant, sleep};
+use tokio::sync::Semaphore;
+use tokio::task::yield_now;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::message::{FailureReason, ShardRequest, shard_reply::Reply, shard_request::Request};
 use crate::request::PROBLEMS_VERSION;
@@ -30,6 +32,12 @@ const CROWDED_PAUSE: Duration = Duration::from_millis(500);
 /// A larger step could not be sent to other nodes.
 const STEP_BYTES_MAX: usize = 15 << 20;
 
+/// Services with a shorter period, such as signals, do not wait for their turn.
+const WAITING_PERIOD_MIN: Duration = Duration::from_mins(1);
+
+/// A service that hangs delays the others no longer than this.
+const TURN_WAIT_MAX: Duration = Duration::from_secs(5);
+
 pub(super) struct DistrictActor;
 
 pub(super) struct Assignment {
@@ -44,6 +52,8 @@ pub(super) struct Assignment {
     pub(super) is_quarantined: bool,
     /// Batches that were sent and are not yet processed.
     pub(super) mailbox: Arc<AtomicUsize>,
+    /// One permit for the shard. Periods begin in all districts at once, and their decisions would take all threads.
+    pub(super) turn: Arc<Semaphore>,
 }
 
 pub(super) struct Running {
@@ -87,9 +97,12 @@ impl Actor for DistrictActor {
 impl Running {
     /// Afterwards there is no instance if the service's twin is retired.
     async fn process(&mut self, batch: Batch) -> Result<(), String> {
-        let Assignment { ctx, definition, name, start, is_quarantined, .. } = &self.assignment;
+        let Assignment { ctx, definition, name, start, is_quarantined, turn, .. } = &self.assignment;
         let shard = Arc::clone(ctx);
         let clock = &shard.ports.clock;
+        let must_wait = definition.period >= WAITING_PERIOD_MIN
+            && self.instance.as_ref().is_none_or(|instance| instance.begins_period(&batch));
+        let permit = if must_wait { timeout(TURN_WAIT_MAX, turn.acquire()).await.ok() } else { None };
         let began = Instant::now();
         let mut instance = with_context(&shard, |ctx| {
             panic_if_poisoned(ctx, name, shard.poison);
@@ -105,6 +118,11 @@ impl Running {
             instance
         });
         shard.counters.add_service_time(definition.kind, began.elapsed());
+        if must_wait {
+            // The runtime polls its sockets before the next decision begins.
+            yield_now().await;
+        }
+        drop(permit);
         while let Some(request) = instance.due_request(clock.now()) {
             let request = ShardRequest::new(shard.handle.id(), request);
             match commit(&self.assignment.inbox, &request).await? {

@@ -176,6 +176,12 @@ impl Instance {
         }
     }
 
+    /// Whether the batch has an observation of a period in which the service has not decided.
+    pub(super) fn begins_period(&self, batch: &Batch) -> bool {
+        let is_new = |observed: Time| self.time.decided < Some(observed.floor(self.definition.period));
+        batch.events.iter().any(|(_, event)| matches!(event, Event::Observed { observed, .. } if is_new(*observed)))
+    }
+
     /// Processes a batch, and then lets the service decide for the current period without waiting for the next.
     pub(super) fn process(&mut self, batch: Batch, ctx: ServiceContext<'_>, now: Timestamp) {
         self.members = batch.members;

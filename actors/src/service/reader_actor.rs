@@ -12,7 +12,7 @@ use std::time::Duration;
 use kvarter_cluster::{FeedError, FeedReader, LogIndex};
 use kvarter_control::Reach;
 use ractor::{Actor, ActorId, ActorProcessingErr, ActorRef, ActorRuntime, SupervisionEvent};
-use tokio::sync::oneshot;
+use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::ShardState;
@@ -54,6 +54,8 @@ pub(crate) struct Reading {
     router: Router,
     feed: FeedReader<ShardState>,
     children: BTreeMap<InstanceId, Child>,
+    /// As in [`Assignment`].
+    turn: Arc<Semaphore>,
     /// When an instance last entered a new period.
     new_period: Instant,
     /// When all actors last got a batch.
@@ -90,6 +92,7 @@ impl Actor for ReaderActor {
             inbox: ctx.inbox(shard),
             router,
             children: BTreeMap::new(),
+            turn: Arc::new(Semaphore::new(1)),
             new_period: Instant::now(),
             sent_to_all: Instant::now(),
             has_read: false,
@@ -255,6 +258,7 @@ impl Reading {
             start: self.router.seen(id),
             is_quarantined: child.restarts.is_quarantined(),
             mailbox: Arc::clone(&child.mailbox),
+            turn: Arc::clone(&self.turn),
         };
         let now = self.ctx.ports.clock.now();
         child.restarts.on_start(now);

@@ -36,9 +36,15 @@ impl Work {
         matches!(self, Self::Request(request) if matches!(request.request, Some(Request::SubmitReadings(_))))
     }
 
-    /// Whether this is readings of at most normal criticality: they are cheaper in larger batches.
+    /// Whether it may be delayed for a larger batch, which is cheaper: readings of at most normal criticality, and steps
+    /// that only store the state of a service.
     pub(super) fn can_wait(&self) -> bool {
-        self.is_readings() && matches!(self, Self::Request(request) if Criticality::of(request) <= Criticality::Normal)
+        let Self::Request(request) = self else { return false };
+        match &request.request {
+            Some(Request::SubmitReadings(_)) => Criticality::of(request) <= Criticality::Normal,
+            Some(Request::StepService(step)) => step.only_stores && step.wishes.is_empty() && step.releases.is_empty(),
+            _ => false,
+        }
     }
 
     fn decide(&self, decider: &mut Decider<'_>, isolation: PanicIsolation) -> Verdict {
