@@ -13,8 +13,9 @@ mod silence;
 mod survey;
 
 use std::cmp::Reverse;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 
+use fnv::FnvHashMap;
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
 use prost::Message as _;
@@ -26,13 +27,13 @@ use self::silence::Silent;
 use crate::kind::{AlarmRule, Class, Trigger, severity_rank};
 use crate::message::{self, ActiveAlarm, Condition};
 use crate::state::{ShardState, TwinRef};
-use crate::{Catalog, DeviceNumber, LABEL_KEY_BYTES_MAX, LABELS_MAX};
+use crate::{Catalog, DeviceNumber, LABEL_KEY_BYTES_MAX, LABELS_MAX, StreamId};
 
 pub(crate) use rules::KindRules;
 pub(crate) use survey::{Findings, survey};
 
-/// Devices that are checked without a pause: that takes some milliseconds.
-const PART: usize = 5_000;
+/// Devices that are checked without a pause: that takes about a millisecond.
+const PART: usize = 2_000;
 
 /// The members of a condition are named up to this size, and all are counted.
 const MEMBERS_BYTES_MAX: usize = 9_900;
@@ -47,14 +48,24 @@ type Keys<'a> = HashSet<(&'a str, &'a str)>;
 pub(crate) struct Scan<'a> {
     state: &'a ShardState,
     now: Timestamp,
-    kinds: HashMap<&'a str, KindRules<'a>>,
+    kinds: FnvHashMap<&'a str, KindRules<'a>>,
     /// The devices from here on have not been checked.
     from: DeviceNumber,
     conditions: Vec<Condition>,
     gateways: Gateways<'a>,
     references: BrokenReferences,
-    /// Twins that should report regularly and have not lost their gateway, each with its last sign of life.
-    expected: Vec<(TwinRef<'a>, Option<i64>)>,
+    expected: Vec<Expected>,
+}
+
+/// A twin that should report regularly and has not lost its gateway. It has what shows that most are not silent, so
+/// that those are not read a second time.
+struct Expected {
+    device: DeviceNumber,
+    gateway: Option<StreamId>,
+    /// Its last sign of life, or else its registration.
+    since_us: i64,
+    has_reported: bool,
+    silent_after_us: i64,
 }
 
 impl<'a> Scan<'a> {
@@ -95,7 +106,7 @@ impl<'a> Scan<'a> {
         }
         self.conditions.extend(rules.out_of_range(twin));
         self.conditions.extend(rules.uncertain(twin));
-        self.references.add(twin, rules.kind);
+        self.references.add(twin, rules);
         if rules.kind.class == Class::Service {
             self.conditions.extend(crate::service::conditions(rules.kind, twin));
         }
@@ -104,8 +115,14 @@ impl<'a> Scan<'a> {
         }
         let last_us = twin.last_sign_of_life_us(rules.kind);
         let is_gateway_lost = self.gateways.add(twin, rules, last_us);
-        if !is_gateway_lost && !rules.of_silence.is_empty() {
-            self.expected.push((twin, last_us));
+        if !is_gateway_lost && let Some(silent_after_us) = rules.silent_after_us() {
+            self.expected.push(Expected {
+                device: twin.number(),
+                gateway: twin.session(),
+                since_us: last_us.unwrap_or(twin.registered_us()),
+                has_reported: last_us.is_some(),
+                silent_after_us,
+            });
         }
     }
 
@@ -119,10 +136,18 @@ impl<'a> Scan<'a> {
     /// The conditions, the most severe first, and what is known about the `active` alarms that have none.
     pub(crate) fn finish(mut self, active: &[ActiveAlarm]) -> message::ConditionsRead {
         let mut conditions = std::mem::take(&mut self.conditions);
-        self.expected.retain(|(twin, _)| !self.gateways.add_if_stalled(*twin, &self.kinds[twin.kind()]));
+        self.expected.retain(|expected| {
+            let stalled = expected.gateway.and_then(|id| self.gateways.stalled_since_us(id, expected.silent_after_us));
+            if let Some(since_us) = stalled
+                && let Some(twin) = self.state.device(expected.device)
+            {
+                self.gateways.add_stalled(twin, &self.kinds[twin.kind()], since_us);
+            }
+            stalled.is_none()
+        });
         conditions.extend(self.gateways.conditions());
         conditions.extend(self.references.take());
-        let silent = self.expected.iter().filter_map(|(twin, last_us)| self.silent(*twin, *last_us));
+        let silent = self.expected.iter().filter_map(|expected| self.silent(expected));
         let active_keys: Keys<'_> = active.iter().map(|alarm| (&*alarm.rule, &*alarm.cause)).collect();
         conditions.extend(silence::by_cause(&silent.collect::<Vec<_>>(), &active_keys));
 
@@ -159,14 +184,17 @@ impl<'a> Scan<'a> {
         condition.labels = labels.filter(|(key, _)| key.len() <= LABEL_KEY_BYTES_MAX).take(LABELS_MAX).collect();
     }
 
-    fn silent(&self, twin: TwinRef<'a>, last_us: Option<i64>) -> Option<Silent<'_>> {
-        let silent_us = match last_us {
-            Some(last_us) => self.gateways.clock_us(twin).saturating_sub(last_us),
-            None => self.now.0.saturating_sub(twin.registered_us()),
-        };
+    fn silent(&self, expected: &Expected) -> Option<Silent<'_>> {
+        let clock_us = if expected.has_reported { self.gateways.clock_us(expected.gateway) } else { self.now.0 };
+        let silent_us = clock_us.saturating_sub(expected.since_us);
+        if silent_us <= expected.silent_after_us {
+            return None;
+        }
+        let twin = self.state.device(expected.device)?;
+        let last_us = expected.has_reported.then_some(expected.since_us);
         let KindRules { kind, of_silence: rules, .. } = self.kinds.get(twin.kind())?;
         let met = rules.partition_point(|rule| rule.lasting_us() < silent_us);
-        (met > 0).then(|| Silent { twin, kind, rules: &rules[..met], last_us })
+        Some(Silent { twin, kind, rules: &rules[..met], last_us })
     }
 
     /// The device of an alarm; for that of a gateway or a group, its first member.

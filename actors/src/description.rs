@@ -3,6 +3,7 @@
 //! A new field stands here, in the messages of `twin.proto` that have it, and in the public `Device`.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use kvarter_conventions::Point;
 
@@ -17,7 +18,8 @@ pub const TITLE_BYTES_MAX: usize = 128;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Description {
     pub location: Option<message::Point>,
-    pub labels: BTreeMap<String, String>,
+    /// Shared by neighbouring twins with the same labels, since a map takes more memory than the rest of a twin.
+    pub labels: Arc<BTreeMap<String, String>>,
     pub title: Option<String>,
 }
 
@@ -25,14 +27,14 @@ macro_rules! described {
     ($($Message:ident),+) => {$(
         impl message::$Message {
             pub fn description(&self) -> Description {
-                Description { location: self.location, labels: self.labels.clone(), title: self.title.clone() }
+                Description { location: self.location, labels: self.labels.clone().into(), title: self.title.clone() }
             }
         }
 
         /// All other fields have their defaults.
         impl From<Description> for message::$Message {
             fn from(Description { location, labels, title }: Description) -> Self {
-                Self { location, labels, title, ..Self::default() }
+                Self { location, labels: Arc::unwrap_or_clone(labels), title, ..Self::default() }
             }
         }
     )+};

@@ -219,13 +219,16 @@ impl Reader<'_> {
     }
 
     /// The twins that a list examines, by number: those of its kind, if it names one. A service needs a record.
-    fn candidates(&self, request: &message::ListTwins) -> Box<dyn Iterator<Item = TwinRef<'_>> + '_> {
+    fn candidates<'a>(&'a self, request: &'a message::ListTwins) -> Box<dyn Iterator<Item = TwinRef<'a>> + 'a> {
         let from = DeviceNumber(request.from_device);
         if !request.kind.is_empty() {
             let is_listed = |twin: &TwinRef<'_>| {
                 twin.twin.identity.class != Class::Service || self.state.service(twin.name()).is_some()
             };
-            return Box::new(self.state.of_kind(&request.kind, from).filter(is_listed));
+            return match request.district.as_str() {
+                "" => Box::new(self.state.of_kind(&request.kind, from).filter(is_listed)),
+                district => Box::new(self.state.of_kind_in(&request.kind, district, from).filter(is_listed)),
+            };
         }
         if request.class != Class::Service as i32 + 1 {
             return Box::new(self.state.devices(from));

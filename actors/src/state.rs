@@ -151,15 +151,25 @@ impl ShardState {
 
     /// The twins of a kind in the district of the twin `beside`.
     pub(crate) fn of_kind_beside(&self, kind: &str, beside: &str) -> impl Iterator<Item = TwinRef<'_>> {
-        let district = kvarter_conventions::district_of_short(beside);
-        let twins = self.groups.candidates(&names::group(beside, kind)).filter_map(|number| self.device(number));
+        self.of_kind_in(kind, kvarter_conventions::district_of_short(beside), DeviceNumber(0))
+    }
+
+    /// Those of [`Self::of_kind`] that are in a district. The index has them in the order of their registration.
+    pub(crate) fn of_kind_in(
+        &self,
+        kind: &str,
+        district: &str,
+        from: DeviceNumber,
+    ) -> impl Iterator<Item = TwinRef<'_>> {
+        let numbers = self.groups.candidates(&names::group(district, kind)).filter(move |number| *number >= from);
+        let twins = numbers.filter_map(|number| self.device(number));
         twins.filter(move |twin| twin.kind() == kind && kvarter_conventions::district_of_short(twin.name()) == district)
     }
 
     /// The records of a kind, in all districts.
     pub(crate) fn records_of_kind<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = TwinRef<'a>> {
         let districts = self.header().into_iter().flat_map(Header::districts_with_records);
-        districts.flat_map(move |district| self.of_kind_beside(kind, &format!("{district}/")).collect::<Vec<_>>())
+        districts.flat_map(move |district| self.of_kind_in(kind, district, DeviceNumber(0)))
     }
 
     /// Connected devices whose actors have work. A new leader starts these actors.

@@ -71,12 +71,12 @@ impl<P> Default for Block<P> {
 #[derive(Clone)]
 pub struct PageTable<P> {
     /// The blocks that have a page, each after the number of its first slot, in ascending order.
-    blocks: Vec<(u32, Arc<Block<P>>)>,
+    blocks: Arc<Vec<(u32, Arc<Block<P>>)>>,
 }
 
 impl<P> Default for PageTable<P> {
     fn default() -> Self {
-        Self { blocks: Vec::new() }
+        Self { blocks: Arc::default() }
     }
 }
 
@@ -90,10 +90,10 @@ impl<P: PageContent> PageTable<P> {
     /// The page `number`, to be changed by the entry at `index`; a new empty page if there is none.
     pub fn page_mut(&mut self, number: u32, index: LogIndex) -> &mut P {
         let position = self.find_block(number).unwrap_or_else(|position| {
-            self.blocks.insert(position, (block_start(number), Arc::default()));
+            Arc::make_mut(&mut self.blocks).insert(position, (block_start(number), Arc::default()));
             position
         });
-        let (_, block) = &mut self.blocks[position];
+        let (_, block) = &mut Arc::make_mut(&mut self.blocks)[position];
         let slot = Arc::make_mut(block).slots[slot_of(number)].get_or_insert_with(Arc::default);
         let slot = Arc::make_mut(slot);
         slot.changed = index;
@@ -103,10 +103,11 @@ impl<P: PageContent> PageTable<P> {
     /// Removes the page `number`, if there is one. The next checkpoint deletes it, too.
     pub fn remove(&mut self, number: u32) {
         let Ok(position) = self.find_block(number) else { return };
-        let block = Arc::make_mut(&mut self.blocks[position].1);
+        let blocks = Arc::make_mut(&mut self.blocks);
+        let block = Arc::make_mut(&mut blocks[position].1);
         block.slots[slot_of(number)] = None;
         if block.slots.iter().all(Option::is_none) {
-            self.blocks.remove(position);
+            blocks.remove(position);
         }
     }
 

@@ -1,6 +1,5 @@
 //! Facts about devices and their desired attributes.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kvarter_cluster::LogIndex;
@@ -64,7 +63,7 @@ impl ShardState {
         let number = DeviceNumber(fact.device);
         let Some(twin) = self.twin_mut(number, moment.index).filter(|twin| !twin.identity.is_retired) else { return };
         let identity = Arc::make_mut(&mut twin.identity);
-        let labels = if fact.keeps_labels { identity.description.labels.clone() } else { BTreeMap::new() };
+        let labels = if fact.keeps_labels { Arc::clone(&identity.description.labels) } else { Arc::default() };
         identity.description = Description { labels, ..Description::default() };
         identity.is_retired = true;
         let (name, class) = (identity.name.clone(), identity.class);

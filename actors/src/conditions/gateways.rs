@@ -76,9 +76,8 @@ impl<'a> Gateways<'a> {
             gateway.clock_us = gateway.clock_us.max(last_us);
             gateway.silent_after_us = Some(gateway.silent_after_us.map_or(after_us, |least| least.min(after_us)));
         }
-        let (is_connected, connectivity_us) = twin.connectivity();
-        let since_us = if is_connected { stream.used_us } else { connectivity_us };
-        let after_us = if is_connected { silent_after_us } else { Some(GONE_AFTER_US) };
+        let since_us = if stream.is_open { stream.used_us } else { twin.connectivity().1 };
+        let after_us = if stream.is_open { silent_after_us } else { Some(GONE_AFTER_US) };
         let is_lost = after_us.is_some_and(|after_us| self.now.0.saturating_sub(since_us) > after_us);
         if is_lost {
             gateway.lose(id, twin, rules, since_us, self.now);
@@ -86,19 +85,22 @@ impl<'a> Gateways<'a> {
         is_lost
     }
 
-    /// Returns whether the gateway of a device sends nothing new, for example only what it has cached. Call it after
-    /// all devices were added.
-    pub(super) fn add_if_stalled(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
-        let Some(id) = twin.session() else { return false };
-        let Some(gateway) = self.by_stream.get_mut(&id) else { return false };
-        let Some(clock_us) = gateway.clock_us else { return false };
-        let since_us = clock_us.max(gateway.stream.issued_us);
-        let is_overdue = rules.silent_after_us().is_some_and(|after_us| self.now.0.saturating_sub(since_us) > after_us);
-        let is_stalled = is_overdue && gateway.stream.is_open && !gateway.is_replaying();
-        if is_stalled {
+    /// Since when a gateway has sent nothing new, for example only what it has cached, if that is more than `after_us`
+    /// ago. Call it after all devices were added.
+    pub(super) fn stalled_since_us(&self, id: StreamId, after_us: i64) -> Option<i64> {
+        let gateway = self.by_stream.get(&id)?;
+        let since_us = gateway.clock_us?.max(gateway.stream.issued_us);
+        let is_overdue = self.now.0.saturating_sub(since_us) > after_us;
+        (is_overdue && gateway.stream.is_open && !gateway.is_replaying()).then_some(since_us)
+    }
+
+    /// Adds a device to the condition of its stalled gateway.
+    pub(super) fn add_stalled(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>, since_us: i64) {
+        if let Some(id) = twin.session()
+            && let Some(gateway) = self.by_stream.get_mut(&id)
+        {
             gateway.lose(id, twin, rules, since_us, self.now);
         }
-        is_stalled
     }
 
     pub(super) fn conditions(&self) -> impl Iterator<Item = Condition> {
@@ -122,14 +124,14 @@ impl<'a> Gateways<'a> {
     }
 
     /// The time by which a device is found silent: that of its gateway, if it has one.
-    pub(super) fn clock_us(&self, twin: TwinRef<'_>) -> i64 {
-        self.of(twin).and_then(|gateway| gateway.clock_us).unwrap_or(self.now.0)
+    pub(super) fn clock_us(&self, gateway: Option<StreamId>) -> i64 {
+        gateway.and_then(|id| self.by_stream.get(&id)?.clock_us).unwrap_or(self.now.0)
     }
 
     /// The time by which a silent device has recovered. A gateway's clock stops when all its devices are silent, so it
     /// counts only in a replay.
     pub(super) fn strict_clock_us(&self, twin: TwinRef<'_>) -> i64 {
-        if self.of(twin).is_some_and(Gateway::is_replaying) { self.clock_us(twin) } else { self.now.0 }
+        if self.of(twin).is_some_and(Gateway::is_replaying) { self.clock_us(twin.session()) } else { self.now.0 }
     }
 
     fn of(&self, twin: TwinRef<'_>) -> Option<&Gateway<'a>> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kvarter_control::kinds::alarm::text;
 use kvarter_conventions::district_of_short;
 
-use crate::kind::Kind;
+use super::rules::KindRules;
 use crate::message::Condition;
 use crate::state::TwinRef;
 
@@ -19,9 +19,10 @@ pub(super) struct BrokenReferences {
 
 impl BrokenReferences {
     /// Adds those of a twin. Other districts may be in other shards, so references to them are not checked.
-    pub(super) fn add(&mut self, twin: TwinRef<'_>, kind: &Kind) {
-        for (attribute, target) in twin.references(kind) {
-            if !attribute.property || district_of_short(&target) != district_of_short(twin.name()) {
+    pub(super) fn add(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>) {
+        for attribute in &rules.references {
+            let Some(target) = twin.target_of(attribute) else { continue };
+            if district_of_short(&target) != district_of_short(twin.name()) {
                 continue;
             }
             let fault = match twin.state.device_named(&target) {

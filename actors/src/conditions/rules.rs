@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::kind::{AlarmRule, Class, Kind, Limit, Trigger, is_named};
+use crate::kind::{AlarmRule, Attribute, Class, Kind, Limit, Trigger, is_named};
 use crate::message::Condition;
 use crate::state::TwinRef;
 use crate::{AttributeNumber, ReportedRef};
@@ -23,6 +23,8 @@ pub(crate) struct KindRules<'a> {
     pub(super) of_values: Vec<AlarmRule>,
     /// The shortest time first. Empty if nothing is expected regularly.
     pub(super) of_silence: Vec<AlarmRule>,
+    /// The properties that name other twins.
+    pub(super) references: Vec<&'a Attribute>,
     /// The kind's property of this name. A twin in which it is false is not expected to report.
     has_gateway: Option<AttributeNumber>,
 }
@@ -49,7 +51,8 @@ impl<'a> KindRules<'a> {
         }
         of_silence.sort_by_key(|rule| rule.lasting);
         let has_gateway = kind.attribute_named("hasGateway").filter(|it| it.property).map(|it| it.number);
-        Self { kind, of_values, of_silence, has_gateway }
+        let references = kind.attributes.iter().filter(|it| it.property && it.is_reference()).collect();
+        Self { kind, of_values, of_silence, references, has_gateway }
     }
 
     pub(super) fn named(&self, name: &str) -> Option<&AlarmRule> {

@@ -1,7 +1,8 @@
 //! What a map shows of a shard's twins: where they are, and how they are. Pure.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
+use fnv::FnvHashMap;
 use kvarter_conventions::Point;
 
 use super::{LOOKED_AT_MAX, Reader};
@@ -75,9 +76,9 @@ impl Level<'_> {
 /// A page of the map, from `request.from` on.
 pub(super) fn read(reader: &Reader<'_>, request: &message::ReadMap) -> MapRead {
     let lag = |clock: &GatewayClock| Some((StreamId::from_message(&clock.stream)?, clock.behind_us?));
-    let recorded: HashMap<StreamId, i64> = request.recorded.iter().filter_map(lag).collect();
+    let recorded: BTreeMap<StreamId, i64> = request.recorded.iter().filter_map(lag).collect();
     let mut gateways: BTreeMap<StreamId, GatewayClock> = BTreeMap::new();
-    let mut kinds: HashMap<&str, Shown<'_>> = HashMap::new();
+    let mut kinds: FnvHashMap<&str, Option<Shown<'_>>> = FnvHashMap::default();
     let mut read = MapRead::default();
     for (looked_at, twin) in reader.state.devices(DeviceNumber(request.from)).enumerate() {
         if looked_at == LOOKED_AT_MAX {
@@ -87,8 +88,9 @@ pub(super) fn read(reader: &Reader<'_>, request: &message::ReadMap) -> MapRead {
         if !reader.may_read(twin) {
             continue;
         }
-        let Some(kind) = reader.catalog.kind(twin.kind()) else { continue };
-        let shown = kinds.entry(twin.kind()).or_insert_with(|| Shown::new(kind));
+        let shown = kinds.entry(twin.kind()).or_insert_with(|| Some(Shown::new(reader.catalog.kind(twin.kind())?)));
+        let Some(shown) = shown else { continue };
+        let kind = shown.kind;
         let newest_us = twin.last_sign_of_life_us(kind);
         let mut behind_us = request.behind_us;
         if let Some(id) = twin.session() {

@@ -75,6 +75,9 @@ impl<'a> TwinRef<'a> {
     /// The stream for deliveries to the device: the open one to which it was attached last, otherwise the one that was
     /// closed last.
     pub fn session(self) -> Option<StreamId> {
+        if self.twin.earlier_sessions.is_empty() {
+            return self.twin.session;
+        }
         let closed_us = |id: &StreamId| self.state.stream(*id).map(|stream| stream.state_us);
         self.open_sessions().next().map(|(id, _)| id).or_else(|| self.twin.sessions().max_by_key(closed_us))
     }
@@ -148,22 +151,36 @@ impl<'a> TwinRef<'a> {
     /// The reference `name`: `{device}` in the same district, or `{district}/{device}`. Without a value, a label of that
     /// name counts.
     pub(crate) fn reference(self, kind: &Kind, name: &str) -> Option<&'a str> {
-        let attribute = kind.attribute_named(name).filter(|attribute| attribute.is_reference());
+        self.stated_or_label(kind.attribute_named(name).filter(|attribute| attribute.is_reference()), name)
+    }
+
+    fn stated_or_label(self, attribute: Option<&Attribute>, name: &str) -> Option<&'a str> {
         let stated = attribute.and_then(|attribute| self.value(attribute)?.text());
         stated.or_else(|| Some(self.labels().get(name)?)).filter(|target| !target.is_empty())
     }
 
-    /// The same as `{district}/{device}`.
+    /// The reference `name` as `{district}/{device}`.
     pub(crate) fn target(self, kind: &Kind, name: &str) -> Option<String> {
-        let reference = self.reference(kind, name)?;
-        let district = district_of_short(self.name());
-        Some(if reference.contains('/') { reference.to_owned() } else { format!("{district}/{reference}") })
+        Some(self.resolve(self.reference(kind, name)?))
+    }
+
+    /// The same for an attribute that is a reference.
+    pub(crate) fn target_of(self, attribute: &Attribute) -> Option<String> {
+        Some(self.resolve(self.stated_or_label(Some(attribute), &attribute.name)?))
+    }
+
+    fn resolve(self, reference: &str) -> String {
+        if reference.contains('/') {
+            reference.to_owned()
+        } else {
+            [district_of_short(self.name()), reference].join("/")
+        }
     }
 
     /// Its references, each with its target.
     pub(crate) fn references(self, kind: &Kind) -> impl Iterator<Item = (&Attribute, String)> {
         let attributes = kind.attributes.iter().filter(|attribute| attribute.is_reference());
-        attributes.filter_map(move |attribute| Some((attribute, self.target(kind, &attribute.name)?)))
+        attributes.filter_map(move |attribute| Some((attribute, self.target_of(attribute)?)))
     }
 
     /// All desired values and properties by attribute, each with the one in force first.

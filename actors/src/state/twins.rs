@@ -113,7 +113,11 @@ impl TwinsPage {
         self.due_us = self.twins.iter().filter_map(Twin::due_us).min();
     }
 
-    pub(crate) fn insert(&mut self, slot: usize, twin: Twin) {
+    pub(crate) fn insert(&mut self, slot: usize, mut twin: Twin) {
+        let mut known_labels = self.twins.iter().rev().map(|known| &known.identity.description.labels);
+        if let Some(same) = known_labels.find(|known| **known == twin.identity.description.labels) {
+            Arc::make_mut(&mut twin.identity).description.labels = Arc::clone(same);
+        }
         self.kinds |= kind_bit(twin.identity.kind);
         match self.find(slot) {
             Ok(position) => self.twins[position] = twin,

@@ -76,6 +76,7 @@ fn properties(twin: &message::Twin, kind: &Kind) -> BTreeMap<String, v1::Value> 
 /// `name` is `{district}/{device}`.
 pub(crate) fn device_to_public(name: &str, kind: &str, description: Description) -> v1::Device {
     let Description { location, labels, title } = description;
+    let labels = std::sync::Arc::unwrap_or_clone(labels);
     let location = location.map(|location| value::point_to_public(location.into()));
     v1::Device {
         name: DeviceName::in_full(name),
