@@ -32,7 +32,8 @@ def watch_map(link: str, stop: Event) -> None:
     browser.open(link, timeout=WAIT_MAX_S).close()
     empty_message = bytes(5)
     headers = {"content-type": "application/connect+proto"}
-    request = Request(urljoin(link, "/kvarter.v1.MapService/WatchMap"), empty_message, headers)
+    address = urljoin(link, "/kvarter.v1.MapService/WatchMap")
+    request = Request(address, empty_message, headers)  # noqa: S310 (the page of its own cluster)
     with browser.open(request, timeout=WAIT_MAX_S) as updates:
         while not stop.is_set():
             if not updates.read1(1 << 20):
@@ -91,9 +92,18 @@ def play(launcher: Launcher, options: argparse.Namespace) -> None:
     connect = [launcher.program, "connect", "http", "--listen", f"127.0.0.1:{port}", "--profile", str(profile)]
     connect += ["--name", CONNECTOR, "--kind", "waste_container", "--district", "street"]
     simulate = [f"{launcher.program}-sim", "run", "--preset", "copenhagen", "--devices", str(options.devices)]
-    simulate += ["--speed", "1", f"--warm-up={options.warm_up}s", f"--for={options.warm_up + options.seconds + WAIT_MAX_S}s"]
+    simulate += [
+        "--speed",
+        "1",
+        f"--warm-up={options.warm_up}s",
+        f"--for={options.warm_up + options.seconds + WAIT_MAX_S}s",
+    ]
     stop = Event()
-    with launcher.running("city", simulate) as city, launcher.running("connector", connect), ThreadPoolExecutor() as pool:
+    with (
+        launcher.running("city", simulate) as city,
+        launcher.running("connector", connect),
+        ThreadPoolExecutor() as pool,
+    ):
         wait_for("the registration", lambda: city.has_logged("acknowledged"), 1)
         warm_s = time.monotonic() + options.warm_up
         link = json.loads(launcher.ask("page", "open", "--json"))["address"]

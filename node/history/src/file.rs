@@ -21,7 +21,6 @@ pub use reader::is_sound;
 pub(crate) use reader::{Group, Reader, Times};
 
 use crate::draft::{Draft, DraftRow, DraftValue, TextId, Texts};
-use crate::row::Event;
 
 const SCHEMA: &str = "message history {
   REQUIRED BYTE_ARRAY device (UTF8);

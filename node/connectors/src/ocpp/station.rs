@@ -66,6 +66,7 @@ impl Stations {
     /// Those without a connection, each once for an outage. `includes_unseen`: also those known only from earlier runs.
     pub(super) fn take_gone(&self, includes_unseen: bool) -> Vec<Arc<Station>> {
         let mut gone = Vec::new();
+        #[expect(clippy::iter_over_hash_type, reason = "each station is reported by itself")]
         for station in self.0.lock().unwrap_or_else(PoisonError::into_inner).values() {
             let mut state = station.state();
             let is_gone = state.connection.as_ref().map_or(includes_unseen, CancellationToken::is_cancelled);
