@@ -37,13 +37,15 @@ impl Draft {
         let mut seen = HashSet::new();
         rows.dedup_by(|row, kept| {
             if row.time_us != kept.time_us || rank(row) != rank(kept) {
+                if !seen.is_empty() {
+                    seen = HashSet::new();
+                }
                 return false;
             }
-            let key = |row: &DraftRow| (rank(row), row.time_us, self.content(row.value));
             if kept.event == Event::Reported {
-                seen.insert(key(kept));
+                seen.insert(self.content(kept.value));
             }
-            row.event == Event::Reported && seen.contains(&key(row))
+            row.event == Event::Reported && seen.contains(&self.content(row.value))
         });
         rows
     }
