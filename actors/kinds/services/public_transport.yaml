@@ -112,6 +112,12 @@ inputs:
     without_in:
       da: Bussen antages at køre.
   - kind: bus
+    attribute: delay
+    age_max_s: 600
+    without: A bus that is first seen between two stops counts as on time until it is due.
+    without_in:
+      da: En bus, der først ses mellem to stoppesteder, antages at være til tiden, indtil den skulle være fremme.
+  - kind: bus
     attribute: occupancy
     age_max_s: 600
     without: No other bus waits for its passengers.

@@ -122,6 +122,16 @@ fn a_bus_that_is_first_seen_between_stops_is_not_taken_to_have_just_left() {
 }
 
 #[test]
+fn a_bus_that_is_first_seen_between_stops_has_the_delay_that_it_reports() {
+    for seen_s in [90, 150] {
+        let mut town = Town::new();
+        town.report("1", "ten", 2, InTransitTo, seen_s);
+        town.city.report("a/bus-1", kinds::bus::DELAY, MINUTE_S);
+        assert_eq!(town.expected_s("a/2", "1-ten"), Some(3 * MINUTE_S));
+    }
+}
+
+#[test]
 fn a_bus_that_is_seen_again_after_an_outage_is_not_taken_to_have_just_left() {
     let mut town = Town::new();
     town.report("1", "ten", 1, StoppedAt, 0);

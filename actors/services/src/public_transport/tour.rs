@@ -104,9 +104,10 @@ impl PublicTransport {
         if !tour.state.is_standing && place > 0 {
             let run_s = self.run_s(&journey, place, now_s);
             arrives_s = since_s + whole_s(run_s);
-            if tour.state.is_first_seen && since_s < journey.arrival_s(place) {
-                // It may be on time, and passengers would miss it if it were announced as late.
-                arrives_s = arrives_s.min(journey.arrival_s(place));
+            // Without a delay it may be on time, and passengers would miss it if it were announced as late.
+            let due_s = journey.arrival_s(place) + tour.bus.delay().unwrap_or_default();
+            if tour.state.is_first_seen && since_s < due_s {
+                arrives_s = arrives_s.min(due_s);
             }
             arrives_s = arrives_s.max(now_s + whole_s(run_s * REST));
         }
