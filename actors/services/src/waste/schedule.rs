@@ -366,11 +366,10 @@ impl Draft {
 /// Completes a hash of everything whose change needs new tours for `day` at once. Levels are not part of it, except for
 /// a bin's first one.
 fn situation(town: &Town<'_>, day: i64, mut hasher: impl Hasher) -> u64 {
+    town.known_bins().hash(&mut hasher);
     for bin in &town.bins {
         let place = bin.twin.place().map(|place| [place.latitude_e7, place.longitude_e7]);
-        let has_level = bin.twin.observed(waste_container::FILLING_LEVEL).is_some();
-        (bin.id, place, bin.waste_kind(), has_level, bin.twin.forecast_at().is_some(), bin.is_burning)
-            .hash(&mut hasher);
+        (bin.id, place, bin.waste_kind(), bin.is_burning).hash(&mut hasher);
         [bin.twin.bin_capacity(), bin.twin.bin_fullness_threshold()].map(|it| it.map(f64::to_bits)).hash(&mut hasher);
     }
     for bin in town.bins.iter().filter(|bin| bin.is_inaccessible) {

@@ -1,5 +1,6 @@
 //! What one run of the service knows about the bins and the trucks.
 
+use kvarter_control::kinds::waste_container::FILLING_LEVEL;
 use kvarter_control::{DAY_S, mean};
 use kvarter_routing::{Task, Vehicle};
 
@@ -39,6 +40,13 @@ impl Town<'_> {
         self.calendar.day(self.now_s)
     }
 
+    /// The number of bins with a level, and of those with a forecast. New tours are planned when they change.
+    pub(super) fn known_bins(&self) -> [usize; 2] {
+        let with_level = self.bins.iter().filter(|bin| bin.twin.observed(FILLING_LEVEL).is_some()).count();
+        let with_forecast = self.bins.iter().filter(|bin| bin.twin.forecast_at().is_some()).count();
+        [with_level, with_forecast].map(|known| rounded_count(known, self.bins.len()))
+    }
+
     pub(super) fn days_between_rounds(&self) -> f64 {
         let rate = mean(self.bins.iter().map(|bin| bin.rate));
         rate.map_or(1.0, |rate| (ROUND_FILLING / rate).round().clamp(1.0, ROUND_DAYS_MAX))
@@ -74,5 +82,23 @@ impl DaySearch {
         let (bins, tasks) = tasks.into_iter().take(STOPS_MAX).unzip();
         // An unloading may follow each bin.
         Self { search: Search::new(conditions, vehicles, tasks, 2 * STOPS_MAX), bins, left_out }
+    }
+}
+
+/// A large town counts in tenths of its bins: some first level arrives during each search, so it would search for hours.
+fn rounded_count(known: usize, bins: usize) -> usize {
+    if bins <= STOPS_MAX { known } else { known * 10 / bins * bins / 10 }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn first_levels_cause_ten_searches_in_a_large_town_and_one_each_in_a_small_one() {
+        let searches =
+            |bins| (0..bins).filter(|known| rounded_count(*known, bins) != rounded_count(known + 1, bins)).count();
+        assert_eq!([searches(200), searches(30_007)], [200, 10]);
+        assert_eq!(rounded_count(30_007, 30_007), 30_007);
     }
 }
