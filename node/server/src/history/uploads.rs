@@ -107,12 +107,12 @@ impl History {
                 for node in peers::others(city, shard) {
                     let names = peers::names(city, node, shard).await;
                     let names = names.with_context(|| format!("{node} did not list its history files"))?;
-                    if let Some(other) = self::next(names, *last).filter(|other| other.distance < next.distance) {
+                    if let Some(other) = self::next(names, *last).filter(|other| *other < next) {
                         (next, holder) = (other, Some(node));
                     }
                 }
             }
-            let Next { name, end, distance } = next;
+            let Next { name, end, distance, .. } = next;
             if distance > 0 && *last > 0 {
                 tracing::warn!(%shard, last, name, "copied history has a gap or duplicates: a file is missing");
             }
@@ -136,17 +136,18 @@ impl History {
 /// The file that continues a history.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Next {
+    leaves_gap: bool,
     /// Entries between the end of that history and the begin of the file, whichever comes first.
     distance: u64,
     end: u64,
     name: String,
 }
 
-/// Of the files with entries after `last`, the one that begins nearest to it.
+/// Of the files with entries after `last`, the one that begins nearest to it. An overlap is better than any gap.
 fn next(names: Vec<String>, last: u64) -> Option<Next> {
     let next = |name: String| {
         let (first, end) = range(Path::new(&name)).filter(|(_, end)| *end > last)?;
-        Some(Next { distance: first.abs_diff(last + 1), end, name })
+        Some(Next { leaves_gap: first > last + 1, distance: first.abs_diff(last + 1), end, name })
     };
     names.into_iter().filter_map(next).min()
 }
@@ -166,7 +167,7 @@ mod tests {
         assert_eq!(next(0), Some(("1-10.parquet".to_owned(), 0)));
         assert_eq!(next(10), Some(("11-20.parquet".to_owned(), 0)));
         assert_eq!(next(12), Some(("11-20.parquet".to_owned(), 2)), "rows twice, rather than none");
-        assert_eq!(next(19), Some(("21-30.parquet".to_owned(), 1)));
+        assert_eq!(next(19), Some(("11-20.parquet".to_owned(), 9)));
         assert_eq!(next(30), None);
         assert_eq!((last_of(&names), last_of(&[])), (30, 0));
     }
