@@ -26,9 +26,10 @@ use crate::{DamagedBytes, LogIndex, ShardId, StateMachine, Storage};
 use content::{AnyContent, Pages, Payloads};
 pub(crate) use content::{AnyState, Content, Recents};
 
-/// Maximum that is replayed at a start: a tenth of a second for each group, or as many bytes as the last checkpoint
-/// wrote. So checkpoints of a large state cost no more than its log.
+/// Maximum that is replayed at a start, unless the state is large: a tenth of a second for each group.
 const REPLAY_BYTES_MAX: u64 = 4 << 20;
+/// The log grows by this many times the bytes that a checkpoint wrote, before the next one is due.
+const LOG_PER_CHECKPOINT: u64 = 4;
 /// Replaying an entry takes as long as this many bytes of its payload.
 const REPLAY_ENTRY_BYTES: u64 = 2 << 10;
 
@@ -179,7 +180,7 @@ impl Replica {
         // Saturates: an installed state is durable before it is visible.
         let entries = applied.saturating_sub(position.checkpoint.unwrap_or_default().0);
         let bytes = position.applied_bytes - position.checkpoint_applied_bytes;
-        bytes + entries * REPLAY_ENTRY_BYTES >= REPLAY_BYTES_MAX.max(position.written_bytes)
+        bytes + entries * REPLAY_ENTRY_BYTES >= REPLAY_BYTES_MAX.max(LOG_PER_CHECKPOINT * position.written_bytes)
     }
 
     pub(crate) fn staleness(&self) -> Option<Duration> {

@@ -1,6 +1,8 @@
 //! A log entry as `raft-engine` stores it: raw bytes in the engine's protobuf interface. The benchmark includes this
 //! file.
 
+use std::io::BufRead as _;
+
 use prost::bytes::{Buf as _, Bytes};
 use protobuf::{CodedInputStream, CodedOutputStream, ProtobufResult, UnknownFields};
 use raft_engine::MessageExt;
@@ -46,7 +48,10 @@ impl protobuf::Message for Record {
 
     fn merge_from(&mut self, stream: &mut CodedInputStream<'_>) -> ProtobufResult<()> {
         while !stream.eof()? {
-            self.bytes.push(stream.read_raw_byte()?);
+            let buffered = stream.fill_buf()?;
+            let length = buffered.len();
+            self.bytes.extend_from_slice(buffered);
+            stream.consume(length);
         }
         Ok(())
     }

@@ -141,6 +141,7 @@ impl Database for SledDatabase {
 
     fn flush(&self) -> Result<(), DatabaseError> {
         self.database.flush()?;
+        collect_garbage();
         Ok(File::open(&self.file)?.sync_data()?)
     }
 }
@@ -169,13 +170,23 @@ impl Tree for sled::Tree {
     }
 }
 
+/// Frees the old versions of the nodes that `sled` has changed, which take several times the memory of a batch. It frees
+/// them only during later calls, and there are none until the next checkpoint.
+fn collect_garbage() {
+    // Each round frees up to 512 objects, and takes less than a microsecond without any.
+    const ROUNDS: usize = 4_096;
+    for _ in 0..ROUNDS {
+        crossbeam_epoch::pin().flush();
+    }
+}
+
 /// Opens the database and reads all of it: `sled` detects some damage only when reading, and then may panic.
 fn open_sled(directory: &Path) -> sled::Result<sled::Db> {
     let open = || {
         let database = sled::Config::new()
             .path(directory)
             .flush_every_ms(None)
-            .cache_capacity(64 << 20)
+            .cache_capacity(16 << 20)
             .segment_size(8 << 20)
             .mode(sled::Mode::HighThroughput)
             .open()?;
