@@ -32,9 +32,6 @@ use crate::{Catalog, DeviceNumber, LABEL_KEY_BYTES_MAX, LABELS_MAX, StreamId};
 pub(crate) use rules::KindRules;
 pub(crate) use survey::{Findings, survey};
 
-/// Devices that are checked without a pause: that takes about a millisecond.
-const PART: usize = 2_000;
-
 /// The members of a condition are named up to this size, and all are counted.
 const MEMBERS_BYTES_MAX: usize = 9_900;
 
@@ -44,13 +41,11 @@ const ANSWER_BYTES_MAX: usize = 8 << 20;
 /// Rules and causes.
 type Keys<'a> = HashSet<(&'a str, &'a str)>;
 
-/// Finds what is wrong now with the devices and services of a shard, in parts of some milliseconds.
+/// Finds what is wrong now with the devices and services of a shard.
 pub(crate) struct Scan<'a> {
     state: &'a ShardState,
     now: Timestamp,
     kinds: FnvHashMap<&'a str, KindRules<'a>>,
-    /// The devices from here on have not been checked.
-    from: DeviceNumber,
     conditions: Vec<Condition>,
     gateways: Gateways<'a>,
     references: BrokenReferences,
@@ -69,28 +64,19 @@ struct Expected {
 }
 
 impl<'a> Scan<'a> {
+    /// Checks all twins.
     pub(crate) fn new(state: &'a ShardState, catalog: &'a Catalog, now: Timestamp) -> Self {
-        Self {
+        let mut scan = Self {
             state,
             now,
             kinds: catalog.kinds().map(|kind| (&*kind.name, KindRules::new(kind))).collect(),
-            from: DeviceNumber(0),
             conditions: Vec::new(),
             gateways: Gateways::new(state, now),
             references: BrokenReferences::default(),
             expected: Vec::new(),
-        }
-    }
-
-    /// Checks the next devices. `false`: there are no more.
-    pub(crate) fn go_on(&mut self) -> bool {
-        let mut count = 0;
-        for twin in self.state.devices(self.from).take(PART) {
-            self.from = DeviceNumber(twin.number().0 + 1);
-            count += 1;
-            self.check(twin);
-        }
-        count == PART
+        };
+        state.devices(DeviceNumber(0)).for_each(|twin| scan.check(twin));
+        scan
     }
 
     fn check(&mut self, twin: TwinRef<'a>) {

@@ -11,6 +11,7 @@ extern crate self as kvarter_actors;
 mod alarms;
 mod apply;
 mod authorization;
+mod blocking;
 mod catalog;
 mod city;
 mod conditions;

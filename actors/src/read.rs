@@ -70,8 +70,7 @@ impl Reader<'_> {
             }
             Request::ReadMap(request) => Ok(Reply::MapRead(map::read(self, request))),
             Request::ReadConditions(request) => {
-                let mut scan = Scan::new(self.state, self.catalog, self.now);
-                while scan.go_on() {}
+                let scan = Scan::new(self.state, self.catalog, self.now);
                 Ok(Reply::ConditionsRead(scan.finish(&request.active)))
             }
             _ => return None,

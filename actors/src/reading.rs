@@ -1,5 +1,7 @@
 //! Readings in columns: filling and reading [`message::Readings`].
 
+use bytes::Bytes;
+
 use crate::{AttributeNumber, DeviceNumber, message};
 use kvarter_control::{ValueRef, point_bits, point_from_bits};
 
@@ -124,7 +126,7 @@ impl message::Readings {
 
     /// Approximate size of the readings in an entry, bytes.
     pub fn payload_bytes(&self) -> usize {
-        READING_BYTES * self.len() + self.texts.iter().map(String::len).sum::<usize>()
+        READING_BYTES * self.len() + self.texts.iter().map(Bytes::len).sum::<usize>()
     }
 
     /// Whether all columns have the same length.
@@ -141,7 +143,7 @@ impl message::Readings {
             NUMBER => Some(ValueRef::Number(f64::from_bits(bits))),
             INTEGER => Some(ValueRef::Integer(bits.cast_signed())),
             BOOLEAN => (bits <= 1).then_some(ValueRef::Boolean(bits == 1)),
-            TEXT => usize::try_from(bits).ok().and_then(|place| self.texts.get(place)).map(|text| ValueRef::Text(text)),
+            TEXT => self.text(bits).map(ValueRef::Text),
             POINT => Some(ValueRef::Point(point_from_bits(bits))),
             _ => None,
         };
@@ -151,6 +153,10 @@ impl message::Readings {
             observed_us: self.base_us.saturating_add(*self.offset_us.get(row)?),
             value,
         })
+    }
+
+    fn text(&self, index: u64) -> Option<&str> {
+        str::from_utf8(self.texts.get(usize::try_from(index).ok()?)?).ok()
     }
 
     /// All readings in order.
@@ -165,7 +171,7 @@ impl message::Readings {
             ValueRef::Integer(integer) => (INTEGER, integer.cast_unsigned()),
             ValueRef::Boolean(boolean) => (BOOLEAN, u64::from(boolean)),
             ValueRef::Text(text) => {
-                self.texts.push(text.to_owned());
+                self.texts.push(Bytes::copy_from_slice(text.as_bytes()));
                 (TEXT, (self.texts.len() - 1) as u64)
             }
             ValueRef::Point(point) => (POINT, point_bits(point)),
@@ -215,6 +221,8 @@ mod tests {
     fn a_value_of_an_unknown_type_is_none() {
         let mut readings = message::Readings::default();
         readings.push(DeviceNumber(0), AttributeNumber(1), 0, ValueRef::Text("x"));
+        readings.texts[0] = Bytes::from_static(&[0xff]);
+        assert_eq!(readings.reading(0).unwrap().value, None);
         readings.texts.clear();
         assert_eq!(readings.reading(0).unwrap().value, None);
         readings.r#type[0] = 77;

@@ -37,7 +37,7 @@ impl ShardState {
             identity: Arc::new(identity),
             wishes: Wishes::default(),
             session: None,
-            earlier_sessions: Vec::new(),
+            earlier_sessions: Box::default(),
             session_us: 0,
             until_us: None,
         };

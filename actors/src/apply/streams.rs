@@ -57,7 +57,7 @@ impl ShardState {
             self.set_attached(id, number, true, moment.index);
             self.set_retired(id, &identity.name, false, moment.index);
             if let Some(twin) = self.twin_mut(number, moment.index) {
-                (twin.session, twin.session_us, twin.earlier_sessions) = (Some(id), moment.time_us, earlier);
+                (twin.session, twin.session_us, twin.earlier_sessions) = (Some(id), moment.time_us, earlier.into());
             }
             self.raise_version(number, moment.index);
         }
@@ -100,11 +100,13 @@ impl ShardState {
 
     fn end_session(&mut self, stream: StreamId, device: DeviceNumber, lost_us: i64, index: LogIndex) {
         let Some(twin) = self.twin_mut(device, index) else { return };
-        twin.earlier_sessions.retain(|earlier| *earlier != stream);
+        let mut earlier = twin.earlier_sessions.to_vec();
+        earlier.retain(|other| *other != stream);
         if twin.session == Some(stream) {
-            twin.session = twin.earlier_sessions.pop();
+            twin.session = earlier.pop();
             twin.session_us = twin.session_us.max(lost_us);
         }
+        twin.earlier_sessions = earlier.into();
     }
 
     /// Records in the derived set of `stream` whether `device` is attached to it.

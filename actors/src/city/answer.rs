@@ -6,9 +6,9 @@ use std::time::Duration;
 use kvarter_access::Rights;
 use kvarter_cluster::{FeedError, ShardHandle, ShardId};
 use prost::Message;
-use tokio::task::yield_now;
 use tokio::time::{Instant, timeout_at};
 
+use crate::blocking::blocking;
 use crate::city::Inner;
 use crate::city::keeper::LedShard;
 use crate::conditions::Scan;
@@ -125,7 +125,9 @@ impl Inner {
         let criticality = Criticality::of(&request);
         match timeout_at(deadline, led.confirmations.confirm(criticality)).await {
             Ok(Ok(())) => Here::Answered(match asked {
-                Request::ReadConditions(read) if request.rights.is_none() => self.conditions(&handle, read).await,
+                Request::ReadConditions(read) if request.rights.is_none() => {
+                    blocking(|| self.conditions(&handle, read)).await
+                }
                 _ => self.read(&handle, asked, request.rights(), Duration::ZERO),
             }),
             Ok(Err(Unconfirmed::Overloaded)) => self.overloaded(shard, criticality, "reads"),
@@ -144,13 +146,10 @@ impl Inner {
         reader.read(request).unwrap_or_else(|| Reply::Failure(Failure::invalid("request", "this is no read")))
     }
 
-    /// Looks at all devices of a shard, with pauses for other tasks.
-    async fn conditions(&self, handle: &ShardHandle, read: &message::ReadConditions) -> Reply {
+    /// Looks at all devices of a shard.
+    fn conditions(&self, handle: &ShardHandle, read: &message::ReadConditions) -> Reply {
         let (view, catalog) = (handle.view::<ShardState>(), self.catalog.borrow().clone());
         let mut scan = Scan::new(&view.state, &catalog, self.cluster.ports().clock.now());
-        while scan.go_on() {
-            yield_now().await;
-        }
         let devices = self.counters.quarantined.borrow().get(&handle.id()).cloned().unwrap_or_default();
         scan.add_quarantined(devices);
         Reply::ConditionsRead(scan.finish(&read.active))

@@ -21,6 +21,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::Catalog;
 use crate::alarms::Alarms;
+use crate::blocking::blocking;
 use crate::city::Inner;
 use crate::conditions::survey;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
@@ -246,12 +247,14 @@ impl Running {
         }
         let index = list(city, home, self.service.kind, Listing::Own, &mut twins).await?;
         let now = self.ctx.ports.clock.now();
-        let (step, elsewhere) = self.decide(&twins, &catalog, now);
+        let mode = self.mode(&twins, &catalog);
+        // Dropping the twins takes long, too.
+        let (step, elsewhere) = blocking(|| self.decide(&std::mem::take(&mut twins), mode, &catalog, now)).await;
         let cursor = Some(message::LogPosition { index, ordinal: 0 });
         let delivery = message::StepService { name: self.name.clone(), cursor, ..elsewhere };
         let is_empty = delivery.wishes.is_empty() && delivery.releases.is_empty();
         let is_fenced = self.ctx.cluster.meta().version() >= DELIVERIES_VERSION;
-        let is_stored = !is_empty && is_fenced && self.mode(&twins, &catalog) == Mode::Automatic;
+        let is_stored = !is_empty && is_fenced && mode == Mode::Automatic;
         self.memory.delivery =
             is_stored.then(|| message::StepService { derived: Vec::new(), observed_us: now.0, ..delivery.clone() });
         let state = self.memory.encode();
@@ -313,11 +316,11 @@ impl Running {
     fn decide(
         &mut self,
         twins: &[message::Twin],
+        mode: Mode,
         catalog: &Catalog,
         now: Timestamp,
     ) -> (message::StepService, message::StepService) {
         let began = Instant::now();
-        let mode = self.mode(twins, catalog);
         let twins = ListedTwins::new(twins, catalog, &self.name);
         let forecast = self.ctx.forecast.borrow().clone();
         let elapsed = Time(now.0).since(self.decided);

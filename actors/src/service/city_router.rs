@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use fnv::FnvHashMap;
 use kvarter_cluster::LogIndex;
 use kvarter_control::{AttributeKey, Definition, Time, Value};
 
@@ -14,7 +15,7 @@ use crate::{AttributeNumber, Catalog, DeviceNumber, Kind};
 const BACKLOG_MAX: usize = 250_000;
 
 /// The twins of one shard whose readings are processed.
-pub(super) type Sources = BTreeMap<DeviceNumber, Source>;
+pub(super) type Sources = FnvHashMap<DeviceNumber, Source>;
 
 /// A twin's name and kind.
 type Source = (Arc<str>, Arc<Kind>);

@@ -14,9 +14,9 @@ use kvarter_control::Definition;
 use prost::Message as _;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::Semaphore;
-use tokio::task::yield_now;
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::blocking::blocking;
 use crate::message::{FailureReason, ShardRequest, shard_reply::Reply, shard_request::Request};
 use crate::request::PROBLEMS_VERSION;
 use crate::service::instance::Instance;
@@ -104,7 +104,7 @@ impl Running {
             && self.instance.as_ref().is_none_or(|instance| instance.begins_period(&batch));
         let permit = if must_wait { timeout(TURN_WAIT_MAX, turn.acquire()).await.ok() } else { None };
         let began = Instant::now();
-        let mut instance = with_context(&shard, |ctx| {
+        let process = |ctx: ServiceContext<'_>| {
             panic_if_poisoned(ctx, name, shard.poison);
             let mut instance = self.instance.take().unwrap_or_else(|| {
                 let members = Arc::clone(&batch.members);
@@ -116,12 +116,10 @@ impl Running {
             });
             instance.process(batch, ctx, clock.now());
             instance
-        });
+        };
+        let run = || with_context(&shard, process);
+        let mut instance = if must_wait { blocking(run).await } else { run() };
         shard.counters.add_service_time(definition.kind, began.elapsed());
-        if must_wait {
-            // The runtime polls its sockets before the next decision begins.
-            yield_now().await;
-        }
         drop(permit);
         while let Some(request) = instance.due_request(clock.now()) {
             let request = ShardRequest::new(shard.handle.id(), request);
@@ -164,7 +162,8 @@ impl Running {
 
 /// For drills: see [`crate::CityConfig::poison`].
 fn panic_if_poisoned(ctx: ServiceContext<'_>, service: &str, poison: Option<f64>) {
-    let Some((poison, twin)) = poison.zip(ctx.state.device_named(service)) else { return };
+    let Some(poison) = poison else { return };
+    let Some(twin) = ctx.state.device_named(service) else { return };
     assert!(twin.desired().all(|setting| setting.value.as_ref().number() != Some(poison)), "a poisoned setting");
 }
 

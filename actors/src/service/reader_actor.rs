@@ -16,6 +16,7 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::ShardState;
+use crate::blocking::blocking;
 use crate::service::district_actor::{Assignment, DistrictActor};
 use crate::service::router::{Batch, InstanceId, Router};
 use crate::shard::{Inbox, ShardContext, ShardMessage};
@@ -85,7 +86,7 @@ impl Actor for ReaderActor {
     ) -> Result<Reading, ActorProcessingErr> {
         let services = ctx.services.iter().filter(|service| service.reach == Reach::District).cloned().collect();
         let view = ctx.handle.view::<ShardState>();
-        let router = Router::new(services, &view.state, view.applied);
+        let router = blocking(|| Router::new(services, &view.state, view.applied)).await;
         myself.send_message(ReaderMessage::Read)?;
         Ok(Reading {
             feed: ctx.handle.feed(router.position()),

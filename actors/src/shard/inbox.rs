@@ -86,7 +86,7 @@ fn weight(request: &message::ShardRequest) -> usize {
     match &request.request {
         Some(Request::SubmitReadings(submit)) => {
             let readings = submit.readings.as_ref();
-            let texts = readings.map_or(0, |readings| readings.texts.iter().map(String::len).sum());
+            let texts = readings.map_or(0, |readings| readings.texts.iter().map(bytes::Bytes::len).sum());
             64 + texts + readings.map_or(0, |readings| readings.len() * READING_BYTES)
         }
         _ => 64 + request.encoded_len(),

@@ -58,11 +58,10 @@ impl Header {
 
     /// The index of `kind`, assigned on first use.
     pub(crate) fn intern_kind(&mut self, kind: &str) -> KindIndex {
-        let place = self.kinds.iter().position(|known| **known == *kind).unwrap_or_else(|| {
+        self.kind_index(kind).unwrap_or_else(|| {
             Arc::make_mut(&mut self.kinds).push(kind.into());
-            self.kinds.len() - 1
-        });
-        KindIndex(u16::try_from(place).expect("a catalog has fewer than 65,536 kinds"))
+            KindIndex(u16::try_from(self.kinds.len() - 1).expect("a catalog has fewer than 65,536 kinds"))
+        })
     }
 
     /// Number of devices in each district.

@@ -95,7 +95,8 @@ struct Slot {
 
 #[derive(Clone, Default)]
 pub(crate) struct RecentPage {
-    slots: [Slot; SLOTS],
+    /// Boxed, since they fill a size class of the allocator exactly, and scans do not read them.
+    slots: Box<[Slot; SLOTS]>,
     /// By slot and attribute.
     reported: Vec<Reported>,
     /// Where those of each slot begin in `reported`, and where the last ones end; derived.
@@ -310,7 +311,7 @@ impl PageContent for RecentPage {
             let attribute = attribute.to_message();
             encoded.trusted.push(message::TrustedNumber { device: slot.into(), attribute, number });
         }
-        for (device, slot) in (0u32..).zip(&self.slots) {
+        for (device, slot) in (0u32..).zip(&*self.slots) {
             for observation in slot.ring.iter() {
                 encoded.ring_device.push(device);
                 encoded.ring_attribute.push(observation.attribute.to_message());

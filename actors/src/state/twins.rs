@@ -30,7 +30,7 @@ pub(crate) struct Twin {
     /// The last stream to which the device was attached.
     pub(crate) session: Option<StreamId>,
     /// Earlier streams that it is still attached to, in order.
-    pub(crate) earlier_sessions: Vec<StreamId>,
+    pub(crate) earlier_sessions: Box<[StreamId]>,
     /// When the session was opened or lost; 0: never had one.
     pub(crate) session_us: i64,
     /// When it will be retired, or if it is, when its name is deleted.

@@ -8,8 +8,7 @@ const HOUR_US: i64 = 3_600_000_000;
 const ONE: ValueRef<'_> = ValueRef::Number(1.0);
 
 fn scan(shard: &Shard, active: &[message::ActiveAlarm]) -> message::ConditionsRead {
-    let mut scan = Scan::new(&shard.state, &shard.catalog, shard.now);
-    while scan.go_on() {}
+    let scan = Scan::new(&shard.state, &shard.catalog, shard.now);
     scan.finish(active)
 }
 

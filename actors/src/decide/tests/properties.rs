@@ -40,8 +40,7 @@ fn release(name: &str, attribute: &str) -> Request {
 
 /// Rules and causes.
 fn conditions(shard: &Shard) -> Vec<String> {
-    let mut scan = Scan::new(&shard.state, &shard.catalog, shard.now);
-    while scan.go_on() {}
+    let scan = Scan::new(&shard.state, &shard.catalog, shard.now);
     scan.finish(&[]).conditions.iter().map(|it| format!("{} {}", it.rule, it.cause)).collect()
 }
 

@@ -67,8 +67,7 @@ fn act_after(town: &mut TestShard, minutes: i64, what: f64) {
 
 /// Rule and text of the conditions about the service.
 fn alarms(town: &TestShard) -> Vec<String> {
-    let mut scan = Scan::new(&town.state, &town.catalog, town.now);
-    while scan.go_on() {}
+    let scan = Scan::new(&town.state, &town.catalog, town.now);
     let conditions = scan.finish(&[]).conditions.into_iter().filter(|condition| condition.cause == NAME);
     conditions.map(|condition| format!("{}: {}", condition.rule, condition.text)).collect()
 }
