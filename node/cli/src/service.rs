@@ -14,6 +14,7 @@ use std::io;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use futures::future::join_all;
 use kvarter_api::v1::{DesiredValue, FeedFilter, Kind, PatchDesiredRequest, Priority, SubscribeRequest};
 use kvarter_api::{Client, DeviceName, DistrictName};
 use kvarter_control::Mode;
@@ -29,6 +30,9 @@ use super::{feed, json, kind, subjects, time, twin, value};
 /// For callers with a scope, who cannot tell a hidden twin from a missing one.
 const NONE_VISIBLE: &str = "there is no service that you may read: `kvarter whoami` shows your scope";
 const ONLY_VISIBLE: &str = "note: this covers only the services and devices that you may read";
+
+/// A city has a service in hundreds of districts, and each change waits for a commit.
+const CONCURRENT_PATCHES: usize = 8;
 
 /// A service gets its twin within seconds of its first device.
 const START_TIMEOUT: Duration = Duration::from_secs(15);
@@ -222,15 +226,22 @@ async fn set(service: &str, settings: &[(String, String)], client: &Client, outp
     let wishes = settings.iter().map(wish).collect::<anyhow::Result<Vec<_>>>()?;
     let changes: Vec<_> = settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
     let changes = changes.join(", ");
-    for name in names {
+    let patch = |name: &String| {
         let (set, priority) = (wishes.clone(), Priority::Operator.into());
-        let request = PatchDesiredRequest { name: name.clone(), set, priority, ..PatchDesiredRequest::default() };
-        let answer = client.patch_desired(request).await?;
-        let position = json::position(answer.position.as_ref());
-        output.say(
-            &json!({ "service": name, "position": position }),
-            format!("{}: {changes}, from its next step within 30 s", short(&name)),
-        )?;
+        client.patch_desired(PatchDesiredRequest { name: name.clone(), set, priority, ..Default::default() })
+    };
+    for names in names.chunks(CONCURRENT_PATCHES) {
+        let answers = join_all(names.iter().map(patch)).await;
+        for (name, answer) in names.iter().zip(&answers) {
+            let Ok(answer) = answer else { continue };
+            output.say(
+                &json!({ "service": name, "position": json::position(answer.position.as_ref()) }),
+                format!("{}: {changes}, from its next step within 30 s", short(name)),
+            )?;
+        }
+        if let Some(error) = answers.into_iter().find_map(Result::err) {
+            return Err(error.into());
+        }
     }
     Ok(())
 }

@@ -31,7 +31,12 @@ impl History {
             match timeout(IDLE, feed.next()).await {
                 Ok(Ok(entries)) => {
                     self.add_entries(replica, &entries).await?;
-                    timeout(READ_PAUSE, replica.query_waits.notified()).await.ok();
+                    // One read of the log's files returns less than a busy shard commits during a pause.
+                    if feed.position() >= city.cluster().shard(*shard)?.applied() {
+                        timeout(READ_PAUSE, replica.query_waits.notified()).await.ok();
+                    } else {
+                        tokio::task::yield_now().await;
+                    }
                 }
                 // The first start, or a node that was away for longer than the logs are kept.
                 Ok(Err(failure)) if failure.reason() == FailureReason::Gone => {
@@ -60,18 +65,16 @@ impl History {
     async fn add_entries(&self, replica: &Arc<Replica>, entries: &[FeedEntry]) -> Option<()> {
         let Some(last) = entries.last() else { return Some(()) };
         // Names of new devices are known once their registration is applied.
-        let view = loop {
-            let view = replica.city.view(replica.shard)?;
-            if view.applied >= last.index {
-                break view;
-            }
+        while replica.city.view(replica.shard)?.applied < last.index {
             sleep(READ_PAUSE).await;
-        };
+        }
         let catalog = replica.city.catalog().borrow().clone();
         for entry in entries {
             if replica.contents.lock().draft.is_full(entry.facts.time_us, self.0.settings.file_rows) {
                 self.write_file(replica).await?;
             }
+            // Not kept while a file is written, since pages that change meanwhile would be copied.
+            let view = replica.city.view(replica.shard)?;
             let mut contents = replica.contents.lock();
             rows::add(&mut contents.draft, &entry.facts, &view.state, &catalog);
             contents.draft.reach(entry.index.0, entry.facts.time_us);

@@ -147,8 +147,10 @@ impl Connection {
 
     async fn run_until_end(&mut self, claim: &StreamClaim, lifetime: &Lifetime, caller: &Caller) -> End {
         let responses = self.responses.clone();
-        // Futures that are rarely ready are created once, because this loop runs several times for each batch.
-        let mut ended = pin!(async {
+        // Futures that are rarely ready are created once, and polled only when woken, because this loop runs several
+        // times for each batch.
+        let mut ended = FuturesUnordered::new();
+        ended.push(async {
             tokio::select! {
                 () = claim.superseded.cancelled() => End::Superseded,
                 () = lifetime.stop.cancelled() => End::Stopping,
@@ -156,7 +158,7 @@ impl Connection {
                 () = responses.closed() => End::Lost,
             }
         });
-        let mut drained = pin!(lifetime.drain.cancelled());
+        let mut drained = FuturesUnordered::from_iter([lifetime.drain.cancelled()]);
         let mut alarm = pin!(sleep_until(self.look_at));
         let mut is_open = true;
         // While the client is above its limit, nothing is read, and flow control makes it wait.
@@ -180,8 +182,8 @@ impl Connection {
                 alarm.as_mut().reset(wakes_at);
             }
             let outcome = tokio::select! {
-                end = &mut ended => return end,
-                () = &mut drained, if self.moving_since.is_none() => {
+                Some(end) = ended.next() => return end,
+                Some(()) = drained.next() => {
                     self.moving_since = Some(Instant::now());
                     self.respond(connect_response::Message::Moving(StreamMoving {}));
                     Ok(())
