@@ -10,6 +10,7 @@ import json
 import os
 import signal
 import socket
+import subprocess
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -23,8 +24,15 @@ from local_processes import WAIT_MAX_S, Launcher, processor_s, resident_mb, wait
 CONNECTOR = "bins"
 BINS = 100
 MESSAGE_PAUSE_S = 0.1
-SERVICES_START_S = 15
+SERVICES_START_S = 40
 """By then, the services of the city have their twins."""
+FIRST_RECORDS = [
+    "twin register city/report-1 --kind report --at 55.68,12.57 category=lamp description=Dark",
+    "twin register city/idea-1 --kind idea proposedTitle=Benches proposal=Benches",
+    "twin register city/incident-1 --kind incident --at 55.68,12.57",
+    "data publish bins --kind waste_container --attribute fillingLevel --title Bins --licence CC-BY-4.0"
+    " --contact data@example.org --interval 1h --publisher Example",
+]
 
 
 def watch_map(link: str, stop: Event) -> None:
@@ -47,6 +55,12 @@ def post_levels(port: int, stop: Event) -> None:
         count += 1
         message = json.dumps({"fillingLevel": count % 53 / 100}).encode()
         sensors.open(f"http://127.0.0.1:{port}/devices/bin-{count % BINS}", message, WAIT_MAX_S).close()
+
+
+def start_other_systems(launcher: Launcher) -> None:
+    """These four start with a record, and not with the simulated devices."""
+    for command in FIRST_RECORDS:
+        launcher.ask(*command.split())
 
 
 def switch_on(launcher: Launcher) -> None:
@@ -72,9 +86,18 @@ def measure(pids: list[int], until_s: float) -> None:
     print(f"over {seconds:.0f} s: {cores:.2f} cores; largest node {mean_mb:.0f} MB, at most {max(largest_mb):.0f} MB")
 
 
+def show_disk(node: Path) -> None:
+    for part in sorted(node.glob("*/")):
+        size_mb = sum(file.stat().st_size for file in part.rglob("*")) / 1e6
+        print(f"on the disk of a node: {part.name} {size_mb:.0f} MB")
+
+
 def kill(launcher: Launcher, pid: int) -> None:
     def is_whole() -> bool:
-        return "3 of 3 nodes" in launcher.ask("cluster", "status")
+        try:
+            return "3 of 3 nodes" in launcher.ask("cluster", "status")
+        except subprocess.CalledProcessError:
+            return False
 
     os.kill(pid, signal.SIGKILL)
     killed_s = time.monotonic()
@@ -109,6 +132,7 @@ def play(launcher: Launcher, options: argparse.Namespace) -> None:
         link = json.loads(launcher.ask("page", "open", "--json"))["address"]
         clients = [pool.submit(watch_map, link, stop), pool.submit(post_levels, port, stop)]
         try:
+            start_other_systems(launcher)
             time.sleep(SERVICES_START_S)
             switch_on(launcher)
             time.sleep(max(0, warm_s - time.monotonic()))
@@ -129,7 +153,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("program", help="path of kvarter, with kvarter-sim beside it")
     parser.add_argument("--devices", type=int, default=1_000_000, help="of the city")
-    parser.add_argument("--warm-up", type=int, default=120, help="seconds after the registration that are left out")
+    parser.add_argument("--warm-up", type=int, default=180, help="seconds after the registration that are left out")
     parser.add_argument("--seconds", type=int, default=120, help="of the measurement")
     parser.add_argument("--kill", action="store_true", help="then kill a node, and wait until it is back")
     options = parser.parse_args()
@@ -137,6 +161,7 @@ def main() -> None:
         launcher = Launcher(options.program, Path(directory))
         with launcher.cluster(nodes=3):
             play(launcher, options)
+        show_disk(launcher.directory / "cluster/node1")
 
 
 if __name__ == "__main__":
