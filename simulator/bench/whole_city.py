@@ -13,6 +13,7 @@ import socket
 import subprocess
 import tempfile
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from threading import Event
@@ -63,11 +64,23 @@ def start_other_systems(launcher: Launcher) -> None:
         launcher.ask(*command.split())
 
 
+def set_automatic(launcher: Launcher, service: str, instances: int) -> None:
+    """Does not wait for the command's check of the inputs, which reads most twins of the city."""
+    with launcher.running("mode", [launcher.program, "service", "set", service, "automatic"]) as command:
+
+        def is_set() -> bool:
+            return command.log.read_text().count("mode=automatic") >= instances
+
+        wait_for(service, lambda: is_set() or command.popen.poll() is not None)
+        if not is_set():
+            raise SystemExit(command.log.read_text())
+
+
 def switch_on(launcher: Launcher) -> None:
     names = [json.loads(line)["device"]["name"] for line in launcher.ask("service", "list", "--json").splitlines()]
-    services = sorted({name.rsplit("/", 1)[1] for name in names})
-    for service in services:
-        launcher.ask("service", "set", service, "automatic")
+    services = Counter(sorted(name.rsplit("/", 1)[1] for name in names))
+    for service, instances in services.items():
+        set_automatic(launcher, service, instances)
     print(f"automatic: {len(names)} instances of {', '.join(services)}", flush=True)
 
 
