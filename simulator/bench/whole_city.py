@@ -31,8 +31,10 @@ FIRST_RECORDS = [
     "twin register city/report-1 --kind report --at 55.68,12.57 category=lamp description=Dark",
     "twin register city/idea-1 --kind idea proposedTitle=Benches proposal=Benches",
     "twin register city/incident-1 --kind incident --at 55.68,12.57",
-    "data publish bins --kind waste_container --attribute fillingLevel --title Bins --licence CC-BY-4.0"
-    " --contact data@example.org --interval 1h --publisher Example",
+    (
+        "data publish bins --kind waste_container --attribute fillingLevel --title Bins --licence CC-BY-4.0"
+        " --contact data@example.org --interval 1h --publisher Example"
+    ),
 ]
 
 

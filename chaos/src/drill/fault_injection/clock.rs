@@ -123,7 +123,7 @@ async fn jump_until(injection: &FaultInjection<'_>, end: Instant) -> anyhow::Res
 /// the duration of the call.
 async fn ahead_us(api_address: &str, tls: &TlsIdentity) -> anyhow::Result<i64> {
     let papers = Papers::of(tls);
-    let channel = wire::channel(api_address, tls, &papers)?;
+    let channel = wire::channel(api_address, tls, Some(&papers))?;
     let open = ConnectRequest { message: Some(connect_request::Message::Open(OpenStream::default())) };
     // A stream whose requests end is closed before it is answered.
     let requests = tokio_stream::once(Bytes::from(open.encode_to_vec())).chain(tokio_stream::pending());

@@ -134,11 +134,16 @@ fn client_config(tls: &TlsIdentity, papers: Option<&Papers>) -> io::Result<Clien
 }
 
 /// A connection for calls, established on first use.
-pub(super) fn channel(address: &str, tls: &TlsIdentity, papers: &Papers) -> Result<Channel, tonic::transport::Error> {
-    let config = ClientTlsConfig::new()
-        .ca_certificate(Certificate::from_pem(&tls.ca_pem))
-        .identity(Identity::from_pem(&papers.certificate_pem, &papers.key_pem))
-        .domain_name(tls.name_at(address));
+pub(super) fn channel(
+    address: &str,
+    tls: &TlsIdentity,
+    papers: Option<&Papers>,
+) -> Result<Channel, tonic::transport::Error> {
+    let mut config =
+        ClientTlsConfig::new().ca_certificate(Certificate::from_pem(&tls.ca_pem)).domain_name(tls.name_at(address));
+    if let Some(papers) = papers {
+        config = config.identity(Identity::from_pem(&papers.certificate_pem, &papers.key_pem));
+    }
     let endpoint = Endpoint::from_shared(format!("https://{address}"))?.tls_config(config)?;
     Ok(endpoint.connect_timeout(ANSWER_MAX).connect_lazy())
 }

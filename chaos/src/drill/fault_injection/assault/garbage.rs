@@ -72,11 +72,8 @@ async fn throw(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
     let own = Papers::of(tls);
     let data = ctx.fleet.data_dir();
     let (expired, stranger) = (papers(data, EXPIRED)?, stranger()?);
-    let strangers = [
-        ("an expired certificate", Some(&expired)),
-        ("a certificate of another authority", Some(&stranger)),
-        ("no certificate", None),
-    ];
+    let strangers =
+        [("an expired certificate", Some(&expired)), ("a certificate of another authority", Some(&stranger))];
     let status = ctx.client.cluster_status().await?;
     register(ctx.client, vec![calls::hostile_device()]).await?;
     let mut aftermath = Aftermath::default();
@@ -91,7 +88,9 @@ async fn throw(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
                 answers.push(Answer::of_greeting(what, hello(address, tls, papers).await));
             }
         }
-        let channel = |address: &str, papers: &Papers| wire::channel(address, tls, papers);
+        answers.push(Answer::of_greeting("no certificate", hello(&node.peer_address, tls, None).await));
+        answers.push(calls::anonymous(&wire::channel(&node.api_address, tls, None)?).await);
+        let channel = |address: &str, papers: &Papers| wire::channel(address, tls, Some(papers));
         let (as_node, as_client) = (channel(&node.api_address, &of_node)?, channel(&node.peer_address, &own)?);
         answers.extend(calls::unauthorized(&as_node, &as_client).await);
         let api = channel(&node.api_address, &own)?;

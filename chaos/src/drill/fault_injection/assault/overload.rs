@@ -77,10 +77,12 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
     let at_capacity = ctx.memory()?;
 
     let stop = CancellationToken::new();
-    let callers = call_in_flood(ctx.client.config(), factor, &stop).await?;
     let asked = capacity * f64::from(factor);
+    // Before the flood, which would crowd out the registration.
+    let load = Load::prepare(ctx.client, load_plan("flood", DEVICES, asked, LANES * factor.min(4), FLOOD)).await?;
+    let callers = call_in_flood(ctx.client.config(), factor, &stop).await?;
     let flooding = async {
-        let flooded = load(ctx.client, asked, LANES * factor.min(4), FLOOD).await;
+        let flooded = send(load, FLOOD).await;
         stop.cancel();
         flooded
     };
@@ -131,16 +133,16 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
 /// Successful readings per second during the flood of calls.
 async fn find_capacity(client: &Client, factor: u32) -> anyhow::Result<f64> {
     let stop = CancellationToken::new();
+    let load = Load::prepare(client, load_plan("flood", DEVICES, ENDLESS_PER_S, LANES, SEARCH)).await?;
     let callers = call_in_flood(client.config(), factor, &stop).await?;
-    let found = load(client, ENDLESS_PER_S, LANES, SEARCH).await;
+    let found = send(load, SEARCH).await;
     stop.cancel();
     callers.join_all().await;
     Ok(found?.rate_per_s)
 }
 
-/// Sends at a rate for some time, and waits for the answers.
-async fn load(client: &Client, readings_per_s: f64, gateways: u32, time: Duration) -> anyhow::Result<LoadReport> {
-    let load = Load::prepare(client, load_plan("flood", DEVICES, readings_per_s, gateways, time)).await?;
+/// Sends for some time, and waits for the answers.
+async fn send(load: Load, time: Duration) -> anyhow::Result<LoadReport> {
     let stop = CancellationToken::new();
     let stopping = async {
         sleep(time).await;

@@ -72,7 +72,7 @@ async fn channels(ctx: Context<'_>) -> anyhow::Result<Vec<Channel>> {
     let tls = &ctx.client.config().tls;
     let papers = Papers::of(tls);
     let nodes = ctx.client.cluster_status().await?.nodes;
-    nodes.iter().map(|node| Ok(wire::channel(&node.api_address, tls, &papers)?)).collect()
+    nodes.iter().map(|node| Ok(wire::channel(&node.api_address, tls, Some(&papers))?)).collect()
 }
 
 /// Gateways send over connections that are all cut at once, and resume on other nodes with everything unacknowledged.

@@ -34,6 +34,12 @@ const UNDECODABLE: [Code; 2] = [Code::Internal, Code::InvalidArgument];
 const OVERSIZED: [Code; 2] = [Code::OutOfRange, Code::ResourceExhausted];
 const INVALID: [Code; 1] = [Code::InvalidArgument];
 
+/// The API accepts a connection without a certificate, since its calls may have a token.
+pub(super) async fn anonymous(api: &Channel) -> Answer {
+    let outcome = wire::call_once(api, STATUS, Bytes::new()).await;
+    Answer::of_status("a call without a certificate or a token", outcome, &[Code::Unauthenticated])
+}
+
 /// Callers without any rights at these ports: a node at the API, a client at the peers' port.
 pub(super) async fn unauthorized(api_as_node: &Channel, peers_as_client: &Channel) -> Vec<Answer> {
     let at_api = wire::call_once(api_as_node, STATUS, Bytes::new()).await;
