@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kvarter_control::kinds::bus::{
-    CURRENT_STATUS, CURRENT_STOP_SEQUENCE, CurrentStatus, DEPARTURES, OCCUPANCY, TRIP_ID,
+    CURRENT_STATUS, CURRENT_STOP_SEQUENCE, CurrentStatus, DELAY, DEPARTURES, OCCUPANCY, TRIP_ID,
 };
 use kvarter_control::kinds::{Bus, BusStop, Timetable, bus_stop, timetable};
 use kvarter_control::test_harness::{Harness, SensorFault};
@@ -67,6 +67,7 @@ impl Plant for Line {
         harness.report("bus", TRIP_ID, "night");
         harness.report("bus", CURRENT_STOP_SEQUENCE, (self.minutes + 1) / 2 + 1);
         harness.report("bus", CURRENT_STATUS, status);
+        harness.report("bus", DELAY, 0);
         harness.report("bus", OCCUPANCY, 0.3);
         harness.report("bus", DEPARTURES, &departures);
     }
