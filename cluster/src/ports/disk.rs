@@ -173,7 +173,7 @@ impl Tree for sled::Tree {
 /// Frees the old versions of the nodes that `sled` has changed, which take several times the memory of a batch. It frees
 /// them only during later calls, and there are none until the next checkpoint.
 fn collect_garbage() {
-    // Each round frees up to 512 objects, and takes less than a microsecond without any.
+    // Each round frees up to 512 objects.
     const ROUNDS: usize = 4_096;
     for _ in 0..ROUNDS {
         crossbeam_epoch::pin().flush();
