@@ -157,7 +157,11 @@ fn was_never_sent(status: &Status) -> bool {
 
 /// The status message with its causes: "transport error" alone does not help.
 fn described(status: &Status) -> String {
-    let mut text = status.message().to_owned();
+    let mut text = match (status.message(), status.code()) {
+        ("", Code::Unimplemented) => "the node does not know this call: upgrade it to the client's version".to_owned(),
+        ("", code) => code.description().to_owned(),
+        (message, _) => message.to_owned(),
+    };
     for cause in causes(status).map(ToString::to_string) {
         if !text.ends_with(&cause) {
             text = format!("{text}: {cause}");
@@ -225,6 +229,13 @@ mod tests {
         let mut status = Status::unavailable("transport error");
         status.set_source(std::sync::Arc::new(tonic::ConnectError(broken.into())));
         assert!(ApiError::from(status).to_string().ends_with("transport error: broken pipe"));
+    }
+
+    #[test]
+    fn a_status_without_a_message_is_explained_by_its_code() {
+        let text = |code| ApiError::from(Status::new(code, "")).to_string();
+        assert!(text(Code::Unimplemented).starts_with("rejected: the node does not know this call: upgrade"));
+        assert_eq!(text(Code::Internal), "perhaps applied: Internal error");
     }
 
     #[test]
