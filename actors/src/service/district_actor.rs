@@ -103,8 +103,8 @@ impl Running {
         let must_wait = definition.period >= WAITING_PERIOD_MIN
             && self.instance.as_ref().is_none_or(|instance| instance.begins_period(&batch));
         let permit = if must_wait { timeout(TURN_WAIT_MAX, turn.acquire()).await.ok() } else { None };
-        let began = Instant::now();
         let process = |ctx: ServiceContext<'_>| {
+            let began = Instant::now();
             panic_if_poisoned(ctx, name, shard.poison);
             let mut instance = self.instance.take().unwrap_or_else(|| {
                 let members = Arc::clone(&batch.members);
@@ -115,11 +115,11 @@ impl Running {
                 instance
             });
             instance.process(batch, ctx, clock.now());
+            shard.counters.add_service_time(definition.kind, began.elapsed());
             instance
         };
         let run = || with_context(&shard, process);
         let mut instance = if must_wait { blocking(run).await } else { run() };
-        shard.counters.add_service_time(definition.kind, began.elapsed());
         drop(permit);
         while let Some(request) = instance.due_request(clock.now()) {
             let request = ShardRequest::new(shard.handle.id(), request);
