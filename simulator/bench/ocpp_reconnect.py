@@ -27,6 +27,8 @@ from pathlib import Path
 from typing import TypeAlias, TypeVar
 from urllib.parse import urlsplit
 
+from local_processes import processor_s
+
 KVARTER = os.environ.get("KVARTER", "kvarter")
 PASSWORD = uuid.uuid4().hex
 TIMEOUT_S = 300
@@ -172,11 +174,6 @@ def serve_all(url: str, stations: int, profiles: int, sockets: ExitStack) -> Non
             except StopIteration:
                 poll.unregister(descriptor)
                 del waiting[descriptor]
-
-
-def processor_s(process: int) -> float:
-    fields = Path(f"/proc/{process}/stat").read_text().split()
-    return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
 
 
 def resident_mib(process: int) -> int:

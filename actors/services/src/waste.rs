@@ -213,7 +213,7 @@ impl Waste {
             town.bins.iter().filter(|bin| !bin.is_inaccessible && !on_sheets.contains_key(&bin.id)).copied().collect();
         let errands = errands(roster, &bins, horizon, town.rules);
         self.further_tours += u64::from(needs_further_tour(roster, &bins, horizon, town.rules));
-        let [reporting, _] = town.known_bins();
+        let reporting = town.bins_with_level();
         let occasion = (town.bins.len(), reporting, self.further_tours, (town.now_s / DAY_S).floor().to_bits());
         let conditions = Conditions { shares_work: town.conditions.shares_work, ..self.dispatcher.conditions() };
         self.dispatcher.dispatch(scope, roster, &errands, &conditions, occasion)

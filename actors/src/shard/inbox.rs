@@ -16,9 +16,6 @@ use crate::shard::actor::ShardMessage;
 use crate::shard::admission::{Admission, Permit};
 use crate::shard::state::{Answer, Submission, Work};
 
-/// Approximate size of an encoded reading, bytes.
-const READING_BYTES: usize = 24;
-
 /// The receiver of an answer, and the permit that is released with it.
 #[derive(Debug, Default)]
 pub(crate) struct ReplyTo {
@@ -84,10 +81,8 @@ impl Inbox {
 /// Approximate size of the request in memory and in the log, bytes.
 fn weight(request: &message::ShardRequest) -> usize {
     match &request.request {
-        Some(Request::SubmitReadings(submit)) => {
-            let readings = submit.readings.as_ref();
-            let texts = readings.map_or(0, |readings| readings.texts.iter().map(bytes::Bytes::len).sum());
-            64 + texts + readings.map_or(0, |readings| readings.len() * READING_BYTES)
+        Some(Request::SubmitReadings(message::SubmitReadings { readings: Some(readings), .. })) => {
+            64 + readings.payload_bytes()
         }
         _ => 64 + request.encoded_len(),
     }

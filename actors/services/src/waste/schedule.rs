@@ -366,7 +366,7 @@ impl Draft {
 /// Completes a hash of everything whose change needs new tours for `day` at once. Levels are not part of it, except for
 /// a bin's first one.
 fn situation(town: &Town<'_>, day: i64, mut hasher: impl Hasher) -> u64 {
-    town.known_bins().hash(&mut hasher);
+    [town.bins_with_level(), town.bins_with_forecast()].hash(&mut hasher);
     for bin in &town.bins {
         let place = bin.twin.place().map(|place| [place.latitude_e7, place.longitude_e7]);
         (bin.id, place, bin.waste_kind(), bin.is_burning).hash(&mut hasher);

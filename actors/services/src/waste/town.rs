@@ -40,11 +40,16 @@ impl Town<'_> {
         self.calendar.day(self.now_s)
     }
 
-    /// The number of bins with a level, and of those with a forecast. New tours are planned when they change.
-    pub(super) fn known_bins(&self) -> [usize; 2] {
-        let with_level = self.bins.iter().filter(|bin| bin.twin.observed(FILLING_LEVEL).is_some()).count();
-        let with_forecast = self.bins.iter().filter(|bin| bin.twin.forecast_at().is_some()).count();
-        [with_level, with_forecast].map(|known| rounded_count(known, self.bins.len()))
+    /// Rounded, since new tours are planned when it changes.
+    pub(super) fn bins_with_level(&self) -> usize {
+        let count = self.bins.iter().filter(|bin| bin.twin.observed(FILLING_LEVEL).is_some()).count();
+        rounded_count(count, self.bins.len())
+    }
+
+    /// Rounded like [`Self::bins_with_level`].
+    pub(super) fn bins_with_forecast(&self) -> usize {
+        let count = self.bins.iter().filter(|bin| bin.twin.forecast_at().is_some()).count();
+        rounded_count(count, self.bins.len())
     }
 
     pub(super) fn days_between_rounds(&self) -> f64 {

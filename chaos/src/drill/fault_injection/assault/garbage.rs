@@ -72,8 +72,7 @@ async fn throw(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
     let own = Papers::of(tls);
     let data = ctx.fleet.data_dir();
     let (expired, stranger) = (papers(data, EXPIRED)?, stranger()?);
-    let strangers =
-        [("an expired certificate", Some(&expired)), ("a certificate of another authority", Some(&stranger))];
+    let strangers = [("an expired certificate", &expired), ("a certificate of another authority", &stranger)];
     let status = ctx.client.cluster_status().await?;
     register(ctx.client, vec![calls::hostile_device()]).await?;
     let mut aftermath = Aftermath::default();
@@ -85,7 +84,7 @@ async fn throw(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
         let mut answers = bytes(&node.api_address, &node.peer_address).await;
         for (what, papers) in strangers {
             for address in [&node.api_address, &node.peer_address] {
-                answers.push(Answer::of_greeting(what, hello(address, tls, papers).await));
+                answers.push(Answer::of_greeting(what, hello(address, tls, Some(papers)).await));
             }
         }
         answers.push(Answer::of_greeting("no certificate", hello(&node.peer_address, tls, None).await));
