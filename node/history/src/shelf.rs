@@ -237,21 +237,23 @@ impl Shelf {
         self.damaged = self.damaged.iter().copied().filter(|entries| self.damaged_path(*entries).exists()).collect();
     }
 
-    /// Deletes the oldest files beyond the bounds.
-    pub fn prune(&mut self, bounds: Bounds) -> Result<(), HistoryError> {
+    /// Deletes the oldest files beyond the bounds. Returns how many of them were deleted only for lack of room.
+    pub fn prune(&mut self, bounds: Bounds) -> Result<usize, HistoryError> {
         let newest_us = self.segments.last().map_or(0, |segment| segment.committed_us);
         let oldest_us = newest_us.saturating_sub(i64::try_from(bounds.age.as_micros()).unwrap_or(i64::MAX));
+        let mut deleted_early = 0;
         // The newest file stays: it says where to continue.
         while let [oldest, _, ..] = &self.segments[..]
             && (self.bytes() > bounds.bytes || oldest.committed_us < oldest_us)
         {
+            deleted_early += usize::from(oldest.committed_us >= oldest_us);
             let (_, pruned) = oldest.entries;
             self.delete(0)?;
             self.delete_damaged(|(_, last)| last <= pruned)?;
             // Older files of other replicas would be beyond the bounds, too.
             self.set_incomplete(false)?;
         }
-        Ok(())
+        Ok(deleted_early)
     }
 
     /// The first entry that the shelf should have.

@@ -264,10 +264,10 @@ fn the_oldest_files_are_deleted_beyond_the_bounds() {
     flip(&shelf.path(&oldest).unwrap(), |_| 20);
     shelf.verify(&oldest).unwrap_err();
     let bounds = Bounds { age: Duration::from_secs(2 * 3_600), bytes: u64::MAX };
-    shelf.prune(bounds).unwrap();
+    assert_eq!(shelf.prune(bounds).unwrap(), 0);
     assert_eq!((shelf.begins_us(), shelf.gaps(301)), (Some(2 * HOUR_US), Vec::new()));
     shelf.add(&hour(5, 1)).unwrap();
-    shelf.prune(Bounds { bytes: 1, ..bounds }).unwrap();
+    assert_eq!(shelf.prune(Bounds { bytes: 1, ..bounds }).unwrap(), 2, "the third was too old anyway");
     assert_eq!((shelf.begins_us(), shelf.last()), (Some(5 * HOUR_US), 360));
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 1);
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use kvarter_actors::FeedEntry;
 use kvarter_actors::message::FailureReason;
-use kvarter_cluster::LogIndex;
-use kvarter_history::{Bounds, Draft};
+use kvarter_cluster::{LogIndex, ShardId};
+use kvarter_history::{Bounds, Draft, Shelf};
 use tokio::time::{sleep, timeout};
 
 use super::replica::{Progress, Replica};
@@ -113,9 +113,7 @@ impl History {
             let draft = Arc::clone(&full);
             let written = replica.change_shelf(move |shelf| {
                 let written = shelf.add(&draft);
-                if let Err(error) = shelf.prune(bounds) {
-                    tracing::error!(%shard, %error, "old history cannot be deleted");
-                }
+                prune(shelf, shard, bounds);
                 written
             });
             match written.await? {
@@ -135,5 +133,15 @@ impl History {
         // The log needs the disk more.
         let room = replica.shelf().bytes() + replica.city.cluster().disk().borrow().free_bytes / 2 / shards;
         Bounds { age: Duration::from_secs(days * 24 * 3_600), bytes: room.min(bytes / shards) }
+    }
+}
+
+fn prune(shelf: &mut Shelf, shard: ShardId, bounds: Bounds) {
+    match shelf.prune(bounds) {
+        Ok(0) => {}
+        Ok(files) => {
+            tracing::warn!(%shard, files, "history is deleted early: raise `history.bytes`, or enlarge the disk");
+        }
+        Err(error) => tracing::error!(%shard, %error, "old history cannot be deleted"),
     }
 }
