@@ -1,7 +1,8 @@
 //! The storage port on a real disk, with `sled` as its database.
 //!
-//! `sled`'s own flush is not durable, so [`SledDatabase`] syncs the database file itself. `sled` puts a value above an
-//! eighth of a segment into a separate file that is never synced, hence the large segments.
+//! `sled`'s own flush is not durable, so [`SledDatabase`] syncs the database file itself. `sled` puts a leaf above a
+//! quarter of a segment into a separate file that is never synced. A leaf has up to 17 values, hence the large segments
+//! and the limit for the values of a [`Tree`].
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
