@@ -1,7 +1,9 @@
 """Starts a cluster and other programs on loopback for a measurement, reads what they use, and ends them."""
 
 import os
+import signal
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -10,6 +12,12 @@ from pathlib import Path
 
 WAIT_MAX_S = 900
 POLL_PAUSE_S = 0.01
+
+
+def exit_on_signals() -> None:
+    """Unwinds the stack, which ends the processes in reverse order. They do not get the terminal's signals."""
+    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda _number, _frame: sys.exit("interrupted"))
 
 
 def wait_for(what: str, is_reached: Callable[[], object], pause_s: float = POLL_PAUSE_S) -> None:
@@ -48,12 +56,13 @@ class Launcher:
         self.directory = directory
         self.environment = os.environ | {"KVARTER_PROFILE": str(directory / "cluster/client.toml")}
         self.environment.pop("KVARTER_ENDPOINT", None)
+        exit_on_signals()
 
     @contextmanager
     def running(self, name: str, command: list[str]) -> Iterator[Process]:
         log = self.directory / f"{name}.log"
         with log.open("w") as output:
-            popen = subprocess.Popen(command, env=self.environment, stdout=output, stderr=output)
+            popen = subprocess.Popen(command, env=self.environment, stdout=output, stderr=output, process_group=0)
         try:
             yield Process(popen, log)
         finally:

@@ -8,6 +8,7 @@ would take the processors from the nodes. The connector gets ten messages a seco
 import argparse
 import json
 import os
+import shutil
 import signal
 import socket
 import subprocess
@@ -27,6 +28,8 @@ BINS = 100
 MESSAGE_PAUSE_S = 0.1
 SERVICES_START_S = 40
 """By then, the services of the city have their twins."""
+LAG_MAX_S = 1
+"""A node that is no further behind has caught up."""
 FIRST_RECORDS = [
     "twin register city/report-1 --kind report --at 55.68,12.57 category=lamp description=Dark",
     "twin register city/idea-1 --kind idea proposedTitle=Benches proposal=Benches",
@@ -86,13 +89,11 @@ def switch_on(launcher: Launcher) -> None:
     print(f"automatic: {len(names)} instances of {', '.join(services)}", flush=True)
 
 
-def measure(pids: list[int], until_s: float) -> None:
+def measure(pids: list[int], duration_s: float) -> None:
     began_s = time.monotonic()
-    if began_s >= until_s:
-        raise SystemExit("switching the services on took the whole run: give a longer --warm-up")
     used_s = sum(map(processor_s, pids))
     largest_mb = []
-    while time.monotonic() < until_s:
+    while time.monotonic() < began_s + duration_s:
         largest_mb.append(max(map(resident_mb, pids)))
         time.sleep(1)
     seconds = time.monotonic() - began_s
@@ -107,22 +108,32 @@ def show_disk(node: Path) -> None:
         print(f"on the disk of a node: {part.name} {size_mb:.0f} MB")
 
 
-def kill(launcher: Launcher, pid: int) -> None:
-    def is_whole() -> bool:
-        try:
-            return "3 of 3 nodes" in launcher.ask("cluster", "status")
-        except subprocess.CalledProcessError:
-            return False
+def applied_indexes(launcher: Launcher, address: str) -> list[int]:
+    """Of the shards on one node. Empty unless that node answers and finds the cluster healthy."""
+    command = [launcher.program, "cluster", "status", "--json", "--endpoint", address]
+    answer = subprocess.run(command, env=launcher.environment, capture_output=True, check=False)
+    status = json.loads(answer.stdout or "{}")
+    return [shard["applied_index"] for shard in status["shards"]] if status.get("healthy") else []
+
+
+def kill(launcher: Launcher, pid: int, address: str, survivor_address: str) -> None:
+    def has_caught_up() -> bool:
+        targets = applied_indexes(launcher, survivor_address)
+        time.sleep(LAG_MAX_S)
+        applied = applied_indexes(launcher, address)
+        return bool(targets and applied) and all(
+            index >= target for index, target in zip(applied, targets, strict=True)
+        )
 
     os.kill(pid, signal.SIGKILL)
     killed_s = time.monotonic()
-    wait_for("the node is missed", lambda: not is_whole(), 1)
-    wait_for("the node is back", is_whole, 1)
-    print(f"a killed node, which is started again after 10 s, is back after {time.monotonic() - killed_s:.0f} s")
+    wait_for("the node has caught up", has_caught_up)
+    print(f"a killed node, which is started again after 10 s, has caught up after {time.monotonic() - killed_s:.0f} s")
 
 
 def play(launcher: Launcher, options: argparse.Namespace) -> None:
-    pids = [node["pid"] for node in json.loads((launcher.directory / "cluster/fleet.json").read_text())]
+    nodes = json.loads((launcher.directory / "cluster/fleet.json").read_text())
+    pids = [node["pid"] for node in nodes]
     profile = launcher.directory / "connector.toml"
     launcher.add_connector(CONNECTOR, profile)
     with socket.create_server(("127.0.0.1", 0)) as free:
@@ -150,18 +161,23 @@ def play(launcher: Launcher, options: argparse.Namespace) -> None:
             start_other_systems(launcher)
             time.sleep(SERVICES_START_S)
             switch_on(launcher)
-            time.sleep(max(0, warm_s - time.monotonic()))
-            measure(pids, warm_s + options.seconds)
+            spare_s = warm_s - time.monotonic()
+            if spare_s < 0:
+                raise SystemExit(f"the services were switched on {-spare_s:.0f} s too late: give a longer --warm-up")
+            time.sleep(spare_s)
+            measure(pids, options.seconds)
             print(city.log.read_text().splitlines()[-1], flush=True)
         finally:
             stop.set()
         for client in clients:
             client.result()
         if options.kill:
-            kill(launcher, pids[0])
+            kill(launcher, pids[0], nodes[0]["api_address"], nodes[1]["api_address"])
         city.popen.send_signal(signal.SIGINT)
         city.popen.wait()
         print(city.log.read_text().rsplit("\n\n", 1)[-1], end="")
+        if city.popen.returncode:
+            raise SystemExit("the simulator has failed")
 
 
 def main() -> None:
@@ -170,8 +186,15 @@ def main() -> None:
     parser.add_argument("--devices", type=int, default=1_000_000, help="of the city")
     parser.add_argument("--warm-up", type=int, default=180, help="seconds after the registration that are left out")
     parser.add_argument("--seconds", type=int, default=120, help="of the measurement")
-    parser.add_argument("--kill", action="store_true", help="then kill a node, and wait until it is back")
+    parser.add_argument("--kill", action="store_true", help="then kill a node under the devices' load")
     options = parser.parse_args()
+    for program in (options.program, f"{options.program}-sim"):
+        if not shutil.which(program):
+            parser.error(f"there is no program {program}: build it with `cargo build --release --workspace`")
+    if options.warm_up <= SERVICES_START_S:
+        parser.error(f"--warm-up must be above {SERVICES_START_S}, when the services are switched on")
+    if options.seconds < 1:
+        parser.error("--seconds must be at least 1")
     with tempfile.TemporaryDirectory() as directory:
         launcher = Launcher(options.program, Path(directory))
         with launcher.cluster(nodes=3):
