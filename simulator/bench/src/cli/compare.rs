@@ -29,7 +29,8 @@ enum Other {
 /// acknowledged when a quorum has synced it; clients, schedule, timing and values. First, short trials find the best
 /// number of clients for each system; those of etcd connect to all members or to the leader. Different: Kvarter's
 /// client uses a gateway stream, etcd's uses unary calls. Kvarter has many Raft groups, etcd has one. Kvarter's client
-/// names a device once and then sends a number, etcd's sends the key with each put.
+/// names a device once and then sends a number, etcd's sends the key with each put. Kvarter's client has a token and a
+/// role for one kind of device, etcd's has a certificate and all rights.
 #[derive(Debug, Args)]
 struct EtcdArgs {
     #[command(flatten)]

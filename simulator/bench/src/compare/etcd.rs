@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use kvarter_local::Signal;
+use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 
@@ -196,7 +197,7 @@ impl System for EtcdCluster {
     async fn resume(&mut self) -> Result<(), CompareError> {
         for number in 0..MEMBERS {
             let log = self.dir.join(format!("member{number}.log"));
-            let process = Process::start(&self.program, self.arguments(number), log, HINT)?;
+            let process = Process::start(Command::new(&self.program).args(self.arguments(number)), log, HINT)?;
             self.members[number].process = Some(process);
         }
         let give_up = Instant::now() + START_MAX;

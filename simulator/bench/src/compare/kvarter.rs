@@ -1,13 +1,14 @@
 //! Nodes of Kvarter on loopback, started by its own idle development cluster. Its clients are the gateways of a load,
 //! with one batch at a time.
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use kvarter_api::v1::{AccessScope, RoleBinding};
 use kvarter_api::{Client, ClientConfig, Profile};
 use kvarter_local::{Fleet, Nodes, Signal, connected};
 use kvarter_simulator::{register, register_each};
+use tokio::process::Command;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
@@ -24,6 +25,16 @@ pub(super) const HINT: &str = "build it with `cargo build --release`, or name it
 const REGISTER_DEADLINE: Duration = Duration::from_secs(120);
 const REGISTER_ATTEMPT_DEADLINE: Duration = Duration::from_secs(20);
 const LOOK_PAUSE: Duration = Duration::from_millis(20);
+
+const GATEWAY_SUBJECT: &str = "client:load";
+/// A new role holds on all nodes after this time.
+const GRANT_DELAY: Duration = Duration::from_secs(1);
+/// All gateways are one client here, so its limits are the highest that a node allows.
+const CLIENT_LIMITS: [(&str, &str); 3] = [
+    ("KVARTER_NODE__ACCESS__CALLS_PER_SECOND", "1000000"),
+    ("KVARTER_NODE__ACCESS__READINGS_PER_SECOND", "100000000"),
+    ("KVARTER_NODE__ACCESS__STREAMS_MAX", "1000000"),
+];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ClusterSize {
@@ -90,6 +101,28 @@ impl KvarterCluster {
         Ok(ClusterClients { usual, patient })
     }
 
+    /// Connects a client that has only the role `gateway` for `kind`, so that nodes check its scope as in production.
+    async fn gateway_client(&self, kind: &str) -> Result<Client, CompareError> {
+        let profile = self.fleet.data_dir().join("load/client.toml");
+        if !profile.exists() {
+            let mut add = Command::new(&self.program);
+            add.args(["client", "add", GATEWAY_SUBJECT, "--out"]).arg(&profile);
+            add.env("KVARTER_PROFILE", self.fleet.client_profile()).env_remove("KVARTER_ENDPOINT");
+            Process::start(&mut add, self.fleet.data_dir().join("client.log"), HINT)?.finish().await?;
+        }
+        let binding = RoleBinding {
+            subject: GATEWAY_SUBJECT.to_owned(),
+            role: "gateway".to_owned(),
+            scope: Some(AccessScope { kinds: vec![kind.to_owned()], ..AccessScope::default() }),
+            ..RoleBinding::default()
+        };
+        if self.client().grant_role(binding).await? {
+            sleep(GRANT_DELAY).await;
+        }
+        let tls = Profile::load(&profile)?.client_config()?.tls;
+        Ok(Client::connect(ClientConfig { tls, ..self.client().config().clone() }).await?)
+    }
+
     /// Writes one reading through each node in each of several districts: enough that every shard has some.
     async fn probe(&self) -> Result<(), CompareError> {
         let districts = 4 * self.size.shards;
@@ -126,10 +159,11 @@ impl System for KvarterCluster {
     }
 
     async fn writers(&mut self, clients: &Clients) -> Result<Vec<LoadGateway>, CompareError> {
-        let ClusterClients { usual: client, patient } = self.clients();
+        let client = self.gateway_client(clients.payload.kind()).await?;
+        let patient = &self.clients().patient;
         let all = (0..clients.count).flat_map(|number| clients.devices_of(number));
         register_each(patient, all.map(|name| clients.payload.registration(name))).await?;
-        let speech = (clients.payload, attribute(client, clients.payload).await?);
+        let speech = (clients.payload, attribute(&client, clients.payload).await?);
         let mut opening = JoinSet::new();
         for number in 0..clients.count {
             let (client, ledger) = (client.clone(), clients.ledger(number));
@@ -161,18 +195,11 @@ impl System for KvarterCluster {
 
     async fn resume(&mut self) -> Result<(), CompareError> {
         let ClusterSize { nodes, shards } = self.size;
-        let arguments: [OsString; 8] = [
-            "dev".into(),
-            "--idle".into(),
-            "--nodes".into(),
-            nodes.to_string().into(),
-            "--shards".into(),
-            shards.to_string().into(),
-            "--data".into(),
-            self.fleet.data_dir().into(),
-        ];
+        let mut dev = Command::new(&self.program);
+        dev.args(["dev", "--idle", "--nodes", &nodes.to_string(), "--shards", &shards.to_string()]);
+        dev.arg("--data").arg(self.fleet.data_dir()).envs(CLIENT_LIMITS);
         let log = self.fleet.data_dir().join("dev.log");
-        let mut process = Process::start(&self.program, arguments, log, HINT)?;
+        let mut process = Process::start(&mut dev, log, HINT)?;
         let clients = process.during(self.formed()).await??;
         (self.process, self.clients) = (Some(process), Some(clients));
         self.probe().await?;

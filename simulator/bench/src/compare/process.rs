@@ -1,5 +1,4 @@
 //! A process of a compared system: its output goes to a log, and it ends with this program.
-use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -36,15 +35,10 @@ pub(super) struct Process {
 }
 
 impl Process {
-    /// Starts `program`; `hint` says what to do if there is no such program.
-    pub(super) fn start<A: AsRef<OsStr>>(
-        program: &Path,
-        arguments: impl IntoIterator<Item = A>,
-        log: PathBuf,
-        hint: &'static str,
-    ) -> Result<Self, CompareError> {
-        let started = start_logged(Command::new(program).args(arguments).stdin(Stdio::null()), &log);
-        let child = started.map_err(|source| not_started(program, hint, source))?;
+    /// Starts `command`; `hint` says what to do if there is no such program.
+    pub(super) fn start(command: &mut Command, log: PathBuf, hint: &'static str) -> Result<Self, CompareError> {
+        let started = start_logged(command.stdin(Stdio::null()), &log);
+        let child = started.map_err(|source| not_started(command.as_std().get_program().as_ref(), hint, source))?;
         let pid = child.id().expect("the process was not waited for yet");
         Ok(Self { child, pid, log })
     }
@@ -58,6 +52,14 @@ impl Process {
         match self.child.try_wait() {
             Ok(None) => Ok(()),
             Ok(Some(_)) | Err(_) => Err(CompareError::Ended { log: self.log.clone() }),
+        }
+    }
+
+    /// Waits until the process has succeeded.
+    pub(super) async fn finish(mut self) -> Result<(), CompareError> {
+        match self.child.wait().await {
+            Ok(status) if status.success() => Ok(()),
+            Ok(_) | Err(_) => Err(CompareError::Ended { log: self.log }),
         }
     }
 

@@ -189,7 +189,7 @@ impl fmt::Display for Comparison {
             f,
             "{nodes} nodes each on {processors} processors, one after the other; medians of {rounds} rounds, {phase_s} s per measurement"
         )?;
-        let tls = if self.setting.etcd_tls { "mutual TLS for both" } else { "mutual TLS for Kvarter, none for etcd" };
+        let tls = if self.setting.etcd_tls { "TLS for both" } else { "TLS for Kvarter, none for etcd" };
         writeln!(
             f,
             "{devices} devices, {shards} shards, {batch_clients} clients with {records_per_batch} records per request; {tls}"

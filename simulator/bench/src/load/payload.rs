@@ -26,6 +26,10 @@ impl Payload {
         }
     }
 
+    pub(crate) fn kind(self) -> &'static str {
+        self.attribute().0
+    }
+
     /// Number of the attribute in a cluster's catalog; `None` if the catalog lacks it.
     pub(crate) fn number_in(self, kinds: &[v1::Kind]) -> Option<u32> {
         let (kind, attribute) = self.attribute();
@@ -53,7 +57,7 @@ impl Payload {
     }
 
     pub(crate) fn registration(self, name: String) -> v1::Device {
-        v1::Device { name, kind: self.attribute().0.to_owned(), ..v1::Device::default() }
+        v1::Device { name, kind: self.kind().to_owned(), ..v1::Device::default() }
     }
 }
 
