@@ -8,6 +8,7 @@ would take the processors from the nodes. The connector gets ten messages a seco
 import argparse
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -21,7 +22,7 @@ from threading import Event
 from urllib.parse import urljoin
 from urllib.request import HTTPCookieProcessor, ProxyHandler, Request, build_opener
 
-from local_processes import WAIT_MAX_S, Launcher, processor_s, resident_mb, wait_for
+from local_processes import WAIT_MAX_S, Launcher, Process, processor_s, resident_mb, wait_for
 
 CONNECTOR = "bins"
 BINS = 100
@@ -116,7 +117,13 @@ def applied_indexes(launcher: Launcher, address: str) -> list[int]:
     return [shard["applied_index"] for shard in status["shards"]] if status.get("healthy") else []
 
 
-def kill(launcher: Launcher, pid: int, address: str, survivor_address: str) -> None:
+def has_backlog(city: Process) -> bool:
+    """Whether readings of the simulator's previous status line still wait."""
+    *_, (sent, _), (_, acknowledged) = re.findall(r"sent +(\d+) +acknowledged +(\d+) ", city.log.read_text())
+    return int(acknowledged) < int(sent)
+
+
+def kill(launcher: Launcher, city: Process, pid: int, address: str, survivor_address: str) -> None:
     def has_caught_up() -> bool:
         targets = applied_indexes(launcher, survivor_address)
         time.sleep(LAG_MAX_S)
@@ -129,6 +136,8 @@ def kill(launcher: Launcher, pid: int, address: str, survivor_address: str) -> N
     killed_s = time.monotonic()
     wait_for("the node has caught up", has_caught_up)
     print(f"a killed node, which is started again after 10 s, has caught up after {time.monotonic() - killed_s:.0f} s")
+    wait_for("the gateways have caught up", lambda: not has_backlog(city), 1)
+    print(f"the gateways have caught up after {time.monotonic() - killed_s:.0f} s")
 
 
 def play(launcher: Launcher, options: argparse.Namespace) -> None:
@@ -172,7 +181,7 @@ def play(launcher: Launcher, options: argparse.Namespace) -> None:
         for client in clients:
             client.result()
         if options.kill:
-            kill(launcher, pids[0], nodes[0]["api_address"], nodes[1]["api_address"])
+            kill(launcher, city, pids[0], nodes[0]["api_address"], nodes[1]["api_address"])
         city.popen.send_signal(signal.SIGINT)
         city.popen.wait()
         print(city.log.read_text().rsplit("\n\n", 1)[-1], end="")
