@@ -8,7 +8,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Volume of each node. The log of the feed takes at most half of it.
+# Volume of each node. The log and history take up to 2 GiB each, unless `settings` allow more: see chaos/docs/performance.md.
 storage:
   size: 10Gi
   # Empty: the cluster's default class.

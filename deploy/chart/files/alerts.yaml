@@ -55,7 +55,7 @@ groups:
       summary: The disk of {{ $labels.pod }} is full, or will be within a day
       description: >-
         A node with a full disk accepts no data. Enlarge the volume (edit the claim data-{{ $labels.pod }}, if its class allows that), or
-        keep less of the log: `retention` in the chart's `settings`.
+        keep less: `history.bytes` and `retention.bytes` in the chart's `settings`.
   - alert: KvarterMemoryShort
     expr: process_memory_usage_bytes / process_memory_limit_bytes > 0.8
     for: 10m
