@@ -9,6 +9,7 @@ mod connection;
 #[cfg(fuzzing)]
 pub(crate) mod fuzz;
 mod in_time;
+mod names;
 mod outbox;
 mod registry;
 mod shard_batch;

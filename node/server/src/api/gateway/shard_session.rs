@@ -12,6 +12,7 @@ use kvarter_api::v1::Reading;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::Backoff;
 
+use super::names::Names;
 use super::outbox::Outbox;
 use super::shard_batch::{BatchSize, ShardBatch};
 use super::stream::{ATTACH_DEVICES_MAX, Ended};
@@ -33,8 +34,8 @@ pub(crate) struct ShardSession {
     pub(crate) shard: ShardId,
     /// The alias of each attached device number, for deliveries.
     aliases: HashMap<u32, u32>,
-    /// `{district}/{device}` by alias: a device that is retired and registered again gets another number.
-    names: HashMap<u32, Box<str>>,
+    /// A device that is retired and registered again keeps its name, but gets another number.
+    names: Names,
     is_opened: bool,
     /// Whether the stream was ever opened in the shard on this connection.
     was_opened: bool,
@@ -87,7 +88,7 @@ impl ShardSession {
             id,
             shard,
             aliases: HashMap::new(),
-            names: HashMap::new(),
+            names: Names::default(),
             is_opened: false,
             was_opened: false,
             is_refresh_due: false,
@@ -103,13 +104,13 @@ impl ShardSession {
     }
 
     pub(crate) fn push_attach(&mut self, share: AttachShare) {
-        self.names.extend(share.devices.iter().map(|device| (device.alias, device.name.as_str().into())));
+        share.devices.iter().for_each(|device| self.names.insert(device.alias, &device.name));
         self.attaches.push_back(share);
     }
 
     /// Forgets the refused `alias`, which is now used for another device, perhaps of another shard.
     pub(crate) fn forget(&mut self, alias: u32) {
-        self.names.remove(&alias);
+        self.names.remove(alias);
         let in_flight = match &mut self.in_flight {
             InFlight::AttachAgain(_, shard_batch) | InFlight::Submit(shard_batch) => Some(shard_batch),
             InFlight::Nothing | InFlight::Open | InFlight::Attach(_) => None,
@@ -162,8 +163,7 @@ impl ShardSession {
     /// Attaches a device that was registered again under the name of one of the client's devices, as the shard has
     /// done.
     fn attach_named(&mut self, delivery: &message::Delivery, ctx: &mut StreamContext) -> Option<u32> {
-        let named = self.names.iter().filter(|(_, name)| ***name == *delivery.name).map(|(alias, _)| *alias);
-        let alias = named.filter(|alias| !ctx.aliases.is_being_attached(*alias)).min()?;
+        let alias = self.names.aliases(&delivery.name).find(|alias| !ctx.aliases.is_being_attached(*alias))?;
         self.attach(alias, delivery.device, ctx);
         Some(alias)
     }
@@ -223,7 +223,7 @@ impl ShardSession {
             }
             InFlight::AttachAgain(aliases, _) => {
                 // An alias that was forgotten meanwhile has no name.
-                let name = |alias| self.names.get(alias).map(|name| name.to_string()).unwrap_or_default();
+                let name = |alias: &u32| self.names.name(*alias).unwrap_or_default().to_owned();
                 Request::AttachDevices(message::AttachDevices { stream, names: aliases.iter().map(name).collect() })
             }
             InFlight::Submit(shard_batch) => Request::SubmitReadings(message::SubmitReadings {
