@@ -25,7 +25,7 @@ pub struct ClientConfig {
     pub resume_deadline: Duration,
     /// If no reading of a gateway stream is acknowledged for this long while some wait, the stream moves to another
     /// node: its own may be cut off from the cluster (10 s). The time doubles after each node that acknowledged nothing
-    /// either.
+    /// either, and begins again when devices are attached.
     pub silence_max: Duration,
     /// A connection that received nothing for this long is probed (500 ms).
     ///

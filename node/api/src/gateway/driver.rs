@@ -69,7 +69,7 @@ pub(super) struct Driver {
     /// Frames that are sent before those of the window.
     pub(super) urgent: VecDeque<Frame>,
     pub(super) resume: Resume,
-    /// When a reading was last acknowledged, or none was waiting.
+    /// When a reading was last acknowledged, a device was attached, or no reading was waiting.
     pub(super) heard_at: Instant,
     /// After this time without an acknowledgement, another node is tried. It doubles each time until something is
     /// acknowledged: otherwise an overloaded cluster would get all readings again before it has processed the first.

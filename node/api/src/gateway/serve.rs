@@ -130,6 +130,11 @@ impl Driver {
         match response.message {
             Some(Message::Acknowledged(acknowledged)) => self.acknowledge(&acknowledged)?,
             Some(Message::Attached(answer)) => {
+                // Readings wait behind all attachments, which would begin again on another node. A refusal is no
+                // progress, since it may not have reached a shard.
+                if answer.devices.iter().any(|device| device.error.is_empty()) {
+                    self.heard_at = Instant::now();
+                }
                 for device in self.attachments.answer(answer)? {
                     self.outbox.push(GatewayEvent::Detached { alias: device.alias, error: device.error });
                 }

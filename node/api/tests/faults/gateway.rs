@@ -131,6 +131,24 @@ async fn a_cluster_that_is_slower_than_expected_is_heard_in_the_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_node_is_not_left_while_it_attaches_devices() {
+    let (gateway, nodes) = Gateway::start(vec![Fate::Slow(Duration::from_millis(100))], 400).await;
+    let config = ClientConfig { silence_max: Duration::from_secs(2), ..nodes.config() };
+    let client = Client::connect(config).await.expect("a node is up");
+    let (stream, events) = GatewayStream::open(&client, GatewayOptions::default()).await.expect("a node opens it");
+    // The reading waits for three seconds behind these.
+    for device in attachments(30) {
+        let answered = tokio::time::timeout(Duration::from_millis(1), stream.attach(vec![device])).await;
+        drop(answered);
+    }
+    stream.send(readings(1)).await.expect("the stream lives");
+    let (totals, _) = tokio::join!(stream.close(PATIENCE), read_all(events));
+    assert_eq!(totals.stored, 1);
+    assert_eq!(gateway.shards().connections, 1);
+    gateway.check();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_stream_that_is_forgotten_ends_and_says_why() {
     let (gateway, nodes) = Gateway::start(vec![Fate::LostAfter(3), Fate::Expired], 400).await;
     let (stream, events) = open(&nodes).await;
