@@ -506,6 +506,16 @@ impl TestCluster {
         futures::future::join_all(notes.iter().map(|note| self.propose(shard, note))).await;
     }
 
+    /// Commits 5,000 notes, and waits until each running node has purged the older half. Needs a short retention.
+    pub(crate) async fn fill_and_purge(&self, shard: ShardId) {
+        for round in 0..50 {
+            self.propose_many(shard, 100, &format!("note-{round}")).await;
+        }
+        // A purge ends at the last checkpoint, which may lack the newest 2,047 entries.
+        let has_purged = |node| self.shard(node, shard).first_index() > LogIndex(2_500);
+        eventually("old entries are purged", || self.running().all(has_purged)).await;
+    }
+
     /// Commits `note` through the leader; retries while it was certainly not applied.
     pub(crate) async fn propose(&self, shard: ShardId, note: &str) -> LogIndex {
         self.propose_among(&self.running.keys().copied().collect::<Vec<_>>(), shard, note).await

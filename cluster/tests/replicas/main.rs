@@ -220,11 +220,8 @@ async fn a_node_that_was_away_too_long_comes_back_by_snapshot_and_its_feed_says_
     fleet.propose(SHARD, "before").await;
     let away = (1..=3).find(|node| !fleet.leads(*node, SHARD)).unwrap();
     fleet.stop(away).await;
-    for round in 0..50 {
-        fleet.propose_many(SHARD, 100, &format!("note-{round}")).await;
-    }
+    fleet.fill_and_purge(SHARD).await;
     let leader = fleet.leader(SHARD).await;
-    eventually("old entries are purged", || fleet.shard(leader, SHARD).first_index() > LogIndex(3_000)).await;
     fleet.start(away).await;
     eventually("the node that was away has all", || fleet.notes(away, SHARD).len() == 5_001).await;
     assert_eq!(fleet.notes(away, SHARD), fleet.notes(leader, SHARD));
@@ -286,13 +283,7 @@ async fn a_start_that_fails_or_is_given_up_leaves_the_directory_to_the_next() {
 async fn purged_fleet() -> (TestCluster, u64) {
     let mut fleet = TestCluster::new(3, 1).with_retention_entries(100);
     fleet.start_all().await;
-    for round in 0..50 {
-        fleet.propose_many(SHARD, 100, &format!("note-{round}")).await;
-    }
-    eventually("old entries are purged", || {
-        (1..=3).all(|node| fleet.shard(node, SHARD).first_index() > LogIndex(3_000))
-    })
-    .await;
+    fleet.fill_and_purge(SHARD).await;
     let follower = (1..=3).find(|node| !fleet.leads(*node, SHARD)).unwrap();
     (fleet, follower)
 }

@@ -238,11 +238,7 @@ async fn a_replica_that_comes_by_snapshot_serves_the_feed_that_it_has() {
     let mut fleet = TestCluster::new(3, 1).with_retention_entries(100);
     fleet.start_all().await;
     let shard = ShardId(1);
-    for round in 0..50 {
-        fleet.propose_many(shard, 100, &format!("note-{round}")).await;
-    }
-    let leader = fleet.leader(shard).await;
-    eventually("old entries are purged", || fleet.shard(leader, shard).first_index() > LogIndex(3_000)).await;
+    fleet.fill_and_purge(shard).await;
     let mut reader = fleet.shard(2, shard).feed::<Notebook>(fleet.shard(2, shard).applied());
     fleet.add(4);
     fleet.start(4).await;
