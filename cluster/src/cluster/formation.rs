@@ -43,6 +43,10 @@ pub(super) async fn join_or_form(core: &Arc<Core>) -> Result<(), StartError> {
         return Err(StartError::TooOld { cluster: view.version() });
     }
     adopt(core, &view)?;
+    let (shards, configured) = (view.shards.len(), core.config.shards as usize);
+    if shards != configured {
+        tracing::warn!(shards, configured, "`cluster.shards` is ignored: a cluster keeps its first number of shards");
+    }
     local_replicas::settle(core, &view).await
 }
 
