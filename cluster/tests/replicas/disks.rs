@@ -282,6 +282,10 @@ async fn a_node_whose_disk_is_nearly_full_leads_nothing_until_there_is_room() {
     let is_full = |fleet: &TestCluster, node: u64| fleet.node(node).disk().borrow().is_full;
     fleet.disk(leader).set_capacity(Some(fleet.disk(leader).used() * 100 / 96));
     eventually("another node leads", || is_full(&fleet, leader) && !fleet.leads(leader, SHARD)).await;
+    // Peers may return the leadership until a probe tells them that the node is unfit. That probe carries the notice.
+    fleet.node(leader).set_notice("full".into());
+    let has_heard = |node| fleet.node(node).notice(NodeId(leader)) == "full";
+    eventually("the others have heard", || others(leader).into_iter().all(has_heard)).await;
     fleet.propose_among(&others(leader), SHARD, "elsewhere").await;
     // Once the disk has space again, the other leader returns the leadership.
     fleet.disk(leader).set_capacity(Some(CAPACITY));
