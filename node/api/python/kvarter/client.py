@@ -41,6 +41,8 @@ SHUNNED_S = 600.0
 LEADER_KEY = "kvarter-leader"
 OTHER_NAME = "Hostname Verification Check failed"
 """gRPC's error for a certificate without the expected name."""
+UNSENT = ("failed to connect to all addresses", "errors resolving", "DNS resolution failed")
+"""How gRPC's errors begin for a call that got no connection. Their code is also that of a connection that broke."""
 KEEPALIVE = [
     ("grpc.keepalive_time_ms", 4_000),
     ("grpc.keepalive_timeout_ms", 4_000),
@@ -62,6 +64,7 @@ class KvarterError(Exception):
         self.code = code
         self.reason = reason
         """Name of the `ErrorReason` in the protos, for programs; empty if no node answered."""
+        self._is_unsent = False
 
     @classmethod
     def of(cls, error: grpc.aio.AioRpcError, address: str = "") -> Self:
@@ -74,15 +77,17 @@ class KvarterError(Exception):
         for detail in details.details:
             if detail.Unpack(info):
                 break
-        message = error.details() or ""
-        if OTHER_NAME in message:
-            message = other_name(address)
-        return cls(error.code(), info.reason.removeprefix("ERROR_REASON_"), message)
+        text = error.details() or ""
+        message = other_name(address) if OTHER_NAME in text else text
+        converted = cls(error.code(), info.reason.removeprefix("ERROR_REASON_"), message)
+        converted._is_unsent = text.startswith(UNSENT)
+        return converted
 
     @property
     def is_certainly_not_applied(self) -> bool:
         """Nothing was changed: any request can be sent again."""
-        return self.code in (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.RESOURCE_EXHAUSTED) and self.reason != ""
+        refused = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.RESOURCE_EXHAUSTED)
+        return self.code in refused and (self.reason != "" or self._is_unsent)
 
     @property
     def is_about_node(self) -> bool:
@@ -187,6 +192,7 @@ class Client:
         applied is sent again; with `is_repeatable`, also one that was perhaps applied.
         """
         district = "/".join(device_in_full(device).split("/")[:2])
+        uncertain: KvarterError | None = None
         for tries in itertools.count(1):
             endpoint = self._leaders.get(district, "")
             if not endpoint or self._shunned.get(endpoint, 0.0) > time.monotonic():
@@ -207,7 +213,10 @@ class Client:
                 if not error.reason and endpoint not in self._endpoints:
                     self._shunned[endpoint] = time.monotonic() + SHUNNED_S
             if tries == TRIES_MAX or not (may_repeat or await self._is_due_to_rotation(error, begun)):
-                raise error
+                # The last error must not deny what an earlier attempt may have changed.
+                raise uncertain if uncertain and error.is_certainly_not_applied else error
+            if error.is_about_node and not error.is_certainly_not_applied:
+                uncertain = error
             await pause(tries)
         raise AssertionError("counts without end")
 

@@ -45,6 +45,7 @@ class Names(unittest.IsolatedAsyncioTestCase):
             for profile in ({}, {"server_name": "kv2.example"}, {"domain": "kv2.example"}):
                 error = await self.ask(**profile)
                 self.assertEqual(error.code, grpc.StatusCode.UNAVAILABLE)
+                self.assertTrue(error.is_certainly_not_applied)
                 self.assertIn(self.address, str(error))
                 self.assertIn("`server_name`", str(error))
         self.assertEqual(len(logs.output), 1, "it is logged once")
