@@ -1,13 +1,13 @@
 //! A feed whose beginning no node keeps any more.
 use kvarter_api::v1::{
-    DesiredValue, Device, Fact, FeedMessage, GetTwinHistoryRequest, PatchDesiredRequest, SubscribeRequest, Value, fact,
-    value,
+    DesiredValue, Device, Fact, FeedMessage, GetTwinHistoryRequest, PatchDesiredRequest, Position, SubscribeRequest,
+    Value, fact, value,
 };
 use kvarter_api::{Client, DeviceName};
 use tokio::time::timeout;
 
 use crate::feed::cursors;
-use crate::fleet::{Fleet, PATIENCE, SHARDS};
+use crate::fleet::{Fleet, NODES, PATIENCE, SHARDS};
 
 const ATTRIBUTE: &str = "temperatureSetpoint";
 /// The minimum setting of a node; its shards share it with the meta group.
@@ -52,21 +52,29 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
             }
         })
         .await;
-    let (from, to) = (told.from.expect("a gap begins"), told.to.expect("a gap ends"));
+    let (from, mut to) = (told.from.expect("a gap begins"), told.to.expect("a gap ends"));
     let cursor = begin.iter().find(|cursor| cursor.shard == from.shard).expect("a shard of the cursors");
     assert_eq!((from.index, from.ordinal), (cursor.index, cursor.ordinal));
     assert!(to.index > from.index, "{told:?}");
+    assert_purged(&fleet, to).await;
 
     let twin = client.twin(&device, std::time::Duration::ZERO).await.expect("what was in the gap is in the twin");
     assert_eq!(
         twin.twin.expect("a twin").desired[0].value.as_ref().unwrap().kind,
         Some(value::Kind::Number(setpoint(WRITES)))
     );
-    // Nothing is missing between the end of the gap and the end of the feed.
+    // Nothing is missing between the end of the last gap and the end of the feed.
     let mut seen = Vec::new();
     while seen.last() != Some(&setpoint(WRITES)) {
         let message = timeout(PATIENCE, feed.next()).await.expect("facts in time").expect("a message");
-        assert_eq!(message.gap, None);
+        // The nodes purge periodically, so the next purge may overtake the reader.
+        if let Some(gap) = message.gap {
+            let (begins, ends) = (gap.from.expect("a gap begins"), gap.to.expect("a gap ends"));
+            assert!(begins.shard == to.shard && (to.index..ends.index).contains(&begins.index), "{gap:?} after {to:?}");
+            assert_purged(&fleet, ends).await;
+            to = ends;
+            seen.clear();
+        }
         assert!(
             message
                 .facts
@@ -98,6 +106,16 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
         (first == Some(value::Kind::Number(setpoint(1)))).then_some(())
     };
     fleet.eventually("node 3 knows the first setpoint", is_whole).await;
+}
+
+/// One node suffices, since the feed does not wait for a replica that is slow to say what it keeps.
+async fn assert_purged(fleet: &Fleet, position: Position) {
+    let mut replicas = Vec::new();
+    for node in NODES {
+        replicas.extend(fleet.only(node).local_replicas(false).await.expect("the node answers").replicas);
+    }
+    replicas.retain(|replica| replica.shard == position.shard);
+    assert!(replicas.iter().any(|replica| replica.first_index > position.index), "all still have {position:?}");
 }
 
 /// The set point in a fact.
