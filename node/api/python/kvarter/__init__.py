@@ -6,12 +6,13 @@ Start at `Client.from_profile`, `Service` and `Gateway`, or without `await` at `
 
 from kvarter.attribute import attribute_of, decode, encode, twin_values
 from kvarter.client import Client, KvarterError
-from kvarter.gateway import Gateway, Order
+from kvarter.gateway import Confirmation, Gateway, Order
 from kvarter.service import Service, Step
 from kvarter.value import from_value, to_value
 
 __all__ = [
     "Client",
+    "Confirmation",
     "Gateway",
     "KvarterError",
     "Order",

@@ -9,7 +9,7 @@ import time
 import tomllib
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import cache
 from pathlib import Path
 from typing import Any, Self, TypeVar
@@ -320,12 +320,33 @@ class Client:
             await self.call(lambda node: twin_pb2_grpc.TwinServiceStub(node).PatchDesired, request, device=device)
 
     async def wish(self, device: str, **values: Typed) -> twin_pb2.PatchDesiredResponse:
-        """Sets desired values of a device, with the default priority."""
+        """Sets desired values of a device, with the default priority and without an end."""
+        return await self._patch(device, twin_pb2.PatchDesiredRequest(), values)
+
+    async def hold(self, device: str, length: timedelta | None, /, **values: Typed) -> twin_pb2.PatchDesiredResponse:
+        """Sets desired values as an operator, which wins over services. With `None`, they stay until `release`."""
+        request = twin_pb2.PatchDesiredRequest(priority=value_pb2.PRIORITY_OPERATOR)
+        if length is not None:
+            if length <= timedelta(0):
+                raise ValueError(f"a hold cannot last {length}: give a time above 0, or None for no end")
+            request.hold_time.FromTimedelta(length)
+        return await self._patch(device, request, values)
+
+    async def release(self, device: str, /, *attributes: str) -> twin_pb2.PatchDesiredResponse:
+        """Ends the values that operators hold for these attributes of a device."""
+        if not attributes:
+            raise ValueError("name the attributes to release")
+        request = twin_pb2.PatchDesiredRequest(priority=value_pb2.PRIORITY_OPERATOR, clear=attributes)
+        return await self._patch(device, request, {})
+
+    async def _patch(
+        self, device: str, request: twin_pb2.PatchDesiredRequest, values: Mapping[str, Typed]
+    ) -> twin_pb2.PatchDesiredResponse:
         attributes: dict[str, kind_pb2.Attribute] = {}
         if any(isinstance(value, list | tuple | datetime) for value in values.values()):
             kind = await self.kind((await self.twin(device)).device.kind)
             attributes = {attribute.name: attribute for attribute in kind.attributes}
-        request = twin_pb2.PatchDesiredRequest(name=device_in_full(device))
+        request.name = device_in_full(device)
         for name, value in values.items():
             # The cluster refuses an attribute that the kind lacks.
             attribute = attributes.get(name, kind_pb2.Attribute(name=name))

@@ -1,6 +1,6 @@
 """The gateway stream: sends readings and receives commands. Each reading is counted once, even if connections are lost.
 
-Start at `Gateway`. It follows the rules in `gateway.proto`.
+Start at `Gateway`. It follows the rules in `gateway.proto`; `holds.py` ends desired values when the cluster does not.
 """
 
 import asyncio
@@ -11,14 +11,25 @@ from collections import deque
 from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from enum import Enum, auto
 from typing import Any, Self, TypeAlias
 
 import grpc.aio
 
 from kvarter.attribute import Typed, decode, encode
 from kvarter.client import Client
+from kvarter.holds import Holds
 from kvarter.name import device_in_full, in_short
-from kvarter.v1 import gateway_pb2, gateway_pb2_grpc, kind_pb2, kind_pb2_grpc, twin_pb2, twin_pb2_grpc, value_pb2
+from kvarter.v1 import (
+    gateway_pb2,
+    gateway_pb2_grpc,
+    hand_back_pb2,
+    kind_pb2,
+    kind_pb2_grpc,
+    twin_pb2,
+    twin_pb2_grpc,
+    value_pb2,
+)
 from kvarter.value import from_value, to_value
 
 log = logging.getLogger(__name__)
@@ -30,7 +41,9 @@ ANSWERS_MAX = 1_000
 BATCH_BYTES_MAX = 1 << 20
 """Size of the texts in one batch, well below the size of the largest request."""
 ORDERS_MAX = 1_000
-"""Size of the queue of `Gateway.orders`. Deliveries beyond it are dropped: the cluster sends them again."""
+"""Commands that wait for `Gateway.orders`. Further ones are dropped: the cluster sends them again."""
+EXPIRY_INTERVAL_S = 1.0
+"""Between two checks for values that have ended."""
 CLOCK_ERROR_MAX_S = 60.0
 """Maximum difference to the cluster's clock: commands are remembered for this long after their deadline."""
 DETAIL_BYTES_MAX = 256
@@ -40,9 +53,20 @@ NAMED_MAX = 5
 Delivery: TypeAlias = gateway_pb2.CommandDelivery | gateway_pb2.DesiredState
 
 
+class Confirmation(Enum):
+    """When a device counts as told of a release. Until then, the cluster repeats it, also to the next gateway."""
+
+    ON_NEXT = auto()
+    """When the program has taken it, and asks for the next order."""
+    EXPLICIT = auto()
+    """When the program calls `Gateway.confirm_release`."""
+    IMPOSSIBLE = auto()
+    """Never: the program has no way to tell its devices. The cluster warns people of that."""
+
+
 @dataclass(frozen=True)
 class Order:
-    """Desired values of a device, or a command to it."""
+    """Desired values of a device, the release of one of them, or a command to the device."""
 
     device: str
     """The full name, as in the feed: `districts/harbour/devices/lamp-9`."""
@@ -53,7 +77,11 @@ class Order:
     """The command to execute, then to `answer`. Empty for desired values."""
     id: str = ""
     until: datetime | None = None
-    """When the first of these desired values ends. Without another order, the device then returns to its own plan."""
+    """When the first of these desired values ends. The program needs no timer for that: another value or a release
+    follows then, also while the cluster is out of reach."""
+    is_released: bool = False
+    """The one attribute in `values` has ended at `until`: return it to the device's local control, and do not apply its
+    value, which is the last one."""
 
     @property
     def short_name(self) -> str:
@@ -95,8 +123,21 @@ class Batch:
 class Gateway:
     """Connects registered devices, `{district}/{device}`. Use it with `async with`."""
 
-    def __init__(self, client: Client, devices: Iterable[str] = ()) -> None:
+    def __init__(
+        self,
+        client: Client,
+        devices: Iterable[str] = (),
+        *,
+        confirmation: Confirmation = Confirmation.ON_NEXT,
+        outage_max_s: float | None = None,
+    ) -> None:
+        """With `outage_max_s`, a person's value without an end is released when the cluster has been out of reach for
+        that long. Otherwise it stays, since somebody may be repairing the device.
+        """
+        if outage_max_s is not None and not outage_max_s > 0:
+            raise ValueError(f"outage_max_s is {outage_max_s}: give a time above 0, or None to keep such values")
         self._client = client
+        self._confirmation = Confirmation(confirmation)
         self._devices = list(dict.fromkeys(map(device_in_full, devices)))
         """By alias."""
         self._aliases = {device: alias for alias, device in enumerate(self._devices)}
@@ -120,7 +161,17 @@ class Gateway:
         self._totals: dict[int, gateway_pb2.ReadingTotals] = {}
         self._unknown = 0
         """Readings that belong to no shard."""
-        self._orders: asyncio.Queue[Delivery] = asyncio.Queue(ORDERS_MAX)
+        self._holds = Holds(outage_max_s, time.monotonic(), time.time())
+        self._inbox: deque[gateway_pb2.CommandDelivery | int] = deque()
+        """Commands, and the aliases of devices whose holds have changed. So no value is lost, and none is outdated."""
+        self._changed: set[int] = set()
+        """The aliases in the inbox."""
+        self._has_orders = asyncio.Event()
+        """Set when the inbox has more, or the stream has ended."""
+        self._taken: list[Order] = []
+        """Releases that the request for the next order confirms."""
+        self._confirmations: dict[tuple[int, int], gateway_pb2.ReleaseConfirmation] = {}
+        """Those that wait for the stream, by alias and attribute."""
         self._epochs: dict[int, int] = {}
         self._commands: dict[tuple[int, str], tuple[float, gateway_pb2.CommandAcknowledgement | None]] = {}
         """By alias and id: until when the command is remembered, and its answer."""
@@ -129,11 +180,14 @@ class Gateway:
     async def __aenter__(self) -> Self:
         await self._learn_attributes(self._devices)
         self._running = asyncio.create_task(self._run())
+        self._running.add_done_callback(lambda _: self._has_orders.set())
+        self._expiring = asyncio.create_task(self._expire())
         return self
 
     async def __aexit__(self, *_: object) -> None:
         self._running.cancel()
-        await asyncio.gather(self._running, return_exceptions=True)
+        self._expiring.cancel()
+        await asyncio.gather(self._running, self._expiring, return_exceptions=True)
 
     async def add(self, *devices: str) -> None:
         """Connects further registered devices, which can report as soon as this returns. Safe to repeat.
@@ -182,18 +236,37 @@ class Gateway:
         return await report.told if known else {}
 
     async def orders(self) -> AsyncIterator[Order]:
-        """Yields desired values, repeatedly until the device reports them, and each command once."""
+        """Yields each command once, and desired values and releases at least once.
+
+        A value is repeated until the device reports it, and a release until it is confirmed. A program that reads
+        slowly gets only the latest state of each attribute.
+        """
         while True:
-            coming = asyncio.ensure_future(self._orders.get())
-            try:
-                await asyncio.wait((coming, self._running), return_when=asyncio.FIRST_COMPLETED)
-                if not coming.done():
+            while self._taken:
+                self.confirm_release(self._taken.pop())
+            if not self._inbox:
+                if self._running.done():
                     self._running.result()
-                order = self._admit(coming.result())
-            finally:
-                coming.cancel()
-            if order:
+                self._has_orders.clear()
+                await self._has_orders.wait()
+            elif order := self._next_order():
+                if order.is_released and self._confirmation == Confirmation.ON_NEXT:
+                    self._taken.append(order)
                 yield order
+                # A program that never waits must not starve the stream.
+                await asyncio.sleep(0)
+
+    def confirm_release(self, order: Order) -> None:
+        """Reports that the device was told of a release. It ignores other orders."""
+        if not order.is_released or order.until is None:
+            return
+        alias = self._aliases[order.device]
+        for name in order.values:
+            confirmation = gateway_pb2.ReleaseConfirmation(alias=alias)
+            confirmation.attribute = self._attributes[order.device][name].number
+            confirmation.until_time.FromDatetime(order.until)
+            self._confirmations[alias, confirmation.attribute] = confirmation
+        self._news.set()
 
     def decoded(self, order: Order) -> dict[str, Any]:
         """The values of an order with times as `datetime`s and lists as rows. `report` takes them as they are."""
@@ -262,13 +335,26 @@ class Gateway:
                     told.set_exception(end) if isinstance(end, Exception) else told.cancel()
             raise
 
+    async def _expire(self) -> None:
+        while True:
+            before_s = time.monotonic()
+            await asyncio.sleep(EXPIRY_INTERVAL_S)
+            now_s = time.monotonic()
+            # After the program has blocked the event loop, a renewal may have arrived that is not read yet.
+            if now_s - before_s >= 2 * EXPIRY_INTERVAL_S:
+                await asyncio.sleep(EXPIRY_INTERVAL_S)
+            for alias in self._holds.expire(now_s):
+                self._note_change(alias)
+
     async def _serve(
         self, call: "grpc.aio.StreamStreamCall[gateway_pb2.ConnectRequest, gateway_pb2.ConnectResponse]"
     ) -> None:
         """Runs one connection to its end."""
         # Each attempt to open a new stream creates another one.
         self._connections = self._connections + 1 if self._opened.stream else 1
-        opening = gateway_pb2.OpenStream(stream=self._opened.stream, connection=self._connections)
+        is_impossible = self._confirmation == Confirmation.IMPOSSIBLE
+        hand_back = hand_back_pb2.HAND_BACK_IMPOSSIBLE if is_impossible else hand_back_pb2.HAND_BACK_CONFIRMED
+        opening = gateway_pb2.OpenStream(stream=self._opened.stream, connection=self._connections, hand_back=hand_back)
         sending: asyncio.Task[None] | None = None
         try:
             await call.write(gateway_pb2.ConnectRequest(open=opening))
@@ -276,6 +362,7 @@ class Gateway:
                 match response.WhichOneof("message"):
                     case "opened":
                         self._opened, self._is_moving = response.opened, False
+                        self._holds.resumed(time.monotonic())
                         sending = asyncio.create_task(self._send(call))
                     case "attached":
                         self._warn_of_refused(response.attached)
@@ -289,6 +376,7 @@ class Gateway:
                         self._is_moving = True
         finally:
             call.cancel()
+            self._holds.disconnected(time.monotonic())
             if sending:
                 sending.cancel()
                 await asyncio.gather(sending, return_exceptions=True)
@@ -304,10 +392,8 @@ class Gateway:
                 aliases = range(attached, len(self._devices))[:ATTACHMENTS_MAX]
                 attached = aliases.stop
                 await call.write(gateway_pb2.ConnectRequest(attach=self._attach(aliases)))
-            elif self._answers:
-                answers = [self._answers.popleft() for _ in range(min(ANSWERS_MAX, len(self._answers)))]
-                acknowledgements = gateway_pb2.CommandAcknowledgements(acknowledgements=answers)
-                await call.write(gateway_pb2.ConnectRequest(acknowledgements=acknowledgements))
+            elif self._answers or self._confirmations:
+                await call.write(gateway_pb2.ConnectRequest(acknowledgements=self._next_acknowledgements()))
             elif batch := unsent.popleft() if unsent else self._next_batch():
                 await call.write(gateway_pb2.ConnectRequest(readings=batch))
             else:
@@ -328,6 +414,12 @@ class Gateway:
             hint = "check that they are registered, and within the roles that `kvarter whoami` shows"
             log.warning("not attached, so their readings are rejected: %s; %s", _listed(refused), hint)
 
+    def _next_acknowledgements(self) -> gateway_pb2.CommandAcknowledgements:
+        """If they are lost with the connection, the cluster delivers their commands and releases again."""
+        answers = [self._answers.popleft() for _ in range(min(ANSWERS_MAX, len(self._answers)))]
+        releases = [self._confirmations.popitem()[1] for _ in range(min(ANSWERS_MAX, len(self._confirmations)))]
+        return gateway_pb2.CommandAcknowledgements(acknowledgements=answers, releases=releases)
+
     def _next_batch(self) -> gateway_pb2.ReadingBatch | None:
         """Makes a batch of waiting readings, within the limits of the node."""
         room = min(self._opened.batch_readings_max, self._opened.readings_in_flight_max - self._in_flight)
@@ -343,6 +435,8 @@ class Gateway:
         return message
 
     def _acknowledge(self, said: gateway_pb2.ReadingsAcknowledged) -> None:
+        if said.HasField("shard"):
+            self._holds.reached()
         known = self._totals.get(said.shard)
         if said.HasField("shard") and (not known or said.totals.sequence > known.sequence):
             self._totals[said.shard] = said.totals
@@ -363,22 +457,47 @@ class Gateway:
         self._news.set()
 
     def _deliver(self, delivery: Delivery) -> None:
-        self._epochs[delivery.shard] = max(delivery.epoch, self._epochs.get(delivery.shard, 0))
-        if not self._orders.full():
-            self._orders.put_nowait(delivery)
+        if delivery.epoch < self._epochs.get(delivery.shard, 0):
+            return
+        self._epochs[delivery.shard] = delivery.epoch
+        if isinstance(delivery, gateway_pb2.DesiredState):
+            self._holds.update(delivery, time.monotonic())
+            self._note_change(delivery.alias)
+        elif len(self._inbox) - len(self._changed) < ORDERS_MAX:
+            self._inbox.append(delivery)
+            self._has_orders.set()
 
-    def _admit(self, delivery: Delivery) -> Order | None:
-        """The order to execute now; `None` if it comes from a former leader, is too late, or was already executed."""
+    def _note_change(self, alias: int) -> None:
+        if alias not in self._changed:
+            self._changed.add(alias)
+            self._inbox.append(alias)
+            self._has_orders.set()
+
+    def _next_order(self) -> Order | None:
+        """The order for the first entry of the inbox; `None` if it has become needless."""
+        waiting = self._inbox[0]
+        if isinstance(waiting, gateway_pb2.CommandDelivery):
+            self._inbox.popleft()
+            return self._admit(waiting)
+        taken = self._holds.take(waiting)
+        is_released = any(desired.released for desired in taken)
+        # After a release, the device may have others, and values.
+        if not is_released:
+            self._inbox.popleft()
+            self._changed.remove(waiting)
+        device = self._devices[waiting]
+        names = {attribute.number: name for name, attribute in self._attributes[device].items()}
+        # Attributes that were added to the kind after the start are not known here.
+        wanted = ((names.get(desired.attribute), from_value(desired.value)) for desired in taken)
+        values = {name: value for name, value in wanted if name and value is not None}
+        ends = [desired.until_time.ToDatetime(UTC) for desired in taken if desired.HasField("until_time")]
+        return Order(device, values, until=min(ends, default=None), is_released=is_released) if values else None
+
+    def _admit(self, delivery: gateway_pb2.CommandDelivery) -> Order | None:
+        """The command to execute now; `None` if it comes from a former leader, is too late, or was already executed."""
         if delivery.epoch < self._epochs[delivery.shard]:
             return None
         device = self._devices[delivery.alias]
-        if isinstance(delivery, gateway_pb2.DesiredState):
-            names = {attribute.number: name for name, attribute in self._attributes[device].items()}
-            # Attributes that were added to the kind after the start are not known here.
-            wanted = ((names.get(wish.attribute), from_value(wish.value)) for wish in delivery.attributes)
-            ends = [wish.until_time.ToDatetime(UTC) for wish in delivery.attributes if wish.HasField("until_time")]
-            values = {name: value for name, value in wanted if name and value is not None}
-            return Order(device, values, until=min(ends, default=None))
         now, key = time.time(), (delivery.alias, delivery.id)
         self._commands = {key: known for key, known in self._commands.items() if known[0] > now}
         if known := self._commands.get(key):
