@@ -111,6 +111,11 @@ attributes:
     type: boolean
     derived: true
     description: For two hours it has been above a limit and far above its usual level, unlike most sensors of its district.
+  - number: 151
+    name: offline
+    title: {en: Offline, da: Offline}
+    type: boolean
+    description: Its network says that it cannot be reached.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}
@@ -119,5 +124,7 @@ attributes:
     description: Why its service decided as it did.
 alarms:
   - 'episode low: unusuallyHigh = true'
+  - 'offline medium: offline = true for 30s'
 alarm_titles:
   episode: {en: Unusually polluted air, da: Usædvanlig forurenet luft}
+  offline: {en: No contact with the device, da: Ingen kontakt til enheden}

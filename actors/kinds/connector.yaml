@@ -78,6 +78,13 @@ attributes:
         type: text
         bytes_max: 400
     description: The last refusal of each of the ten latest topics, paths or devices, newest first.
+  - number: 10
+    name: messagesUnsent
+    title: {en: Failed messages to devices, da: Fejlede beskeder til enheder}
+    type: integer
+    minimum: 0
+    summary: counter
+    description: Attempts to pass on a desired value, a release or a command that failed, since the connector started.
 alarms:
   - 'connector_gone high: silent for 2m'
   - 'source_failing high: status = failing for 2m'

@@ -60,6 +60,11 @@ attributes:
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
+  - number: 151
+    name: offline
+    title: {en: Offline, da: Offline}
+    type: boolean
+    description: Its network says that it cannot be reached.
 commands:
   - name: set_disconnector
     title: {en: Switch supply, da: Kobl forsyning}
@@ -68,3 +73,7 @@ commands:
       - name: closed
         title: {en: Switched on, da: Indkoblet}
         type: boolean
+alarms:
+  - 'offline medium: offline = true for 30s'
+alarm_titles:
+  offline: {en: No contact with the device, da: Ingen kontakt til enheden}

@@ -141,6 +141,11 @@ attributes:
     maximum: 4294967295
     interval_s: 86400
     description: Failure conditions that the driver has counted, such as thermal shutdowns and open circuits.
+  - number: 151
+    name: offline
+    title: {en: Offline, da: Offline}
+    type: boolean
+    description: Its network says that it cannot be reached.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}
@@ -168,6 +173,8 @@ safe_after_s: 900
 alarms:
   - 'defective low: status = defectiveLamp'
   - 'ignored low: dimmingLevel ignored for 30m'
+  - 'offline medium: offline = true for 30s'
 alarm_titles:
   defective: {en: Defective lamp, da: Defekt lyskilde}
   ignored: {en: Lamp ignores its light level, da: Lampen følger ikke det ønskede lysniveau}
+  offline: {en: No contact with the device, da: Ingen kontakt til enheden}

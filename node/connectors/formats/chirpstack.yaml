@@ -7,8 +7,11 @@ title: /deviceInfo/deviceName
 # The places in `rxInfo` are those of the gateways.
 latitude: [/object/latitude, /deviceInfo/tags/latitude]
 longitude: [/object/longitude, /deviceInfo/tags/longitude]
+# `time` is from the clock of a radio gateway.
 time: /time
+server_time: /rxInfo/0/nsTime
 fields: /object
+payload: [/fPort, /data]
 without_fields: ChirpStack has not decoded it. Set a codec in the device profile
 down:
   topic: application/{application}/device/{device}/command/down

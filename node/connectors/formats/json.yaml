@@ -9,3 +9,6 @@ fields: ''
 down:
   topic: devices/{device}/set
   fields: ''
+  release:
+    topic: devices/{device}/release
+    message: {attributes: '{attributes}'}

@@ -2,6 +2,7 @@
 topic: zigbee2mqtt/{device#}
 ignore: [bridge, set, get, availability, action]
 state_topic: zigbee2mqtt/bridge/state
+availability: availability
 # Only there if `advanced.last_seen` is `ISO_8601` or `epoch`.
 time: /last_seen
 fields: ''

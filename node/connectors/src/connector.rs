@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Kind, Point};
-use kvarter_api::{ApiError, Client, Deliveries, Delivery, DeviceName, Gateway};
+use kvarter_api::{ApiError, Client, Confirmation, Deliveries, Delivery, DeviceName, Gateway, HandBackOptions};
 use kvarter_conventions::name_part;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::connection::ConnectionArguments;
@@ -29,8 +29,8 @@ use crate::{dry_run, stop_signal};
 
 /// Time for committing and acknowledging what has arrived, and again for the last report of the connector's twin.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
-/// Orders that wait for the transport. Further commands fail, and the cluster repeats further desired values.
-const ORDERS_MAX: usize = 65_536;
+/// Commands that wait for the transport; further ones fail. Desired values are never dropped.
+pub(crate) const ORDERS_MAX: usize = 65_536;
 /// The district of the twin of a connector that has none.
 pub(crate) const CITY: &str = "city";
 
@@ -44,6 +44,12 @@ pub(crate) trait Connector {
     /// The name of its device, if the settings say it.
     fn device(&self) -> Option<&str> {
         None
+    }
+
+    /// Whether it can tell its devices that a hold has ended. With `Confirmation::Explicit`, it calls
+    /// `Gateway::confirm_release` for each release that a device has been told.
+    fn hand_back(&self) -> HandBackOptions {
+        HandBackOptions { confirmation: Confirmation::Impossible, outage_max: None }
     }
 
     /// Checks the connector's settings against the cluster's kinds, before anything is changed.
@@ -79,17 +85,17 @@ pub(crate) struct Kit<'a> {
     pub(crate) intake: Intake,
     pub(crate) health: Health,
     /// A connector that cannot send to its devices drops this at once; their commands then fail with that reason.
+    /// Others read it at all times, and keep the latest desired values of each device until the device has them.
     pub(crate) orders: mpsc::Receiver<Order>,
     /// For the results of commands.
     pub(crate) gateway: &'a Gateway,
     pub(crate) stop: CancellationToken,
 }
 
-/// Desired values or a command, for the device at `address`.
+/// A command, or desired values and releases, for the device at `address`.
 pub(crate) struct Order {
     pub(crate) address: Address,
     pub(crate) delivery: Delivery,
-    pub(crate) received_at: Instant,
 }
 
 #[derive(Debug, clap::Args)]
@@ -182,7 +188,7 @@ impl CommonArguments {
         if let Some(file) = &self.recorded {
             return dry_run::run(file, &connector, naming, client).await;
         }
-        let (gateway, deliveries) = Gateway::open(client).await?;
+        let (gateway, deliveries) = Gateway::open_with(client, connector.hand_back()).await?;
         let health = Health::register(client, &gateway, &twin, labels, &description.source).await?;
         let directory = Directory::new(client, &gateway, &health);
         directory.attach_known(&naming).await?;
@@ -226,27 +232,59 @@ async fn serve(
     Err(failed)
 }
 
+/// The deliveries of devices that are being attached wait. They delay no others, since that may last a whole outage.
 async fn pass_orders(
     mut deliveries: Deliveries,
     directory: &Directory<'_>,
     orders: mpsc::Sender<Order>,
 ) -> Result<Infallible, ApiError> {
+    let mut early: Vec<(DeviceName, Delivery)> = Vec::new();
     loop {
-        let delivery = deliveries.next().await?;
-        let device = match &delivery {
-            Delivery::Command(command) => &command.device,
-            Delivery::Desired { device, .. } => device,
-            _ => continue,
-        };
-        let address = directory.address(device).await;
-        match (address, orders.try_reserve(), delivery) {
-            (Some(address), Ok(room), delivery) => room.send(Order { address, delivery, received_at: Instant::now() }),
-            (_, _, Delivery::Command(command)) => {
-                directory.gateway.complete(&command, Err("its connector cannot send to it".to_owned())).await?;
+        tokio::select! {
+            // First, so that no later delivery overtakes them.
+            biased;
+            () = directory.attached(), if !early.is_empty() => {
+                for (device, delivery) in early.drain(..) {
+                    pass_order(&device, delivery, directory, &orders).await?;
+                }
             }
-            _ => {}
+            delivery = deliveries.next() => {
+                let delivery = delivery?;
+                let device = match &delivery {
+                    Delivery::Command(command) => command.device.clone(),
+                    Delivery::Desired { device, .. } => device.clone(),
+                    _ => continue,
+                };
+                let is_early = directory.contact(&device).is_none() || early.iter().any(|(other, _)| *other == device);
+                if is_early {
+                    early.push((device, delivery));
+                } else {
+                    pass_order(&device, delivery, directory, &orders).await?;
+                }
+            }
         }
     }
+}
+
+async fn pass_order(
+    device: &DeviceName,
+    delivery: Delivery,
+    directory: &Directory<'_>,
+    orders: &mpsc::Sender<Order>,
+) -> Result<(), ApiError> {
+    if let Some(contact) = directory.contact(device)
+        && let Ok(room) = orders.reserve().await
+    {
+        room.send(Order { address: contact.address, delivery });
+        return Ok(());
+    }
+    directory
+        .health
+        .count_unsent("a message to a device", &format!("this connector cannot send to {}", device.short()));
+    if let Delivery::Command(command) = delivery {
+        directory.gateway.complete(&command, Err("its connector cannot send to it".to_owned())).await?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

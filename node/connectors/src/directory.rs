@@ -4,14 +4,16 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use kvarter_api::v1::{Device, Kind};
+use jiff::Timestamp;
+use kvarter_api::v1::{Device, Kind, Value};
 use kvarter_api::{ApiError, Client, DeviceName, Gateway};
 use kvarter_conventions::NAME_PART_BYTES_MAX;
 use tokio::time::Instant;
 
 use crate::health::Health;
+use crate::last_readings::LastReadings;
 use crate::naming::{CONNECTOR_LABEL, Naming};
-use crate::observation::{Address, Observation, Refusal, quoted};
+use crate::observation::{Address, OFFLINE, Observation, Refusal, quoted};
 use crate::retry::through_outages;
 
 /// Devices of one connector.
@@ -47,6 +49,16 @@ struct Member {
     owns_id: bool,
     /// It was registered, and has not reported yet.
     is_new: bool,
+    readings: LastReadings,
+}
+
+/// What a message to a device needs to know.
+pub(crate) struct Contact {
+    pub(crate) address: Address,
+    /// When its last message arrived.
+    pub(crate) heard_at: Option<Timestamp>,
+    /// Its source has said so.
+    pub(crate) is_offline: bool,
 }
 
 /// A device that can report.
@@ -68,8 +80,12 @@ impl<'a> Directory<'a> {
 
     /// Attaches the devices of earlier runs, so that they get their desired values before they next report.
     pub(crate) async fn attach_known(&self, naming: &Naming) -> Result<(), ApiError> {
-        for names in naming.own_devices(self.client).await?.chunks(DEVICES_PER_CALL) {
+        let (names, readings): (Vec<_>, Vec<_>) = naming.own_readings(self.client).await?.into_iter().unzip();
+        for names in names.chunks(DEVICES_PER_CALL) {
             self.attach(names, naming).await?;
+        }
+        for (name, readings) in names.iter().zip(readings) {
+            self.with_readings(name, |last| *last = readings);
         }
         Ok(())
     }
@@ -84,17 +100,24 @@ impl<'a> Directory<'a> {
         // Looking first keeps a registration from replacing the labels and the place that a person has set.
         let names: Vec<_> = unknown.keys().cloned().collect();
         let mut found = Vec::new();
+        let mut found_readings = Vec::new();
         for twin in through_outages(|| self.client.twins_named(&names, Duration::ZERO)).await? {
             let Some(name) = twin.device.as_ref().and_then(|device| device.name.parse().ok()) else { continue };
             unknown.remove(&name);
             match naming.objection(&twin) {
                 Some(refusal) => self.entries().refuse(name, refusal),
-                None => found.push(name),
+                None => {
+                    found.push(name);
+                    found_readings.push(LastReadings::of(&twin));
+                }
             }
         }
         let new_devices = self.entries().note_missing(unknown);
         let registered = self.register(new_devices).await?;
         self.attach(&[found.as_slice(), &registered].concat(), naming).await?;
+        for (name, readings) in found.iter().zip(found_readings) {
+            self.with_readings(name, |last| *last = readings);
+        }
         for name in &registered {
             if let Some(member) = self.entries().members.get_mut(name) {
                 member.is_new = true;
@@ -133,7 +156,10 @@ impl<'a> Directory<'a> {
                     let owns_id = added.device.labels.contains_key(CONNECTOR_LABEL);
                     let address = naming.stored_address(&added.device);
                     entries.absent.remove(&name);
-                    entries.members.insert(name, Member { kind: added.kind, address, owns_id, is_new: false });
+                    let readings = LastReadings::default();
+                    entries
+                        .members
+                        .insert(name, Member { kind: added.kind, address, owns_id, is_new: false, readings });
                 }
                 Err(refused) => entries.refuse(name, format!("it cannot be attached: {refused}")),
             }
@@ -184,9 +210,27 @@ impl<'a> Directory<'a> {
         self.health.set_devices(entries.members.len());
     }
 
-    pub(crate) async fn address(&self, name: &DeviceName) -> Option<Address> {
-        let _attached = self.attaching.lock().await;
-        self.entries().members.get(name).map(|member| member.address.clone())
+    /// `None` if the device is not attached.
+    pub(crate) fn with_readings<T>(&self, name: &DeviceName, visit: impl FnOnce(&mut LastReadings) -> T) -> Option<T> {
+        self.entries().members.get_mut(name).map(|member| visit(&mut member.readings))
+    }
+
+    /// Whether this is the last value that the device has reported.
+    pub(crate) fn has_reported(&self, name: &DeviceName, attribute: &str, value: &Value) -> bool {
+        self.with_readings(name, |last| last.has(attribute, value)) == Some(true)
+    }
+
+    /// `None` if the device is not attached, or not yet: see [`Directory::attached`].
+    pub(crate) fn contact(&self, name: &DeviceName) -> Option<Contact> {
+        let entries = self.entries();
+        let Member { address, readings, .. } = entries.members.get(name)?;
+        let is_offline = readings.has(OFFLINE, &true.into());
+        Some(Contact { address: address.clone(), heard_at: readings.heard_at, is_offline })
+    }
+
+    /// Waits until no device is being attached.
+    pub(crate) async fn attached(&self) {
+        drop(self.attaching.lock().await);
     }
 
     /// The devices that are attached, in any order.

@@ -45,6 +45,11 @@ struct State {
     accepted: i64,
     refused: i64,
     sent: i64,
+    unsent: i64,
+    /// The kind has an attribute for that.
+    counts_unsent: bool,
+    /// An earlier run of the connector has accepted messages.
+    has_run_before: bool,
     last_accepted: Option<Timestamp>,
     /// Newest first, one for each origin.
     refusals: VecDeque<LastRefusal>,
@@ -84,7 +89,9 @@ impl Health {
     async fn attach(&self, twin: Device, client: &Client, gateway: &Gateway) -> anyhow::Result<()> {
         match client.twin(&self.name, Duration::ZERO).await {
             Ok(answer) => {
-                let kind = answer.twin.and_then(|twin| twin.device).unwrap_or_default().kind;
+                let twin = answer.twin.unwrap_or_default();
+                self.state().has_run_before = twin.value("lastAcceptedAt").is_some();
+                let kind = twin.device.unwrap_or_default().kind;
                 ensure!(kind == KIND, "a {kind} has that name: choose another one with --name");
             }
             Err(error) if error.is_not_found() => {
@@ -93,7 +100,10 @@ impl Health {
             Err(error) => return Err(error.into()),
         }
         match gateway.add_one(&self.name).await {
-            Ok(_) => Ok(()),
+            Ok(added) => {
+                self.state().counts_unsent = added.kind.attributes.iter().any(|it| it.name == "messagesUnsent");
+                Ok(())
+            }
             Err(AddError::Call(error)) => Err(error.into()),
             Err(refused) => bail!("{refused}"),
         }
@@ -134,6 +144,16 @@ impl Health {
         self.state().sent += 1;
     }
 
+    pub(crate) fn has_run_before(&self) -> bool {
+        self.state().has_run_before
+    }
+
+    /// Counts and lists a message to a device that was not passed on.
+    pub(crate) fn count_unsent(&self, origin: &str, reason: &str) {
+        self.state().unsent += 1;
+        self.keep_refusal(origin, reason);
+    }
+
     pub(crate) fn count_refused(&self, origin: &str, reason: &str) {
         self.state().refused += 1;
         self.keep_refusal(origin, reason);
@@ -144,13 +164,20 @@ impl Health {
         let origin = printable(origin, ORIGIN_BYTES);
         let reason = printable(reason, REASON_BYTES);
         let mut state = self.state();
-        let index = state.refusals.iter().position(|refusal| refusal.origin == origin);
-        let before = index.and_then(|index| state.refusals.remove(index));
-        if before.is_none_or(|before| before.reason != reason) {
+        if state.list(&origin, &reason) {
             state.note(format_args!("refused {origin}: {reason}"));
         }
-        state.refusals.push_front(LastRefusal { time: Timestamp::now(), origin, reason });
-        state.refusals.truncate(REFUSALS_KEPT);
+    }
+
+    /// Lists the latest notice about `subject` among the refusals, and logs the first. There must be few subjects.
+    pub(crate) fn keep_notice(&self, subject: &str, notice: &str) {
+        self.warn_once(subject, format_args!("{subject}: {notice}"));
+        self.list_notice(subject, notice);
+    }
+
+    /// The same, without logging it.
+    pub(crate) fn list_notice(&self, subject: &str, notice: &str) {
+        self.state().list(subject, &printable(notice, REASON_BYTES));
     }
 
     /// Logs a line that may occur for each of many devices.
@@ -214,6 +241,16 @@ impl Health {
 }
 
 impl State {
+    /// Returns whether the origin's last reason was another one.
+    fn list(&mut self, origin: &str, reason: &str) -> bool {
+        let index = self.refusals.iter().position(|refusal| refusal.origin == origin);
+        let before = index.and_then(|index| self.refusals.remove(index));
+        let refusal = LastRefusal { time: Timestamp::now(), origin: origin.to_owned(), reason: reason.to_owned() };
+        self.refusals.push_front(refusal);
+        self.refusals.truncate(REFUSALS_KEPT);
+        before.is_none_or(|before| before.reason != reason)
+    }
+
     fn note(&mut self, line: impl Display) {
         self.lines += 1;
         if self.lines <= LINES_MAX {
@@ -235,6 +272,8 @@ impl State {
             ("messagesSent", self.sent.into()),
             ("refusals", json!(refusals).to_string().into()),
         ];
+        // A cluster that is being upgraded may lack it.
+        values.extend(self.counts_unsent.then(|| ("messagesUnsent", self.unsent.into())));
         values.extend(self.last_accepted.map(|time| ("lastAcceptedAt", time.as_second().into())));
         values.into_iter().map(|(attribute, value)| (attribute.to_owned(), value)).collect()
     }

@@ -21,7 +21,7 @@ use crate::connector::{Connector, Description, Kinds, Kit};
 use crate::guard::{RateLimit, Tokens};
 use crate::http_server;
 use crate::log::log;
-use crate::mapping::{Mapping, MappingArguments};
+use crate::mapping::{Mapping, MappingArguments, Transport};
 use crate::observation::Message;
 use crate::text_file;
 use crate::tls::{self, KeyPair};
@@ -78,7 +78,7 @@ impl HttpArguments {
             Tokens::parse(&text_file::read(file)?).with_context(|| format!("{} cannot be used", file.display()))
         });
         Ok(Http {
-            mapping: self.mapping.load()?,
+            mapping: self.mapping.load(None)?,
             entities: Entities::default(),
             listen: self.listen,
             tokens: tokens.transpose()?,
@@ -105,7 +105,9 @@ impl Connector for Http {
 
     fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()> {
         self.entities = Entities::new(kinds, self.mapping.kind());
-        self.mapping.check(kinds)
+        self.mapping.check(kinds)?;
+        self.mapping.idle_keys(kinds, Transport::Http).iter().for_each(|idle| log(format_args!("warning: {idle}")));
+        Ok(())
     }
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {

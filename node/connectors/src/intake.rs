@@ -5,14 +5,15 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use futures::future::try_join;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Kind, ReadingRejectionReason};
 use kvarter_api::{ApiError, Commit, DeviceName, ReportError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
 use crate::directory::Directory;
+use crate::last_readings::Placement;
 use crate::naming::Naming;
-use crate::observation::{FittedValue, Message, Observation, Refusal};
+use crate::observation::{Fitted, FittedValue, Message, OFFLINE, Observation, Refusal, listed};
 use crate::values::out_of_range;
 
 /// The size of all messages between their arrival and their commit. Beyond it, a transport waits or refuses.
@@ -22,6 +23,8 @@ const MESSAGE_OVERHEAD_BYTES: usize = 1_024;
 const MESSAGES_MAX: usize = IN_FLIGHT_BYTES_MAX / MESSAGE_OVERHEAD_BYTES;
 /// Messages whose new devices are registered together.
 const ROUND_MESSAGES: usize = 1_000;
+/// A reading that is this much older than the value of its twin may come from a wrong clock.
+const SUSPECT_LATENESS: SignedDuration = SignedDuration::from_hours(1);
 
 /// Resolves when each value of a message is committed or refused for good, so that it may be acknowledged. Fails if
 /// the connector ends before.
@@ -77,6 +80,11 @@ impl Intake {
         // If the connector is ending, the receipt fails.
         drop(self.submissions.send(Submission { message, arrived, receipt, room }).await);
         receipt_rx
+    }
+
+    /// Whether all messages are committed.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.room.available_permits() == IN_FLIGHT_BYTES_MAX
     }
 
     /// Whether a message of this size would be taken without waiting.
@@ -158,20 +166,48 @@ impl Reported {
     ) -> Result<(), ApiError> {
         let admitted = match directory.admit(name, observation, naming) {
             Ok(admitted) => admitted,
+            // A source says that of all its devices, also of other kinds.
+            Err(_) if observation.is_offline().is_some() => {
+                self.counts = false;
+                return Ok(());
+            }
             Err(refusal) => {
                 self.outcome.refusals.push(refusal);
                 return Ok(());
             }
         };
         self.outcome.has_new_device |= admitted.is_new;
-        let fitted = observation.fit(&admitted.kind);
-        self.outcome.refusals.extend(fitted.refusals);
         let mut by_time = BTreeMap::<Timestamp, Vec<_>>::new();
+        let stated_offline = observation.is_offline();
+        if let Some(is_offline) =
+            stated_offline.or_else(|| has_returned(name, observation, arrived, directory).then_some(false))
+            && note_offline(name, is_offline, &admitted.kind, arrived, directory)
+        {
+            by_time.entry(arrived).or_default().push((OFFLINE.to_owned(), is_offline.into()));
+        }
+        let mut fitted = Fitted::default();
+        if stated_offline.is_none() {
+            note_heard(name, observation, &admitted.kind, arrived, directory);
+            fitted = observation.fit(&admitted.kind);
+        }
+        self.outcome.refusals.extend(fitted.refusals);
         for FittedValue { attribute, value, time } in fitted.values {
             if let Some(warning) = out_of_range(&value, attribute) {
                 directory.health.warn_once(&attribute.name, format_args!("{}: {warning}", name.short()));
             }
-            by_time.entry(time.unwrap_or(arrived)).or_default().push((attribute.name.clone(), value));
+            let mut time = time.unwrap_or(arrived);
+            match directory.with_readings(name, |last| last.place(&attribute.name, &value, time, arrived)) {
+                Some(Placement::Newest(placed)) => time = placed,
+                Some(Placement::Late(lateness)) if lateness > SUSPECT_LATENESS => {
+                    let notice = format!(
+                        "{} has newer values than those of {time:.0}, which are only in its history. Is a clock wrong?",
+                        name.short()
+                    );
+                    directory.health.keep_notice("late readings", &notice);
+                }
+                _ => {}
+            }
+            by_time.entry(time).or_default().push((attribute.name.clone(), value));
         }
         for (time, values) in by_time {
             match directory.gateway.report(name, SystemTime::from(time), values).await {
@@ -184,6 +220,53 @@ impl Reported {
             }
         }
         Ok(())
+    }
+}
+
+/// Whether this is a new message of a device that was offline. Not every source says that it is back.
+fn has_returned(name: &DeviceName, observation: &Observation, arrived: Timestamp, directory: &Directory<'_>) -> bool {
+    let time = observation.time.unwrap_or(arrived);
+    directory.with_readings(name, |last| last.was_offline_before(time)) == Some(true)
+        && observation.fields.iter().all(|field| field.name != OFFLINE)
+}
+
+/// Notes what the source says of a device. Returns whether its twin is to be told: it is news, and the kind can show it.
+fn note_offline(
+    name: &DeviceName,
+    is_offline: bool,
+    kind: &Kind,
+    arrived: Timestamp,
+    directory: &Directory<'_>,
+) -> bool {
+    if directory.has_reported(name, OFFLINE, &is_offline.into()) {
+        return false;
+    }
+    directory.with_readings(name, |last| last.place(OFFLINE, &is_offline.into(), arrived, arrived));
+    if kind.attributes.iter().any(|attribute| attribute.name == OFFLINE) {
+        return true;
+    }
+    if is_offline {
+        let reason =
+            format!("it is offline, which a {} cannot show without a boolean attribute `{OFFLINE}`", kind.name);
+        directory.health.keep_refusal(&name.short(), &reason);
+    }
+    false
+}
+
+/// Notes the arrival. Of a device's first message, names the fields that are not stored, once for each kind.
+fn note_heard(
+    name: &DeviceName,
+    observation: &Observation,
+    kind: &Kind,
+    arrived: Timestamp,
+    directory: &Directory<'_>,
+) {
+    let is_first = directory.with_readings(name, |last| last.heard_at.replace(arrived).is_none()) == Some(true);
+    if is_first && observation.unstored_fields(kind).next().is_some() {
+        let fields = listed(observation.unstored_fields(kind));
+        let warning =
+            format!("{}: these fields are no attributes of its kind, and are not stored: {fields}", name.short());
+        directory.health.warn_once(&format!("the fields of {}", kind.name), warning);
     }
 }
 

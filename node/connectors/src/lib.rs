@@ -11,6 +11,7 @@
 //!
 //! It depends on the public API alone. The notifier and the portal use its public modules, too.
 
+mod clock;
 mod connection;
 mod connector;
 pub mod data_model;
@@ -23,6 +24,7 @@ mod http;
 pub mod http_server;
 mod intake;
 pub mod language;
+mod last_readings;
 mod log;
 pub mod mail;
 mod mapping;

@@ -1,11 +1,12 @@
 //! Mappings say how the JSON messages of a source become observations, and how orders become messages. Pure.
 //!
 //! A format is a mapping file that is built in; a user's file changes one. `file.rs` has the keys, `check.rs` compares
-//! them with the kinds, `up.rs` and `down.rs` convert.
+//! them with the kinds, `idle.rs` finds those without effect, and `up.rs` and `down.rs` convert.
 
 mod check;
 mod down;
 mod file;
+mod idle;
 mod rule;
 #[cfg(test)]
 mod tests;
@@ -21,14 +22,18 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-pub(crate) use self::down::Downlink;
+pub(crate) use self::down::{DownRules, Downlink, Timing};
 use self::file::File;
+pub(crate) use self::idle::Transport;
 use self::time::TimeReader;
 pub(crate) use self::time::read_time;
 use self::topic::TopicPattern;
-pub(crate) use self::up::MESSAGE_ELEMENTS_MAX;
+pub(crate) use self::up::{Converted, MESSAGE_ELEMENTS_MAX};
 use crate::observation::Message;
 use crate::text_file;
+
+/// The part of an address, and the label, with the {device} of the topic if the key `device` gives another id.
+const TOPIC_DEVICE: &str = "topic_device";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -87,32 +92,51 @@ pub(crate) struct Mapping {
     file: File,
     /// The attributes that the user has named. A format also has rules for kinds that are not in use.
     own_attributes: Vec<String>,
+    /// See [`File::changed_keys`].
+    changed_keys: Vec<&'static str>,
+    /// Those that options of the command line replace.
+    overridden_keys: Vec<&'static str>,
     topic: TopicPattern,
     times: TimeReader,
 }
 
 impl MappingArguments {
-    pub(crate) fn load(self) -> anyhow::Result<Mapping> {
+    /// `down_rate_max` is the option for the key `down.rate_max`.
+    pub(crate) fn load(self, down_rate_max: Option<f64>) -> anyhow::Result<Mapping> {
         let mut own = File::default();
         if let Some(path) = &self.mapping {
             own = File::parse(&text_file::read(path)?).with_context(|| format!("{} is no mapping", path.display()))?;
         }
-        own.format = self.format.or(own.format);
-        own.kind = self.kind.or(own.kind);
-        own.topic = self.topic.or(own.topic);
-        Mapping::new(own)
+        let options = [
+            ("format", replace(&mut own.format, self.format)),
+            ("kind", replace(&mut own.kind, self.kind)),
+            ("topic", replace(&mut own.topic, self.topic)),
+            ("down.rate_max", replace(&mut own.down.rate_max, down_rate_max)),
+        ];
+        let overridden_keys = options.into_iter().filter_map(|(key, is_lost)| is_lost.then_some(key)).collect();
+        Ok(Mapping { overridden_keys, ..Mapping::new(own)? })
     }
+}
+
+/// Lets an option replace a key, and returns whether the key had another value.
+fn replace<T: PartialEq>(key: &mut Option<T>, option: Option<T>) -> bool {
+    let Some(option) = option else { return false };
+    let differs = key.as_ref().is_some_and(|key| *key != option);
+    *key = Some(option);
+    differs
 }
 
 impl Mapping {
     fn new(own: File) -> anyhow::Result<Self> {
         let format = own.format.unwrap_or(Format::Json);
         let own_attributes = own.attributes.keys().cloned().collect();
-        let file = own.over(File::parse(format.source()).expect("a format is valid"));
+        let usual = File::parse(format.source()).expect("a format is valid");
+        let changed_keys = own.changed_keys(&usual);
+        let file = own.over(usual);
         let topic = TopicPattern::parse(file.topic.as_deref().unwrap_or("#")).map_err(anyhow::Error::msg)?;
         let times = TimeReader::new(file.time_format.clone(), file.time_zone.as_deref())?;
         ensure!(topic.has_part("device") || file.device.is_some(), "the topic needs {{device}}, or set `device`");
-        Ok(Self { format, file, own_attributes, topic, times })
+        Ok(Self { format, file, own_attributes, changed_keys, overridden_keys: Vec::new(), topic, times })
     }
 
     /// For a connector's default name.
@@ -130,8 +154,20 @@ impl Mapping {
         self.topic.filter()
     }
 
-    pub(crate) fn state_topic(&self) -> Option<&str> {
+    fn state_topic(&self) -> Option<&str> {
         self.file.state_topic.as_deref()
+    }
+
+    /// The subscriptions for the states of the source and of its devices, which brokers retain.
+    pub(crate) fn state_filters(&self) -> Vec<String> {
+        let devices = self.filter().replace('#', "+");
+        let availability = self.file.availability.iter().map(|level| format!("{devices}/{level}"));
+        self.file.state_topic.iter().cloned().chain(availability).collect()
+    }
+
+    /// The HTTP status for a message of which something is refused, if it is not 400.
+    pub(crate) fn refusal_status(&self) -> Option<u16> {
+        self.file.refusal_status
     }
 
     pub(crate) fn has_districts(&self) -> bool {
@@ -140,7 +176,7 @@ impl Mapping {
 
     /// Whether `topic` is one of the mapping's.
     pub(crate) fn matches(&self, topic: &str) -> bool {
-        self.topic.parts(topic).is_some()
+        self.topic.parts(topic).is_some() || self.availability_of(topic).is_some()
     }
 
     /// Converts JSON documents, each of which may follow its topic, as `mosquitto_sub -v` prints them.
@@ -163,7 +199,7 @@ impl Mapping {
                 _ if begins_with_json => after.len(),
                 _ => after.lines().next().map_or(0, str::len),
             };
-            let mut message = self.convert(topic, &after.as_bytes()[..length], Timestamp::now());
+            let mut message = self.convert(topic, &after.as_bytes()[..length], Timestamp::now()).message;
             if topic.is_empty() {
                 message.origin = format!("message {}", messages.len() + 1);
             }

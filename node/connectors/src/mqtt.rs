@@ -1,25 +1,30 @@
 //! The MQTT connector: a client of the town's broker, with a persistent session.
 //!
-//! `packet.rs` has the wire format of MQTT 3.1.1 and 5, `broker.rs` makes a connection, `session.rs` runs it, and
-//! `orders.rs` decides what is sent to devices. `client.rs` is a plain client for simulated devices.
+//! `packet.rs` has the wire format of MQTT 3.1.1 and 5, `broker.rs` makes a connection, and `session.rs` runs it.
+//! `orders.rs` publishes what `outbox.rs` keeps for devices. `client.rs` is a plain client for simulated devices.
 
 mod broker;
 mod client;
+mod holds;
 mod orders;
+mod outbox;
 mod packet;
 mod session;
 
 use std::time::Duration;
 
+use kvarter_api::{Confirmation, DeviceName, HandBackOptions};
 use kvarter_conventions::Backoff;
 use tokio::time::{Instant, sleep};
 
 use self::broker::{Broker, BrokerArguments};
 pub use self::client::{MqttClient, MqttMessage};
-use self::orders::SentValues;
+use self::orders::Publisher;
+use self::outbox::Outbox;
+use self::session::Session;
 use crate::connector::{Connector, Description, Kinds, Kit};
 use crate::log::log;
-use crate::mapping::{Mapping, MappingArguments};
+use crate::mapping::{Mapping, MappingArguments, Transport};
 use crate::observation::Message;
 use crate::retry::random;
 
@@ -35,7 +40,12 @@ Examples:
 
 A device is registered when it sends a value of its kind, and the fields that are named like attributes of its kind become \
 readings. A message with QoS 1 is acknowledged only after its commit, and the broker keeps messages while the connector \
-is away. Desired values and commands are published to the devices.";
+is away. Desired values, their releases and commands are published to the devices.";
+
+const NO_RELEASE: &str = "warning: devices cannot be handed back, since the mapping has no `down.release`: when a hold \
+    ends, they keep their last order, unless their kind has a safe state";
+const FORGOTTEN: &str = "it had forgotten this client, so messages that were published meanwhile may be lost. Let it keep \
+    sessions, in Mosquitto with `persistence true`";
 
 /// Read devices from an MQTT broker, and send them desired values and commands
 #[derive(Debug, clap::Args)]
@@ -43,6 +53,9 @@ is away. Desired values and commands are published to the devices.";
 pub(crate) struct MqttArguments {
     #[command(flatten)]
     mapping: MappingArguments,
+    /// Messages to devices in a second; further ones wait. Default: 10 for things-stack, and otherwise no limit
+    #[arg(long, value_name = "RATE")]
+    down_rate_max: Option<f64>,
     #[command(flatten)]
     broker: BrokerArguments,
 }
@@ -57,7 +70,7 @@ impl MqttArguments {
     pub(crate) fn connector(self, is_dry_run: bool) -> anyhow::Result<Mqtt> {
         let broker = self.broker.broker()?;
         anyhow::ensure!(broker.is_some() || is_dry_run, "say where the broker is: --broker mqtt://HOST:PORT");
-        Ok(Mqtt { mapping: self.mapping.load()?, broker })
+        Ok(Mqtt { mapping: self.mapping.load(self.down_rate_max)?, broker })
     }
 }
 
@@ -71,8 +84,15 @@ impl Connector for Mqtt {
         }
     }
 
+    fn hand_back(&self) -> HandBackOptions {
+        let confirmation = if self.mapping.has_release() { Confirmation::Explicit } else { Confirmation::Impossible };
+        HandBackOptions { confirmation, outage_max: self.mapping.outage_max() }
+    }
+
     fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()> {
-        self.mapping.check(kinds)
+        self.mapping.check(kinds)?;
+        self.mapping.idle_keys(kinds, Transport::Mqtt).iter().for_each(|idle| log(format_args!("warning: {idle}")));
+        Ok(())
     }
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
@@ -87,25 +107,47 @@ impl Connector for Mqtt {
         Ok(messages)
     }
 
-    async fn run(self, mut kit: Kit<'_>) -> anyhow::Result<()> {
-        let mut broker = self.broker.expect("only a dry run has no broker");
-        let mut sent = SentValues::default();
-        let mut failures = 0;
-        let stop = kit.stop.clone();
-        while let Some(connected) = stop.run_until_cancelled(broker.connect(kit.twin)).await {
-            let began = Instant::now();
-            let ended = match connected {
-                Ok(link) => {
-                    log(format_args!("connected to {broker} with MQTT {}", link.version));
-                    session::run(link, &self.mapping, &mut sent, &mut kit).await
-                }
-                Err(error) => Err(error),
-            };
-            let Err(error) = ended else { break };
-            kit.health.fail(format_args!("{broker}: {error:#}; trying again"));
-            failures = if began.elapsed() > BACKOFF.max { 1 } else { failures + 1 };
-            stop.run_until_cancelled(sleep(BACKOFF.delay(failures, random()))).await;
+    async fn run(self, kit: Kit<'_>) -> anyhow::Result<()> {
+        let Kit { twin, directory, intake, health, mut orders, stop, .. } = kit;
+        let broker = self.broker.expect("only a dry run has no broker");
+        if !self.mapping.has_release() {
+            log(NO_RELEASE);
         }
-        Ok(())
+        let publisher = Publisher::new(&self.mapping, directory);
+        let session =
+            Session { mapping: &self.mapping, publisher: &publisher, intake: &intake, health: &health, stop: &stop };
+        tokio::select! {
+            () = stay_connected(broker, twin, &session) => Ok(publisher.answer().await?),
+            never = publisher.take_orders(&mut orders) => match never {},
+            Err(error) = publisher.keep_answering() => Err(error.into()),
+        }
+    }
+}
+
+/// Runs one connection after the other, until the connector is stopped.
+async fn stay_connected(mut broker: Broker, twin: &DeviceName, session: &Session<'_>) {
+    let Session { publisher, health, stop, .. } = *session;
+    let mut had_session = health.has_run_before();
+    let mut failures = 0;
+    while let Some(connected) = stop.run_until_cancelled(broker.connect(twin)).await {
+        let began = Instant::now();
+        let ended = match connected {
+            Ok(link) => {
+                log(format_args!("connected to {broker} with MQTT {}", link.version));
+                if had_session && link.lacks_session {
+                    log(format_args!("warning: {broker}: {FORGOTTEN}"));
+                    health.list_notice("the broker", FORGOTTEN);
+                    publisher.change(Outbox::repeat_waiting);
+                }
+                had_session = true;
+                session::run(link, session).await
+            }
+            Err(error) => Err(error),
+        };
+        publisher.change(Outbox::disconnect);
+        let Err(error) = ended else { continue };
+        health.fail(format_args!("{broker}: {error:#}; trying again"));
+        failures = if began.elapsed() > BACKOFF.max { 1 } else { failures + 1 };
+        stop.run_until_cancelled(sleep(BACKOFF.delay(failures, random()))).await;
     }
 }

@@ -12,8 +12,9 @@ use tokio::time::Instant;
 
 use crate::connector::{Kinds, kind_named};
 use crate::health;
+use crate::last_readings::LastReadings;
 use crate::log::printable;
-use crate::observation::{Address, Observation, Refusal, quoted};
+use crate::observation::{Address, Observation, Refusal, is_same_name, quoted};
 use crate::retry::through_outages;
 
 /// The label with the connector's name. A connector attaches the devices that have it when it starts.
@@ -71,12 +72,13 @@ impl Naming {
         let is_known = self.labelled.get(&key).is_some_and(|names| names.len() == 1);
         let age_max = if is_known { LISTING_AGE_MAX } else { LISTING_PAUSE };
         if self.listed_at.is_none_or(|time| time.elapsed() > age_max) {
-            let devices = list(client, self.only_district(), BTreeMap::new()).await?;
+            let devices = list(client, self.only_district(), BTreeMap::new(), |twin| {
+                label_of(twin.device.as_ref()?, &label).map(plain)
+            })
+            .await?;
             self.labelled.clear();
-            for (name, device) in devices {
-                if let Some(value) = device.labels.get(&label) {
-                    self.labelled.entry(plain(value)).or_default().push(name);
-                }
+            for (name, key) in devices {
+                self.labelled.entry(key).or_default().push(name);
             }
             self.listed_at = Some(Instant::now());
         }
@@ -151,16 +153,21 @@ impl Naming {
 
     /// The devices that have this connector's label.
     pub(crate) async fn own_devices(&self, client: &Client) -> Result<Vec<DeviceName>, ApiError> {
+        Ok(self.own_readings(client).await?.into_iter().map(|(name, _)| name).collect())
+    }
+
+    /// The same, each with what it has reported.
+    pub(crate) async fn own_readings(&self, client: &Client) -> Result<Vec<(DeviceName, LastReadings)>, ApiError> {
         let own = self.template.labels.get_key_value(CONNECTOR_LABEL);
         let labels = own.map(|(label, name)| (label.clone(), name.clone())).into_iter().collect();
-        let devices = list(client, self.only_district(), labels).await?.into_iter();
-        Ok(devices.filter(|(_, device)| device.kind != health::KIND).map(|(name, _)| name).collect())
+        let readings = |twin: &Twin| (twin.device.as_ref()?.kind != health::KIND).then(|| LastReadings::of(twin));
+        list(client, self.only_district(), labels, readings).await
     }
 
     /// The address of a device that has sent nothing since the start.
     pub(crate) fn stored_address(&self, device: &Device) -> Address {
-        let id = device.labels.get(self.id_label.as_deref().unwrap_or(ID_LABEL));
-        let mut id = id.map_or_else(|| last_part(&device.name), String::as_str).to_owned();
+        let id = label_of(device, self.id_label.as_deref().unwrap_or(ID_LABEL));
+        let mut id = id.unwrap_or_else(|| last_part(&device.name)).to_owned();
         if self.id_label.is_some() && is_eui(&plain(&id)) {
             id = plain(&id);
         }
@@ -173,12 +180,19 @@ pub(crate) fn is_for_sources(kind: &Kind) -> bool {
     matches!(kind.class(), KindClass::Device | KindClass::Unspecified) && kind.name != health::KIND
 }
 
-/// The devices of a district or the city that have `labels`, without their properties.
-async fn list(
+/// An import makes the label `dev_eui` of the column `DevEUI`, and people write `deveui`.
+fn label_of<'d>(device: &'d Device, label: &str) -> Option<&'d str> {
+    let alike = || device.labels.iter().filter(|(name, _)| is_same_name(name, label)).min().map(|(_, value)| value);
+    device.labels.get(label).or_else(alike).map(String::as_str)
+}
+
+/// The devices of a district or the city that have `labels`, each with what `keep` finds in its twin.
+async fn list<T>(
     client: &Client,
     district: Option<&str>,
     labels: BTreeMap<String, String>,
-) -> Result<Vec<(DeviceName, Device)>, ApiError> {
+    keep: impl Fn(&Twin) -> Option<T>,
+) -> Result<Vec<(DeviceName, T)>, ApiError> {
     let selection = TwinSelection {
         district: district.and_then(|district| DistrictName::new(district).ok()),
         class: KindClass::Device,
@@ -189,9 +203,8 @@ async fn list(
         let mut pages = client.twins(selection.clone());
         let mut devices = Vec::new();
         while let Some(page) = pages.next().await? {
-            for Device { name, kind, labels, .. } in page.into_iter().filter_map(|twin| twin.device) {
-                devices.extend(name.parse().ok().map(|name| (name, Device { kind, labels, ..Device::default() })));
-            }
+            devices
+                .extend(page.iter().filter_map(|twin| Some((twin.device.as_ref()?.name.parse().ok()?, keep(twin)?))));
         }
         Ok(devices)
     };
@@ -237,6 +250,15 @@ mod tests {
     fn ids_become_names_as_in_imported_lists() {
         assert_eq!(name("Køkken/Lampe 1").as_deref(), Ok("indre-by/koekken-lampe-1"));
         assert!(name("§").unwrap_err().contains("cannot be made a device's name"));
+    }
+
+    #[test]
+    fn the_label_of_ids_is_found_however_its_name_is_written() {
+        let device = Device { labels: [("dev_eui".to_owned(), "24E1".to_owned())].into(), ..Device::default() };
+        assert_eq!(
+            ["deveui", "DevEUI", "eui"].map(|label| label_of(&device, label)),
+            [Some("24E1"), Some("24E1"), None]
+        );
     }
 
     #[test]

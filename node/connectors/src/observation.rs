@@ -13,7 +13,23 @@ const NAMES_SHOWN: usize = 8;
 /// How much of a foreign value or name a refusal quotes.
 const QUOTE_BYTES: usize = 60;
 /// These confirm only a kind whose first attribute they are.
-const COMMON_ATTRIBUTES: [&str; 3] = ["batteryLevel", "temperature", "voltage"];
+const COMMON_ATTRIBUTES: [&str; 4] = ["batteryLevel", "temperature", "voltage", OFFLINE];
+/// Fields that say which device it is, or when. They are not missed if they are no attributes.
+const IDENTIFYING_FIELDS: [&str; 11] = [
+    "id",
+    "device",
+    "time",
+    "timestamp",
+    "last_seen",
+    "dateObserved",
+    "location",
+    "latitude",
+    "longitude",
+    "lat",
+    "lon",
+];
+/// The boolean attribute for a device that its source cannot reach.
+pub(crate) const OFFLINE: &str = "offline";
 
 /// Why a message, or a part of it, is not stored. A sentence for the connector's operator.
 pub(crate) type Refusal = String;
@@ -65,6 +81,8 @@ pub(crate) struct Field {
     pub(crate) tolerance: f64,
     /// If it is not that of its observation.
     pub(crate) time: Option<Timestamp>,
+    /// A rule of the format has made another field of it, so it is not missed if it is no attribute.
+    pub(crate) is_converted: bool,
 }
 
 /// The fields of an observation as values of a kind.
@@ -91,7 +109,14 @@ impl Message {
 
 impl Field {
     pub(crate) fn new(name: &str, value: impl Into<Json>) -> Self {
-        Self { name: name.to_owned(), value: Ok(value.into()), unit: None, tolerance: 0.0, time: None }
+        Self {
+            name: name.to_owned(),
+            value: Ok(value.into()),
+            unit: None,
+            tolerance: 0.0,
+            time: None,
+            is_converted: false,
+        }
     }
 
     pub(crate) fn has_value(&self) -> bool {
@@ -161,6 +186,17 @@ impl Observation {
         Err(doubts.join("; "))
     }
 
+    /// Whether the device is offline, if this says nothing else.
+    pub(crate) fn is_offline(&self) -> Option<bool> {
+        let [Field { name, value: Ok(Json::Bool(is_offline)), .. }] = self.fields.as_slice() else { return None };
+        (name == OFFLINE).then_some(*is_offline)
+    }
+
+    /// The readings that `kind` has no attribute for.
+    pub(crate) fn unstored_fields(&self, kind: &Kind) -> impl Iterator<Item = &str> {
+        self.unused_fields(kind).filter(|name| !IDENTIFYING_FIELDS.contains(name))
+    }
+
     /// The attributes of `kind` whose fields have no value, as when the pointer of a rule finds nothing.
     pub(crate) fn empty_fields<'k>(&self, kind: &'k Kind) -> impl Iterator<Item = &'k str> {
         reported_by_devices(kind).map(|attribute| attribute.name.as_str()).filter(|name| {
@@ -171,7 +207,8 @@ impl Observation {
 
     /// The fields that `kind` has no attribute for.
     pub(crate) fn unused_fields(&self, kind: &Kind) -> impl Iterator<Item = &str> {
-        let names = self.fields.iter().filter(|field| field.has_value()).map(|field| field.name.as_str());
+        let fields = self.fields.iter().filter(|field| field.has_value() && !field.is_converted);
+        let names = fields.map(|field| field.name.as_str());
         names.filter(|name| !reported_by_devices(kind).any(|attribute| is_same_name(name, &attribute.name)))
     }
 }

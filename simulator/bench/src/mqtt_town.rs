@@ -15,7 +15,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 use tokio_util::sync::CancellationToken;
 
-use self::devices::{Devices, SET_FILTER};
+use self::devices::{Devices, ORDER_FILTER};
 pub(crate) use self::devices::{MqttCounts, TOPIC_PATTERN};
 
 /// How often the world advances.
@@ -87,7 +87,7 @@ impl MqttTown {
             sleep(timeout).await;
         };
         tokio::select! {
-            ended = broker.run(SET_FILTER, outgoing_rx, received_tx) => ended.context("the broker failed"),
+            ended = broker.run(ORDER_FILTER, outgoing_rx, received_tx) => ended.context("the broker failed"),
             () = giving_up => anyhow::bail!("the broker has not acknowledged all messages within --patience"),
             never = playing => match never {},
         }

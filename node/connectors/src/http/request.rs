@@ -14,10 +14,11 @@ use serde_json::{Value as Json, json};
 use tokio::time::{Instant, timeout};
 
 use super::ngsi::{self, Entities};
+use crate::clock;
 use crate::guard::{RateLimit, Tokens};
 use crate::health::Health;
 use crate::intake::{Intake, Outcome};
-use crate::mapping::Mapping;
+use crate::mapping::{Converted, Mapping};
 use crate::observation::Message;
 
 /// Size of a request's body.
@@ -119,7 +120,8 @@ impl Endpoint {
     }
 
     async fn post(&self, topic: &str, body: &[u8]) -> Result<Response, Problem> {
-        let mut message = self.mapping.convert(topic, body, Timestamp::now());
+        let Converted { mut message, wrong_clock } = self.mapping.convert(topic, body, Timestamp::now());
+        wrong_clock.iter().for_each(|notice| self.health.keep_notice(clock::SUBJECT, notice));
         if body.is_empty() {
             message = Message::refused(topic, "it has no body".to_owned());
         }
@@ -133,11 +135,15 @@ impl Endpoint {
         if outcome.refusals.is_empty() {
             return Ok(response(StatusCode::NO_CONTENT, None));
         }
-        Err(problem(StatusCode::BAD_REQUEST, outcome.refusals.join("; ")))
+        let status = self.mapping.refusal_status().and_then(|status| StatusCode::from_u16(status).ok());
+        Err(problem(status.unwrap_or(StatusCode::BAD_REQUEST), outcome.refusals.join("; ")))
     }
 
     /// Clauses 5.6.8 and 6.15 of ETSI GS CIM 009.
     async fn upsert(&self, body: &[u8]) -> Result<Response, Problem> {
+        if self.mapping.has_own_rules() {
+            self.health.warn_once("NGSI-LD", "of the mapping, only `kind` applies to entities of NGSI-LD");
+        }
         let messages = self.entities.convert(body).map_err(|refusal| {
             self.health.count_refused(ngsi::UPSERT_PATH, &refusal);
             problem(StatusCode::BAD_REQUEST, refusal)
@@ -167,7 +173,10 @@ impl Endpoint {
     async fn commit(&self, messages: Vec<Message>) -> Result<Vec<Outcome>, Problem> {
         let committing = async {
             let mut receipts = Vec::with_capacity(messages.len());
-            for message in messages {
+            for mut message in messages {
+                if let Some(notice) = clock::correct(&mut message, Timestamp::now()) {
+                    self.health.keep_notice(clock::SUBJECT, &notice);
+                }
                 receipts.push(self.intake.submit(message).await);
             }
             futures::future::try_join_all(receipts).await.ok()

@@ -6,12 +6,15 @@ use kvarter_conventions::unit_symbol;
 use serde_json::Value as Json;
 
 use super::Mapping;
-use super::down::names_in;
+use super::down::{END_NAMES, names_in};
 use super::rule::Rule;
 use crate::connector::{Kinds, kind_named};
 use crate::observation::similar;
 use crate::unit;
 use crate::values::from_json;
+
+/// Messages a second.
+const DOWN_RATES: std::ops::RangeInclusive<f64> = 0.001..=1e6;
 
 impl Mapping {
     /// Without a kind of its own, a mapping may use the attributes and commands of any.
@@ -39,19 +42,62 @@ impl Mapping {
             let mut commands = kinds.iter().flat_map(|kind| &kind.commands);
             let command = commands.find(|command| command.name == *action);
             let command = command.with_context(|| format!("the mapping does not fit: {subject} command `{action}`"))?;
-            self.check_names(template, &command.arguments).with_context(|| format!("down.commands.{action}"))?;
+            let arguments = command.arguments.iter().map(|argument| argument.name.as_str());
+            self.check_names(template, &arguments.chain(["deadline"]).collect::<Vec<_>>())
+                .with_context(|| format!("down.commands.{action}"))?;
         }
-        self.check_names(&down.topic.clone().into(), &[]).context("down.topic")?;
-        self.check_names(down.message.as_ref().unwrap_or(&Json::Null), &[]).context("down.message")
+        for name in self.own_release().iter().flat_map(|release| release.values.keys()) {
+            let writable = || attributes().filter(|it| it.writable).map(|attribute| attribute.name.as_str());
+            let hint = similar(name, writable());
+            ensure!(
+                writable().any(|it| it == name),
+                "down.release.values: {subject} writable attribute `{name}`{hint}"
+            );
+        }
+        self.check_templates()?;
+        self.check_settings()
     }
 
-    fn check_names(&self, template: &Json, arguments: &[Attribute]) -> anyhow::Result<()> {
+    fn check_templates(&self) -> anyhow::Result<()> {
+        let down = &self.file.down;
+        self.check_names(&down.topic.clone().into(), &["deadline"]).context("down.topic")?;
+        self.check_names(&down.append_topic.clone().into(), &[]).context("down.append_topic")?;
+        let times = [END_NAMES.as_slice(), &["deadline"]].concat();
+        self.check_names(down.message.as_ref().unwrap_or(&Json::Null), &times).context("down.message")?;
+        let Some(release) = self.own_release() else { return Ok(()) };
+        ensure!(self.has_release(), "down.release needs its `topic`, or `down.topic`");
+        self.check_names(&release.topic.clone().into(), &[]).context("down.release.topic")?;
+        let message = release.message.as_ref().unwrap_or(&Json::Null);
+        self.check_names(message, &["attributes"]).context("down.release.message")
+    }
+
+    /// `own` are the names that this template may have beside those of the device.
+    fn check_names(&self, template: &Json, own: &[&str]) -> anyhow::Result<()> {
+        let known = [&["device", "id"], own].concat();
         for name in names_in(template) {
-            let is_known = ["device", "deadline"].contains(&name)
-                || self.topic.has_part(name)
-                || arguments.iter().any(|argument| argument.name == name);
-            ensure!(is_known, "{{{name}}} is not {{device}}, {{deadline}}, a part of `topic` or a command's argument");
+            let is_known = known.contains(&name) || self.topic.has_part(name);
+            ensure!(is_known, "{{{name}}} is not {{{}}}, or a part of `topic`", known.join("}, {"));
         }
+        Ok(())
+    }
+
+    fn check_settings(&self) -> anyhow::Result<()> {
+        let file = &self.file;
+        let is_rate = file.down.rate_max.is_none_or(|rate| DOWN_RATES.contains(&rate));
+        ensure!(
+            is_rate,
+            "--down-rate-max and down.rate_max must be {} to {} a second",
+            DOWN_RATES.start(),
+            DOWN_RATES.end()
+        );
+        ensure!(file.down.outage_max_s != Some(0), "down.outage_max_s must be above 0; without it, such holds stay");
+        let is_status = file.refusal_status.is_none_or(|status| matches!(status, 200..=202 | 400..=499));
+        ensure!(is_status, "refusal_status must be 200 to 202, or 400 to 499");
+        let is_level = |level: &String| !level.is_empty() && level.len() < 256 && !level.contains(['/', '+', '#', '{']);
+        ensure!(
+            file.availability.as_ref().is_none_or(is_level),
+            "availability must be the level that follows a device's topic, such as `status`"
+        );
         Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! Converts desired values and commands to messages for a device.
+//! Converts desired values, releases and commands to messages for a device.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,13 +7,16 @@ use jiff::Timestamp;
 use kvarter_api::v1::{Kind, Value};
 use serde_json::{Map, Value as Json};
 
-use super::Mapping;
-use super::file::merge;
+use super::file::{Pointer, Release, merge};
+use super::{Mapping, TOPIC_DEVICE};
 use crate::observation::{Address, Refusal, quoted};
 use crate::values::{shown, text, to_json};
 
 /// Without `down.repeat_after_s`.
 const REPEAT_AFTER_DEFAULT: Duration = Duration::from_secs(30);
+
+/// The names in braces for the end of a hold.
+pub(super) const END_NAMES: [&str; 3] = ["until", "until_s", "for_s"];
 
 #[derive(Debug, PartialEq)]
 pub(crate) struct Downlink {
@@ -21,20 +24,105 @@ pub(crate) struct Downlink {
     pub(crate) message: Json,
 }
 
-/// The values of the names in braces.
+/// What a mapping says about when to send.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DownRules {
+    /// For how long the same desired values are not sent again.
+    pub(crate) repeat_after: Duration,
+    /// Messages have the end of the hold.
+    pub(crate) states_end: bool,
+    /// A message replaces those that wait for the device.
+    pub(crate) replaces: bool,
+}
+
+/// The times of a message, and its place in the device's queue.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timing {
+    pub(crate) now: Timestamp,
+    /// `None`: it does not expire.
+    pub(crate) deadline: Option<Timestamp>,
+    /// The end of the hold.
+    pub(crate) until: Option<Timestamp>,
+    /// It must not replace the messages that wait.
+    pub(crate) appends: bool,
+}
+
+/// The values of the names in braces. `Null`: this message has none, and leaves out the texts with that name.
 type Variables = BTreeMap<String, Json>;
 
 impl Mapping {
-    /// For how long the same desired values are not sent again.
-    pub(crate) fn repeat_after(&self) -> Duration {
-        self.file.down.repeat_after_s.map_or(REPEAT_AFTER_DEFAULT, |seconds| Duration::from_secs(seconds.into()))
+    pub(crate) fn down_rules(&self) -> DownRules {
+        let down = &self.file.down;
+        let mut names = down.message.iter().flat_map(names_in);
+        DownRules {
+            repeat_after: down.repeat_after_s.map_or(REPEAT_AFTER_DEFAULT, seconds),
+            states_end: names.any(|name| END_NAMES.contains(&name)),
+            replaces: down.append_topic.is_some(),
+        }
+    }
+
+    /// The least time between two messages.
+    pub(crate) fn down_pause(&self) -> Duration {
+        self.file.down.rate_max.map_or(Duration::ZERO, |rate| Duration::from_secs_f64(rate.recip()))
+    }
+
+    /// For how long the cluster may be out of reach before a person's hold without an end ends.
+    pub(crate) fn outage_max(&self) -> Option<Duration> {
+        self.file.down.outage_max_s.map(seconds)
+    }
+
+    pub(super) fn own_release(&self) -> Option<&Release> {
+        self.file.down.release.as_ref()?.as_ref()
+    }
+
+    pub(crate) fn has_release(&self) -> bool {
+        self.own_release().is_some_and(|release| release.topic.is_some() || self.file.down.topic.is_some())
+    }
+
+    pub(crate) fn can_release(&self, attribute: &str) -> bool {
+        let covers = |release: &Release| {
+            release.message.is_some() || release.values.is_empty() || release.values.contains_key(attribute)
+        };
+        self.has_release() && self.own_release().is_some_and(covers)
+    }
+
+    pub(crate) fn release<'v>(
+        &self,
+        address: &Address,
+        attributes: impl Iterator<Item = &'v str>,
+        timing: Timing,
+    ) -> Result<Downlink, Refusal> {
+        let release = self.own_release().ok_or("the connector's mapping has no `down.release`")?;
+        let places: Vec<_> = attributes.map(|attribute| (attribute, self.release_pointer(attribute))).collect();
+        let names: Json = places.iter().map(|(_, pointer)| pointer.trim_start_matches('/')).collect();
+        let mut variables = self.variables(address, timing);
+        variables.insert("attributes".to_owned(), names.clone());
+        let mut fields = match &release.message {
+            Some(template) => fill(template, &variables)?.unwrap_or_default(),
+            None if release.values.is_empty() => nested("/attributes", names),
+            None => Json::Null,
+        };
+        for (attribute, pointer) in &places {
+            if let Some(value) = release.values.get(*attribute) {
+                merge(&mut fields, nested(pointer, value.clone()));
+            }
+        }
+        let down = &self.file.down;
+        let place = release.fields.as_ref().or(down.fields.as_ref());
+        self.downlink(release.topic.as_ref().or(down.topic.as_ref()), place, fields, &variables)
+    }
+
+    /// Earlier rules of a list are for special values.
+    fn release_pointer(&self, attribute: &str) -> String {
+        let rule = self.file.attributes.get(attribute).and_then(|rules| rules.0.last());
+        rule.map_or_else(|| format!("/{attribute}"), |rule| rule.down_pointer().to_owned())
     }
 
     pub(crate) fn desired<'v>(
         &self,
         address: &Address,
         values: impl Iterator<Item = (&'v str, &'v Value)>,
-        deadline: Timestamp,
+        timing: Timing,
     ) -> Result<Downlink, Refusal> {
         let mut fields = Json::Object(Map::new());
         for (attribute, value) in values {
@@ -49,7 +137,7 @@ impl Mapping {
             };
             merge(&mut fields, nested(&pointer, value));
         }
-        self.downlink(fields, &variables(address, deadline))
+        self.order(fields, &self.variables(address, timing), timing)
     }
 
     /// A command without a message of its own in the mapping is sent as the attributes that it sets.
@@ -59,45 +147,73 @@ impl Mapping {
         kind: &Kind,
         action: &str,
         arguments: &BTreeMap<String, Value>,
-        deadline: Timestamp,
+        timing: Timing,
     ) -> Result<Downlink, Refusal> {
         if let Some(template) = self.file.down.commands.get(action) {
-            let mut variables = variables(address, deadline);
+            let mut variables = self.variables(address, timing);
             variables.extend(arguments.iter().map(|(name, value)| (name.clone(), to_json(value))));
-            return self.downlink(fill(template, &variables)?, &variables);
+            return self.order(fill(template, &variables)?.unwrap_or_default(), &variables, timing);
         }
         let sets = kind.commands.iter().find(|command| command.name == action).map(|command| &command.sets);
         let set_by = |(name, value)| Some((sets?.get::<String>(name)?.as_str(), value));
         let values: Option<Vec<_>> = arguments.iter().map(set_by).collect();
         match values.filter(|values| !values.is_empty()) {
-            Some(values) => self.desired(address, values.into_iter(), deadline),
+            Some(values) => self.desired(address, values.into_iter(), timing),
             None => Err(format!("the connector's mapping has no `down.commands.{action}`")),
         }
     }
 
-    fn downlink(&self, fields: Json, variables: &Variables) -> Result<Downlink, Refusal> {
+    fn order(&self, fields: Json, variables: &Variables, timing: Timing) -> Result<Downlink, Refusal> {
         let down = &self.file.down;
-        let topic = down.topic.as_ref().ok_or("the connector's mapping has no `down.topic`")?;
-        let topic = fill_text(topic, variables)?;
+        let append_topic = if timing.appends { down.append_topic.as_ref() } else { None };
+        self.downlink(append_topic.or(down.topic.as_ref()), down.fields.as_ref(), fields, variables)
+    }
+
+    /// The mapping's message, with `fields` at `place`.
+    fn downlink(
+        &self,
+        topic: Option<&String>,
+        place: Option<&Pointer>,
+        fields: Json,
+        variables: &Variables,
+    ) -> Result<Downlink, Refusal> {
+        let topic = fill_text(topic.ok_or("the connector's mapping has no `down.topic`")?, variables)?;
         if topic.contains(['+', '#', '\0']) || topic.len() > usize::from(u16::MAX) {
             return Err(format!("{} is no topic that one can publish to", quoted(&topic)));
         }
-        let mut message = down.message.as_ref().map_or(Ok(Json::Null), |template| fill(template, variables))?;
-        let pointer = down.fields.as_ref().map_or("", |pointer| &pointer.0);
+        let template = self.file.down.message.as_ref().unwrap_or(&Json::Null);
+        let mut message = fill(template, variables)?.unwrap_or_default();
+        let pointer = place.map_or("", |pointer| &pointer.0);
         match message.pointer_mut(pointer) {
             Some(place) => merge(place, fields),
             None => merge(&mut message, nested(pointer, fields)),
         }
         Ok(Downlink { topic, message })
     }
+
+    fn variables(&self, address: &Address, Timing { now, deadline, until, .. }: Timing) -> Variables {
+        let mut variables = Variables::from([("id".to_owned(), address.id.as_str().into())]);
+        variables.extend(address.parts.iter().map(|(name, value)| (name.clone(), value.as_str().into())));
+        variables.remove("device");
+        let is_in_topic = self.changes("device") && self.topic.has_part("device");
+        let device = if is_in_topic { variables.get(TOPIC_DEVICE).cloned() } else { Some(address.id.as_str().into()) };
+        variables.extend(device.map(|device| ("device".to_owned(), device)));
+        let written = |time: Option<Timestamp>| Json::from(time.map(|time| format!("{time:.0}")));
+        // Rounded up, since 0 often means no end.
+        let left_s = until.map(|until| (until.duration_since(now).as_millis() + 999) / 1_000);
+        let times = [
+            ("deadline", written(deadline)),
+            ("until", written(until)),
+            ("until_s", until.map(Timestamp::as_second).into()),
+            ("for_s", left_s.and_then(|left_s| i64::try_from(left_s.max(1)).ok()).into()),
+        ];
+        variables.extend(times.map(|(name, value)| (name.to_owned(), value)));
+        variables
+    }
 }
 
-fn variables(address: &Address, deadline: Timestamp) -> Variables {
-    let mut variables: Variables =
-        address.parts.iter().map(|(name, value)| (name.clone(), value.as_str().into())).collect();
-    variables.insert("device".to_owned(), address.id.as_str().into());
-    variables.insert("deadline".to_owned(), format!("{deadline:.0}").into());
-    variables
+fn seconds(seconds: u32) -> Duration {
+    Duration::from_secs(seconds.into())
 }
 
 /// Objects within each other that have `value` at `pointer`.
@@ -107,29 +223,44 @@ fn nested(pointer: &str, value: Json) -> Json {
     keys.into_iter().rev().fold(value, |inner, key| Json::Object(Map::from_iter([(key, inner)])))
 }
 
-/// Replaces the names in braces in all texts. A text that is only a name gets the type of its value.
-fn fill(template: &Json, variables: &Variables) -> Result<Json, Refusal> {
-    match template {
-        Json::String(text) => {
-            let whole = text.strip_prefix('{').and_then(|name| variables.get(name.strip_suffix('}')?));
-            whole.map_or_else(|| fill_text(text, variables).map(Json::from), |value| Ok(value.clone()))
+/// Replaces the names in braces in all texts. A text that is only a name gets the type of its value. `None`: it is left out.
+fn fill(template: &Json, variables: &Variables) -> Result<Option<Json>, Refusal> {
+    let lacks_value = |name: &&str| variables.get(*name).is_some_and(Json::is_null);
+    let filled = match template {
+        Json::String(_) if names_in(template).iter().any(lacks_value) => return Ok(None),
+        Json::String(text) => match text.strip_prefix('{').and_then(|name| variables.get(name.strip_suffix('}')?)) {
+            Some(value) => value.clone(),
+            None => fill_text(text, variables)?.into(),
+        },
+        Json::Array(items) => {
+            let items = items.iter().map(|item| fill(item, variables).map(Option::unwrap_or_default));
+            items.collect::<Result<Json, Refusal>>()?
         }
-        Json::Array(items) => items.iter().map(|item| fill(item, variables)).collect(),
         Json::Object(members) => {
-            members.iter().map(|(key, value)| Ok((key.clone(), fill(value, variables)?))).collect()
+            let mut filled = Map::new();
+            for (key, value) in members {
+                filled.extend(fill(value, variables)?.map(|value| (key.clone(), value)));
+            }
+            Json::Object(filled)
         }
-        _ => Ok(template.clone()),
-    }
+        _ => template.clone(),
+    };
+    Ok(Some(filled))
 }
 
 fn fill_text(template: &str, variables: &Variables) -> Result<String, Refusal> {
     let mut filled = String::new();
     let mut rest = template;
     while let Some((before, name, after)) = next_name(rest) {
+        let label = if name == "device" { TOPIC_DEVICE } else { name };
         let unknown =
-            || format!("{{{name}}} is not known before the device has sent a message, or has the label `{name}`");
+            || format!("{{{name}}} is not known before the device has sent a message, or has the label `{label}`");
+        let value = variables.get(name).ok_or_else(unknown)?;
         filled += before;
-        filled += &variables.get(name).and_then(text).ok_or_else(unknown)?;
+        match value {
+            Json::Array(items) => filled += &items.iter().filter_map(text).collect::<Vec<_>>().join(","),
+            _ => filled += &text(value).ok_or_else(unknown)?,
+        }
         rest = after;
     }
     Ok(filled + rest)

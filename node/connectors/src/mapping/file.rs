@@ -20,6 +20,7 @@ pub(super) struct File {
     pub(super) topic: Option<String>,
     pub(super) ignore: Option<Vec<String>>,
     pub(super) state_topic: Option<String>,
+    pub(super) availability: Option<String>,
     pub(super) each: Option<Pointer>,
     pub(super) device: Option<FirstOf<Pointer>>,
     pub(super) district: Option<FirstOf<Pointer>>,
@@ -27,23 +28,47 @@ pub(super) struct File {
     pub(super) latitude: Option<FirstOf<Pointer>>,
     pub(super) longitude: Option<FirstOf<Pointer>>,
     pub(super) time: Option<FirstOf<Pointer>>,
+    pub(super) server_time: Option<FirstOf<Pointer>>,
     pub(super) time_format: Option<String>,
     pub(super) time_zone: Option<String>,
     pub(super) fields: Option<Pointer>,
+    pub(super) payload: Option<FirstOf<Pointer>>,
     pub(super) without_fields: Option<String>,
+    pub(super) refusal_status: Option<u16>,
     pub(super) attributes: BTreeMap<String, FirstOf<Rule>>,
     pub(super) down: Down,
 }
 
 /// Messages to devices.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Down {
     pub(super) topic: Option<String>,
+    pub(super) append_topic: Option<String>,
     pub(super) message: Option<Json>,
     pub(super) fields: Option<Pointer>,
     pub(super) repeat_after_s: Option<u32>,
+    pub(super) rate_max: Option<f64>,
+    pub(super) outage_max_s: Option<u32>,
+    /// `Some(None)`: the file says `null`, which removes that of the format.
+    #[serde(deserialize_with = "stated")]
+    pub(super) release: Option<Option<Release>>,
     pub(super) commands: BTreeMap<String, Json>,
+}
+
+/// The message that returns a device to its local control.
+#[derive(Debug, Default, PartialEq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Release {
+    pub(super) topic: Option<String>,
+    pub(super) fields: Option<Pointer>,
+    pub(super) message: Option<Json>,
+    /// By attribute, as the device takes them.
+    pub(super) values: BTreeMap<String, Json>,
+}
+
+fn stated<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
+    T::deserialize(deserializer).map(Some)
 }
 
 impl File {
@@ -55,21 +80,21 @@ impl File {
     pub(super) fn over(self, format: Self) -> Self {
         let mut attributes = format.attributes;
         attributes.extend(self.attributes);
-        let mut message = format.down.message;
-        if let Some(own) = self.down.message {
-            merge(message.get_or_insert_default(), own);
-        }
         // The format's topic would not reach the devices of other topics, unless only their beginning differs.
         let down_topic = match (&self.topic, &format.topic) {
-            (Some(own), Some(usual)) => format.down.topic.and_then(|down| moved(&down, usual, own)),
-            _ => format.down.topic,
+            (Some(own), Some(usual)) => format.down.topic.as_ref().and_then(|down| moved(down, usual, own)),
+            _ => format.down.topic.clone(),
         };
+        // Another time may be that of a measurement, which can be long before its uplink.
+        let has_usual_time = self.time.is_none() || self.time == format.time;
+        let usual_server_time = if has_usual_time { format.server_time } else { None };
         Self {
             format: self.format,
             kind: self.kind,
             topic: self.topic.or(format.topic),
             ignore: self.ignore.or(format.ignore),
             state_topic: self.state_topic.or(format.state_topic),
+            availability: self.availability.or(format.availability),
             each: self.each.or(format.each),
             device: self.device.or(format.device),
             district: self.district.or(format.district),
@@ -77,20 +102,52 @@ impl File {
             latitude: self.latitude.or(format.latitude),
             longitude: self.longitude.or(format.longitude),
             time: self.time.or(format.time),
+            server_time: self.server_time.or(usual_server_time),
             time_format: self.time_format.or(format.time_format),
             time_zone: self.time_zone.or(format.time_zone),
             fields: self.fields.or(format.fields),
+            payload: self.payload.or(format.payload),
             without_fields: self.without_fields.or(format.without_fields),
+            refusal_status: self.refusal_status.or(format.refusal_status),
             attributes,
-            down: Down {
-                topic: self.down.topic.or(down_topic),
-                message,
-                fields: self.down.fields.or(format.down.fields),
-                repeat_after_s: self.down.repeat_after_s.or(format.down.repeat_after_s),
-                commands: self.down.commands,
-            },
+            down: self.down.over(format.down, down_topic),
         }
     }
+}
+
+impl Down {
+    /// These keys, and those of `format` that they leave out. `moved_topic` is its topic for the user's devices.
+    fn over(self, format: Self, moved_topic: Option<String>) -> Self {
+        let mut message = format.message;
+        if let Some(own) = self.message {
+            merge(message.get_or_insert_default(), own);
+        }
+        let topic = self.topic.or(moved_topic);
+        let follow = |other: Option<&str>| beside(other?, format.topic.as_deref()?, topic.as_deref()?);
+        let usual_release = format.release.flatten().and_then(|release| {
+            let topic = Some(follow(release.topic.as_deref())?);
+            Some(Release { topic, ..release })
+        });
+        let append_topic = self.append_topic.or_else(|| follow(format.append_topic.as_deref()));
+        Self {
+            topic,
+            append_topic,
+            message,
+            fields: self.fields.or(format.fields),
+            repeat_after_s: self.repeat_after_s.or(format.repeat_after_s),
+            rate_max: self.rate_max.or(format.rate_max),
+            outage_max_s: self.outage_max_s.or(format.outage_max_s),
+            release: self.release.or(Some(usual_release)),
+            commands: self.commands,
+        }
+    }
+}
+
+/// A format's topic `other` beside `own`, if that ends like the format's `usual` one.
+fn beside(other: &str, usual: &str, own: &str) -> Option<String> {
+    let (before, last) = own.rsplit_once('/')?;
+    let (_, other_last) = other.rsplit_once('/')?;
+    (last == usual.rsplit_once('/')?.1).then(|| format!("{before}/{other_last}"))
 }
 
 /// The topic `down` of a format whose `usual` topic was replaced by `own`: with the levels of `own` up to the device.
@@ -121,7 +178,7 @@ pub(super) fn merge(base: &mut Json, own: Json) {
 }
 
 /// A JSON pointer (RFC 6901).
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "String")]
 pub(super) struct Pointer(pub(super) String);
 
@@ -138,7 +195,7 @@ impl TryFrom<String> for Pointer {
 }
 
 /// One item, or a list of which the first that gives a value counts.
-#[derive(Debug)]
+#[derive(Debug, PartialEq)]
 pub(super) struct FirstOf<T>(pub(super) Vec<T>);
 
 impl<'de, T: Deserialize<'de> + From<Pointer>> Deserialize<'de> for FirstOf<T> {

@@ -1,5 +1,8 @@
 //! The formats and the keys of mapping files, on messages in the form that their makers document.
 
+mod hand_back;
+mod real_devices;
+
 use kvarter_api::v1::{Point, Value};
 use proptest::prelude::*;
 use serde_json::{Value as Json, json};
@@ -25,7 +28,7 @@ fn noon() -> Timestamp {
 }
 
 fn convert(mapping: &Mapping, topic: &str, message: &Json) -> Vec<Result<Observation, String>> {
-    mapping.convert(topic, message.to_string().as_bytes(), noon()).observations
+    mapping.convert(topic, message.to_string().as_bytes(), noon()).message.observations
 }
 
 fn one(mapping: &Mapping, topic: &str, message: &Json) -> Observation {
@@ -33,8 +36,13 @@ fn one(mapping: &Mapping, topic: &str, message: &Json) -> Observation {
     observation.unwrap()
 }
 
+/// Of a message that expires at noon.
+fn timing() -> Timing {
+    Timing { now: noon(), deadline: Some(noon()), until: None, appends: false }
+}
+
 fn dim(mapping: &Mapping, address: &Address, level: f64) -> Result<(String, Json), String> {
-    let downlink = mapping.desired(address, [("dimmingLevel", &Value::from(level))].into_iter(), noon())?;
+    let downlink = mapping.desired(address, [("dimmingLevel", &Value::from(level))].into_iter(), timing())?;
     Ok((downlink.topic, downlink.message))
 }
 
@@ -66,6 +74,7 @@ fn a_chirpstack_uplink_has_its_device_time_place_and_fields() {
     assert_eq!(message, expected);
 
     uplink["object"] = Json::Null;
+    uplink["fPort"] = 2.into();
     let refusal = convert(&mapping, UPLINK_TOPIC, &uplink).remove(0).unwrap_err();
     assert!(refusal.contains("Set a codec"), "{refusal}");
 }
@@ -102,7 +111,7 @@ fn a_zigbee_lamp_reports_each_level_that_it_is_set_to() {
         assert_eq!(values, json!({ "dimmingLevel": level, "powerState": if level == 0 { "off" } else { "on" } }));
         assert!(refusals.is_empty() && state["brightness"].is_u64());
     }
-    for topic in ["z2m/bridge/state", "z2m/Lamp/set", "z2m/Lamp/availability"] {
+    for topic in ["z2m/bridge/state", "z2m/Lamp/set", "z2m/bridge/availability"] {
         assert_eq!(convert(&mapping, topic, &state), [], "{topic}");
     }
 }
@@ -171,7 +180,7 @@ fn a_file_maps_arrays_factors_tables_and_local_times() {
 #[test]
 fn a_bare_value_is_taken_by_the_empty_pointer() {
     let mapping = mapping("attributes: {powerState: {pointer: '', values: {ON: on, OFF: off}}}");
-    let observation = mapping.convert("devices/a", b"ON\n", noon()).observations.remove(0).unwrap();
+    let observation = mapping.convert("devices/a", b"ON\n", noon()).message.observations.remove(0).unwrap();
     assert_eq!(fitted(&observation, "luminaire").0, json!({ "powerState": "on" }));
 }
 
@@ -180,7 +189,7 @@ fn a_command_is_its_own_message_or_the_attributes_that_it_sets() {
     let address = Address { id: "a".to_owned(), parts: Vec::new() };
     let send = |yaml: &str, action: &str, argument: &str| {
         let arguments = [(argument.to_owned(), Value::from(3.0))].into();
-        mapping(yaml).command(&address, &kinds()["luminaire"], action, &arguments, noon()).map(|it| it.message)
+        mapping(yaml).command(&address, &kinds()["luminaire"], action, &arguments, timing()).map(|it| it.message)
     };
     assert_eq!(send("format: json", "set_level", "level"), Ok(json!({ "dimmingLevel": 3 })));
     assert!(send("format: json", "blink", "times").unwrap_err().contains("down.commands.blink"));
@@ -202,6 +211,13 @@ fn mistakes_in_a_file_are_named_at_the_start() {
         ("down: {topic: 'a/{app}'}", "{app} is not"),
         ("down: {commands: {reboot: {}}}", "command `reboot`"),
         ("format: zigbee2mqtt\ntopic: z/#", "needs {device}"),
+        ("down: {release: {values: {powerState: 0}}}", "writable attribute `powerState`"),
+        ("down: {release: {message: '{until}'}}", "{until} is not"),
+        ("down: {release: {mesage: auto}}", "mesage"),
+        ("topic: a/{device}/up\ndown: {release: {message: auto}}", "needs its `topic`"),
+        ("down: {rate_max: 0}", "down.rate_max must be"),
+        ("refusal_status: 503", "refusal_status must be"),
+        ("availability: a/b", "availability must be"),
         ("time_zone: Denmark", "not a time zone"),
     ] {
         assert!(mistake(yaml).contains(expected), "{yaml}: {}", mistake(yaml));

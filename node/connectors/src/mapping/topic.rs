@@ -50,6 +50,10 @@ impl TopicPattern {
         self.levels.iter().any(|level| matches!(level, Level::One(Some(own)) | Level::Rest(Some(own)) if own == name))
     }
 
+    pub(super) fn has_open_level(&self) -> bool {
+        self.levels.iter().any(|level| matches!(level, Level::One(None) | Level::Rest(_)))
+    }
+
     /// The levels of a matching topic that are under `+` or `#`, and so may be anything but a device's id.
     pub(super) fn open_levels<'a>(&'a self, topic: &'a str) -> impl Iterator<Item = &'a str> {
         let matches = self.parts(topic).is_some();

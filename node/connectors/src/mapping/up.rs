@@ -1,19 +1,37 @@
 //! Converts a message from a device to observations.
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use serde_json::Value as Json;
 
-use super::Mapping;
 use super::file::{FirstOf, Pointer};
 use super::rule::Rule;
-use crate::observation::{Address, Field, Message, Observation, Refusal, listed};
-use crate::values::{place, text};
+use super::{Mapping, TOPIC_DEVICE, read_time};
+use crate::observation::{Address, Field, Message, OFFLINE, Observation, Refusal, listed};
+use crate::values::{boolean, place, shown, text};
 
 /// Elements of an array in one message.
 pub(crate) const MESSAGE_ELEMENTS_MAX: usize = 1_000;
 const TOPIC_BYTES_MAX: usize = 512;
 /// A device's id, and a value that all elements of an array share.
 const SHARED_BYTES_MAX: usize = 256;
+
+/// A message's time may differ this much from that of the server that has received it.
+const TRANSIT: SignedDuration = SignedDuration::from_secs(10);
+
+pub(crate) struct Converted {
+    pub(crate) message: Message,
+    /// For the operator, if a wrong time was replaced by the server's.
+    pub(crate) wrong_clock: Option<String>,
+}
+
+/// What all elements of a message share.
+struct Context<'a> {
+    /// The named parts of its topic.
+    parts: Vec<(&'a str, &'a str)>,
+    now: Timestamp,
+    /// A time that was replaced.
+    wrong_time: Option<String>,
+}
 
 /// An element of a message's array, or the whole message.
 #[derive(Clone, Copy)]
@@ -48,6 +66,7 @@ impl<'a> Element<'a> {
                 unit: rule.unit.clone(),
                 tolerance: rule.tolerance,
                 time: None,
+                is_converted: false,
             };
             if field.value.is_ok() {
                 return Some(field);
@@ -64,42 +83,55 @@ impl<'a> Element<'a> {
 impl Mapping {
     /// Whether a level of a topic, or the name of an event, says that the message has no readings.
     pub(crate) fn ignores(&self, word: &str) -> bool {
+        // The connector may get its own releases.
+        let release_topic = self.own_release().and_then(|release| release.topic.as_deref());
         self.file.ignore.iter().flatten().any(|ignored| ignored == word)
+            || release_topic.is_some_and(|topic| topic.rsplit('/').next() == Some(word))
     }
 
     pub(crate) fn ignores_topic(&self, topic: &str) -> bool {
-        self.state_topic() == Some(topic) || self.topic.open_levels(topic).any(|level| self.ignores(level))
+        let device_topic = self.availability_of(topic).unwrap_or(topic);
+        self.state_topic() == Some(topic) || self.topic.open_levels(device_topic).any(|level| self.ignores(level))
+    }
+
+    /// The topic of a device, if `topic` is the one that says whether it is online.
+    pub(crate) fn availability_of<'t>(&self, topic: &'t str) -> Option<&'t str> {
+        let (device_topic, last) = topic.rsplit_once('/')?;
+        let is_availability = self.file.availability.as_deref() == Some(last) && !self.changes("device");
+        (is_availability && self.topic.parts(device_topic).is_some()).then_some(device_topic)
     }
 
     /// Whether the source is online, if the message says that.
     pub(crate) fn source_state(&self, topic: &str, payload: &[u8]) -> Option<bool> {
-        if self.state_topic() != Some(topic) {
-            return None;
-        }
-        let state = String::from_utf8_lossy(payload).to_lowercase();
-        if state.contains("offline") { Some(false) } else { state.contains("online").then_some(true) }
+        if self.state_topic() == Some(topic) { is_online(payload) } else { None }
     }
 
     /// A message whose topic does not match has to name its device itself.
-    pub(crate) fn convert(&self, topic: &str, payload: &[u8], now: Timestamp) -> Message {
+    pub(crate) fn convert(&self, topic: &str, payload: &[u8], now: Timestamp) -> Converted {
+        let availability_of = self.availability_of(topic);
+        let parts = self.topic.parts(availability_of.unwrap_or(topic)).unwrap_or_default();
+        let mut ctx = Context { parts, now, wrong_time: None };
         let observations = if self.ignores_topic(topic) || payload.is_empty() {
             Vec::new()
+        } else if topic.len() > TOPIC_BYTES_MAX {
+            vec![Err(format!("its topic or path has {} bytes, and the limit is {TOPIC_BYTES_MAX}", topic.len()))]
+        } else if availability_of.is_some() {
+            vec![self.observe_availability(payload, &ctx)]
         } else {
-            self.observe_all(topic, payload, now).unwrap_or_else(|refusal| vec![Err(refusal)])
+            self.observe_all(payload, &mut ctx).unwrap_or_else(|refusal| vec![Err(refusal)])
         };
-        Message { origin: topic.to_owned(), bytes: payload.len(), observations }
+        let notice = |time| format!("{topic} has the time {time}, so its values got the time of the network server");
+        let message = Message { origin: topic.to_owned(), bytes: payload.len(), observations };
+        Converted { message, wrong_clock: ctx.wrong_time.map(notice) }
     }
 
-    fn observe_all(
-        &self,
-        topic: &str,
-        payload: &[u8],
-        now: Timestamp,
-    ) -> Result<Vec<Result<Observation, Refusal>>, Refusal> {
-        if topic.len() > TOPIC_BYTES_MAX {
-            return Err(format!("its topic or path has {} bytes, and the limit is {TOPIC_BYTES_MAX}", topic.len()));
-        }
-        let parts = self.topic.parts(topic).unwrap_or_default();
+    fn observe_availability(&self, payload: &[u8], ctx: &Context<'_>) -> Result<Observation, Refusal> {
+        let is_online = is_online(payload).ok_or("it says neither `online` nor `offline`")?;
+        let device = self.device(Element { own: &Json::Null, outer: None }, ctx)?;
+        Ok(Observation { fields: vec![Field::new(OFFLINE, !is_online)], ..device })
+    }
+
+    fn observe_all(&self, payload: &[u8], ctx: &mut Context<'_>) -> Result<Vec<Result<Observation, Refusal>>, Refusal> {
         let message = self.parse(payload)?;
         let elements = match &self.file.each {
             Some(each) => {
@@ -108,14 +140,12 @@ impl Mapping {
             }
             None => message.as_array(),
         };
-        let Some(elements) = elements else {
-            return Ok(vec![self.observe(Element { own: &message, outer: None }, &parts, now)]);
-        };
+        let elements = elements.map_or(std::slice::from_ref(&message), Vec::as_slice);
         if elements.len() > MESSAGE_ELEMENTS_MAX {
             return Err(format!("it has {} elements, and the limit is {MESSAGE_ELEMENTS_MAX}", elements.len()));
         }
         let outer = self.file.each.is_some().then_some(&message);
-        Ok(elements.iter().map(|own| self.observe(Element { own, outer }, &parts, now)).collect())
+        Ok(elements.iter().filter_map(|own| self.observe(Element { own, outer }, ctx).transpose()).collect())
     }
 
     fn parse(&self, payload: &[u8]) -> Result<Json, Refusal> {
@@ -130,26 +160,57 @@ impl Mapping {
         })
     }
 
-    fn observe(&self, element: Element<'_>, parts: &[(&str, &str)], now: Timestamp) -> Result<Observation, Refusal> {
+    /// `None`: it is an event without a payload, such as a join.
+    fn observe(&self, element: Element<'_>, ctx: &mut Context<'_>) -> Result<Option<Observation>, Refusal> {
+        let device = self.device(element, ctx)?;
+        let fields = self.fields(element);
+        let has_values = fields.as_ref().is_ok_and(|fields| fields.iter().any(Field::has_value));
+        let is_nothing = |payload: &Json| *payload == 0 || *payload == "";
+        let pointers = self.file.payload.as_ref();
+        if !has_values && pointers.is_some() && element.first(pointers).is_none_or(is_nothing) {
+            return Ok(None);
+        }
+        Ok(Some(Observation { time: self.time(element, ctx)?, fields: fields?, ..device }))
+    }
+
+    /// An observation that says only which device it is. The user's pointers override the topic.
+    fn device(&self, element: Element<'_>, ctx: &Context<'_>) -> Result<Observation, Refusal> {
         let file = &self.file;
-        let part = |name| parts.iter().find(|(part, _)| *part == name).map(|(_, value)| (*value).to_owned());
+        let part = |name| ctx.parts.iter().find(|(part, _)| *part == name).map(|(_, value)| (*value).to_owned());
         let text_at = |pointers: &Option<FirstOf<Pointer>>| text(element.first(pointers.as_ref())?);
-        let id = part("device").or_else(|| text_at(&file.device)).ok_or_else(|| self.lacks_device())?;
+        let others = ctx.parts.iter().filter(|(name, _)| *name != "device");
+        let mut others: Vec<_> = others.map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+        let mut in_topic = part("device");
+        if self.changes("device") {
+            others.extend(in_topic.take().map(|level| (TOPIC_DEVICE.to_owned(), level)));
+        }
+        let id = in_topic.or_else(|| text_at(&file.device)).ok_or_else(|| self.lacks_device())?;
         if id.len() > SHARED_BYTES_MAX {
             return Err(format!("its device's id has {} bytes, and the limit is {SHARED_BYTES_MAX}", id.len()));
         }
-        let others = parts.iter().filter(|(name, _)| *name != "device");
-        let others = others.map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
         let degrees = element.first(file.latitude.as_ref()).zip(element.first(file.longitude.as_ref()));
         Ok(Observation {
             address: Address { id, parts: others },
-            district: part("district").or_else(|| text_at(&file.district)),
+            district: text_at(&file.district).or_else(|| part("district")),
             kind: part("kind").or_else(|| file.kind.clone()),
             title: text_at(&file.title),
             location: degrees.and_then(|(latitude, longitude)| place(latitude, longitude)),
-            time: element.first(file.time.as_ref()).map(|time| self.times.read(time, now)).transpose()?,
-            fields: self.fields(element)?,
+            ..Observation::default()
         })
+    }
+
+    /// The server's time counts if the message's own agrees neither with it nor with the arrival.
+    fn time(&self, element: Element<'_>, ctx: &mut Context<'_>) -> Result<Option<Timestamp>, Refusal> {
+        let of_server = element.first(self.file.server_time.as_ref()).and_then(read_time);
+        let Some(written) = element.first(self.file.time.as_ref()) else { return Ok(of_server) };
+        let stated = self.times.read(written, ctx.now);
+        let Some(of_server) = of_server else { return stated.map(Some) };
+        let agrees = |time: &Timestamp| [of_server, ctx.now].iter().any(|it| it.duration_since(*time).abs() <= TRANSIT);
+        let stated = stated.ok().filter(agrees);
+        if stated.is_none() {
+            ctx.wrong_time = Some(shown(written));
+        }
+        Ok(stated.or(Some(of_server)))
     }
 
     fn fields(&self, element: Element<'_>) -> Result<Vec<Field>, Refusal> {
@@ -160,8 +221,12 @@ impl Mapping {
         if let Some(pointer) = &self.file.fields {
             match element.own.pointer(&pointer.0).and_then(Json::as_object) {
                 Some(object) => {
-                    let others = object.iter().filter(|(name, _)| !self.has_own_rule_for(pointer, name));
-                    fields.extend(others.map(|(name, value)| Field::new(name, value.clone())));
+                    let others =
+                        object.iter().filter(|(name, _)| !self.has_rule_for(pointer, name, self.own_attributes.iter()));
+                    fields.extend(others.map(|(name, value)| {
+                        let is_converted = self.has_rule_for(pointer, name, self.file.attributes.keys());
+                        Field { is_converted, ..Field::new(name, value.clone()) }
+                    }));
                 }
                 None if fields.is_empty() => return Err(self.lacks_fields(pointer)),
                 None => {}
@@ -176,22 +241,28 @@ impl Mapping {
         Ok(fields)
     }
 
-    /// Whether a rule of the user reads the field `name` of the object at `object`.
-    fn has_own_rule_for(&self, object: &Pointer, name: &str) -> bool {
-        let mut rules = self.own_attributes.iter().flat_map(|attribute| &self.file.attributes[attribute].0);
+    /// Whether a rule for one of `attributes` reads the field `name` of the object at `object`.
+    fn has_rule_for<'a>(&self, object: &Pointer, name: &str, attributes: impl Iterator<Item = &'a String>) -> bool {
+        let mut rules = attributes.flat_map(|attribute| &self.file.attributes[attribute].0);
         rules.any(|rule| rule.pointer.0.rsplit_once('/') == Some((&object.0, name)))
     }
 
     fn lacks_fields(&self, pointer: &Pointer) -> Refusal {
-        let Some(object) = pointer.0.strip_prefix('/') else { return "it is not a JSON object".to_owned() };
+        let lack = match pointer.0.strip_prefix('/') {
+            Some(object) => format!("it has no `{object}`"),
+            None => "it is not a JSON object".to_owned(),
+        };
         let cause = self.file.without_fields.iter().map(|cause| format!(": {cause}"));
-        format!("it has no `{object}`{}", cause.collect::<String>())
+        lack + &cause.collect::<String>()
     }
 
     fn lacks_device(&self) -> Refusal {
         let pointers = self.file.device.iter().flat_map(|pointers| &pointers.0);
         let topic = self.file.topic.as_deref().unwrap_or_default();
         match self.file.device {
+            Some(_) if self.changes("device") => {
+                format!("it names no device: it has no {}", listed(pointers.map(|pointer| pointer.0.as_str())))
+            }
             Some(_) => format!(
                 "it names no device: it has no {}, and no topic or path like {topic}. Is --format right?",
                 listed(pointers.map(|pointer| pointer.0.as_str()))
@@ -199,4 +270,18 @@ impl Mapping {
             None => format!("it names no device: it has no topic or path like {topic}"),
         }
     }
+}
+
+/// What a message of a source or a device says about its connection.
+fn is_online(payload: &[u8]) -> Option<bool> {
+    let state = String::from_utf8_lossy(payload).to_lowercase();
+    if let Ok(Json::Object(members)) = serde_json::from_str(&state)
+        && let Some(is_online) = members.get("online").and_then(boolean)
+    {
+        return Some(is_online);
+    }
+    if state.contains("offline") {
+        return Some(false);
+    }
+    state.contains("online").then_some(true).or_else(|| boolean(&state.into()))
 }

@@ -67,6 +67,8 @@ pub(super) struct Link {
     pub(super) version: Version,
     pub(super) keep_alive: Duration,
     pub(super) receive_maximum: u16,
+    /// The broker has no earlier session of this client, although none was discarded on purpose.
+    pub(super) lacks_session: bool,
 }
 
 /// The broker refused the version, or closed the connection without an answer, as some do instead.
@@ -123,7 +125,9 @@ impl Broker {
             // In MQTT 3.1.1 a clean session is not kept either, so it gets a connection of its own.
             let mut link = self.negotiate(&Connect { is_clean: true, session_expiry_s: 0, ..request.clone() }).await?;
             send(&mut link.socket, &Outgoing::Disconnect, link.version).await?;
+            let link = self.negotiate(&request).await?;
             self.arguments.reset_session = false;
+            return Ok(Link { lacks_session: false, ..link });
         }
         self.negotiate(&request).await
     }
@@ -173,8 +177,8 @@ impl Broker {
             None => Box::new(tcp),
         };
         send(&mut socket, &Outgoing::Connect(request.clone()), version).await?;
-        let limits = match packet::read(&mut socket, version).await {
-            Ok(Incoming::Connected { code, limits }) if code < FAILURE => limits,
+        let (has_session, limits) = match packet::read(&mut socket, version).await {
+            Ok(Incoming::Connected { code, has_session, limits }) if code < FAILURE => (has_session, limits),
             Ok(Incoming::Connected { code: UNSUPPORTED_VERSION, .. }) => {
                 bail!(NotUnderstood(packet::reason(UNSUPPORTED_VERSION)))
             }
@@ -187,7 +191,8 @@ impl Broker {
         };
         let keep_alive_s = limits.keep_alive_s.filter(|seconds| *seconds > 0).unwrap_or(KEEP_ALIVE_S);
         let keep_alive = Duration::from_secs(keep_alive_s.min(KEEP_ALIVE_S).into());
-        Ok(Link { socket, version, keep_alive, receive_maximum: limits.receive_maximum.unwrap_or(u16::MAX).max(1) })
+        let receive_maximum = limits.receive_maximum.unwrap_or(u16::MAX).max(1);
+        Ok(Link { socket, version, keep_alive, receive_maximum, lacks_session: !has_session })
     }
 }
 

@@ -42,10 +42,10 @@ impl MqttClient {
         messages: mpsc::Receiver<MqttMessage>,
         received: mpsc::Sender<MqttMessage>,
     ) -> anyhow::Result<()> {
-        let Link { socket, version, keep_alive, receive_maximum } = self.0;
+        let Link { socket, version, keep_alive, receive_maximum, .. } = self.0;
         let (reading, writing) = tokio::io::split(socket);
         let (outgoing, outgoing_rx) = mpsc::channel(session::OUTGOING_MAX);
-        outgoing.send(Outgoing::Subscribe { filter: filter.to_owned(), state_topic: None }).await?;
+        outgoing.send(Outgoing::Subscribe { filter: filter.to_owned(), state_filters: Vec::new() }).await?;
         let window = receive_maximum.min(orders::IN_FLIGHT_MAX);
         let connection = Connection { outgoing, window, room: Semaphore::new(window.into()) };
         tokio::select! {
@@ -72,7 +72,7 @@ impl Connection {
         for id in (SUBSCRIPTION_ID + 1..=u16::MAX).cycle() {
             let Some(MqttMessage { topic, payload }) = messages.recv().await else { break };
             self.room.acquire().await?.forget();
-            self.outgoing.send(Outgoing::Publish { id, topic, payload, expiry_s: MESSAGE_EXPIRY_S }).await?;
+            self.outgoing.send(Outgoing::Publish { id, topic, payload, expiry_s: Some(MESSAGE_EXPIRY_S) }).await?;
         }
         self.room.acquire_many(self.window.into()).await?.forget();
         self.outgoing.send(Outgoing::Disconnect).await?;

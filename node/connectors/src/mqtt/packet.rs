@@ -68,15 +68,16 @@ pub(super) enum Outgoing {
     /// With QoS 1.
     Subscribe {
         filter: String,
-        /// A further topic, whose retained message is wanted on each connection. The broker may refuse it.
-        state_topic: Option<String>,
+        /// Further ones, whose retained messages are wanted on each connection. The broker may refuse them.
+        state_filters: Vec<String>,
     },
     /// With QoS 1.
     Publish {
         id: u16,
         topic: String,
         payload: Vec<u8>,
-        expiry_s: u32,
+        /// `None`: it does not expire.
+        expiry_s: Option<u32>,
     },
     Acknowledge {
         id: u16,
@@ -90,6 +91,8 @@ pub(super) enum Outgoing {
 pub(super) enum Incoming {
     Connected {
         code: u8,
+        /// The broker has kept the session of an earlier connection.
+        has_session: bool,
         limits: BrokerLimits,
     },
     /// The code is that of the first filter: the granted QoS, or a failure.
@@ -151,14 +154,14 @@ impl Outgoing {
                 [&connect.user, &connect.password].into_iter().flatten().for_each(|text| put_text(&mut body, text));
                 CONNECT << 4
             }
-            Self::Subscribe { filter, state_topic } => {
+            Self::Subscribe { filter, state_filters } => {
                 body.put_u16(SUBSCRIPTION_ID);
                 put_properties(&mut body, &[]);
                 put_text(&mut body, filter);
                 // QoS 1. In MQTT 5, retained messages are asked for only if the subscription is new.
                 body.put_u8(if version == Version::V5 { 0b01_0001 } else { 0b01 });
-                if let Some(topic) = state_topic {
-                    put_text(&mut body, topic);
+                for filter in state_filters {
+                    put_text(&mut body, filter);
                     body.put_u8(0b01);
                 }
                 SUBSCRIBE << 4 | 0b0010
@@ -166,7 +169,10 @@ impl Outgoing {
             Self::Publish { id, topic, payload, expiry_s } => {
                 put_text(&mut body, topic);
                 body.put_u16(*id);
-                put_properties(&mut body, &[&[MESSAGE_EXPIRY], &expiry_s.to_be_bytes()]);
+                match expiry_s {
+                    Some(expiry_s) => put_properties(&mut body, &[&[MESSAGE_EXPIRY], &expiry_s.to_be_bytes()]),
+                    None => put_properties(&mut body, &[]),
+                }
                 body.put_slice(payload);
                 PUBLISH << 4 | 0b0010
             }
@@ -226,11 +232,12 @@ fn decode(first: u8, mut body: Bytes, length: usize, version: Version) -> Option
     };
     Some(match first >> 4 {
         CONNACK => {
-            let code = as_reason_code(take(&mut body, 2)?[1]);
+            let has_session = body.try_get_u8().ok()? & 1 == 1;
+            let code = as_reason_code(body.try_get_u8().ok()?);
             // A broker that refuses MQTT 5 answers in the older form.
             let limits =
                 if code < FAILURE { broker_limits(take_properties(&mut body)?)? } else { BrokerLimits::default() };
-            Incoming::Connected { code, limits }
+            Incoming::Connected { code, has_session, limits }
         }
         SUBACK => {
             take(&mut body, 2)?;
@@ -336,7 +343,7 @@ mod tests {
 
     fn published(payload: Vec<u8>, version: Version) -> Vec<u8> {
         let mut bytes = Vec::new();
-        Outgoing::Publish { id: 7, topic: "a/b".to_owned(), payload, expiry_s: 9 }.encode(version, &mut bytes);
+        Outgoing::Publish { id: 7, topic: "a/b".to_owned(), payload, expiry_s: Some(9) }.encode(version, &mut bytes);
         bytes
     }
 
@@ -346,7 +353,10 @@ mod tests {
         assert_eq!(published(vec![b'x'], Version::V5), b"\x32\x0e\x00\x03a/b\x00\x07\x05\x02\x00\x00\x00\x09x");
         let mut connected: &[u8] = b"\x20\x0c\x01\x00\x09\x22\x00\x0a\x13\x00\x05\x21\x00\x14";
         let limits = BrokerLimits { keep_alive_s: Some(5), receive_maximum: Some(20) };
-        assert_eq!(block_on(read(&mut connected, Version::V5)).unwrap(), Incoming::Connected { code: 0, limits });
+        assert_eq!(
+            block_on(read(&mut connected, Version::V5)).unwrap(),
+            Incoming::Connected { code: 0, has_session: true, limits }
+        );
         let refused = block_on(read(&mut &b"\x20\x02\x00\x01"[..], Version::V5)).unwrap();
         assert!(matches!(refused, Incoming::Connected { code: UNSUPPORTED_VERSION, .. }));
     }

@@ -13,12 +13,12 @@ use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::broker::{Link, described};
-use super::orders::{self, Publisher, SentValues};
+use super::orders::Publisher;
 use super::packet::{self, FAILURE, Incoming, MQTT_MESSAGE_BYTES_MAX, Outgoing, Publish, Version};
-use crate::connector::Kit;
+use crate::clock;
 use crate::health::Health;
 use crate::intake::{Intake, Receipt};
-use crate::mapping::Mapping;
+use crate::mapping::{Converted, Mapping};
 use crate::observation::Message;
 
 /// Packets that wait for the socket, and are then written together.
@@ -27,35 +27,43 @@ const READ_BUFFER_BYTES: usize = 64 << 10;
 /// Time for the broker to read the last acknowledgements and to close the connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 const FIRST_MESSAGE_WAIT: Duration = Duration::from_secs(60);
+/// For how long a message waits for room. Then reading goes on, since releases need the broker's acknowledgements.
+const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Reads from the broker.
-struct Reader<'a> {
-    version: Version,
-    /// The broker answers a ping twice in this time.
-    silence_max: Duration,
-    mapping: &'a Mapping,
-    intake: &'a Intake,
-    health: &'a Health,
-    /// The ids and reason codes of the broker's acknowledgements.
-    acknowledged: mpsc::Sender<(u16, u8)>,
+/// What each connection uses.
+pub(super) struct Session<'a> {
+    pub(super) mapping: &'a Mapping,
+    pub(super) publisher: &'a Publisher<'a>,
+    pub(super) intake: &'a Intake,
+    pub(super) health: &'a Health,
+    pub(super) stop: &'a CancellationToken,
 }
 
-/// `Ok` if the connector was stopped.
-pub(super) async fn run(link: Link, mapping: &Mapping, sent: &mut SentValues, kit: &mut Kit<'_>) -> anyhow::Result<()> {
-    let Link { socket, version, keep_alive, receive_maximum } = link;
+/// What becomes of the messages that arrive.
+#[derive(Clone, Copy, PartialEq)]
+enum Inflow {
+    Submitted,
+    /// The intake is full: those with QoS 0 are refused, until it is empty.
+    Refused,
+    /// As `Refused`, and one with QoS 1 was not acknowledged. The broker sends it again on the next connection.
+    Left,
+}
+
+/// `Ok` if the connector was stopped, or needs a new connection for messages that it has left with the broker.
+pub(super) async fn run(link: Link, session: &Session<'_>) -> anyhow::Result<()> {
+    let Link { socket, version, keep_alive, receive_maximum, .. } = link;
+    let Session { mapping, publisher, health, .. } = *session;
     let (reading, writing) = tokio::io::split(socket);
     let mut reading = BufReader::with_capacity(READ_BUFFER_BYTES, reading);
     let (outgoing, outgoing_rx) = mpsc::channel(OUTGOING_MAX);
-    let state_topic = mapping.state_topic().map(str::to_owned);
-    outgoing.send(Outgoing::Subscribe { filter: mapping.filter(), state_topic }).await?;
+    outgoing.send(Outgoing::Subscribe { filter: mapping.filter(), state_filters: mapping.state_filters() }).await?;
     // One message for each packet id can be unacknowledged.
     let (receipts, receipts_rx) = mpsc::channel(u16::MAX.into());
-    let (acknowledged, acknowledged_rx) = mpsc::channel(orders::IN_FLIGHT_MAX.into());
-    let Kit { intake, health, orders, gateway, stop, .. } = kit;
-    let reader = Reader { version, silence_max: keep_alive * 3 / 2, mapping, intake, health, acknowledged };
-    let publisher = Publisher { mapping, sent, health, gateway, outgoing: &outgoing, receive_maximum };
+    // The broker answers a ping twice in this time.
+    let silence_max = keep_alive * 3 / 2;
     let receiving = async {
-        try_join(reader.run(&mut reading, receipts, stop), acknowledge(receipts_rx, &outgoing)).await?;
+        try_join(session.read(&mut reading, version, silence_max, receipts), acknowledge(receipts_rx, &outgoing))
+            .await?;
         outgoing.send(Outgoing::Disconnect).await?;
         std::future::pending::<anyhow::Result<Infallible>>().await
     };
@@ -64,7 +72,7 @@ pub(super) async fn run(link: Link, mapping: &Mapping, sent: &mut SentValues, ki
         biased;
         Err(error) = receiving => return Err(error),
         never = warn_of_silence(health, mapping) => match never {},
-        Err(error) = publisher.run(orders, acknowledged_rx) => return Err(error),
+        Err(error) = publisher.publish(&outgoing, receive_maximum) => return Err(error),
         written = write(writing, outgoing_rx, version, keep_alive) => written.context("cannot send")?,
     }
     // Closing a socket with unread data would reset it, and the broker could miss what was sent last.
@@ -72,35 +80,46 @@ pub(super) async fn run(link: Link, mapping: &Mapping, sent: &mut SentValues, ki
     Ok(())
 }
 
-impl Reader<'_> {
+impl Session<'_> {
     /// Submits messages until `stop`, and passes on the receipts of those that have to be acknowledged.
-    async fn run(
+    async fn read(
         &self,
         socket: &mut (impl AsyncRead + Unpin),
+        version: Version,
+        silence_max: Duration,
         receipts: mpsc::Sender<(u16, Receipt)>,
-        stop: &CancellationToken,
     ) -> anyhow::Result<()> {
         let reading = async {
-            loop {
-                let read = timeout(self.silence_max, packet::read(socket, self.version)).await;
-                let read = read.map_err(|_elapsed| anyhow!("it has not answered for {:?}", self.silence_max))?;
-                self.handle(read.map_err(|error| anyhow!(described(&error)))?, &receipts).await?;
+            let mut inflow = Inflow::Submitted;
+            while inflow != Inflow::Left || !self.intake.is_idle() {
+                let read = timeout(silence_max, packet::read(socket, version)).await;
+                let read = read.map_err(|_elapsed| anyhow!("it has not answered for {silence_max:?}"))?;
+                self.handle(read.map_err(|error| anyhow!(described(&error)))?, &mut inflow, &receipts).await?;
             }
+            anyhow::Ok(())
         };
-        stop.run_until_cancelled(reading).await.unwrap_or(Ok(()))
+        self.stop.run_until_cancelled(reading).await.unwrap_or(Ok(()))
     }
 
-    async fn handle(&self, packet: Incoming, receipts: &mpsc::Sender<(u16, Receipt)>) -> anyhow::Result<()> {
+    async fn handle(
+        &self,
+        packet: Incoming,
+        inflow: &mut Inflow,
+        receipts: &mpsc::Sender<(u16, Receipt)>,
+    ) -> anyhow::Result<()> {
         match packet {
             Incoming::Publish(publish) => {
                 self.note_source_state(&publish);
-                let receipt = self.intake.submit(self.convert(&publish)).await;
-                match publish.id {
-                    Some(id) => receipts.send((id, receipt)).await?,
-                    None => self.health.warn_once(
+                match (self.submit(&publish, inflow).await, publish.id) {
+                    (Some(receipt), Some(id)) => receipts.send((id, receipt)).await?,
+                    (Some(_), None) => self.health.warn_once(
                         "QoS 0",
                         "messages arrive with QoS 0, so they are lost while this connector is away; publish with QoS 1",
                     ),
+                    (None, Some(_)) => *inflow = Inflow::Left,
+                    (None, None) => {
+                        self.health.count_refused("a message with QoS 0", "too many messages wait for the cluster");
+                    }
                 }
             }
             Incoming::Subscribed { code } => {
@@ -108,8 +127,7 @@ impl Reader<'_> {
                 ensure!(code < FAILURE, "it refuses the subscription to {filter}: {}", packet::reason(code));
                 self.health.succeed();
             }
-            // An acknowledgement without room is for no message of this connection.
-            Incoming::Acknowledged { id, code } => drop(self.acknowledged.try_send((id, code))),
+            Incoming::Acknowledged { id, code } => self.publisher.acknowledge(id, code),
             Incoming::Pong => {}
             Incoming::Disconnect { code } => bail!("it has ended the connection: {}", packet::reason(code)),
             Incoming::Connected { .. } => bail!("it has accepted the connection twice"),
@@ -117,24 +135,42 @@ impl Reader<'_> {
         Ok(())
     }
 
+    /// `None` if there is no room for it.
+    async fn submit(&self, publish: &Publish, inflow: &mut Inflow) -> Option<Receipt> {
+        if *inflow == Inflow::Refused && self.intake.is_idle() {
+            *inflow = Inflow::Submitted;
+        }
+        if *inflow != Inflow::Submitted {
+            return None;
+        }
+        let receipt = timeout(STALL_TIMEOUT, self.intake.submit(self.convert(publish))).await.ok();
+        if receipt.is_none() {
+            *inflow = Inflow::Refused;
+        }
+        receipt
+    }
+
     fn note_source_state(&self, publish: &Publish) {
         let Ok(payload) = &publish.payload else { return };
-        match self.mapping.source_state(&publish.topic, payload) {
-            Some(true) => self.health.succeed(),
-            Some(false) => self.health.fail(format_args!("{} says that the source is offline", publish.topic)),
-            None => {}
+        let Some(is_online) = self.mapping.source_state(&publish.topic, payload) else { return };
+        self.publisher.change(|outbox| outbox.is_source_offline = !is_online);
+        if is_online {
+            self.health.succeed();
+        } else {
+            self.health.fail(format_args!("{} says that the source is offline", publish.topic));
         }
     }
 
     fn convert(&self, publish: &Publish) -> Message {
         let topic = &publish.topic;
-        let mut message = match &publish.payload {
-            _ if self.mapping.ignores_topic(topic) => return self.mapping.convert(topic, &[], Timestamp::now()),
+        let now = Timestamp::now();
+        let Converted { mut message, mut wrong_clock } = match &publish.payload {
+            _ if self.mapping.ignores_topic(topic) => return self.mapping.convert(topic, &[], now).message,
             _ if !self.mapping.matches(topic) => {
                 let refusal = "it is from an earlier subscription of this session: start once with --reset-session";
                 return Message::refused(topic, refusal.to_owned());
             }
-            Ok(payload) => self.mapping.convert(topic, payload, Timestamp::now()),
+            Ok(payload) => self.mapping.convert(topic, payload, now),
             Err(bytes) => {
                 return Message::refused(
                     topic,
@@ -142,10 +178,17 @@ impl Reader<'_> {
                 );
             }
         };
-        for observation in &mut message.observations {
-            if publish.is_retained && observation.as_ref().is_ok_and(|observation| observation.time.is_none()) {
-                *observation = Err("it is a retained message without a time, so it may be of any age".to_owned());
+        if !publish.is_retained {
+            wrong_clock = clock::correct(&mut message, now).or(wrong_clock);
+        } else if self.mapping.availability_of(topic).is_none() {
+            for observation in &mut message.observations {
+                if observation.as_ref().is_ok_and(|observation| observation.time.is_none()) {
+                    *observation = Err("it is a retained message without a time, so it may be of any age".to_owned());
+                }
             }
+        }
+        if let Some(notice) = wrong_clock {
+            self.health.keep_notice(clock::SUBJECT, &notice);
         }
         message
     }

@@ -1,6 +1,6 @@
 //! A world whose devices speak the connectors' format `json`. Pure.
 //!
-//! A message to a device has no end time, so the device keeps its last desired values.
+//! A message to a device has no end time, so the device keeps its last desired values until it gets a release.
 use std::collections::HashMap;
 
 use anyhow::{Context as _, bail};
@@ -13,7 +13,8 @@ use serde_json::{Map, Value as Json};
 
 /// The devices' topics, as `--topic` of the connector.
 pub(crate) const TOPIC_PATTERN: &str = "town/{district}/{kind}/{device}";
-pub(super) const SET_FILTER: &str = "town/+/+/+/set";
+/// Their topics `set` and `release`.
+pub(super) const ORDER_FILTER: &str = "town/+/+/+/+";
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct MqttCounts {
@@ -60,13 +61,14 @@ impl Devices {
         self.messages(&readings)
     }
 
-    /// Lets a device adopt the values in a message on its `set` topic. Returns what it then reports.
+    /// Lets a device follow a message on its topic `set` or `release`. Returns what it then reports.
     pub(super) fn obey(&mut self, message: &MqttMessage) -> Vec<MqttMessage> {
         // Another town may use the same broker.
-        let device = message.topic.strip_suffix("/set").and_then(|topic| self.by_topic.get(topic));
-        let Some(&device) = device else { return Vec::new() };
+        let Some((topic, order)) = message.topic.rsplit_once('/') else { return Vec::new() };
+        let Some(&device) = self.by_topic.get(topic) else { return Vec::new() };
         let mut readings = Vec::new();
         let outcomes = match serde_json::from_slice::<Map<String, Json>>(&message.payload) {
+            Ok(fields) if order == "release" => self.release(device, &fields).err().map(Err).into_iter().collect(),
             Ok(fields) => fields.iter().map(|(name, value)| self.follow(device, name, value, &mut readings)).collect(),
             Err(error) => vec![Err(error.into())],
         };
@@ -83,6 +85,20 @@ impl Devices {
         self.messages(&readings)
     }
 
+    fn release(&mut self, device: DeviceIndex, fields: &Map<String, Json>) -> anyhow::Result<()> {
+        for attribute in fields.get("attributes").and_then(Json::as_array).context("it names no attributes")? {
+            let signal = self.signal(device, attribute.as_str().unwrap_or_default())?;
+            self.world.release(device, signal, self.position);
+        }
+        Ok(())
+    }
+
+    fn signal(&self, device: DeviceIndex, attribute: &str) -> anyhow::Result<Signal> {
+        let kind = self.world.kind(device);
+        let signal = Signal::ALL.into_iter().find(|signal| signal.kind() == kind && signal.attribute() == attribute);
+        signal.with_context(|| format!("it has no attribute {attribute}"))
+    }
+
     fn follow(
         &mut self,
         device: DeviceIndex,
@@ -90,9 +106,7 @@ impl Devices {
         value: &Json,
         readings: &mut Vec<TimedReading>,
     ) -> anyhow::Result<Obedience> {
-        let kind = self.world.kind(device);
-        let signal = Signal::ALL.into_iter().find(|signal| signal.kind() == kind && signal.attribute() == attribute);
-        let signal = signal.with_context(|| format!("it has no attribute {attribute}"))?;
+        let signal = self.signal(device, attribute)?;
         let wanted = match value {
             Json::Number(number) => Argument::Number(number.as_f64().unwrap_or(f64::NAN)),
             Json::Bool(boolean) => Argument::Boolean(*boolean),
@@ -164,6 +178,22 @@ mod tests {
         assert_eq!(last["dimmingLevel"], 37);
         assert!(last["time"].as_str().unwrap().starts_with("2026-01-15T2"), "{last}");
         assert_eq!(lamps.counts.commands_executed, 1);
+    }
+
+    #[test]
+    fn a_lamp_keeps_its_level_until_it_is_released() {
+        let mut lamps = lamps();
+        let topic = lamps.topics[1].clone();
+        let level_at = |lamps: &mut Devices, time: &str| {
+            let messages = lamps.advance(time.parse().unwrap(), usize::MAX);
+            let last = messages.iter().rfind(|message| message.topic == topic).unwrap();
+            serde_json::from_slice::<Json>(&last.payload).unwrap()["dimmingLevel"].clone()
+        };
+        lamps.obey(&set(&topic, r#"{"dimmingLevel": 37}"#));
+        assert_eq!(level_at(&mut lamps, "2026-01-16T01:00:00Z"), 37);
+        let payload = r#"{"attributes": ["dimmingLevel"]}"#.into();
+        lamps.obey(&MqttMessage { topic: format!("{topic}/release"), payload });
+        assert_ne!(level_at(&mut lamps, "2026-01-16T02:00:00Z"), 37);
     }
 
     #[test]

@@ -1,0 +1,70 @@
+//! Corrects the times of messages from clocks that are certainly wrong, so that their readings are not lost. Pure.
+
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
+
+use crate::observation::{Message, Observation};
+
+/// Of the notices about wrong times.
+pub(crate) const SUBJECT: &str = "a wrong clock";
+/// The cluster refuses a reading that is further ahead.
+const AHEAD: SignedDuration = SignedDuration::from_mins(10);
+/// Ten years. A clock that has lost its time starts at an epoch such as 1970, 1980, 2000 or 2012.
+const BEHIND: SignedDuration = SignedDuration::from_hours(10 * 365 * 24);
+
+/// Moves the wrong times of each device, so that the newest is `arrived` and their distances stay. Returns a notice for
+/// the operator if there were any.
+pub(crate) fn correct(message: &mut Message, arrived: Timestamp) -> Option<String> {
+    let is_wrong = |time: Timestamp| time > arrived + AHEAD || time < arrived - BEHIND;
+    let mut newest = BTreeMap::<String, Timestamp>::new();
+    for observation in message.observations.iter_mut().flatten() {
+        let Some(time) = times(observation).map(|time| *time).filter(|time| is_wrong(*time)).max() else { continue };
+        let known = newest.entry(observation.address.id.clone()).or_insert(time);
+        *known = time.max(*known);
+    }
+    for observation in message.observations.iter_mut().flatten() {
+        let Some(&newest) = newest.get(&observation.address.id) else { continue };
+        for time in times(observation).filter(|time| is_wrong(**time)) {
+            let age = newest.duration_since(*time);
+            *time = if age < BEHIND { arrived - age } else { arrived };
+        }
+    }
+    let example = newest.values().next()?;
+    Some(format!("{} has the time {example:.0}, so its values got the time of arrival", message.origin))
+}
+
+fn times(observation: &mut Observation) -> impl Iterator<Item = &mut Timestamp> {
+    observation.time.iter_mut().chain(observation.fields.iter_mut().flat_map(|field| &mut field.time))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Of times that are written without their seconds.
+    fn corrected(times: &[&str]) -> (Vec<String>, bool) {
+        let observation =
+            |time: &&str| Ok(Observation { time: format!("{time}:00Z").parse().ok(), ..Observation::default() });
+        let observations = times.iter().map(observation).collect();
+        let mut message = Message { origin: "devices/a".to_owned(), bytes: 0, observations };
+        let is_named = correct(&mut message, "2026-12-25T12:00:00Z".parse().unwrap()).is_some();
+        let times = message.observations.iter().flatten().map(|it| it.time.unwrap().strftime("%FT%R").to_string());
+        (times.collect(), is_named)
+    }
+
+    #[test]
+    fn a_time_from_the_future_or_an_epoch_becomes_the_arrival_and_an_old_one_stays() {
+        for wrong in ["2026-12-25T12:30", "1970-01-01T00:00", "1980-01-06T03:00", "2012-01-01T00:05"] {
+            assert_eq!(corrected(&[wrong]), (vec!["2026-12-25T12:00".to_owned()], true), "{wrong}");
+        }
+        for right in ["2026-12-25T12:05", "2024-03-01T08:00"] {
+            assert_eq!(corrected(&[right]), (vec![right.to_owned()], false));
+        }
+    }
+
+    #[test]
+    fn the_readings_of_a_batch_keep_their_distances() {
+        assert_eq!(corrected(&["2000-01-01T00:10", "2000-01-01T00:25"]).0, ["2026-12-25T11:45", "2026-12-25T12:00"]);
+    }
+}

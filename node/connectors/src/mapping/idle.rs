@@ -1,0 +1,89 @@
+//! Finds the keys of a user's file that can have no effect, so that the connector names them at its start.
+
+use kvarter_api::v1::{Attribute, ValueType};
+
+use super::Mapping;
+use super::file::{Down, File};
+use crate::connector::{Kinds, kind_named};
+
+/// How messages arrive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Transport {
+    Mqtt,
+    Http,
+}
+
+impl File {
+    /// Of the keys whose effect depends on it, those that these keys set otherwise than `format`.
+    pub(super) fn changed_keys(&self, format: &Self) -> Vec<&'static str> {
+        fn changes<T: PartialEq>(own: Option<&T>, usual: Option<&T>) -> bool {
+            own.is_some() && own != usual
+        }
+        let keys = [
+            ("device", changes(self.device.as_ref(), format.device.as_ref())),
+            ("time", changes(self.time.as_ref(), format.time.as_ref())),
+            ("ignore", changes(self.ignore.as_ref(), format.ignore.as_ref())),
+            ("state_topic", changes(self.state_topic.as_ref(), format.state_topic.as_ref())),
+            ("availability", changes(self.availability.as_ref(), format.availability.as_ref())),
+            ("refusal_status", changes(self.refusal_status.as_ref(), format.refusal_status.as_ref())),
+            ("down", self.down != Down::default() && self.down != format.down),
+        ];
+        keys.into_iter().filter_map(|(key, is_changed)| is_changed.then_some(key)).collect()
+    }
+}
+
+impl Mapping {
+    pub(super) fn changes(&self, key: &str) -> bool {
+        self.changed_keys.contains(&key)
+    }
+
+    /// Whether the user has rules that only messages of the format pass through.
+    pub(crate) fn has_own_rules(&self) -> bool {
+        !self.own_attributes.is_empty() || !self.changed_keys.is_empty()
+    }
+
+    /// A sentence for each key without effect. They are no errors, since one file may serve several connectors.
+    pub(crate) fn idle_keys(&self, kinds: &Kinds, transport: Transport) -> Vec<String> {
+        let file = &self.file;
+        let is_http = transport == Transport::Http;
+        let names_device = self.topic.has_part("device") && !self.changes("device");
+        let only_mqtt = "only the MQTT connector uses it";
+        let causes = [
+            ("down", is_http && self.changes("down"), "nothing can be sent to devices over HTTP"),
+            ("down", !is_http && self.changes("down") && file.down.topic.is_none(), "it needs `down.topic`"),
+            ("state_topic", is_http && self.changes("state_topic"), only_mqtt),
+            ("refusal_status", !is_http && self.changes("refusal_status"), "only the HTTP connector uses it"),
+            ("availability", self.changes("availability") && !names_device, "it needs devices that `topic` names"),
+            ("ignore", !is_http && self.changes("ignore") && !self.topic.has_open_level(), "`topic` has no `+` or `#`"),
+            ("kind", file.kind.is_some() && self.topic.has_part("kind"), "new devices get the {kind} of their topic"),
+            ("latitude", file.latitude.is_some() && file.longitude.is_none(), "it needs `longitude`"),
+            ("longitude", file.longitude.is_some() && file.latitude.is_none(), "it needs `latitude`"),
+        ];
+        let causes = causes.into_iter().filter(|(_, is_idle, _)| *is_idle);
+        let mut causes: Vec<_> = causes.map(|(key, _, cause)| (key.to_owned(), cause)).collect();
+        causes.extend(self.idle_rules(kinds));
+        causes.extend(self.overridden_keys.iter().map(|key| ((*key).to_owned(), "the command line overrides it")));
+        causes.into_iter().map(|(key, cause)| format!("the mapping's `{key}` has no effect: {cause}")).collect()
+    }
+
+    fn idle_rules(&self, kinds: &Kinds) -> Vec<(String, &'static str)> {
+        let only = self.kind().and_then(|name| kind_named(kinds, name).ok());
+        let kinds = || kinds.values().filter(|kind| only.is_none_or(|only| only.name == kind.name));
+        let has_range = |attribute: &&Attribute| {
+            let is_number = matches!(attribute.r#type(), ValueType::Number | ValueType::Integer);
+            is_number && attribute.minimum.or(attribute.maximum).is_some()
+        };
+        let mut causes = Vec::new();
+        for name in &self.own_attributes {
+            let named = || kinds().flat_map(|kind| &kind.attributes).filter(|attribute| attribute.name == *name);
+            let rules = &self.file.attributes[name].0;
+            if rules.iter().any(|rule| rule.down.is_some()) && !named().any(|attribute| attribute.writable) {
+                causes.push((format!("attributes.{name}.down"), "the attribute is not writable"));
+            }
+            if rules.iter().any(|rule| rule.tolerance > 0.0) && !named().any(|attribute| has_range(&attribute)) {
+                causes.push((format!("attributes.{name}.tolerance"), "the attribute has no range"));
+            }
+        }
+        causes
+    }
+}

@@ -1,0 +1,216 @@
+//! The latest desired values and releases of one device, and how far each has come. Pure.
+//!
+//! Each attribute has only its latest value or release, so an older order never follows a release.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use kvarter_api::v1::Value;
+
+use crate::mapping::DownRules;
+
+/// A message that the cluster would repeat expires when it may be repeated, but is valid for at least this long.
+const VALIDITY_MIN: Duration = Duration::from_secs(30);
+/// For the first message with a person's value. The cluster does not repeat a value that the device reports.
+const PERSONS_VALIDITY: Duration = Duration::from_secs(365 * 24 * 3_600);
+
+/// The desired value of an attribute, or its release.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Hold {
+    pub(super) attribute: String,
+    pub(super) value: Value,
+    pub(super) until: Option<Timestamp>,
+    pub(super) is_released: bool,
+    pub(super) is_persons: bool,
+}
+
+/// What a message is about. Each has at most one message in flight.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Subject {
+    Release,
+    Values,
+}
+
+/// The content of a message.
+#[derive(Debug, PartialEq)]
+pub(super) struct Draft {
+    pub(super) holds: Vec<Hold>,
+    /// `None`: it does not expire.
+    pub(super) deadline: Option<Timestamp>,
+    /// The first end of its values.
+    pub(super) until: Option<Timestamp>,
+}
+
+#[derive(Default)]
+pub(super) struct Holds(BTreeMap<String, Entry>);
+
+struct Entry {
+    hold: Hold,
+    progress: Progress,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Progress {
+    New,
+    /// It was published, and is due again.
+    Repeated,
+    InFlight {
+        repeat_at: Timestamp,
+    },
+    /// The broker has it.
+    Taken {
+        at: Timestamp,
+        repeat_at: Timestamp,
+    },
+}
+
+impl Hold {
+    fn subject(&self) -> Subject {
+        if self.is_released { Subject::Release } else { Subject::Values }
+    }
+
+    /// Whether a device that has got `earlier` has to get this, too. A service's renewal is news only if messages have the end.
+    fn is_news_after(&self, earlier: &Self, rules: DownRules) -> bool {
+        let end_matters = self.is_released || self.is_persons || rules.states_end;
+        self.value != earlier.value
+            || self.is_released != earlier.is_released
+            || self.is_persons != earlier.is_persons
+            || (end_matters && self.until != earlier.until)
+    }
+}
+
+impl Entry {
+    fn is_due(&self) -> bool {
+        matches!(self.progress, Progress::New | Progress::Repeated)
+    }
+
+    /// Whether it may still wait in the network, since the device has sent nothing after it.
+    fn may_wait(&self, heard_at: Option<Timestamp>) -> bool {
+        match self.progress {
+            Progress::Taken { at, .. } => heard_at.is_none_or(|heard_at| heard_at <= at),
+            Progress::InFlight { .. } => true,
+            Progress::New | Progress::Repeated => false,
+        }
+    }
+}
+
+impl Holds {
+    /// Takes a delivery, and returns whether it has news. The attributes that it lacks stay as they are.
+    pub(super) fn update(&mut self, holds: Vec<Hold>, rules: DownRules, now: Timestamp) -> bool {
+        let mut has_news = false;
+        for hold in holds {
+            let known = self.0.get(&hold.attribute).filter(|known| !hold.is_news_after(&known.hold, rules));
+            has_news |= known.is_none();
+            let progress = match known.map_or(Progress::New, |known| known.progress) {
+                Progress::Taken { repeat_at, .. } if !hold.is_released && repeat_at <= now => Progress::Repeated,
+                progress => progress,
+            };
+            self.0.insert(hold.attribute.clone(), Entry { hold, progress });
+        }
+        has_news
+    }
+
+    /// Forgets the others.
+    pub(super) fn retain(&mut self, is_kept: impl Fn(&Hold) -> bool) {
+        self.0.retain(|_, entry| is_kept(&entry.hold));
+    }
+
+    /// Forgets the values that were sent and are not among `current`. Returns whether no others are left.
+    pub(super) fn narrow_to(&mut self, current: &[Hold]) -> bool {
+        let is_current = |name: &String| current.iter().any(|hold| hold.attribute == *name);
+        self.0.retain(|name, entry| is_current(name) || entry.progress == Progress::New);
+        self.0.keys().all(is_current)
+    }
+
+    /// Makes all values due, as if they had never been sent.
+    pub(super) fn renew_values(&mut self) {
+        self.of_mut(Subject::Values).for_each(|entry| entry.progress = Progress::New);
+    }
+
+    /// Makes all due that a broker may have lost.
+    pub(super) fn renew_waiting(&mut self, heard_at: Option<Timestamp>) {
+        let waiting = self.0.values_mut().filter(|entry| entry.may_wait(heard_at));
+        waiting.for_each(|entry| entry.progress = Progress::New);
+    }
+
+    pub(super) fn is_due(&self, subject: Subject) -> bool {
+        self.of(subject).any(Entry::is_due)
+    }
+
+    /// Releases and persons' new values go before those of services.
+    pub(super) fn is_urgent(&self, subject: Subject) -> bool {
+        self.of(subject).any(|it| it.progress == Progress::New && (it.hold.is_released || it.hold.is_persons))
+    }
+
+    pub(super) fn is_taken(&self, attribute: &str) -> bool {
+        self.0.get(attribute).is_some_and(|entry| matches!(entry.progress, Progress::Taken { .. }))
+    }
+
+    /// Whether a message about `subject` may still wait for the device.
+    pub(super) fn may_wait(&self, subject: Subject, heard_at: Option<Timestamp>) -> bool {
+        self.of(subject).any(|entry| entry.may_wait(heard_at))
+    }
+
+    /// Forgets the values whose end has passed, and returns the attributes of those that were never sent.
+    pub(super) fn remove_ended(&mut self, now: Timestamp) -> Vec<String> {
+        let has_ended = |hold: &Hold| !hold.is_released && hold.until.is_some_and(|until| until <= now);
+        let unsent = self.0.values().filter(|entry| entry.progress == Progress::New && has_ended(&entry.hold));
+        let unsent = unsent.map(|entry| entry.hold.attribute.clone()).collect();
+        self.retain(|hold| !has_ended(hold));
+        unsent
+    }
+
+    /// The message that is due, which is then in flight. One with values has all that are in force.
+    pub(super) fn take(
+        &mut self,
+        subject: Subject,
+        heard_at: Option<Timestamp>,
+        rules: DownRules,
+        now: Timestamp,
+    ) -> Option<Draft> {
+        if !self.is_due(subject) {
+            return None;
+        }
+        let mut draft = Draft { holds: Vec::new(), deadline: None, until: None };
+        if subject == Subject::Values {
+            let validity =
+                if self.is_urgent(subject) { PERSONS_VALIDITY } else { rules.repeat_after.max(VALIDITY_MIN) };
+            draft.until = self.of(subject).filter_map(|entry| entry.hold.until).min();
+            draft.deadline = Some(draft.until.unwrap_or(Timestamp::MAX).min(now + validity));
+        }
+        let repeat_at = draft.deadline.unwrap_or(Timestamp::MAX).min(now + rules.repeat_after);
+        for entry in self.of_mut(subject) {
+            let would_be_replaced = rules.replaces && entry.may_wait(heard_at);
+            if subject == Subject::Values || entry.is_due() || would_be_replaced {
+                entry.progress = Progress::InFlight { repeat_at };
+                draft.holds.push(entry.hold.clone());
+            }
+        }
+        Some(draft)
+    }
+
+    /// Notes the broker's answer to the message in flight. What has changed meanwhile stays due.
+    pub(super) fn settle(&mut self, subject: Subject, is_taken: bool, now: Timestamp) {
+        for entry in self.of_mut(subject) {
+            if let Progress::InFlight { repeat_at } = entry.progress {
+                entry.progress = if is_taken { Progress::Taken { at: now, repeat_at } } else { Progress::New };
+            }
+        }
+        // A release may return the whole device to its local control, or replace the messages that wait.
+        if subject == Subject::Release && is_taken {
+            self.renew_values();
+        }
+    }
+
+    fn of(&self, subject: Subject) -> impl Iterator<Item = &Entry> {
+        self.0.values().filter(move |entry| entry.hold.subject() == subject)
+    }
+
+    fn of_mut(&mut self, subject: Subject) -> impl Iterator<Item = &mut Entry> {
+        self.0.values_mut().filter(move |entry| entry.hold.subject() == subject)
+    }
+}
+
+#[cfg(test)]
+mod tests;

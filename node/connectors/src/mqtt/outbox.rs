@@ -1,0 +1,428 @@
+//! All that waits to be published: commands, and the latest holds of each device. It outlives connections, and keeps the
+//! mapping's rate.
+//!
+//! Commands go first, then releases and persons' values, then the rest. `holds.rs` has the state of one device.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::{Duration, SystemTime};
+
+use jiff::Timestamp;
+use kvarter_api::v1::{Priority, Twin};
+use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
+use kvarter_conventions::Backoff;
+use tokio::time::Instant;
+
+use super::holds::{Draft, Hold, Holds, Subject};
+use super::packet::{Outgoing, SUBSCRIPTION_ID};
+use crate::connector::ORDERS_MAX;
+use crate::directory::{Contact, Directory};
+use crate::mapping::{Downlink, Mapping, Timing};
+use crate::observation::Refusal;
+use crate::retry::random;
+
+/// After a message that was refused, or had no subscriber.
+const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(30) };
+/// Between two looks at whether a device is online again.
+const OFFLINE_PAUSE: Duration = Duration::from_secs(2);
+/// A connector that cannot hand back is not told of releases. So it reads the twin before it sends a value that is older.
+pub(super) const UNCHECKED_AGE: Duration = Duration::from_secs(3);
+
+/// What to do next.
+pub(super) enum Turn {
+    Publish(Outgoing),
+    /// Read this twin, and call [`Outbox::check`].
+    Check(DeviceName),
+    /// Until this time, or until something happens.
+    Wait(Option<Instant>),
+}
+
+pub(super) struct Outbox<'a> {
+    mapping: &'a Mapping,
+    directory: &'a Directory<'a>,
+    devices: BTreeMap<DeviceName, Recipient>,
+    commands: VecDeque<DeviceCommand>,
+    /// An item of these three counts only while its lane has that stage.
+    urgent: VecDeque<(DeviceName, Subject)>,
+    ordinary: VecDeque<(DeviceName, Subject)>,
+    paused: BTreeSet<(Instant, DeviceName, Subject)>,
+    /// By packet id.
+    in_flight: BTreeMap<u16, InFlight>,
+    /// For the cluster.
+    results: VecDeque<(DeviceCommand, Result<(), Refusal>)>,
+    /// When the rate allows the next message.
+    free_at: Instant,
+    pub(super) is_source_offline: bool,
+}
+
+struct Recipient {
+    holds: Holds,
+    /// Those that are not confirmed yet.
+    releases: Vec<DesiredSetting>,
+    /// When the holds were last known to be in force.
+    checked_at: Instant,
+    /// By subject.
+    lanes: [Lane; 2],
+}
+
+#[derive(Clone, Copy, Default)]
+struct Lane {
+    stage: Stage,
+    failures: u32,
+}
+
+#[derive(Clone, Copy, Default, PartialEq)]
+enum Stage {
+    #[default]
+    Idle,
+    Ordinary,
+    Urgent,
+    InFlight,
+    Paused(Instant),
+}
+
+enum InFlight {
+    Command(DeviceCommand),
+    Holds(DeviceName, Subject),
+}
+
+/// A message, with the time at which it expires.
+type Expiring = (Downlink, Option<Timestamp>);
+
+impl<'a> Outbox<'a> {
+    pub(super) fn new(mapping: &'a Mapping, directory: &'a Directory<'a>) -> Self {
+        Self {
+            mapping,
+            directory,
+            devices: BTreeMap::new(),
+            commands: VecDeque::new(),
+            urgent: VecDeque::new(),
+            ordinary: VecDeque::new(),
+            paused: BTreeSet::new(),
+            in_flight: BTreeMap::new(),
+            results: VecDeque::new(),
+            free_at: Instant::now(),
+            is_source_offline: false,
+        }
+    }
+
+    pub(super) fn accept(&mut self, delivery: Delivery) {
+        match delivery {
+            Delivery::Command(command) => self.accept_command(command),
+            Delivery::Desired { device, settings, .. } => self.accept_settings(&device, settings),
+            _ => {}
+        }
+    }
+
+    fn accept_command(&mut self, command: DeviceCommand) {
+        let now = SystemTime::from(Timestamp::now());
+        while self.commands.front().is_some_and(|first| first.deadline <= now) {
+            let expired = self.commands.pop_front().expect("it has a first one");
+            self.finish_command(expired, Err(self.expiry_reason()));
+        }
+        if self.commands.len() >= ORDERS_MAX {
+            return self.finish_command(command, Err(format!("{ORDERS_MAX} commands wait for the broker")));
+        }
+        // An earlier value or release would undo the command. The cluster delivers what holds after it.
+        let described = command.kind.commands.iter().find(|described| described.name == command.action);
+        if let Some((described, recipient)) = described.zip(self.devices.get_mut(&command.device)) {
+            let is_kept = |attribute: &String| described.sets.values().all(|set| set != attribute);
+            recipient.holds.retain(|hold| is_kept(&hold.attribute));
+            recipient.releases.retain(|release| is_kept(&release.attribute));
+        }
+        self.commands.push_back(command);
+    }
+
+    fn accept_settings(&mut self, device: &DeviceName, settings: Vec<DesiredSetting>) {
+        let is_untold = |hold: &Hold| hold.is_released && !self.mapping.can_release(&hold.attribute);
+        let (untold, holds): (Vec<_>, Vec<_>) = settings.iter().map(hold).partition(is_untold);
+        for Hold { attribute, .. } in &untold {
+            self.refuse(device, &format!("it keeps its {attribute}: the mapping has no `down.release` for that"));
+        }
+        let recipient = self.devices.entry(device.clone()).or_insert_with(Recipient::new);
+        recipient.holds.retain(|hold| untold.iter().all(|it| it.attribute != hold.attribute));
+        recipient.releases.retain(|release| settings.iter().all(|it| it.attribute != release.attribute));
+        let is_told = |setting: &DesiredSetting| setting.is_released && self.mapping.can_release(&setting.attribute);
+        recipient.releases.extend(settings.into_iter().filter(is_told));
+        if !self.mapping.has_release() {
+            // Releases are not delivered then, so only this delivery is known to be in force.
+            if recipient.holds.narrow_to(&holds) {
+                recipient.checked_at = Instant::now();
+            }
+            // The cluster does not repeat what a device reports, so this was set again.
+            let is_reported = |hold: &Hold| self.directory.has_reported(device, &hold.attribute, &hold.value);
+            if holds.iter().any(|hold| hold.is_persons) && holds.iter().all(is_reported) {
+                recipient.holds.renew_values();
+            }
+        }
+        let has_news = recipient.holds.update(holds, self.mapping.down_rules(), Timestamp::now());
+        for lane in &mut recipient.lanes {
+            if has_news && matches!(lane.stage, Stage::Paused(_)) {
+                *lane = Lane::default();
+            }
+        }
+        self.advance(device);
+    }
+
+    /// Confirms the releases that the broker has, and queues what is due.
+    fn advance(&mut self, device: &DeviceName) {
+        let Some(Recipient { holds, releases, lanes, .. }) = self.devices.get_mut(device) else { return };
+        for release in releases.extract_if(.., |release| holds.is_taken(&release.attribute)) {
+            self.directory.gateway.confirm_release(&release);
+        }
+        for subject in [Subject::Release, Subject::Values] {
+            // Values are sent after each release anyway.
+            let is_releasing = matches!(lanes[Subject::Release as usize].stage, Stage::Urgent | Stage::InFlight);
+            if is_releasing || !holds.is_due(subject) {
+                continue;
+            }
+            let stage = &mut lanes[subject as usize].stage;
+            match *stage {
+                Stage::Idle | Stage::Ordinary if holds.is_urgent(subject) => {
+                    *stage = Stage::Urgent;
+                    self.urgent.push_back((device.clone(), subject));
+                }
+                Stage::Idle => {
+                    *stage = Stage::Ordinary;
+                    self.ordinary.push_back((device.clone(), subject));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// `window` messages may wait for their acknowledgement.
+    pub(super) fn next_turn(&mut self, window: u16) -> Turn {
+        let now = Instant::now();
+        while self.paused.first().is_some_and(|(end, ..)| *end <= now) {
+            let (end, device, subject) = self.paused.pop_first().expect("it has a first one");
+            if let Some(lane) = self.lane(&device, subject).filter(|lane| lane.stage == Stage::Paused(end)) {
+                lane.stage = Stage::Idle;
+                self.advance(&device);
+            }
+        }
+        if now < self.free_at {
+            return Turn::Wait(Some(self.free_at));
+        }
+        let mut ids = (SUBSCRIPTION_ID + 1..).take(window.into());
+        let Some(id) = ids.find(|id| !self.in_flight.contains_key(id)) else { return Turn::Wait(None) };
+        while let Some(command) = self.commands.pop_front() {
+            match self.command_message(&command) {
+                Ok(message) => return self.publish(id, message, InFlight::Command(command)),
+                Err(refusal) => self.finish_command(command, Err(refusal)),
+            }
+        }
+        while let Some((device, subject)) = self.next_lane() {
+            if !self.mapping.has_release() && self.devices[&device].checked_at + UNCHECKED_AGE < now {
+                self.set_stage(&device, subject, Stage::Urgent);
+                self.urgent.push_front((device.clone(), subject));
+                return Turn::Check(device);
+            }
+            match self.holds_message(&device, subject) {
+                Some(Ok(message)) => return self.publish(id, message, InFlight::Holds(device, subject)),
+                Some(Err(refusal)) => self.finish_holds(&device, subject, &Err(refusal)),
+                None => self.advance(&device),
+            }
+        }
+        Turn::Wait(self.paused.first().map(|(end, ..)| *end))
+    }
+
+    /// Takes a lane from the queues, and leaves it idle.
+    fn next_lane(&mut self) -> Option<(DeviceName, Subject)> {
+        loop {
+            let (queued, (device, subject)) = match self.urgent.pop_front() {
+                Some(next) => (Stage::Urgent, next),
+                None => (Stage::Ordinary, self.ordinary.pop_front()?),
+            };
+            if let Some(lane) = self.lane(&device, subject).filter(|lane| lane.stage == queued) {
+                lane.stage = Stage::Idle;
+                return Some((device, subject));
+            }
+        }
+    }
+
+    /// Forgets the values that `twin` no longer has. `None`: it could not be read, which says nothing.
+    pub(super) fn check(&mut self, device: &DeviceName, twin: Option<&Twin>) {
+        let Some(recipient) = self.devices.get_mut(device) else { return };
+        // A delivery that has arrived meanwhile may be newer than the twin.
+        if let Some(twin) = twin.filter(|_| recipient.checked_at.elapsed() > UNCHECKED_AGE) {
+            recipient.holds.retain(|hold| twin.desired.iter().any(|desired| desired.attribute == hold.attribute));
+        }
+        recipient.checked_at = Instant::now();
+    }
+
+    fn command_message(&self, command: &DeviceCommand) -> Result<Expiring, Refusal> {
+        let now = Timestamp::now();
+        let deadline = timestamp(command.deadline);
+        if deadline <= now {
+            return Err(self.expiry_reason());
+        }
+        let contact = self.contact(&command.device)?;
+        if contact.is_offline {
+            return Err("the source says that it is offline".to_owned());
+        }
+        let holds = self.devices.get(&command.device).map(|recipient| &recipient.holds);
+        let may_wait = |subject| holds.is_some_and(|holds| holds.may_wait(subject, contact.heard_at));
+        let appends = may_wait(Subject::Release) || may_wait(Subject::Values);
+        let timing = Timing { now, deadline: Some(deadline), until: None, appends };
+        let DeviceCommand { kind, action, arguments, .. } = command;
+        Ok((self.mapping.command(&contact.address, kind, action, arguments, timing)?, Some(deadline)))
+    }
+
+    /// `None` if nothing can be published now.
+    fn holds_message(&mut self, device: &DeviceName, subject: Subject) -> Option<Result<Expiring, Refusal>> {
+        let now = Timestamp::now();
+        let ended = self.devices.get_mut(device)?.holds.remove_ended(now);
+        if !ended.is_empty() {
+            self.refuse(device, &format!("the hold of {} ended before it could be sent", ended.join(", ")));
+        }
+        if !self.devices[device].holds.is_due(subject) {
+            return None;
+        }
+        let Contact { address, heard_at, .. } = match self.contact(device) {
+            Ok(contact) if contact.is_offline => {
+                self.pause(device, subject, OFFLINE_PAUSE);
+                return None;
+            }
+            Ok(contact) => contact,
+            Err(refusal) => {
+                self.devices.remove(device);
+                return Some(Err(refusal));
+            }
+        };
+        self.set_stage(device, subject, Stage::InFlight);
+        let holds = &mut self.devices.get_mut(device)?.holds;
+        let appends = subject == Subject::Values && holds.may_wait(Subject::Release, heard_at);
+        let Draft { holds, deadline, until } = holds.take(subject, heard_at, self.mapping.down_rules(), now)?;
+        let timing = Timing { now, deadline, until, appends };
+        let values = holds.iter().map(|hold| (hold.attribute.as_str(), &hold.value));
+        let downlink = match subject {
+            Subject::Release => self.mapping.release(&address, values.map(|(attribute, _)| attribute), timing),
+            Subject::Values => self.mapping.desired(&address, values, timing),
+        };
+        Some(downlink.map(|downlink| (downlink, deadline)))
+    }
+
+    fn contact(&self, device: &DeviceName) -> Result<Contact, Refusal> {
+        let contact = self.directory.contact(device).ok_or("it is no longer a device of this connector")?;
+        Ok(Contact { is_offline: contact.is_offline || self.is_source_offline, ..contact })
+    }
+
+    fn publish(&mut self, id: u16, (downlink, deadline): Expiring, message: InFlight) -> Turn {
+        self.in_flight.insert(id, message);
+        self.free_at = Instant::now() + self.mapping.down_pause();
+        let left_s = deadline.map(|deadline| deadline.duration_since(Timestamp::now()).as_secs().max(1));
+        let expiry_s = left_s.map(|left_s| u32::try_from(left_s).unwrap_or(u32::MAX));
+        let Downlink { topic, message } = downlink;
+        Turn::Publish(Outgoing::Publish { id, topic, payload: message.to_string().into(), expiry_s })
+    }
+
+    /// Takes the broker's answer to a message.
+    pub(super) fn settle(&mut self, id: u16, result: Result<(), Refusal>) {
+        match self.in_flight.remove(&id) {
+            Some(InFlight::Command(command)) => self.finish_command(command, result),
+            Some(InFlight::Holds(device, subject)) => self.finish_holds(&device, subject, &result),
+            None => {}
+        }
+    }
+
+    fn finish_command(&mut self, command: DeviceCommand, result: Result<(), Refusal>) {
+        self.count(&command.device, &result);
+        self.results.push_back((command, result));
+    }
+
+    fn finish_holds(&mut self, device: &DeviceName, subject: Subject, result: &Result<(), Refusal>) {
+        let named = |refusal: &Refusal| match subject {
+            Subject::Release => format!("its release waits: {refusal}"),
+            Subject::Values => refusal.clone(),
+        };
+        self.count(device, &result.as_ref().copied().map_err(named));
+        let Some(recipient) = self.devices.get_mut(device) else { return };
+        recipient.holds.settle(subject, result.is_ok(), Timestamp::now());
+        let lane = &mut recipient.lanes[subject as usize];
+        if result.is_ok() {
+            *lane = Lane::default();
+        } else {
+            lane.failures = lane.failures.saturating_add(1);
+            let pause = BACKOFF.delay(lane.failures, random());
+            self.pause(device, subject, pause);
+        }
+        self.advance(device);
+    }
+
+    /// After a connection has ended. A command in flight is not published again: it expires instead of running twice.
+    pub(super) fn disconnect(&mut self) {
+        self.is_source_offline = false;
+        for message in std::mem::take(&mut self.in_flight).into_values() {
+            let refusal = "the connection ended before the broker acknowledged it".to_owned();
+            match message {
+                InFlight::Command(command) => self.refuse(&command.device, &refusal),
+                InFlight::Holds(device, subject) => self.finish_holds(&device, subject, &Err(refusal)),
+            }
+        }
+    }
+
+    /// A broker that has forgotten the connector has probably forgotten the messages that waited for devices, too.
+    pub(super) fn repeat_waiting(&mut self) {
+        for device in self.devices.keys().cloned().collect::<Vec<_>>() {
+            let heard_at = self.directory.contact(&device).and_then(|contact| contact.heard_at);
+            self.devices.entry(device.clone()).and_modify(|recipient| recipient.holds.renew_waiting(heard_at));
+            self.advance(&device);
+        }
+    }
+
+    pub(super) fn next_result(&mut self) -> Option<(DeviceCommand, Result<(), Refusal>)> {
+        self.results.pop_front()
+    }
+
+    fn pause(&mut self, device: &DeviceName, subject: Subject, pause: Duration) {
+        let end = Instant::now() + pause;
+        self.set_stage(device, subject, Stage::Paused(end));
+        self.paused.insert((end, device.clone(), subject));
+    }
+
+    fn lane(&mut self, device: &DeviceName, subject: Subject) -> Option<&mut Lane> {
+        Some(&mut self.devices.get_mut(device)?.lanes[subject as usize])
+    }
+
+    fn set_stage(&mut self, device: &DeviceName, subject: Subject, stage: Stage) {
+        if let Some(lane) = self.lane(device, subject) {
+            lane.stage = stage;
+        }
+    }
+
+    fn expiry_reason(&self) -> Refusal {
+        let or_rate = if self.mapping.down_pause().is_zero() { "" } else { ", or for its turn under --down-rate-max" };
+        format!("its deadline passed while it waited for the broker{or_rate}")
+    }
+
+    fn count(&self, device: &DeviceName, result: &Result<(), Refusal>) {
+        match result {
+            Ok(()) => self.directory.health.count_sent(),
+            Err(refusal) => self.refuse(device, refusal),
+        }
+    }
+
+    fn refuse(&self, device: &DeviceName, refusal: &str) {
+        self.directory.health.count_unsent(&format!("a message to {}", device.short()), refusal);
+    }
+}
+
+impl Recipient {
+    fn new() -> Self {
+        Self { holds: Holds::default(), releases: Vec::new(), checked_at: Instant::now(), lanes: Default::default() }
+    }
+}
+
+fn hold(setting: &DesiredSetting) -> Hold {
+    Hold {
+        attribute: setting.attribute.clone(),
+        value: setting.value.clone(),
+        until: setting.until.map(timestamp),
+        is_released: setting.is_released,
+        is_persons: matches!(setting.priority, Priority::Emergency | Priority::Operator),
+    }
+}
+
+fn timestamp(time: SystemTime) -> Timestamp {
+    Timestamp::try_from(time).unwrap_or(Timestamp::MAX)
+}
