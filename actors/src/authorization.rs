@@ -3,6 +3,8 @@
 //! A twin that the caller may not read fails like one that does not exist. Requests about many twins are not refused
 //! here: lists leave foreign twins out, and registrations, attachments and readings are rejected one by one.
 
+mod imports;
+
 use std::cell::LazyCell;
 
 use kvarter_access::{Permission, Rights, Role, Target};
@@ -44,6 +46,8 @@ impl<'a> Authorization<'a> {
                 .readings
                 .iter()
                 .try_for_each(|reading| self.twin(&reading.device, Permission::Configure).map(drop)),
+            Request::ExtendImport(extend) => self.check_extension(extend),
+            Request::UndoImport(undo) => self.check_import_undo(undo),
             Request::ReadTrustedInputs(read) => self.check_service(&read.name, &read.kind),
             Request::StepService(step) => self.check_step(step),
             Request::EraseValues(_) if self.rights.allows_everywhere(Permission::Erase) => Ok(()),
@@ -55,6 +59,7 @@ impl<'a> Authorization<'a> {
             | Request::ReadTwins(_)
             | Request::ReadService(_)
             | Request::ReadMap(_)
+            | Request::ListImports(_)
             | Request::OpenStream(_)
             | Request::AttachDevices(_)
             | Request::SubmitReadings(_)
@@ -89,18 +94,7 @@ impl<'a> Authorization<'a> {
         let Some(kind) = self.catalog.kind(twin.kind()) else {
             return require(self.rights, Permission::Configure, twin.access_target());
         };
-        let is_default = Priority::from_message(patch.priority) == Some(Priority::Default);
-        let needed = |name: &String| match kind.class {
-            Class::Service => Permission::Configure,
-            Class::Record => Permission::EditRecords,
-            // A property that is also writable is stored as the desired value of the default priority.
-            Class::Device
-                if kind.attribute_named(name).is_some_and(|it| it.property && (!it.writable || is_default)) =>
-            {
-                Permission::Configure
-            }
-            Class::Device => Permission::Steer,
-        };
+        let needed = |name: &String| permission_to_patch(kind, patch, name);
         let names = patch.set.iter().map(|named| &named.name).chain(&patch.clear);
         if kind.name == Alarm::NAME && !names.clone().all(|name| ALARM_HANDLING.contains(&name.as_str())) {
             require_all_alarms(self.rights)?;
@@ -228,6 +222,19 @@ pub fn check_may_register(rights: &Rights, kind: &Kind, device: &message::Device
     check_personal(rights, kind, device.properties.keys(), target_of(device))
 }
 
+/// The permission that `patch` needs to set or clear `attribute`.
+pub(crate) fn permission_to_patch(kind: &Kind, patch: &message::PatchDesired, attribute: &str) -> Permission {
+    let is_default = Priority::from_message(patch.priority) == Some(Priority::Default);
+    // A property that is also writable is stored as the desired value of the default priority.
+    let is_property = kind.attribute_named(attribute).is_some_and(|it| it.property && (!it.writable || is_default));
+    match kind.class {
+        Class::Service => Permission::Configure,
+        Class::Record => Permission::EditRecords,
+        Class::Device if is_property => Permission::Configure,
+        Class::Device => Permission::Steer,
+    }
+}
+
 /// Changing a personal attribute needs the permission to read it, since the answer tells of its other values.
 fn check_personal<'n>(
     rights: &Rights,
@@ -271,6 +278,6 @@ fn require(rights: &Rights, permission: Permission, target: Target<'_>) -> Resul
     Err(denial(FailureReason::Forbidden, text))
 }
 
-fn denial(reason: FailureReason, text: impl Into<String>) -> Failure {
+pub(crate) fn denial(reason: FailureReason, text: impl Into<String>) -> Failure {
     Failure { is_denial: true, ..Failure::new(reason, text) }
 }

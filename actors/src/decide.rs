@@ -40,7 +40,9 @@ mod releases;
 mod services;
 mod streams;
 mod sweep;
+mod vendors;
 
+pub(crate) use commands::sets;
 pub use commands::{COMMAND_TIMEOUT_DEFAULT, COMMAND_TIMEOUT_MAX, COMMAND_TIMEOUT_MIN};
 pub(crate) use desired::accept_wish;
 pub use guard::is_panic_told;
@@ -50,6 +52,7 @@ pub(crate) use readings::defective_devices;
 pub(crate) use releases::has_abandoned;
 pub(crate) use services::SERVICE_GONE_US;
 pub use services::STEP_PARTS_MAX;
+pub use vendors::check_vendor_command;
 
 /// Trace contexts in an entry.
 const TRACEPARENTS_MAX: usize = 8;
@@ -80,12 +83,12 @@ impl Default for Limits {
 /// An effect on device actors, once the entry is applied.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// The device has work for its actor: a command to deliver, or an unreported desired value.
+    /// The device has work for its actor: a command, desired values or a release to deliver.
     Activate(DeviceNumber),
     /// A command ended and is not delivered any more.
     CommandEnded { device: DeviceNumber, id: String },
-    /// A service's value ended although its device was told no end or a later one, and no other follows. `until_us` is its real end.
-    EndedEarly { device: DeviceNumber, value: Box<message::DesiredAttribute> },
+    /// A release that the twin cannot keep before cluster version 10, and that is sent once.
+    Released { device: DeviceNumber, release: message::Release },
     /// The device was retired.
     Retired(DeviceNumber),
 }
@@ -194,7 +197,7 @@ impl<'a> Decider<'a> {
     /// `None` for reads, and for empty requests.
     fn answer(&mut self, isolation: PanicIsolation, request: &message::ShardRequest) -> Option<Result<Reply, Failure>> {
         let (asked, rights) = (request.request.as_ref()?, request.rights());
-        if let Err(failure) = self.authorization(rights).check(asked) {
+        if let Err(failure) = self.authorization(rights).check(asked).and_then(|()| self.check_vendor(asked, rights)) {
             return Some(Err(failure));
         }
         Some(match asked {
@@ -205,8 +208,10 @@ impl<'a> Decider<'a> {
             Request::AttachDevices(request) => self.attach_devices(request, rights),
             Request::SubmitReadings(request) => self.submit_readings(request, rights, isolation),
             Request::ImportReadings(request) => self.import_readings(request),
+            Request::ExtendImport(request) => self.extend_import(request),
+            Request::UndoImport(request) => self.undo_import(request, rights),
             Request::CloseStream(request) => self.close_stream(request),
-            Request::IssueCommand(command) => self.issue_command(command, &request.traceparent),
+            Request::IssueCommand(command) => self.issue_command(command, rights, &request.traceparent),
             Request::CancelCommand(request) => self.cancel_command(request),
             Request::UndoCommand(request) => self.undo_command(request),
             Request::AcknowledgeCommands(request) => self.acknowledge_commands(request, rights),

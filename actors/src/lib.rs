@@ -19,6 +19,7 @@ mod criticality;
 mod decide;
 mod description;
 mod device;
+mod explainer;
 mod external_inputs;
 mod failure;
 mod id;
@@ -44,11 +45,12 @@ pub use city::{
 pub use criticality::Criticality;
 pub use decide::{
     COMMAND_TIMEOUT_DEFAULT, COMMAND_TIMEOUT_MAX, COMMAND_TIMEOUT_MIN, Decider, Decision, Effect, Limits,
-    STEP_PARTS_MAX, is_panic_told,
+    STEP_PARTS_MAX, check_vendor_command, is_panic_told,
 };
 pub use description::{
     Description, LABEL_KEY_BYTES_MAX, LABEL_VALUE_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX, check_labels,
 };
+pub use explainer::{Explained, Explainer};
 pub use id::{AttributeNumber, ConnectionNumber, DeviceNumber, Epoch, StreamId};
 pub use jiff::tz::TimeZone;
 pub use kind::{
@@ -63,7 +65,7 @@ pub use operations::parse_playbook;
 pub use priority::Priority;
 pub use read::Reader;
 pub use reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark};
-pub use request::{ACCESS_VERSION, ORDERS_VERSION};
+pub use request::{ACCESS_VERSION, ORDERS_VERSION, VENDORS_VERSION};
 pub use service::CITY;
 pub use shard::{ProposalEnd, ProposalOutcome};
 pub use state::{

@@ -101,6 +101,8 @@ impl<'a> RecordWrite<'a> {
         if has(self.kind, DATA_SET) {
             return data_set::check_rights(rights);
         }
+        // The steps of an incident replace the values of others, and hold theirs for as long as it lasts.
+        let rights = rights.without_vendor();
         if !has(self.kind, PLAYBOOK) {
             if rights.allows_everywhere(Permission::Steer) {
                 return Ok(());
@@ -119,7 +121,7 @@ impl<'a> RecordWrite<'a> {
         let steps = documents.filter_map(|document| parse_playbook(document).ok()).flat_map(|playbook| playbook.steps);
         match steps.filter_map(|step| step.set).find(|set| !rights.allows_for_kind(Permission::Steer, &set.kind)) {
             Some(set) => Err(format!(
-                "this playbook sets values of the kind `{}`: you need the permission `steer` for all such devices",
+                "this playbook sets values of the kind `{}`: you need the permission `steer` for all such devices, as an operator or admin",
                 set.kind
             )),
             None => Ok(()),

@@ -57,14 +57,23 @@ pub(crate) const LIMITS_VERSION: u32 = 8;
 /// The first cluster version in which shards check the rights of callers.
 pub const ACCESS_VERSION: u32 = 9;
 
+/// The first cluster version with the role `vendor`.
+pub const VENDORS_VERSION: u32 = 10;
+
 /// The first cluster version with orders, whose commands can be undone.
 pub const ORDERS_VERSION: u32 = 9;
 
 /// The first cluster version in which pages without twins are deleted.
 pub(crate) const FREED_PAGES_VERSION: u32 = 9;
 
+/// Twins keep releases until they are confirmed, and streams say what their gateways do with them.
+pub(crate) const HAND_BACK_VERSION: u32 = 10;
+
 /// The first cluster version with imported readings.
 const IMPORTS_VERSION: u32 = 9;
+
+/// The first cluster version in which imports can be undone.
+const IMPORT_UNDO_VERSION: u32 = 10;
 
 /// How a request is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -142,6 +151,9 @@ impl Request {
             Self::CloseStream(_) => RequestKind::Change.of(High),
             Self::SubmitReadings(_) => RequestKind::Intake.of(Normal),
             Self::ImportReadings(_) => RequestKind::Intake.of(Low).since(IMPORTS_VERSION),
+            Self::ExtendImport(_) => RequestKind::Intake.of(Low).since(IMPORT_UNDO_VERSION),
+            Self::UndoImport(_) => RequestKind::Change.of(Normal).since(IMPORT_UNDO_VERSION),
+            Self::ListImports(_) => RequestKind::Read.of(Low).since(IMPORT_UNDO_VERSION),
             Self::IssueCommand(issue) => {
                 let criticality = if is_urgent(issue.priority) { Vital } else { High };
                 let has_end = issue.hold_ms.is_some_and(|hold_ms| hold_ms > 0);
@@ -199,6 +211,8 @@ impl Request {
                 of_stream(&format!("{readings} readings up to batch {} of", request.sequence), &request.stream)
             }
             Self::ImportReadings(request) => format!("the import of {} readings", request.readings.len()),
+            Self::ExtendImport(request) => format!("readings of the import `{}`", request.id),
+            Self::UndoImport(request) => format!("the undo of the import `{}`", request.id),
             Self::IssueCommand(request) => of_device(&format!("command `{}` to", request.id), &request.name),
             Self::UndoCommand(request) => of_device(&format!("the undo of command `{}` to", request.id), &request.name),
             Self::CancelCommand(request) => {

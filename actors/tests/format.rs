@@ -56,7 +56,7 @@ fn stream_facts(stream: &Bytes, lost: &Bytes) -> Vec<Fact> {
             node: 2,
             issued_us: TIME_US - 9,
             connection: 0,
-            rights: None,
+            ..Default::default()
         })
     };
     vec![
@@ -86,6 +86,7 @@ fn command_facts() -> Vec<Fact> {
             traceparent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01".into(),
             hold_ms: 0,
             undoable: None,
+            is_of_vendor: false,
         })
     };
     let changed = |id: &str, state: u32, detail: &str| {
@@ -127,7 +128,7 @@ fn facts() -> message::Facts {
             duplicate: 2,
             rejected: 3,
         }),
-        Fact::DesiredChanged(message::DesiredChanged { device: 0, set, clear: vec![6], ended: Vec::new() }),
+        Fact::DesiredChanged(message::DesiredChanged { device: 0, set, clear: vec![6], ..Default::default() }),
     ]);
     facts.extend(command_facts());
     facts.extend([
@@ -159,7 +160,7 @@ fn facts_of_counted_connections() -> message::Facts {
             node: 2,
             issued_us: TIME_US - 9,
             connection,
-            rights: None,
+            ..Default::default()
         })
     };
     let closed = message::StreamClosed { stream: StreamId(8).to_message(), node: 3, connection: 300 };
@@ -242,7 +243,7 @@ fn facts_of_several_sessions() -> message::Facts {
             node: 2,
             issued_us: TIME_US - 9,
             connection: 1,
-            rights: None,
+            ..Default::default()
         })
     };
     let attached = |stream: u128| {
@@ -500,6 +501,47 @@ fn what_an_order_has_replaced_has_the_bytes_that_it_always_had() {
     let stored = fixture("orders-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
     assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
     check_pages(&facts, "orders-pages.hex");
+}
+
+/// Since cluster version 10.
+#[test]
+fn undone_imports_have_the_bytes_that_they_always_had() {
+    let extended = message::ImportExtended {
+        page: 3,
+        district: "old-town".into(),
+        id: "3f9a01c2".into(),
+        title: "lamps.csv".into(),
+        devices: vec![0, 2],
+        attributes: vec!["dimmingLevel".into()],
+        values: 5,
+        first_us: TIME_US - 9,
+        last_us: TIME_US - 1,
+    };
+    let facts = [Fact::ImportExtended(extended), Fact::ImportUndone(message::ImportUndone { page: 3 })];
+    let facts = facts.map(|fact| message::Fact { fact: Some(fact), caller: "client:mette".into() }).into();
+    let facts = message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() };
+    let stored = fixture("imports-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
+    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
+    assert!(check_pages(&facts, "imports-pages.hex").undone_imports("old-town").contains("3f9a01c2"));
+}
+
+/// Since cluster version 10.
+#[test]
+fn pending_releases_have_the_bytes_that_they_always_had() {
+    let release =
+        |attribute| message::Release { attribute, value: Some(Value::Number(93.0).to_message()), end_us: TIME_US };
+    let (stream, hand_back) = (StreamId(7).to_message(), message::HandBack::Confirmed.into());
+    let facts = [
+        registered(0, "old-town/lamp-1"),
+        Fact::StreamOpened(message::StreamOpened { stream, hand_back, ..Default::default() }),
+        Fact::DesiredChanged(message::DesiredChanged { released: vec![release(1), release(6)], ..Default::default() }),
+        Fact::DesiredChanged(message::DesiredChanged { confirmed: vec![6], ..Default::default() }),
+    ];
+    let facts = facts.map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).to_vec();
+    let facts = message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() };
+    let stored = fixture("releases-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
+    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
+    check_pages(&facts, "releases-pages.hex");
 }
 
 #[test]

@@ -8,8 +8,8 @@ pub const BINDINGS_MAX: usize = 2_000;
 pub const SCOPE_VALUES_MAX: usize = 100;
 
 impl Policy {
-    /// Adds `binding`, or changes the end of the one with the same subject, role and scope. Returns whether anything
-    /// changed.
+    /// Adds `binding`, or changes the end and the longest hold of the one with the same subject, role and scope. Returns
+    /// whether anything changed.
     pub fn grant(&mut self, caller: &Identity, binding: Binding, now_us: i64) -> Result<bool, ChangeError> {
         let binding = Binding { granted_by: caller.subject.clone(), granted_us: now_us, ..binding.checked()? };
         if binding.has_ended(now_us) {
@@ -22,11 +22,12 @@ impl Policy {
         }
         self.bindings.retain(|known| !known.has_ended(now_us));
         if let Some(index) = self.bindings.iter().position(|known| known.is_same(&binding) && !known.is_configured) {
-            if self.bindings[index].until_us == binding.until_us {
+            let known = &self.bindings[index];
+            if known.until_us == binding.until_us && known.hold_max_s == binding.hold_max_s {
                 return Ok(false);
             }
             // An earlier end takes something away.
-            self.check_holds(caller, &self.bindings[index], now_us)?;
+            self.check_holds(caller, known, now_us)?;
             self.bindings.remove(index);
         }
         if self.bindings.len() >= BINDINGS_MAX {
@@ -112,7 +113,8 @@ impl Binding {
             let problem = "grant the role to single clients instead of all certificates".to_owned();
             return Err(ChangeError::Invalid { field: "subject", problem });
         }
-        Ok(Self { role: role.name.to_owned(), scope, ..self })
+        let binding = Self { role: role.name.to_owned(), scope, ..self };
+        Ok(Self { hold_max_s: binding.hold_max_or_default_s(), ..binding })
     }
 
     fn is_same(&self, other: &Self) -> bool {

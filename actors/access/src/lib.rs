@@ -16,6 +16,7 @@ mod sessions;
 mod subject;
 #[cfg(test)]
 mod tests;
+mod vendor;
 
 pub use bindings::{BINDINGS_MAX, SCOPE_VALUES_MAX};
 pub use credentials::{CREDENTIALS_MAX, DIGEST_BYTES, credential_id};
@@ -26,6 +27,7 @@ pub use role::Role;
 pub use scope::{ORDER_KIND, Target};
 pub use sessions::{Login, NewSession, PERSON_SESSIONS_MAX, SESSIONS_MAX, UNBOUND_GROUPS_MAX};
 pub use subject::{CERTIFICATES, Subject, SubjectError};
+pub use vendor::{VENDOR_HOLD_DEFAULT, VENDOR_HOLD_MAX};
 
 #[allow(unreachable_pub, clippy::all, reason = "generated code")]
 mod message {

@@ -64,34 +64,44 @@ impl Rights {
     /// A permission that holds for a twin `after` a change of its labels, and did not `before`.
     pub fn gained(&self, before: Target<'_>, after: Target<'_>) -> Option<Permission> {
         let is_gained = |permission: &Permission| self.allows(*permission, after) && !self.allows(*permission, before);
-        Permission::ALL.into_iter().find(is_gained)
+        let gained = Permission::ALL.into_iter().find(is_gained);
+        gained.or_else(|| self.loosens_hold(before, after).then_some(Permission::Steer))
     }
 
     /// These rights without the permissions that change something.
     pub(crate) fn only_reading(&self) -> Self {
         let reading = bits(Permission::ALL.into_iter().filter(|permission| permission.only_reads()));
         if self.is_unrestricted {
-            return Self { grants: vec![Grant { permissions: reading, scope: None }], is_unrestricted: false };
+            return Self { grants: vec![Grant::new(reading, None)], is_unrestricted: false };
         }
-        let grants =
-            self.grants.iter().map(|grant| Grant { permissions: grant.permissions & reading, ..grant.clone() });
+        let grants = self.grants.iter().map(|grant| Grant::new(grant.permissions & reading, grant.scope.clone()));
         Self { grants: grants.filter(|grant| grant.permissions != 0).collect(), is_unrestricted: false }
     }
 
     /// These rights without any other permission. Callers who see the same twins then have equal rights.
     pub fn only(&self, permission: Permission) -> Self {
         if self.allows_everywhere(permission) {
-            return Self { grants: vec![Grant { permissions: permission.bit(), scope: None }], is_unrestricted: false };
+            return Self { grants: vec![Grant::new(permission.bit(), None)], is_unrestricted: false };
         }
-        let grant = |scope: &Scope| Grant { permissions: permission.bit(), scope: Some(scope.clone()) };
+        let grant = |scope: &Scope| Grant::new(permission.bit(), Some(scope.clone()));
         Self { grants: self.scopes(permission).map(grant).collect(), is_unrestricted: false }
     }
 
     /// The permission holds for the twins in any of these.
     pub fn scopes(&self, permission: Permission) -> impl Iterator<Item = &Scope> {
-        let grants = self.grants.iter().filter(move |grant| grant.permissions & permission.bit() != 0);
+        let grants = self.grants.iter().filter(move |grant| grant.has(permission));
         let scopes = grants.map(|grant| grant.scope.as_ref()).chain(self.is_unrestricted.then_some(None));
         scopes.map(Scope::or_whole_city)
+    }
+}
+
+impl Grant {
+    fn new(permissions: u32, scope: Option<Scope>) -> Self {
+        Self { permissions, scope, hold_max_s: 0 }
+    }
+
+    fn has(&self, permission: Permission) -> bool {
+        self.permissions & permission.bit() != 0 || permission == Permission::Steer && self.hold_max_s > 0
     }
 }
 
@@ -103,11 +113,13 @@ impl Binding {
     /// A role that this version does not know gives nothing.
     fn grants(&self) -> impl Iterator<Item = Grant> {
         let scope = self.scope();
+        let hold_max_s = self.hold_max_or_default_s();
+        let limited = if hold_max_s > 0 { Permission::Steer.bit() } else { 0 };
         let parts = Role::named(&self.role).map_or(&[][..], |role| role.parts);
         parts.iter().filter_map(move |(permissions, kinds)| {
             let fits = |permission: &Permission| scope.is_whole_city() || !permission.is_for_cluster();
-            let permissions = bits(permissions.iter().copied().filter(fits));
-            Some(Grant { permissions, scope: Some(scope.with_kinds(kinds)?) })
+            let permissions = bits(permissions.iter().copied().filter(fits)) & !limited;
+            Some(Grant { permissions, scope: Some(scope.with_kinds(kinds)?), hold_max_s })
         })
     }
 }

@@ -17,8 +17,10 @@ pub struct Role {
 
 impl Role {
     pub const ADMIN: &str = "admin";
+    /// Its permission to steer is limited: see [`crate::Rights::hold_max`].
+    pub const VENDOR: &str = "vendor";
 
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self { name: "reader", purpose: "people and programs that only read", parts: &[(&[Read], &[])] },
         Self { name: "gateway", purpose: "programs that connect devices", parts: &[(&[Read, Report, Register], &[])] },
         Self {
@@ -77,6 +79,11 @@ impl Role {
                 (&[Read, ReadPersonal], &["charging_token"]),
                 (&[Read, ReadPersonal, EditRecords], &["charging_session"]),
             ],
+        },
+        Self {
+            name: Self::VENDOR,
+            purpose: "firms that steer their devices, for a limited time and never as an emergency",
+            parts: &[(&[Read, Steer], &[])],
         },
         Self { name: "backup", purpose: "`kvarter backup`", parts: &[(&[BackUp], &[])] },
         Self { name: "maintainer", purpose: "scripts that drain and remove nodes", parts: &[(&[ManageNodes], &[])] },

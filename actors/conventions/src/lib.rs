@@ -5,6 +5,7 @@
 //! Pure functions of their arguments: the caller provides time and randomness.
 
 mod backoff;
+mod duration;
 mod foreign_id;
 mod name;
 mod place;
@@ -12,6 +13,7 @@ mod sun;
 mod unit;
 
 pub use backoff::{Backoff, jittered};
+pub use duration::{duration_text, parse_duration};
 pub use foreign_id::{ID_LABEL, NAME_PART_BYTES_MAX, ascii_letters, name_part};
 pub use name::{
     CommandId, CommandName, DeviceName, DistrictName, MalformedName, ServiceName, district_of, district_of_short,

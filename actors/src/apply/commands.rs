@@ -29,6 +29,7 @@ impl ShardState {
             hold_ms: fact.hold_ms,
             caller: caller.to_owned(),
             undoable: fact.undoable.clone(),
+            is_of_vendor: fact.is_of_vendor,
         };
         let page = self.commands.page_mut(number_of_page, moment.index);
         if page.issue(record) {

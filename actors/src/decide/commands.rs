@@ -49,6 +49,7 @@ pub(super) struct Order<'o> {
     /// As in [`message::IssueCommand`].
     pub(super) hold_ms: Option<u64>,
     pub(super) is_undoable: bool,
+    pub(super) is_of_vendor: bool,
     pub(super) traceparent: &'o str,
 }
 
@@ -56,9 +57,12 @@ impl Decider<'_> {
     pub(super) fn issue_command(
         &mut self,
         request: &message::IssueCommand,
+        rights: &Rights,
         traceparent: &str,
     ) -> Result<Reply, Failure> {
-        let device = self.scratch.required(&request.name)?.number();
+        let twin = self.scratch.required(&request.name)?;
+        let is_of_vendor = rights.hold_max(twin.access_target()).is_some();
+        let device = twin.number();
         let id = CommandId::parse(&request.id)
             .ok_or_else(|| Failure::invalid("id", "a command's id must match [A-Za-z0-9-]{1,64}"))?;
         self.order(&Order {
@@ -71,6 +75,7 @@ impl Decider<'_> {
             service: "",
             hold_ms: request.hold_ms,
             is_undoable: request.is_undoable,
+            is_of_vendor,
             traceparent,
         })?;
         let command = self.scratch.device(device).and_then(|device| device.command(id.as_str()));
@@ -119,6 +124,7 @@ impl Decider<'_> {
             traceparent: order.traceparent.to_owned(),
             hold_ms,
             undoable,
+            is_of_vendor: order.is_of_vendor,
         }));
         self.effects.push(Effect::Activate(order.device));
         Ok(())
@@ -137,6 +143,9 @@ impl Decider<'_> {
         for acknowledgement in &request.acknowledgements {
             if !self.may_report(rights, DeviceNumber(acknowledgement.device)) {
                 continue;
+            }
+            if let Some(release) = &acknowledgement.release {
+                self.confirm_release(DeviceNumber(acknowledgement.device), release);
             }
             let state = match acknowledgement.outcome {
                 1 => CommandState::Succeeded,
@@ -218,7 +227,7 @@ impl Decider<'_> {
             let earlier = command.undoable.as_ref().map(|undoable| Arc::new(self.earlier(number, &wish, undoable)));
             Some(Wish { earlier, ..wish })
         });
-        let wishes: Vec<_> = wishes.collect();
+        let wishes: Vec<_> = wishes.filter(|wish| self.may_hold(number, command, wish)).collect();
         if !wishes.is_empty() {
             self.change_wishes(number, &wishes, &[]);
             // Those of equal priority may be newer.
@@ -292,7 +301,7 @@ pub(super) fn holder_of(id: &str) -> String {
 }
 
 /// The arguments that set attributes, with these.
-pub(super) fn sets<'k>(kind: &'k Kind, action: &str) -> impl Iterator<Item = (&'k String, &'k Attribute)> {
+pub(crate) fn sets<'k>(kind: &'k Kind, action: &str) -> impl Iterator<Item = (&'k String, &'k Attribute)> {
     let sets = kind.command(action).into_iter().flat_map(|command| &command.sets);
     sets.filter_map(|(argument, attribute)| Some((argument, kind.attribute_named(attribute)?)))
 }

@@ -6,7 +6,8 @@ use crate::kind::{Attribute, Class, Kind, Mode, ValueType};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::operations::RecordWrite;
 use crate::reading::Reading;
-use crate::state::wishes::{Bound, Place, SAFE_STATE, Wish};
+use crate::request::HAND_BACK_VERSION;
+use crate::state::wishes::{Bound, Place, Wish};
 use crate::{DeviceNumber, Priority};
 use kvarter_control::{Time, Value, playbook};
 
@@ -96,8 +97,10 @@ impl Decider<'_> {
             ended.extend(bounds);
             if let Some(wish) = exact {
                 ended.push(wish.place());
-                // Clearing the default priority leaves no desired value.
-                set.extend((priority != Priority::Default).then(|| self.heir(number, &kind, wish)).flatten());
+                // Clearing the default priority leaves no desired value, except after a vendor's hold, which may have
+                // replaced the safe state.
+                let has_heir = priority != Priority::Default || wish.until_us.is_some() && !wish.holder.is_empty();
+                set.extend(has_heir.then(|| self.heir(number, &kind, wish)).flatten());
             }
         }
         for named in request.set.iter().filter(|named| named.bound == 0) {
@@ -122,59 +125,41 @@ impl Decider<'_> {
         self.change_wishes(device, heir.as_slice(), &[wish.place()]);
     }
 
-    /// What replaces `ended`, the last desired value for its attribute: the same value, for as long as the kind allows
-    /// a device to continue without a controller; then the safe state.
+    /// What replaces `ended` now, if it is the last desired value for its attribute.
     pub(super) fn heir(&self, device: DeviceNumber, kind: &Kind, ended: &Wish) -> Option<Wish> {
-        let safe = Self::safe_wish(kind, ended)?;
-        if ended.bound != Bound::Exact || self.rivals(device, ended).next().is_some() {
-            return None;
-        }
-        if ended.priority == Priority::Default {
-            return Some(safe);
-        }
-        let until_us = Some(self.now.0.saturating_add(i64::from(kind.safe_after_s) * 1_000_000));
-        Some(Wish { value: ended.value.clone(), holder: "".into(), until_us, ..safe })
+        self.is_last(device, ended).then(|| kind.heir(ended, self.now.0)).flatten()
     }
 
-    /// The device's other exact values for the attribute of `wish`.
-    pub(super) fn rivals(&self, device: DeviceNumber, wish: &Wish) -> impl Iterator<Item = &Wish> {
-        let wishes = self.scratch.device(device).into_iter().flat_map(|twin| twin.wishes().iter());
-        wishes.filter(|it| it.attribute == wish.attribute && it.bound == Bound::Exact && it.place() != wish.place())
+    /// Whether `wish` is an exact value, and its attribute has no other one and no property. Limits do not count.
+    pub(super) fn is_last(&self, device: DeviceNumber, wish: &Wish) -> bool {
+        let wishes = self.scratch.device(device).map_or(&[][..], |twin| twin.wishes());
+        let mut exact = wishes.iter().filter(|it| it.attribute == wish.attribute && it.bound == Bound::Exact);
+        wish.bound == Bound::Exact && exact.all(|it| it.priority == Priority::Limit || it.place() == wish.place())
     }
 
-    /// The safe state in place of `ended`, if the kind has one that applies.
-    pub(super) fn safe_wish(kind: &Kind, ended: &Wish) -> Option<Wish> {
-        if kind.safe_after_s == 0 {
-            return None;
-        }
-        let value = kind.safe_state.get(&kind.attribute(ended.attribute)?.name)?.clone();
-        let holder = SAFE_STATE.into();
-        Some(Wish {
-            value,
-            priority: Priority::Default,
-            holder,
-            caller: None,
-            until_us: None,
-            earlier: None,
-            ..ended.clone()
-        })
-    }
-
-    /// Ends desired values, and sets others.
+    /// Ends desired values, and sets others. An attribute that is left without any is released.
     pub(super) fn change_wishes(
         &mut self,
         device: DeviceNumber,
         set: &[Wish],
         ended: &[Place],
     ) -> message::LogPosition {
+        let was_automatic = self.is_automatic(device);
         let (limits, over) = self.limits_of(device, set, ended);
-        let (clear, ended): (Vec<&Place>, Vec<&Place>) =
-            ended.iter().chain(&over).partition(|place| place.is_default());
+        let set: Vec<&Wish> = set.iter().chain(&limits).collect();
+        let ended: Vec<&Place> = ended.iter().chain(&over).collect();
+        let mut released = self.releases_of(device, &set, &ended);
+        if !self.catalog.knows(HAND_BACK_VERSION) {
+            self.effects.extend(released.drain(..).map(|release| Effect::Released { device, release }));
+        }
+        let (clear, ended): (Vec<&Place>, Vec<&Place>) = ended.into_iter().partition(|place| place.is_default());
         let changed = message::DesiredChanged {
             device: device.0,
-            set: set.iter().chain(&limits).map(|wish| self.stored_value(device, wish)).collect(),
+            set: set.into_iter().map(|wish| self.stored_value(device, wish)).collect(),
             clear: clear.iter().map(|place| place.attribute.to_message()).collect(),
             ended: ended.into_iter().map(Place::to_message).collect(),
+            released,
+            confirmed: Vec::new(),
         };
         let has_only_properties = changed.set.iter().all(|wish| wish.is_property);
         if !has_only_properties || !changed.clear.is_empty() || !changed.ended.is_empty() {
@@ -182,18 +167,16 @@ impl Decider<'_> {
         }
         let position = self.push(fact::Fact::DesiredChanged(changed));
         self.keep_record(device);
-        self.keep_mode(device);
+        if was_automatic && !self.is_automatic(device) {
+            self.stop_steering(device);
+        }
         position
     }
 
-    /// Cancels the open commands of a service whose mode is no longer automatic.
-    fn keep_mode(&mut self, number: DeviceNumber) {
+    /// Whether the twin is that of a service in the mode `automatic`.
+    fn is_automatic(&self, number: DeviceNumber) -> bool {
         let twin = self.scratch.device(number).filter(|twin| twin.twin.identity.class == Class::Service);
-        let Some((name, kind)) = twin.map(|twin| (twin.name().to_owned(), twin.twin.identity.kind)) else { return };
-        let Ok(kind) = self.kind(kind) else { return };
-        if kind.mode(self.scratch.device(number)) != Mode::Automatic {
-            self.cancel_orders_of(&name);
-        }
+        twin.and_then(|twin| self.catalog.kind(twin.kind())).is_some_and(|kind| kind.mode(twin) == Mode::Automatic)
     }
 
     /// Activates devices that had their desired values before the request of these readings, and no longer do.
@@ -215,14 +198,10 @@ impl Decider<'_> {
     pub(super) fn has_work(&self, number: DeviceNumber) -> bool {
         let Some(twin) = self.scratch.device(number) else { return false };
         let touched = self.touched.get(&number);
-        let is_brought_about = |wish: &Wish| match touched.and_then(|touched| touched.latest(wish.attribute)) {
+        twin.has_work_if(|wish| match touched.and_then(|touched| touched.latest(wish.attribute)) {
             Some(latest) => latest.meets(wish),
-            None => twin
-                .reported_attribute(wish.attribute)
-                .is_some_and(|reported| wish.is_met_by(reported.value.as_ref().fingerprint())),
-        };
-        twin.open_commands().next().is_some()
-            || twin.desired().any(|wish| twin.wanted(wish).is_some_and(Wish::is_renewed) || !is_brought_about(wish))
+            None => twin.reports(wish),
+        })
     }
 
     /// The twin's version, including this batch's readings.

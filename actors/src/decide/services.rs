@@ -286,6 +286,7 @@ impl Decider<'_> {
             service,
             hold_ms: None,
             is_undoable: false,
+            is_of_vendor: false,
             traceparent: "",
         })
     }

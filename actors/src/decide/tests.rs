@@ -3,6 +3,7 @@
 use kvarter_cluster::{ShardId, StateMachine};
 
 use super::*;
+use crate::device::PendingDeliveries;
 use crate::reading::ReadingMark;
 use crate::request::samples::{
     NOW_US, Row, acknowledge, attach, device, dimming, opening, patch, register, retire, submit,
@@ -16,6 +17,7 @@ mod commands;
 mod conditions;
 mod devices;
 mod external_inputs;
+mod hand_back;
 mod holds;
 mod imports;
 mod limits;
@@ -30,6 +32,7 @@ mod reads;
 mod records;
 mod services;
 mod streams;
+mod vendors;
 
 /// One shard without a cluster: decisions are applied at once.
 struct Shard {
@@ -100,6 +103,11 @@ impl Shard {
         let reply = self.ask(submit(1, last, last + 1, readings));
         let Reply::ReadingsSubmitted(submitted) = reply else { panic!("{reply:?}") };
         submitted
+    }
+
+    fn pending(&self, name: &str) -> PendingDeliveries {
+        let twin = self.state.device_named(name).unwrap();
+        PendingDeliveries::of(twin, self.catalog.kind(twin.kind()).map(AsRef::as_ref))
     }
 
     fn pages(&self) -> Vec<(kvarter_cluster::PageId, bytes::Bytes)> {

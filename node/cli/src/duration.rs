@@ -3,24 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
-const SHAPE: &str = "write a whole number and a unit, such as 500ms, 30s, 5m, 24h or 2d";
-
-/// Reads a whole number with its unit.
-pub fn parse(text: &str) -> Result<Duration, String> {
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let (number, unit) = text.split_at(digits);
-    let millis = match unit {
-        _ if number.is_empty() => return Err(SHAPE.to_owned()),
-        "ms" => 1,
-        "s" => 1_000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        "d" => 24 * 3_600_000,
-        _ => return Err(SHAPE.to_owned()),
-    };
-    let number = number.parse().ok().and_then(|number: u64| number.checked_mul(millis));
-    number.map(Duration::from_millis).ok_or_else(|| "the time is too long".to_owned())
-}
+use kvarter_conventions::duration_text;
+pub use kvarter_conventions::parse_duration as parse;
 
 /// How long a value is held.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,12 +26,7 @@ pub(crate) fn parse_hold(text: &str) -> Result<HoldTime, String> {
 impl fmt::Display for HoldTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::For(time) => match (time.as_secs(), time.subsec_nanos()) {
-                (seconds, 0) if seconds % 86_400 == 0 => write!(f, "for {}d", seconds / 86_400),
-                (seconds, 0) if seconds % 3_600 == 0 => write!(f, "for {}h", seconds / 3_600),
-                (seconds, 0) if seconds % 60 == 0 => write!(f, "for {}m", seconds / 60),
-                _ => write!(f, "for {time:?}"),
-            },
+            Self::For(time) => write!(f, "for {}", duration_text(*time)),
             Self::Forever => write!(f, "until it is released"),
         }
     }

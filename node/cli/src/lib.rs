@@ -33,6 +33,7 @@ mod login;
 mod order;
 mod output;
 mod page;
+mod permissions;
 mod progress;
 mod query;
 mod report;

@@ -4,9 +4,10 @@ pub(crate) mod binding;
 mod doubts;
 
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::bail;
-use kvarter_access::{Permission, Role, Subject, SubjectError};
+use kvarter_access::{Permission, Role, Subject, SubjectError, VENDOR_HOLD_DEFAULT};
 use kvarter_api::v1::{AccessScope, ExplainAccessRequest, RevokeRoleRequest, RoleBinding};
 use kvarter_api::{Client, DeviceName, DistrictName};
 use serde_json::json;
@@ -27,18 +28,25 @@ pub(super) enum RoleCommand {
     #[command(after_help = "\
 Examples:
   kvarter role grant gateway client:lamps --kind luminaire --label vendor=lumen
+  kvarter role grant vendor client:lamps --kind luminaire --label vendor=lumen --hold-max 4h
   kvarter role grant reader name@town.example
   kvarter role grant operator group:control-room
   kvarter role grant crew group:contractor --district harbour --until 2027-03-01
 
 `kvarter role list --roles` shows what each role allows. Bindings only allow, and add up. A twin is in the scope if it is in one \
-of the districts, has one of the kinds, and has all the labels.")]
+of the districts, has one of the kinds, and has all the labels.
+
+A `vendor` steers like an `operator`, but never with the priority `emergency` and never without an end. It cannot end or replace \
+what others have set.")]
     Grant {
         #[command(flatten)]
         binding: BindingArguments,
         /// When the role ends: a time such as `2027-03-01 18:00` in the city's time zone, or a duration such as 8h
         #[arg(long, value_name = "TIME")]
         until: Option<String>,
+        /// For the role `vendor`: the longest time for which it may hold a value, such as 4h. Default: 24h
+        #[arg(long, value_name = "TIME", value_parser = duration::parse)]
+        hold_max: Option<Duration>,
     },
     /// Take a role away: the binding with exactly this scope, or without options all with this role
     #[command(after_help = "\
@@ -124,7 +132,12 @@ fn subject(text: &str) -> Result<String, SubjectError> {
 impl Call for RoleCommand {
     async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
         match self {
-            Self::Grant { binding, until } => grant(binding.into_binding()?, until.as_deref(), client, output).await?,
+            Self::Grant { binding, until, hold_max } => {
+                let binding = binding.into_binding()?;
+                let hold_max = hold_max.or((binding.role == Role::VENDOR).then_some(VENDOR_HOLD_DEFAULT));
+                let binding = binding::with_hold_max(binding, hold_max)?;
+                grant(binding, until.as_deref(), client, output).await?;
+            }
             Self::Revoke { binding } => revoke(binding.into_binding()?, client, output).await?,
             Self::List { roles: true, .. } => list_roles(output)?,
             Self::List { subject, .. } => list(&subject.unwrap_or_default(), client, output).await?,
@@ -159,6 +172,7 @@ async fn grant(
     let text = format!("{} {verb} the role {}", binding.subject, binding::text(&binding, &zone));
     output.say(&json!({ "binding": binding::json(&binding), "changed": is_changed }), text)?;
     let mut notes = doubts::of_subject(&binding.subject, &subjects, &status);
+    notes.extend(doubts::of_limits(&binding, &subjects, &zone));
     if let Some(scope) = &binding.scope {
         notes.extend(doubts::of_scope(scope, &status, client).await);
     }

@@ -4,6 +4,7 @@ mod check;
 mod decision;
 mod evaluation;
 mod explanation;
+mod hand_back;
 pub(crate) mod instance;
 mod list;
 mod snapshot;
@@ -15,16 +16,18 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use futures::future::join_all;
+use kvarter_access::{Permission, Role, Target};
 use kvarter_api::v1::{DesiredValue, FeedFilter, Kind, PatchDesiredRequest, Priority, SubscribeRequest};
 use kvarter_api::{Client, DeviceName, DistrictName};
 use kvarter_control::Mode;
-use kvarter_conventions::short;
+use kvarter_conventions::{last_part, short};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use self::snapshot::Kinds;
 use super::call::Call;
 use super::output::Output;
+use super::permissions::Permissions;
 use super::{feed, json, kind, subjects, time, twin, value};
 
 /// For callers with a scope, who cannot tell a hidden twin from a missing one.
@@ -102,8 +105,9 @@ Examples:
   kvarter service set lighting off                        in every district
 
 off: the service does nothing. advise: it only reports what it would do (`kvarter service get`). automatic: it \
-controls devices. `kvarter kind get SERVICE` shows its other settings. Devices of a service that no longer controls them keep their \
-values for the time that their kind allows (`safe_after_s`), then take their safe state. If a required input is lacking, \
+controls devices. `kvarter kind get SERVICE` shows its other settings. When a service leaves automatic, its \
+devices return to their local control at once; those with a safe state keep their values for their kind's \
+`safe_after_s`, and then get it. If a required input is lacking or a device cannot be handed back, \
 automatic is still set, and the command says what `kvarter service check` would.")]
     Set {
         /// DISTRICT/SERVICE, or SERVICE for all districts
@@ -204,7 +208,8 @@ async fn find(service: &str, client: &Client) -> anyhow::Result<Option<(Vec<Stri
 async fn find_started(service: &str, client: &Client) -> anyhow::Result<(Vec<String>, Kind)> {
     let deadline = Instant::now() + START_TIMEOUT;
     let mut found = find(service, client).await?;
-    let is_starting = found.is_none() && check::has_devices(service, client).await?;
+    let is_starting =
+        found.is_none() && !is_hidden(service, client).await? && check::has_devices(service, client).await?;
     while found.is_none() && is_starting && Instant::now() < deadline {
         sleep(START_POLL_INTERVAL).await;
         found = find(service, client).await?;
@@ -212,8 +217,24 @@ async fn find_started(service: &str, client: &Client) -> anyhow::Result<(Vec<Str
     if let Some(found) = found {
         return Ok(found);
     }
-    let visible = if subjects::has_scope(client).await? { " that you may read" } else { "" };
-    anyhow::bail!("there is no service `{service}`{visible}: see `kvarter service check {service}`")
+    if subjects::has_scope(client).await? {
+        anyhow::bail!(
+            "there is no service `{service}` that you may read: setting one needs the role {}, with a scope that \
+             contains it; `kvarter whoami` shows your roles",
+            Role::names_with(Permission::Configure)
+        );
+    }
+    anyhow::bail!("there is no service `{service}`: see `kvarter service check {service}`")
+}
+
+/// Whether the caller could not read the service if it had started. Each further attempt would then be denied.
+async fn is_hidden(service: &str, client: &Client) -> anyhow::Result<bool> {
+    if !service.contains('/') {
+        return Ok(subjects::has_scope(client).await?);
+    }
+    let name = DeviceName::from_typed(service)?.short();
+    let kind = kind::name(last_part(service));
+    Ok(!Permissions::read(client).await?.allows(Permission::Read, Target::without_labels(&name, &kind)))
 }
 
 async fn set(service: &str, settings: &[(String, String)], client: &Client, output: &mut Output) -> anyhow::Result<()> {

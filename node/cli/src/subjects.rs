@@ -37,8 +37,12 @@ impl Subjects {
         self.credentials.iter().filter(move |it| is_meant(subject, &it.subject, &it.subject_name))
     }
 
+    pub(crate) fn bindings_of(&self, subject: &str) -> impl Iterator<Item = &RoleBinding> {
+        self.bindings.iter().filter(move |it| is_meant(subject, &it.subject, &it.subject_name))
+    }
+
     pub(crate) fn has_role(&self, subject: &str) -> bool {
-        self.bindings.iter().any(|it| is_meant(subject, &it.subject, &it.subject_name))
+        self.bindings_of(subject).next().is_some()
     }
 
     pub(crate) fn is_known(&self, subject: &str) -> bool {

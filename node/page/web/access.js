@@ -1,7 +1,7 @@
 // Who uses the page, and what they may do. The nodes check every call; this only decides what the page offers.
 //
 // Scopes are matched as in `actors/access/src/scope.rs`, and changes need the permissions of `actors/src/authorization.rs`.
-import { isSignedOut, read } from "./api.js";
+import { CallError, isSignedOut, read } from "./api.js";
 import { computed, signal } from "./vendor/preact.js";
 
 /**
@@ -9,7 +9,7 @@ import { computed, signal } from "./vendor/preact.js";
  * @typedef {"read" | "read-personal" | "register" | "steer" | "edit-records" | "configure" | "manage-nodes" | "grant" | "audit" | "manage-clients"} Permission
  * @typedef {{districts?: string[], kinds?: string[], labels?: Record<string, string>}} Scope
  * @typedef {{
- *   subject: string, name?: string, bindings?: {role: string, scope?: Scope, untilTime?: string}[],
+ *   subject: string, name?: string, bindings?: {role: string, scope?: Scope, untilTime?: string, holdMax?: string}[],
  *   permissions?: {permission: string, scopes?: Scope[]}[],
  * }} Caller
  * @typedef {{name: string, kind: string, labels?: Record<string, string>}} Target `name` in full.
@@ -18,6 +18,7 @@ import { computed, signal } from "./vendor/preact.js";
 /** The map's stream ends at once when rights change. This is for pages without that stream. */
 const CALLER_EVERY_MS = 5000;
 const FIRST_RETRY_MS = 500;
+const STEERING_ROLES = ["operator", "vendor", "admin"];
 
 /** `null` before the first answer. @type {import("./vendor/preact.js").Signal<Caller | null>} */
 export const caller = signal(null);
@@ -80,6 +81,25 @@ export function may(permission, target) {
 /** @param {Permission} permission */
 export function mayEverywhere(permission) {
   return scopesOf(permission).some(({ districts, kinds, labels }) => !districts && !kinds && !labels);
+}
+
+/** How long the user may hold a value of a device that they may steer. Only the role `vendor` has a limit. @param {Target} target */
+export function holdMaxMs(target) {
+  const steering = caller.value?.bindings?.filter(({ role, scope }) => STEERING_ROLES.includes(role) && contains(scope ?? {}, target)) ?? [];
+  const limits = steering.map(({ holdMax }) => (holdMax ? Number.parseFloat(holdMax) * 1000 : Infinity));
+  return limits.length ? Math.max(...limits) : Infinity;
+}
+
+/** Whether the user may steer the whole city, and not only as a vendor. */
+export function mayLeadIncidents() {
+  const unlimited = caller.value?.bindings?.filter(({ role, holdMax }) => STEERING_ROLES.includes(role) && !holdMax) ?? [];
+  return mayEverywhere("steer") && unlimited.some(({ scope = {} }) => !scope.districts && !scope.kinds && !scope.labels);
+}
+
+/** Whether a call may have failed for lack of rights. A twin that the user may not read seems not to exist. @param {unknown} error */
+export function mayBeDenial(error) {
+  const reason = error instanceof CallError ? error.reason : "";
+  return reason === "ERROR_REASON_FORBIDDEN" || (reason === "ERROR_REASON_NOT_FOUND" && !mayEverywhere("read"));
 }
 
 /** Whether the permission can hold for a twin of this district and kind. @param {Permission} permission @param {{district?: string, kind?: string}} [some] */

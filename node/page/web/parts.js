@@ -1,5 +1,5 @@
 // Pieces that several views share.
-import { hasRole, until } from "./access.js";
+import { hasRole, mayBeDenial, until } from "./access.js";
 import { CallError, change, read } from "./api.js";
 import { InputError } from "./parse.js";
 import { place, untilVisible } from "./place.js";
@@ -8,6 +8,9 @@ import { t, titleOf } from "./words.js";
 
 /** So many twins can be read at once. */
 const BATCH_MAX = 1000;
+/** After a denial, a view asks this many times less often, since many denials raise an alarm. */
+const DENIAL_BACKOFF = 4;
+const DENIAL_PAUSE_MAX_MS = 120_000;
 
 /**
  * What a method answers, read again every `everyMs`. The last answer stays while a node is looked for.
@@ -35,6 +38,7 @@ export function usePolled(load, message, everyMs) {
     if (key === null) return undefined;
     const abort = new AbortController();
     let last = "";
+    let pauseMs = everyMs;
     const look = async () => {
       while (!abort.signal.aborted) {
         try {
@@ -46,12 +50,14 @@ export function usePolled(load, message, everyMs) {
           const text = JSON.stringify(data);
           if (text !== last) setAnswer({ key, data, error: null });
           last = text;
+          pauseMs = everyMs;
         } catch (error) {
           if (abort.signal.aborted) return;
           last = "";
+          pauseMs = mayBeDenial(error) ? Math.max(everyMs, Math.min(pauseMs * DENIAL_BACKOFF, DENIAL_PAUSE_MAX_MS)) : everyMs;
           setAnswer((old) => ({ key, data: old.key === key ? old.data : null, error: /** @type {Error} */ (error) }));
         }
-        await new Promise((resolve) => setTimeout(resolve, everyMs));
+        await new Promise((resolve) => setTimeout(resolve, pauseMs));
       }
     };
     look();

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use kvarter_access::{Binding, ChangeError, Identity, Policy};
-use kvarter_actors::ACCESS_VERSION;
+use kvarter_actors::{ACCESS_VERSION, VENDORS_VERSION};
 use kvarter_cluster::{Cluster, MetaError, MetaView};
 use prost::Message as _;
 use tokio::sync::watch;
@@ -141,8 +141,14 @@ impl Access {
             }
             let mut policy = read(&meta, &self.configured);
             let result = change(&mut policy, self.now_us())?;
+            let stored = policy.without_configured();
+            // An older program would drop the longest hold when it writes the policy.
+            if meta.version() < VENDORS_VERSION && stored.bindings.iter().any(|binding| binding.hold_max().is_some()) {
+                let problem = format!("the role `vendor` needs cluster version {VENDORS_VERSION}: upgrade every node");
+                return Err(ChangeError::Limit { problem }.into());
+            }
             // Also without a difference: only the meta group knows whether this node's document is the latest.
-            let document = Bytes::from(policy.without_configured().encode_to_vec());
+            let document = Bytes::from(stored.encode_to_vec());
             let documents = vec![(DOCUMENT.to_owned(), Some(document))];
             match self.cluster.put_documents(documents, Some(meta.documents_version)).await {
                 Ok(version) => {

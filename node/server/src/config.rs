@@ -118,7 +118,7 @@ pub struct TlsFiles {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Access {
-    /// Each is `ROLE=SUBJECT`; that of a gateway can have a scope after it.
+    /// Each is `ROLE=SUBJECT`; that of a gateway or a vendor can have options after it.
     pub grants: Vec<String>,
     pub calls_per_second: u32,
     pub readings_per_second: u32,

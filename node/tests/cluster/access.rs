@@ -5,6 +5,7 @@ mod matrix;
 mod orders;
 mod reflected;
 mod scopes;
+mod vendors;
 
 use std::path::PathBuf;
 

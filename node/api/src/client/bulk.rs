@@ -32,8 +32,7 @@ impl Client {
     /// Several calls run concurrently, each with whole districts where possible, so that a call is one batch of one
     /// shard. After a failure or refusal no further call begins, and any of the other devices may be registered.
     pub async fn register_all(&self, devices: Vec<Device>) -> Result<Result<usize, RefusedDevice>, ApiError> {
-        let calls = stream::iter(calls(devices)).map(|devices| self.register(devices));
-        let mut answers = calls.buffer_unordered(REGISTRATIONS_MAX);
+        let mut answers = first_alone(calls(devices), |devices| self.register(devices), REGISTRATIONS_MAX);
         let mut changed = 0;
         while let Some(registrations) = answers.next().await {
             for registration in registrations? {
@@ -55,8 +54,20 @@ impl Client {
                 answer => (name, Ok(answer.is_ok())),
             }
         };
-        stream::iter(names).map(retire).buffer_unordered(RETIREMENTS_MAX)
+        first_alone(names, retire, RETIREMENTS_MAX)
     }
+}
+
+/// Runs the first call, and then the others concurrently. So a caller without the permission, who stops at the first
+/// error, is denied once: many denials raise an alarm.
+fn first_alone<T, F: Future>(
+    inputs: Vec<T>,
+    call: impl Fn(T) -> F + Copy,
+    concurrent_max: usize,
+) -> impl Stream<Item = F::Output> {
+    let mut inputs = inputs.into_iter();
+    let first = stream::iter(Vec::from_iter(inputs.next())).map(call).buffer_unordered(1);
+    first.chain(stream::iter(inputs).map(call).buffer_unordered(concurrent_max))
 }
 
 /// Distributes the devices over calls, sorted by district.

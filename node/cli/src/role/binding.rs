@@ -1,11 +1,13 @@
 //! A binding for people, for programs, and in the file of `kvarter config`.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use jiff::tz::TimeZone;
+use kvarter_access::Binding;
 use kvarter_api::DistrictName;
 use kvarter_api::v1::{AccessScope, RoleBinding};
-use kvarter_conventions::short;
+use kvarter_conventions::{duration_text, parse_duration, short};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
@@ -17,10 +19,32 @@ pub(crate) fn who(subject: &str, name: &str) -> String {
     if name.is_empty() { subject.to_owned() } else { format!("{name} ({subject})") }
 }
 
+/// Checks `hold_max` here, since an older cluster would ignore it and grant another role without a limit.
+pub(super) fn with_hold_max(binding: RoleBinding, hold_max: Option<Duration>) -> anyhow::Result<RoleBinding> {
+    let Some(hold_max) = hold_max else { return Ok(binding) };
+    Binding { role: binding.role.clone(), ..Binding::default() }.with_hold_max(hold_max)?;
+    Ok(RoleBinding { hold_max: Some(hold_max.try_into()?), ..binding })
+}
+
+fn hold_max(binding: &RoleBinding) -> Option<Duration> {
+    binding.hold_max?.try_into().ok()
+}
+
+/// Follows the role; empty for other roles than `vendor`.
+fn limit_text(binding: &RoleBinding) -> String {
+    hold_max(binding).map_or_else(String::new, |time| format!(" (no emergency, holds up to {})", duration_text(time)))
+}
+
 /// The role, where it holds, and until when.
 pub(crate) fn text(binding: &RoleBinding, zone: &TimeZone) -> String {
     let until = binding.until_time.map(|until| format!(", until {}", time::show(time::from_message(until), zone)));
-    format!("`{}` for {}{}", binding.role, scope_text(binding.scope.as_ref()), until.unwrap_or_default())
+    format!(
+        "`{}`{} for {}{}",
+        binding.role,
+        limit_text(binding),
+        scope_text(binding.scope.as_ref()),
+        until.unwrap_or_default()
+    )
 }
 
 fn scope_text(scope: Option<&AccessScope>) -> String {
@@ -42,7 +66,8 @@ pub(crate) fn table(bindings: &[RoleBinding], zone: &TimeZone) -> Table {
             subject => subject,
         };
         let subject = who(&binding.subject, &binding.subject_name);
-        table.row([&subject, &binding.role, &scope_text(binding.scope.as_ref()), &until, &granted_by]);
+        let role = format!("{}{}", binding.role, limit_text(binding));
+        table.row([&subject, &role, &scope_text(binding.scope.as_ref()), &until, &granted_by]);
     }
     table
 }
@@ -60,6 +85,7 @@ pub(crate) fn json(binding: &RoleBinding) -> Json {
         "granted_by": binding.granted_by,
         "grant_time": json::time(binding.grant_time.as_ref()),
         "configured": binding.configured,
+        "hold_max_s": hold_max(binding).map(|time| time.as_secs()),
     })
 }
 
@@ -78,6 +104,9 @@ pub(crate) struct Portable {
     /// RFC 3339.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     until: Option<String>,
+    /// Such as `4h`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    hold_max: Option<String>,
 }
 
 impl Portable {
@@ -91,6 +120,7 @@ impl Portable {
             kinds,
             labels,
             until: binding.until_time.map(|until| until.to_string()),
+            hold_max: hold_max(binding).map(duration_text),
         }
     }
 
@@ -99,12 +129,15 @@ impl Portable {
         let districts = districts.collect::<anyhow::Result<_>>()?;
         let scope = AccessScope { districts, kinds: self.kinds.clone(), labels: self.labels.clone() };
         let until = self.until.as_deref().map(|until| time::parse(until, &TimeZone::UTC)).transpose();
-        Ok(RoleBinding {
+        let hold_max = self.hold_max.as_deref().map(parse_duration).transpose();
+        let hold_max = hold_max.map_err(|error| anyhow::anyhow!("`hold_max` of {}: {error}", self.subject))?;
+        let binding = RoleBinding {
             subject: kvarter_access::Subject::parse(&self.subject)?.to_string(),
             role: self.role.clone(),
             scope: (scope != AccessScope::default()).then_some(scope),
             until_time: until.map_err(anyhow::Error::msg)?.map(time::to_message),
             ..RoleBinding::default()
-        })
+        };
+        with_hold_max(binding, hold_max)
     }
 }

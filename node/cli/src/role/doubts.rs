@@ -1,10 +1,12 @@
-//! Signs that a role was granted to a mistyped subject or scope. Neither has to exist yet, so they are no errors.
+//! Signs that a role was granted to a mistyped subject or scope, or limits less than it seems to. None is an error.
 
-use kvarter_api::v1::{AccessScope, ClusterStatus, CredentialType, TwinFilter};
+use jiff::tz::TimeZone;
+use kvarter_access::Role;
+use kvarter_api::v1::{AccessScope, ClusterStatus, CredentialType, RoleBinding, TwinFilter};
 use kvarter_api::{Client, DistrictName, TwinSelection};
 use kvarter_conventions::short;
 
-use super::OPEN_TO_CERTIFICATES;
+use super::{OPEN_TO_CERTIFICATES, binding};
 use crate::client::namesake_note;
 use crate::query::matches;
 use crate::similar;
@@ -31,6 +33,26 @@ pub(super) fn of_subject(subject: &str, subjects: &Subjects, status: &ClusterSta
         }
     }
     notes
+}
+
+/// Bindings add up, so these roles let a vendor steer beyond its limits: directly, or through services and properties.
+const BEYOND_VENDOR: [&str; 4] = [Role::ADMIN, "operator", "engineer", "service"];
+
+/// `subjects` are those from before the grant.
+pub(super) fn of_limits(granted: &RoleBinding, subjects: &Subjects, zone: &TimeZone) -> Vec<String> {
+    if granted.role != Role::VENDOR {
+        return Vec::new();
+    }
+    let others = subjects.bindings_of(&granted.subject).filter(|other| BEYOND_VENDOR.contains(&other.role.as_str()));
+    let note = |other: &RoleBinding| {
+        format!(
+            "warning: the limits of `vendor` do not apply to its role {}\n  to end that role: kvarter role revoke {} {}",
+            binding::text(other, zone),
+            other.role,
+            granted.subject
+        )
+    };
+    others.map(note).collect()
 }
 
 pub(super) async fn of_scope(scope: &AccessScope, status: &ClusterStatus, client: &Client) -> Vec<String> {

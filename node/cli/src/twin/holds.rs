@@ -4,13 +4,17 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt as _};
-use kvarter_api::v1::{DesiredValue, ErrorReason, HoldFilter, KindClass, PatchDesiredRequest, Priority, Twin};
+use kvarter_access::Permission;
+use kvarter_api::v1::{
+    DesiredValue, ErrorReason, HandBack, HoldFilter, KindClass, PatchDesiredRequest, Priority, Twin,
+};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinPages, TwinSelection};
 use kvarter_conventions::short;
 use serde_json::{Value as Json, json};
 
 use super::super::command::priority;
 use super::super::output::Output;
+use super::super::permissions::Permissions;
 use super::super::query::{Query, matches};
 use super::super::table::Table;
 use super::super::{json, subjects, time, value};
@@ -82,11 +86,16 @@ impl Holds {
         let priority = self.priority.unwrap_or(Priority::Operator);
         let mut pages = self.twins(&[priority], client).await?;
         let zone = time::shown_zone(client, *output).await;
+        let permissions = Permissions::read(client).await?;
         let (mut released, mut failed) = (0_u64, 0_u64);
         while let Some(twins) = pages.next().await? {
             let releases = twins.into_iter().map(async |twin| {
                 let device = name(&twin).to_owned();
-                let outcome = if is_dry_run { Ok(twin) } else { self.release_device(twin, priority, client).await };
+                let outcome = match check_may_release(&permissions, &twin, priority) {
+                    Ok(()) if is_dry_run => Ok(twin),
+                    Ok(()) => self.release_device(twin, priority, client).await,
+                    Err(refusal) => Err(refusal),
+                };
                 (device, outcome)
             });
             let mut releases = stream::iter(releases).buffer_unordered(RELEASES_MAX);
@@ -98,6 +107,12 @@ impl Holds {
                             let wished = super::wished(hold, &value::display(hold.value.as_ref()), &zone);
                             let text = format!("  {}  {} {wished}", short(&device), hold.attribute);
                             output.say(&to_json(&twin, hold), text)?;
+                        }
+                        if twin.connectivity.is_some_and(|it| it.hand_back() == HandBack::Impossible) {
+                            let device = short(&device);
+                            output.note(format!(
+                                "warning: the gateway of {device} cannot hand back: see `kvarter twin get {device}`"
+                            ))?;
                         }
                     }
                     Err(error) => {
@@ -183,6 +198,15 @@ impl Holds {
         };
         twin.desired.iter().chain(&twin.outranked).filter(is_meant).filter(|hold| !is_property(hold)).collect()
     }
+}
+
+/// A property that is also writable has the default priority, and needs `configure`.
+fn check_may_release(permissions: &Permissions, twin: &Twin, priority: Priority) -> Result<(), ApiError> {
+    let Some(device) = &twin.device else { return Ok(()) };
+    if priority == Priority::Default && permissions.check(Permission::Configure, device).is_ok() {
+        return Ok(());
+    }
+    permissions.check(Permission::Steer, device)
 }
 
 fn name(twin: &Twin) -> &str {

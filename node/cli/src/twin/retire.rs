@@ -3,13 +3,15 @@
 use std::io::{IsTerminal as _, Write as _};
 use std::process::ExitCode;
 
-use futures::StreamExt as _;
-use kvarter_api::v1::KindClass;
+use futures::stream::{self, StreamExt as _};
+use kvarter_access::Permission;
+use kvarter_api::v1::{Device, KindClass};
 use kvarter_api::{Client, DeviceName, TwinSelection};
 use serde_json::json;
 
 use super::super::json;
 use super::super::output::Output;
+use super::super::permissions::Permissions;
 use super::super::query::{Query, matches};
 
 /// What is retired.
@@ -49,7 +51,16 @@ impl Retirement {
             return Ok(ExitCode::FAILURE);
         }
         let (mut retired, mut failed) = (0_u64, 0_u64);
-        let mut retirements = client.retire_each(devices);
+        let permissions = Permissions::read(client).await?;
+        let (mut permitted, mut refused) = (Vec::new(), Vec::new());
+        for device in devices {
+            let name: DeviceName = device.name.parse()?;
+            match permissions.check(Permission::Configure, &device) {
+                Ok(()) => permitted.push(name),
+                Err(refusal) => refused.push((name, Err(refusal))),
+            }
+        }
+        let mut retirements = stream::iter(refused).chain(client.retire_each(permitted));
         while let Some((device, answer)) = retirements.next().await {
             match answer {
                 Ok(was_registered) => retired += u64::from(was_registered),
@@ -66,12 +77,11 @@ impl Retirement {
     }
 }
 
-async fn devices(selection: TwinSelection, client: &Client) -> anyhow::Result<Vec<DeviceName>> {
+async fn devices(selection: TwinSelection, client: &Client) -> anyhow::Result<Vec<Device>> {
     let mut pages = client.twins(selection);
     let mut devices = Vec::new();
     while let Some(twins) = pages.next().await? {
-        let names = twins.into_iter().filter_map(|twin| twin.device).map(|device| device.name.parse());
-        devices.extend(names.collect::<Result<Vec<_>, _>>()?);
+        devices.extend(twins.into_iter().filter_map(|twin| twin.device));
     }
     Ok(devices)
 }

@@ -5,7 +5,7 @@ import { ownName } from "../holders.js";
 import { Act, kindName } from "../parts.js";
 import { Icon } from "../parts/icon.js";
 import { html } from "../vendor/preact.js";
-import { districtTitle, moment, t } from "../words.js";
+import { districtTitle, exactDuration, moment, t } from "../words.js";
 
 /** @param {string} role */
 export function roleTitle(role) {
@@ -22,6 +22,11 @@ export function scopeText({ districts = [], kinds: kindNames = [], labels = {} }
   return parts.filter(Boolean).join(" · ") || t().frame.wholeCity;
 }
 
+/** What limits a vendor; empty for other roles. @param {string} [holdMax] */
+export function limitText(holdMax) {
+  return holdMax ? t().frame.holdLimit(exactDuration(Number.parseFloat(holdMax) * 1000)) : "";
+}
+
 /** @param {{showHelp: () => void}} props */
 export function Account({ showHelp }) {
   if (!caller.value) return null;
@@ -31,8 +36,8 @@ export function Account({ showHelp }) {
     <summary><${Icon} name="circle-user" size=${20} /><span class="account-name">${ownName()} <span class="quiet">${roles.join(", ")}</span></span></summary>
     <div>
       <strong>${ownName()}</strong>
-      <ul>${bindings.map(({ role, scope, untilTime }) => html`<li>
-        ${roleTitle(role)}: <span class="quiet">${scopeText(scope)}${untilTime && `, ${t().until(moment(Date.parse(untilTime)))}`}</span>
+      <ul>${bindings.map(({ role, scope, untilTime, holdMax }) => html`<li>
+        ${roleTitle(role)}: <span class="quiet">${scopeText(scope)}${holdMax && `, ${limitText(holdMax)}`}${untilTime && `, ${t().until(moment(Date.parse(untilTime)))}`}</span>
       </li>`)}</ul>
       <button type="button" onClick=${showHelp}>${t().frame.help}</button>
       <${Act} work=${logOut}>${t().frame.logOut}<//>

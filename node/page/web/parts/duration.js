@@ -7,6 +7,8 @@ import { Chips } from "./choices.js";
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
 export const DAY_MS = 24 * HOUR_MS;
+/** How long a command holds its values if its kind names no time. */
+export const HOLD_DEFAULT_MS = 4 * HOUR_MS;
 
 /** @type {[RegExp, number][]} */
 const UNITS = [

@@ -29,6 +29,7 @@ export const frame = {
     reader: both("Reader", "Læser"),
     gateway: both("Gateway", "Gateway"),
     operator: both("Operator", "Operatør"),
+    vendor: both("Vendor", "Leverandør"),
     crew: both("Crew", "Driftshold"),
     engineer: both("Engineer", "Ingeniør"),
     auditor: both("Auditor", "Revisor"),
@@ -39,6 +40,7 @@ export const frame = {
     portal: both("Portal", "Portal"),
     maintainer: both("Maintainer", "Vedligeholder"),
   },
+  holdLimit: both((/** @type {string} */ time) => `no emergency priority, holds up to ${time}`, (time) => `ingen nødprioritet, fastholder i højst ${time}`),
   wholeCity: both("the whole city", "hele byen"),
   noRole: both(
     "You have no role. An admin can grant you one with `kvarter role grant`.",

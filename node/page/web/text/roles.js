@@ -22,6 +22,10 @@ export const roles = {
   purposes: {
     reader: both("Sees everything in the scope, and changes nothing.", "Ser alt inden for området og ændrer intet."),
     operator: both("Steers devices, and handles alarms and work orders.", "Styrer enheder og håndterer alarmer og opgaver."),
+    vendor: both(
+      "Steers devices for a limited time, never as an emergency, and cannot undo what others have set.",
+      "Styrer enheder i begrænset tid, aldrig med nødprioritet, og kan ikke ophæve det, andre har sat.",
+    ),
     crew: both("Updates tours and work orders in the street.", "Opdaterer ture og opgaver ude i byen."),
     engineer: both("Sets up devices, kinds and services.", "Sætter enheder, typer og tjenester op."),
     auditor: both("Checks who did what.", "Kontrollerer, hvem der gjorde hvad."),
@@ -35,6 +39,7 @@ export const roles = {
   },
   everyKind: both("All kinds", "Alle typer"),
   length: both("For how long", "Hvor længe"),
+  holdMax: both("Longest time that it may hold a value", "Længste tid, en værdi må fastholdes"),
   noEnd: both("No end", "Uden slutdato"),
   configured: both("in the nodes' settings", "i nodernes indstillinger"),
   revoke: both("Revoke", "Fratag"),

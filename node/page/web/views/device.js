@@ -145,7 +145,7 @@ function Cards({ shown }) {
     </div>
     <div>
       ${table(isService(kind.name) ? t().device.figuresAndSettings : t().device.readings, readings)}
-      ${may("steer", twin.device) && html`<${Commands} key="commands" name=${twin.device.name} kind=${kind} />`}
+      ${may("steer", twin.device) && html`<${Commands} key="commands" device=${twin.device} kind=${kind} />`}
       ${!isRecord(kind.name) && table(t().device.properties, facts)}
       <${Referrers} key="referrers" name=${twin.device.name} />
       <${Technical} key="technical" shown=${shown} />

@@ -1,7 +1,7 @@
 // Roles: who has which one where. Admins grant and revoke them, and make links with which people log in.
 import { caller, mayEverywhere, maySome } from "../access.js";
 import { change } from "../api.js";
-import { roleTitle, scopeText } from "../frame/account.js";
+import { limitText, roleTitle, scopeText } from "../frame/account.js";
 import { Act, Heading, errorText, useRead } from "../parts.js";
 import { Confirmed } from "../parts/confirm.js";
 import { Card, Row } from "../parts/layout.js";
@@ -9,7 +9,7 @@ import { html, useState } from "../vendor/preact.js";
 import { moment, t } from "../words.js";
 import { GrantForm } from "./roles/grant.js";
 
-/** @typedef {{subject: string, role: string, scope?: import("../access.js").Scope, untilTime?: string, subjectName?: string, configured?: boolean}} Binding */
+/** @typedef {{subject: string, role: string, scope?: import("../access.js").Scope, untilTime?: string, holdMax?: string, subjectName?: string, configured?: boolean}} Binding */
 
 const LINK_VALID = "86400s";
 const ICONS = { person: "user", group: "users", client: "key-round" };
@@ -26,14 +26,14 @@ function holderOf({ subject, subjectName }) {
 
 /** @param {{binding: Binding, again: () => void}} props */
 function Granted({ binding, again }) {
-  const { subject, role, scope, untilTime, configured } = binding;
+  const { subject, role, scope, untilTime, holdMax, configured } = binding;
   const { name } = holderOf(binding);
   const revoke = async () => {
     // Without a scope, the role would end in all scopes.
     await change("AccessService/RevokeRole", { subject, role, scope: scope ?? {} });
     again();
   };
-  const facts = [scopeText(scope), untilTime && t().until(moment(Date.parse(untilTime))), configured && t().roles.configured];
+  const facts = [scopeText(scope), limitText(holdMax), untilTime && t().until(moment(Date.parse(untilTime))), configured && t().roles.configured];
   return html`<li class="binding">
     <span>${roleTitle(role)} <span class="quiet">· ${facts.filter(Boolean).join(" · ")}</span></span>
     ${!configured && maySome("grant") && html`<${Confirmed} action=${t().roles.revoke} label=${`${t().roles.revoke}: ${name}, ${roleTitle(role)}, ${scopeText(scope)}`}

@@ -15,7 +15,7 @@ use kvarter_api::v1::{
 };
 use tonic::{Request, Response, Status};
 
-use self::conversion::{binding_to_public, scope_from_public, scope_to_public, subject_from_public};
+use self::conversion::{binding_to_public, scope_from_public, scope_to_public, subject_from_public, with_hold_max};
 use crate::access::SeenUses;
 use crate::api::caller::Caller;
 use crate::api::conversion::microseconds;
@@ -65,7 +65,7 @@ impl AccessService for AccessControl {
 
     async fn grant_role(&self, request: Request<GrantRoleRequest>) -> Result<Response<GrantRoleResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
-        let RoleBinding { subject, role, scope, until_time, .. } =
+        let RoleBinding { subject, role, scope, until_time, hold_max, .. } =
             request.binding.ok_or_else(|| status::invalid("binding", "is required"))?;
         let subject = subject_from_public(&subject)?;
         let scope = scope.map(scope_from_public).transpose()?;
@@ -74,6 +74,7 @@ impl AccessService for AccessControl {
             return Err(status::invalid("scope.kinds", format!("there is no kind `{kind}`")));
         }
         let binding = Binding { role, scope, until_us: until_time.map(microseconds), ..Binding::default() };
+        let binding = with_hold_max(binding, hold_max)?;
         let random = caller.ports().random.next_u64();
         let granted = change(&caller, |policy, _, now_us| {
             let subject = policy.enrol(&subject, random);

@@ -126,10 +126,12 @@ impl Orders {
 
     async fn steerable(&self, caller: &Caller, name: &str) -> Result<Record, Status> {
         let record = self.readable(caller, name).await?;
-        if may(caller, Permission::Steer, &record) {
+        if may_steer(caller, &record) {
             return Ok(record);
         }
-        Err(status::forbidden("to halt or undo the order of somebody else, you need `steer` for all of its devices"))
+        Err(status::forbidden(
+            "to halt or undo the order of somebody else, you need `steer` for all of its devices, as an operator or admin",
+        ))
     }
 
     /// Calls at the same moment may each find room.
@@ -168,6 +170,12 @@ fn may(caller: &Caller, permission: Permission, record: &Record) -> bool {
         || is_author(caller, record) && caller.rights().allows_somewhere(permission)
 }
 
+/// A vendor halts and undoes only its own orders.
+fn may_steer(caller: &Caller, record: &Record) -> bool {
+    let is_vendor = caller.rights().hold_max(record.access_target()).is_some();
+    may(caller, Permission::Steer, record) && (!is_vendor || is_author(caller, record))
+}
+
 fn to_public(caller: &Caller, record: Record) -> Order {
-    Order { steerable: may(caller, Permission::Steer, &record), ..record.checkpoint.into_order() }
+    Order { steerable: may_steer(caller, &record), ..record.checkpoint.into_order() }
 }

@@ -91,7 +91,7 @@ pub(super) async fn get(caller: &Caller, request: GetTwinRequest) -> Result<GetT
     let catalog = caller.catalog();
     // The twin contains the whole entry at `index`.
     let position = Some(Position { shard: shard.0, index, ordinal: conversion::ORDINAL_LAST });
-    Ok(GetTwinResponse { twin: Some(twin::to_public(found, &catalog, caller.time_zone())), position, age_ms })
+    Ok(GetTwinResponse { twin: Some(twin::to_public(found, &catalog, &caller.explainer())), position, age_ms })
 }
 
 pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Result<PatchDesiredResponse, Status> {
@@ -107,9 +107,9 @@ pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Resu
     let priority = command::priority_from_public(priority, "priority")?;
     let for_ms = twin::hold_time_from_public(hold_time, "hold_time")?;
     // Older programs know neither priorities nor holders. While some run, requests without a priority keep their
-    // old answer.
-    let holder =
-        if priority == Priority::Default.to_message() { String::new() } else { caller.identity().subject.clone() };
+    // old answer. A vendor needs its name on each value, since it may change only its own.
+    let has_holder = priority != Priority::Default.to_message() || caller.rights().is_vendor();
+    let holder = if has_holder { caller.identity().subject.clone() } else { String::new() };
     let patch = message::PatchDesired { name, set, clear, if_version, priority, holder, for_ms };
     let answer: message::DesiredPatched = caller.ask(shard, patch).await?;
     if answer.kind == LEASE_KIND && may_be_notifier(caller) {

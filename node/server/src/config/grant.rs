@@ -1,20 +1,21 @@
 //! Reads an entry of `access.grants`.
 
-use kvarter_access::{Binding, SCOPE_VALUES_MAX, Scope};
+use kvarter_access::{Binding, Role, SCOPE_VALUES_MAX, Scope};
+use kvarter_conventions::parse_duration;
 
-/// Connectors need a scope in the settings, since a chart has no other way to grant their role.
-const ROLE_WITH_SCOPE: &str = "gateway";
+/// Connectors and vendors need a scope in the settings, since a chart has no other way to grant their role.
+const ROLES_WITH_SCOPE: [&str; 2] = ["gateway", Role::VENDOR];
 
-/// Reads `ROLE=SUBJECT`, which may be followed by the options of `kvarter role grant` for a scope.
+/// Reads `ROLE=SUBJECT`, which may be followed by the options of `kvarter role grant` for a scope and a longest hold.
 pub(super) fn parse(text: &str) -> Result<Binding, String> {
     let (grant, options) = text.split_at(text.find(" --").unwrap_or(text.len()));
-    let binding = Binding::configured(grant).map_err(|error| error.to_string())?;
+    let mut binding = Binding::configured(grant).map_err(|error| error.to_string())?;
     let words: Vec<_> = options.split_whitespace().collect();
     if words.is_empty() {
         return Ok(binding);
     }
-    if binding.role != ROLE_WITH_SCOPE {
-        return Err(format!("only the role `{ROLE_WITH_SCOPE}` can have a scope here: use `kvarter role grant`"));
+    if !ROLES_WITH_SCOPE.contains(&binding.role.as_str()) {
+        return Err("only the roles `gateway` and `vendor` can have options here: use `kvarter role grant`".to_owned());
     }
     if words.len() > 2 * SCOPE_VALUES_MAX {
         return Err(format!("a binding has at most {SCOPE_VALUES_MAX} districts, kinds and labels together"));
@@ -30,14 +31,17 @@ pub(super) fn parse(text: &str) -> Result<Binding, String> {
                     return Err(format!("the label `{name}` is there twice, and a twin has one value for it"));
                 }
             }
-            _ => return Err("write a scope as --district NAME, --kind NAME and --label NAME=VALUE".to_owned()),
+            ["--hold-max", time] => {
+                binding = binding.with_hold_max(parse_duration(time)?).map_err(|error| error.to_string())?;
+            }
+            _ => return Err("write --district NAME, --kind NAME, --label NAME=VALUE or --hold-max TIME".to_owned()),
         }
     }
     for names in [&mut scope.districts, &mut scope.kinds] {
         names.sort_unstable();
         names.dedup();
     }
-    Ok(Binding { scope: Some(scope), ..binding })
+    Ok(Binding { scope: (!scope.is_whole_city()).then_some(scope), ..binding })
 }
 
 #[cfg(test)]
@@ -53,6 +57,17 @@ mod tests {
         for scope in ["--district", "--distrikt quay", "--label bins", "--label a=1 --label a=2", "--kind a b", "--"] {
             assert!(parse(&format!("gateway=client:bins {scope}")).is_err(), "{scope}");
         }
-        assert!(parse("admin=client:bins --district quay").unwrap_err().contains("only the role `gateway`"));
+        assert!(parse("admin=client:bins --district quay").unwrap_err().contains("only the roles `gateway`"));
+    }
+
+    #[test]
+    fn only_a_vendor_has_a_longest_hold() {
+        assert_eq!(parse("vendor=client:lumen --kind luminaire --hold-max 2h").unwrap().hold_max_s, 7_200);
+        assert_eq!(parse("vendor=client:lumen").unwrap().hold_max_s, 86_400);
+        for text in
+            ["vendor=client:a --hold-max forever", "vendor=client:a --hold-max 0s", "gateway=client:a --hold-max 2h"]
+        {
+            assert!(parse(text).is_err(), "{text}");
+        }
     }
 }

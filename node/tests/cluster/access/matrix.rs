@@ -20,11 +20,13 @@ const FOREIGN: [(&str, &str); 3] = [
     ("quay/foreign-label", "quay/absent-label"),
 ];
 
-const ALL: &str = "reader gateway operator crew engineer auditor admin service notifier portal ocpp backup maintainer";
-const READERS: &str = "reader gateway operator crew engineer admin service";
+const ALL: &str =
+    "reader gateway operator crew engineer auditor admin service notifier portal ocpp vendor backup maintainer";
+const READERS: &str = "reader gateway operator crew engineer admin service vendor";
 /// The notifier, the portal and the OCPP connector read only some kinds.
-const ANY_READERS: &str = "reader gateway operator crew engineer admin service notifier portal ocpp";
-const INSPECTORS: &str = "reader gateway operator crew engineer admin service maintainer";
+const ANY_READERS: &str = "reader gateway operator crew engineer admin service notifier portal ocpp vendor";
+const INSPECTORS: &str = "reader gateway operator crew engineer admin service vendor maintainer";
+const STEERERS: &str = "operator admin vendor";
 
 /// `TWIN` stands for a twin's name, `DEVICE` for its last part, `DISTRICT` and `SHARD` for its place.
 struct Rule {
@@ -97,38 +99,43 @@ fn rules_of_the_cluster() -> Vec<Rule> {
 
 fn rules_of_twins() -> Vec<Rule> {
     let command = r#"{"name": "TWIN/commands/first"}"#;
-    let issue = r#"{"device": "TWIN", "requestId": "second", "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}"#;
-    let issue_all = r#"{"parent": "districts/-", "kind": "luminaire", "requestId": "all", "dryRun": true, "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}"#;
+    let issue = r#"{"device": "TWIN", "requestId": "second", "holdTime": "60s", "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}"#;
+    let issue_all = r#"{"parent": "districts/-", "kind": "luminaire", "requestId": "all", "dryRun": true, "holdTime": "60s", "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}"#;
     let connect = concat!(r#"{"open": {}}"#, "\n", r#"{"attach": {"devices": [{"device": "TWIN"}]}}"#);
     let import = r#"{"parent": "districts/DISTRICT", "readings": [{"device": "DEVICE", "attribute": "dimmingLevel", "observeTime": "2025-01-01T00:00:00Z", "value": {"number": 5}}]}"#;
+    let extend = r#"{"parent": "districts/DISTRICT", "id": "lamps", "readings": [{"device": "DEVICE", "attribute": "dimmingLevel", "observeTime": "2025-01-02T00:00:00Z", "value": {"number": 5}}]}"#;
     // A CSV file with the row `quay/lamp-1,luminaire,a`.
     let list = r#"{"content": "ZGV2aWNlLGtpbmQsdmVuZG9yCnF1YXkvbGFtcC0xLGx1bWluYWlyZSxhCg=="}"#;
     let service = r#"{"name": "districts/DISTRICT/devices/loud-reports", "kind": "loud_reports"}"#;
     let step = r#"{"name": "districts/DISTRICT/devices/loud-reports", "kind": "loud_reports", "expected": {"shard": SHARD}, "cursor": {"shard": SHARD}}"#;
     let mode = r#"{"name": "districts/DISTRICT/services/loud-reports", "mode": "SERVICE_MODE_OBSERVE"}"#;
-    let patch = r#"{"name": "TWIN", "set": [{"attribute": "dimmingLevel", "value": {"number": 30}}]}"#;
+    let patch = r#"{"name": "TWIN", "priority": "PRIORITY", "holdTime": "60s", "set": [{"attribute": "dimmingLevel", "value": {"number": 30}}]}"#;
     let registration = r#"{"devices": [{"name": "TWIN", "kind": "luminaire", "labels": {"vendor": "a"}}]}"#;
-    let preview = r#"{"plan": {"parent": "districts/-", "kind": "luminaire", "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}}"#;
-    let start = r#"{"requestId": "DISTRICT-DEVICE", "plan": {"devices": ["TWIN"], "kind": "luminaire", "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}}"#;
+    let preview = r#"{"plan": {"parent": "districts/-", "kind": "luminaire", "holdTime": "60s", "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}}"#;
+    let start = r#"{"requestId": "DISTRICT-DEVICE", "plan": {"devices": ["TWIN"], "kind": "luminaire", "holdTime": "60s", "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}}"#;
     let no_order =
         |method, roles| rule(method, roles, r#"{"name": "TWIN"}"#).answers(Code::NotFound, "there is no order");
     vec![
         rule("CommandService/GetCommand", READERS, command),
         rule("CommandService/WatchCommand", READERS, command),
-        rule("CommandService/IssueCommand", "operator admin", issue),
-        rule("CommandService/IssueCommands", "operator admin", issue_all).answers(Code::Ok, "devices/lamp-1"),
+        rule("CommandService/IssueCommand", STEERERS, issue),
+        rule("CommandService/IssueCommands", STEERERS, issue_all).answers(Code::Ok, "devices/lamp-1"),
+        // A vendor cancels only its own.
         rule("CommandService/CancelCommand", "operator admin", command),
         rule("DeviceGateway/Connect", "gateway admin", connect).answers(Code::Ok, "shard"),
         rule("FeedService/Subscribe", ANY_READERS, "{}"),
         rule("ImportService/ImportReadings", "engineer admin", import),
+        rule("ImportService/ExtendImport", "engineer admin", extend),
+        rule("ImportService/ListImports", READERS, r#"{"parent": "districts/-"}"#).answers(Code::Ok, "lamps"),
+        rule("ImportService/UndoImport", "engineer admin", r#"{"parent": "districts/DISTRICT", "id": "lamps"}"#),
         rule("ImportService/PreviewList", "gateway engineer admin", list).answers(Code::Ok, "UNCHANGED"),
         rule("MapService/WatchMap", READERS, "{}").answers(Code::Ok, OWN),
-        rule("OrderService/PreviewOrder", "operator admin", preview).answers(Code::Ok, "devices/lamp-1"),
-        rule("OrderService/StartOrder", "operator admin", start),
+        rule("OrderService/PreviewOrder", STEERERS, preview).answers(Code::Ok, "devices/lamp-1"),
+        rule("OrderService/StartOrder", STEERERS, start),
         rule("OrderService/ListOrders", READERS, "{}").answers(Code::Ok, "devices/order-"),
         no_order("OrderService/GetOrder", ANY_READERS),
-        no_order("OrderService/HaltOrder", "operator admin"),
-        no_order("OrderService/UndoOrder", "operator admin"),
+        no_order("OrderService/HaltOrder", STEERERS),
+        no_order("OrderService/UndoOrder", STEERERS),
         rule("ServiceSteps/StepService", "service admin", step),
         rule("ServiceSteps/GetServiceInputs", "service admin", service),
         rule("ServiceSteps/GetServiceState", "service admin", r#"{"name": "districts/DISTRICT/devices/loud-reports"}"#),
@@ -142,7 +149,7 @@ fn rules_of_twins() -> Vec<Rule> {
         rule("TwinService/BatchGetTwins", READERS, r#"{"names": ["TWIN"]}"#).answers(Code::Ok, "luminaire"),
         rule("TwinService/ListTwins", READERS, r#"{"parent": "districts/-"}"#).answers(Code::Ok, "devices/lamp-1"),
         rule("TwinService/GetTwinHistory", READERS, r#"{"name": "TWIN", "attribute": "dimmingLevel"}"#),
-        rule("TwinService/PatchDesired", "operator admin", patch),
+        rule("TwinService/PatchDesired", STEERERS, patch),
         rule("TwinService/BatchRegisterDevices", "gateway engineer admin", registration).answers(Code::Ok, "UNCHANGED"),
         rule("TwinService/RetireDevice", "engineer admin", r#"{"name": "TWIN"}"#),
     ]
@@ -207,6 +214,13 @@ impl Subject {
     async fn call(&self, rule: &Rule, twin: &str, shard: u32) -> (Code, String) {
         let (district, device) = twin.split_once('/').unwrap();
         let request = rule.request.replace("TWIN", name(twin).as_str()).replace("DEVICE", device);
+        // A vendor cannot replace the value of another subject.
+        let priority = match (self.role, self.is_scoped) {
+            ("vendor", true) => "PRIORITY_OPERATOR",
+            ("vendor", false) => "PRIORITY_SCHEDULE",
+            _ => "PRIORITY_DEFAULT",
+        };
+        let request = request.replace("PRIORITY", priority);
         self.connection
             .call(rule.method, &request.replace("DISTRICT", district).replace("SHARD", &shard.to_string()))
             .await

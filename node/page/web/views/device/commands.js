@@ -1,8 +1,10 @@
 // Sends commands to one device, and shows their receipts.
+import { holdMaxMs } from "../../access.js";
 import { change, stream } from "../../api.js";
 import { ValueInput } from "../../fields.js";
 import { typedArguments } from "../../parse.js";
 import { useWork } from "../../parts.js";
+import { HOLD_DEFAULT_MS } from "../../parts/duration.js";
 import { Card } from "../../parts/layout.js";
 import { html, useEffect, useState } from "../../vendor/preact.js";
 import { moment, shown, t, titleOf, unitOf } from "../../words.js";
@@ -53,8 +55,15 @@ function Sent({ command: { action = "", arguments: given = [] }, kind }) {
   return html`<strong>${titleOf(declared ?? { name: action })}</strong> ${texts.join(", ")}`;
 }
 
-/** @param {{name: string, kind: Kind}} props */
-export function Commands({ name, kind }) {
+/** "0s" asks for the time of the command's kind. @param {CommandKind} command @param {number} maxMs The user's longest hold. */
+function holdTimeOf({ sets, holdS }, maxMs) {
+  const usualMs = holdS ? holdS * 1000 : HOLD_DEFAULT_MS;
+  return sets && usualMs > maxMs ? `${maxMs / 1000}s` : "0s";
+}
+
+/** @param {{device: import("../../access.js").Target, kind: Kind}} props */
+export function Commands({ device, kind }) {
+  const { name } = device;
   const [action, setAction] = useState("");
   const chosen = kind.commands?.find((command) => command.name === action);
   // A second click repeats the same request, which issues nothing. Other arguments make it a new one.
@@ -71,7 +80,8 @@ export function Commands({ name, kind }) {
     run(async () => {
       if (!chosen) return;
       const given = typedArguments(form, chosen);
-      const issued = await change("CommandService/IssueCommand", { device: name, action: chosen.name, arguments: given, requestId, priority: "PRIORITY_OPERATOR", holdTime: "0s" });
+      const holdTime = holdTimeOf(chosen, holdMaxMs(device));
+      const issued = await change("CommandService/IssueCommand", { device: name, action: chosen.name, arguments: given, requestId, priority: "PRIORITY_OPERATOR", holdTime });
       open(null);
       begin(issued);
     });

@@ -1,4 +1,5 @@
 // The form that sets one attribute of a twin, and the words for who has set one.
+import { holdMaxMs } from "../../access.js";
 import { holderTitle } from "../../holders.js";
 import { InlineForm, isRecord, patch } from "../../parts.js";
 import { DAY_MS, DurationField, HOUR_MS, MINUTE_MS, parseDuration } from "../../parts/duration.js";
@@ -30,6 +31,8 @@ export function SetForm({ shown, attribute, initial, close }) {
   const id = `set-${attribute.name}`;
   const isTakeover = isControl(shown, attribute);
   const canEnd = attribute.writable && priority === OPERATOR && !isRecord(kind.name);
+  const maxMs = holdMaxMs(twin.device);
+  const mustEnd = maxMs < Infinity && !isRecord(kind.name);
   const submit = async (/** @type {FormData} */ form) => {
     const set = [{ attribute: attribute.name, value: typedSetting(form, attribute) }];
     const hold = String(form.get("hold-time") ?? "").trim();
@@ -42,7 +45,7 @@ export function SetForm({ shown, attribute, initial, close }) {
       <label for=${id}>${t().device.setTo(titleOf(attribute))}</label>
       <${SettingInput} attribute=${attribute} initial=${initial} id=${id} district=${isRecord(kind.name) ? undefined : districtOf(twin.device)} />
     </div>
-    ${canEnd && html`<${DurationField} name="hold-time" label=${t().device.holdFor} initialMs=${isTakeover ? HOUR_MS : undefined}
-      commonMs=${HOLDS_MS} emptyTitle=${t().device.untilGivenBack} />`}
+    ${canEnd && html`<${DurationField} name="hold-time" label=${t().device.holdFor} initialMs=${isTakeover || mustEnd ? Math.min(HOUR_MS, maxMs) : undefined}
+      commonMs=${HOLDS_MS.filter((ms) => ms <= maxMs)} emptyTitle=${mustEnd ? undefined : t().device.untilGivenBack} />`}
   <//>`;
 }

@@ -1,5 +1,5 @@
 // Reads and changes the records of the operations centre.
-import { mayEverywhere, maySome } from "../../access.js";
+import { mayLeadIncidents, maySome } from "../../access.js";
 import { city, twinCounts } from "../../city.js";
 import { attributeOf, getTwins, kinds, listTwins, patch, usePolled } from "../../parts.js";
 import { recordNames } from "../../records.js";
@@ -66,7 +66,7 @@ export function maySeeIncidents() {
 }
 
 export function mayLead() {
-  return mayEverywhere("steer");
+  return mayLeadIncidents();
 }
 
 const readServiceTwins = () => getTwins([full("city/operations")]);

@@ -4,7 +4,7 @@ import { NEVER_REPORTED, NO_CONTACT, present } from "../../city.js";
 import { ValueInput } from "../../fields.js";
 import { typedArguments, typedValue } from "../../parse.js";
 import { Act, Badge, kinds, useWork } from "../../parts.js";
-import { DurationField, HOUR_MS, parseDuration } from "../../parts/duration.js";
+import { DurationField, HOLD_DEFAULT_MS, parseDuration } from "../../parts/duration.js";
 import { Icon } from "../../parts/icon.js";
 import { Card } from "../../parts/layout.js";
 import { place, refine } from "../../place.js";
@@ -20,8 +20,6 @@ import { commandText, holdText, selectionText } from "./wording.js";
  */
 
 const NAMED_MAX = 60;
-/** As the cluster's, for a kind that names none. */
-const HOLD_DEFAULT_MS = 4 * HOUR_MS;
 
 // No argument of a command has a hyphen in its name.
 const WAVE_SIZE = { name: "wave-size", type: "VALUE_TYPE_INTEGER", minimum: 1, maximum: 200 };

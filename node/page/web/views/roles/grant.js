@@ -20,11 +20,13 @@ export function GrantForm({ onGranted }) {
   const { isBusy, error, run } = useWork();
   const submit = (/** @type {any} */ event) => {
     event.preventDefault();
-    const length = String(new FormData(event.target).get("length")).trim();
+    const form = new FormData(event.target);
+    const length = String(form.get("length")).trim();
     run(async () => {
       const scope = { districts: district ? [`districts/${district}`] : [], kinds: kind ? [kind] : [] };
       const untilTime = length ? new Date(Date.now() + parseDuration(length, words.length)).toISOString() : undefined;
-      await change("AccessService/GrantRole", { binding: { subject: `${sort}:${name}`, role, scope, untilTime } });
+      const holdMax = role === "vendor" ? `${parseDuration(String(form.get("hold-max")), words.holdMax) / 1000}s` : undefined;
+      await change("AccessService/GrantRole", { binding: { subject: `${sort}:${name}`, role, scope, untilTime, holdMax } });
       setName("");
       onGranted();
     });
@@ -43,6 +45,7 @@ export function GrantForm({ onGranted }) {
       <${DistrictField} value=${district} onChange=${setDistrict} permission="grant" none=${t().allDistricts} />
       <label class="field">${t().kind} <${KindChoice} value=${kind} onChange=${setKind} filter=${isOffered} any=${words.everyKind} /></label>
     </div>
+    ${role === "vendor" && html`<${DurationField} name="hold-max" label=${words.holdMax} initialMs=${DAY_MS} />`}
     <${DurationField} name="length" label=${words.length} commonMs=${[DAY_MS, 30 * DAY_MS]} emptyTitle=${words.noEnd} />
     ${error && html`<p class="error" role="alert">${error}</p>`}
     <div class="actions"><button class="main" disabled=${isBusy}>${words.grant}</button></div>

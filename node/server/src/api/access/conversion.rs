@@ -1,11 +1,13 @@
 //! Subjects, scopes and bindings between the public API and the policy.
 
+use std::time::Duration;
+
 use kvarter_access::{Binding, Policy, Scope, Subject};
 use kvarter_actors::check_labels;
 use kvarter_api::v1::{AccessScope, RoleBinding};
 use tonic::Status;
 
-use crate::api::conversion::{timestamp, timestamp_if_any};
+use crate::api::conversion::{command, timestamp, timestamp_if_any};
 use crate::api::{name, status};
 
 pub(crate) fn subject_from_public(text: &str) -> Result<Subject, Status> {
@@ -40,5 +42,12 @@ pub(super) fn binding_to_public(binding: &Binding, policy: &Policy) -> RoleBindi
         granted_by: binding.granted_by.clone(),
         grant_time: timestamp_if_any(binding.granted_us),
         configured: binding.is_configured,
+        hold_max: (binding.hold_max_s > 0).then(|| command::duration(u64::from(binding.hold_max_s) * 1_000)),
     }
+}
+
+pub(super) fn with_hold_max(binding: Binding, hold_max: Option<prost_types::Duration>) -> Result<Binding, Status> {
+    let Some(hold_max) = hold_max else { return Ok(binding) };
+    let hold_max = Duration::try_from(hold_max).map_err(|error| status::invalid("hold_max", error.to_string()))?;
+    binding.with_hold_max(hold_max).map_err(|error| status::of_access_error(error.into()))
 }

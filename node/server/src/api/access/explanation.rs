@@ -3,7 +3,7 @@
 use kvarter_access::{Binding, Identity, Permission, Policy, Proof, Rights, Role, Scope, Subject, Target};
 use kvarter_actors::message;
 use kvarter_api::v1::{AccessExplanation, ExplainAccessRequest};
-use kvarter_conventions::district_of_short;
+use kvarter_conventions::{district_of_short, duration_text};
 use tonic::Status;
 
 use super::conversion::{binding_to_public, subject_from_public};
@@ -43,7 +43,13 @@ pub(super) async fn explain(caller: &Caller, request: ExplainAccessRequest) -> R
     let what = format!("`{}` for {}", permission.name(), target.map_or("the whole city", |target| target.name));
     let mut text = if allowed {
         bindings.retain(allows);
-        format!("{who} has the permission {what}.")
+        let hold_max = target.and_then(|target| Rights::of(bindings.iter().copied()).hold_max(target));
+        match hold_max.filter(|_| permission == Permission::Steer).map(duration_text) {
+            Some(longest) => format!(
+                "{who} has the permission {what} as a vendor: not with the priority `emergency`, and for at most {longest}."
+            ),
+            None => format!("{who} has the permission {what}."),
+        }
     } else {
         let limit = if is_own || sees_all { "" } else { ", as far as you may see its bindings" };
         format!("{who} lacks the permission {what}{limit}. {}", remedy(&who, permission, target))

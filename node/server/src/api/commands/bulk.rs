@@ -98,6 +98,7 @@ impl Bulk {
         let caller = self.caller.with_deadline(DEADLINE_BATCH);
         let page = list::page(&caller, &self.selection, page_token, self.wave_size).await?;
         let Page { twins, next_page_token, .. } = page;
+        twins.iter().try_for_each(|twin| wave::check_vendor(&caller, twin, &self.order))?;
         let devices = twins.into_iter().filter_map(|twin| {
             // A shard holds no malformed names.
             DeviceName::from_short(&twin.name).ok()

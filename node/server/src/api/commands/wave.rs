@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use kvarter_access::Target;
 use kvarter_actors::message::{self, Failure, FailureReason};
-use kvarter_actors::{Catalog, Kind};
+use kvarter_actors::{Catalog, Kind, check_vendor_command};
 use kvarter_api::v1::{self, Command, CommandState, IssueCommandsTotals};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::{CommandId, DeviceName};
@@ -63,6 +64,18 @@ impl Template {
 pub(crate) fn kind_named<'c>(catalog: &'c Catalog, name: &str) -> Result<&'c Kind, Status> {
     let kind = catalog.kind(name).map(AsRef::as_ref);
     kind.ok_or_else(|| status::invalid("kind", format!("there is no kind `{name}`")))
+}
+
+/// Refuses a vendor's command as a whole, which its shards would refuse for each device.
+pub(crate) fn check_vendor(
+    caller: &Caller,
+    twin: &message::Twin,
+    command: &message::IssueCommand,
+) -> Result<(), Status> {
+    let catalog = caller.catalog();
+    let target = Target { name: &twin.name, kind: &twin.kind, labels: &twin.labels };
+    let checked = check_vendor_command(caller.rights(), kind_named(&catalog, &twin.kind)?, target, command);
+    checked.map_err(|failure| status::of_failure(&failure))
 }
 
 pub(crate) fn size_from_public(size: u32) -> Result<u32, Status> {

@@ -37,13 +37,14 @@ pub(super) struct Selected {
     pub(super) listed: Vec<Queued>,
     /// What its devices have in common, which decides who may see the order.
     pub(super) labels: BTreeMap<String, String>,
+    command: message::IssueCommand,
 }
 
 pub(super) async fn select(caller: &Caller, mut plan: OrderPlan) -> Result<Selected, Status> {
     let catalog = caller.catalog();
     let names = std::mem::take(&mut plan.devices);
     let plan = completed(plan, &catalog)?;
-    let mut selected = Selected::default();
+    let mut selected = Selected { command: command(&plan, &catalog)?, ..Selected::default() };
     if names.is_empty() {
         selected.add_matching(caller, &selection(&plan, &catalog)?).await?;
     } else if plan.parent.is_empty() && plan.filter.is_none() {
@@ -153,6 +154,7 @@ impl Selected {
                 format!("you lack the permission `steer` for `{}`: select only devices of your scope", twin.name);
             return Err(status::forbidden(text));
         }
+        wave::check_vendor(caller, twin, &self.command)?;
         if self.preview.device_count == SELECTED_MAX {
             return Err(status::limit(format!(
                 "an order selects at most {SELECTED_MAX} devices: divide it by district"

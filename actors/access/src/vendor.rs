@@ -1,0 +1,133 @@
+//! The longest hold of the role `vendor`, in bindings and in rights.
+//!
+//! Deliberately not here: what else a vendor may not do, which shards decide from the values that a device has.
+
+use std::time::Duration;
+
+use kvarter_conventions::duration_text;
+
+use crate::{Binding, ChangeError, Grant, Permission, Rights, Role, Scope, Target};
+
+/// The longest hold of a binding that names none. It covers a night.
+pub const VENDOR_HOLD_DEFAULT: Duration = Duration::from_secs(24 * 3_600);
+/// The longest hold that a binding can allow.
+pub const VENDOR_HOLD_MAX: Duration = Duration::from_secs(366 * 24 * 3_600);
+
+impl Binding {
+    /// `None` for other roles than `vendor`.
+    pub fn hold_max(&self) -> Option<Duration> {
+        let named = Duration::from_secs(self.hold_max_s.into());
+        (self.role == Role::VENDOR).then_some(if named.is_zero() { VENDOR_HOLD_DEFAULT } else { named })
+    }
+
+    /// Fails for other roles than `vendor`: they would seem limited, and not be.
+    pub fn with_hold_max(self, hold_max: Duration) -> Result<Self, ChangeError> {
+        let invalid = |problem| Err(ChangeError::Invalid { field: "hold_max", problem });
+        if !self.role.eq_ignore_ascii_case(Role::VENDOR) {
+            return invalid(format!("only the role `vendor` has a longest hold: grant it instead of `{}`", self.role));
+        }
+        if hold_max.is_zero() || hold_max.subsec_nanos() > 0 || hold_max > VENDOR_HOLD_MAX {
+            return invalid(format!(
+                "the longest hold is whole seconds, from 1s to {}",
+                duration_text(VENDOR_HOLD_MAX)
+            ));
+        }
+        Ok(Self { hold_max_s: whole_seconds(hold_max), ..self })
+    }
+
+    /// 0 for other roles than `vendor`.
+    pub(crate) fn hold_max_or_default_s(&self) -> u32 {
+        self.hold_max().map_or(0, whole_seconds)
+    }
+}
+
+impl Rights {
+    /// The longest hold, if the caller may steer `target` only as a vendor. `None`: it may without limits, or not at all.
+    pub fn hold_max(&self, target: Target<'_>) -> Option<Duration> {
+        let containing = || self.grants.iter().filter(|it| Scope::or_whole_city(it.scope.as_ref()).contains(target));
+        if containing().any(|grant| grant.permissions & Permission::Steer.bit() != 0) {
+            return None;
+        }
+        let longest_s = containing().map(|grant| grant.hold_max_s).max()?;
+        (longest_s > 0).then(|| Duration::from_secs(longest_s.into()))
+    }
+
+    /// Whether the caller has the role `vendor` in any scope.
+    pub fn is_vendor(&self) -> bool {
+        self.grants.iter().any(|grant| grant.hold_max_s > 0)
+    }
+
+    /// These rights without a vendor's permission to steer.
+    pub fn without_vendor(&self) -> Self {
+        let grants = self.grants.iter().map(|grant| Grant { hold_max_s: 0, ..grant.clone() });
+        Self { grants: grants.collect(), is_unrestricted: self.is_unrestricted }
+    }
+
+    /// Whether a change of a twin's labels lets the caller hold its values for longer than before.
+    pub(crate) fn loosens_hold(&self, before: Target<'_>, after: Target<'_>) -> bool {
+        let Some(limit) = self.hold_max(before) else { return false };
+        self.allows(Permission::Steer, after) && self.hold_max(after).is_none_or(|later| later > limit)
+    }
+}
+
+fn whole_seconds(time: Duration) -> u32 {
+    u32::try_from(time.as_secs()).expect("a hold is at most a year, or was read from 32 bits")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Identity, Policy, Proof};
+
+    const HOUR: Duration = Duration::from_secs(3_600);
+
+    fn binding(role: &str, district: &str) -> Binding {
+        let scope = Scope { districts: vec![district.to_owned()], ..Scope::default() };
+        Binding { subject: "client:lumen".to_owned(), role: role.to_owned(), scope: Some(scope), ..Binding::default() }
+    }
+
+    fn lamp(name: &str) -> Target<'_> {
+        Target::without_labels(name, "luminaire")
+    }
+
+    #[test]
+    fn the_most_generous_binding_for_a_twin_counts() {
+        let short = binding("vendor", "quay").with_hold_max(HOUR).unwrap();
+        let rights = Rights::of(&[short.clone(), binding("vendor", "park"), binding("operator", "school")]);
+        assert_eq!(rights.hold_max(lamp("quay/1")), Some(HOUR));
+        assert_eq!(rights.hold_max(lamp("park/1")), Some(VENDOR_HOLD_DEFAULT));
+        assert_eq!(rights.hold_max(lamp("school/1")), None);
+        assert!(rights.allows(Permission::Steer, lamp("quay/1")) && !rights.allows(Permission::Steer, lamp("mill/1")));
+        assert_eq!(Rights::of(&[short, binding("operator", "quay")]).hold_max(lamp("quay/1")), None);
+        assert_eq!(rights.gained(lamp("quay/1"), lamp("park/1")), Some(Permission::Steer));
+        assert_eq!(rights.gained(lamp("park/1"), lamp("school/1")), Some(Permission::Steer));
+        assert_eq!(rights.gained(lamp("park/1"), lamp("quay/1")), None);
+    }
+
+    #[test]
+    fn a_program_that_ignores_the_longest_hold_lets_a_vendor_only_read() {
+        let rights = Rights::of(&[binding("vendor", "quay")]);
+        assert_eq!(rights.without_vendor(), Rights::of(&[binding("reader", "quay")]));
+        assert_eq!(rights.only_reading(), rights.without_vendor());
+    }
+
+    #[test]
+    fn granting_again_changes_the_longest_hold() {
+        let admin =
+            Identity { subject: "client:dev".to_owned(), proof: Proof::Certificate.into(), ..Identity::default() };
+        let mut policy = Policy::initial();
+        let short = binding("Vendor", "quay").with_hold_max(HOUR).unwrap();
+        assert_eq!(policy.grant(&admin, binding("vendor", "quay"), 0), Ok(true));
+        assert_eq!(policy.grant(&admin, short.clone(), 0), Ok(true));
+        assert_eq!(policy.grant(&admin, short, 0), Ok(false));
+        assert_eq!(policy.bindings_for("client:lumen").map(Binding::hold_max).collect::<Vec<_>>(), [Some(HOUR)]);
+    }
+
+    #[test]
+    fn a_longest_hold_that_would_not_apply_is_refused() {
+        assert!(binding("operator", "quay").with_hold_max(HOUR).unwrap_err().to_string().contains("`vendor`"));
+        for time in [Duration::ZERO, Duration::from_millis(1_500), VENDOR_HOLD_MAX + HOUR] {
+            assert!(binding("vendor", "quay").with_hold_max(time).is_err(), "{time:?}");
+        }
+    }
+}

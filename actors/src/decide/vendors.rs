@@ -1,0 +1,219 @@
+//! Limits callers who may steer a device only with the role `vendor`: they cannot use the priority `emergency`, their
+//! holds end, and they end or replace only their own values and commands.
+//!
+//! Deliberately not here: whether a caller may steer the device at all, which [`crate::authorization`] checks before.
+
+use std::time::Duration;
+
+use kvarter_access::{Permission, Rights, Target};
+use kvarter_conventions::duration_text;
+
+use crate::authorization::{denial, permission_to_patch};
+use crate::decide::Decider;
+use crate::decide::commands::{holder_of, priority_of, sets};
+use crate::kind::{Attribute, Kind};
+use crate::message::{self, Failure, FailureReason, shard_request::Request};
+use crate::request::VENDORS_VERSION;
+use crate::state::CommandState;
+use crate::state::wishes::{Bound, Place, SAFE_STATE, Wish};
+use crate::{DeviceNumber, Priority, TwinRef};
+use kvarter_control::ValueRef;
+
+const ONLY_OWN: &str = "the role `vendor` ends or replaces only what you have set, so ask an operator of the town";
+
+/// A vendor's request to one device.
+struct Steering<'a> {
+    caller: &'a str,
+    rights: &'a Rights,
+    hold_max: Duration,
+    twin: TwinRef<'a>,
+    kind: &'a Kind,
+}
+
+impl Decider<'_> {
+    /// `FORBIDDEN`: the priority or the hold time is beyond a vendor's limit. `HELD`: the request would end or replace
+    /// what somebody else has set.
+    pub(super) fn check_vendor(&self, request: &Request, rights: &Rights) -> Result<(), Failure> {
+        let (Request::PatchDesired(message::PatchDesired { name, .. })
+        | Request::IssueCommand(message::IssueCommand { name, .. })
+        | Request::CancelCommand(message::CancelCommand { name, .. })
+        | Request::UndoCommand(message::UndoCommand { name, .. })) = request
+        else {
+            return Ok(());
+        };
+        if !rights.is_vendor() {
+            return Ok(());
+        }
+        let twin = self.scratch.required(name)?;
+        let Some(hold_max) = rights.hold_max(twin.access_target()) else { return Ok(()) };
+        if !self.catalog.knows(VENDORS_VERSION) {
+            let text = format!("the role `vendor` needs cluster version {VENDORS_VERSION}: upgrade every node");
+            return Err(Failure::new(FailureReason::Limit, text));
+        }
+        let unknown = || Failure::new(FailureReason::NotFound, format!("kind `{}` is not in the catalog", twin.kind()));
+        let kind = self.catalog.kind(twin.kind()).ok_or_else(unknown)?;
+        let steering = Steering { caller: &self.caller, rights, hold_max, twin, kind };
+        match request {
+            Request::PatchDesired(patch) => steering.check_patch(patch),
+            Request::IssueCommand(command) => steering.check_command(command),
+            Request::CancelCommand(cancel) => steering.check_cancellation(&cancel.id),
+            Request::UndoCommand(undo) => steering.check_undo(&undo.id),
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether a command that has succeeded may hold `wish`. Somebody may have set a value since a vendor issued it.
+    pub(super) fn may_hold(&self, number: DeviceNumber, command: &message::CommandRecord, wish: &Wish) -> bool {
+        let replaced = self.scratch.device(number).and_then(|twin| twin.twin.wishes.at(&wish.place()));
+        !command.is_of_vendor || replaced.is_none_or(|replaced| may_replace(&command.caller, replaced))
+    }
+}
+
+/// The part of the check of a vendor's command that needs no state, so that an order is refused before it starts.
+pub fn check_vendor_command(
+    rights: &Rights,
+    kind: &Kind,
+    target: Target<'_>,
+    command: &message::IssueCommand,
+) -> Result<(), Failure> {
+    let Some(hold_max) = rights.hold_max(target) else { return Ok(()) };
+    check_priority(priority_of(command.priority)?)?;
+    if sets(kind, &command.action).next().is_none() {
+        return Ok(());
+    }
+    check_hold_time(kind.check_hold(&command.action, command.hold_ms)?, hold_max)
+}
+
+impl Steering<'_> {
+    fn check_patch(&self, patch: &message::PatchDesired) -> Result<(), Failure> {
+        let priority = priority_of(patch.priority)?;
+        // Another role of the caller allows the others.
+        let steered = |name: &str| {
+            let is_steered = permission_to_patch(self.kind, patch, name) == Permission::Steer;
+            self.kind.attribute_named(name).filter(|_| is_steered)
+        };
+        for named in &patch.set {
+            let Some(attribute) = steered(&named.name) else { continue };
+            check_priority(priority)?;
+            check_hold_time(patch.for_ms, self.hold_max)?;
+            if named.bound == 0 {
+                self.check_replacement(attribute, priority)?;
+                self.check_overruling(attribute, priority)?;
+            } else {
+                self.check_bound(attribute, priority, named)?;
+            }
+        }
+        let mut released = patch.clear.iter().filter_map(|name| steered(name));
+        released.try_for_each(|attribute| self.check_release(attribute, priority))
+    }
+
+    fn check_command(&self, command: &message::IssueCommand) -> Result<(), Failure> {
+        check_vendor_command(self.rights, self.kind, self.twin.access_target(), command)?;
+        let priority = priority_of(command.priority)?;
+        sets(self.kind, &command.action).try_for_each(|(_, attribute)| self.check_replacement(attribute, priority))
+    }
+
+    fn check_cancellation(&self, id: &str) -> Result<(), Failure> {
+        let foreign = self.twin.command(id).filter(|command| command.caller != self.caller);
+        foreign.map_or(Ok(()), |command| Err(self.foreign_command(command)))
+    }
+
+    fn check_undo(&self, id: &str) -> Result<(), Failure> {
+        let holder = holder_of(id);
+        let foreign = self.twin.wishes().iter().find(|wish| *wish.holder == *holder && !is_own(self.caller, wish));
+        self.refuse_if_any(foreign)
+    }
+
+    fn check_replacement(&self, attribute: &Attribute, priority: Priority) -> Result<(), Failure> {
+        let replaced = self.twin.twin.wishes.at(&Place::exact(attribute.number, priority));
+        self.refuse_if_any(replaced.filter(|replaced| !may_replace(self.caller, replaced)))
+    }
+
+    /// A new value cancels the commands of its priority that wait for a gateway.
+    fn check_overruling(&self, attribute: &Attribute, priority: Priority) -> Result<(), Failure> {
+        let foreign = self.twin.open_commands().find(|command| {
+            command.caller != self.caller
+                && command.state == CommandState::Accepted.to_message()
+                && Priority::from_message(command.priority) == Some(priority)
+                && sets(self.kind, &command.action).any(|(_, set)| set.number == attribute.number)
+        });
+        foreign.map_or(Ok(()), |command| Err(self.foreign_command(command)))
+    }
+
+    /// A bound also limits the value of its own priority, and may win against the opposite bound.
+    fn check_bound(
+        &self,
+        attribute: &Attribute,
+        priority: Priority,
+        named: &message::NamedValue,
+    ) -> Result<(), Failure> {
+        let bound = Bound::from_message(named.bound);
+        let limit = named.value.as_ref().and_then(ValueRef::from_message).and_then(|value| value.number());
+        // The patch itself refuses what is no bound.
+        let Some((bound, limit)) = bound.zip(limit) else { return Ok(()) };
+        let is_outside = |number: f64| if bound == Bound::AtMost { number > limit } else { number < limit };
+        let contradicted = self.values_at(attribute, priority).find(|wish| {
+            wish.bound != bound
+                && !may_replace(self.caller, wish)
+                && wish.value.as_ref().number().is_some_and(is_outside)
+        });
+        self.refuse_if_any(contradicted)
+    }
+
+    /// The holder of a bound releases it, and leaves the value of another holder.
+    fn check_release(&self, attribute: &Attribute, priority: Priority) -> Result<(), Failure> {
+        if self.values_at(attribute, priority).any(|wish| is_own(self.caller, wish)) {
+            return Ok(());
+        }
+        self.refuse_if_any(self.values_at(attribute, priority).next())
+    }
+
+    fn values_at(&self, attribute: &Attribute, priority: Priority) -> impl Iterator<Item = &Wish> {
+        self.twin.wishes().iter().filter(move |wish| wish.attribute == attribute.number && wish.priority == priority)
+    }
+
+    fn refuse_if_any(&self, foreign: Option<&Wish>) -> Result<(), Failure> {
+        let Some(wish) = foreign else { return Ok(()) };
+        let attribute = self.kind.attribute(wish.attribute).map_or("", |attribute| &attribute.name);
+        let held = Failure::held(self.twin.name(), attribute, wish);
+        Err(Failure { message: format!("{ONLY_OWN}: {}", held.message), ..held })
+    }
+
+    fn foreign_command(&self, command: &message::CommandRecord) -> Failure {
+        let text = format!("{ONLY_OWN}: command `{}` to `{}` is not yours", command.id, self.twin.name());
+        Failure::new(FailureReason::Held, text)
+    }
+}
+
+fn check_priority(priority: Priority) -> Result<(), Failure> {
+    if priority != Priority::Emergency {
+        return Ok(());
+    }
+    let text = "the role `vendor` may not use the priority `emergency`: use `operator`, or ask an operator of the town";
+    Err(denial(FailureReason::Forbidden, text))
+}
+
+/// `hold_ms` is 0 for a hold without an end.
+fn check_hold_time(hold_ms: u64, hold_max: Duration) -> Result<(), Failure> {
+    let hold = Duration::from_millis(hold_ms);
+    let asked = match hold {
+        Duration::ZERO => "without an end".to_owned(),
+        _ if hold > hold_max => format!("for {}", duration_text(hold)),
+        _ => return Ok(()),
+    };
+    let longest = duration_text(hold_max);
+    let text = format!(
+        "your role `vendor` may hold a value for at most {longest}, not {asked}: give a hold time, such as `--for {longest}`"
+    );
+    Err(denial(FailureReason::Forbidden, text))
+}
+
+fn is_own(caller: &str, wish: &Wish) -> bool {
+    !caller.is_empty() && (*wish.holder == *caller || wish.caller.as_deref() == Some(caller))
+}
+
+/// Nobody has set the safe state, or the last value that precedes it. Both return when the vendor's value ends.
+fn may_replace(caller: &str, wish: &Wish) -> bool {
+    let precedes_safe_state = wish.priority == Priority::Default && wish.holder.is_empty() && wish.until_us.is_some();
+    is_own(caller, wish) || *wish.holder == *SAFE_STATE || precedes_safe_state
+}

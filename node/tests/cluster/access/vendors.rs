@@ -1,0 +1,88 @@
+//! A vendor's limits from the grant to the refusal, and how many denials a refused command causes.
+use kvarter_api::v1::{Argument, OrderPlan, Priority, StartOrderRequest};
+
+use super::{Program, device, name, register, run, run_failing};
+use crate::fleet::{Fleet, NODES, kvarter};
+
+const LAMP: &str = "quay/lamp-0";
+/// More than the denials that raise an alarm.
+const LAMPS: usize = 25;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_vendor_steers_within_its_limits_and_refused_commands_raise_no_alarm() {
+    let fleet = Fleet::start().await;
+    register(fleet.client(), (0..LAMPS).map(|number| device(&format!("quay/lamp-{number}"), "luminaire", "a"))).await;
+    let vendor = Program::add(&fleet, "lumen", &["vendor --district quay --kind luminaire --hold-max 2h"]).await;
+    limits_are_shown_and_exported(&fleet, &vendor).await;
+    limits_hold(&fleet, &vendor).await;
+    refused_commands_do_not_insist(&fleet).await;
+}
+
+/// Returns all that the command has printed.
+async fn run_as(program: &Program, command: &str, must_succeed: bool) -> String {
+    let output = kvarter().args(command.split(' ')).env("KVARTER_PROFILE", &program.profile).output().await.unwrap();
+    let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert_eq!(output.status.success(), must_succeed, "{command}: {printed}");
+    printed
+}
+
+async fn limits_are_shown_and_exported(fleet: &Fleet, vendor: &Program) {
+    assert!(run_as(vendor, "whoami", true).await.contains("vendor (no emergency, holds up to 2h)"));
+    assert!(run(fleet, &format!("role explain client:lumen steer {LAMP}")).await.contains("for at most 2h"));
+    assert!(run_failing(fleet, "role grant operator client:lumen --hold-max 2h").await.contains("`vendor`"));
+    let file = vendor.profile.with_file_name("settings.yaml");
+    std::fs::write(&file, run(fleet, "config export").await).unwrap();
+    run(fleet, "role revoke vendor client:lumen").await;
+    let is_revoked = async || fleet.client().bindings("client:lumen").await.ok().filter(Vec::is_empty);
+    fleet.eventually("the role is revoked", is_revoked).await;
+    let apply = format!("config apply {}", file.display());
+    let is_granted = async || Some(run(fleet, &apply).await).filter(|said| said.contains("holds up to 2h"));
+    fleet.eventually("the role is granted again", is_granted).await;
+    for node in NODES {
+        let client = vendor.at(fleet, node);
+        let is_known = async || client.caller().await.ok().filter(|caller| !caller.bindings.is_empty());
+        fleet.eventually("the node knows the role", is_known).await;
+    }
+}
+
+async fn limits_hold(fleet: &Fleet, vendor: &Program) {
+    let refusal = async |command: &str| run_as(vendor, command, false).await;
+    let dark = format!("twin set {LAMP} dimmingLevel=0");
+    assert!(refusal(&format!("{dark} --priority emergency --for 1h")).await.contains("use `operator`"));
+    assert!(refusal(&dark).await.contains("`--for 2h`"));
+    assert!(refusal("command send-all set_level level=0 --kind luminaire --for 3h").await.contains("not for 3h"));
+    for priority in ["operator", "default"] {
+        run_as(vendor, &format!("{dark} --priority {priority} --for 2h"), true).await;
+        run_as(vendor, &format!("twin release {LAMP} dimmingLevel --priority {priority}"), true).await;
+    }
+    run(fleet, &format!("twin set {LAMP} dimmingLevel=100 --priority emergency")).await;
+    assert!(refusal(&format!("twin release {LAMP} dimmingLevel --priority emergency")).await.contains("client:dev"));
+
+    let plan = OrderPlan {
+        devices: vec![name(LAMP).into()],
+        kind: "luminaire".to_owned(),
+        action: "set_level".to_owned(),
+        arguments: vec![Argument { name: "level".to_owned(), value: Some(100.0.into()) }],
+        priority: Priority::Emergency.into(),
+        ..OrderPlan::default()
+    };
+    let request = StartOrderRequest { request_id: "storm".to_owned(), plan: Some(plan) };
+    assert!(vendor.client.start_order(request.clone()).await.unwrap_err().to_string().contains("`emergency`"));
+    let order = fleet.client().start_order(request).await.unwrap().name.parse().unwrap();
+    assert!(vendor.client.halt_order(&order).await.unwrap_err().to_string().contains("somebody else"));
+    assert!(vendor.client.undo_order(&order).await.unwrap_err().to_string().contains("somebody else"));
+}
+
+async fn refused_commands_do_not_insist(fleet: &Fleet) {
+    for number in 0..LAMPS {
+        run(fleet, &format!("twin set quay/lamp-{number} dimmingLevel=50")).await;
+    }
+    let reader = Program::add(fleet, "curious", &["reader --district quay --kind luminaire"]).await;
+    let refusal = async |command: &str| run_as(&reader, command, false).await;
+    assert!(refusal("service set quay/lighting off").await.contains("needs the role engineer"));
+    assert!(refusal("twin release-all --kind luminaire").await.contains("25 devices failed"));
+    assert!(refusal("twin retire --kind luminaire --yes").await.contains("25 failed"));
+    let entries = run(fleet, "audit --denied --who client:curious --json").await;
+    let count = |line: &str| serde_json::from_str::<serde_json::Value>(line).unwrap()["count"].as_u64().unwrap_or(1);
+    assert!(entries.lines().map(count).sum::<u64>() <= 3, "{entries}");
+}
