@@ -219,7 +219,7 @@ impl Waste {
         self.dispatcher.dispatch(scope, roster, &errands, &conditions, occasion)
     }
 
-    /// Returns whether the tours of the next working day are those for the present situation.
+    /// Returns whether the tours of today and of the next working day are those for the present situation.
     fn plan_ahead(&mut self, scope: &mut Scope<'_, Self>, town: &Town<'_>, roster: &Roster<'_>) -> bool {
         let plan_hour = scope.setting(waste::PLAN_TIME).unwrap_or_default();
         let dispatched = roster.planned().into_keys().collect();

@@ -10,6 +10,7 @@ use std::io::{self, BufWriter, IsTerminal as _, Write as _};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, bail, ensure};
+use jiff::Zoned;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Kind, Twin};
@@ -82,6 +83,12 @@ impl Day {
                 date.ok_or("write today, tomorrow, next, or a date such as 2026-12-28")
             }
         }
+    }
+
+    /// The next working day is today while one of its tours has yet to begin.
+    fn seen_at(self, now: &Zoned, tours: &[Tour]) -> Self {
+        let is_ahead = |tour: &Tour| tour.bins > 0 && tour.begin > *now && tour.begin.date() == now.date();
+        if matches!(self, Self::Next) && tours.iter().any(is_ahead) { Self::Today } else { self }
     }
 
     /// The tours of this day. It is an error if there are none.
@@ -159,7 +166,8 @@ impl DayArguments {
                 name.short()
             );
         }
-        self.day.select(tours, zone.to_datetime(time::now()).date())
+        let now = time::now().to_zoned(zone.clone());
+        self.day.seen_at(&now, &tours).select(tours, now.date())
     }
 }
 

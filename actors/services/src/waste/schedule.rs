@@ -1,4 +1,5 @@
-//! The tours of the next working day, which are planned from the day before, and kept until their day ends.
+//! The tours of the next working day, which are planned from the day before, and kept until their day ends. A day
+//! that has begun without tours, as when the service is switched on, gets them for what is left of its shifts.
 //!
 //! They are published as derived attributes of trucks and bins. So they also exist while the service advises, and are
 //! never delivered to a truck. A connected truck gets its stops from `dispatch` on the day, with the levels of that day.
@@ -15,13 +16,16 @@ use serde_json::{Value, json};
 use super::Waste;
 use super::bin::{Bin, Horizon};
 use super::town::{DaySearch, Town};
+use super::truck::Truck;
 use crate::calendar::time;
-use crate::dispatch::Roster;
+use crate::dispatch::{Roster, Shift};
 
 /// The tours are planned again at this interval, up to the setting `planTime`. Each plan is a reading of its bins.
 const REPLAN_S: f64 = 6.0 * HOUR_S;
 /// A shift with less time left has no room for a further bin and the way to it. Assumed.
 const ROOM_MIN_S: f64 = 0.5 * HOUR_S;
+/// A tour that is planned during its shift begins at the next multiple of this time.
+const LATE_BEGIN_S: f64 = 0.25 * HOUR_S;
 
 #[derive(Message)]
 pub(super) struct Schedule {
@@ -47,7 +51,7 @@ pub(super) struct DayPlan {
     situation: u64,
     #[prost(double, tag = "3")]
     planned_s: f64,
-    /// It stays advice if the service becomes automatic on its day.
+    /// The service was not automatic when it was planned.
     #[prost(bool, tag = "4")]
     is_advice: bool,
     /// This and the next two: as in [`Horizon`].
@@ -126,7 +130,8 @@ impl Schedule {
         self.today.take_if(|plan| plan.day != today);
     }
 
-    /// Plans the next working day again if that is due. Returns whether the plan is the one for the present situation.
+    /// Plans today or the next working day again if that is due. Returns whether the plans are those for the present
+    /// situation.
     ///
     /// `dispatched`: the bins on the tours of connected trucks. `round_day`: the last round of these trucks.
     pub(super) fn plan(
@@ -135,34 +140,83 @@ impl Schedule {
         plan_hour: f64,
         dispatched: &BTreeSet<&str>,
         round_day: f64,
-        mut surroundings: impl Hasher,
+        mut surroundings: impl Hasher + Clone,
     ) -> bool {
-        let Some((day, begin_s)) = town.working_day_from(town.today() + 1) else {
+        let today = town.today();
+        let next_day = town.working_day_from(today + 1).map(|(day, _)| day);
+        // After a search, the next one waits for a period, so that searches do not fill a processor.
+        let is_free = self.draft.0.is_none();
+        self.finish_search(town, next_day);
+        let round_day = round_day.max(self.round_day as f64);
+
+        let shifts = shifts_left(town);
+        let is_open = self.is_today_open(town);
+        if is_open && shifts.is_empty() {
+            // Its trucks have lost their shifts.
+            self.today.take_if(|plan| plan.is_late(town) && plan.has_stops());
+        } else if is_open {
+            let mut hasher = surroundings.clone();
+            shifts.iter().for_each(|(_, shift)| shift.begin_s.to_bits().hash(&mut hasher));
+            let situation = situation(town, today, hasher);
+            if self.today.as_ref().is_none_or(|plan| plan.situation != situation) {
+                if is_free {
+                    let is_free_bin = |bin: &&Bin<'_>| !dispatched.contains(bin.twin.full_name());
+                    let bins: Vec<Bin<'_>> = town.bins.iter().filter(is_free_bin).copied().collect();
+                    // A round that was due today is still due in a new plan for today.
+                    let round_day = if round_day < today as f64 { round_day } else { 0.0 };
+                    self.draft.0 = Some(Draft::new(town, &bins, &shifts, today, round_day, situation));
+                }
+                return false;
+            }
+        }
+
+        let Some(day) = next_day else {
             self.next = None;
             self.end_search();
             return true;
         };
         let plans_left = ((town.calendar.time_s(day - 1, plan_hour) - town.now_s) / REPLAN_S).ceil();
         (day, whole(plans_left)).hash(&mut surroundings);
-        let situation = situation(town, day, surroundings);
-        let ended = self.draft.0.take_if(|draft| draft.search.search.tours().is_some());
-        // After a search, the next one waits for a period, so that searches do not fill a processor.
-        let is_free = ended.is_none() && self.draft.0.is_none();
-        if let Some(draft) = ended.filter(|draft| draft.plan.day == day) {
-            self.next = Some(draft.finish());
+        if let Some(plan) = self.today.as_ref().filter(|plan| plan.is_late(town) && !plan.is_advice && plan.has_stops())
+        {
+            plan.situation.hash(&mut surroundings);
         }
+        let situation = situation(town, day, surroundings);
         let is_current = self.next.as_ref().is_some_and(|plan| plan.situation == situation);
         if !is_current && is_free {
-            let horizon = town.horizon(day, begin_s, round_day.max(self.round_day as f64));
             let bins = self.after_today(town, dispatched);
-            self.draft.0 = Some(Draft::new(town, &bins, day, horizon, situation));
+            let shifts: Vec<_> = town.trucks.iter().filter_map(|truck| Some((truck, truck.shift(day)?))).collect();
+            self.draft.0 = Some(Draft::new(town, &bins, &shifts, day, round_day, situation));
         }
         is_current
     }
 
+    /// Takes the plan of a search that has ended, if it is still wanted.
+    fn finish_search(&mut self, town: &Town<'_>, next_day: Option<i64>) {
+        let Some(draft) = self.draft.0.take_if(|draft| draft.search.search.tours().is_some()) else { return };
+        if Some(draft.plan.day) == next_day {
+            self.next = Some(draft.finish());
+        } else if draft.plan.day == town.today() && self.is_today_open(town) {
+            if draft.plan.is_round {
+                self.round_day = draft.plan.day;
+            }
+            self.today = Some(draft.finish());
+        }
+    }
+
+    /// Whether today may get other tours. Those that were planned before today may be printed, so they stay, unless
+    /// they were only advice. Later ones stay once the first has begun.
+    fn is_today_open(&self, town: &Town<'_>) -> bool {
+        let Some(plan) = &self.today else { return true };
+        let has_begun = plan.tours.iter().any(|tour| !tour.stops.is_empty() && tour.begin_s <= town.now_s);
+        (plan.is_advice && town.is_automatic) || (plan.is_late(town) && !has_begun)
+    }
+
     /// The bins as they will be once today's tours are driven.
     fn after_today<'a>(&self, town: &Town<'a>, dispatched: &BTreeSet<&str>) -> Vec<Bin<'a>> {
-        let ahead = self.today.iter().flat_map(DayPlan::emptyings).filter(|(_, it)| it.is_ahead(town.now_s));
+        // Nobody has had the time to hand out advice from today.
+        let today = self.today.iter().filter(|plan| !(plan.is_advice && plan.is_late(town)));
+        let ahead = today.flat_map(DayPlan::emptyings).filter(|(_, it)| it.is_ahead(town.now_s));
         let ahead: BTreeMap<u64, Emptying<'_>> = ahead.collect();
         let expected = |bin: &Bin<'a>| match ahead.get(&bin.id) {
             _ if bin.is_inaccessible => *bin,
@@ -232,6 +286,15 @@ impl Schedule {
 impl DayPlan {
     pub(super) fn horizon(&self) -> Horizon {
         Horizon { begin_s: self.begin_s, is_round: self.is_round, next_round_s: self.next_round_s }
+    }
+
+    /// Whether it was planned on its own day.
+    fn is_late(&self, town: &Town<'_>) -> bool {
+        town.calendar.day(self.planned_s) == self.day
+    }
+
+    fn has_stops(&self) -> bool {
+        self.tours.iter().any(|tour| !tour.stops.is_empty())
     }
 
     /// The tours that crews drive by their sheets.
@@ -305,11 +368,21 @@ impl Emptying<'_> {
 }
 
 impl Draft {
-    fn new(town: &Town<'_>, bins: &[Bin<'_>], day: i64, horizon: Horizon, situation: u64) -> Self {
+    /// `round_day`: that of the last round.
+    fn new(
+        town: &Town<'_>,
+        bins: &[Bin<'_>],
+        shifts: &[(&Truck<'_>, Shift)],
+        day: i64,
+        round_day: f64,
+        situation: u64,
+    ) -> Self {
+        let begin_s = shifts.iter().map(|(_, shift)| shift.begin_s).fold(f64::INFINITY, f64::min);
+        let horizon = town.horizon(day, begin_s, round_day);
         let mut tours = Vec::new();
         let mut vehicles = Vec::new();
-        for truck in &town.trucks {
-            let Some(vehicle) = truck.shift(day).and_then(|shift| truck.vehicle(shift)) else { continue };
+        for (truck, shift) in shifts {
+            let Some(vehicle) = truck.vehicle(*shift) else { continue };
             tours.push(PlannedTour {
                 truck: truck.twin.full_name().to_owned(),
                 is_sheet: !truck.is_connected,
@@ -361,6 +434,20 @@ impl Draft {
         }
         stops
     }
+}
+
+/// What is left of today's shifts. During its shift, a truck with a gateway or a phone gets its stops from `dispatch`.
+fn shifts_left<'t, 'a>(town: &'t Town<'a>) -> Vec<(&'t Truck<'a>, Shift)> {
+    let left = |truck: &'t Truck<'a>| {
+        let shift = truck.shift(town.today())?;
+        if shift.begin_s > town.now_s {
+            return Some((truck, shift));
+        }
+        let begin_s = ((town.now_s / LATE_BEGIN_S).floor() + 1.0) * LATE_BEGIN_S;
+        let needs_sheet = !truck.is_connected && !truck.is_on_duty;
+        (needs_sheet && shift.end_s - begin_s >= ROOM_MIN_S).then_some((truck, Shift { begin_s, ..shift }))
+    };
+    town.trucks.iter().filter_map(left).collect()
 }
 
 /// Completes a hash of everything whose change needs new tours for `day` at once. Levels are not part of it, except for

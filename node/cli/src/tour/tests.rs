@@ -82,3 +82,13 @@ fn a_day_without_tours_names_the_day_that_has_some() {
     let error = Day::Tomorrow.select(tours(), saturday).err().unwrap().to_string();
     assert!(error.starts_with("no tours are planned for 2026-01-04, but for 2026-01-06."), "{error}");
 }
+
+#[test]
+fn the_next_day_is_today_until_its_tour_begins() {
+    let tours = tours();
+    let is_today = |minutes: i64| {
+        let now = &tours[0].begin + jiff::SignedDuration::from_mins(minutes);
+        matches!(Day::Next.seen_at(&now, &tours), Day::Today)
+    };
+    assert_eq!([-10, 10].map(is_today), [true, false]);
+}

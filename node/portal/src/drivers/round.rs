@@ -21,6 +21,17 @@ pub(super) struct Round {
     /// Stops of today that have left the tour when it was planned again.
     pub(super) earlier: usize,
     pub(super) tasks: Vec<Task>,
+    pub(super) next: Option<NextTour>,
+}
+
+/// A tour that is planned, but is not the present one.
+#[derive(Debug, PartialEq)]
+pub(super) struct NextTour {
+    pub(super) begin: Timestamp,
+    pub(super) bins: usize,
+    pub(super) length_km: f64,
+    /// Otherwise the truck gets its stops through a gateway when its shift begins.
+    pub(super) is_binding: bool,
 }
 
 #[derive(Debug, Default)]

@@ -3,7 +3,7 @@
 use kvarter_conventions::Point;
 use maud::{Markup, html};
 
-use super::round::{Round, State, Task, dotted};
+use super::round::{NextTour, Round, State, Task, dotted};
 use super::route;
 use crate::{Answer, Page, Visit, icon, say, xml_text};
 
@@ -57,6 +57,8 @@ pub(super) async fn page(visit: &Visit, round: &Round, notices: &Markup) -> Answ
 fn finished(visit: &Visit, round: &Round) -> Markup {
     let heading = if !round.tasks.is_empty() || round.earlier > 0 {
         visit.pick("Nothing is left", "Der er ikke mere")
+    } else if round.next.is_some() {
+        visit.pick("Your tour has not begun", "Din tur er ikke begyndt")
     } else if round.is_tour {
         visit.pick("No tour right now", "Ingen tur lige nu")
     } else {
@@ -64,7 +66,34 @@ fn finished(visit: &Visit, round: &Round) -> Markup {
     };
     html! {
         h2.big { (heading) }
-        p.quiet { (visit.pick("New work appears here by itself.", "Nye opgaver vises her af sig selv.")) }
+        @if let Some(next) = &round.next {
+            (next_tour(visit, next))
+        } @else {
+            p.quiet { (visit.pick("New work appears here by itself.", "Nye opgaver vises her af sig selv.")) }
+        }
+    }
+}
+
+fn next_tour(visit: &Visit, tour: &NextTour) -> Markup {
+    let day = visit.day(tour.begin);
+    let clock = visit.clock(tour.begin);
+    let begin = say!(visit, "Next tour: {day} at {clock}", "Næste tur: {day} kl. {clock}");
+    let bins = match tour.bins {
+        1 => visit.pick("1 bin", "1 beholder").to_owned(),
+        count => say!(visit, "{count} bins", "{count} beholdere"),
+    };
+    let length = format!("{:.1} km", tour.length_km).replace('.', visit.pick(".", ","));
+    let stops = if tour.is_binding {
+        visit.pick("Its stops appear here on that day.", "Stoppene vises her på dagen.")
+    } else {
+        visit.pick(
+            "This is a forecast. The stops come when the shift begins.",
+            "Dette er en prognose. Stoppene kommer, når vagten begynder.",
+        )
+    };
+    html! {
+        p id="next-tour" { strong { (begin) } br; (dotted(&[&bins, &length])) }
+        p.quiet { (stops) }
     }
 }
 

@@ -9,6 +9,7 @@ const BINS: [(f64, f64, f64); 3] = [(900.0, 0.95, 0.2), (950.0, 0.95, 0.2), (1e3
 #[test]
 fn a_link_gives_a_truck_without_a_sheet_a_tour_at_once_and_marked_bins_leave_it() {
     let mut town = town(&["a/one"], &BINS);
+    town.set("a/one", fleet_vehicle::DAYS_OFF, "[]");
     town.advance(Duration::from_hours(7));
     give_link(&mut town, "a/one");
     plan(&mut town);

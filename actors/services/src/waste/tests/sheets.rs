@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use super::*;
 
-/// Like [`city`], with trucks that report nothing and whose shifts begin at 06:00. It is Monday at 01:00.
+/// Like [`city`], with trucks that report nothing and whose shifts begin at 06:00. It is Monday at 01:00, their
+/// day off.
 pub(super) fn town(trucks: &[&str], bins: &[(f64, f64, f64)]) -> Harness {
     let mut town = city(bins);
     town.retire("a/truck");
@@ -14,6 +15,7 @@ pub(super) fn town(trucks: &[&str], bins: &[(f64, f64, f64)]) -> Harness {
         town.register::<FleetVehicle>(truck, Some(at(0.0)));
         town.set(truck, fleet_vehicle::SERVICE_PROVIDED, ServiceProvided::GarbageCollection);
         town.set(truck, SHIFT_START, 6.0);
+        town.set(truck, DAYS_OFF, r#"["monday"]"#);
     }
     town
 }
@@ -47,6 +49,45 @@ fn a_truck_without_a_gateway_gets_tomorrows_tour_in_either_mode_and_no_desired_s
     }
 }
 
+/// A truck that works each day from 06:00 to 14:00, and a bin that is nearly full.
+fn working_town() -> Harness {
+    let mut town = town(&["a/one"], &[(900.0, 0.9, 0.2)]);
+    town.set("a/one", DAYS_OFF, "[]");
+    town
+}
+
+#[test]
+fn the_day_on_which_the_service_becomes_automatic_gets_a_tour_for_what_is_left_of_its_shift() {
+    let cases = [(0, "06:00."), (7, "08:15."), (13, "06:00 on 6 January."), (24, "06:00."), (31, "08:15.")];
+    for (hours, begin) in cases {
+        for before in [Mode::Off, Mode::Advise] {
+            let mut town = working_town();
+            town.set_mode("city/waste", before);
+            plan(&mut town);
+            town.advance(Duration::from_hours(hours));
+            town.set_mode("city/waste", Mode::Automatic);
+            plan(&mut town);
+            let reason = town.reason("a/one");
+            assert!(reason.starts_with("Empties 1 bin") && reason.ends_with(begin), "{hours} h, {before:?}: {reason}");
+            assert!(tours(&town, "a/one").contains(&"1 binding".to_owned()), "{hours} h, {before:?}");
+        }
+    }
+}
+
+#[test]
+fn a_tour_that_was_planned_on_its_day_takes_new_bins_until_it_begins() {
+    for (hours, expected) in [(4, ["2 binding", "0 binding"]), (6, ["1 binding", "1 binding"])] {
+        let mut town = working_town();
+        plan(&mut town);
+        town.advance(Duration::from_hours(hours));
+        town.register::<WasteContainer>("b/new", Some(at(800.0)));
+        town.report("b/new", FILLING_LEVEL, 0.99);
+        town.restart();
+        plan(&mut town);
+        assert_eq!(tours(&town, "a/one"), expected, "after {hours} h");
+    }
+}
+
 #[test]
 fn new_levels_change_tomorrows_tour_only_until_the_plan_time_also_after_a_restart() {
     let mut town = town(&["a/one"], &[(900.0, 0.0, 0.1), (-900.0, 0.0, 0.1), (500.0, 0.0, 0.1)]);
@@ -77,11 +118,12 @@ fn a_bin_counts_as_emptied_by_its_sheet_until_its_sensor_says_otherwise() {
 
 #[test]
 fn only_a_binding_sheet_keeps_its_bins_from_a_connected_truck() {
-    for (mode, taken) in [(Mode::Automatic, 0), (Mode::Advise, 1)] {
+    // After its shift, a truck whose tour was only advice gets no binding one.
+    for (mode, hours, taken) in [(Mode::Automatic, 24, 0), (Mode::Advise, 38, 1)] {
         let mut town = town(&["a/one"], &[(900.0, 0.9, 0.5)]);
         town.set_mode("city/waste", mode);
         plan(&mut town);
-        town.advance(DAY);
+        town.advance(Duration::from_hours(hours));
         town.set_mode("city/waste", Mode::Automatic);
         add_vehicle(&mut town, "c/connected", ServiceProvided::GarbageCollection, 0.0);
         plan(&mut town);
@@ -94,7 +136,10 @@ fn a_connected_truck_gets_a_forecast_before_its_shift_and_stops_in_it() {
     let mut town = city(&[(900.0, 0.9, 0.5)]);
     town.set("a/truck", SHIFT_START, 6.0);
     plan(&mut town);
-    assert_eq!((tours(&town, "a/truck"), stops(&town, "a/truck")), (vec!["1 forecast".to_owned()], vec![]));
+    assert_eq!(
+        (tours(&town, "a/truck"), stops(&town, "a/truck")),
+        (vec!["1 forecast".to_owned(), "0 forecast".to_owned()], vec![])
+    );
     town.advance(Duration::from_hours(5));
     drive(&mut town, "a/truck", 0.0);
     plan(&mut town);
@@ -104,7 +149,7 @@ fn a_connected_truck_gets_a_forecast_before_its_shift_and_stops_in_it() {
 #[test]
 fn the_tours_are_those_of_the_next_day_with_a_shift() {
     let mut town = town(&["a/one"], &[(900.0, 0.9, 0.5)]);
-    town.set("a/one", DAYS_OFF, r#"["tuesday","wednesday"]"#);
+    town.set("a/one", DAYS_OFF, r#"["monday","tuesday","wednesday"]"#);
     plan(&mut town);
     assert_eq!(
         town.reason("a/one"),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use jiff::Timestamp;
+use jiff::{Timestamp, Zoned};
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, Twin, Value, value};
 use kvarter_conventions::{Point, short};
@@ -11,7 +11,7 @@ use kvarter_routing::{Action, Stop, StopId};
 use kvarter_tours::plan;
 
 use super::{Plan, record_of};
-use crate::drivers::round::{Round, State, Task, dotted};
+use crate::drivers::round::{NextTour, Round, State, Task, dotted};
 use crate::drivers::sentences::{Description, Templates};
 use crate::{Content as _, Listed, Problem, Visit, in_words, say};
 
@@ -67,7 +67,19 @@ pub(super) async fn read(visit: &Visit, name: &DeviceName) -> Result<Plan, Probl
     Ok(Plan { round, is_sheet })
 }
 
-/// Returns whether the vehicle has one.
+/// The first tour with stops that has yet to begin, apart from today's sheet. Advice is no tour for a driver.
+fn next_tour(tours: &[plan::Tour], now: &Zoned) -> Option<NextTour> {
+    let is_next = |tour: &&plan::Tour| match tour.status.as_str() {
+        "binding" => tour.begin.date() > now.date(),
+        "forecast" => tour.begin > *now,
+        _ => false,
+    };
+    let tour = tours.iter().filter(is_next).find(|tour| tour.bins > 0)?;
+    let is_binding = tour.status == "binding";
+    Some(NextTour { begin: tour.begin.timestamp(), bins: tour.bins, length_km: tour.length_km, is_binding })
+}
+
+/// Adds its sheet of today and its next tour. Returns whether it has such a sheet.
 async fn add_sheet(visit: &Visit, truck: &Twin, round: &mut Round) -> Result<bool, Problem> {
     let kinds = visit.city().kinds().await?;
     let attribute = |kind: &str, name: &str| {
@@ -75,6 +87,7 @@ async fn add_sheet(visit: &Visit, truck: &Twin, round: &mut Round) -> Result<boo
     };
     let mut tours =
         plan::read_tours(std::slice::from_ref(truck), attribute("fleet_vehicle", "plannedTours")?, &visit.zone);
+    round.next = next_tour(&tours, &visit.now.to_zoned(visit.zone.clone()));
     tours.retain(|tour| tour.status == "binding" && visit.is_today(tour.begin.timestamp()));
     let Some(end) = tours.first().map(|tour| tour.end.timestamp()) else { return Ok(false) };
     let bins = visit.city().all::<Bin>().await?;
@@ -162,4 +175,37 @@ fn task_for(visit: &Visit, action: Action) -> Task {
 /// Many bins share a street, so one without a title also has its name.
 fn title_of(bin: &Device) -> String {
     if bin.title().is_empty() { dotted(&[plan::address(bin), &in_words(&bin.name)]) } else { bin.title().to_owned() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(day: u8, hour: u8) -> Zoned {
+        format!("2027-01-{day:02}T{hour:02}:00[UTC]").parse().unwrap()
+    }
+
+    #[test]
+    fn the_next_tour_is_the_first_later_one_with_stops_that_is_no_advice() {
+        let tour = |day, bins, status: &str| plan::Tour {
+            truck: Device::default(),
+            begin: at(day, 6),
+            end: at(day, 8),
+            planned: at(4, 0),
+            bins,
+            length_km: 2.5,
+            status: status.to_owned(),
+            stops: Vec::new(),
+        };
+        let cases = [
+            ([tour(5, 3, "binding"), tour(8, 2, "binding")], Some(8)),
+            ([tour(5, 3, "forecast"), tour(6, 2, "forecast")], Some(5)),
+            ([tour(5, 3, "binding"), tour(6, 0, "binding")], None),
+            ([tour(5, 3, "advice"), tour(6, 2, "advice")], None),
+        ];
+        for (tours, day) in cases {
+            let begin = next_tour(&tours, &at(5, 1)).map(|next| next.begin);
+            assert_eq!(begin, day.map(|day| at(day, 6).timestamp()));
+        }
+    }
 }
