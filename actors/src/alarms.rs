@@ -4,6 +4,7 @@
 //! gets one alarm, even if it is in several districts. People acknowledge and shelve alarms by attributes of the record.
 
 mod records;
+mod stages;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -62,7 +63,7 @@ impl Service for Alarms {
         let alarms: Vec<Alarm<'_>> = city.twins().into_iter().map(Alarm).collect();
         let active: Vec<Alarm<'_>> = alarms.iter().copied().filter(|alarm| alarm.is_active()).collect();
         let mut findings = std::mem::take(&mut self.findings.0);
-        let conditions = by_key(std::mem::take(&mut findings.conditions));
+        let mut conditions = by_key(std::mem::take(&mut findings.conditions));
         let mut starts = std::mem::take(&mut self.more_timers.0);
         starts.append(&mut self.timers);
         let mut run = Run {
@@ -74,8 +75,11 @@ impl Service for Alarms {
             records: Records::new(&alarms),
         };
 
-        let (overflows, others): (Vec<_>, Vec<_>) = active.iter().partition(|alarm| alarm.0.rule() == Some(OVERFLOW));
-        let new = run.update(city, &others, conditions);
+        let (overflows, others): (Vec<Alarm<'_>>, Vec<Alarm<'_>>) =
+            active.iter().partition(|alarm| alarm.0.rule() == Some(OVERFLOW));
+        let mut unchanged = others.clone();
+        run.change_stages(city, &mut unchanged, &mut conditions);
+        let new = run.update(city, &unchanged, conditions);
         let due = run.due(new);
         let deferred = run.raise_most_urgent(city, &others, due);
         for overflow in run.update(city, &overflows, overflow(deferred)).into_values() {
@@ -178,7 +182,7 @@ impl Run<'_, '_> {
                 continue;
             }
             let has_lasted = self.timers.run(&key, condition.lasting_s.into(), severity_rank(&condition.severity));
-            if has_lasted && !condition.is_easing && !self.records.is_held_cleared(&key) {
+            if has_lasted && !condition.is_easing && !self.records.is_held_cleared(&condition) {
                 due.push(condition);
             }
         }

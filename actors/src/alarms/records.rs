@@ -7,6 +7,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use kvarter_control::kinds::{self, alarm};
 use kvarter_control::{Attribute, TEXT_BYTES_MAX, Twin, Value, record_name, truncate};
 
+use super::stages::first_stage;
 use crate::kind::severity_rank;
 use crate::message::Condition;
 
@@ -57,6 +58,11 @@ impl<'a> Alarm<'a> {
         self.0.status() == Some(alarm::Status::Active)
     }
 
+    /// Whether a person has set its status.
+    fn is_held(self) -> bool {
+        self.0.overridden(alarm::STATUS).is_some()
+    }
+
     pub(super) fn is_acknowledged(self) -> bool {
         self.has_since_raised(alarm::ACKNOWLEDGED_AT)
     }
@@ -94,6 +100,21 @@ impl<'a> Alarm<'a> {
         content.extend(members(condition).into_iter().filter(|new| !known.iter().flatten().any(|old| old == new)));
         content
     }
+
+    /// What makes it the alarm of another stage. With a higher severity it is raised anew, so that it has to be
+    /// acknowledged again.
+    pub(super) fn at_stage(self, condition: &Condition, now_s: f64) -> Content {
+        let mut content = vec![alarm::RULE.with(&condition.rule), severity(condition), description(condition)];
+        if severity_rank(&condition.severity) > self.severity_rank() {
+            content.extend([alarm::RAISED_AT.with(now_s), alarm::ESCALATED.with(false)]);
+        }
+        content
+    }
+}
+
+/// All stages of an alarm share one record.
+fn record_key(rule: &str, cause: &str) -> String {
+    key(first_stage(rule), cause)
 }
 
 /// Finds the record for a new alarm.
@@ -104,15 +125,17 @@ pub(super) struct Records<'a> {
 
 impl<'a> Records<'a> {
     pub(super) fn new(alarms: &[Alarm<'a>]) -> Self {
-        let cleared = alarms.iter().filter(|alarm| !alarm.is_active()).map(|alarm| (alarm.key(), *alarm));
+        let cleared = alarms.iter().filter(|alarm| !alarm.is_active());
+        let cleared = cleared.map(|alarm| (record_key(alarm.rule(), alarm.cause()), *alarm));
         // A record without a status was never filled.
         let filled = alarms.iter().filter(|alarm| alarm.0.status().is_some());
         Self { cleared: cleared.collect(), names: filled.map(|alarm| alarm.name().to_owned()).collect() }
     }
 
     /// Whether a person keeps this alarm cleared, so that the service cannot raise it.
-    pub(super) fn is_held_cleared(&self, key: &str) -> bool {
-        self.cleared.get(key).is_some_and(|alarm| alarm.0.overridden(alarm::STATUS).is_some())
+    pub(super) fn is_held_cleared(&self, condition: &Condition) -> bool {
+        let earlier = self.cleared.get(&record_key(&condition.rule, &condition.cause));
+        earlier.is_some_and(|alarm| alarm.is_held() && alarm.rule() == condition.rule)
     }
 
     /// The name and the content of the record that raises an alarm for `condition`.
@@ -126,7 +149,8 @@ impl<'a> Records<'a> {
             description(condition),
         ];
         content.extend(members(condition));
-        let earlier = self.cleared.get(&key).copied();
+        let earlier = self.cleared.get(&record_key(&condition.rule, &condition.cause)).copied();
+        let earlier = earlier.filter(|alarm| !alarm.is_held() || alarm.rule() == condition.rule);
         let returned_s = now_s - f64::from(condition.lasting_s);
         let cleared_s = earlier.and_then(|alarm| alarm.0.cleared_at());
         if cleared_s.is_none_or(|cleared_s| returned_s - cleared_s > f64::from(RETURN_S)) {

@@ -88,6 +88,58 @@ fn a_cause_in_two_shards_is_one_alarm_until_it_is_over() {
     assert_eq!(city.names().len(), 1);
 }
 
+/// These rules of one gauge, with the severities and the delay of `flood_level`.
+fn water(rules: &[&str]) -> Vec<Condition> {
+    let of_rule = |rule: &&str| match *rule {
+        "rising" => Condition::new(rule, "medium", "a/gauge", "rises"),
+        "flood" => Condition::new(rule, "critical", "a/gauge", "floods"),
+        "high_water" => Condition { lasting_s: 30, ..condition(rule, "a/gauge") },
+        _ => condition(rule, "a/gauge"),
+    };
+    rules.iter().map(of_rule).collect()
+}
+
+const GAUGE: &str = "city/rising-a-gauge";
+
+#[test]
+fn one_rise_of_water_is_one_alarm_at_its_highest_stage() {
+    let mut city = City::new();
+    let all = ["rising", "rising_fast", "high_water", "flood"];
+    let steps: [(&[&str], &str); 6] = [
+        (&all[..1], "rising"),
+        (&all[..3], "rising_fast"),
+        (&all[..3], "high_water"),
+        (&all, "flood"),
+        (&all[2..3], "high_water"),
+        (&all[2..3], "high_water"),
+    ];
+    for ((rules, stage), now_s) in steps.into_iter().zip((0..).step_by(60)) {
+        tick(&mut city, now_s, water(rules));
+        assert_eq!(city.names(), [GAUGE]);
+        assert_eq!((is_active(&city, GAUGE), text(&city, GAUGE, alarm::RULE)), (true, stage), "after {now_s} s");
+    }
+    tick(&mut city, 400, vec![]);
+    assert!(!is_active(&city, GAUGE));
+    tick(&mut city, 4_000, water(&all));
+    assert_eq!((city.names().len(), text(&city, GAUGE, alarm::RULE)), (1, "flood"));
+}
+
+#[test]
+fn a_flood_is_not_hidden_by_an_acknowledged_or_shelved_warning() {
+    for is_shelved in [false, true] {
+        let mut city = City::new();
+        tick(&mut city, 0, water(&["rising"]));
+        city.acknowledge(GAUGE);
+        if is_shelved {
+            city.harness.set(GAUGE, alarm::SHELVED_UNTIL, START.seconds() + 3_600.0);
+        }
+        for now_s in [60, 120, 180] {
+            tick(&mut city, now_s, water(&["rising", "flood"]));
+        }
+        assert_eq!([alarms::ACTIVE, alarms::UNACKNOWLEDGED].map(|it| city.harness.metric(it)), [Some(1); 2]);
+    }
+}
+
 #[test]
 fn a_condition_becomes_an_alarm_when_it_has_lasted() {
     let mut city = City::new();

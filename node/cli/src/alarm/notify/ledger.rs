@@ -108,6 +108,10 @@ impl Ledger {
                 if known.description.is_empty() {
                     *known = Alarm { raised_s: known.raised_s, state: known.state, ..alarm.clone() };
                 }
+                if known.raised_s != alarm.raised_s && known.rule != alarm.rule && alarm.state == State::Active {
+                    // It has reached a higher stage, which must not look like its end.
+                    return Some(Change { event: Event::Raised, alarm: alarm.clone() });
+                }
                 if known.raised_s != alarm.raised_s {
                     // It ended and was raised again between two polls.
                     return Some(Change::ended(known, alarm.raised_s));
