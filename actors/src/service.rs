@@ -36,7 +36,8 @@ use kvarter_control::{Class, Forecast, Quality, Role};
 
 use crate::request::SERVICE_TIMES_VERSION;
 use crate::shard::ShardContext;
-use crate::{Attribute, Catalog, ShardState};
+use crate::state::wishes::Wish;
+use crate::{Attribute, Catalog, Priority, ShardState};
 
 pub(crate) use city_actor::CityActor;
 pub(crate) use city_reader::{CityReader, SendBatch};
@@ -78,6 +79,13 @@ fn with_context<T>(shard: &ShardContext, work: impl FnOnce(ServiceContext<'_>) -
     let catalog = shard.catalog.borrow().clone();
     let forecast = shard.forecast.borrow().clone();
     work(ServiceContext::new(&view.state, &catalog, &shard.time_zone, &forecast))
+}
+
+/// Changes when people change a service's settings. What other services set for it waits for its next period.
+fn settings_hash<'a>(wishes: impl Iterator<Item = &'a Wish>) -> u64 {
+    let of_people = wishes.filter(|wish| !matches!(wish.priority, Priority::Service | Priority::Limit));
+    let words = of_people.flat_map(|wish| [wish.attribute.0.into(), wish.value.as_ref().fingerprint()]);
+    xxhash_rust::xxh3::xxh3_64(&words.flat_map(u64::to_le_bytes).collect::<Vec<u8>>())
 }
 
 fn role(attribute: &Attribute) -> Role {

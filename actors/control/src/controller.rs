@@ -120,6 +120,8 @@ pub trait Controller: Send {
     /// Empty if it has nothing about the device.
     fn encode_item(&self, id: TwinId) -> Vec<u8>;
     fn forget(&mut self, id: TwinId);
+    /// An instance with the same stored state and items.
+    fn duplicate(&self) -> Box<dyn Controller>;
 
     /// `id`: the device, whose item is changed; `None` for a service of the city.
     fn on_reading(&mut self, id: Option<TwinId>, reading: &Reading<'_>, time_zone: &TimeZone);
@@ -220,6 +222,18 @@ impl<S: Service> Controller for Guarded<S> {
 
     fn forget(&mut self, id: TwinId) {
         self.items.remove(&id);
+    }
+
+    fn duplicate(&self) -> Box<dyn Controller> {
+        fn copy<M: Message + Default>(message: &M) -> M {
+            M::decode(&*message.encode_to_vec()).expect("it was just encoded")
+        }
+        Box::new(Self {
+            service: copy(&self.service),
+            items: self.items.iter().map(|(id, memory)| (*id, copy(memory))).collect(),
+            inputs: Arc::clone(&self.inputs),
+            input_clock: InputClock::default(),
+        })
     }
 
     fn on_reading(&mut self, id: Option<TwinId>, reading: &Reading<'_>, time_zone: &TimeZone) {

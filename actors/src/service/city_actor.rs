@@ -32,8 +32,9 @@ use crate::service::city_router::{Sources, sources};
 use crate::service::computation::compute;
 use crate::service::problems::{failure_cause, failure_report, is_lasting, panic_cause};
 use crate::service::warnings::{Topic, Warnings};
-use crate::service::{CITY, ListedTwins, SendBatch, step};
+use crate::service::{CITY, ListedTwins, SendBatch, settings_hash, step};
 use crate::shard::ShardContext;
+use crate::state::wishes::Wish;
 
 /// The first run is earlier, so that a new cluster soon shows results.
 const FIRST_INTERVAL: Duration = Duration::from_secs(5);
@@ -46,6 +47,9 @@ const READ_MAX: Duration = Duration::from_secs(10);
 
 /// Between two runs, local feeds are read at this interval, while even a busy shard still has the entries in memory.
 const LISTEN_INTERVAL: Duration = Duration::from_millis(200);
+
+/// A service with a longer period looks for new settings at this interval, and then runs at once.
+const SETTINGS_INTERVAL: Duration = Duration::from_secs(15);
 
 pub(crate) struct CityActor;
 
@@ -76,6 +80,8 @@ pub(crate) struct Running {
     skips_readings: bool,
     /// As of the last run.
     sources: BTreeMap<ShardId, Arc<Sources>>,
+    /// Of its settings in the last run.
+    settings_hash: u64,
 }
 
 impl Actor for CityActor {
@@ -104,6 +110,7 @@ impl Actor for CityActor {
             decided: Time::default(),
             sources: BTreeMap::new(),
             skips_readings: is_quarantined,
+            settings_hash: 0,
         })
     }
 
@@ -126,14 +133,7 @@ impl Actor for CityActor {
 impl Running {
     /// Waits for the next run, runs the service, and lets it compute.
     async fn turn(&mut self) -> std::io::Result<()> {
-        let due = Instant::now() + self.interval;
-        self.interval = self.service.period;
-        while !self.sources.is_empty() && Instant::now() + LISTEN_INTERVAL < due {
-            sleep(LISTEN_INTERVAL).await;
-            self.listen().await;
-        }
-        self.sources.clear();
-        sleep_until(due).await;
+        self.wait().await;
         let Some(city) = self.ctx.city.upgrade() else { return Ok(()) };
         if self.ctx.cluster.meta().version() < RECORDS_VERSION {
             return Ok(());
@@ -158,6 +158,41 @@ impl Running {
         self.memory.controller = controller;
         self.ctx.counters.add_service_time(self.service.kind, time);
         Ok(())
+    }
+
+    /// Processes readings until the next run is due, or its settings have changed.
+    async fn wait(&mut self) {
+        let due = Instant::now() + self.interval;
+        self.interval = self.service.period;
+        loop {
+            let next = due.min(Instant::now() + SETTINGS_INTERVAL);
+            while !self.sources.is_empty() && Instant::now() + LISTEN_INTERVAL < next {
+                sleep(LISTEN_INTERVAL).await;
+                self.listen().await;
+            }
+            sleep_until(next).await;
+            if next == due || self.has_new_settings().await {
+                break;
+            }
+        }
+        self.sources.clear();
+    }
+
+    async fn has_new_settings(&mut self) -> bool {
+        let (Some(city), Some(home), Some(_)) = (self.ctx.city.upgrade(), self.home(), self.stored) else {
+            return false;
+        };
+        let mut own = Vec::new();
+        // The next run reports a failure.
+        let is_listed = list(&city, home, self.service.kind, Listing::Own, &mut own).await.is_ok();
+        is_listed && self.hash_settings(&own) != self.settings_hash
+    }
+
+    /// `twins` must include its own.
+    fn hash_settings(&self, twins: &[message::Twin]) -> u64 {
+        let own = twins.iter().rfind(|twin| twin.name == self.name);
+        let wishes: Vec<Wish> = own.iter().flat_map(|own| &own.desired).filter_map(Wish::from_message).collect();
+        settings_hash(wishes.iter())
     }
 
     /// Logs why the service cannot run, and writes that to its twin. A service without a twin gets one only for a
@@ -248,6 +283,7 @@ impl Running {
         let index = list(city, home, self.service.kind, Listing::Own, &mut twins).await?;
         let now = self.ctx.ports.clock.now();
         let mode = self.mode(&twins, &catalog);
+        self.settings_hash = self.hash_settings(&twins);
         // Dropping the twins takes long, too.
         let (step, elsewhere) = blocking(|| self.decide(&std::mem::take(&mut twins), mode, &catalog, now)).await;
         let cursor = Some(message::LogPosition { index, ordinal: 0 });

@@ -20,7 +20,7 @@ use crate::service::district_twins::{DistrictTwins, Members};
 use crate::service::event_time::EventTime;
 use crate::service::problems::Problems;
 use crate::service::router::{Batch, Event, runs_with};
-use crate::service::{ServiceContext, step};
+use crate::service::{ServiceContext, settings_hash, step};
 
 /// A changed state without new desired values is stored this long after the last step.
 const CHANGE_INTERVAL: Duration = Duration::from_secs(2);
@@ -30,6 +30,9 @@ const SIGN_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Between decisions, the required inputs of live devices are checked at this interval, and those of a replay are not.
 const GUARD_INTERVAL: Duration = Duration::from_secs(10);
+
+/// With a shorter period, new settings wait for the next one.
+const SETTINGS_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// The stored state of an instance.
 #[derive(Clone, PartialEq, Message)]
@@ -47,6 +50,9 @@ struct StoredInstance {
     /// As in [`EventTime`].
     #[prost(uint64, optional, tag = "5")]
     live_delay_s: Option<u64>,
+    /// Of the settings with which it has last decided.
+    #[prost(fixed64, optional, tag = "6")]
+    settings_hash: Option<u64>,
 }
 
 /// What the next step commits.
@@ -100,6 +106,8 @@ pub(super) struct Instance {
     has_failed: bool,
     /// The service has reported its status after the last change of its devices.
     has_current_status: bool,
+    /// As in [`StoredInstance`].
+    settings_hash: Option<u64>,
 }
 
 impl Instance {
@@ -150,6 +158,7 @@ impl Instance {
             problems,
             has_failed: false,
             has_current_status: false,
+            settings_hash: stored.settings_hash,
         };
         if has_twin {
             instance.restore_items(ctx, now);
@@ -196,6 +205,7 @@ impl Instance {
         self.finish_import(ctx);
         self.time.pass_silence(Time(now.0));
         self.decide(ctx);
+        self.apply_settings(ctx);
         self.guard(ctx, Time(now.0));
         self.report_status(ctx);
     }
@@ -286,13 +296,41 @@ impl Instance {
         }
         let Some(period) = self.time.begin_period() else { return };
         self.pending.has_period = true;
+        self.settings_hash = Some(self.hash_settings(ctx));
         if self.mode(ctx) == Mode::Off {
             self.problems.set_standing(&[]);
             return;
         }
         let decisions = self.run(ctx, period.begin, period.elapsed, |controller, ctx| controller.decide(ctx));
-        self.problems.set_standing(&decisions.problems);
         decisions.losses.iter().for_each(|loss| self.problems.add_loss(loss, ctx.state.time()));
+        self.add_decisions(decisions);
+    }
+
+    /// Decides again in the current period if people have changed the service's settings. A copy of the service does
+    /// that, since services learn from each decision, and no period may count twice.
+    fn apply_settings(&mut self, ctx: ServiceContext<'_>) {
+        let Some(now) = self.time.decided else { return };
+        if self.definition.period <= SETTINGS_WAIT_MAX || self.has_failed {
+            return;
+        }
+        let hash = self.hash_settings(ctx);
+        if self.settings_hash.replace(hash).is_none_or(|known| known == hash) {
+            return;
+        }
+        self.pending.has_period = true;
+        if self.mode(ctx) == Mode::Off {
+            return self.add_decisions(Decisions::default());
+        }
+        let decisions = self.run(ctx, now, Duration::ZERO, |controller, ctx| controller.duplicate().decide(ctx));
+        self.add_decisions(decisions);
+    }
+
+    fn hash_settings(&self, ctx: ServiceContext<'_>) -> u64 {
+        settings_hash(ctx.state.device_named(&self.name).into_iter().flat_map(|twin| twin.wishes()))
+    }
+
+    fn add_decisions(&mut self, decisions: Decisions) {
+        self.problems.set_standing(&decisions.problems);
         // Unstored decisions of earlier periods are replaced by the new ones.
         self.pending.desired = decisions.desired;
         self.pending.records = decisions.records;
@@ -404,6 +442,7 @@ impl Instance {
             readings: self.readings,
             problems: self.problems.clone(),
             live_delay_s: self.time.live_delay.map(|delay| delay.as_secs()),
+            settings_hash: self.settings_hash,
         };
         stored.encode_to_vec()
     }
