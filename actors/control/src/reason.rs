@@ -25,6 +25,23 @@ const RELEASED: &str = "released";
 /// The last word of the reasons of a service that only advises.
 const ADVICE: &str = "advice";
 
+/// Services count in this currency. In a template it follows the placeholder of each amount of money.
+const EURO: &str = " EUR";
+
+/// The currency in which sentences give amounts of money.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Currency {
+    /// After ISO 4217.
+    pub code: String,
+    pub per_euro: f64,
+}
+
+impl Default for Currency {
+    fn default() -> Self {
+        Self { code: "EUR".to_owned(), per_euro: 1.0 }
+    }
+}
+
 /// A kind with the attribute `reason`.
 pub trait Explained: Kind {}
 
@@ -90,6 +107,11 @@ impl<'a> StoredReason<'a> {
         Some(Self { service, code, arguments, is_advice: text.rsplit(' ').next() == Some(ADVICE) })
     }
 
+    /// Whether the framework has released the device.
+    pub fn is_release(&self) -> bool {
+        self.code == RELEASED
+    }
+
     /// The sentence in each language of `templates`, which are those of its code in the service's kind. Times on the
     /// day of `observed` have no date.
     pub fn sentences(
@@ -97,8 +119,9 @@ impl<'a> StoredReason<'a> {
         templates: Option<&BTreeMap<String, String>>,
         observed: Time,
         time_zone: &TimeZone,
+        currency: &Currency,
     ) -> BTreeMap<String, String> {
-        if self.code == RELEASED {
+        if self.is_release() {
             return BTreeMap::from([
                 ("en".into(), "The service leaves it out, since an input has failed or it ignores its orders.".into()),
                 ("da".into(), "Tjenesten udelader den, da et input har svigtet, eller den ikke følger ordrer.".into()),
@@ -115,12 +138,27 @@ impl<'a> StoredReason<'a> {
             let mut rest = template.as_str();
             while let Some((before, placeholder, after)) = next_placeholder(rest) {
                 sentence.push_str(before);
-                sentence.push_str(&self.argument(placeholder, is_danish, observed, time_zone));
-                rest = after;
+                if let Some((after, money)) = after.strip_prefix(EURO).zip(self.money(placeholder, currency)) {
+                    sentence.push_str(&if is_danish { money.replace('.', ",") } else { money });
+                    rest = after;
+                } else {
+                    sentence.push_str(&self.argument(placeholder, is_danish, observed, time_zone));
+                    rest = after;
+                }
             }
             (language.clone(), sentence + rest)
         };
         templates.into_iter().flatten().map(sentence).collect()
+    }
+
+    /// An argument in euros as an amount in `currency`, with the decimals of its placeholder or of its value.
+    fn money(&self, placeholder: &str, currency: &Currency) -> Option<String> {
+        let (name, format) = placeholder.split_once(':').unwrap_or((placeholder, "0"));
+        let euros = self.arguments.get(name)?;
+        let given = euros.split_once('.').map_or(0, |(_, decimals)| decimals.len());
+        let decimals = given.max(format.parse().ok()?);
+        let amount = euros.parse::<f64>().ok()? * currency.per_euro;
+        Some(format!("{amount:.decimals$} {}", currency.code))
     }
 
     /// A question mark if the reason lacks it, as one of an older program may.
@@ -167,7 +205,8 @@ mod tests {
             ("da".to_owned(), "{truck:name}: {rate:1} % om dagen, fuld kl. {full:time}.".to_owned()),
         ]);
         let zone = TimeZone::get("Europe/Copenhagen").unwrap();
-        StoredReason::parse(stored).unwrap().sentences(Some(&templates), START, &zone).into_values().collect()
+        let reason = StoredReason::parse(stored).unwrap();
+        reason.sentences(Some(&templates), START, &zone, &Currency::default()).into_values().collect()
     }
 
     fn reason(hours: f64) -> Reason<Waste> {

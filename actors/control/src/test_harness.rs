@@ -306,7 +306,8 @@ impl Harness {
             return String::new();
         };
         let reason = StoredReason::parse(text).expect("a reason");
-        let mut sentences = reason.sentences(world::templates(&reason), observed, &self.time_zone);
+        let euro = crate::Currency::default();
+        let mut sentences = reason.sentences(world::templates(&reason), observed, &self.time_zone, &euro);
         sentences.remove("en").expect("an English template")
     }
 

@@ -161,11 +161,11 @@ attributes:
     type: text
     bytes_max: 3
     property: true
-    description: The code of the town's currency after ISO 4217, such as DKK. Services count in euros; the page converts them with exchangeRate.
+    description: The code of the town's currency after ISO 4217, such as DKK. Services count in euros; the page and reasons convert them with exchangeRate.
   - number: 13
     name: exchangeRate
     title: {en: Value of one euro, da: Værdi af én euro}
     type: number
     minimum: 0
     property: true
-    description: The value of one euro in the town's currency.
+    description: The value of one euro in the town's currency. For DKK, the central rate applies without it.

@@ -98,6 +98,18 @@ reasons:
   rests:
     en: Rests, since no difference in price, CO2 or load within 24 hours pays for its losses and wear.
     da: Hviler, da ingen forskel i pris, CO2 eller forbrug inden for 24 timer kan betale for tab og slid.
+  discharges_for_load:
+    en: Discharges with {power:1} kW, since the load of {load} kW is higher than its plan expected.
+    da: Aflader med {power:1} kW, da belastningen på {load} kW er højere end ventet i planen.
+  charges_for_load:
+    en: Charges with {power:1} kW, since the load of {load} kW is lower than its plan expected.
+    da: Oplader med {power:1} kW, da belastningen på {load} kW er lavere end ventet i planen.
+  rests_for_load:
+    en: Rests, since the load of {load} kW differs from what its plan expected.
+    da: Hviler, da belastningen på {load} kW afviger fra det, planen ventede.
+  rests_at_limit:
+    en: Rests, since its charge has reached the limit of its permitted range.
+    da: Hviler, da ladetilstanden har nået grænsen for det tilladte område.
   relieves:
     en: Discharges more or charges less than planned, to keep the load of its transformer below {limit} kW.
     da: Aflader mere eller oplader mindre end planlagt for at holde transformerens belastning under {limit} kW.

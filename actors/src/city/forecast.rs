@@ -1,4 +1,5 @@
-//! Keeps a copy of the record `city/forecast` on this node, so that services of all districts can read it.
+//! Keeps a copy of the record `city/forecast` on this node, so that services of all districts can read it, and of
+//! what the [`crate::Explainer`] needs from the district `city`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,17 +10,20 @@ use super::{CallContext, Inner};
 use crate::message::{self, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::service::{CITY, ListedTwins};
 use kvarter_control::kinds::forecast::{
-    CO2_INTENSITIES, EXPORT_PRICE, EXPORT_SHARE, FIXED_CO2_INTENSITY, FIXED_PRICE, PRECIPITATION, PRICES,
-    SOLAR_RADIATION, STATUS, Status, TARIFFS,
+    CO2_INTENSITIES, CURRENCY, EXCHANGE_RATE, EXPORT_PRICE, EXPORT_SHARE, FIXED_CO2_INTENSITY, FIXED_PRICE,
+    PRECIPITATION, PRICES, SOLAR_RADIATION, STATUS, Status, TARIFFS,
 };
-use kvarter_control::{Forecast, Series, Tariffs, TwinId, Twins as _};
+use kvarter_control::{Class, Currency, Forecast, Mode, Series, Tariffs, TwinId, Twins as _};
 
 const KIND: &str = "forecast";
 const NAME: &str = "city/forecast";
 
 /// Time between two reads of the record, and the age that its copy may have.
 const INTERVAL: Duration = Duration::from_secs(5);
-const STALENESS_MAX_MS: u32 = 10_000;
+const CONSISTENCY: Option<message::Consistency> = Some(message::Consistency { staleness_max_ms: 10_000 });
+
+/// The krone's central rate in ERM II.
+const DKK_PER_EURO: f64 = 7.46038;
 
 impl Inner {
     /// Publishes the record's content until the city stops. While it cannot be read, the last content stays.
@@ -29,31 +33,33 @@ impl Inner {
                 if let Some(forecast) = self.read_forecast().await {
                     published.send_replace(Arc::new(forecast));
                 }
+                self.read_services().await;
                 tokio::time::sleep(INTERVAL).await;
             }
         };
         self.stop.run_until_cancelled(follow).await;
     }
 
+    /// Also notes the town's currency.
     async fn read_forecast(&self) -> Option<Forecast> {
-        let shard = self.cluster.meta().districts.get(CITY).copied()?;
-        let consistency = Some(message::Consistency { staleness_max_ms: STALENESS_MAX_MS });
-        let read = Request::ReadTwin(message::ReadTwin { name: NAME.to_owned(), consistency });
-        let context = CallContext { deadline: INTERVAL, ..CallContext::default() };
-        let twin = match self.call(Box::new(message::ShardRequest::new(shard, read)), context).await {
-            Ok(Reply::TwinRead(read)) => read.twin?,
-            Ok(Reply::Failure(failure)) | Err(failure) if failure.reason() == FailureReason::NotFound => {
-                return Some(Forecast::NONE);
-            }
+        let read = message::ReadTwin { name: NAME.to_owned(), consistency: CONSISTENCY };
+        let twin = match self.read_in_city(Request::ReadTwin(read)).await? {
+            Ok(Reply::TwinRead(read)) => read.twin.filter(|twin| twin.kind == KIND),
+            Ok(Reply::Failure(failure)) | Err(failure) if failure.reason() == FailureReason::NotFound => None,
             Ok(_) | Err(_) => return None,
+        };
+        let Some(twin) = twin else {
+            self.set_currency(Currency::default());
+            return Some(Forecast::NONE);
         };
         let catalog = self.catalog.borrow().clone();
         let twins = ListedTwins::new(std::slice::from_ref(&twin), &catalog, "");
         let content = |attribute| twins.content(TwinId(0), attribute);
-        if twin.kind != KIND || content(STATUS.key.name) == Status::Withdrawn.name() {
+        let number = |attribute| twins.desired(TwinId(0), attribute).in_force?.number();
+        self.set_currency(currency(content(CURRENCY.key.name), number(EXCHANGE_RATE.key.name)).unwrap_or_default());
+        if content(STATUS.key.name) == Status::Withdrawn.name() {
             return Some(Forecast::NONE);
         }
-        let number = |attribute| twins.desired(TwinId(0), attribute).in_force?.number();
         Some(Forecast {
             prices: Series::decode(content(PRICES.key.name)),
             co2: Series::decode(content(CO2_INTENSITIES.key.name)),
@@ -66,4 +72,39 @@ impl Inner {
             export_price: number(EXPORT_PRICE.key.name).unwrap_or(0.0),
         })
     }
+
+    fn set_currency(&self, currency: Currency) {
+        self.explainer.send_modify(|explainer| Arc::make_mut(explainer).currency = currency);
+    }
+
+    /// Notes which services of the city are off or have stopped.
+    async fn read_services(&self) {
+        let class = Class::Service as i32 + 1;
+        let list = message::ListTwins { district: CITY.into(), class, consistency: CONSISTENCY, ..Default::default() };
+        let Some(Ok(Reply::TwinsListed(listed))) = self.read_in_city(Request::ListTwins(list)).await else { return };
+        let catalog = self.catalog.borrow().clone();
+        self.explainer.send_modify(|explainer| {
+            let is_inactive = &mut Arc::make_mut(explainer).is_inactive;
+            for twin in &listed.twins {
+                let own = ListedTwins::new(std::slice::from_ref(twin), &catalog, "");
+                if let Some(is_inactive) = is_inactive.get_mut(twin.kind.as_str()) {
+                    *is_inactive = !twin.running || own.content(TwinId(0), Mode::ATTRIBUTE) == Mode::Off.name();
+                }
+            }
+        });
+    }
+
+    /// `None`: the district `city` has no shard yet.
+    async fn read_in_city(&self, read: Request) -> Option<Result<Reply, message::Failure>> {
+        let shard = self.cluster.meta().districts.get(CITY).copied()?;
+        let context = CallContext { deadline: INTERVAL, ..CallContext::default() };
+        Some(self.call(Box::new(message::ShardRequest::new(shard, read)), context).await)
+    }
+}
+
+/// `None` without a code of three letters and a rate. The page does the same.
+fn currency(code: &str, per_euro: Option<f64>) -> Option<Currency> {
+    let code = code.to_ascii_uppercase();
+    let per_euro = per_euro.filter(|rate| *rate > 0.0).or((code == "DKK").then_some(DKK_PER_EURO))?;
+    (code.len() == 3 && code.bytes().all(|letter| letter.is_ascii_uppercase())).then_some(Currency { code, per_euro })
 }

@@ -1,13 +1,12 @@
-//! The templates of a service's reasons and texts, and the sentences that they give for the reasons of twins.
+//! The templates of a service's reasons and texts.
 
 use std::collections::BTreeSet;
 
-use jiff::tz::TimeZone;
-use kvarter_control::{PLAN, REASON, StoredReason, TEXT_BYTES_MAX, Time};
+use kvarter_control::{PLAN, REASON, TEXT_BYTES_MAX};
 
+use crate::AttributeNumber;
 use crate::kind::meaning::{LANGUAGES_MAX, is_language};
 use crate::kind::{Attribute, Class, Kind, Title, ValueType};
-use crate::{AttributeNumber, Catalog};
 
 /// Reasons of one kind. Keeps its document small.
 const REASONS_MAX: usize = 64;
@@ -22,15 +21,6 @@ impl Attribute {
     /// Whether its values are reasons of services.
     pub fn is_reason(&self) -> bool {
         self.name == REASON && self.derived && self.value_type == ValueType::Text
-    }
-}
-
-impl Catalog {
-    /// The sentences for a stored reason, by language; none if no kind has a template for it.
-    pub fn sentences(&self, reason: &str, observed_us: i64, time_zone: &TimeZone) -> Title {
-        let Some(reason) = StoredReason::parse(reason) else { return Title::new() };
-        let Some(service) = self.kind(reason.service) else { return Title::new() };
-        reason.sentences(service.reasons.get(reason.code), Time(observed_us), time_zone)
     }
 }
 
@@ -97,6 +87,7 @@ fn is_placeholder(content: &str, formats: &[&str]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Catalog;
 
     #[test]
     fn templates_must_agree_on_valid_placeholders() {
@@ -141,7 +132,5 @@ mod tests {
         for (code, templates) in catalog.kinds().flat_map(|kind| kind.reasons.iter().chain(&kind.texts)) {
             assert_eq!(templates.keys().collect::<Vec<_>>(), ["da", "en"], "{code}");
         }
-        assert_eq!(catalog.sentences("lighting.released", 0, &TimeZone::UTC).len(), 2);
-        assert!(catalog.sentences("lighting.unheard_of", 0, &TimeZone::UTC).is_empty());
     }
 }

@@ -33,7 +33,8 @@ function isOverridden({ device, desired = [], outranked = [] }) {
 
 /** The paragraph with a twin's reason. @param {{twin: Twin, isAsked?: boolean}} props `isAsked`: a button has the question already. */
 export function Reason({ twin, isAsked }) {
-  const lead = isOverridden(twin) ? t().device.serviceWould : !isAsked && `${t().why}?`;
+  const would = isOverridden(twin) && reasonOf(twin.reported?.map((one) => ({ sentences: one.replacedSentences })));
+  const lead = would ? t().device.serviceWould : !isAsked && `${t().why}?`;
   const ids = twin.reported?.find((one) => one.sentences)?.value?.text?.match(NAMED) ?? [];
-  return html`<p class="why">${lead && html`<strong>${lead}</strong> `}<${WithTitles} text=${reasonOf(twin.reported) ?? ""} ids=${ids} twin=${twin} /></p>`;
+  return html`<p class="why">${lead && html`<strong>${lead}</strong> `}<${WithTitles} text=${would || (reasonOf(twin.reported) ?? "")} ids=${ids} twin=${twin} /></p>`;
 }

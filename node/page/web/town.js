@@ -52,11 +52,14 @@ export function followDistricts() {
   setInterval(() => document.hidden || look().catch(() => {}), INTERVAL_MS);
 }
 
+/** The krone's central rate in ERM II. */
+const DKK_PER_EURO = 7.46038;
+
 /** The currency in which money is shown. Services count in euros. @param {AbortSignal} [signal] */
 export async function readCurrency(signal) {
   const [forecast] = await getTwins([full("city/forecast")], signal);
   const { currency, exchangeRate } = forecast?.device.properties ?? {};
   const code = currency?.text?.toUpperCase() ?? "";
-  const perEuro = exchangeRate?.number ?? 0;
+  const perEuro = exchangeRate?.number || (code === "DKK" ? DKK_PER_EURO : 0);
   return /^[A-Z]{3}$/.test(code) && perEuro > 0 ? { code, perEuro } : { code: "EUR", perEuro: 1 };
 }

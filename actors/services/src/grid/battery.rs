@@ -9,7 +9,7 @@ use kvarter_control::kinds::{self, ElectricityMeter};
 use kvarter_control::{HOUR_S, Reason, Scope, Twin};
 
 use super::area::Area;
-use super::purpose::Purpose;
+use super::purpose::{Action, Purpose};
 use super::{Grid, HOLD, Site};
 use crate::prices::QUARTER;
 
@@ -130,9 +130,7 @@ impl<'a> Battery<'a> {
 
     /// Takes on a power as far as it can keep it until the next plan. An operator's value stays.
     pub(super) fn desire(&mut self, power_kw: f64) {
-        let lasting_kw =
-            |share: f64| (share * self.band_kwh * HOUR_S / QUARTER.as_secs_f64()).clamp(0.0, self.rating_kw);
-        let possible_kw = power_kw.clamp(-lasting_kw(1.0 - self.level), lasting_kw(self.level));
+        let possible_kw = power_kw.clamp(-self.lasting_kw(1.0 - self.level), self.lasting_kw(self.level));
         self.desired_kw = self.twin.overridden(POWER_SETPOINT).unwrap_or(possible_kw);
     }
 
@@ -147,11 +145,31 @@ impl<'a> Battery<'a> {
             return reason::overridden(power_kw);
         }
         let change_kw = self.desired_kw - self.planned_kw;
+        let is_reversed = Action::at(self.desired_kw) != Action::at(self.planned_kw);
+        let is_changed = is_reversed || change_kw.abs() > NOTABLE_CHANGE * self.rating_kw;
         match area.limit_kw() {
-            Some(limit_kw) if change_kw > NOTABLE_CHANGE * self.rating_kw => reason::relieves(limit_kw),
-            Some(limit_kw) if change_kw < -NOTABLE_CHANGE * self.rating_kw => reason::absorbs(limit_kw),
-            _ => self.purpose.map_or_else(reason::rests, Purpose::reason),
+            Some(limit_kw) if is_changed && change_kw > 0.0 => reason::relieves(limit_kw),
+            Some(limit_kw) if is_changed => reason::absorbs(limit_kw),
+            _ => self.purpose.map_or_else(reason::rests, |purpose| self.reason_by_plan(purpose)),
         }
+    }
+
+    /// [`Self::follow`] may have changed the planned power, and also its direction.
+    fn reason_by_plan(&self, purpose: Purpose) -> Reason<kinds::Grid> {
+        let power_kw = self.desired_kw.abs();
+        let room = if purpose.action() == Action::Charge { 1.0 - self.level } else { self.level };
+        match Action::at(self.desired_kw) {
+            action if action == purpose.action() => purpose.reason(power_kw),
+            Action::Discharge => reason::discharges_for_load(power_kw, self.load_kw),
+            Action::Charge => reason::charges_for_load(power_kw, self.load_kw),
+            Action::Rest if Action::at(self.lasting_kw(room)) == Action::Rest => reason::rests_at_limit(),
+            Action::Rest => reason::rests_for_load(self.load_kw),
+        }
+    }
+
+    /// The power at which this share of its band lasts until the next plan.
+    fn lasting_kw(&self, share: f64) -> f64 {
+        (share * self.band_kwh * HOUR_S / QUARTER.as_secs_f64()).clamp(0.0, self.rating_kw)
     }
 }
 

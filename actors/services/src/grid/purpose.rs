@@ -58,21 +58,27 @@ enum Motive {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Action {
+pub(super) enum Action {
     Charge,
     Rest,
     Discharge,
 }
 
+impl Action {
+    pub(super) fn at(discharge_kw: f64) -> Self {
+        if discharge_kw.abs() < POWER_MIN_KW {
+            Self::Rest
+        } else if discharge_kw < 0.0 {
+            Self::Charge
+        } else {
+            Self::Discharge
+        }
+    }
+}
+
 impl Moment {
     fn action(self) -> Action {
-        if self.discharge_kw.abs() < POWER_MIN_KW {
-            Action::Rest
-        } else if self.discharge_kw < 0.0 {
-            Action::Charge
-        } else {
-            Action::Discharge
-        }
+        Action::at(self.discharge_kw)
     }
 }
 
@@ -107,9 +113,13 @@ impl Purpose {
         (self.now.action() != Action::Rest).then_some(self.now.discharge_kw)
     }
 
-    pub(super) fn reason(self) -> Reason<kinds::Grid> {
+    pub(super) fn action(self) -> Action {
+        self.now.action()
+    }
+
+    /// For a battery that does what is planned, with a power that follows the load.
+    pub(super) fn reason(self, power_kw: f64) -> Reason<kinds::Grid> {
         let now = self.now;
-        let power_kw = now.discharge_kw.abs();
         let later = self.later.unwrap_or_default();
         let at = Time(later.time_us);
         match (now.action(), self.motive()) {

@@ -49,6 +49,12 @@ fn reason_of(twin: &Twin) -> Option<&ReportedAttribute> {
     twin.reported.iter().find(|reported| reported.attribute == REASON)
 }
 
+/// Whether it is the service's own decision, and so has that decision's time.
+fn is_of_service(reason: &ReportedAttribute) -> bool {
+    let stored = reason.value.as_ref().and_then(|value| StoredReason::parse(value.text()?));
+    stored.is_none_or(|stored| !kvarter_actors::Explainer::CODES.contains(&stored.code))
+}
+
 /// The service that gave the twin's reason. Without one, all of its district and of the city that use its kind.
 async fn services(name: &DeviceName, twin: &Twin, kinds: &Kinds, client: &Client) -> Result<Vec<Twin>, ApiError> {
     let author = reason_of(twin).and_then(|reason| StoredReason::parse(reason.value.as_ref()?.text()?));
@@ -130,7 +136,8 @@ impl Decision<'_> {
             return vec!["No service has given a reason for it.".to_owned()];
         };
         let sentence = value::sentence(&reason.sentences).unwrap_or_else(|| value::display(reason.value.as_ref()));
-        let since = reason.observe_time.map(|time| format!("  reason since {}", time::show_message(time, zone)));
+        let since = reason.observe_time.filter(|_| is_of_service(reason));
+        let since = since.map(|time| format!("  reason since {}", time::show_message(time, zone)));
         [sentence].into_iter().chain(since).collect()
     }
 

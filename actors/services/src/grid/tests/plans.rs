@@ -42,6 +42,20 @@ fn a_battery_charges_before_the_evening_tariff_and_says_so() {
 }
 
 #[test]
+fn the_reason_has_the_power_that_is_ordered_when_the_load_departs_from_the_plan() {
+    for load_kw in [31.0, 60.0, 118.0, 160.0, 0.0] {
+        let mut city = priced_city();
+        city.forecast.tariffs = Tariffs::decode("[0,-90, 1,200]");
+        assert!(minute(&mut city, 30.5, 40.0) < Some(0.0));
+        let power_kw = minute(&mut city, load_kw, 40.1).unwrap();
+        let verb = if power_kw > 0.0 { "Discharges" } else { "Charges" };
+        let expected = format!("{verb} with {} kW", (power_kw.abs() * 10.0).round() / 10.0);
+        let reason = city.reason("store");
+        assert!(reason.starts_with(&expected) || reason.starts_with("Discharges more"), "{power_kw}: {reason}");
+    }
+}
+
+#[test]
 fn a_battery_waits_for_a_cheap_quarter_of_an_hour() {
     let mut city = priced_city();
     city.configure(grid::PEAK_WEIGHT, 0.0);
