@@ -161,6 +161,8 @@ export function twinTitle({ name, kind, title, labels }) {
   if (title) return title;
   const [district, id] = short(name).split("/");
   if (isService(kind)) return `${kindName(kind)}, ${districtTitle(district)}`;
+  // As on its driver's phone.
+  if (kind === "fleet_vehicle") return asWords(id);
   const ordinal = isRecord(kind) ? /-(\d{1,6})$/.exec(id)?.[1] : numberIn(id);
   // A name without a number, such as `north-gate`, was chosen by a person. Those of records are generated.
   const isChosen = !ordinal && !isRecord(kind) && asWords(id) !== asWords(kind);

@@ -1,5 +1,6 @@
 // The picture below everything else: water, blocks, parks, streets and their names. It is drawn only when the view has left it.
 import { streets } from "../streets.js";
+import { writeNames } from "./names.js";
 import { palette } from "./palette.js";
 import { hasFont } from "./symbols.js";
 
@@ -7,8 +8,8 @@ import { hasFont } from "./symbols.js";
 
 /** The picture is larger than the view by this share on each side. */
 const MARGIN = 0.5;
-/** Streets have names from this scale on. */
-const NAMES_METRES_PER_PIXEL = 1.3;
+/** Streets have verges from this scale on. */
+const VERGES_METRES_PER_PIXEL = 1.3;
 
 export class Ground {
   constructor() {
@@ -80,39 +81,11 @@ function draw(context, view) {
     context.stroke();
   };
   // Verges set the blocks apart. From afar they would only blur the streets.
-  if (metresPerPixel < NAMES_METRES_PER_PIXEL) {
+  if (metresPerPixel < VERGES_METRES_PER_PIXEL) {
     stroke(false, colours.land, 14);
     stroke(true, colours.land, 20);
   }
   stroke(false, colours.roads, 7);
   stroke(true, colours.mainRoads, 12);
-  if (metresPerPixel < NAMES_METRES_PER_PIXEL) writeNames(context, roads, view);
-}
-
-/** Writes each street's name once, at the piece that is nearest to the middle of the view. @param {Context} context @param {Line[]} roads @param {Viewport} view */
-function writeNames(context, roads, { left, top, resolution, width, height, ratio, metresPerPixel }) {
-  /** @type {Map<string, {away: number, x: number, y: number, angle: number}>} */
-  const best = new Map();
-  for (const { points, name } of roads) {
-    if (!name || points.length < 4) continue;
-    const first = 2 * Math.floor((points.length - 2) / 4);
-    const [fromX, fromY, toX, toY] = points.subarray(first, first + 4);
-    const x = ((fromX + toX) / 2 - left) / resolution;
-    const y = (top - (fromY + toY) / 2) / resolution;
-    const away = Math.hypot(x - width / 2, y - height / 2);
-    if (away < (best.get(name)?.away ?? Infinity)) best.set(name, { away, x, y, angle: Math.atan((fromY - toY) / (toX - fromX)) });
-  }
-  Object.assign(context, { font: "500 12px Inter, system-ui, sans-serif", textAlign: "center", lineWidth: 3, strokeStyle: palette().land, fillStyle: palette().quiet });
-  /** @type {{x: number, y: number}[]} */
-  const written = [];
-  // A name stands on its street once that is wide enough.
-  const baseline = metresPerPixel < 0.6 ? 4 : -12;
-  for (const [name, { x, y, angle }] of best) {
-    if (written.some((other) => Math.hypot(other.x - x, other.y - y) < 70 * ratio)) continue;
-    written.push({ x, y });
-    context.setTransform(ratio, 0, 0, ratio, x, y);
-    context.rotate(angle);
-    context.strokeText(name, 0, baseline);
-    context.fillText(name, 0, baseline);
-  }
+  writeNames(context, roads, view);
 }

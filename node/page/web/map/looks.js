@@ -13,6 +13,8 @@ import { valueOf } from "./details.js";
  * @property {number} [max] With more in view, they are small dots.
  * @property {number} [everyMs] The symbol or a line needs the twin, which is read at this interval.
  * @property {boolean} [isInOverview] Others are faint dots there.
+ * @property {boolean} [isInSparseOverview] It is in the overview of a town with few other faint dots.
+ * @property {MapSymbol} [silent] Without contact, in place of a hollow dot.
  * @property {boolean} [isOnTop]
  * @property {boolean} [isOnLine] It never moves aside for another icon.
  * @property {string} [attribute] The value that it is known by, also in lists.
@@ -21,6 +23,8 @@ import { valueOf } from "./details.js";
 
 /** More icons of one kind hide the town. */
 export const ICONS_MAX = 36;
+/** Up to this many dots hide nothing, so they need not be faint. */
+export const FAINT_MIN = 300;
 /** A bin is shown as full from this level on. */
 export const FULL_PERCENT = 85;
 
@@ -75,6 +79,8 @@ const LOOKS = {
   fleet_vehicle: { max: 100, isInOverview: true, isOnTop: true, symbol: () => ["badge", "truck", "green"] },
   waste_container: {
     max: 1000,
+    isInSparseOverview: true,
+    silent: ["silentBin"],
     symbol: ({ level }) => (level > 100 ? ["bin", 0, "edge"] : ["bin", inSteps(level), level >= FULL_PERCENT ? "alarm" : "quiet"]),
     legend: () => [[["bin", 50, "quiet"], t().map.legend.bins]],
   },

@@ -4,7 +4,7 @@ import { iconOf } from "../systems.js";
 import { pointOf } from "./details.js";
 import { Dots } from "./dots.js";
 import { Ground, trace } from "./ground.js";
-import { ICONS_MAX, isIcon, lookOf } from "./looks.js";
+import { FAINT_MIN, ICONS_MAX, isIcon, lookOf } from "./looks.js";
 import { palette } from "./palette.js";
 import { BOXES_MAX, Space } from "./space.js";
 import { spriteOf } from "./symbols.js";
@@ -133,7 +133,7 @@ export class Painter {
     if (this.small.length > SPRITES_MAX) {
       this.dots.paint(context, this.small, view);
     } else {
-      const isFaint = kinds.map((name) => this.scene.faintKinds.includes(name));
+      const isFaint = kinds.map((name) => this.small.length > FAINT_MIN && this.scene.faintKinds.includes(name));
       for (const device of this.small) stamp(context, isFaint[kind[device]] ? ["dot", "speck", metresPerPixel < 1 ? 2.5 : 1] : dot(device), x[device], y[device], view);
     }
     const looks = kinds.map(lookOf);
@@ -142,7 +142,7 @@ export class Painter {
       const name = kinds[kind[device]];
       if (state[device] === ALARM) return ["alarm", iconOf(name)];
       if (state[device] === WARNING) return ["badge", iconOf(name), "yellow"];
-      if (isSilent(device)) return isIcon(name) ? ["silent", iconOf(name)] : dot(device);
+      if (isSilent(device)) return isIcon(name) ? ["silent", iconOf(name)] : (looks[kind[device]].silent ?? dot(device));
       return looks[kind[device]].symbol({ kind: name, level: level[device], twin: this.scene.details.get(names[device]), metresPerPixel }) ?? dot(device);
     };
     const covers = kinds.map(isIcon);

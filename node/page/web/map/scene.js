@@ -1,7 +1,7 @@
 // What the map of a system, or the overview, has to show.
 import { alarms, isOpen, isSerious, openAlarmsOf } from "../alarms.js";
 import { twinCounts } from "../city.js";
-import { kinds as catalog } from "../parts.js";
+import { isDeviceKind, kinds as catalog } from "../parts.js";
 import { place } from "../place.js";
 import { isLine, streets } from "../streets.js";
 import { iconOf } from "../systems.js";
@@ -10,7 +10,7 @@ import { fromLonLat } from "../vendor/ol.js";
 import { useMemo } from "../vendor/preact.js";
 import { short } from "../words.js";
 import { isInContact, pointOf, useDetails } from "./details.js";
-import { ICONS_MAX, isPoint, lookOf } from "./looks.js";
+import { FAINT_MIN, ICONS_MAX, isPoint, lookOf } from "./looks.js";
 import { routeOf, shapesOf } from "./shapes.js";
 
 /** @typedef {import("./painter.js").Mark} Mark @typedef {import("../systems.js").System} System */
@@ -29,10 +29,17 @@ export function hiddenKinds() {
 /** Whether the twins of a kind are lines or areas above the streets. @param {string} kind */
 const isShape = (kind) => kind === "timetable" || (isLine(kind) && kind !== "road_segment");
 
+/** Whether the twins of a kind have their symbols in the overview. @param {string} kind */
+function isInOverview(kind) {
+  if (!lookOf(kind).isInSparseOverview) return Boolean(lookOf(kind).isInOverview);
+  const faint = [...twinCounts.value].filter(([other]) => other !== kind && isPoint(other) && isDeviceKind(other) && !lookOf(other).isInOverview);
+  return faint.reduce((sum, [, count]) => sum + count, 0) <= FAINT_MIN;
+}
+
 /** The kinds that have a place in the legend, hidden or not. @param {System | undefined} system */
 export function kindsOf(system) {
   if (system) return system.kinds.filter((kind) => isPoint(kind) || isShape(kind));
-  return [...twinCounts.value.keys()].filter((kind) => lookOf(kind).isInOverview || kind === "traffic_flow_sensor").sort();
+  return [...twinCounts.value.keys()].filter((kind) => isInOverview(kind) || kind === "traffic_flow_sensor").sort();
 }
 
 /** Serious ones come last, and so lie on top. @param {System | undefined} system @returns {Mark[]} */
@@ -64,7 +71,7 @@ export function useScene(system, { chosen: tour, foreign }, box) {
   const hidden = hiddenKinds();
   const listed = kindsOf(system).filter((kind) => !hidden.includes(kind));
   // In the overview, sensors only colour their roads.
-  const kinds = listed.filter((kind) => lookOf(kind).isInOverview || (system && isPoint(kind)));
+  const kinds = listed.filter((kind) => isInOverview(kind) || (system && isPoint(kind)));
   const others = system ? [] : [...twinCounts.value.keys()].filter((kind) => isPoint(kind) && !kinds.includes(kind) && !hidden.includes(kind));
   const wanted = [
     ...listed.map((kind) => ({ kind, max: lookOf(kind).max ?? ICONS_MAX, everyMs: lookOf(kind).everyMs ?? 0 })).filter(({ everyMs }) => everyMs > 0),

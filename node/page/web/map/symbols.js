@@ -154,6 +154,16 @@ const DRAWINGS = {
     },
   }),
 
+  /** A bin without contact. @returns {Drawing} */
+  silentBin: () => ({
+    width: 14,
+    height: 18,
+    draw(context) {
+      context.setLineDash([3, 2]);
+      box(context, 12, 16, 3, palette().land, palette().ink);
+    },
+  }),
+
   /** @param {number} phase that has green; 0: none @returns {Drawing} */
   signal: (phase) => ({
     width: 22,
