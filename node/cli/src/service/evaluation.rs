@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use kvarter_actors::{copy_fields, same_fields};
 use kvarter_api::v1::{self, Kind, KindClass, ValueType};
-use kvarter_control::{Fault, Finding, Input, Inspection, Reach, Role, Time, Twins as _, ValueRef, resolve};
+use kvarter_control::kinds::{Grid, Transformer};
+use kvarter_control::{Fault, Finding, Input, Inspection, Kind as _, Reach, Role, Time, Twins as _, ValueRef, resolve};
 use kvarter_conventions::{district_of_short, unit_symbol};
 use serde_json::{Value as Json, json};
 
+use super::hand_back;
 use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM, REFUSED};
 use super::snapshot::{Kinds, Snapshot, role};
 
@@ -56,6 +58,8 @@ pub(super) struct Evaluation<'a> {
     /// One for each input of the service.
     pub(super) inputs: Vec<InputState<'a>>,
     pub(super) released: Vec<String>,
+    /// Devices that would keep their last order when the service releases them.
+    pub(super) without_hand_back: Vec<String>,
     /// The time from which ages count, if that is not the clock's.
     pub(super) replay_time: Option<Time>,
 }
@@ -66,6 +70,8 @@ pub(super) struct InputState<'a> {
     pub(super) twins: usize,
     pub(super) trusted: usize,
     pub(super) lacks: Vec<Lack>,
+    /// It is an optional reference that nobody has set, and there is nothing to choose for it.
+    pub(super) is_needless: bool,
 }
 
 pub(super) struct Lack {
@@ -99,15 +105,18 @@ impl<'a> Evaluation<'a> {
         let state = |input: &'a Input| {
             let findings = inspection.findings.iter().filter(|finding| std::ptr::eq(finding.input, input));
             let mut lacks: Vec<Lack> = findings.map(lack).collect();
-            lacks.extend(without_target(snapshot, input, now));
+            let wrong = without_target(snapshot, input, now);
+            let is_needless = wrong.is_empty() && !is_needed(input) && has_no_choice(service, snapshot, input);
+            lacks.extend(wrong);
             let twins = snapshot.of_kind(&input.kind).len();
-            InputState { input, twins, trusted: twins.saturating_sub(lacks.len()), lacks }
+            InputState { input, twins, trusted: twins.saturating_sub(lacks.len()), lacks, is_needless }
         };
         let inputs = service.inputs.iter().map(state).collect();
         let mut released: Vec<_> =
             inspection.released.iter().map(|id| snapshot.identity(*id).name.to_owned()).collect();
         released.sort();
-        Self { service, name, instance, inputs, released, replay_time }
+        let without_hand_back = hand_back::impossible(name, &service.inputs, snapshot);
+        Self { service, name, instance, inputs, released, without_hand_back, replay_time }
     }
 
     /// It has a twin, and lacks nothing that is required.
@@ -140,6 +149,7 @@ impl<'a> Evaluation<'a> {
             "running": self.instance.is_some_and(|instance| !instance.has_stopped()),
             "inputs": self.inputs.iter().map(input).collect::<Vec<_>>(),
             "released": self.released,
+            "without_hand_back": self.without_hand_back,
             "replay_time": self.replay_time.map(time_text),
         });
         for attribute in [PROBLEM, REFUSED, FALLBACK, LEARNING] {
@@ -152,6 +162,27 @@ impl<'a> Evaluation<'a> {
 /// Whether a service is not ready without the input, or else its alternative.
 pub(super) fn is_needed(input: &Input) -> bool {
     input.required || !input.alternative.is_empty()
+}
+
+/// Whether the input is a reference, and the service sees no twin that it would have to name.
+fn has_no_choice(service: &Service, snapshot: &Snapshot<'_>, input: &Input) -> bool {
+    let Some(attribute) = snapshot.kinds.attribute(&input.kind, &input.attribute) else { return false };
+    let is_without_choice = |kind: &String| {
+        // A twin does not name itself, and `grid` takes a district's only transformer for all devices.
+        let is_one_implied = *kind == input.kind || (service.kind == Grid::NAME && kind == Transformer::NAME);
+        service.sees.contains(kind) && snapshot.of_kind(kind).len() <= usize::from(is_one_implied)
+    };
+    role(attribute) == Role::Reference && attribute.refers_to.iter().all(is_without_choice)
+}
+
+/// Whether twins of a kind only inform the service, so that any place may gain by one. Others are equipment that a place
+/// has or has not: what can be steered, what such devices refer to, and other services.
+pub(super) fn is_source(service: &Service, kind: &str, kinds: &Kinds) -> bool {
+    let is_control = |attribute: &v1::Attribute| attribute.writable && !attribute.property;
+    let is_steered = kinds.named(kind).is_some_and(|kind| kind.attributes.iter().any(is_control));
+    let references = service.inputs.iter().filter_map(|input| kinds.attribute(&input.kind, &input.attribute));
+    let is_target = references.flat_map(|attribute| &attribute.refers_to).any(|target| target == kind);
+    !is_steered && !is_target
 }
 
 /// The twins whose reference names no twin that the service sees, as after a typing error. Of a reference to any

@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 use kvarter_control::{Fault, Input, first_of};
 use kvarter_conventions::district_of_short;
 
-use super::evaluation::{Evaluation, InputState, Lack, Service, is_needed, registration, remedy};
+use super::evaluation::{Evaluation, InputState, Lack, Service, is_needed, is_source, registration, remedy};
 use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM, REFUSED, modes, service_name};
 use super::snapshot::Kinds;
 use crate::table::Table;
@@ -43,6 +43,7 @@ impl fmt::Display for Explanation<'_> {
         let mut lines = self.start();
         lines.extend(self.faults(true));
         lines.extend(self.released());
+        lines.extend(super::hand_back::warning(self.evaluations.iter().flat_map(|it| &it.without_hand_back)));
         if self.detail == Detail::All {
             lines.extend(self.faults(false));
             lines.extend(self.absent_kinds());
@@ -68,7 +69,14 @@ impl Explanation<'_> {
     }
 
     fn lacks(&self, index: usize) -> impl Iterator<Item = &Lack> {
-        self.states(index).flat_map(|state| &state.lacks)
+        self.states(index).filter(|state| !state.is_needless).flat_map(|state| &state.lacks)
+    }
+
+    /// Whether the input is of equipment that the running service does not have, and does not miss.
+    fn is_unused(&self, index: usize) -> bool {
+        let is_absent = self.states(index).all(|state| state.twins == 0 && state.lacks.is_empty());
+        let is_equipment = !is_source(self.service, &self.service.inputs[index].kind, self.kinds);
+        is_absent && is_equipment && !self.instances().is_empty()
     }
 
     fn only_name(&self) -> Option<&str> {
@@ -117,7 +125,7 @@ impl Explanation<'_> {
 
     fn table(&self) -> Table {
         let mut table = Table::new(&["INPUT", "NEED", "MAX AGE", "TRUSTED"]);
-        for (index, input) in self.service.inputs.iter().enumerate() {
+        for (index, input) in self.service.inputs.iter().enumerate().filter(|(index, _)| !self.is_unused(*index)) {
             let twins: usize = self.states(index).map(|state| state.twins).sum();
             let trusted: usize = self.states(index).map(|state| state.trusted).sum();
             let trusted = if twins == 0 { "no device".to_owned() } else { format!("{trusted} of {twins}") };
@@ -167,7 +175,7 @@ impl Explanation<'_> {
         lines
     }
 
-    /// The kinds without any twin whose absence is no fault.
+    /// The kinds without any twin whose absence is no fault, and that would inform the service.
     fn absent_kinds(&self) -> Vec<String> {
         let is_absent = |index: usize| self.states(index).all(|state| state.twins == 0);
         let inputs = || self.service.inputs.iter().enumerate();
@@ -178,7 +186,10 @@ impl Explanation<'_> {
         }
         let mut lines = Vec::new();
         for (index, input) in inputs() {
-            if is_absent(index) && named.insert(&input.kind) {
+            // A service needs some of the kinds that it runs with, but not all.
+            let is_useful = is_source(self.service, &input.kind, self.kinds)
+                && !self.service.runs_with.contains(&input.kind.as_str());
+            if is_absent(index) && is_useful && named.insert(&input.kind) {
                 lines.push(format!("there is no {}", input.kind));
                 let is_optional = inputs().all(|(_, other)| other.kind != input.kind || !is_needed(other));
                 lines.extend(is_optional.then(|| format!("  {}", input.without)));

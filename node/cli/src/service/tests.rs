@@ -100,6 +100,45 @@ fn check_works(devices: impl IntoIterator<Item = Twin>) -> (String, Json) {
 }
 
 #[test]
+fn a_check_gives_no_advice_about_equipment_that_the_place_lacks() {
+    let grid = built_in().into_iter().find(|kind| kind.name == "grid").unwrap();
+    let school = |more: &[(&str, &str)]| {
+        let twins = [("school/grid", "grid"), ("school/station", "transformer"), ("school/store", "battery")];
+        let twins = twins.iter().chain(more).map(|(name, kind)| twin(name, kind, &[])).collect();
+        check(&grid, &[twins]).0
+    };
+    let text = school(&[]);
+    for unused in ["wind_turbine", "solar", "ev_charger", "electricity_meter", "`meter`", "`transformer`"] {
+        assert!(!text.contains(unused), "{unused}: {text}");
+    }
+    assert!(text.contains("kvarter twin register school/NAME --kind electricity_price"), "{text}");
+    let text = school(&[("school/other", "transformer"), ("school/mill", "wind_turbine")]);
+    assert!(text.contains("`transformer` is missing on school/mill"), "{text}");
+}
+
+#[test]
+fn a_check_names_the_devices_that_cannot_be_handed_back() {
+    let device = |name, kind, hand_back: v1::HandBack| {
+        let connectivity = Some(v1::Connectivity { hand_back: hand_back.into(), ..Default::default() });
+        Twin { connectivity, ..twin(name, kind, &[]) }
+    };
+    let twins = vec![
+        twin("quay/flood", "flood", &[]),
+        device("quay/gauge", "flood_level", v1::HandBack::Impossible),
+        device("quay/pump-1", "pump", v1::HandBack::Impossible),
+        device("quay/pump-2", "pump", v1::HandBack::Confirmed),
+    ];
+    let (text, json) = check(kinds().named("flood").unwrap(), &[twins]);
+    assert!(text.contains("\ncannot be handed back: quay/pump-1. "), "{text}");
+    assert_eq!(json["without_hand_back"], json!(["quay/pump-1"]));
+
+    let twins =
+        vec![twin("quay/lighting", "lighting", &[]), device("quay/lamp", "luminaire", v1::HandBack::Impossible)];
+    let (_, json) = check(kinds().named("lighting").unwrap(), &[twins]);
+    assert_eq!(json["without_hand_back"], json!([]), "a lamp gets its safe state");
+}
+
+#[test]
 fn a_check_names_what_is_missing_what_happens_and_the_command_that_supplies_it() {
     let service = saying(twin("works/filling", "filling", &[]), "learning", "has learnt 1 of 7 days");
     let pump = |name, tank: &str| twin(name, "water_pump", &[("tank", tank.into())]);
