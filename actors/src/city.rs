@@ -20,12 +20,13 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::alarms::Alarms;
+use crate::explainer::Explainer;
 use crate::message::{self, Failure, FailureReason};
 use crate::shard::{NodeCounters, ProposalEnd, Proposals, Refusals};
 use crate::steady_clock::SteadyClock;
 use crate::supervision::ActorStatus;
 use crate::{Catalog, ConnectionNumber, Criticality, DeviceNumber, Kind, Limits, ShardCounters, ShardState, StreamId};
-use kvarter_control::{Definition, Forecast};
+use kvarter_control::{Definition, Forecast, Reach};
 
 mod answer;
 mod call;
@@ -110,6 +111,7 @@ pub(crate) struct Inner {
     limits: Arc<Limits>,
     catalog: watch::Receiver<Arc<Catalog>>,
     forecast: watch::Receiver<Arc<Forecast>>,
+    explainer: watch::Sender<Arc<Explainer>>,
     mailboxes: Arc<Mailboxes>,
     led: LedShards,
     /// Permits for device actors.
@@ -149,6 +151,9 @@ impl City {
         let (ports, judge) = (cluster.ports().clone(), Arc::clone(&cluster));
         let clock = SteadyClock::new(Arc::clone(&ports.clock), move || judge.is_clock_wrong());
         let (new_forecast, forecast) = watch::channel(Arc::new(Forecast::NONE));
+        let is_of_city = |service: &&Definition| service.reach == Reach::City;
+        let is_inactive = config.services.iter().filter(is_of_city).map(|service| (service.kind, false)).collect();
+        let explainer = Explainer { is_inactive, ..Explainer::new(config.time_zone.clone()) };
         let inner = Arc::new(Inner {
             cluster,
             shard_ports: Ports { clock: Arc::new(clock), ..ports },
@@ -156,6 +161,7 @@ impl City {
             limits: Arc::new(limits),
             catalog,
             forecast,
+            explainer: watch::Sender::new(Arc::new(explainer)),
             mailboxes: Arc::default(),
             led: LedShards::default(),
             room: Arc::new(Semaphore::new(room)),
@@ -185,6 +191,10 @@ impl City {
 
     pub fn time_zone(&self) -> &TimeZone {
         &self.inner.config.time_zone
+    }
+
+    pub fn explainer(&self) -> Arc<Explainer> {
+        self.inner.explainer.borrow().clone()
     }
 
     pub fn cluster(&self) -> &Arc<Cluster> {

@@ -1,7 +1,7 @@
 //! Translates between kinds, searches and the public API. Pure.
 
 use kvarter_actors::message::{Failure, FailureReason};
-use kvarter_actors::{Attribute, Catalog, Summary, TimeZone, ValueType};
+use kvarter_actors::{Attribute, Catalog, Explainer, Summary, ValueType};
 use kvarter_api::v1::{self, HistoryEvent, HistoryPoint, HistoryState, TwinHistory, value::Kind};
 use kvarter_cluster::NodeId;
 use kvarter_history::{Aggregation, Found, Gap, Point, Row, State, Value};
@@ -44,11 +44,11 @@ pub(super) fn history(found: &Found, attribute: Option<&Attribute>, begins_us: O
 }
 
 /// Adds the sentences to the history of a reason.
-pub(super) fn add_sentences(history: &mut TwinHistory, found: &Found, catalog: &Catalog, time_zone: &TimeZone) {
+pub(super) fn add_sentences(history: &mut TwinHistory, found: &Found, catalog: &Catalog, explainer: &Explainer) {
     let points = history.initial.iter_mut().chain(&mut history.points);
     for (public, point) in points.zip(found.initial.iter().chain(&found.points)) {
         if let Value::Text(reason) = &point.value {
-            public.sentences = catalog.sentences(reason, point.time_us, time_zone);
+            public.sentences = explainer.sentences(reason, point.time_us, catalog);
         }
     }
 }
@@ -91,6 +91,7 @@ fn point(point: &Point) -> HistoryPoint {
         minimum: point.minimum,
         mean: point.mean,
         uncertain: point.is_uncertain,
+        import_id: point.import.clone().unwrap_or_default(),
         maximum: point.maximum,
         count: point.count,
         begin_time: Some(timestamp(point.from_us)),

@@ -38,7 +38,7 @@ pub(crate) async fn get(caller: &Caller, request: BatchGetTwinsRequest) -> Resul
     let mut response = BatchGetTwinsResponse { age_ms, ..BatchGetTwinsResponse::default() };
     for (device, public) in devices.iter().zip(names) {
         match twins.remove(&device.short()) {
-            Some(found) => response.twins.push(twin::to_public(found, &catalog, caller.time_zone())),
+            Some(found) => response.twins.push(twin::to_public(found, &catalog, &caller.explainer())),
             None => response.missing.push(public),
         }
     }

@@ -120,7 +120,7 @@ pub(crate) async fn list(caller: &Caller, request: ListTwinsRequest) -> Result<L
     let class = KindClass::try_from(class).map_err(|error| status::invalid("class", error.to_string()))?;
     let selection = Selection { class, ..Selection::from_public(&parent, kind, filter, consistency, &catalog)? };
     let Page { twins, next_page_token, age_ms } = page(caller, &selection, &page_token, page_size).await?;
-    let twins = twins.into_iter().map(|found| twin::to_public(found, &catalog, caller.time_zone())).collect();
+    let twins = twins.into_iter().map(|found| twin::to_public(found, &catalog, &caller.explainer())).collect();
     Ok(ListTwinsResponse { twins, next_page_token, age_ms })
 }
 
