@@ -13,6 +13,7 @@ use crate::state::commands::Moment;
 
 mod commands;
 mod devices;
+mod imports;
 mod pages;
 mod readings;
 mod services;
@@ -107,6 +108,8 @@ impl ShardState {
             fact::Fact::ServiceModeSet(set) => self.apply_service_mode_set(moment, set),
             fact::Fact::RecordClosed(closed) => self.apply_record_closed(moment, closed),
             fact::Fact::DeviceForgotten(forgotten) => self.apply_device_forgotten(moment, forgotten),
+            fact::Fact::ImportExtended(extended) => self.apply_import_extended(moment, extended, &fact.caller),
+            fact::Fact::ImportUndone(undone) => self.apply_import_undone(moment, *undone, &fact.caller),
             fact::Fact::PagesFreed(_) => self.apply_pages_freed(),
         }
     }

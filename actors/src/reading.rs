@@ -51,6 +51,7 @@ impl ReadingMark {
     const LATE: u32 = 16;
     const IMPORTED: u32 = 32;
     const REPEATED: u32 = 64;
+    const SHARED: u32 = 128;
 
     pub fn new(is_in_range: bool, is_late: bool) -> Self {
         let quality = if is_in_range { Self::GOOD } else { Self::OUT_OF_RANGE };
@@ -60,6 +61,16 @@ impl ReadingMark {
     /// An old reading from a file. It counts as late.
     pub(crate) fn imported(is_in_range: bool) -> Self {
         Self(Self::new(is_in_range, true).0 + Self::IMPORTED)
+    }
+
+    /// An imported reading that another import has too.
+    pub(crate) fn shared(self) -> Self {
+        Self(self.0 | Self::SHARED)
+    }
+
+    /// Services get the readings that enter a twin, and each imported one once.
+    pub(crate) fn is_for_services(self) -> bool {
+        !self.is_late() || self.0 & (Self::IMPORTED | Self::SHARED) == Self::IMPORTED
     }
 
     pub(crate) fn is_good(self) -> bool {

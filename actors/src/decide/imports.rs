@@ -1,26 +1,125 @@
 //! Old readings from a file. They enter the log, and so history and the services that learn, but never a twin. So they
 //! need no stream, and neither alarm rules nor a device's gateway notice them.
+//!
+//! Readings that belong to an import can be undone. The state notes that, since files of history never change.
+
+use std::collections::BTreeSet;
+
+use kvarter_access::Rights;
+use kvarter_control::ValueRef;
+use kvarter_conventions::district_of_short;
 
 use crate::decide::readings::CLOCK_MIN_US;
 use crate::decide::{Decider, THIS_ENTRY};
 use crate::kind::Class;
-use crate::message::{self, Failure, shard_reply::Reply};
+use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::reading::{PART_BYTES_MAX, Reading, ReadingMark};
-use kvarter_control::ValueRef;
+
+/// Imports that a shard knows. A further one replaces the oldest that is not undone.
+const IMPORTS_MAX: u32 = 1_000;
+const IMPORT_ID_BYTES_MAX: usize = 40;
+const IMPORT_TITLE_BYTES_MAX: usize = 255;
+
+/// Checked readings, with a mark for each.
+#[derive(Default)]
+struct Accepted {
+    readings: message::Readings,
+    marks: Vec<u32>,
+}
 
 impl Decider<'_> {
     /// Accepts all readings or none.
     pub(super) fn import_readings(&mut self, request: &message::ImportReadings) -> Result<Reply, Failure> {
-        let base_us = request.readings.first().map_or(0, |first| first.observed_us);
-        let mut readings = message::Readings { base_us, ..Default::default() };
-        let mut marks = Vec::with_capacity(request.readings.len());
-        for (index, reading) in request.readings.iter().enumerate() {
+        let mut accepted = Accepted::default();
+        self.accept_imported(&request.readings, "readings", &mut accepted)?;
+        Ok(self.append_imported(accepted))
+    }
+
+    /// Accepts all readings or none. The first ones create the import.
+    pub(super) fn extend_import(&mut self, request: &message::ExtendImport) -> Result<Reply, Failure> {
+        check_id(&request.id)?;
+        if request.title.len() > IMPORT_TITLE_BYTES_MAX {
+            return Err(Failure::invalid("title", format!("longer than {IMPORT_TITLE_BYTES_MAX} bytes")));
+        }
+        let all = || request.readings.iter().chain(&request.shared_readings);
+        let times_us = || all().map(|reading| reading.observed_us);
+        let Some((first_us, last_us)) = times_us().min().zip(times_us().max()) else {
+            return Err(Failure::invalid("readings", "there are none"));
+        };
+        if all().any(|reading| district_of_short(&reading.device) != request.district) {
+            return Err(Failure::invalid("readings", "a device is in another district"));
+        }
+        let mut accepted = Accepted::default();
+        self.accept_imported(&request.readings, "readings", &mut accepted)?;
+        self.accept_imported(&request.shared_readings, "shared_readings", &mut accepted)?;
+        for mark in &mut accepted.marks[request.readings.len()..] {
+            *mark = ReadingMark(*mark).shared().0;
+        }
+        let devices: BTreeSet<u32> = accepted.readings.device.iter().copied().collect();
+        let attributes: BTreeSet<&String> = all().map(|reading| &reading.attribute).collect();
+        let extended = message::ImportExtended {
+            page: self.import_page(request)?,
+            district: request.district.clone(),
+            id: request.id.clone(),
+            title: request.title.clone(),
+            devices: devices.into_iter().collect(),
+            attributes: attributes.into_iter().cloned().collect(),
+            values: accepted.marks.len() as u64,
+            first_us,
+            last_us,
+        };
+        self.push(fact::Fact::ImportExtended(extended));
+        Ok(self.append_imported(accepted))
+    }
+
+    /// A repeat changes nothing.
+    pub(super) fn undo_import(&mut self, request: &message::UndoImport, rights: &Rights) -> Result<Reply, Failure> {
+        check_id(&request.id)?;
+        let visible = self.authorization(rights).visible_imports(&request.district, &request.id);
+        let pages: Vec<u32> = visible.into_iter().map(|(number, _)| number).collect();
+        let mut imports = Vec::new();
+        for page in pages {
+            if self.scratch.imports.page(page).is_some_and(|known| !known.import.is_undone()) {
+                self.push(fact::Fact::ImportUndone(message::ImportUndone { page }));
+            }
+            imports.extend(self.scratch.imports.page(page).map(|known| known.import.clone()));
+        }
+        Ok(Reply::ImportsListed(message::ImportsListed { imports }))
+    }
+
+    /// The page that the import has, or gets.
+    fn import_page(&self, request: &message::ExtendImport) -> Result<u32, Failure> {
+        if let Some((number, page)) = self.scratch.imports_of(&request.district, &request.id).pop() {
+            if page.import.is_undone() {
+                let text = format!("the import `{}` is undone, and takes no further readings", request.id);
+                return Err(Failure::new(FailureReason::Conflict, text));
+            }
+            return Ok(number);
+        }
+        let imports = &self.scratch.imports;
+        let unused = (0..IMPORTS_MAX).find(|number| imports.page(*number).is_none());
+        let in_force = imports.iter().filter(|(_, page)| !page.import.is_undone());
+        let oldest = in_force.min_by_key(|(_, page)| page.import.began_us).map(|(number, _)| number);
+        unused.or(oldest).ok_or_else(|| {
+            let text = format!("the shard has {IMPORTS_MAX} undone imports, and cannot keep another import");
+            Failure::new(FailureReason::Limit, text)
+        })
+    }
+
+    /// Adds the readings of the request's `field` to `accepted`.
+    fn accept_imported(
+        &mut self,
+        readings: &[message::ImportedReading],
+        field: &str,
+        accepted: &mut Accepted,
+    ) -> Result<(), Failure> {
+        for (index, reading) in readings.iter().enumerate() {
             let twin = self.scratch.required(&reading.device)?;
             let (device, kind) = (twin.number(), twin.twin.identity.kind);
             let kind = self.kind(kind)?;
-            let invalid = |field: &str, problem: &str| {
+            let invalid = |part: &str, problem: &str| {
                 let text = format!("`{}` of `{}`: {problem}", reading.attribute, reading.device);
-                Failure::invalid(&format!("readings[{index}].{field}"), text)
+                Failure::invalid(&format!("{field}[{index}].{part}"), text)
             };
             if kind.class != Class::Device {
                 return Err(invalid("device", "only devices have readings"));
@@ -33,14 +132,29 @@ impl Decider<'_> {
             if reading.observed_us < CLOCK_MIN_US || Reading::is_ahead(reading.observed_us, self.now.0) {
                 return Err(invalid("observe_time", "the time is before the year 2000, or in the future"));
             }
-            readings.push(device, attribute.number, reading.observed_us, checked.value);
-            marks.push(ReadingMark::imported(checked.is_in_range).0);
+            if accepted.marks.is_empty() {
+                accepted.readings.base_us = reading.observed_us;
+            }
+            accepted.readings.push(device, attribute.number, reading.observed_us, checked.value);
+            accepted.marks.push(ReadingMark::imported(checked.is_in_range).0);
         }
-        if readings.payload_bytes() > PART_BYTES_MAX {
-            return Err(Failure::invalid("readings", format!("more than {PART_BYTES_MAX} bytes")));
+        if accepted.readings.payload_bytes() > PART_BYTES_MAX {
+            return Err(Failure::invalid(field, format!("more than {PART_BYTES_MAX} bytes")));
         }
-        let position = message::LogPosition { index: THIS_ENTRY.0, ordinal: self.ordinal };
-        self.append_readings(readings, marks);
-        Ok(Reply::Done(message::Done { position: Some(position) }))
+        Ok(())
     }
+
+    fn append_imported(&mut self, accepted: Accepted) -> Reply {
+        let position = message::LogPosition { index: THIS_ENTRY.0, ordinal: self.ordinal };
+        self.append_readings(accepted.readings, accepted.marks);
+        Reply::Done(message::Done { position: Some(position) })
+    }
+}
+
+fn check_id(id: &str) -> Result<(), Failure> {
+    let is_plain = id.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-');
+    if is_plain && (1..=IMPORT_ID_BYTES_MAX).contains(&id.len()) {
+        return Ok(());
+    }
+    Err(Failure::invalid("id", format!("an import's id has 1 to {IMPORT_ID_BYTES_MAX} of a-z, 0-9 and -")))
 }

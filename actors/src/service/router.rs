@@ -346,7 +346,7 @@ impl Router {
             let Some((district, kind)) = self.devices.get(&device).copied() else { continue };
             let (kind, services) = &self.kinds[kind];
             let Some(kind) = catalog.kind(kind) else { continue };
-            for (reading, mark) in readings.filter(|(_, mark)| !mark.is_late() || mark.is_imported()) {
+            for (reading, mark) in readings.filter(|(_, mark)| mark.is_for_services()) {
                 let attribute = AttributeNumber::from_message(reading.attribute).and_then(|it| kind.attribute(it));
                 let Some(attribute) = attribute else { continue };
                 for service in services {

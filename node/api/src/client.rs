@@ -12,6 +12,7 @@ mod calls;
 mod cluster;
 mod commands;
 mod kinds;
+mod imports;
 mod open_data;
 mod orders;
 mod routing;

@@ -9,7 +9,7 @@ use std::num::NonZeroU32;
 use fnv::FnvHashMap;
 pub(crate) use texts::{TextId, Texts};
 
-use crate::row::{Event, Row, Series, UNCERTAIN, Value};
+use crate::row::{Event, IMPORT_PREFIX, Row, Series, UNCERTAIN, Value};
 
 /// A new file begins at each full hour.
 const HOUR_US: i64 = 3_600 * 1_000_000;
@@ -170,6 +170,12 @@ impl Draft {
     /// Gives the reading that was added last the quality *uncertain*.
     pub fn doubt_last_reading(&mut self) {
         let who = self.texts.intern(UNCERTAIN);
+        self.rows.last_mut().expect("a reading was added").who = who;
+    }
+
+    /// Makes the reading that was added last a part of an import.
+    pub fn assign_last_reading(&mut self, import: &str) {
+        let who = self.texts.intern(&format!("{IMPORT_PREFIX}{import}"));
         self.rows.last_mut().expect("a reading was added").who = who;
     }
 

@@ -73,7 +73,10 @@ impl<'a> LateReadings<'a> {
         for (_, index) in simultaneous {
             let row = self.rows[*index];
             let is_same_attribute = self.draft.names(row.series).1.as_bytes() == attribute;
-            if stored.event == Event::Reported && is_same_attribute && self.draft.row(row).value == stored.value {
+            let late = self.draft.row(row);
+            // A reading must not depend on another import, which may be undone.
+            let is_same = late.value == stored.value && late.import() == stored.import();
+            if stored.event == Event::Reported && is_same_attribute && is_same {
                 self.is_stored[*index] = true;
             }
         }

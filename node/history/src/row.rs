@@ -6,6 +6,9 @@ use std::sync::Arc;
 /// nodes of different versions exchange.
 pub(crate) const UNCERTAIN: &str = "uncertain";
 
+/// In the column `who` of an imported reading, before the id of its import.
+pub(crate) const IMPORT_PREFIX: &str = "import:";
+
 /// What has happened to an attribute or its device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Event {
@@ -63,13 +66,18 @@ pub struct Row {
     pub time_us: i64,
     pub event: Event,
     pub value: Value,
-    /// Who did it; for what a device reported, empty or `uncertain`.
+    /// Who did it; for what a device reported, empty, `uncertain` or `import:{id}`.
     pub who: Arc<str>,
 }
 
 impl Row {
     pub(crate) fn is_uncertain(&self) -> bool {
         self.event == Event::Reported && *self.who == *UNCERTAIN
+    }
+
+    /// The id of the import to which a reading belongs.
+    pub(crate) fn import(&self) -> Option<&str> {
+        self.who.strip_prefix(IMPORT_PREFIX).filter(|_| self.event == Event::Reported)
     }
 
     /// An upper bound of its memory.

@@ -3,7 +3,7 @@
 //! Readings can be late, so any file may have the next row. Rows are therefore read in batches: each has the earliest
 //! rows that fit, and the next one continues at the time where it ended.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -37,13 +37,19 @@ pub struct Search<'a> {
     /// The rows of the series that are in no file yet.
     recent: Vec<Row>,
     series: Series<'a>,
+    undone_imports: BTreeSet<String>,
     is_cancelled: &'a dyn Fn() -> bool,
 }
 
 impl<'a> Search<'a> {
     /// `recent` are the rows from [`Draft::find`](crate::Draft::find). `is_cancelled` is called before each file.
     pub fn new(shelf: &'a Shelf, recent: Vec<Row>, series: Series<'a>, is_cancelled: &'a dyn Fn() -> bool) -> Self {
-        Self { shelf, recent, series, is_cancelled }
+        Self { shelf, recent, series, undone_imports: BTreeSet::new(), is_cancelled }
+    }
+
+    /// Leaves out the readings of the imports with these ids.
+    pub fn without_imports(self, undone_imports: BTreeSet<String>) -> Self {
+        Self { undone_imports, ..self }
     }
 
     /// The kinds that devices of this name had when they were retired, at `from_us` or later; in the order of the log.
@@ -171,8 +177,10 @@ impl<'a> Search<'a> {
     }
 
     fn read(&self, source: usize, span: &Range<i64>, mut visit: impl FnMut(Row)) -> Result<(), SearchError> {
+        let is_undone = |row: &Row| row.import().is_some_and(|import| self.undone_imports.contains(import));
+        let is_wanted = |row: &Row| span.contains(&row.time_us) && !is_undone(row);
         let Some(segment) = self.shelf.segments.get(source) else {
-            self.recent.iter().filter(|row| span.contains(&row.time_us)).cloned().for_each(visit);
+            self.recent.iter().filter(|row| is_wanted(row)).cloned().for_each(visit);
             return Ok(());
         };
         if !segment.times.overlaps(span) {
@@ -185,7 +193,7 @@ impl<'a> Search<'a> {
         let device = self.series.device;
         for group in reader.groups().iter().filter(|group| group.may_have(device) && group.times.overlaps(span)) {
             let read = reader.read(group, Some(device), |_, attribute, row| {
-                if span.contains(&row.time_us) && self.series.includes(row.event, attribute) {
+                if is_wanted(&row) && self.series.includes(row.event, attribute) {
                     visit(row);
                 }
             });

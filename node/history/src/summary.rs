@@ -85,6 +85,8 @@ pub struct Point {
     pub states: Vec<State>,
     /// It is a single reading with that quality.
     pub is_uncertain: bool,
+    /// For a single reading: the id of its import.
+    pub import: Option<String>,
 }
 
 /// How long a value held within a part.
@@ -263,6 +265,7 @@ impl Point {
             increase: None,
             states: Vec::new(),
             is_uncertain: reading.is_uncertain(),
+            import: reading.import().map(str::to_owned),
         }
     }
 }

@@ -37,6 +37,7 @@ use crate::v1::{
     StepServiceResponse, SubscribeRequest, TwinHistory, WatchCommandRequest, WatchMapRequest,
 };
 use crate::v1::{CreatePersonalLinkRequest, LogOutRequest, LogOutResponse, PersonalLink};
+use crate::v1::{ExtendImportRequest, ListImportsRequest, ListImportsResponse, UndoImportRequest, UndoImportResponse};
 use crate::v1::{
     GetOrderRequest, HaltOrderRequest, ListOrdersRequest, ListOrdersResponse, Order, OrderPreview, PreviewOrderRequest,
     StartOrderRequest, UndoOrderRequest,
@@ -90,6 +91,9 @@ calls! {
     ImportServiceClient {
         // History counts a repeated reading once.
         import_readings(ImportReadingsRequest) -> ImportReadingsResponse: IdempotentWrite,
+        extend_import(ExtendImportRequest) -> ImportReadingsResponse: IdempotentWrite,
+        list_imports(ListImportsRequest) -> ListImportsResponse: Read,
+        undo_import(UndoImportRequest) -> UndoImportResponse: IdempotentWrite,
     }
     FeedServiceClient {
         subscribe(SubscribeRequest) -> Streaming<FeedMessage>: Read,

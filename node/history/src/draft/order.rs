@@ -3,9 +3,9 @@
 use std::collections::HashSet;
 
 use super::{Draft, DraftRow, DraftValue};
-use crate::row::Event;
+use crate::row::{Event, IMPORT_PREFIX};
 
-/// What makes two readings of one series and time the same.
+/// The value of a reading, for comparisons.
 #[derive(PartialEq, Eq, Hash)]
 enum Content<'a> {
     Number(u64),
@@ -14,7 +14,7 @@ enum Content<'a> {
 }
 
 impl Draft {
-    /// The rows by device, attribute and time, with each reading once.
+    /// The rows by device, attribute and time, with each reading once for each import that has it.
     pub(crate) fn sorted(&self) -> Vec<DraftRow> {
         let ranks = self.ranks();
         let rank = |row: &DraftRow| ranks[row.series as usize];
@@ -43,9 +43,9 @@ impl Draft {
                 return false;
             }
             if kept.event == Event::Reported {
-                seen.insert(self.content(kept.value));
+                seen.insert(self.identity(kept));
             }
-            row.event == Event::Reported && seen.contains(&self.content(row.value))
+            row.event == Event::Reported && seen.contains(&self.identity(row))
         });
         rows
     }
@@ -59,6 +59,11 @@ impl Draft {
             same.iter().for_each(|series| ranks[*series as usize] = rank);
         }
         ranks
+    }
+
+    /// What makes two readings of one series and time the same. The import counts, since only one of two may be undone.
+    fn identity(&self, row: &DraftRow) -> (Content<'_>, Option<&str>) {
+        (self.content(row.value), self.texts[row.who].strip_prefix(IMPORT_PREFIX))
     }
 
     fn content(&self, value: DraftValue) -> Content<'_> {

@@ -136,6 +136,37 @@ fn a_value_out_of_range_does_not_hold_into_a_span() {
 }
 
 #[test]
+fn an_undone_import_takes_no_equal_reading_of_a_gateway_or_of_another_import_with_it() {
+    let (_dir, mut shelf) = shelf_with(0..0, 0);
+    // Each has its own minute, and shares minute 0 with the others. A file ends after the second.
+    let mut draft = Draft::after(0);
+    for (own_minute, import) in [(1, "first"), (2, "second"), (3, ""), (4, "third")] {
+        let series = draft.named_series(LAMP.device, LAMP.attribute);
+        for minute in [0, own_minute] {
+            draft.push_reading(series, minute * MINUTE_US, &Value::Number(5.0), true);
+            if !import.is_empty() {
+                draft.assign_last_reading(import);
+            }
+        }
+        draft.reach(draft.last() + 1, 0);
+        if own_minute % 2 == 0 {
+            shelf.add(&draft).unwrap();
+            draft = Draft::after(draft.last());
+        }
+    }
+    let without = |undone: &[&str]| {
+        let undone = undone.iter().map(|id| (*id).to_owned()).collect();
+        let search = Search::new(&shelf, Vec::new(), LAMP, &|| false).without_imports(undone);
+        let points = search.page(0..HOUR_US).unwrap().points.into_iter();
+        let shown = points.map(|point| format!("{}{}", point.time_us / MINUTE_US, point.import.unwrap_or_default()));
+        shown.collect::<Vec<_>>().join(" ")
+    };
+    assert_eq!(without(&[]), "0first 1first 2second 3 4third");
+    assert_eq!(without(&["first"]), "0second 2second 3 4third");
+    assert_eq!(without(&["first", "second", "third"]), "0 3");
+}
+
+#[test]
 fn an_uncertain_value_comes_back_marked_and_counts_in_no_summary() {
     let (_dir, mut shelf) = shelf_with(0..0, 0);
     let mut draft = upload(0, &[(10, 20.0), (50, 90.0)], false);

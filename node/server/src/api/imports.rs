@@ -1,20 +1,26 @@
-//! ImportService: old readings, and lists of devices.
+//! ImportService: old readings and their undo, and lists of devices.
+
+use std::cmp::Reverse;
 
 use kvarter_actors::message::{self, Failure};
 use kvarter_api::v1::import_service_server::ImportService;
 use kvarter_api::v1::{
-    ImportReadingsRequest, ImportReadingsResponse, ImportedReading, PreviewListRequest, PreviewListResponse,
+    ExtendImportRequest, Import, ImportReadingsRequest, ImportReadingsResponse, ImportedReading, ListImportsRequest,
+    ListImportsResponse, PreviewListRequest, PreviewListResponse, UndoImportRequest, UndoImportResponse,
 };
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
+use crate::api::ask::Question;
 use crate::api::caller::Caller;
 use crate::api::conversion::{self, value};
 use crate::api::list_preview::ListPreviews;
-use crate::api::{name, status};
+use crate::api::{name, status, timestamp};
 
 /// Readings in one request.
 const READINGS_MAX: usize = 10_000;
+/// Imports in one answer.
+const LISTED_MAX: usize = 5_000;
 
 pub(super) struct Imports(pub(super) ListPreviews);
 
@@ -27,19 +33,47 @@ impl ImportService for Imports {
         let (caller, request) = Caller::of(request)?;
         let ImportReadingsRequest { parent, readings } = request;
         let district = name::parse_district(&parent, "parent")?.short();
-        if !(1..=READINGS_MAX).contains(&readings.len()) {
-            return Err(status::invalid("readings", format!("{} readings, not 1 to {READINGS_MAX}", readings.len())));
-        }
-        if let Some(until) = caller.spend_readings(0) {
-            let text = "you send more readings a second than this node's `access.readings_per_second`";
-            return Err(status::of_failure(&Failure::overloaded(text, until.duration_since(Instant::now()))));
-        }
-        caller.spend_readings(readings.len());
-        let readings = readings.into_iter().enumerate().map(|(index, reading)| from_public(reading, &district, index));
-        let import = message::ImportReadings { readings: readings.collect::<Result<_, _>>()? };
+        admit(&caller, readings.len())?;
+        let import = message::ImportReadings { readings: from_public(readings, &district, "readings")? };
         let shard = caller.shard_of(&district).await?;
         let message::Done { position } = caller.ask(shard, import).await?;
         Ok(Response::new(ImportReadingsResponse { position: position.map(|at| conversion::position(shard, at)) }))
+    }
+
+    async fn extend_import(
+        &self,
+        request: Request<ExtendImportRequest>,
+    ) -> Result<Response<ImportReadingsResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        let ExtendImportRequest { parent, id, title, readings, shared_readings } = request;
+        let district = name::parse_district(&parent, "parent")?.short();
+        admit(&caller, readings.len() + shared_readings.len())?;
+        let readings = from_public(readings, &district, "readings")?;
+        let shared_readings = from_public(shared_readings, &district, "shared_readings")?;
+        let shard = caller.shard_of(&district).await?;
+        let extend = message::ExtendImport { district, id, title, readings, shared_readings };
+        let message::Done { position } = caller.ask(shard, extend).await?;
+        Ok(Response::new(ImportReadingsResponse { position: position.map(|at| conversion::position(shard, at)) }))
+    }
+
+    async fn list_imports(
+        &self,
+        request: Request<ListImportsRequest>,
+    ) -> Result<Response<ListImportsResponse>, Status> {
+        let (caller, ListImportsRequest { parent, id }) = Caller::of(request)?;
+        let mut imports = ask_all(&caller, &parent, |district| message::ListImports { district, id }).await?;
+        let omitted_count = u32::try_from(imports.len().saturating_sub(LISTED_MAX)).unwrap_or(u32::MAX);
+        imports.truncate(LISTED_MAX);
+        Ok(Response::new(ListImportsResponse { imports, omitted_count }))
+    }
+
+    async fn undo_import(&self, request: Request<UndoImportRequest>) -> Result<Response<UndoImportResponse>, Status> {
+        let (caller, UndoImportRequest { parent, id }) = Caller::of(request)?;
+        let imports = ask_all(&caller, &parent, |district| message::UndoImport { district, id: id.clone() }).await?;
+        if imports.is_empty() {
+            return Err(status::not_found(format!("there is no import `{id}`: see `kvarter import list`")));
+        }
+        Ok(Response::new(UndoImportResponse { imports }))
     }
 
     async fn preview_list(
@@ -51,13 +85,71 @@ impl ImportService for Imports {
     }
 }
 
-fn from_public(reading: ImportedReading, district: &str, index: usize) -> Result<message::ImportedReading, Status> {
-    let ImportedReading { device, attribute, observe_time, value } = reading;
-    let observed = observe_time.ok_or_else(|| status::invalid(format!("readings[{index}].observe_time"), "absent"))?;
-    Ok(message::ImportedReading {
-        device: format!("{district}/{device}"),
-        attribute,
-        observed_us: conversion::microseconds(observed),
-        value: Some(value::from_public(value, &format!("readings[{index}].value"))?),
-    })
+/// Counts readings against the limits of a request and of the caller.
+fn admit(caller: &Caller, count: usize) -> Result<(), Status> {
+    if !(1..=READINGS_MAX).contains(&count) {
+        return Err(status::invalid("readings", format!("{count} readings, not 1 to {READINGS_MAX}")));
+    }
+    if let Some(until) = caller.spend_readings(0) {
+        let text = "you send more readings a second than this node's `access.readings_per_second`";
+        return Err(status::of_failure(&Failure::overloaded(text, until.duration_since(Instant::now()))));
+    }
+    caller.spend_readings(count);
+    Ok(())
+}
+
+/// Asks the shards of `parent` one after the other; `question` gets its district, or none. The newest import comes first.
+async fn ask_all<Q: Question<Answer = message::ImportsListed> + Clone>(
+    caller: &Caller,
+    parent: &str,
+    question: impl FnOnce(String) -> Q,
+) -> Result<Vec<Import>, Status> {
+    let district = name::parse_parent(parent, "parent")?.map(|district| district.short());
+    let shards = match &district {
+        Some(district) => vec![caller.shard_of(district).await?],
+        None => caller.shards(),
+    };
+    let question = question(district.unwrap_or_default());
+    let mut imports = Vec::new();
+    for shard in shards {
+        imports.extend(caller.ask(shard, question.clone()).await?.imports);
+    }
+    imports.sort_by_key(|import| Reverse(import.began_us));
+    Ok(imports.into_iter().map(to_public).collect())
+}
+
+fn to_public(import: message::Import) -> Import {
+    Import {
+        undo_time: import.is_undone().then(|| timestamp(import.undone_us)),
+        undo_caller: import.undone_by,
+        parent: format!("districts/{}", import.district),
+        id: import.id,
+        title: import.title,
+        caller: import.caller,
+        create_time: Some(timestamp(import.began_us)),
+        device_count: import.device_count,
+        attributes: import.attributes,
+        value_count: import.values,
+        first_time: Some(timestamp(import.first_us)),
+        last_time: Some(timestamp(import.last_us)),
+    }
+}
+
+fn from_public(
+    readings: Vec<ImportedReading>,
+    district: &str,
+    field: &str,
+) -> Result<Vec<message::ImportedReading>, Status> {
+    let convert = |(index, reading): (usize, ImportedReading)| {
+        let ImportedReading { device, attribute, observe_time, value } = reading;
+        let observed =
+            observe_time.ok_or_else(|| status::invalid(format!("{field}[{index}].observe_time"), "absent"))?;
+        Ok(message::ImportedReading {
+            device: format!("{district}/{device}"),
+            attribute,
+            observed_us: conversion::microseconds(observed),
+            value: Some(value::from_public(value, &format!("{field}[{index}].value"))?),
+        })
+    };
+    readings.into_iter().enumerate().map(convert).collect()
 }

@@ -46,6 +46,7 @@ impl Method {
         };
         let is_batch = method.starts_with("Batch")
             || matches!(method, "PreviewOrder" | "StartOrder" | "ListPublishedTwins")
+            || matches!(method, "ExtendImport" | "ListImports" | "UndoImport")
             || matches!(
                 method,
                 "ListTwins" | "ListServices" | "ImportReadings" | "PreviewList" | "DeleteKind" | "ErasePersonalData"
@@ -104,7 +105,8 @@ fn need(service: &str, method: &str) -> Option<Need> {
 
         ("DeviceGateway", "Connect") => Somewhere(&[Report]),
         ("FeedService", "Subscribe") => Somewhere(&[Read]),
-        ("ImportService", "ImportReadings") => Somewhere(&[Configure]),
+        ("ImportService", "ImportReadings" | "ExtendImport" | "UndoImport") => Somewhere(&[Configure]),
+        ("ImportService", "ListImports") => Somewhere(&[Read]),
         ("ImportService", "PreviewList") => Somewhere(&[Register]),
 
         ("KindService", "GetKind" | "ListKinds") => AnyRole,

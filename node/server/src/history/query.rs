@@ -1,5 +1,6 @@
 //! Answers a query from this node's history, or from another replica's if this one is missing, incomplete or busy.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,6 +8,7 @@ use kvarter_actors::message::{Failure, FailureReason};
 use kvarter_actors::{Attribute, City, Kind};
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
+use kvarter_conventions::district_of_short;
 use kvarter_history::{Found, Gap, Query, Search, SearchError, Series};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -78,11 +80,12 @@ impl History {
                 );
                 return Some(Err(Failure::new(FailureReason::Overloaded, text)));
             };
+            let undone_imports = replica.city.view(shard)?.state.undone_imports(district_of_short(&query.device));
             let searched = spawn_blocking({
                 let (replica, query, cancelled) = (Arc::clone(&replica), query.clone(), cancelled.clone());
                 move || {
                     let _permit = permit;
-                    search(&replica, &query, &|| cancelled.is_cancelled())
+                    search(&replica, &query, undone_imports, &|| cancelled.is_cancelled())
                 }
             });
             let node = replica.city.cluster().node();
@@ -138,6 +141,7 @@ async fn catch_up(replica: &Replica) -> Option<bool> {
 fn search(
     replica: &Replica,
     query: &HistoryQuery,
+    undone_imports: BTreeSet<String>,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Option<(TwinHistory, Vec<Gap>)>, SearchError> {
     let series = Series { device: &query.device, attribute: &query.attribute };
@@ -147,7 +151,7 @@ fn search(
     };
     gaps.retain(|gap| gap.until_us.is_none_or(|until_us| query.from_us <= until_us));
     let begins_us = recent.iter().map(|row| row.time_us).chain(shelf.begins_us()).min();
-    let search = Search::new(&shelf, recent, series, is_cancelled);
+    let search = Search::new(&shelf, recent, series, is_cancelled).without_imports(undone_imports);
     if query.is_only_for_current && !search.retired_kinds(query.from_us)?.is_empty() {
         return Ok(None);
     }
@@ -175,7 +179,7 @@ fn search(
     let mut history = answer::history(&found, attribute.as_ref(), begins_us);
     if attribute.as_ref().is_some_and(Attribute::is_reason) {
         let catalog = replica.city.catalog().borrow().clone();
-        answer::add_sentences(&mut history, &found, &catalog, replica.city.time_zone());
+        answer::add_sentences(&mut history, &found, &catalog, &replica.city.explainer());
     }
     Ok(Some((history, gaps)))
 }

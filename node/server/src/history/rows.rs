@@ -8,9 +8,13 @@ use kvarter_history::{Draft, Event, Value};
 
 /// Adds the rows of an entry.
 pub(super) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState, catalog: &Catalog) {
+    // The import of the next fact's readings.
+    let mut next_import = None;
     for message::Fact { fact, caller } in &facts.facts {
         match fact {
+            Some(Logged::ImportExtended(extended)) => next_import = Some(extended.id.as_str()),
             Some(Logged::ReadingsReported(reported)) => {
+                let import = next_import.take();
                 for (index, reading) in reported.readings.iter().flat_map(message::Readings::iter).enumerate() {
                     let Some(series) = series(draft, reading.device.0, reading.attribute, state, catalog) else {
                         continue;
@@ -20,6 +24,9 @@ pub(super) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState,
                     draft.push_reading(series, reading.observed_us, &value, mark.is_some_and(ReadingMark::is_late));
                     if mark.is_some_and(ReadingMark::is_uncertain) {
                         draft.doubt_last_reading();
+                    }
+                    if let Some(import) = import {
+                        draft.assign_last_reading(import);
                     }
                 }
             }

@@ -67,13 +67,16 @@ impl<'a> Summary<'a> {
             match (field.name(), &value_name, value) {
                 ("attribute" | "name", Some(_), _) => {}
                 ("value", Some(name), _) => self.field(&field, name, value),
-                ("readings", _, Value::List(readings)) => {
+                (name @ ("readings" | "shared_readings"), _, Value::List(readings)) => {
                     let devices = readings.iter().filter_map(|it| it.as_message()?.get_field_by_name("device"));
                     let devices: BTreeSet<_> = devices.filter_map(|device| Some(device.as_str()?.to_owned())).collect();
                     let parent = text("parent").unwrap_or_default();
                     self.objects
                         .extend(devices.iter().filter_map(|device| object(&format!("{parent}/devices/{device}"))));
-                    self.say(format!("readings={}", readings.len()));
+                    self.say(format!("{name}={}", readings.len()));
+                }
+                ("id", _, Value::String(id)) if descriptor.name().ends_with("ImportRequest") => {
+                    self.say(format!("id={}", cut(id, TEXT_CHARS)));
                 }
                 (name, _, _) if IGNORED.contains(&name) => {}
                 (name, _, _) => self.field(&field, name, value),

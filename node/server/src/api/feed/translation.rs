@@ -169,6 +169,8 @@ impl<'a> Translation<'a> {
             | Logged::ServiceStepped(_)
             | Logged::ServiceModeSet(_)
             | Logged::RecordClosed(_)
+            | Logged::ImportExtended(_)
+            | Logged::ImportUndone(_)
             | Logged::PagesFreed(_) => {}
         }
     }
@@ -244,6 +246,8 @@ pub(crate) fn devices_of(facts: &message::Facts) -> impl Iterator<Item = u32> {
             | Logged::ServiceStepped(_)
             | Logged::ServiceModeSet(_)
             | Logged::RecordClosed(_)
+            | Logged::ImportExtended(_)
+            | Logged::ImportUndone(_)
             | Logged::PagesFreed(_)
             | Logged::DeviceForgotten(_) => (None, &[]),
         };

@@ -1,0 +1,54 @@
+//! Rights for an import: a caller has the permissions that it has for every device of that import.
+
+use kvarter_access::{Permission, Role, Target};
+
+use super::{Authorization, denial};
+use crate::DeviceNumber;
+use crate::message::{self, Failure, FailureReason};
+use crate::state::imports::ImportPage;
+
+impl<'a> Authorization<'a> {
+    /// The imports that the caller may read, with the numbers of their pages. An empty `district` or `id` selects all.
+    pub(crate) fn visible_imports(self, district: &str, id: &str) -> Vec<(u32, &'a ImportPage)> {
+        let mut imports = self.state.imports_of(district, id);
+        imports.retain(|(_, page)| self.allows_for_import(Permission::Read, page));
+        imports
+    }
+
+    /// Adding a device to a stranger's import could keep its author from undoing it.
+    pub(super) fn check_extension(self, extend: &message::ExtendImport) -> Result<(), Failure> {
+        for reading in extend.readings.iter().chain(&extend.shared_readings) {
+            self.twin(&reading.device, Permission::Configure)?;
+        }
+        let known = self.state.imports_of(&extend.district, &extend.id);
+        known.into_iter().try_for_each(|(_, page)| self.require_for_import(page))
+    }
+
+    pub(super) fn check_import_undo(self, undo: &message::UndoImport) -> Result<(), Failure> {
+        let visible = self.visible_imports(&undo.district, &undo.id);
+        visible.into_iter().try_for_each(|(_, page)| self.require_for_import(page))
+    }
+
+    fn require_for_import(self, page: &ImportPage) -> Result<(), Failure> {
+        if self.allows_for_import(Permission::Configure, page) {
+            return Ok(());
+        }
+        let text = format!(
+            "changing the import `{}` needs the role {}, with a scope that contains all of its devices",
+            page.import.id,
+            Role::names_with(Permission::Configure)
+        );
+        Err(denial(FailureReason::Forbidden, text))
+    }
+
+    /// A device that was retired long ago has no kind and no labels any more, so it needs the whole district.
+    fn allows_for_import(self, permission: Permission, page: &ImportPage) -> bool {
+        let district = format!("{}/", page.import.district);
+        let allows = |device: DeviceNumber| {
+            let known = self.state.identity(device).zip(self.state.labels(device));
+            known.is_some_and(|((name, kind), labels)| self.rights.allows(permission, Target { name, kind, labels }))
+        };
+        self.rights.allows(permission, Target::without_labels(&district, ""))
+            || page.devices.iter().copied().map(DeviceNumber).all(allows)
+    }
+}
