@@ -52,6 +52,9 @@ pub(crate) struct Bin {
     /// The first reading with the present level, and the rate at that time.
     #[prost(message, optional, tag = "8")]
     last_change: Option<Trend>,
+    /// The bin as the running import alone describes it, in case that import corrects an earlier one.
+    #[prost(message, optional, boxed, tag = "9")]
+    corrected: Option<Box<Bin>>,
 }
 
 /// What a forecast is made from.
@@ -82,6 +85,7 @@ impl Service for BinForecast {
     fn on_reading(&mut self, reading: &Reading<'_>, bin: &mut Bin) {
         // A later import begins anew, and so leaves a rate alone that has settled meanwhile.
         bin.earlier = None;
+        bin.corrected = None;
         if let Some(level) = Level::of(reading) {
             bin.observe(level);
         }
@@ -89,7 +93,12 @@ impl Service for BinForecast {
 
     fn on_import(&mut self, reading: &Reading<'_>, bin: &mut Bin) {
         let Some(level) = Level::of(reading) else { return };
-        if bin.is_before(level) { bin.observe(level) } else { bin.observe_earlier(level) }
+        if bin.is_before(level) {
+            bin.observe(level);
+        } else {
+            bin.observe_earlier(level);
+            bin.observe_correction(level);
+        }
     }
 
     fn finish_import(&mut self, scope: &mut Scope<'_, Self>) {
@@ -187,6 +196,17 @@ impl Bin {
         }
     }
 
+    /// An import that has another level for the time of the bin's last one replaces all that was learnt.
+    fn observe_correction(&mut self, reading: Level) {
+        let mut corrected = self.corrected.take().filter(|corrected| corrected.is_before(reading)).unwrap_or_default();
+        corrected.observe(reading);
+        match self.readings.last() {
+            Some(last) if last.at_s > reading.at_s => self.corrected = Some(corrected),
+            Some(last) if last.share != reading.share => *self = *corrected,
+            _ => {}
+        }
+    }
+
     fn smooth(&mut self, reading: Level) -> Level {
         self.readings.drain(..self.readings.len().saturating_sub(2));
         self.readings.retain(|earlier| reading.at_s - earlier.at_s < SMOOTHED_S);
@@ -258,6 +278,15 @@ mod tests {
         assert!((rate(&street) - 0.1).abs() < 0.01);
         assert!((day(&street, FULL_AT) - 9.0).abs() < 0.5, "{}", day(&street, FULL_AT));
         assert_eq!(street.reported("bin", FILLING_LEVEL), None);
+    }
+
+    #[test]
+    fn a_corrected_import_replaces_the_forecast_of_the_wrong_one() {
+        let mut street = street();
+        street.import("bin", FILLING_LEVEL, weeks(0.01, 0));
+        street.import("bin", FILLING_LEVEL, weeks(0.1, 0));
+        assert!((rate(&street) - 0.1).abs() < 0.01);
+        assert!((day(&street, FULL_AT) - 9.0).abs() < 0.5, "{}", day(&street, FULL_AT));
     }
 
     #[test]
