@@ -1,7 +1,9 @@
 //! `kvarter import swmm`: the basins and pumps of a drainage network.
 //!
-//! `model` reads the file, `storage` computes volumes, and `drainage` finds what drains where. Nothing is simulated.
+//! `model` reads the file, `storage` computes volumes, `crowns` the depths of junctions, and
+//! `drainage` finds what drains where. Nothing is simulated.
 
+mod crowns;
 mod drainage;
 mod model;
 mod storage;
@@ -24,7 +26,7 @@ use model::{LinkKind, Model, NodeKind};
 
 /// Those that are read, and those that only concern the display.
 const KNOWN_SECTIONS: &str = "JUNCTIONS DIVIDERS OUTFALLS STORAGE CONDUITS PUMPS ORIFICES WEIRS OUTLETS SUBCATCHMENTS \
-    CURVES OPTIONS COORDINATES TITLE REPORT MAP LABELS BACKDROP SYMBOLS PROFILES";
+    CURVES XSECTIONS TRANSECTS STREETS OPTIONS COORDINATES TITLE REPORT MAP LABELS BACKDROP SYMBOLS PROFILES";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
@@ -104,7 +106,9 @@ fn add_pumps(model: &Model<'_>, assets: &mut Assets) -> anyhow::Result<()> {
     let stations: BTreeMap<usize, String> = inlets.into_iter().zip(stations).collect();
     for (inlet, name) in &stations {
         let node = &model.nodes[*inlet];
-        // A junction with a depth of 0 is as deep as its conduits.
+        if node.depth_m <= 0.0 {
+            assets.note("inlets of pumps whose depth is unknown: set their `dangerLevel`", node.id);
+        }
         let properties = if node.depth_m > 0.0 { vec![("dangerLevel", number(node.depth_m))] } else { Vec::new() };
         assets.add(Asset { name, kind: "flood_level", id: node.id, coordinates: node.coordinates, properties })?;
     }

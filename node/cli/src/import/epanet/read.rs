@@ -57,6 +57,15 @@ pub(super) fn read<'t>(inp: &Inp<'t>) -> anyhow::Result<Model<'t>> {
     Ok(reader.model)
 }
 
+fn head_curve(row: &Row<'_>, points: Curve) -> anyhow::Result<PumpCurve> {
+    let falls = points.is_sorted_by(|one, next| one.0 < next.0 && one.1 > next.1) && points[0].1 > 0.0;
+    ensure!(
+        falls && points[points.len() - 1].0 > 0.0,
+        row.error(format!("the head of `{}` must fall as its flow rises: correct its curve", row.id()))
+    );
+    Ok(PumpCurve::Points(points))
+}
+
 fn find_sourceless(model: &mut Model<'_>) {
     let adjacency = model.adjacency();
     let mut is_reached: Vec<bool> = model.nodes.iter().map(|node| !node.is_junction()).collect();
@@ -261,17 +270,15 @@ impl<'t> Reader<'t> {
 
     fn pump(&self, row: &Row<'t>) -> anyhow::Result<Link<'t>> {
         let units = &self.model.options.units;
+        if row.number(3, "curve").is_ok() {
+            return self.open_link(row, LinkKind::Pump { curve: self.inline_curve(row)?, pattern: None });
+        }
         let (mut curve, mut pattern, mut setting) = (None, None, Setting::Open);
         for index in (3..row.cells.len()).step_by(2) {
             match stem(row, index).as_str() {
                 "HEAD" => {
                     let points = self.curve(row, index + 1, (units.flow_m3_s, units.length_m))?;
-                    let falls = points.is_sorted_by(|one, next| one.1 > next.1) && points[0].1 > 0.0;
-                    ensure!(
-                        falls && points[points.len() - 1].0 > 0.0,
-                        row.error(format!("the head of `{}` must fall as its flow rises: correct its curve", row.id()))
-                    );
-                    curve = Some(PumpCurve::Points(points));
+                    curve = Some(head_curve(row, points)?);
                 }
                 "POWE" => {
                     let power_kw = row.positive(index + 1, "power")? * units.power_kw;
@@ -284,6 +291,23 @@ impl<'t> Reader<'t> {
         }
         let curve = curve.ok_or_else(|| row.error(format!("`{}` has no curve: add HEAD or POWER", row.id())))?;
         Ok(Link { setting, ..self.open_link(row, LinkKind::Pump { curve, pattern })? })
+    }
+
+    /// The numbers that a pump has in place of keywords in the format of EPANET 1, which EPANET 2 still reads.
+    fn inline_curve(&self, row: &Row<'_>) -> anyhow::Result<PumpCurve> {
+        let units = &self.model.options.units;
+        let numbers = (3..row.cells.len()).map(|index| row.number(index, "value of the curve"));
+        let points = match numbers.collect::<anyhow::Result<Vec<_>>>()?[..] {
+            [_] => return Ok(PumpCurve::ConstantPower(row.positive(3, "power")? * units.power_kw / GRAVITY_M_S2)),
+            [head, flow] => vec![(flow, head)],
+            // EPANET ignores a sixth number, the highest flow.
+            [shutoff, head_1, flow_1, head_2, flow_2, ..] => vec![(0.0, shutoff), (flow_1, head_1), (flow_2, head_2)],
+            _ => bail!(row.error(format!(
+                "`{}` needs a power, a head and a flow, or a shutoff head and two such points: correct its numbers",
+                row.id()
+            ))),
+        };
+        head_curve(row, points.iter().map(|(flow, head)| (flow * units.flow_m3_s, head * units.length_m)).collect())
     }
 
     fn valve(&self, row: &Row<'t>) -> anyhow::Result<Link<'t>> {

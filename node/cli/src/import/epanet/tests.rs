@@ -181,3 +181,16 @@ fn a_tank_without_a_diameter_keeps_its_level() {
     let network = "[JUNCTIONS]\nj 0\n[RESERVOIRS]\nlow 20\n[TANKS]\nhigh 25 5 0 10 0 0\n[OPTIONS]\nUNITS CMH";
     assert_eq!(imported(&format!("{network}\n{pipes}")).shown("pipe-b"), between_reservoirs(pipes).shown("pipe-b"));
 }
+
+#[test]
+fn a_pump_with_numbers_in_place_of_keywords_has_the_same_curve() {
+    let flow = |pump: &str| {
+        let curves = "[CURVES]\none 20 50\nthree 0 60\nthree 20 50\nthree 40 25";
+        between_reservoirs(&format!("[PUMPS]\np low j {pump}\n[PIPES]\na j high 500 100 120\n{curves}")).shown("pipe-a")
+    };
+    assert_eq!(flow("5"), flow("POWER 5"));
+    assert_eq!(flow("50 20"), flow("HEAD one"));
+    assert_eq!(flow("60 50 20 25 40"), flow("HEAD three"));
+    assert_eq!(flow("60 50 20 25 40 55"), flow("HEAD three"));
+    assert_ne!(flow("50 20"), flow("20 50"));
+}

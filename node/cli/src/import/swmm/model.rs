@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use anyhow::ensure;
 
-use super::storage;
+use super::{crowns, storage};
 use crate::import::inp::{Curve, FOOT_M, GALLON_M3, Inp, Row};
 
 const ACRE_M2: f64 = 43_560.0 * FOOT_M * FOOT_M;
@@ -124,11 +124,22 @@ impl<'t> Reader<'t> {
     }
 
     fn read_nodes(&mut self, inp: &Inp<'t>) -> anyhow::Result<()> {
+        let crowns = crowns::heights(inp)?;
+        let depth = |row: &Row<'_>, index: usize| {
+            let crown = crowns.get(&row.keyword(0)).copied().unwrap_or(0.0);
+            anyhow::Ok(row.number_or(index, "maximum depth", 0.0)?.max(crown))
+        };
         for row in inp.rows("JUNCTIONS") {
-            self.add_node(&row, row.number_or(2, "maximum depth", 0.0)?, NodeKind::Junction)?;
+            self.add_node(&row, depth(&row, 2)?, NodeKind::Junction)?;
         }
         for row in inp.rows("DIVIDERS") {
-            self.add_node(&row, 0.0, NodeKind::Junction)?;
+            // The depth follows the parameters of the divider's type.
+            let parameters = match row.keyword(3).as_str() {
+                "CUTOFF" | "TABULAR" => 1,
+                "WEIR" => 3,
+                _ => 0,
+            };
+            self.add_node(&row, depth(&row, 4 + parameters)?, NodeKind::Junction)?;
         }
         for row in inp.rows("OUTFALLS") {
             self.add_node(&row, 0.0, NodeKind::Outfall)?;

@@ -98,3 +98,22 @@ fn an_error_names_its_line_and_cause() {
         assert!(error.starts_with(expected), "{error}");
     }
 }
+
+#[test]
+fn a_wet_well_is_as_deep_as_the_top_of_its_highest_link() {
+    let shown = |well: &str, links: &str| {
+        let network = format!("[JUNCTIONS]\nin 10 2\nwell 8 {well}\n[OUTFALLS]\nout 12 FREE\n[PUMPS]\np well out *\n");
+        imported(&format!("[OPTIONS]\nFLOW_UNITS CMS\n{links}\n{network}")).unwrap().shown("level-well")
+    };
+    let conduit = "[CONDUITS]\nc in well 100 0.01 0 0.4\n[XSECTIONS]\nC CIRCULAR 0.8 0 0 0";
+    assert_eq!(shown("0", conduit), "dangerLevel=1.2");
+    assert_eq!(shown("3", conduit), "dangerLevel=3");
+    assert_eq!(
+        shown("", &format!("LINK_OFFSETS ELEVATION\n{}", conduit.replace("0 0.4", "10 8.4"))),
+        "dangerLevel=1.2"
+    );
+    let weir = "[WEIRS]\nw well out TRANSVERSE 2 3.3\n[XSECTIONS]\nw RECT_OPEN 0.5 1 0 0";
+    assert_eq!(shown("0", &format!("{conduit}\n{weir}")), "dangerLevel=2.5");
+    let ditch = conduit.replace("CIRCULAR 0.8 0 0 0", "IRREGULAR ditch\n[TRANSECTS]\nX1 ditch 3\nGR 6 0 5 1\nGR 7 2");
+    assert_eq!(shown("0", &ditch), "dangerLevel=2.4");
+}
