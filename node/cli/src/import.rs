@@ -12,6 +12,7 @@ mod readings;
 mod reports;
 mod streets;
 mod swmm;
+mod undo;
 
 use std::process::ExitCode;
 
@@ -35,6 +36,10 @@ pub(super) enum ImportCommand {
     Readings(readings::ReadingsArguments),
     /// Import citizens' past reports, so that promised dates are right from the first day
     Reports(reports::ReportsArguments),
+    /// List the imports of readings, the newest first
+    List(undo::ListArguments),
+    /// Remove the values of an import of readings from history
+    Undo(undo::UndoArguments),
 }
 
 impl Call for ImportCommand {
@@ -45,7 +50,9 @@ impl Call for ImportCommand {
             Self::Epanet(arguments) => arguments.run(client, output).await,
             Self::Swmm(arguments) => arguments.run(client, output).await,
             Self::Reports(arguments) => arguments.run(client, output).await,
-            Self::Readings(arguments) => arguments.run(client, output).await,
+            Self::Readings(arguments) => Box::pin(arguments.run(client, output)).await,
+            Self::List(arguments) => arguments.run(client, output).await,
+            Self::Undo(arguments) => arguments.run(client, output).await,
         }
     }
 }

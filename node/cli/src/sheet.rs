@@ -202,6 +202,16 @@ impl Sheet {
         Ok(rows)
     }
 
+    /// The rows above the header.
+    pub(crate) fn titles(&self) -> anyhow::Result<Vec<Vec<String>>> {
+        let mut rows = self.source.rows();
+        let mut titles = Vec::new();
+        for _ in 1..self.rows_above {
+            titles.extend(rows.next()?.map(|(_, row)| row.iter().map(str::to_owned).collect()));
+        }
+        Ok(titles)
+    }
+
     /// Reads all rows to find the decimal mark of the `columns` that hold numbers, unless it is `given`.
     pub(crate) fn numbers(&self, columns: &BTreeSet<usize>, given: Option<DecimalMark>) -> anyhow::Result<Numbers> {
         Numbers::detect(self, columns, given)

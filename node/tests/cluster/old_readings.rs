@@ -58,3 +58,36 @@ async fn imported_readings_teach_a_service_once_and_come_back_as_csv() {
     let expected = ["a/meter,2023-10-28,24,1,24", "a/meter,2023-10-29,25,0,25", "a/meter,2023-10-30,24,0,24"];
     assert_eq!(days.lines().skip(1).collect::<Vec<_>>(), expected);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn use_with_a_wrong_unit_is_undone_and_imported_again_beside_another_import() {
+    let fleet = Fleet::start().await;
+    fleet.command(&["twin", "register", "a/meter", "--kind", "water_meter"]).await;
+    let newest = async || {
+        let listed = fleet.command(&["import", "list", "--json"]).await;
+        let newest: Value = listed.lines().next().unwrap().parse().unwrap();
+        newest["id"].as_str().unwrap().to_owned()
+    };
+    let readings = async |count: usize| {
+        let csv = export(&fleet, "a/meter waterConsumption --from 2025-01-01 --to 2025-01-09", count + 1).await;
+        csv.lines().skip(1).map(|line| line.split(',').nth(2).unwrap()).collect::<Vec<_>>().join(" ")
+    };
+    let first = "device,date,waterConsumption\nmeter,2025-01-01,300\nmeter,2025-01-02,200";
+    let in_litres = ["--per-interval", "--unit", "waterConsumption=l"];
+    assert_eq!(import(&fleet, first, &["--per-interval"]).await, [3, 0, 0]);
+    assert_eq!(readings(3).await, "0 300 500");
+    let wrong = newest().await;
+    for _ in 0..2 {
+        fleet.command(&["import", "undo", &wrong]).await;
+    }
+    assert_eq!(readings(0).await, "");
+
+    assert_eq!(import(&fleet, first, &in_litres).await, [3, 0, 0]);
+    assert_eq!(readings(3).await, "0 0.3 0.5");
+    let right = newest().await;
+    assert_eq!(import(&fleet, first, &in_litres).await, [0, 3, 0]);
+    let second = "device,date,waterConsumption\nmeter,2025-01-02,200\nmeter,2025-01-03,100";
+    assert_eq!(import(&fleet, second, &in_litres).await, [1, 2, 0]);
+    fleet.command(&["import", "undo", &right]).await;
+    assert_eq!(readings(3).await, "0.3 0.5 0.6");
+}

@@ -124,8 +124,8 @@ fn shown(number: f64, format: &str) -> String {
 
 fn time_text(time: &ExcelDateTime) -> String {
     const DAY_S: f64 = 86_400.0;
-    // A time of day or a duration has no date.
-    if time.is_duration() || time.as_f64() < 1.0 {
+    // A time of day or a duration has no date. 24:00 is a whole day.
+    if time.is_duration() || time.as_f64() <= 1.0 {
         let seconds = (time.as_f64() * DAY_S).round();
         let minutes = (seconds / 60.0).floor();
         return format!("{:02}:{:02}:{:02}", (minutes / 60.0).floor(), minutes % 60.0, seconds % 60.0);

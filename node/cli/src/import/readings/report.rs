@@ -8,7 +8,8 @@ use kvarter_conventions::unit_symbol;
 use serde::Serialize;
 use serde_json::json;
 
-use super::table::{Series, Table};
+use super::series::Series;
+use super::table::Table;
 use super::upload::Comparison;
 use super::values::Values;
 use crate::sheet::Sheet;
@@ -28,9 +29,16 @@ pub(super) struct Report {
     zone: TimeZone,
     attributes: Vec<AttributeReport>,
     in_repeated_hour: usize,
+    missing: usize,
     left_out: Vec<String>,
+    notes: Vec<String>,
+    counters: Vec<String>,
+    /// About the file. The comparison has those about history.
+    warnings: Vec<String>,
     is_dry_run: bool,
     pub(super) comparison: Comparison,
+    /// `None`: nothing was imported.
+    pub(super) import_id: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -60,14 +68,19 @@ impl Report {
             zone: table.zone.clone(),
             attributes: table.values.iter().map(AttributeReport::new).collect(),
             in_repeated_hour: table.in_repeated_hour,
+            missing: table.missing,
             left_out: table.left_out.clone(),
+            notes: table.notes.clone(),
+            counters: table.counters.clone(),
+            warnings: table.warnings.clone(),
+            import_id: None,
             is_dry_run,
             comparison: Comparison::default(),
         }
     }
 
     pub(super) fn to_json(&self) -> serde_json::Value {
-        let Comparison { new, known, conflicting, retention_days, warnings } = &self.comparison;
+        let Comparison { new, known, conflicting, conflicting_imports, retention_days, warnings } = &self.comparison;
         json!({
             "devices": self.devices,
             "first_time": self.first.to_string(),
@@ -75,12 +88,17 @@ impl Report {
             "ended_early": self.ended_early.iter().map(|(device, _)| device).collect::<Vec<_>>(),
             "attributes": self.attributes,
             "in_repeated_hour": self.in_repeated_hour,
+            "missing": self.missing,
             "left_out": self.left_out,
+            "notes": self.notes,
+            "counters": self.counters,
+            "import_id": self.import_id,
+            "conflicting_imports": conflicting_imports,
             "new": new,
             "known": known,
             "conflicting": conflicting,
             "retention_days": retention_days,
-            "warnings": warnings,
+            "warnings": self.warnings.iter().chain(warnings).collect::<Vec<_>>(),
             "dry_run": self.is_dry_run,
         })
     }
@@ -88,10 +106,15 @@ impl Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Comparison { new, known, conflicting, retention_days, warnings } = &self.comparison;
+        let Comparison { new, known, conflicting, conflicting_imports, retention_days, warnings } = &self.comparison;
         let [first, last] = [self.first, self.last].map(|time| time::show(time, &self.zone));
         writeln!(f, "{}: readings of {} from {first} to {last}", self.file, counted(self.devices, "device"))?;
         self.attributes.iter().try_for_each(|attribute| writeln!(f, "  {attribute}"))?;
+        self.counters.iter().take(REASONS_MAX).try_for_each(|counter| writeln!(f, "  {counter}"))?;
+        if self.counters.len() > REASONS_MAX {
+            writeln!(f, "  and {} more counters, which --json lists", self.counters.len() - REASONS_MAX)?;
+        }
+        self.notes.iter().try_for_each(|note| writeln!(f, "{note}"))?;
         if self.in_repeated_hour > 0 {
             let count = self.in_repeated_hour;
             writeln!(
@@ -110,6 +133,9 @@ impl fmt::Display for Report {
                 counted(*conflicting, "value")
             )?;
         }
+        for id in conflicting_imports.iter().take(REASONS_MAX) {
+            writeln!(f, "to replace those of the import {id}, run `kvarter import undo {id}` first")?;
+        }
         for (device, time) in self.ended_early.iter().take(REASONS_MAX) {
             writeln!(f, "warning: the readings of {device} end early, at {}", time::show(*time, &self.zone))?;
         }
@@ -120,13 +146,14 @@ impl fmt::Display for Report {
                 self.ended_early.len() - REASONS_MAX
             )?;
         }
-        warnings.iter().try_for_each(|warning| writeln!(f, "warning: {warning}"))?;
+        self.warnings.iter().chain(warnings).try_for_each(|warning| writeln!(f, "warning: {warning}"))?;
         if *new == 0 {
             return write!(f, "nothing is new: history has {known} of these values already");
         }
         writeln!(f, "history keeps them for {retention_days} days from now, however old they are (`history.days`)")?;
         let verb = if self.is_dry_run { "would import" } else { "imported" };
-        write!(f, "{verb} {}; history had {known} already", counted(*new, "value"))
+        write!(f, "{verb} {}; history had {known} already", counted(*new, "value"))?;
+        self.import_id.as_ref().map_or(Ok(()), |id| write!(f, "\nto remove them: kvarter import undo {id}"))
     }
 }
 
@@ -147,13 +174,14 @@ pub(super) fn ended_early(table: &Table) -> Vec<(String, Timestamp)> {
 
 impl AttributeReport {
     fn new(values: &Values) -> Self {
+        let converted_from: Vec<&str> = values.statistics.converted_from.iter().map(String::as_str).collect();
         Self {
             heading: values.heading.clone(),
             kind: values.kind.clone(),
             attribute: values.attribute.name.clone(),
             values: values.statistics.count,
             unit: unit_symbol(&values.attribute.unit).to_owned(),
-            converted_from: values.unit().filter(|unit| values.factor(unit) != Some(1.0)).map(str::to_owned),
+            converted_from: (!converted_from.is_empty()).then(|| converted_from.join(", ")),
             range: values.statistics.range,
             out_of_range: values.statistics.out_of_range,
         }

@@ -8,14 +8,16 @@ use anyhow::{anyhow, bail, ensure};
 use csv::StringRecord;
 use jiff::Zoned;
 use jiff::tz::TimeZone;
-use kvarter_api::DeviceName;
-use kvarter_api::v1::Value;
 
 use super::ReadingsArguments;
 use super::columns::{Columns, Field};
 use super::devices::{Devices, Registered};
-use super::times::{self, Moment, Times};
-use super::values::{Cell, Values};
+use super::intervals::{self, Course, Omissions};
+use super::series::Series;
+use super::statements::Statements;
+use super::times::Times;
+use super::units;
+use super::values::{self, Cell, Values};
 use crate::progress::Progress;
 use crate::sheet::{Numbers, Sheet};
 use crate::timetable::counted;
@@ -32,24 +34,15 @@ pub(super) struct Table {
     pub(super) zone: TimeZone,
     /// Values whose local time occurs twice.
     pub(super) in_repeated_hour: usize,
-    /// Sentences for people.
+    /// Cells with a word such as `unavailable`.
+    pub(super) missing: usize,
+    /// Sentences for people, like those below.
     pub(super) left_out: Vec<String>,
-}
-
-/// The readings of one attribute of one device, in the order of time.
-pub(super) struct Series {
-    pub(super) device: DeviceName,
-    pub(super) attribute: String,
-    pub(super) readings: Vec<Reading>,
-    /// Index and later time of the readings whose local time occurs twice.
-    repeated: Vec<(usize, i64)>,
-}
-
-#[derive(PartialEq)]
-pub(super) struct Reading {
-    /// Microseconds since 1970.
-    pub(super) time_us: i64,
-    pub(super) value: Value,
+    /// How the file is understood.
+    pub(super) notes: Vec<String>,
+    /// One for each counter that is summed from use.
+    pub(super) counters: Vec<String>,
+    pub(super) warnings: Vec<String>,
 }
 
 struct Reader<'a> {
@@ -59,6 +52,11 @@ struct Reader<'a> {
     columns: Columns,
     numbers: Numbers,
     times: Times<'a>,
+    statements: Statements,
+    /// From `--device`.
+    only_device: Option<&'a Registered>,
+    /// In a file with a column for each device: its device, by column.
+    column_devices: BTreeMap<usize, &'a Registered>,
     /// By district and id; `None` for an unknown one.
     found: HashMap<(String, String), Option<&'a Registered>>,
     /// For each kind, by heading: an index in `values`, or why they are left out.
@@ -68,6 +66,9 @@ struct Reader<'a> {
     series: BTreeMap<(&'a str, u32), Series>,
     /// Values by the reason for leaving them out.
     omitted: BTreeMap<String, usize>,
+    missing: usize,
+    /// A time is 24:00, which only the end of an interval is.
+    has_end_of_day: bool,
     unknown_ids: BTreeSet<String>,
     unknown_rows: usize,
     invalid_examples: Vec<String>,
@@ -96,6 +97,42 @@ impl Table {
         }
         reader.finish()
     }
+
+    fn check_counters(&mut self) -> anyhow::Result<()> {
+        for values in self.values.iter().filter(|values| values.is_counter) {
+            let is_own = |series: &&Series| series.is_counter && series.attribute == values.attribute.name;
+            let course = Course::of(self.series.iter().filter(is_own));
+            self.warnings.extend(course.check(&values.heading, values.is_use)?);
+        }
+        Ok(())
+    }
+
+    /// Turns the use in each interval into counters that begin at 0.
+    fn sum_use(&mut self, are_ends: bool, now: &Zoned) -> anyhow::Result<()> {
+        ensure!(
+            self.series.iter().any(|series| series.is_summed),
+            "none of its attributes is a counter, so nothing can be summed: leave out --per-interval"
+        );
+        let mut omissions = Omissions::default();
+        for series in self.series.iter_mut().filter(|series| series.is_summed) {
+            intervals::sum(series, are_ends, now, &mut omissions)?;
+        }
+        self.series.retain(|series| !series.readings.is_empty());
+        ensure!(!self.series.is_empty(), "none of its intervals has ended");
+        self.notes.push(if are_ends {
+            "each time is the end of its interval".to_owned()
+        } else {
+            "each time is the start of its interval; otherwise set --times-are-ends".to_owned()
+        });
+        if omissions.gaps > 0 {
+            self.warnings
+                .push(format!("the file has {} between intervals, with no use", counted(omissions.gaps, "gap")));
+        }
+        if omissions.unfinished > 0 {
+            self.left_out.push(format!("{}: the interval has not ended", counted(omissions.unfinished, "value")));
+        }
+        Ok(())
+    }
 }
 
 impl<'a> Reader<'a> {
@@ -105,28 +142,46 @@ impl<'a> Reader<'a> {
         devices: &'a Devices,
         now: &Zoned,
     ) -> anyhow::Result<Self> {
-        let columns = Columns::of(sheet, &arguments.map)?;
-        let mapped = arguments.map.iter().filter(|(name, _)| Field::named(name).is_none());
-        for (name, _) in mapped.chain(&arguments.units) {
+        let columns = Columns::of(sheet, arguments)?;
+        let mapped = arguments.mappings().into_iter().filter(|(name, _)| Field::named(name).is_none());
+        for name in mapped.chain(arguments.given_units()).map(|(name, _)| name).chain(arguments.attribute.clone()) {
             let mut attributes = devices.kinds.iter().flat_map(|kind| &kind.attributes);
-            let is_known = attributes.any(|attribute| attribute.name.eq_ignore_ascii_case(name));
+            let is_known = attributes.any(|attribute| attribute.name.eq_ignore_ascii_case(&name));
             ensure!(is_known, "no kind has an attribute `{name}`: see `kvarter kind get KIND`");
         }
-        let zone_in = |field| times::zone_of_heading(&Heading::new(&sheet.header()[columns.index(field)?]).unit?);
-        let zone = arguments.time_zone.clone().or_else(|| zone_in(Field::Time)).or_else(|| zone_in(Field::Date));
-        let now = now.with_time_zone(zone.unwrap_or_else(|| now.time_zone().clone()));
+        let statements = Statements::read(sheet, &columns, arguments, now)?;
+        let mut times = Times::new(arguments.time_format.as_deref(), now.with_time_zone(statements.zone.clone()));
+        times.is_zone_given = arguments.time_zone.is_some();
+        times.unclear_zone.clone_from(&statements.unclear_zone);
+        times.has_ranges = arguments.per_interval && arguments.time_format.is_none();
+        let find = |id: &str| devices.find(id, "").map_err(|problem| anyhow!(problem));
+        let only_device = match &arguments.device {
+            Some(id) => Some(find(id)?.ok_or_else(|| anyhow!("--device: `{id}` is not registered"))?),
+            None => None,
+        };
+        let mut column_devices = BTreeMap::new();
+        for column in columns.values.iter().filter(|_| columns.has_one_for_each_device) {
+            let heading = Heading::new(&sheet.header()[*column]);
+            let device = find(&heading.text)?.map_or_else(|| find(&heading.name), |device| Ok(Some(device)))?;
+            column_devices.extend(device.map(|device| (*column, device)));
+        }
         Ok(Self {
             sheet,
             arguments,
             devices,
             numbers: sheet.numbers(&columns.values.iter().copied().collect(), arguments.decimal)?,
             columns,
-            times: Times::new(arguments.time_format.as_deref(), now),
+            times,
+            statements,
+            only_device,
+            column_devices,
             found: HashMap::new(),
             meanings: vec![HashMap::new(); devices.kinds.len()],
             values: Vec::new(),
             series: BTreeMap::new(),
             omitted: BTreeMap::new(),
+            missing: 0,
+            has_end_of_day: false,
             unknown_ids: BTreeSet::new(),
             unknown_rows: 0,
             invalid_examples: Vec::new(),
@@ -143,50 +198,103 @@ impl<'a> Reader<'a> {
                 "it has {cells} cells for {columns} columns: put quotes around cells with a separator"
             ));
         }
-        let Some(device) = self.find_device(row)? else { return Ok(()) };
-        let moment = self.times.read(row, &self.columns)?;
+        if self.is_part_of_header(row) && self.statements.add_row(row, &self.columns, self.arguments) {
+            self.times.now = self.times.now.with_time_zone(self.statements.zone.clone());
+            self.times.unclear_zone.clone_from(&self.statements.unclear_zone);
+            return Ok(());
+        }
+        self.statements.has_seen_values = true;
+        let row_device = self.find_device(row)?;
+        if row_device.is_none() && !self.columns.has_one_for_each_device {
+            return Ok(());
+        }
         let mut read = Vec::new();
         for index in 0..self.columns.values.len() {
             let column = self.columns.values[index];
             let Some(text) = row.get(column).filter(|text| !text.is_empty()) else { continue };
+            let Some(device) = row_device.or(self.column_devices.get(&column).copied()) else {
+                *self.omitted.entry(format!("`{}` is not a registered device", header[column])).or_default() += 1;
+                continue;
+            };
             let name = self.columns.index(Field::Attribute).map(|_| self.columns.cell(row, Field::Attribute));
-            let Some(values) = self.find_values(device, name.unwrap_or(&header[column])) else { continue };
-            let cell = Cell { text, column, numbers: &self.numbers };
-            match self.values[values].read(cell, self.columns.cell(row, Field::Unit), self.times.now.time_zone())? {
-                Some(value) => read.push((values, value)),
-                None => *self.omitted.entry(format!("`{text}` is not a value")).or_default() += 1,
+            let name = name.or(self.arguments.attribute.as_deref()).unwrap_or(&header[column]);
+            let Some(index) = self.find_values(device, name) else { continue };
+            let values = &mut self.values[index];
+            let row_unit = self.statements.row_unit(row, self.columns.units_of(column), values);
+            let column_units = self.statements.column_units(column);
+            let cell = Cell { text, column, numbers: &self.numbers, row_unit, column_units };
+            if let Some(value) = values.read(cell, self.times.now.time_zone())? {
+                read.push((device, index, value));
+            } else {
+                self.missing += 1;
+                *self.omitted.entry(format!("`{text}` is not a value, and counts as missing")).or_default() += 1;
             }
         }
-        for (values, value) in read {
-            self.values[values].count(&value, line);
-            self.add_reading(device, values, moment, value);
+        // Exports have a row without values for the hour that summer time skips.
+        if read.is_empty() {
+            return Ok(());
+        }
+        let moment = self.times.read(row, &self.columns)?;
+        self.has_end_of_day |= moment.is_end_of_day;
+        let end_us = if self.arguments.per_interval { self.times.read_end_us(row, &self.columns) } else { None };
+        for (device, index, value) in read {
+            let values = &mut self.values[index];
+            values.count(&value, line);
+            let series = self.series.entry((device.name.as_str(), values.attribute.number));
+            let new = || Series::new(device.name.clone(), values);
+            series.or_insert_with(new).add(moment, end_us, value);
         }
         Ok(())
     }
 
+    /// Whether the row has no time, no number and no registered device, as a row of units has not.
+    fn is_part_of_header(&self, row: &StringRecord) -> bool {
+        let has_time = |field| values::begins_with_number(self.columns.cell(row, field));
+        let is_number = |column: &usize| {
+            row.get(*column).is_some_and(|it| values::begins_with_number(it) && it != "1" && it != "0-1")
+        };
+        let is_unit = |column: &usize| row.get(*column).is_some_and(|cell| units::is_unit(units::bare(cell)));
+        // Beside a unit, the cell for the time may be `24h`.
+        let may_be_data =
+            || (has_time(Field::Time) || has_time(Field::Date)) && !self.columns.values.iter().any(is_unit);
+        !self.columns.values.iter().any(is_number)
+            && !may_be_data()
+            && self.times.read(row, &self.columns).is_err()
+            && matches!(self.devices.find(self.columns.cell(row, Field::Device), ""), Ok(None))
+    }
+
+    /// `None` for an unknown one, and in a file with a column for each device.
     fn find_device(&mut self, row: &StringRecord) -> Result<Option<&'a Registered>, String> {
         let id = self.columns.cell(row, Field::Device);
         let district = self.columns.cell(row, Field::District);
         if id.is_empty() {
-            return Err("it has no device".to_owned());
+            let is_named_elsewhere = self.only_device.is_some() || self.columns.has_one_for_each_device;
+            return if is_named_elsewhere { Ok(self.only_device) } else { Err("it has no device".to_owned()) };
         }
         let key = (district.to_owned(), id.to_owned());
         let device = match self.found.get(&key) {
             Some(device) => *device,
             None => *self.found.entry(key).or_insert(self.devices.find(id, district)?),
         };
-        if device.is_none() {
-            self.unknown_rows += 1;
-            self.unknown_ids.insert(id.to_owned());
+        match (device, self.only_device) {
+            (Some(device), Some(only)) if device.name != only.name => {
+                Err(format!("it is of {}, not of --device", device.name.short()))
+            }
+            (None, None) => {
+                self.unknown_rows += 1;
+                self.unknown_ids.insert(id.to_owned());
+                Ok(None)
+            }
+            _ => Ok(device.or(self.only_device)),
         }
-        Ok(device)
     }
 
     /// The index in `values` for a heading. Without one, it counts a value as left out.
     fn find_values(&mut self, device: &Registered, heading: &str) -> Option<usize> {
         let meanings = &mut self.meanings[device.kind];
         if !meanings.contains_key(heading) {
-            let values = Values::new(heading, &self.devices.kinds[device.kind], self.arguments);
+            let values =
+                Values::new(heading, &self.devices.kinds[device.kind], self.arguments, &self.statements.title_units);
             let index = values.map(|values| {
                 self.values.push(values);
                 self.values.len() - 1
@@ -202,18 +310,6 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn add_reading(&mut self, device: &'a Registered, values: usize, moment: Moment, value: Value) {
-        let attribute = &self.values[values].attribute;
-        let series = self.series.entry((device.name.as_str(), attribute.number)).or_insert_with(|| Series {
-            device: device.name.clone(),
-            attribute: attribute.name.clone(),
-            readings: Vec::new(),
-            repeated: Vec::new(),
-        });
-        series.repeated.extend(moment.repeated_us.map(|later_us| (series.readings.len(), later_us)));
-        series.readings.push(Reading { time_us: moment.time_us, value });
-    }
-
     fn finish(mut self) -> anyhow::Result<Table> {
         let sheet = self.sheet;
         if self.invalid_rows > 0 && !self.arguments.skip_invalid {
@@ -224,10 +320,11 @@ impl<'a> Reader<'a> {
             );
         }
         self.values.iter().try_for_each(Values::check_unit).map_err(|problem| anyhow!("{sheet}: {problem}"))?;
+        self.statements.check_all_are_used(&self.values).map_err(|problem| anyhow!("{sheet}: {problem}"))?;
         let mut left_out = self.left_out();
         let reasons: String = left_out.iter().map(|reason| format!("\n  left out: {reason}")).collect();
         ensure!(!self.series.is_empty(), "{sheet} has no readings to import{reasons}");
-        let mut series: Vec<Series> = self.series.into_values().collect();
+        let mut series: Vec<Series> = std::mem::take(&mut self.series).into_values().collect();
         let in_repeated_hour = series.iter().map(|series| series.repeated.len()).sum();
         let duplicates: usize = series.iter_mut().map(Series::sort).sum();
         series.iter().try_for_each(Series::check_times)?;
@@ -235,7 +332,24 @@ impl<'a> Reader<'a> {
             left_out.push(format!("{}: repeated in the file", counted(duplicates, "value")));
         }
         self.values.retain(|values| values.statistics.count > 0);
-        Ok(Table { series, values: self.values, zone: self.times.now.time_zone().clone(), in_repeated_hour, left_out })
+        let mut table = Table {
+            series,
+            values: self.values,
+            zone: self.statements.zone,
+            in_repeated_hour,
+            missing: self.missing,
+            left_out,
+            notes: self.statements.notes,
+            counters: Vec::new(),
+            warnings: self.statements.warnings,
+        };
+        table.warnings.extend(table.values.iter().filter_map(Values::override_warning));
+        table.check_counters().map_err(|error| anyhow!("{sheet}: {error}"))?;
+        if self.arguments.per_interval {
+            let are_ends = self.arguments.times_are_ends || self.columns.are_times_ends || self.has_end_of_day;
+            table.sum_use(are_ends, &self.times.now).map_err(|error| anyhow!("{sheet}: {error}"))?;
+        }
+        Ok(table)
     }
 
     fn left_out(&self) -> Vec<String> {
@@ -261,32 +375,5 @@ impl<'a> Reader<'a> {
         }
         left_out.extend(self.omitted.iter().map(|(reason, count)| format!("{}: {reason}", counted(*count, "value"))));
         left_out
-    }
-}
-
-impl Series {
-    /// Sorts the readings by time, and removes those that are there twice. Returns how many they were.
-    fn sort(&mut self) -> usize {
-        if !self.repeated.is_empty() {
-            let mut times_us: Vec<_> = self.readings.iter_mut().map(|reading| &mut reading.time_us).collect();
-            times::place_repeated(&mut times_us, &self.repeated);
-        }
-        let count = self.readings.len();
-        self.readings.sort_by_key(|reading| reading.time_us);
-        self.readings.dedup();
-        count - self.readings.len()
-    }
-
-    /// Refuses sorted readings of which many have the same time, as when the column with the time of day was not found.
-    fn check_times(&self) -> anyhow::Result<()> {
-        let shared = self.readings.windows(2).filter(|pair| pair[0].time_us == pair[1].time_us).count();
-        ensure!(
-            shared < 2 || shared * 10 < self.readings.len(),
-            "{shared} values of `{}` of {} have the same time as another one: if a column has the time of day, name it \
-             with --map time=COLUMN; nothing was changed",
-            self.attribute,
-            self.device.short()
-        );
-        Ok(())
     }
 }

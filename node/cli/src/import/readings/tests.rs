@@ -1,4 +1,7 @@
-//! How files are read, in a city with two bins, a second `bin-2` in another district, and a water gauge.
+//! How files are read, in a city with two bins, a second `bin-2` in another district, gauges, a meter and a price.
+
+mod intervals;
+mod statements;
 
 use jiff::Timestamp;
 use kvarter_actors::Catalog;
@@ -16,6 +19,10 @@ fn devices() -> Devices {
         ("town", "bin-2", "waste_container", None),
         ("port", "bin-2", "waste_container", None),
         ("town", "gauge", "water_gauge", None),
+        ("town", "well-1", "flood_level", None),
+        ("town", "well-2", "flood_level", None),
+        ("town", "meter", "electricity_meter", None),
+        ("town", "spot", "electricity_price", None),
     ] {
         let labels = id.map(|id| ("id".to_owned(), id.to_owned())).into_iter().collect();
         let name = format!("districts/{district}/devices/{name}");

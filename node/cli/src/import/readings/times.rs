@@ -1,5 +1,6 @@
 //! Reads the time of a row, and places the readings of the hour that occurs twice when summer time ends. Pure.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -10,6 +11,7 @@ use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 use jiff::{SignedDuration, Timestamp, Zoned};
 
 use super::columns::{Columns, Field};
+use super::zones;
 use crate::time;
 
 const DAY_US: i64 = 24 * 3_600 * 1_000_000;
@@ -20,6 +22,8 @@ pub(super) struct Moment {
     pub(super) time_us: i64,
     /// The clock shows the same time again then.
     pub(super) repeated_us: Option<i64>,
+    /// It is written as 24:00.
+    pub(super) is_end_of_day: bool,
 }
 
 enum Written {
@@ -31,24 +35,69 @@ pub(crate) struct Times<'a> {
     format: Option<&'a str>,
     /// In the zone of times without an offset.
     pub(super) now: Zoned,
+    /// The zone is from `--time-zone`.
+    pub(super) is_zone_given: bool,
+    /// A text of the file that speaks of a zone, and leaves open whether it is that of `now`.
+    pub(super) unclear_zone: Option<String>,
+    /// Rows are intervals, so `14:00-15:00` is a range and has no offset.
+    pub(super) has_ranges: bool,
 }
 
 impl<'a> Times<'a> {
     pub(crate) fn new(format: Option<&'a str>, now: Zoned) -> Self {
-        Self { format, now }
+        Self { format, now, is_zone_given: false, unclear_zone: None, has_ranges: false }
+    }
+
+    /// The end of the row's interval, if it has a column for that, and its time occurs once.
+    pub(super) fn read_end_us(&self, row: &StringRecord, columns: &Columns) -> Option<i64> {
+        columns.index(Field::Until)?;
+        let text = joined(columns.cell(row, Field::Date), columns.cell(row, Field::Until));
+        let (time, repeated) = self.place(&text, columns.cell(row, Field::Zone)).ok()?;
+        repeated.is_none().then(|| time.as_microsecond())
+    }
+
+    /// When it was the time of `text`, and when it was that again. `zone` is from a column for zones, or empty.
+    fn place(&self, text: &str, zone: &str) -> Result<(Timestamp, Option<Timestamp>), String> {
+        let (written, zone) = match split_zone(text) {
+            (local, own_zone) if self.format.is_none() && !own_zone.is_empty() => (self.parse(local)?, own_zone),
+            _ => (self.parse(text)?, zone),
+        };
+        let local = match written {
+            Written::Exact(time) => return Ok((time, None)),
+            Written::Local(local) => local,
+        };
+        if let Some(unclear) = self.unclear_zone.as_ref().filter(|_| zone.is_empty()) {
+            return Err(format!(
+                "`{unclear}` leaves the zone of `{text}` open: set --time-zone, such as Europe/Copenhagen, UTC or +01:00"
+            ));
+        }
+        let place_in = |zone: &TimeZone| place(local, zone).map_err(|problem| format!("`{text}` {problem}"));
+        if zone.is_empty() || (self.is_zone_given && zones::is_seasonal(zone)) {
+            return place_in(self.now.time_zone());
+        }
+        let stated = zones::read_offset(zone).or_else(|| zones::of_cell(zone));
+        let stated = stated.ok_or_else(|| format!("`{zone}` is not a time zone, or an offset from UTC such as 2"))?;
+        let (time, repeated) = place_in(&stated)?;
+        if !zones::is_seasonal(zone) {
+            return Ok((time, repeated));
+        }
+        let time = repeated.unwrap_or(time);
+        if stated.to_offset_info(time).dst().is_dst() {
+            return Err(format!(
+                "`{text}` has {zone} in summer: set --time-zone, such as +01:00 for a clock without summer time, or \
+                 Europe/Copenhagen"
+            ));
+        }
+        Ok((time, None))
     }
 
     pub(super) fn read(&self, row: &StringRecord, columns: &Columns) -> Result<Moment, String> {
-        let text = joined(columns.cell(row, Field::Date), columns.cell(row, Field::Time));
-        let zone = match columns.cell(row, Field::UtcOffset) {
-            "" => self.now.time_zone().clone(),
-            offset => read_offset(offset)
-                .ok_or_else(|| format!("`{offset}` is not an offset from UTC: write hours, such as 2"))?,
+        let (date, clock) = match (columns.cell(row, Field::Date), columns.cell(row, Field::Time)) {
+            (whole, "") | ("", whole) if self.has_ranges => whole.split_once(' ').unwrap_or((whole, "")),
+            cells => cells,
         };
-        let (time, repeated) = match self.parse(&text)? {
-            Written::Exact(time) => (time, None),
-            Written::Local(local) => place(local, &zone).map_err(|problem| format!("`{text}` {problem}"))?,
-        };
+        let text = if self.has_ranges { joined(date, &start_of_range(clock)) } else { joined(date, clock) };
+        let (time, repeated) = self.place(&text, columns.cell(row, Field::Zone))?;
         if time < time::READING_MIN {
             return Err(format!("`{text}` is before the year 2000"));
         }
@@ -66,6 +115,7 @@ impl<'a> Times<'a> {
         let exact_us = |time: Timestamp| time.as_microsecond() + fraction_us;
         Ok(Moment {
             time_us: exact_us(time),
+            is_end_of_day: without_end_of_day(&text).is_some(),
             repeated_us: repeated.filter(|time| *time <= self.now.timestamp()).map(exact_us),
         })
     }
@@ -82,7 +132,17 @@ impl<'a> Times<'a> {
         Ok(local)
     }
 
+    /// 24:00 is the start of the next day.
     fn parse(&self, text: &str) -> Result<Written, String> {
+        let Some(midnight) = without_end_of_day(text) else { return self.parse_within_day(text) };
+        let day = SignedDuration::from_hours(24);
+        Ok(match self.parse_within_day(&midnight)? {
+            Written::Exact(time) => Written::Exact(time.checked_add(day).map_err(|error| error.to_string())?),
+            Written::Local(local) => Written::Local(local.saturating_add(day)),
+        })
+    }
+
+    fn parse_within_day(&self, text: &str) -> Result<Written, String> {
         if text.is_empty() {
             return Err("it has no time".to_owned());
         }
@@ -139,21 +199,39 @@ fn parse_exact(text: &str) -> Option<Timestamp> {
     }
 }
 
-/// The zone in a heading such as `Time (UTC)`, `Time (GMT+1)` or `Time (Europe/London)`, given what is in its brackets.
-pub(super) fn zone_of_heading(text: &str) -> Option<TimeZone> {
-    let upper = text.to_uppercase();
-    match upper.strip_prefix("UTC").or_else(|| upper.strip_prefix("GMT")).map(str::trim) {
-        Some("") => Some(TimeZone::UTC),
-        Some(offset) => read_offset(offset),
-        None => TimeZone::get(text).ok(),
+/// The text with 00:00 in place of its 24:00, if it has that.
+fn without_end_of_day(text: &str) -> Option<String> {
+    let (start, _) = text.match_indices("24").find(|(start, _)| {
+        let clock = text[start + 2..].split([' ', '+', '-', 'Z']).next().unwrap_or_default();
+        let is_zero =
+            clock.starts_with([':', '.']) && clock.len() > 2 && clock.chars().all(|sign| "0:.,".contains(sign));
+        is_zero && text[..*start].ends_with([' ', 'T'])
+    })?;
+    Some(format!("{}00{}", &text[..start], &text[start + 2..]))
+}
+
+/// Splits `01-12-2026 14:00 CET` before its zone. Other texts have none.
+fn split_zone(text: &str) -> (&str, &str) {
+    match text.rsplit_once(' ') {
+        Some((local, zone)) if local.contains(' ') && zones::of_cell(zone).is_some() => (local, zone),
+        _ => (text, ""),
     }
 }
 
-/// `2`, `5,5` or `+02:00`.
-fn read_offset(text: &str) -> Option<TimeZone> {
-    let Ok(hours) = text.replace(',', ".").parse::<f64>() else { return time::parse_zone(text).ok() };
-    let offset = SignedDuration::try_from_secs_f64(hours * 3_600.0).ok()?;
-    Some(Offset::try_from(offset).ok()?.to_time_zone())
+/// The start of `14:00-15:00` or `14 - 15`; other texts stay as they are.
+fn start_of_range(clock: &str) -> Cow<'_, str> {
+    let minutes = |text: &str| {
+        let (hour, minute) = text.trim().split_once([':', '.']).unwrap_or((text.trim(), "0"));
+        Some(60 * i32::from(hour.parse::<u8>().ok()?) + i32::from(minute.parse::<u8>().ok()?))
+    };
+    let range = clock.split_once(['-', '–']).and_then(|(start, end)| minutes(start).zip(minutes(end)));
+    match range {
+        // A longer one is more likely a time with its offset, such as `14:00-05:00`.
+        Some((start, end)) if (1..=60).contains(&(end - start).rem_euclid(24 * 60)) => {
+            format!("{}:{:02}", start / 60, start % 60).into()
+        }
+        _ => clock.into(),
+    }
 }
 
 /// When clocks show `local`, and when they show it again.

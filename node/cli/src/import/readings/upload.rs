@@ -6,13 +6,15 @@ use std::collections::{BTreeSet, BinaryHeap};
 use anyhow::anyhow;
 use futures::stream::{self, StreamExt as _};
 use jiff::Timestamp;
-use kvarter_api::v1::{ImportReadingsRequest, ImportedReading, Value};
+use kvarter_api::v1::{ExtendImportRequest, ImportedReading, ListImportsRequest, Value};
 use kvarter_api::{Client, DistrictName};
 use kvarter_conventions::last_part;
 use prost::Message as _;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::table::Series;
+use super::series::Series;
 use crate::failure::explained;
+use crate::import::undo::ALL_DISTRICTS;
 use crate::progress::Progress;
 use crate::twin::{HISTORY_SEARCHES_MAX, HistoryPages};
 use crate::{time, value};
@@ -20,6 +22,8 @@ use crate::{time, value};
 /// Small enough not to delay the live readings of the shard.
 const BATCH_READINGS_MAX: usize = 2_000;
 const BATCH_BYTES_MAX: usize = 1 << 20;
+/// What the cluster keeps of the name of a file.
+const TITLE_BYTES: usize = 255;
 
 /// What history has of the values of a file.
 #[derive(Default)]
@@ -28,34 +32,58 @@ pub(super) struct Comparison {
     pub(super) known: usize,
     /// History has another value for the same time, and keeps it.
     pub(super) conflicting: usize,
+    /// The imports of those other values.
+    pub(super) conflicting_imports: BTreeSet<String>,
     pub(super) retention_days: u64,
     pub(super) warnings: BTreeSet<String>,
 }
 
-/// Leaves only the new readings in each series.
-pub(super) async fn remove_known(client: &Client, all: &mut [Series]) -> anyhow::Result<Comparison> {
+/// The id follows from the readings, so that a repeat continues an interrupted import. After an undo it is another one.
+pub(super) async fn choose_id(client: &Client, all: &[Series]) -> anyhow::Result<String> {
+    let mut hash = 0;
+    for series in all {
+        hash = xxh3_64_with_seed(format!("{} {}", series.device, series.attribute).as_bytes(), hash);
+        for reading in &series.readings {
+            hash = xxh3_64_with_seed(&reading.value.encode_to_vec(), hash ^ reading.time_us.cast_unsigned());
+        }
+    }
+    loop {
+        let id = format!("{:08x}", hash >> 32);
+        let known = client.imports(ListImportsRequest { parent: ALL_DISTRICTS.to_owned(), id: id.clone() }).await?;
+        if known.imports.iter().all(|import| import.undo_time.is_none()) {
+            return Ok(id);
+        }
+        hash = xxh3_64_with_seed(id.as_bytes(), hash);
+    }
+}
+
+/// Leaves the new readings in each series, and those that history has from another import than `id`. These are sent too, so
+/// that they outlast the undo of that one.
+pub(super) async fn remove_known(client: &Client, all: &mut [Series], id: &str) -> anyhow::Result<Comparison> {
     let count = all.len();
-    let compared = stream::iter(all).map(|series| compare(client, series));
+    let compared = stream::iter(all).map(|series| compare(client, series, id));
     let mut compared = compared.buffer_unordered(HISTORY_SEARCHES_MAX).enumerate();
     let mut total = Comparison::default();
     let mut progress = Progress::new();
     while let Some((done, comparison)) = compared.next().await {
         progress.show(format_args!("{done} of {count} series are compared with history"));
-        let Comparison { new, known, conflicting, retention_days, warnings } = comparison.map_err(|error| {
-            anyhow!(
-                "nothing is imported, since history cannot be read; nodes keep none if `history.days` is 0: {error}"
-            )
-        })?;
+        let Comparison { new, known, conflicting, conflicting_imports, retention_days, warnings } = comparison
+            .map_err(|error| {
+                anyhow!(
+                    "nothing is imported, since history cannot be read; nodes keep none if `history.days` is 0: {error}"
+                )
+            })?;
         total.new += new;
         total.known += known;
         total.conflicting += conflicting;
+        total.conflicting_imports.extend(conflicting_imports);
         total.retention_days = retention_days;
         total.warnings.extend(warnings);
     }
     Ok(total)
 }
 
-async fn compare(client: &Client, series: &mut Series) -> anyhow::Result<Comparison> {
+async fn compare(client: &Client, series: &mut Series, id: &str) -> anyhow::Result<Comparison> {
     let readings = &mut series.readings;
     let from = Timestamp::from_microsecond(readings[0].time_us)?;
     let until = Timestamp::from_microsecond(readings[readings.len() - 1].time_us + 1)?;
@@ -64,12 +92,19 @@ async fn compare(client: &Client, series: &mut Series) -> anyhow::Result<Compari
     // For each reading: whether history has the same value, if it has any for that time.
     let mut matches: Vec<Option<bool>> = vec![None; readings.len()];
     while let Some(page) = pages.next().await? {
-        for (time, stored) in page.points.iter().filter_map(|point| point.time.zip(point.value.as_ref())) {
+        for point in &page.points {
+            let Some((time, stored)) = point.time.zip(point.value.as_ref()) else { continue };
             let time_us = time::from_message(time).as_microsecond();
             let first = readings.partition_point(|reading| reading.time_us < time_us);
-            let simultaneous = readings[first..].iter().take_while(|reading| reading.time_us == time_us);
+            let simultaneous = readings[first..].iter_mut().take_while(|reading| reading.time_us == time_us);
+            let is_of_other_import = !point.import_id.is_empty() && point.import_id != id;
             for (reading, is_matched) in simultaneous.zip(&mut matches[first..]) {
-                *is_matched.get_or_insert(false) |= is_same(&reading.value, stored);
+                let is_same = is_same(&reading.value, stored);
+                *is_matched.get_or_insert(false) |= is_same;
+                reading.is_shared |= is_same && is_of_other_import;
+                if is_of_other_import && !is_same {
+                    comparison.conflicting_imports.insert(point.import_id.clone());
+                }
             }
         }
         comparison.retention_days = page.retention_days;
@@ -77,9 +112,9 @@ async fn compare(client: &Client, series: &mut Series) -> anyhow::Result<Compari
     }
     comparison.known = matches.iter().filter(|is_matched| **is_matched == Some(true)).count();
     comparison.conflicting = matches.iter().filter(|is_matched| **is_matched == Some(false)).count();
+    comparison.new = matches.iter().filter(|is_matched| is_matched.is_none()).count();
     let mut matches = matches.into_iter();
-    readings.retain(|_| matches.next() == Some(None));
-    comparison.new = readings.len();
+    readings.retain(|reading| matches.next() == Some(None) || reading.is_shared);
     Ok(comparison)
 }
 
@@ -92,7 +127,7 @@ fn is_same(value: &Value, stored: &Value) -> bool {
 }
 
 /// `all` are sorted by the name of their device.
-pub(super) async fn send(client: &Client, all: &[Series]) -> anyhow::Result<()> {
+pub(super) async fn send(client: &Client, all: &[Series], id: &str, title: &str) -> anyhow::Result<()> {
     let count: usize = all.iter().map(|series| series.readings.len()).sum();
     let mut done = 0;
     let mut progress = Progress::new();
@@ -101,48 +136,54 @@ pub(super) async fn send(client: &Client, all: &[Series]) -> anyhow::Result<()> 
         let mut merged = by_time(district).peekable();
         while merged.peek().is_some() {
             progress.show(format_args!("{done} of {count} values are imported"));
-            let readings = next_batch(&mut merged);
-            let batch_count = readings.len();
-            client.import_readings(ImportReadingsRequest { parent: parent.clone(), readings }).await.map_err(
-                |error| {
-                    anyhow!(
-                        "{done} of {count} values are imported; repeat the import for the rest: {}",
-                        explained(error)
-                    )
-                },
-            )?;
+            let request = ExtendImportRequest {
+                parent: parent.clone(),
+                id: id.to_owned(),
+                title: title[..title.floor_char_boundary(TITLE_BYTES)].to_owned(),
+                ..next_batch(&mut merged)
+            };
+            let batch_count = request.readings.len() + request.shared_readings.len();
+            client.extend_import(request).await.map_err(|error| {
+                anyhow!(
+                    "{done} of {count} values are imported as {id}; repeat the import for the rest: {}",
+                    explained(error)
+                )
+            })?;
             done += batch_count;
         }
     }
     Ok(())
 }
 
-fn next_batch(readings: &mut impl Iterator<Item = ImportedReading>) -> Vec<ImportedReading> {
-    let mut batch = Vec::new();
+/// A request with only its readings.
+fn next_batch(readings: &mut impl Iterator<Item = (ImportedReading, bool)>) -> ExtendImportRequest {
+    let mut batch = ExtendImportRequest::default();
     let mut bytes = 0;
-    while batch.len() < BATCH_READINGS_MAX
+    while batch.readings.len() + batch.shared_readings.len() < BATCH_READINGS_MAX
         && bytes < BATCH_BYTES_MAX
-        && let Some(reading) = readings.next()
+        && let Some((reading, is_shared)) = readings.next()
     {
         bytes += reading.encoded_len();
-        batch.push(reading);
+        let list = if is_shared { &mut batch.shared_readings } else { &mut batch.readings };
+        list.push(reading);
     }
     batch
 }
 
-/// The readings of all series in the order of time.
-fn by_time(all: &[Series]) -> impl Iterator<Item = ImportedReading> {
+/// The readings of all series in the order of time, each with whether another import has it.
+fn by_time(all: &[Series]) -> impl Iterator<Item = (ImportedReading, bool)> {
     let entry = |series: usize, index: usize| Some(Reverse((all[series].readings.get(index)?.time_us, series, index)));
     let mut next: BinaryHeap<_> = (0..all.len()).filter_map(|series| entry(series, 0)).collect();
     std::iter::from_fn(move || {
         let Reverse((time_us, series, index)) = next.pop()?;
         next.extend(entry(series, index + 1));
         let Series { device, attribute, readings, .. } = &all[series];
-        Some(ImportedReading {
+        let reading = ImportedReading {
             device: last_part(device.as_str()).to_owned(),
             attribute: attribute.clone(),
             observe_time: Some(kvarter_server::timestamp(time_us)),
             value: Some(readings[index].value.clone()),
-        })
+        };
+        Some((reading, readings[index].is_shared))
     })
 }

@@ -1,17 +1,23 @@
 //! Reads the values under one heading for the devices of one kind: finds their attribute, and converts their unit. Pure.
 
+use std::collections::BTreeSet;
+
 use jiff::tz::TimeZone;
+use kvarter_actors::Summary;
 use kvarter_api::v1::{Attribute, Kind, Value, ValueType};
 use kvarter_connectors::unit;
 use kvarter_conventions::unit_symbol;
 
 use super::ReadingsArguments;
+use super::units::{self, TitleUnit};
 use crate::sheet::{Numbers, rounded};
 use crate::twin::Heading;
 use crate::value;
 
-/// What programs write where they have no value, in lower case.
-const MISSING: [&str; 9] = ["-", "--", "na", "n/a", "#n/a", "#i/t", "nan", "null", "none"];
+/// What programs write where they have no value, in lower case, between bars.
+const MISSING: &str = "-|--|---|–|—|?|.|*|\\n|na|n/a|n.a.|#n/a|#i/t|nan|null|(null)|none|nil|unavailable|not available|unknown|\
+    undefined|missing|no data|nodata|no value|invalid|bad|error|err|offline|#value!|#div/0!|#værdi!|#division/0!|ukendt|\
+    mangler|manglende|ingen data|utilgængelig|ikke tilgængelig|ugyldig|fejl";
 /// Units that say that a share is no percentage.
 const FRACTION: [&str; 4] = ["1", "0-1", "fraction", "andel"];
 /// With so many percentages, and none above 1, they are probably fractions.
@@ -27,6 +33,13 @@ pub(super) struct Values {
     /// From `--unit`.
     given_unit: Option<String>,
     heading_unit: Option<String>,
+    /// Those of the title rows that may be meant for these values, each with another factor.
+    title_units: Vec<String>,
+    /// What the file states for the first value, if `--unit` says something else.
+    overridden_unit: Option<String>,
+    pub(super) is_counter: bool,
+    /// Each value is the use in an interval.
+    pub(super) is_use: bool,
     pub(super) statistics: Statistics,
 }
 
@@ -40,13 +53,20 @@ pub(super) struct Statistics {
     first_out_of_range: Option<(u64, f64)>,
     /// Those in range. They fit any unit, so they say nothing about it.
     zeros: usize,
+    /// The units of the file that differ from the attribute's.
+    pub(super) converted_from: BTreeSet<String>,
 }
 
 impl Values {
-    /// The error says why these values are left out.
-    pub(super) fn new(text: &str, kind: &Kind, arguments: &ReadingsArguments) -> Result<Self, String> {
+    /// The error says why these values are left out. `titles` are the units that title rows state for the whole file.
+    pub(super) fn new(
+        text: &str,
+        kind: &Kind,
+        arguments: &ReadingsArguments,
+        titles: &[TitleUnit],
+    ) -> Result<Self, String> {
         let heading = Heading::new(text);
-        let attribute = find_attribute(&heading, kind, &arguments.map).ok_or_else(|| {
+        let attribute = find_attribute(&heading, kind, &arguments.mappings()).ok_or_else(|| {
             format!("`{text}` is not an attribute of a {}: name one with --map ATTRIBUTE=COLUMN", kind.name)
         })?;
         if attribute.derived {
@@ -55,44 +75,106 @@ impl Values {
         if attribute.property {
             return Err(format!("`{text}` is a property: set it with `kvarter twin import`"));
         }
-        let given = arguments.units.iter().find(|(name, _)| name.eq_ignore_ascii_case(&attribute.name));
-        Ok(Self {
+        let given = arguments.given_units().into_iter().find(|(name, _)| name.eq_ignore_ascii_case(&attribute.name));
+        let compiled = kvarter_server::kind_from_public(kind).map_err(|status| status.message().to_owned())?;
+        let is_counter = compiled.attribute_named(&attribute.name).is_some_and(|it| it.summary() == Summary::Counter);
+        let mut values = Self {
             heading: text.to_owned(),
             kind: kind.name.clone(),
             attribute: attribute.clone(),
             unbounded: Attribute { minimum: None, maximum: None, ..attribute.clone() },
-            given_unit: given.map(|(_, unit)| unit.clone()),
-            heading_unit: heading.unit.filter(|_| text != attribute.name),
+            given_unit: given.map(|(_, unit)| unit),
+            heading_unit: None,
+            title_units: Vec::new(),
+            overridden_unit: None,
+            is_counter,
+            is_use: is_counter && arguments.per_interval,
             statistics: Statistics::default(),
-        })
+        };
+        if !text.eq_ignore_ascii_case(&attribute.name) {
+            values.heading_unit = values.best_of(&units::of_heading(text)).map(str::to_owned);
+        }
+        for TitleUnit { unit, .. } in titles {
+            let factor = values.factor(unit);
+            if factor.is_some() && values.title_units.iter().all(|known| values.factor(known) != factor) {
+                values.title_units.push(unit.clone());
+            }
+        }
+        Ok(values)
     }
 
-    /// The unit of numbers that have none of their own.
-    pub(super) fn unit(&self) -> Option<&str> {
-        self.given_unit.as_deref().or(self.heading_unit.as_deref())
+    /// The first unit that can be converted, or else the first.
+    fn best_of<'u>(&self, units: &'u [String]) -> Option<&'u str> {
+        units.iter().find(|unit| self.factor(unit).is_some()).or(units.first()).map(String::as_str)
     }
 
-    /// `None`: the cell says that there is not a value. `row_unit` is from a column for units, or empty.
-    pub(super) fn read(&self, cell: Cell<'_>, row_unit: &str, zone: &TimeZone) -> Result<Option<Value>, String> {
+    /// Whether `--unit` sets the unit, whatever the file says.
+    pub(super) fn has_given_unit(&self) -> bool {
+        self.given_unit.is_some()
+    }
+
+    pub(super) fn override_warning(&self) -> Option<String> {
+        let (given, stated) = self.given_unit.as_ref().zip(self.overridden_unit.as_ref())?;
+        Some(format!("--unit reads `{}` as {given}, but the file states {stated}", self.heading))
+    }
+
+    /// Whether a unit from a column beside several columns of numbers is meant for these.
+    pub(super) fn takes(&self, unit: &str) -> bool {
+        let own = self.heading_unit.as_ref().and_then(|own| self.factor(own));
+        self.factor(unit).is_some_and(|factor| own.is_none_or(|own| own == factor))
+    }
+
+    /// `None`: the cell says that there is not a value.
+    pub(super) fn read(&mut self, cell: Cell<'_>, zone: &TimeZone) -> Result<Option<Value>, String> {
         let is_number =
             matches!(self.attribute.r#type(), ValueType::Number | ValueType::Integer) && !self.attribute.time;
-        let read = if is_number {
-            self.read_number(cell, row_unit, zone)
-        } else {
-            value::read(&self.unbounded, cell.text, zone)
-        };
+        let read = if is_number { self.read_number(cell, zone) } else { value::read(&self.unbounded, cell.text, zone) };
         match read {
+            Ok(value) if self.is_use && value.number().is_some_and(|used| used < 0.0) => {
+                Err(format!("`{}`: `{}` is below 0, and a counter cannot fall", self.heading, cell.text))
+            }
             Ok(value) => Ok(Some(value)),
-            Err(_) if MISSING.contains(&cell.text.to_lowercase().as_str()) => Ok(None),
+            Err(_) if is_missing(cell.text) => Ok(None),
             Err(error) => Err(format!("`{}`: {error}", self.heading)),
         }
     }
 
-    fn read_number(&self, cell: Cell<'_>, row_unit: &str, zone: &TimeZone) -> Result<Value, String> {
+    /// The unit that the file gives to a number without one in its cell. Fails if the file contradicts itself.
+    fn stated_unit<'u>(&'u self, cell: Cell<'u>) -> Result<Option<&'u str>, String> {
+        let row_unit = Some(cell.row_unit).filter(|unit| !unit.is_empty());
+        let stated = [row_unit, self.best_of(cell.column_units), self.heading_unit.as_deref()];
+        let mut stated = stated.into_iter().flatten();
+        let (unit, other) = match stated.next() {
+            Some(unit) => {
+                let differs =
+                    |other: &&str| self.factor(unit).zip(self.factor(other)).is_some_and(|(one, two)| one != two);
+                (Some(unit), stated.find(differs))
+            }
+            None => (self.title_units.first().map(String::as_str), self.title_units.get(1).map(String::as_str)),
+        };
+        match unit.zip(other) {
+            Some((unit, other)) => Err(format!(
+                "the file has both `{unit}` and `{other}`: choose with --unit {}=UNIT",
+                self.attribute.name
+            )),
+            None => Ok(unit),
+        }
+    }
+
+    fn read_number(&mut self, cell: Cell<'_>, zone: &TimeZone) -> Result<Value, String> {
         let number = cell.numbers.read(cell.column, cell.text).map_err(|ambiguous| ambiguous.to_string())?;
         let number = number.ok_or_else(|| format!("`{}` is not a number", cell.text))?;
-        let units = [Some(number.rest), self.given_unit.as_deref(), Some(row_unit), self.heading_unit.as_deref()];
-        let Some(from) = units.into_iter().flatten().find(|unit| !unit.is_empty()) else {
+        if let Some(given) = self.given_unit.as_ref().filter(|_| self.statistics.count == 0) {
+            let stated = self.stated_unit(cell).ok().flatten();
+            let differs = |stated: &&str| self.factor(stated).is_some_and(|factor| Some(factor) != self.factor(given));
+            self.overridden_unit = stated.filter(differs).map(str::to_owned);
+        }
+        let from = match (number.rest, &self.given_unit) {
+            ("", Some(given)) => Some(given.as_str()),
+            ("", None) => self.stated_unit(cell)?,
+            (own, _) => Some(own),
+        };
+        let Some(from) = from else {
             return value::read(&self.unbounded, &number.digits, zone);
         };
         let factor = self.factor(from).ok_or_else(|| {
@@ -108,6 +190,10 @@ impl Values {
         if factor == 1.0 {
             return value::read(&self.unbounded, &number.digits, zone);
         }
+        if !self.statistics.converted_from.contains(from) {
+            let from = from.to_owned();
+            self.statistics.converted_from.insert(from);
+        }
         let converted = number.digits.parse::<f64>().map_err(|error| error.to_string())? * factor;
         value::read(&self.unbounded, &rounded(converted).to_string(), zone)
     }
@@ -118,9 +204,19 @@ impl Values {
             "" if FRACTION.contains(&from) => Some(1.0),
             "%" if FRACTION.contains(&from) => Some(100.0),
             "" if self.is_fraction() => Some(unit::factor(from, "%")? / 100.0),
+            "" if self.is_described_unit(from) => Some(1.0),
             _ if from == self.attribute.unit => Some(1.0),
             to => unit::factor(from, to),
         }
+    }
+
+    /// A unit without a code begins the attribute's description, as `EUR/MWh` does that of a price. Files also write `EUR`.
+    fn is_described_unit(&self, unit: &str) -> bool {
+        let described = self.attribute.description.split([';', ' ']).next().unwrap_or_default().trim_end_matches('.');
+        let unit = unit.replace('€', "EUR");
+        described
+            .split_once('/')
+            .is_some_and(|(above, _)| [described, above].iter().any(|it| it.eq_ignore_ascii_case(&unit)))
     }
 
     fn is_fraction(&self) -> bool {
@@ -145,7 +241,7 @@ impl Values {
 
     /// Fails if the numbers seem to have another unit than the one in which they were read.
     pub(super) fn check_unit(&self) -> Result<(), String> {
-        let Statistics { count, range, out_of_range, first_out_of_range, zeros } = self.statistics;
+        let Statistics { count, range, out_of_range, first_out_of_range, zeros, .. } = self.statistics;
         let (heading, name) = (&self.heading, &self.attribute.name);
         if let Some((line, number)) = first_out_of_range
             && 2 * out_of_range > count - zeros
@@ -164,7 +260,7 @@ impl Values {
         if is_tiny
             && self.is_fraction()
             && self.given_unit.is_none()
-            && self.unit().and_then(|unit| self.factor(unit)) == Some(0.01)
+            && self.heading_unit.as_ref().and_then(|unit| self.factor(unit)) == Some(0.01)
         {
             return Err(format!(
                 "no value of `{heading}` is above 1 %: set --unit {name}=1 if they are fractions, or else --unit {name}=%"
@@ -174,12 +270,25 @@ impl Values {
     }
 }
 
-/// A cell, and what the file shows about the decimal mark of its column.
+pub(super) fn is_missing(cell: &str) -> bool {
+    let cell = cell.to_lowercase();
+    MISSING.split('|').any(|word| word == cell)
+}
+
+pub(super) fn begins_with_number(cell: &str) -> bool {
+    cell.trim_start_matches(['+', '-', '−', '.', ',']).starts_with(|first: char| first.is_ascii_digit())
+}
+
+/// A cell, and what the file shows about the decimal mark and the unit of its column.
 #[derive(Clone, Copy)]
 pub(super) struct Cell<'a> {
     pub(super) text: &'a str,
     pub(super) column: usize,
     pub(super) numbers: &'a Numbers,
+    /// From a column of units, or empty.
+    pub(super) row_unit: &'a str,
+    /// From a row of units, or from a heading that does not name the attribute. The likeliest is first.
+    pub(super) column_units: &'a [String],
 }
 
 /// By `--map`, else by its name, else by one of its titles.

@@ -35,7 +35,7 @@ pub(crate) struct Heading {
     /// The text without its role.
     pub(super) rest: String,
     /// The text without its role and unit.
-    pub(super) name: String,
+    pub(crate) name: String,
     /// What stands in brackets at the end, or a last word that is a unit.
     pub(crate) unit: Option<String>,
 }

@@ -1,0 +1,91 @@
+//! The readings of one attribute of one device. Pure.
+
+use std::collections::BTreeMap;
+
+use anyhow::ensure;
+use kvarter_api::DeviceName;
+use kvarter_api::v1::Value;
+
+use super::times::{self, Moment};
+use super::values::Values;
+
+pub(super) struct Series {
+    pub(super) device: DeviceName,
+    pub(super) attribute: String,
+    /// In the order of time, once they are sorted.
+    pub(super) readings: Vec<Reading>,
+    pub(super) is_counter: bool,
+    /// The file has the use in each interval, which is summed into a counter.
+    pub(super) is_summed: bool,
+    /// The ends of intervals that the file states, by their starts.
+    pub(super) ends_us: BTreeMap<i64, i64>,
+    /// Index and later time of the readings whose local time occurs twice.
+    pub(super) repeated: Vec<(usize, i64)>,
+}
+
+#[derive(PartialEq)]
+pub(super) struct Reading {
+    /// Microseconds since 1970.
+    pub(super) time_us: i64,
+    pub(super) value: Value,
+    /// History has it from another import.
+    pub(super) is_shared: bool,
+}
+
+impl Reading {
+    pub(super) fn new(time_us: i64, value: Value) -> Self {
+        Self { time_us, value, is_shared: false }
+    }
+
+    /// The value of a counter.
+    pub(super) fn number(&self) -> f64 {
+        self.value.number().expect("a counter has numbers")
+    }
+}
+
+impl Series {
+    pub(super) fn new(device: DeviceName, values: &Values) -> Self {
+        Self {
+            device,
+            attribute: values.attribute.name.clone(),
+            readings: Vec::new(),
+            is_counter: values.is_counter,
+            is_summed: values.is_use,
+            ends_us: BTreeMap::new(),
+            repeated: Vec::new(),
+        }
+    }
+
+    pub(super) fn add(&mut self, moment: Moment, end_us: Option<i64>, value: Value) {
+        self.repeated.extend(moment.repeated_us.map(|later_us| (self.readings.len(), later_us)));
+        if let Some(end_us) = end_us.filter(|end_us| moment.repeated_us.is_none() && *end_us > moment.time_us) {
+            self.ends_us.insert(moment.time_us, end_us);
+        }
+        self.readings.push(Reading::new(moment.time_us, value));
+    }
+
+    /// Sorts the readings by time, and removes those that are there twice. Returns how many they were.
+    pub(super) fn sort(&mut self) -> usize {
+        if !self.repeated.is_empty() {
+            let mut times_us: Vec<_> = self.readings.iter_mut().map(|reading| &mut reading.time_us).collect();
+            times::place_repeated(&mut times_us, &self.repeated);
+        }
+        let count = self.readings.len();
+        self.readings.sort_by_key(|reading| reading.time_us);
+        self.readings.dedup();
+        count - self.readings.len()
+    }
+
+    /// Refuses sorted readings of which many have the same time, as when the column with the time of day was not found.
+    pub(super) fn check_times(&self) -> anyhow::Result<()> {
+        let shared = self.readings.windows(2).filter(|pair| pair[0].time_us == pair[1].time_us).count();
+        ensure!(
+            shared < 2 || shared * 10 < self.readings.len(),
+            "{shared} values of `{}` of {} have the same time as another one: if a column has the time of day, name it \
+             with --map time=COLUMN; nothing was changed",
+            self.attribute,
+            self.device.short()
+        );
+        Ok(())
+    }
+}

@@ -1,0 +1,82 @@
+//! Use in each interval becomes a counter, which fits history.
+
+use super::super::counters::{Stored, Surroundings, join};
+use super::*;
+
+const HOUR_US: i64 = 3_600 * 1_000_000;
+const SUMMED: &[&str] = &["--device", "meter", "--map", "totalActiveEnergyImport=use", "--per-interval"];
+
+/// Each reading of the counter as `day hour=value`, in UTC.
+fn summed(content: &str, options: &[&str]) -> String {
+    let lines = read(content, &[SUMMED, options].concat());
+    let shown = lines.iter().map(|line| line["town/meter totalActiveEnergyImport ".len()..].replace(":00:00 ", "="));
+    shown.collect::<Vec<_>>().join(", ")
+}
+
+#[test]
+fn the_use_of_each_hour_is_refused_as_a_counter_and_summed_on_request() {
+    let rows =
+        ["0,4", "0,3", "0,5", "0,1"].iter().zip(1..).map(|(used, hour)| format!("01-12-2026 {hour}:00;{used}\n"));
+    let content = format!("Dato;use (kWh)\n{}", rows.collect::<String>());
+    assert!(table(&content, &SUMMED[..4]).err().unwrap().contains("--per-interval"));
+    assert_eq!(summed(&content, &[]), "12-01 00=0, 12-01 01=0.4, 12-01 02=0.7, 12-01 03=1.2, 12-01 04=1.3");
+    assert!(summed(&content, &["--times-are-ends"]).starts_with("11-30 23=0, 12-01 00=0.4, "));
+}
+
+#[test]
+fn intervals_follow_summer_time_the_calendar_and_the_file() {
+    for (content, expected) in [
+        (
+            "time,use\n2026-10-25 01:00,1\n2026-10-25 02:00,1\n2026-10-25 02:00,1\n2026-10-25 03:00,1",
+            "10-24 23=0, 10-25 00=1, 10-25 01=2, 10-25 02=3, 10-25 03=4",
+        ),
+        ("time,use\n2026-03-29 01:00,1\n2026-03-29 02:00,\n2026-03-29 03:00,2", "03-29 00=0, 03-29 01=1, 03-29 02=3"),
+        ("date,use\n2026-10-24,5\n2026-10-25,6", "10-23 22=0, 10-24 22=5, 10-25 23=11"),
+        ("date,use\n2026-01-01,5\n2026-02-01,6", "12-31 23=0, 01-31 23=5, 02-28 23=11"),
+        ("date,time,use\n2026-12-01,23:00,1\n2026-12-01,24:00,2", "12-01 21=0, 12-01 22=1, 12-01 23=3"),
+        ("date,time,use\n2026-12-01,22-23,1\n2026-12-01,23:00 - 24:00,2", "12-01 21=0, 12-01 22=1, 12-01 23=3"),
+        ("Fra dato;Til dato;use;Måleenhed\n01-12-2026 01:00;01-12-2026 07:00;0,002;MWH", "12-01 00=0, 12-01 06=2"),
+        (
+            "time,use\n2026-12-01 01:00,1\n2026-12-01 02:00,1\n2026-12-01 03:00,n/a\n2026-12-01 04:00,1",
+            "12-01 00=0, 12-01 01=1, 12-01 02=2, 12-01 03=2, 12-01 04=3",
+        ),
+        ("time,use\n2026-12-23 11:00,1\n2026-12-23 12:00,1", "12-23 10=0, 12-23 11=1"),
+    ] {
+        assert_eq!(summed(content, &[]), expected, "{content}");
+    }
+}
+
+/// The counter of two hours with a use of 1 and 2, given history's readings: hour, value and import.
+fn joined(history: &[(i64, f64, &str)]) -> Result<Vec<(i64, f64)>, String> {
+    let mut readings =
+        [(0, 0.0), (1, 1.0), (2, 3.0)].map(|(hour, sum)| series::Reading::new(hour * HOUR_US, sum.into()));
+    let mut surroundings = Surroundings::default();
+    for &(hour, value, import) in history {
+        let stored = Stored { time_us: hour * HOUR_US, value, import_id: import.to_owned() };
+        match hour {
+            ..0 => surroundings.before = Some(stored),
+            0..2 => surroundings.within.push(stored),
+            2.. => surroundings.after = Some(stored),
+        }
+    }
+    join(&mut readings, &surroundings, None, &TimeZone::UTC)?;
+    Ok(readings.iter().map(|reading| (reading.time_us / 1_000_000, reading.number())).collect())
+}
+
+#[test]
+fn a_summed_counter_continues_history_or_leads_up_to_it() {
+    let from = |start: f64| Ok(vec![(0, start), (3_600, start + 1.0), (7_200, start + 3.0)]);
+    assert_eq!(joined(&[]), from(0.0));
+    assert_eq!(joined(&[(-5, 100.0, "")]), from(100.0));
+    assert_eq!(joined(&[(9, 100.0, "")]), from(97.0));
+    assert_eq!(joined(&[(-5, 90.0, ""), (1, 101.0, ""), (2, 103.0, "")]), from(100.0));
+    assert_eq!(joined(&[(0, 7.0, "same"), (1, 8.0, "same"), (2, 10.0, "same")]), from(7.0));
+    assert_eq!(joined(&[(2, 0.0, "later")]), Ok(vec![(0, 0.0), (3_600, 1.0), (7_199, 3.0)]));
+}
+
+#[test]
+fn a_summed_counter_that_contradicts_history_is_refused() {
+    assert!(joined(&[(0, 0.0, "wrong"), (1, 1_000.0, "wrong")]).unwrap_err().contains("import undo wrong"));
+    assert!(joined(&[(-1, 50.0, "earlier"), (2, 50.0, "later")]).unwrap_err().contains("import undo later"));
+    assert!(joined(&[(-1, 50.0, ""), (5, 51.0, "")]).unwrap_err().contains("check the unit"));
+}

@@ -1,0 +1,126 @@
+//! Finds the units that a file states in its headings, its title rows, and its columns of units. Pure.
+
+use kvarter_connectors::unit;
+
+use crate::twin::{Heading, plain};
+
+/// As [`plain`] gives them. `enhed` is Danish for both unit and device.
+const LABELS: [&str; 8] =
+    ["unit", "units", "enhed", "maaleenhed", "uom", "unitofmeasure", "unitofmeasurement", "einheit"];
+/// Units that are also ordinary words. Like single letters, they count only in brackets, or after `in` or a label.
+const WORDS: [&str; 14] =
+    ["in", "min", "meter", "meters", "timer", "hours", "dage", "days", "døgn", "ha", "bar", "ton", "mi", "pa"];
+/// No number is converted from these, but it must not be taken for another unit either.
+const FOREIGN: [&str; 12] = ["dkk", "kr", "øre", "sek", "nok", "usd", "gbp", "gwh", "mj", "gal", "gallons", "psi"];
+
+/// A unit in a row above the header.
+pub(super) struct TitleUnit {
+    pub(super) unit: String,
+    /// It stands alone above this column of values.
+    pub(super) column: Option<usize>,
+    /// It follows a word such as `Unit:`.
+    pub(super) is_labelled: bool,
+}
+
+/// Whether a heading or a cell announces units, as `Unit`, `Enhed:` and `unit 2` do.
+pub(super) fn is_label(text: &str) -> bool {
+    LABELS.contains(&plain(text).trim_end_matches(|last: char| last.is_ascii_digit()))
+}
+
+/// What else a heading such as `level_unit` or `Unit of level` has beside its label, as [`plain`] gives it.
+pub(super) fn labelled_name(heading: &str) -> Option<String> {
+    let text = plain(heading);
+    let names = LABELS.iter().filter_map(|label| text.strip_suffix(label).or_else(|| text.strip_prefix(label)));
+    let name = names.min_by_key(|name| name.len())?;
+    Some(name.strip_prefix("of").or_else(|| name.strip_prefix("for")).unwrap_or(name).to_owned())
+}
+
+/// A cell such as `[cm]` without its brackets. Empty if it says that there is no unit.
+pub(super) fn bare(cell: &str) -> &str {
+    let inside = cell.strip_prefix(['(', '[']).and_then(|rest| rest.strip_suffix([')', ']'])).unwrap_or(cell).trim();
+    if inside == "-" { "" } else { inside }
+}
+
+/// Also one that cannot be converted, such as `DKK/kWh`.
+pub(super) fn is_unit(text: &str) -> bool {
+    let is_simple =
+        |text: &str| unit::is_unit(text) || FOREIGN.contains(&text.trim_end_matches('.').to_lowercase().as_str());
+    is_simple(text) || text.split_once('/').is_some_and(|(above, _)| is_simple(above))
+}
+
+/// The units that a heading may mean, the likeliest first. What it has in brackets at its end is always among them.
+pub(super) fn of_heading(text: &str) -> Vec<String> {
+    let whole = Some(bare(text)).filter(|text| is_unit(text)).map(str::to_owned);
+    Heading::new(text).unit.into_iter().chain(whole).chain(mentioned(text).into_iter().map(|it| it.unit)).collect()
+}
+
+/// `value_columns` are the columns with values.
+pub(super) fn of_title(cells: &[String], value_columns: &[usize]) -> Vec<TitleUnit> {
+    let mut units = Vec::new();
+    let filled: Vec<(usize, &str)> =
+        cells.iter().map(String::as_str).enumerate().filter(|(_, cell)| !cell.is_empty()).collect();
+    let is_row_of_units = filled.iter().filter(|(_, cell)| is_unit(bare(cell))).count() > 1;
+    let mut previous = "";
+    for (column, cell) in filled {
+        if is_unit(bare(cell)) && !is_amount(previous) {
+            let is_labelled = is_label(previous) && !is_row_of_units;
+            let column = (!is_labelled && value_columns.contains(&column)).then_some(column);
+            units.push(TitleUnit { unit: bare(cell).to_owned(), column, is_labelled });
+        } else if is_label(previous) {
+            units.extend(mentioned(&format!("{previous} {cell}")));
+        } else if !is_amount(previous) {
+            units.extend(mentioned(cell));
+        }
+        previous = cell;
+    }
+    units
+}
+
+/// The units among the words of a text. One that follows a number, as in `mounted at 120 cm`, belongs to that number.
+fn mentioned(text: &str) -> Vec<TitleUnit> {
+    let lower = text.to_lowercase();
+    let has_time_format = ["yyyy", "åååå", "hh:mm", "tt:mm"].iter().any(|part| lower.contains(part));
+    let spaced = text.replace(['(', '['], " ( ").replace(", ", " , ");
+    let words = spaced.split(|sign: char| sign.is_whitespace() || ")]:;=_-".contains(sign)).filter(|it| !it.is_empty());
+    let mut units = Vec::new();
+    let mut previous = "";
+    for word in words {
+        let word = word.trim_end_matches('.');
+        let is_labelled = is_label(previous);
+        let is_announced = is_labelled || ["(", "i", "in"].contains(&previous);
+        let is_ordinary = is_ordinary(word) || (has_time_format && word.eq_ignore_ascii_case("mm"));
+        let unit = if is_unit(word) { (is_announced || !is_ordinary).then_some(word) } else { at_end(word) };
+        if let Some(unit) = unit.filter(|_| !is_amount(previous)) {
+            units.push(TitleUnit { unit: unit.to_owned(), column: None, is_labelled });
+        }
+        previous = word;
+    }
+    units
+}
+
+/// The unit in `Forbrug/MWh`, `LevelCm` or `SpotPriceDKK`.
+fn at_end(word: &str) -> Option<&str> {
+    if let Some((_, below)) = word.split_once('/') {
+        return is_unit(below).then_some(below);
+    }
+    let mut endings = word.char_indices().skip(1).map(|(start, _)| word.split_at(start));
+    let found = endings.find(|(name, ending)| {
+        let is_hump = name.ends_with(char::is_lowercase) && ending.starts_with(char::is_uppercase);
+        (is_hump || ending.starts_with("kW")) && !is_ordinary(ending) && is_unit(ending)
+    });
+    found.map(|(_, ending)| ending)
+}
+
+fn is_ordinary(word: &str) -> bool {
+    is_letter(word) || WORDS.contains(&word.to_lowercase().as_str())
+}
+
+pub(super) fn is_letter(text: &str) -> bool {
+    text.len() == 1 && text.starts_with(|letter: char| letter.is_ascii_alphabetic())
+}
+
+/// A number that is no year.
+fn is_amount(word: &str) -> bool {
+    let is_year = word.len() == 4 && word.starts_with("20");
+    !is_year && word.replace(',', ".").parse::<f64>().is_ok()
+}
