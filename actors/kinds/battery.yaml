@@ -169,8 +169,6 @@ commands:
     sets:
       power: powerSetpoint
     hold_s: 3600
-safe_state:
-  powerSetpoint: 0
 interlocks:
   - 'powerSetpoint <= 0 while stateOfCharge <= 10'
   - 'powerSetpoint >= 0 while stateOfCharge >= 90'

@@ -125,8 +125,6 @@ commands:
         title: {en: Switched on, da: Indkoblet}
         type: boolean
         description: Closed feeds the lamps.
-safe_state:
-  workingMode: automatic
 alarms:
   - 'open high: doorOpen = true for 15m'
 alarm_titles:

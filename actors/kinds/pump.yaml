@@ -80,8 +80,6 @@ commands:
     sets:
       speed: speed
     hold_s: 14400
-safe_state:
-  speed: 0
 alarms:
   - 'dry high: status = runningDry'
   - 'blocked high: status = blocked'

@@ -97,5 +97,3 @@ commands:
     sets:
       limit: powerLimit
     hold_s: 14400
-safe_state:
-  powerLimit: 100

@@ -235,8 +235,6 @@ commands:
         type: integer
         minimum: 0
         maximum: 255
-safe_state:
-  currentTimePlan: 1
 alarms:
   - 'dark critical: controlMode = failure'
   - 'fault high: faultLevel = critical'

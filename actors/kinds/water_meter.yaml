@@ -69,5 +69,3 @@ commands:
     sets:
       open: valveOpen
     hold_s: 604800
-safe_state:
-  valveOpen: true

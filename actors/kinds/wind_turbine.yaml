@@ -45,5 +45,3 @@ attributes:
     type: text
     derived: true
     description: Why its service decided as it did.
-safe_state:
-  powerLimit: 100

@@ -8,6 +8,7 @@ mod gateways;
 mod nodes;
 mod receivers;
 mod references;
+mod releases;
 mod rules;
 mod silence;
 mod survey;
@@ -92,6 +93,7 @@ impl<'a> Scan<'a> {
         }
         self.conditions.extend(rules.out_of_range(twin));
         self.conditions.extend(rules.uncertain(twin));
+        self.conditions.extend(releases::not_handed_back(rules.kind, twin, self.now));
         self.references.add(twin, rules);
         if rules.kind.class == Class::Service {
             self.conditions.extend(crate::service::conditions(rules.kind, twin));

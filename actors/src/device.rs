@@ -4,7 +4,9 @@
 //! devices have an actor. Deliberately not here: readings, which are decided in the shard and pass no actor.
 
 mod actor;
+mod pending;
 mod state;
 
 pub(crate) use actor::{DeviceActor, DeviceMessage, DeviceReport};
-pub(crate) use state::{Delivered, DeviceContext, DeviceEvent, PendingDeliveries, Session, Subject};
+pub(crate) use pending::PendingDeliveries;
+pub(crate) use state::{Delivered, DeviceContext, DeviceEvent, Session, Subject};

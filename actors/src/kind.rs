@@ -25,6 +25,7 @@ mod personal;
 mod plausibility;
 mod publication;
 mod reason;
+mod safe_state;
 mod shape;
 mod summary;
 mod yaml;
@@ -97,7 +98,8 @@ pub struct Kind {
     /// Values for a device without a controller, by attribute name; for a service, the defaults of its settings.
     #[serde(default)]
     pub safe_state: BTreeMap<String, Value>,
-    /// Time after the loss of a device's controller until its safe state becomes the desired one, seconds. Zero: never.
+    /// Time after the loss of a device's controller until its safe state becomes the desired one, seconds. Zero: the
+    /// device returns to its local control, as it does for attributes without a safe state.
     #[serde(default)]
     pub safe_after_s: u32,
     /// For records: the values of `status` that mean that the record is closed.

@@ -68,6 +68,11 @@ impl Reader<'_> {
             Request::ReadTrustedInputs(request) => {
                 external_inputs::read(self.state, self.catalog, self.now, request).map(Reply::TrustedInputsRead)
             }
+            Request::ListImports(request) => {
+                let visible = authorization.visible_imports(&request.district, &request.id);
+                let imports = visible.into_iter().map(|(_, page)| page.import.clone()).collect();
+                Ok(Reply::ImportsListed(message::ImportsListed { imports }))
+            }
             Request::ReadMap(request) => Ok(Reply::MapRead(map::read(self, request))),
             Request::ReadConditions(request) => {
                 let scan = Scan::new(self.state, self.catalog, self.now);
@@ -104,6 +109,8 @@ impl Reader<'_> {
             kind: twin.kind().to_owned(),
             reported: self.reported(twin),
             desired: desired.map(Wish::to_message).collect(),
+            releases: twin.releases().to_vec(),
+            hand_back: twin.hand_back().into(),
             connected,
             connectivity_us,
             version: twin.version(),
@@ -111,6 +118,7 @@ impl Reader<'_> {
             registered_us: twin.registered_us(),
             stepped_us,
             running: stepped_us > self.now.0.saturating_sub(SERVICE_GONE_US).max(0),
+            lacks_service: crate::explainer::lacks_service(twin, self.state, self.catalog, self.now.0),
             ..twin.description().clone().into()
         }
     }

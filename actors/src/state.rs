@@ -13,10 +13,12 @@ use crate::{DeviceNumber, Epoch, StreamId, message};
 
 pub(crate) mod commands;
 pub(crate) mod header;
+pub(crate) mod imports;
 pub(crate) mod items;
 pub(crate) mod names;
 pub(crate) mod page;
 pub(crate) mod recent;
+pub(crate) mod releases;
 mod restore;
 pub(crate) mod services;
 pub(crate) mod streams;
@@ -43,6 +45,7 @@ pub struct ShardState {
     pub(crate) streams: PageTable<streams::StreamsPage>,
     pub(crate) services: PageTable<services::ServicePage>,
     pub(crate) items: PageTable<items::ItemsPage>,
+    pub(crate) imports: PageTable<imports::ImportPage>,
     /// Derived from `twins`.
     pub(crate) names: names::NameIndex,
     /// The twins by [`names::group`]; derived.

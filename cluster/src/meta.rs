@@ -28,7 +28,7 @@ pub(crate) use encoding::{node_from_wire, node_to_wire};
 /// The highest cluster version that this program supports. Increase it for data that earlier programs cannot read, and
 /// write such data only if [`MetaView::version`] allows it: the cluster's version rises once every member supports the
 /// new one.
-pub(crate) const VERSION_MAX: u32 = 9;
+pub(crate) const VERSION_MAX: u32 = 10;
 /// From this version on nodes may have names, and their records may change.
 pub(crate) const VERSION_NAMES: u32 = 7;
 

@@ -2,7 +2,7 @@
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const PROTOS: [&str; 19] = [
+const PROTOS: [&str; 20] = [
     "kvarter/v1/access.proto",
     "kvarter/v1/audit.proto",
     "kvarter/v1/cluster_admin.proto",
@@ -11,6 +11,7 @@ const PROTOS: [&str; 19] = [
     "kvarter/v1/error_reason.proto",
     "kvarter/v1/feed.proto",
     "kvarter/v1/gateway.proto",
+    "kvarter/v1/hand_back.proto",
     "kvarter/v1/history.proto",
     "kvarter/v1/import.proto",
     "kvarter/v1/kind.proto",

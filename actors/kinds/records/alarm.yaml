@@ -110,6 +110,7 @@ alarm_titles:
   broken_reference: {en: Broken reference, da: Ugyldig henvisning}
   gateway_gone: {en: Gateway is disconnected, da: Gatewayen har mistet forbindelsen}
   gateway_silent: {en: Gateway sends no readings, da: Gatewayen sender ingen målinger}
+  not_handed_back: {en: Device was not handed back, da: Enheden har ikke fået styringen tilbage}
   node_gone: {en: Node does not answer, da: Noden svarer ikke}
   cluster: {en: Problem on a node, da: Problem på en node}
   shard_unchecked: {en: Shard is not monitored, da: En shard overvåges ikke}
@@ -182,6 +183,9 @@ texts:
   has_value:
     en: '{attribute:attribute} is {value:value}'
     da: '{attribute:attribute} er {value:value}'
+  has_value_and_error:
+    en: '{attribute:attribute} is {value:value}, with the error {code:word}'
+    da: '{attribute:attribute} er {value:value}, med fejlen {code:word}'
   out_of_range:
     en: '{attribute:attribute} is outside the range of its kind'
     da: '{attribute:attribute} er uden for måleområdet'
@@ -209,6 +213,12 @@ texts:
   gateway_gone:
     en: the gateway is not connected
     da: gatewayen er ikke forbundet
+  cannot_hand_back:
+    en: 'keeps its last order for {attribute:attribute}, since its gateway cannot tell it that the order has ended'
+    da: 'beholder sin sidste ordre for {attribute:attribute}, da gatewayen ikke kan give besked om, at ordren er ophørt'
+  release_unconfirmed:
+    en: 'may keep its last order for {attribute:attribute}: its gateway has not confirmed the release'
+    da: 'beholder måske sin sidste ordre for {attribute:attribute}: gatewayen har ikke bekræftet frigivelsen'
   no_commands:
     en: 'gets no commands, since the code for it keeps failing: see the log'
     da: 'får ingen kommandoer på grund af en gentagen programfejl: se loggen'

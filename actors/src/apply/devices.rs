@@ -7,6 +7,7 @@ use kvarter_conventions::district_of_short;
 
 use crate::kind::Class;
 use crate::state::commands::{self, Moment};
+use crate::state::releases::Releases;
 use crate::state::twins::{self, Identity, Twin};
 use crate::state::wishes::{Place, Wish, Wishes};
 use crate::state::{items, names, page, recent};
@@ -36,6 +37,7 @@ impl ShardState {
         let twin = Twin {
             identity: Arc::new(identity),
             wishes: Wishes::default(),
+            releases: Releases::default(),
             session: None,
             earlier_sessions: Box::default(),
             session_us: 0,
@@ -79,6 +81,7 @@ impl ShardState {
         let (number_of_page, slot) = page::place(number.0, twins::PER_PAGE);
         self.twins.page_mut(number_of_page, moment.index).change_ends(slot, |twin| {
             twin.wishes = Wishes::default();
+            twin.releases = Releases::default();
             twin.until_us = (fact.until_us != 0).then_some(fact.until_us);
         });
         let (number_of_page, slot) = page::place(number.0, recent::PER_PAGE);
@@ -120,11 +123,14 @@ impl ShardState {
             return;
         }
         let (number_of_page, slot) = page::place(number.0, twins::PER_PAGE);
-        self.twins.page_mut(number_of_page, moment.index).change_ends(slot, |Twin { wishes, .. }| {
+        self.twins.page_mut(number_of_page, moment.index).change_ends(slot, |Twin { wishes, releases, .. }| {
             let cleared = fact.clear.iter().filter_map(|attribute| AttributeNumber::from_message(*attribute));
             cleared.for_each(|attribute| wishes.end(&Place::exact(attribute, Priority::Default)));
             fact.ended.iter().filter_map(Place::from_message).for_each(|place| wishes.end(&place));
             fact.set.iter().filter_map(Wish::from_message).for_each(|wish| wishes.put(wish));
+            let steered = wishes.in_force().filter(|wish| !wish.is_property).map(|wish| wish.attribute.to_message());
+            steered.chain(fact.confirmed.iter().copied()).for_each(|attribute| releases.remove(attribute));
+            fact.released.iter().for_each(|release| releases.put(release));
         });
         self.raise_version(number, moment.index);
     }

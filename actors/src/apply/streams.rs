@@ -21,6 +21,7 @@ impl ShardState {
         let stream = page.streams.entry(id).or_insert_with(|| Stream {
             client: fact.client.as_str().into(),
             rights: None,
+            hand_back: fact.hand_back(),
             node: NodeId(fact.node),
             connection: ConnectionNumber(fact.connection),
             issued_us: fact.issued_us,
@@ -36,6 +37,7 @@ impl ShardState {
         }
         stream.is_open = true;
         stream.rights = fact.rights.clone().map(Arc::new);
+        stream.hand_back = fact.hand_back();
         stream.node = NodeId(fact.node);
         stream.connection = ConnectionNumber(fact.connection);
         stream.used_us = moment.time_us;

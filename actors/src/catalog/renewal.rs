@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use kvarter_control::Plausibility;
+use kvarter_control::{Plausibility, Value};
 use prost::Message as _;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -168,6 +168,20 @@ const REWORDED: &[(&str, &str)] = &[
     ),
 ];
 
+/// Safe states that released kinds had without a `safe_after_s`, so that they were never sent.
+fn unsent_safe_state(kind: &str) -> Vec<(&'static str, Value)> {
+    match kind {
+        "battery" => vec![("powerSetpoint", Value::Number(0.0))],
+        "building" => vec![("temperatureSetpoint", Value::Number(19.0)), ("ventilationMode", "occupied".into())],
+        "cabinet" => vec![("workingMode", "automatic".into())],
+        "pump" => vec![("speed", Value::Number(0.0))],
+        "solar" | "wind_turbine" => vec![("powerLimit", Value::Number(100.0))],
+        "traffic_signal" => vec![("currentTimePlan", Value::Integer(1))],
+        "water_meter" => vec![("valveOpen", Value::Boolean(true))],
+        _ => Vec::new(),
+    }
+}
+
 impl Kind {
     /// This built-in kind as it was in the released program that stored `stored`, for clusters without that document.
     fn released(&self, stored: &Self, is_first: bool) -> Self {
@@ -176,6 +190,7 @@ impl Kind {
         released
             .attributes
             .retain(|attribute| stored.attribute(attribute.number).is_some_and(|stored| stored.name == attribute.name));
+        released.safe_state.extend(unsent_safe_state(&self.name).into_iter().map(|(name, it)| (name.to_owned(), it)));
         released.safe_state.retain(|name, _| stored.attribute_named(name).is_some());
         for attribute in &mut released.attributes {
             attribute.values.retain(|value| value != "spacesAvailable");

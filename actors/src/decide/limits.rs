@@ -46,8 +46,11 @@ impl Decider<'_> {
         for attribute in changed {
             let place = Place::exact(attribute, Priority::Limit);
             let known = after.at(&place).cloned();
-            if known.as_ref().and_then(|known| known.until_us).is_some_and(|until_us| until_us > now_us) {
-                // The last change is too recent for another.
+            let is_paused = known.as_ref().and_then(|known| known.until_us).is_some_and(|until_us| until_us > now_us);
+            let is_released =
+                twin.twin.wishes.wanted(attribute).next().is_some() && after.wanted(attribute).next().is_none();
+            // The last change is too recent for another. That does not delay the return to local control.
+            if is_paused && !is_released {
                 continue;
             }
             after.end(&place);
@@ -129,7 +132,7 @@ impl Wish {
 
 impl Attribute {
     /// The value within the bounds of `priority` and above, if it violates one, and the holder of the last that applies.
-    fn bounded(&self, value: &Value, wishes: &Wishes, priority: Priority) -> Option<(Value, Arc<str>)> {
+    pub(crate) fn bounded(&self, value: &Value, wishes: &Wishes, priority: Priority) -> Option<(Value, Arc<str>)> {
         let is_bound = |wish: &&Wish| wish.attribute == self.number && wish.bound != Bound::Exact;
         let mut bounds: Vec<_> =
             wishes.all().iter().filter(is_bound).filter(|wish| wish.priority <= priority).collect();

@@ -75,13 +75,13 @@ impl Decider<'_> {
         if replaced.as_ref().is_some_and(|replaced| replaced.until_us.is_none_or(|until_us| until_us > self.now.0)) {
             return replaced;
         }
-        if self.rivals(number, wish).any(|rival| rival.priority != Priority::Limit) {
+        if !self.is_last(number, wish) {
             return None;
         }
         let Some(reported) = earlier.and_then(|earlier| earlier.reported.as_ref()).and_then(Value::from_message) else {
             return self.heir(number, kind, wish);
         };
-        let has_safe_state = Self::safe_wish(kind, wish).is_some();
+        let has_safe_state = kind.safe_wish(wish).is_some();
         let for_us = if has_safe_state { i64::from(kind.safe_after_s) * 1_000_000 } else { RETURN_US };
         Some(Wish {
             until_us: Some(self.now.0.saturating_add(for_us)),

@@ -1,4 +1,5 @@
-//! Ends the desired values of services: on their request, with their retirement, and when they are gone.
+//! Hands devices back: the releases that twins keep for their gateways, and the end of services' values on their
+//! request, with their mode or their retirement, and when they are gone.
 
 use crate::decide::desired::accept_wish;
 use crate::decide::services::SERVICE_GONE_US;
@@ -13,6 +14,51 @@ use crate::{DeviceNumber, Priority, TwinRef};
 const RELEASED_MAX: usize = 100_000;
 
 impl Decider<'_> {
+    /// A release for each attribute whose last value is among `ended`. A device that never had a gateway got no value.
+    pub(super) fn releases_of(&self, device: DeviceNumber, set: &[&Wish], ended: &[&Place]) -> Vec<message::Release> {
+        let is_reached = |twin: &TwinRef<'_>| twin.twin.identity.class == Class::Device && twin.twin.session_us != 0;
+        let Some(twin) = self.scratch.device(device).filter(is_reached) else { return Vec::new() };
+        if ended.is_empty() {
+            return Vec::new();
+        }
+        let kept = twin.wishes().iter().filter(|wish| !ended.contains(&&wish.place()));
+        let after = kept.chain(set.iter().copied()).filter(|wish| wish.bound == Bound::Exact && !wish.is_property);
+        let steered: Vec<_> = after.map(|wish| wish.attribute).collect();
+        let release = |wish: &Wish| message::Release {
+            attribute: wish.attribute.to_message(),
+            value: Some(wish.value.to_message()),
+            end_us: self.now.0,
+        };
+        twin.desired().filter(|wish| !steered.contains(&wish.attribute)).map(release).collect()
+    }
+
+    /// Forgets a release that the device was told of. A later one of the same attribute stays.
+    pub(super) fn confirm_release(&mut self, device: DeviceNumber, release: &message::Release) {
+        let pending = self.scratch.device(device).map_or(&[][..], TwinRef::releases);
+        if pending.iter().any(|it| it.attribute == release.attribute && it.end_us == release.end_us) {
+            let confirmed = vec![release.attribute];
+            let changed = message::DesiredChanged { device: device.0, confirmed, ..Default::default() };
+            self.push(message::fact::Fact::DesiredChanged(changed));
+        }
+    }
+
+    /// For a service that has left the mode `automatic`: cancels its commands, and returns its devices to their local
+    /// control. Those with a safe state keep their values until they count as abandoned.
+    pub(super) fn stop_steering(&mut self, service: DeviceNumber) {
+        let Some(service) = self.scratch.device(service).map(|twin| twin.name().to_owned()) else { return };
+        self.cancel_orders_of(&service);
+        let has_local_control = |(twin, wish): &(TwinRef<'_>, &Wish)| {
+            let kind = self.catalog.kind(twin.kind());
+            kind.is_some_and(|kind| kind.class == Class::Device && kind.safe_wish(wish).is_none())
+        };
+        // More would exceed one entry; the rest ends as abandoned.
+        let held = held_by(&self.scratch, &service).filter(has_local_control).take(RELEASED_MAX);
+        let held: Vec<_> = held.map(|(twin, wish)| (twin.number(), wish.clone())).collect();
+        for (device, wish) in held {
+            self.release_now(device, &wish);
+        }
+    }
+
     /// Ends the service's values of the attributes in `patch.clear`.
     pub(super) fn release_values(&mut self, service: &str, patch: &message::PatchDesired) {
         let Some(twin) = self.scratch.device_named(&patch.name) else { return };
@@ -30,24 +76,8 @@ impl Decider<'_> {
     fn release_now(&mut self, device: DeviceNumber, wish: &Wish) {
         let kind = self.scratch.device(device).map(|device| device.twin.identity.kind);
         let kind = kind.and_then(|kind| self.kind(kind).ok());
-        let is_last = wish.bound == Bound::Exact && self.rivals(device, wish).all(|it| it.priority == Priority::Limit);
-        let heir = if is_last { kind.and_then(|kind| Self::safe_wish(&kind, wish)) } else { None };
+        let heir = kind.filter(|_| self.is_last(device, wish)).and_then(|kind| kind.safe_wish(wish));
         self.change_wishes(device, heir.as_slice(), &[wish.place()]);
-        if is_last && heir.is_none() {
-            // A pause between changes would keep the last value in force, and send it without an end.
-            let limit = Place::exact(wish.attribute, Priority::Limit);
-            let pause = self.scratch.device(device).and_then(|twin| twin.twin.wishes.at(&limit));
-            if pause.is_some_and(|pause| pause.until_us.is_some()) {
-                self.change_wishes(device, &[], &[limit]);
-            }
-            let value = message::DesiredAttribute {
-                attribute: wish.attribute.to_message(),
-                value: Some(wish.value.to_message()),
-                until_us: self.now.0,
-                ..Default::default()
-            };
-            self.effects.push(Effect::EndedEarly { device, value: Box::new(value) });
-        }
     }
 
     /// Makes the values in `patch.set` the device's safe state. A person's value of the default priority stays.
@@ -73,9 +103,7 @@ impl Decider<'_> {
     /// Ends all desired values and open commands of a service that is being retired, since nothing else would. Its
     /// changes of records stay.
     pub(super) fn release_service(&mut self, service: &str) -> Result<(), Failure> {
-        let twins = self.scratch.devices(DeviceNumber(0)).filter(|twin| twin.twin.identity.class != Class::Record);
-        let wished = twins.flat_map(|twin| twin.wishes().iter().map(move |wish| (twin.number(), wish)));
-        let wished = wished.filter(|(_, wish)| *wish.holder == *service).map(|(device, wish)| (device, wish.clone()));
+        let wished = held_by(&self.scratch, service).map(|(twin, wish)| (twin.number(), wish.clone()));
         let wished: Vec<_> = wished.collect();
         if wished.len() > RELEASED_MAX {
             let text = format!(
@@ -115,6 +143,13 @@ pub(crate) fn has_abandoned(state: &crate::ShardState, catalog: &crate::Catalog,
     expired_fences(state, now_us).next().is_some() || abandoned(state, catalog, now_us, since_us).next().is_some()
 }
 
+/// The desired values of a service on devices and on other services.
+fn held_by<'a>(state: &'a crate::ShardState, service: &'a str) -> impl Iterator<Item = (TwinRef<'a>, &'a Wish)> {
+    let twins = state.devices(DeviceNumber(0)).filter(|twin| twin.twin.identity.class != Class::Record);
+    let wishes = twins.flat_map(|twin| twin.wishes().iter().map(move |wish| (twin, wish)));
+    wishes.filter(move |(_, wish)| *wish.holder == *service)
+}
+
 fn expired_fences(state: &crate::ShardState, now_us: i64) -> impl Iterator<Item = &ServiceRecord> {
     state.services().filter(move |it| it.is_fence() && now_us.saturating_sub(it.stepped_us) >= SERVICE_GONE_US)
 }
@@ -131,9 +166,9 @@ fn abandoned<'a>(
     let devices = state.devices(DeviceNumber(0)).take_while(move |_| is_any_gone);
     devices.flat_map(move |twin: TwinRef<'a>| {
         let is_abandoned = move |wish: &&Wish| {
-            let allowed_us = catalog.kind(twin.kind()).map_or(0, |kind| i64::from(kind.safe_after_s) * 1_000_000);
-            let service = state.service(&wish.holder);
-            allowed_us > 0 && service.is_some_and(|service| silent_us(service) >= allowed_us.max(SERVICE_GONE_US))
+            let allowed_s = catalog.kind(twin.kind()).and_then(|kind| kind.abandoned_after_s(wish));
+            let allowed = allowed_s.zip(state.service(&wish.holder));
+            allowed.is_some_and(|(allowed_s, service)| silent_us(service) >= i64::from(allowed_s) * 1_000_000)
         };
         let wishes = twin.wishes().iter().filter(|wish| wish.priority >= Priority::Service && !wish.holder.is_empty());
         wishes.filter(is_abandoned).map(move |wish| (twin.number(), wish))

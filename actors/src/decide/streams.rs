@@ -8,7 +8,7 @@ use kvarter_access::{Permission, Rights};
 use crate::decide::readings::CLOCK_MIN_US;
 use crate::decide::{Decider, Effect};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
-use crate::request::SESSIONS_VERSION;
+use crate::request::{HAND_BACK_VERSION, SESSIONS_VERSION};
 use crate::state::Stream;
 use crate::{ConnectionNumber, DeviceNumber, StreamId, TwinRef};
 
@@ -36,6 +36,8 @@ impl Decider<'_> {
         if request.client.is_empty() || request.client.len() > CLIENT_BYTES_MAX {
             return Err(Failure::invalid("client", format!("a client's name has 1 to {CLIENT_BYTES_MAX} bytes")));
         }
+        let hand_back =
+            if self.catalog.knows(HAND_BACK_VERSION) { request.hand_back() } else { message::HandBack::Unspecified };
         let (totals, is_fresh) = match self.scratch.stream(id) {
             Some(stream) if *stream.client != *request.client => {
                 let text = format!("stream {id} belongs to another client");
@@ -47,7 +49,8 @@ impl Decider<'_> {
             }
             Some(stream) => {
                 let is_same = stream.node.0 == request.node && stream.connection.0 == request.connection;
-                let is_here = stream.is_open && is_same && stream.rights.as_deref() == stored_rights.as_ref();
+                let is_unchanged = stream.rights.as_deref() == stored_rights.as_ref() && stream.hand_back == hand_back;
+                let is_here = stream.is_open && is_same && is_unchanged;
                 let unused_us = self.now.0.saturating_sub(stream.used_us);
                 (stream.totals, is_here && unused_us < self.stream_age_max_us() / REFRESH_PART)
             }
@@ -68,6 +71,7 @@ impl Decider<'_> {
                 issued_us: request.issued_us.min(self.now.0.saturating_add(ISSUED_AHEAD_MAX_US)),
                 connection: request.connection,
                 rights: stored_rights,
+                hand_back: hand_back.into(),
             }));
             self.detach_foreign(id, self.attached(id).iter().copied());
             self.activate_attached(&self.attached(id));

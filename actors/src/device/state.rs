@@ -9,6 +9,7 @@ use std::time::Duration;
 use kvarter_cluster::{NodeId, Timestamp};
 use kvarter_conventions::Backoff;
 
+use crate::device::PendingDeliveries;
 use crate::{ConnectionNumber, StreamId, message};
 
 /// Time for the device's answer before a delivery is repeated.
@@ -26,26 +27,13 @@ pub(crate) struct Session {
     pub(crate) since_us: i64,
 }
 
-/// The pending deliveries of a device according to its twin.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct PendingDeliveries {
-    /// In the order in which they are tried. Empty: not connected.
-    pub(crate) sessions: Vec<Session>,
-    /// Open commands, most urgent first.
-    pub(crate) commands: Vec<message::CommandDelivery>,
-    /// Desired attributes that the device does not report yet, and those whose end it must know.
-    pub(crate) desired: Vec<message::DesiredAttribute>,
-    /// The device does not report some of them. Otherwise, one delivery is enough.
-    pub(crate) is_diverging: bool,
-}
-
 /// The subject of a delivery.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Subject {
     Command(String),
     Desired,
-    /// The early end of the value of this attribute. It is sent once, without the device's actor.
-    End(u32),
+    /// A release of this attribute that the twin does not keep. It is sent once, without the device's actor.
+    Release(u32),
 }
 
 /// The result of a delivery at the node of the session.
@@ -93,7 +81,7 @@ struct Attempts {
     /// The session of the last attempt.
     session: Option<Session>,
     /// What was tried, to recognise changed values. Empty for commands, which never change.
-    desired: Vec<message::DesiredAttribute>,
+    desired: Vec<message::DeliveredValue>,
     is_written: bool,
 }
 
@@ -137,7 +125,10 @@ impl DeviceState {
         if self.sessions != pending.sessions {
             (self.sessions, self.place) = (pending.sessions, 0);
             // What the old connection may have lost is due at once.
-            self.attempts.values_mut().for_each(|attempts| attempts.due_us = 0);
+            for attempts in self.attempts.values_mut() {
+                attempts.due_us = 0;
+                attempts.is_written = false;
+            }
         }
         let session = self.session();
         let is_connected = session.is_some();

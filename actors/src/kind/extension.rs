@@ -34,7 +34,10 @@ impl Kind {
             let is_same = |other: &Attribute| other.number == attribute.number && other.name == attribute.name;
             attempt(&|kind| {
                 bring_in(attribute, &mut kind.attributes, &base.attributes, is_same, Attribute::merged);
-                let is_its = |name: &str| name == attribute.name;
+                // Operators who have set their own `safe_after_s` rely on the safe state.
+                let is_relied_on =
+                    |name: &str| self.safe_after_s > base.safe_after_s && !newer.safe_state.contains_key(name);
+                let is_its = |name: &str| name == attribute.name && !is_relied_on(name);
                 kind.safe_state = merge_maps(&base.safe_state, &kind.safe_state, &newer.safe_state, is_its);
             });
         }

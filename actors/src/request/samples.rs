@@ -29,7 +29,7 @@ pub(crate) fn opening(stream: u128) -> message::OpenStream {
         node: 1,
         issued_us: NOW_US,
         connection: 0,
-        unused: false,
+        ..Default::default()
     }
 }
 
@@ -76,7 +76,8 @@ pub(crate) fn argument(name: &str, value: ValueRef<'_>) -> message::Argument {
 }
 
 pub(crate) fn acknowledge(device: u32, id: &str, outcome: u32) -> Request {
-    let acknowledgement = message::Acknowledgement { device, id: id.into(), outcome, detail: "told".into() };
+    let acknowledgement =
+        message::Acknowledgement { device, id: id.into(), outcome, detail: "told".into(), release: None };
     Request::AcknowledgeCommands(message::AcknowledgeCommands { acknowledgements: vec![acknowledgement] })
 }
 

@@ -11,7 +11,7 @@ use crate::service::ServiceContext;
 use crate::service::instance::Instance;
 use crate::service::problems::{failure_cause, failure_report};
 use crate::service::router::{InstanceId, Router};
-use crate::{Catalog, Decider, Effect, Limits, ShardState};
+use crate::{Catalog, Decider, Limits, ShardState};
 
 /// The twin of the service, whose kind must be `lighting`.
 pub(super) const SERVICE: &str = "a/lighting";
@@ -25,8 +25,6 @@ pub(super) struct TestShard {
     pub(super) instance: Option<Instance>,
     /// Steps, and parts of them, may be refused.
     pub(super) may_fail: bool,
-    /// Those of the last request.
-    pub(super) effects: Vec<Effect>,
     definition: Definition,
     sequence: u64,
 }
@@ -47,7 +45,6 @@ impl TestShard {
             now: Timestamp(samples::NOW_US),
             instance: None,
             may_fail: false,
-            effects: Vec::new(),
             definition,
             sequence: 0,
         };
@@ -75,7 +72,6 @@ impl TestShard {
             let facts = decider.finish();
             self.append(facts);
         }
-        self.effects.clone_from(&decision.effects);
         decision.reply_at(self.applied())
     }
 

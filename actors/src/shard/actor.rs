@@ -183,7 +183,7 @@ impl Leading {
             Action::Effect(effect) if self.is_acting => match effect {
                 Effect::Activate(device) => self.devices.touch(device),
                 Effect::CommandEnded { device, .. } => self.devices.touch_if_present(device),
-                Effect::EndedEarly { device, value } => self.devices.ended_early(device, *value),
+                Effect::Released { device, release } => self.devices.send_release(device, release),
                 Effect::Retired(device) => self.devices.retired(device),
             },
             Action::Effect(_) => {}

@@ -9,15 +9,14 @@ use kvarter_cluster::NodeId;
 use ractor::{ActorId, ActorRef, ActorRuntime};
 
 use crate::device::{
-    Delivered, DeviceActor, DeviceContext, DeviceEvent, DeviceMessage, DeviceReport, PendingDeliveries, Session,
-    Subject,
+    Delivered, DeviceActor, DeviceContext, DeviceEvent, DeviceMessage, DeviceReport, PendingDeliveries, Subject,
 };
 use crate::shard::delivery::Outcome;
 use crate::shard::outbox::{Outbox, Parcel};
 use crate::shard::slots::{SlotAction, Slots};
 use crate::shard::{ShardContext, ShardMessage};
 use crate::supervision::ActorStatus;
-use crate::{DeviceNumber, Epoch, ShardState, TwinRef, ValueRef, message};
+use crate::{DeviceNumber, Epoch, ShardState, ValueRef, message};
 
 /// Failed devices that the status of a shard names. It counts the others.
 const FAILED_NAMED_MAX: usize = 100;
@@ -70,16 +69,17 @@ impl Devices {
         self.run(actions);
     }
 
-    /// Tells the device that `value` has ended. If that gets lost, the device keeps it until the end that it knows.
-    pub(crate) fn ended_early(&mut self, device: DeviceNumber, value: message::DesiredAttribute) {
+    /// Sends a release once. If that gets lost, the device keeps its value until the end that it knows.
+    pub(crate) fn send_release(&mut self, device: DeviceNumber, release: message::Release) {
         let view = self.ctx.handle.view::<ShardState>();
         let Some(twin) = view.state.device(device) else { return };
         let Some((stream, record)) = twin.open_sessions().next() else { return };
-        let subject = Subject::End(value.attribute);
+        let subject = Subject::Release(release.attribute);
+        let attributes = vec![release.into()];
         let delivery = message::Delivery {
             stream: stream.to_message(),
             device: device.0,
-            delivery: Some(message::delivery::Delivery::Desired(message::DesiredDelivery { attributes: vec![value] })),
+            delivery: Some(message::delivery::Delivery::Desired(message::DesiredDelivery { attributes })),
             name: twin.name().to_owned(),
         };
         self.outbox.push(record.node, Parcel { device, subject, delivery });
@@ -232,7 +232,8 @@ impl Devices {
             return;
         }
         // A retired device has no pending deliveries.
-        let pending = twin.map_or_else(PendingDeliveries::default, outlook_of);
+        let kind = twin.and_then(|twin| self.ctx.catalog.borrow().kind(twin.kind()).cloned());
+        let pending = twin.map(|twin| PendingDeliveries::of(twin, kind.as_deref())).unwrap_or_default();
         self.tell(device, DeviceEvent::Observed(pending));
     }
 
@@ -259,35 +260,4 @@ impl Drop for Devices {
 
 fn is_number(value: ValueRef<'_>, number: f64) -> bool {
     matches!(value, ValueRef::Number(value) if value.to_bits() == number.to_bits())
-}
-
-fn outlook_of(twin: TwinRef<'_>) -> PendingDeliveries {
-    let sessions = twin.open_sessions().map(|(stream, record)| Session {
-        stream,
-        node: record.node,
-        connection: record.connection,
-        since_us: record.state_us,
-    });
-    let mut open: Vec<_> = twin.open_commands().collect();
-    // Stable: commands of equal priority stay in the order of their issue.
-    open.sort_by_key(|command| command.priority);
-    let commands = open.into_iter().map(|command| message::CommandDelivery {
-        id: command.id.clone(),
-        action: command.action.clone(),
-        arguments: command.arguments.clone(),
-        deadline_us: command.deadline_us,
-        traceparent: command.traceparent.clone(),
-    });
-    let desired = twin.to_deliver().map(|(wish, until_us)| message::DesiredAttribute {
-        attribute: wish.attribute.to_message(),
-        value: Some(wish.value.to_message()),
-        until_us: until_us.unwrap_or_default(),
-        ..Default::default()
-    });
-    PendingDeliveries {
-        sessions: sessions.collect(),
-        commands: commands.collect(),
-        desired: desired.collect(),
-        is_diverging: twin.diverging().next().is_some(),
-    }
 }

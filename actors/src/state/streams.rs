@@ -25,6 +25,8 @@ pub struct Stream {
     pub client: Arc<str>,
     /// For which devices the client may report, as of its last connection. `None`: all.
     pub(crate) rights: Option<Arc<Rights>>,
+    /// What its gateway does with releases, as of its last connection.
+    pub(crate) hand_back: message::HandBack,
     /// The node with the stream's connection, or with the last one.
     pub node: NodeId,
     /// The connection that last opened or closed the stream.
@@ -76,6 +78,7 @@ fn to_record(id: StreamId, stream: &Stream) -> message::StreamRecord {
         stream: id.to_message(),
         client: stream.client.to_string(),
         rights: stream.rights.as_deref().cloned(),
+        hand_back: stream.hand_back.into(),
         node: stream.node.0,
         issued_us: stream.issued_us,
         open: stream.is_open,
@@ -94,6 +97,7 @@ fn to_record(id: StreamId, stream: &Stream) -> message::StreamRecord {
 fn from_record(record: message::StreamRecord) -> Result<(StreamId, Stream), DamagedBytes> {
     let id = StreamId::from_message(&record.stream).ok_or_else(|| page::damaged("stream id without 16 bytes"))?;
     let stream = Stream {
+        hand_back: record.hand_back(),
         client: record.client.into(),
         rights: record.rights.map(Arc::new),
         node: NodeId(record.node),

@@ -5,11 +5,9 @@ use std::collections::BTreeMap;
 use kvarter_access::Target;
 use kvarter_conventions::{Point, district_of_short};
 
-use crate::state::wishes::{Bound, Wish};
+use crate::state::wishes::Wish;
 use crate::state::{ShardState, Stream, commands, page, recent, twins};
-use crate::{
-    Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, Priority, ReadingMark, StreamId, message,
-};
+use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, ReadingMark, StreamId, message};
 use kvarter_control::Value;
 
 /// A device that is not retired.
@@ -198,23 +196,28 @@ impl<'a> TwinRef<'a> {
         self.desired().filter(move |wish| !self.reports(wish))
     }
 
-    /// Desired values in force that the device must be sent: it does not report them, or it must know their new end.
-    /// Each comes with the time at which the device is to return to its own plan.
-    pub(crate) fn to_deliver(self) -> impl Iterator<Item = (&'a Wish, Option<i64>)> {
-        self.desired().filter_map(move |wish| {
-            let wanted = self.wanted(wish);
-            (wanted.is_some_and(Wish::is_renewed) || !self.reports(wish))
-                .then_some((wish, wanted.and_then(|it| it.until_us)))
-        })
-    }
-
     /// A value in force, or the one that it limits. The end of a limit only says when the next change may come.
     pub(crate) fn wanted(self, in_force: &Wish) -> Option<&'a Wish> {
-        let is_wanted = |wish: &&Wish| wish.bound == Bound::Exact && wish.priority != Priority::Limit;
-        self.wishes().iter().filter(is_wanted).find(|wish| wish.attribute == in_force.attribute)
+        self.twin.wishes.wanted(in_force.attribute).next()
     }
 
-    fn reports(self, wish: &Wish) -> bool {
+    /// Releases that the device's gateway has not confirmed.
+    pub(crate) fn releases(self) -> &'a [message::Release] {
+        self.twin.releases.all()
+    }
+
+    /// What the device's gateway does with releases, or its last one did.
+    pub(crate) fn hand_back(self) -> message::HandBack {
+        self.session().and_then(|id| self.state.stream(id)).map_or_else(Default::default, |stream| stream.hand_back)
+    }
+
+    /// The releases, unless its gateway cannot pass them on.
+    pub(crate) fn deliverable_releases(self) -> &'a [message::Release] {
+        let releases = self.releases();
+        if releases.is_empty() || self.hand_back() == message::HandBack::Impossible { &[] } else { releases }
+    }
+
+    pub(crate) fn reports(self, wish: &Wish) -> bool {
         let reported = self.reported_attribute(wish.attribute);
         reported.is_some_and(|reported| wish.is_met_by(reported.value.as_ref().fingerprint()))
     }
@@ -234,8 +237,15 @@ impl<'a> TwinRef<'a> {
         self.commands().find(|command| command.id == id)
     }
 
-    /// Whether the device's actor has work: an open command, or a desired value to deliver.
+    /// Whether a new connection or a new leader has to deliver something to the device.
     pub fn has_work(self) -> bool {
-        self.open_commands().next().is_some() || self.to_deliver().next().is_some()
+        self.has_work_if(|wish| self.reports(wish))
+    }
+
+    /// The same, if `is_met` says which values the device reports.
+    pub(crate) fn has_work_if(self, is_met: impl Fn(&Wish) -> bool) -> bool {
+        self.open_commands().next().is_some()
+            || !self.deliverable_releases().is_empty()
+            || self.desired().any(|wish| self.wanted(wish).is_some_and(Wish::must_be_known) || !is_met(wish))
     }
 }

@@ -7,6 +7,7 @@ use kvarter_cluster::{DamagedBytes, PageContent};
 use crate::kind::Class;
 use crate::state::header::KindIndex;
 use crate::state::page;
+use crate::state::releases::Releases;
 use crate::state::wishes::{Wish, Wishes};
 use crate::{Description, StreamId, message};
 
@@ -27,6 +28,7 @@ pub(crate) struct Identity {
 pub(crate) struct Twin {
     pub(crate) identity: Arc<Identity>,
     pub(crate) wishes: Wishes,
+    pub(crate) releases: Releases,
     /// The last stream to which the device was attached.
     pub(crate) session: Option<StreamId>,
     /// Earlier streams that it is still attached to, in order.
@@ -167,6 +169,7 @@ fn to_record(slot: u32, twin: &Twin) -> message::TwinRecord {
         registered_us: twin.identity.registered_us,
         retired: twin.identity.is_retired,
         desired: twin.wishes.all().iter().map(Wish::to_message).collect(),
+        releases: twin.releases.all().to_vec(),
         session: twin.session.map(StreamId::to_message).unwrap_or_default(),
         session_us: twin.session_us,
         class: twin.identity.class.to_message(),
@@ -196,6 +199,7 @@ fn from_record(record: message::TwinRecord) -> Result<Twin, DamagedBytes> {
             class: Class::from_message(record.class).ok_or_else(|| page::damaged(format!("class {}", record.class)))?,
         }),
         wishes,
+        releases: record.releases.into_iter().collect(),
         session,
         earlier_sessions,
         session_us: record.session_us,

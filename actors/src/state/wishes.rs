@@ -94,10 +94,10 @@ impl Wish {
         }
     }
 
-    /// Whether its holder, a service, sets it again before its end, so that the device returns to its own plan when the
-    /// service or the cluster is gone.
-    pub(crate) fn is_renewed(&self) -> bool {
-        self.priority == Priority::Service && self.until_us.is_some()
+    /// Whether a gateway must know it although its device reports the value: the hold has an end to wait for, or it is a
+    /// person's order, which the device's local control must not undo.
+    pub(crate) fn must_be_known(&self) -> bool {
+        self.until_us.is_some() || matches!(self.priority, Priority::Emergency | Priority::Operator)
     }
 
     /// Whether it stays until a person changes it, which a value of a service or the safe state does not.
@@ -183,6 +183,12 @@ impl Wishes {
         let mut last = None;
         let exact = self.all().iter().filter(|wish| wish.bound == Bound::Exact);
         exact.filter(move |wish| last.replace(wish.attribute) != Some(wish.attribute))
+    }
+
+    /// The exact values of an attribute, the highest first. Limits and properties are none.
+    pub(crate) fn wanted(&self, attribute: AttributeNumber) -> impl Iterator<Item = &Wish> {
+        let exact = self.all().iter().filter(move |wish| wish.attribute == attribute && wish.bound == Bound::Exact);
+        exact.filter(|wish| wish.priority != Priority::Limit && !wish.is_property)
     }
 
     /// Earliest end of any, microseconds since 1970.

@@ -138,7 +138,7 @@ async fn connect(ctx: &Context, city: &City, number: usize) -> Option<ShardId> {
         node: city.cluster().node().0,
         issued_us: ctx.time.now_us(),
         connection,
-        unused: false,
+        ..Default::default()
     };
     let Ok(Reply::StreamOpened(totals)) = call(city, shard, Request::OpenStream(open)).await else { return None };
     let (acknowledged, sent) = {
@@ -218,8 +218,7 @@ impl Session<'_> {
         let acknowledgements: Vec<_> = {
             let gateway = &self.ctx.gateways.lock()[self.number];
             let done = gateway.lamps.iter().flat_map(|(device, lamp)| lamp.done.iter().map(|id| (*device, id.clone())));
-            done.map(|(device, id)| message::Acknowledgement { device, id, outcome: 1, detail: String::new() })
-                .collect()
+            done.map(|(device, id)| message::Acknowledgement { device, id, outcome: 1, ..Default::default() }).collect()
         };
         if acknowledgements.is_empty() {
             return;

@@ -49,7 +49,8 @@ pub(crate) async fn connect(client: &Client, lamp: &DeviceName) -> Result<f64> {
     // The cluster sends what is desired until the lamp reports it.
     let level = loop {
         if let Delivery::Desired { settings, .. } = deliveries.next().await?
-            && let Some(setting) = settings.into_iter().find(|setting| setting.attribute == LEVEL)
+            && let Some(setting) =
+                settings.into_iter().find(|setting| setting.attribute == LEVEL && !setting.is_released)
         {
             break setting.value;
         }

@@ -1,24 +1,31 @@
 //! A gateway that knows its devices and their attributes by name, on top of a [`GatewayStream`].
 //!
 //! Start at [`Gateway`]. `roster.rs` translates between names and numbers, `batches.rs` joins reports into batches and
-//! resolves their commits, and `deliveries.rs` hands out commands and desired values.
+//! resolves their commits, `deliveries.rs` hands out commands and desired values, and `holds.rs` ends these when the
+//! cluster does not.
 
 mod batches;
 mod deliveries;
+mod holds;
 mod roster;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinSet;
+use tokio::time::{Instant, MissedTickBehavior};
 
 use self::batches::{Batches, Report};
 pub use self::batches::{Commit, CommittedReading};
+use self::deliveries::Inbox;
 pub use self::deliveries::{Deliveries, Delivery, DesiredSetting, DeviceCommand};
+use self::holds::Holds;
 use self::roster::Roster;
-use crate::v1::{Attachment, CommandOutcome, Device, Kind, ReadingRejectionReason, Value};
+use crate::v1::{
+    Attachment, CommandOutcome, Device, HandBack, Kind, ReadingRejectionReason, ReleaseConfirmation, Value,
+};
 use crate::{
     ApiError, BatchAcknowledgement, Client, CommandLedger, DeviceName, GatewayEvent, GatewayEvents, GatewayOptions,
     GatewayStream, SendError, StreamTotals,
@@ -26,8 +33,8 @@ use crate::{
 
 /// Reports that wait for their batch.
 const REPORTS_MAX: usize = 4_096;
-/// Deliveries that wait to be read. Further ones are left out; the cluster sends them again.
-const DELIVERIES_MAX: usize = 16_384;
+/// Between two checks for values that have ended.
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Assumed maximum difference between the clocks of the gateway and the cluster.
 const CLOCK_BOUND: Duration = Duration::from_secs(60);
 /// `CommandAcknowledgement.detail`
@@ -48,6 +55,27 @@ pub struct Gateway {
     receiver: JoinSet<()>,
 }
 
+/// How a gateway returns its devices to their local control.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct HandBackOptions {
+    pub confirmation: Confirmation,
+    /// A person's value without an end is released when the cluster has been out of reach for this long. `None`: it
+    /// stays, since somebody may be repairing the device.
+    pub outage_max: Option<Duration>,
+}
+
+/// When a device counts as told of a release. Until then, the cluster repeats the release, also to the next gateway.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Confirmation {
+    /// When the program has taken it, and asks for the next delivery.
+    #[default]
+    OnNext,
+    /// When the program calls [`Gateway::confirm_release`].
+    Explicit,
+    /// Never: the program has no way to tell its devices. The cluster warns people of that.
+    Impossible,
+}
+
 #[derive(Debug)]
 struct Shared {
     stream: GatewayStream,
@@ -59,6 +87,9 @@ struct State {
     parts: Mutex<Parts>,
     /// The last event of the stream is handled.
     has_ended: watch::Sender<bool>,
+    /// The inbox has more, or the stream has ended.
+    has_deliveries: Notify,
+    has_confirmations: Notify,
 }
 
 #[derive(Debug)]
@@ -66,6 +97,10 @@ struct Parts {
     roster: Roster,
     batches: Batches,
     ledger: CommandLedger,
+    holds: Holds,
+    inbox: Inbox,
+    /// Those that wait for the stream, by alias and attribute.
+    confirmations: BTreeMap<(u32, u32), ReleaseConfirmation>,
     /// Why the stream has ended for good.
     failure: Option<ApiError>,
 }
@@ -109,18 +144,24 @@ pub enum ReportError {
 impl Gateway {
     /// Opens a gateway without devices. Its commands and desired values may be ignored by dropping [`Deliveries`].
     pub async fn open(client: &Client) -> Result<(Self, Deliveries), ApiError> {
-        let (stream, events) = GatewayStream::open(client, GatewayOptions::default()).await?;
-        let ledger = CommandLedger::new(CLOCK_BOUND);
-        let parts = Parts { roster: Roster::default(), batches: Batches::default(), ledger, failure: None };
-        let state = Arc::new(State { parts: Mutex::new(parts), has_ended: watch::Sender::new(false) });
+        Self::open_with(client, HandBackOptions::default()).await
+    }
+
+    /// The same, with other options for releases.
+    pub async fn open_with(client: &Client, options: HandBackOptions) -> Result<(Self, Deliveries), ApiError> {
+        let hand_back = match options.confirmation {
+            Confirmation::OnNext | Confirmation::Explicit => HandBack::Confirmed,
+            Confirmation::Impossible => HandBack::Impossible,
+        };
+        let (stream, events) = GatewayStream::open_with(client, GatewayOptions::default(), hand_back).await?;
+        let state = Arc::new(State::new(options.outage_max));
         let shared = Arc::new(Shared { stream, state: Arc::clone(&state) });
         let (reports, reports_rx) = mpsc::channel(REPORTS_MAX);
-        let (deliveries_tx, deliveries_rx) = mpsc::channel(DELIVERIES_MAX);
-        let deliveries = Deliveries::new(deliveries_rx, &shared);
+        let deliveries = Deliveries::new(&shared, options.confirmation);
         let mut sender = JoinSet::new();
-        sender.spawn(batches::send(reports_rx, Arc::clone(&shared)));
+        sender.spawn(send(reports_rx, Arc::clone(&shared)));
         let mut receiver = JoinSet::new();
-        receiver.spawn(receive(events, state, deliveries_tx));
+        receiver.spawn(receive(events, state));
         let kinds = tokio::sync::Mutex::default();
         Ok((Self { client: client.clone(), shared, reports, kinds, sender, receiver }, deliveries))
     }
@@ -202,6 +243,13 @@ impl Gateway {
         self.shared.state.explain(self.shared.stream.acknowledge(answer).await).await
     }
 
+    /// Reports that the device was told of a release. It does not wait for the cluster, and ignores other settings.
+    pub fn confirm_release(&self, setting: &DesiredSetting) {
+        if let Some(release) = setting.confirmation {
+            self.shared.state.confirm(release);
+        }
+    }
+
     /// Waits until all reports are committed, at most for `timeout`, and ends the stream in order.
     pub async fn close(self, timeout: Duration) -> StreamTotals {
         let Self { shared, reports, mut sender, receiver, .. } = self;
@@ -225,6 +273,29 @@ impl Gateway {
 }
 
 impl State {
+    fn new(outage_max: Option<Duration>) -> Self {
+        let parts = Parts {
+            roster: Roster::default(),
+            batches: Batches::default(),
+            ledger: CommandLedger::new(CLOCK_BOUND),
+            holds: Holds::new(outage_max, Instant::now(), wall_clock()),
+            inbox: Inbox::default(),
+            confirmations: BTreeMap::new(),
+            failure: None,
+        };
+        Self {
+            parts: Mutex::new(parts),
+            has_ended: watch::Sender::new(false),
+            has_deliveries: Notify::new(),
+            has_confirmations: Notify::new(),
+        }
+    }
+
+    fn confirm(&self, release: ReleaseConfirmation) {
+        self.lock().confirmations.insert((release.alias, release.attribute), release);
+        self.has_confirmations.notify_one();
+    }
+
     fn lock(&self) -> MutexGuard<'_, Parts> {
         self.parts.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -244,16 +315,50 @@ impl State {
     }
 }
 
+#[expect(clippy::disallowed_methods, reason = "deadlines and the ends of holds are times of the wall clock")]
+fn wall_clock() -> SystemTime {
+    SystemTime::now()
+}
+
+/// Sends reports and confirmations until there are no more reports, or the stream has ended.
+async fn send(reports: mpsc::Receiver<Report>, shared: Arc<Shared>) {
+    let confirming = async {
+        loop {
+            shared.state.has_confirmations.notified().await;
+            send_confirmations(&shared).await;
+        }
+    };
+    tokio::select! {
+        () = batches::send(reports, Arc::clone(&shared)) => {}
+        () = confirming => {}
+    }
+    send_confirmations(&shared).await;
+}
+
+async fn send_confirmations(shared: &Shared) {
+    let waiting = std::mem::take(&mut shared.state.lock().confirmations);
+    let waiting = Vec::from_iter(waiting.into_values());
+    // If the stream has ended, the next gateway gets the releases.
+    drop(shared.stream.confirm_releases(&waiting).await);
+}
+
 /// Handles the events of the stream until it ends, and never waits for the reader of the deliveries.
-async fn receive(mut events: GatewayEvents, state: Arc<State>, deliveries: mpsc::Sender<GatewayEvent>) {
+async fn receive(mut events: GatewayEvents, state: Arc<State>) {
     let _unresolved = EndOfCommits(&state);
-    while let Some(event) = events.next().await {
-        match event {
-            GatewayEvent::Acknowledged(batch) => state.lock().acknowledge(&batch),
-            GatewayEvent::Failed(error) => state.lock().failure = Some(error),
-            GatewayEvent::Detached { alias, .. } => state.lock().roster.detach(alias),
-            GatewayEvent::Command(_) | GatewayEvent::Desired(_) => drop(deliveries.try_send(event)),
-            GatewayEvent::Moving | GatewayEvent::Disconnected(_) | GatewayEvent::Resumed { .. } => {}
+    let mut ticks = tokio::time::interval(EXPIRY_INTERVAL);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        tokio::select! {
+            // A renewal that has arrived comes before the end of its value.
+            biased;
+            event = events.next() => match event {
+                Some(event) => state.lock().handle(event, Instant::now()),
+                None => return,
+            },
+            _ = ticks.tick() => state.lock().expire(Instant::now()),
+        }
+        if !state.lock().inbox.is_empty() {
+            state.has_deliveries.notify_one();
         }
     }
 }
@@ -265,11 +370,41 @@ impl Drop for EndOfCommits<'_> {
     fn drop(&mut self) {
         self.0.lock().batches.end();
         self.0.has_ended.send_replace(true);
+        self.0.has_deliveries.notify_one();
     }
 }
 
 impl Parts {
+    fn handle(&mut self, event: GatewayEvent, now: Instant) {
+        match event {
+            GatewayEvent::Acknowledged(batch) => self.acknowledge(&batch),
+            GatewayEvent::Failed(error) => self.failure = Some(error),
+            GatewayEvent::Detached { alias, .. } => self.roster.detach(alias),
+            GatewayEvent::Command(command) => {
+                if self.ledger.fence(command.shard, command.epoch).is_ok() {
+                    self.inbox.push_command(command);
+                }
+            }
+            GatewayEvent::Desired(desired) => {
+                if self.ledger.fence(desired.shard, desired.epoch).is_ok() {
+                    self.inbox.push_desired(desired.alias);
+                    self.holds.update(desired, now);
+                }
+            }
+            GatewayEvent::Disconnected(_) => self.holds.disconnected(now),
+            GatewayEvent::Resumed { .. } => self.holds.resumed(now),
+            GatewayEvent::Moving => {}
+        }
+    }
+
+    fn expire(&mut self, now: Instant) {
+        self.holds.expire(now).into_iter().for_each(|alias| self.inbox.push_desired(alias));
+    }
+
     fn acknowledge(&mut self, batch: &BatchAcknowledgement) {
+        if batch.shard.is_some() {
+            self.holds.reached();
+        }
         for reading in &batch.readings {
             let alias = self.batches.acknowledge(batch.sequence, reading);
             // Such a device has to be attached again if it returns to the client's scope.

@@ -38,10 +38,13 @@ use self::window::Window;
 use crate::backoff::Resume;
 use crate::client::Client;
 use crate::error::ApiError;
-use crate::v1::{AttachedDevice, Attachment, CommandAcknowledgement, Reading};
+use crate::v1::{AttachedDevice, Attachment, CommandAcknowledgement, HandBack, Reading, ReleaseConfirmation};
 
 /// Requests queued for the task of the stream. Readings are also limited by the window.
 const REQUESTS_MAX: usize = 64;
+
+/// `CommandAcknowledgements.releases`
+const CONFIRMATIONS_MAX: usize = 1_000;
 
 /// Each attempt to open a new stream creates another stream, with this as its first connection.
 const FIRST_CONNECTION: u64 = 1;
@@ -134,9 +137,20 @@ impl GatewayStream {
     /// Opens a new stream. The streams of a client are distributed over its nodes. Fails if a node refuses, or none
     /// answers within `ClientConfig::deadline`.
     pub async fn open(client: &Client, options: GatewayOptions) -> Result<(Self, GatewayEvents), ApiError> {
+        Self::open_with(client, options, HandBack::Unspecified).await
+    }
+
+    /// The same for a gateway that says what it does with releases. With [`HandBack::Confirmed`], it has to call
+    /// [`GatewayStream::confirm_releases`].
+    pub async fn open_with(
+        client: &Client,
+        options: GatewayOptions,
+        hand_back: HandBack,
+    ) -> Result<(Self, GatewayEvents), ApiError> {
         let mut attempts = Resume::new(client.config().deadline);
         let connection = loop {
-            match Connection::open(client, client.endpoints().pick_for_stream(), "", FIRST_CONNECTION).await {
+            match Connection::open(client, client.endpoints().pick_for_stream(), "", FIRST_CONNECTION, hand_back).await
+            {
                 Ok(connection) => break connection,
                 Err(error) => sleep(attempts.fail(error, client.entropy())?).await,
             }
@@ -152,6 +166,7 @@ impl GatewayStream {
             client: client.clone(),
             stream: connection.opened.stream.clone(),
             connections: FIRST_CONNECTION,
+            hand_back,
             requests,
             outbox: EventOutbox::new(events_tx),
             totals: totals_tx,
@@ -228,6 +243,14 @@ impl GatewayStream {
     /// the command is delivered again.
     pub async fn acknowledge(&self, acknowledgement: CommandAcknowledgement) -> Result<(), SendError> {
         self.request(Request::Acknowledge(acknowledgement)).await
+    }
+
+    /// Reports that devices were told of these releases. Best effort: if it is lost, they are delivered again.
+    pub async fn confirm_releases(&self, releases: &[ReleaseConfirmation]) -> Result<(), SendError> {
+        for releases in releases.chunks(CONFIRMATIONS_MAX) {
+            self.request(Request::Confirm(releases.to_vec())).await?;
+        }
+        Ok(())
     }
 
     /// The outcomes of readings known so far.

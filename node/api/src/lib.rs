@@ -55,8 +55,8 @@ pub use client::{
 pub use command_ledger::{Admission, CommandLedger, Refusal};
 pub use config::{ClientConfig, TlsIdentity};
 pub use device_gateway::{
-    AddError, AddedDevice, Commit, CommittedReading, Deliveries, Delivery, DesiredSetting, DeviceCommand, Gateway,
-    ReportError,
+    AddError, AddedDevice, Commit, CommittedReading, Confirmation, Deliveries, Delivery, DesiredSetting, DeviceCommand,
+    Gateway, HandBackOptions, ReportError,
 };
 pub use endpoints::{ConnectError, DialError};
 pub use error::{ApiError, FieldViolation};

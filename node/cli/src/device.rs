@@ -10,7 +10,8 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Argument, Kind, Value, ValueType};
 use kvarter_api::{
-    Client, Commit, CommittedReading, Deliveries, Delivery, DesiredSetting, DeviceCommand, DeviceName, Gateway,
+    Client, Commit, CommittedReading, Confirmation, Deliveries, Delivery, DesiredSetting, DeviceCommand, DeviceName,
+    Gateway, HandBackOptions,
 };
 use kvarter_connectors::ConnectionArguments;
 use serde_json::json;
@@ -34,7 +35,16 @@ Examples:
 
 A line has one or more readings: dimmingLevel=40 powerState=on. Answer the oldest command with `done` or `failed \
 REASON`, and another one with `done ID`. With --obey, every command succeeds and every desired value is reported. \
-Register the device first: `kvarter twin register`.";
+Register the device first: `kvarter twin register`.
+
+With --json, each line is one of these objects:
+  {\"device\": NAME, \"kind\": KIND}                       first, when the device is connected
+  {\"wanted\": {ATTRIBUTE: VALUE}, \"until\": TIME}        a desired value; `until` only if it has an end
+  {\"released\": ATTRIBUTE}                              return the attribute to local control
+  {\"command\": ID, \"action\": NAME, \"arguments\": {…}}   answer with `done ID` or `failed REASON`
+  {\"refused\": COUNT, \"readings\": […]}                 each has `attribute` and `reason`
+  {\"error\": TEXT}                                      a line was not understood
+  {\"sent\": N, \"acknowledged\": N, \"stored\": N}         last, with the numbers of readings";
 
 /// Act as one device: report readings from the keyboard or a pipe, and show commands and desired values
 #[derive(Debug, clap::Args)]
@@ -82,7 +92,8 @@ impl Call for PlayedDevice {
     async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
         let kind = twin::kind_of(&self.name, client).await?;
         let zone = crate::time::zone_for(&kind.attributes, client).await?;
-        let (gateway, deliveries) = Gateway::open(client).await?;
+        let hand_back = HandBackOptions { confirmation: Confirmation::Explicit, ..HandBackOptions::default() };
+        let (gateway, deliveries) = Gateway::open_with(client, hand_back).await?;
         gateway.add_one(&self.name).await?;
         let text = format!("you are {}, a {}: type readings, e.g. {}", self.name.short(), kind.name, example(&kind));
         output.say(&json!({ "device": self.name.to_string(), "kind": kind.name }), text)?;
@@ -133,7 +144,13 @@ impl Device<'_> {
                 Some(readings) = self.commits.next() => is_well &= self.show_refused(&readings?)?,
                 delivery = deliveries.next() => match delivery? {
                     Delivery::Command(command) => self.on_command(command).await?,
-                    Delivery::Desired { settings, .. } => self.on_desired(settings).await?,
+                    Delivery::Desired { settings, .. } => {
+                        self.on_desired(&settings).await?;
+                        // A pipe that only reports leaves a release to the device's real gateway.
+                        if !lines.is_closed() {
+                            settings.iter().for_each(|setting| self.gateway.confirm_release(setting));
+                        }
+                    }
                     _ => {}
                 },
                 line = lines.recv(), if has_lines => match line {
@@ -206,15 +223,15 @@ impl Device<'_> {
         Ok(refused.is_empty())
     }
 
-    async fn on_desired(&mut self, settings: Vec<DesiredSetting>) -> anyhow::Result<()> {
-        for DesiredSetting { attribute: name, value, until, .. } in settings {
+    async fn on_desired(&mut self, settings: &[DesiredSetting]) -> anyhow::Result<()> {
+        for DesiredSetting { attribute: name, value, until, is_released, .. } in settings.iter().cloned() {
             let Some(attribute) = self.kind.attributes.iter().find(|it| it.name == name) else { continue };
-            let until = until.map(|until| Timestamp::try_from(until).unwrap_or(Timestamp::MAX));
-            if until.is_some_and(|until| until <= time::now()) {
+            if is_released {
                 let text = format!("released: {name} returns to the device's own control");
                 self.output.say(&json!({ "released": name }), text)?;
                 continue;
             }
+            let until = until.map(|until| Timestamp::try_from(until).unwrap_or(Timestamp::MAX));
             let mut text = format!("desired: {name}={}", value::show(attribute, &value, &self.zone));
             let mut shown = json!({ "wanted": { name.clone(): json::value(Some(&value)) } });
             if let Some(until) = until {

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use kvarter_actors::same_fields;
 use kvarter_api::v1::{
-    Argument, Attribute, Bound, Command, CommandKind, CommandState, DesiredValue, Device, Input, Kind, Position,
-    Priority, Quality, Title, Twin, Value, ValueType, value,
+    Argument, Attribute, Bound, Command, CommandKind, CommandState, DesiredValue, Device, Input, Kind, PendingRelease,
+    Position, Priority, Quality, Title, Twin, Value, ValueType, value,
 };
 use prost_types::Timestamp;
 use serde_json::{Map, Value as Json, json};
@@ -68,12 +68,18 @@ pub(super) fn twin(twin: &Twin) -> Json {
         "reported": reported.collect::<Map<_, _>>(),
         "desired": desired(&twin.desired),
         "wishes": twin.desired.iter().chain(&twin.outranked).map(wish).collect::<Vec<_>>(),
+        "releases": twin.releases.iter().map(release).collect::<Vec<_>>(),
+        "hand_back": connectivity.map(|it| without(it.hand_back().as_str_name(), "HAND_BACK_")),
         "connected": connectivity.is_some_and(|connectivity| connectivity.connected),
         "connectivity_change_time": time(connectivity.and_then(|connectivity| connectivity.change_time.as_ref())),
         "register_time": time(twin.register_time.as_ref()),
         "running": twin.activity.map(|activity| activity.running),
         "step_time": time(twin.activity.as_ref().and_then(|activity| activity.step_time.as_ref())),
     )
+}
+
+fn release(one: &PendingRelease) -> Json {
+    fields!(one: attribute; "value": value(one.value.as_ref()), "end_time": time(one.end_time.as_ref()))
 }
 
 /// Only reasons have the field.

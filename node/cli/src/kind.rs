@@ -1,5 +1,6 @@
 //! `kvarter kind`: the catalog of kinds.
 
+pub(super) mod after_hold;
 pub(super) mod yaml;
 
 use std::collections::BTreeMap;
@@ -64,6 +65,9 @@ The file lists what devices report, what you can set, and their commands:
 A property is a fact that people and imports set. Kinds, attributes and commands may have a `title`, enums \
 `value_titles`, and kinds `alarm_titles`.
 
+When its last desired value ends, a writable attribute returns to the device's local control. A device without one \
+needs a safe state, which it gets so many seconds later: `safe_state: {isRunning: false}` and `safe_after_s: 1`.
+
 Units are symbols such as °C, %, kWh and m³/h, or UN/CEFACT common codes.
 
 `summary` says how history summarises an attribute: mean (over time), counter, balance (a total that may fall), direction, \
@@ -115,6 +119,9 @@ impl Call for KindCommand {
                 let kind = client.put_kind(to_public(&kind)).await?;
                 let text = format!("kind {} is in the catalog, with {} attributes", kind.name, kind.attributes.len());
                 output.say(&json::kind(&kind), text)?;
+                after_hold::warnings(&kind)
+                    .iter()
+                    .try_for_each(|warning| output.note(format!("warning: {warning}")))?;
             }
             KindCommand::Delete { kind } => {
                 client.delete_kind(&kind).await?;
@@ -181,6 +188,7 @@ fn text(kind: &Kind) -> String {
     for one in kind.attributes.iter().filter(|attribute| attribute.personal_days > 0) {
         text += &format!("\n\n{} is personal data: a value ends after {} days", one.name, one.personal_days);
     }
+    text.extend(after_hold::text(kind).map(|after| format!("\n\n{after}")));
     let rules = kind.attributes.iter().filter_map(|one| Some(doubts(&one.name, one.plausible.as_ref()?)));
     let rules: String = rules.collect();
     if !rules.is_empty() {

@@ -7,6 +7,7 @@ mod holds;
 mod import;
 mod references;
 mod registry;
+mod release;
 mod retire;
 pub(crate) mod show;
 
@@ -94,8 +95,8 @@ Examples:
   kvarter twin release harbour/lamp-1 dimmingLevel
   kvarter twin release harbour/lamp-1 dimmingLevel --priority emergency
 
-If nothing else controls the attribute, the device goes to the safe state of its kind, after the time that the kind \
-gives. This also releases what a command has set. To release many devices, use `kvarter twin release-all`.")]
+It names what still holds the attribute. If nothing does, the device returns to its local control, or gets the safe \
+state of its kind. It warns if the device cannot be told. This also releases what a command has set. To release many devices, use `kvarter twin release-all`.")]
     Release {
         /// DISTRICT/DEVICE, or districts/DISTRICT/devices/DEVICE
         #[arg(value_parser = DeviceName::from_typed)]
@@ -179,7 +180,7 @@ impl Call for TwinCommand {
             }
             TwinCommand::Set(change) => change.run(client, output).await?,
             TwinCommand::Release { device, attributes, priority } => {
-                change::release(&device, attributes, priority, client, output).await?;
+                release::run(&device, &attributes, priority, client, output).await?;
             }
             TwinCommand::Holds(holds) => holds.list(client, output).await?,
             TwinCommand::ReleaseAll { holds, dry_run } => return holds.release(dry_run, client, output).await,

@@ -9,6 +9,9 @@ mod lamp;
 #[expect(dead_code, reason = "`main` is for those who run it by itself")]
 #[path = "../released/ac5f61d/lamp.rs"]
 mod released_lamp;
+#[expect(dead_code, reason = "`main` is for those who run it by itself")]
+#[path = "../released/b6e6a86c/lamp.rs"]
+mod released_lamp_with_gateway;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_example_dims_its_lamp() {
@@ -17,6 +20,8 @@ async fn the_example_dims_its_lamp() {
     assert_eq!(lamp::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
     let lamp = register(&fleet, "quay/lamp-9").await;
     assert_eq!(released_lamp::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
+    let lamp = register(&fleet, "pier/lamp-9").await;
+    assert_eq!(released_lamp_with_gateway::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
 }
 
 async fn register(fleet: &Fleet, name: &str) -> DeviceName {

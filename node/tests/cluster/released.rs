@@ -4,6 +4,7 @@
 //! Each folder in `node/tests/released` is a release; `node/docs/compatibility.md` explains how to add one.
 
 mod ac5f61d;
+mod b6e6a86c;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -45,6 +45,17 @@ fn each_program_extends_the_stored_kinds_once_whoever_starts_again() {
 }
 
 #[test]
+fn a_safe_state_that_was_never_sent_goes_unless_operators_have_put_it_to_use() {
+    let older = Kind::clone(
+        pump(|pump| pump.safe_state = [("speed".to_owned(), Value::Number(0.0))].into()).kind("pump").unwrap(),
+    );
+    let newer = Kind::clone(pump(|_| {}).kind("pump").unwrap());
+    assert_eq!(renewed(older.clone(), &older, newer.clone()), newer);
+    let by_operators = Kind { safe_after_s: 60, ..older.clone() };
+    assert_eq!(renewed(older, &by_operators, newer), by_operators);
+}
+
+#[test]
 fn older_programs_are_waited_for() {
     let mut documents = BTreeMap::new();
     put(&mut documents, &Kind { safe_after_s: 60, ..Kind::clone(pump(|_| {}).kind("pump").unwrap()) });

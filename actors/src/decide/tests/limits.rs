@@ -56,11 +56,9 @@ fn a_device_is_told_the_end_of_the_wanted_value_and_not_that_of_a_limit() {
             panic!("no patch")
         };
         shard.ask(Request::PatchDesired(message::PatchDesired { for_ms, ..patch }));
-        let (wish, until_us) = shard.state.device_named("a/pump").unwrap().to_deliver().next().unwrap();
-        assert_eq!(
-            (wish.priority, until_us),
-            (Priority::Limit, (for_ms > 0).then_some(shard.now.0 + 3_600 * SECOND_US))
-        );
+        let [delivered] = &shard.pending("a/pump").desired[..] else { panic!("one value is in force") };
+        assert_eq!(delivered.value, Some(Value::Number(40.0).to_message()));
+        assert_eq!(delivered.until_us, if for_ms > 0 { shard.now.0 + 3_600 * SECOND_US } else { 0 });
     }
 }
 

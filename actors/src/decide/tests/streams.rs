@@ -228,12 +228,11 @@ fn a_shard_that_was_closed_by_a_ticket_from_the_future_is_open_again() {
     let mut shard = Shard::with_lamps(1);
     // Written by older programs, which accepted any time of issue.
     let opened = message::StreamOpened {
-        rights: None,
         stream: StreamId(2).to_message(),
         client: "gateway".into(),
         node: 1,
         issued_us: i64::MAX,
-        connection: 0,
+        ..Default::default()
     };
     shard.commit(|decider| decider.push(fact::Fact::StreamOpened(opened)));
     expire(&mut shard);

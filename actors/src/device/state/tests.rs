@@ -74,7 +74,7 @@ fn a_changed_wish_does_not_wait_for_the_answer_to_the_old_one() {
     let mut device = DeviceState::default();
     let wish = |level: f64| {
         let value = message::Value { kind: Some(message::value::Kind::Number(level)) };
-        let desired = vec![message::DesiredAttribute { attribute: 1, value: Some(value), ..Default::default() }];
+        let desired = vec![message::DeliveredValue { attribute: 1, value: Some(value), ..Default::default() }];
         DeviceEvent::Observed(PendingDeliveries {
             sessions: session(1).into_iter().collect(),
             commands: Vec::new(),
@@ -150,7 +150,7 @@ fn a_renewed_end_is_delivered_once_although_the_device_has_the_value() {
     let mut device = DeviceState::default();
     let renewed = |until_us, is_diverging| {
         let value = Some(kvarter_control::Value::Integer(2).to_message());
-        let desired = vec![message::DesiredAttribute { attribute: 3, value, until_us, ..Default::default() }];
+        let desired = vec![message::DeliveredValue { attribute: 3, value, until_us, ..Default::default() }];
         let sessions = session(1).into_iter().collect();
         DeviceEvent::Observed(PendingDeliveries { sessions, desired, is_diverging, ..Default::default() })
     };
@@ -162,5 +162,9 @@ fn a_renewed_end_is_delivered_once_although_the_device_has_the_value() {
     let done = device.step(written(), at(4));
     assert_eq!((done.is_idle, done.wake_at), (true, None));
     assert!(device.step(renewed(60, false), at(100 * SECOND_US)).deliveries.is_empty());
+    let DeviceEvent::Observed(same) = renewed(60, false) else { panic!("no observation") };
+    let reconnected = PendingDeliveries { sessions: session(2).into_iter().collect(), ..same };
+    let again = device.clone().step(DeviceEvent::Observed(reconnected), at(100 * SECOND_US));
+    assert_eq!(again.deliveries.len(), 1, "the old connection may have lost it");
     assert_eq!(device.step(renewed(60, true), at(101 * SECOND_US)).deliveries.len(), 1, "it has left the value");
 }

@@ -2,16 +2,16 @@
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::{self, Luminaire, lighting, luminaire};
-use kvarter_control::{Change, DesiredChange, Input, Kind as _, Scope, Service, ValueRef};
+use kvarter_control::{Input, Kind as _, Scope, Service, ValueRef};
 use prost::Message;
 
 use super::*;
+use crate::Priority;
 use crate::message::shard_reply::Reply;
 use crate::message::shard_request::Request;
 use crate::request::samples;
 use crate::service::step;
 use crate::service::test_harness::{SERVICE, TestShard};
-use crate::{Effect, Priority};
 
 const MINUTE_US: i64 = 60 * 1_000_000;
 
@@ -103,6 +103,39 @@ fn a_new_service_advises_and_steers_only_when_it_is_automatic() {
     shard.report("lamp", "temperature", 41.0, minute(2));
     assert_eq!(shard.ordered("lamp", "dimmingLevel"), Some(41.0));
     assert_eq!(shard.reported("advice"), Some(&Value::Text("".into())));
+}
+
+#[test]
+fn new_settings_take_effect_without_a_reading_and_no_period_counts_twice() {
+    for is_restarted in [false, true] {
+        let mut shard = lamp(TestShard::new::<Echo>());
+        shard.report("lamp", "temperature", 40.0, minute(1));
+        set_mode(&mut shard, "automatic");
+        if is_restarted {
+            shard.restart();
+        }
+        shard.run();
+        assert_eq!(shard.ordered("lamp", "dimmingLevel"), Some(40.0));
+        assert_eq!(shard.service::<Echo>().minutes, 1);
+    }
+}
+
+#[test]
+fn a_twin_says_when_the_service_of_its_reason_is_off_or_gone() {
+    let mut shard = lamp(TestShard::automatic::<Echo>());
+    shard.ask(Request::StepService(Box::new(message::StepService {
+        name: "city/waste".into(),
+        is_delivery: true,
+        derived: step::derived([("a/lamp".to_owned(), vec![("reason", Value::Text("lighting.daylight".into()))])]),
+        ..Default::default()
+    })));
+    let lacks_service = |shard: &TestShard, now: Timestamp| {
+        let lamp = shard.state.device_named("a/lamp").unwrap();
+        crate::explainer::lacks_service(lamp, &shard.state, &shard.catalog, now.0)
+    };
+    assert_eq!([0, 2].map(|number| lacks_service(&shard, minute(number))), [false, true]);
+    set_mode(&mut shard, "off");
+    assert!(lacks_service(&shard, minute(0)));
 }
 
 #[test]
@@ -202,28 +235,6 @@ fn a_released_lamp_gets_its_safe_state_at_once() {
         shard.report("lamp", "temperature", temperature, minute(number));
         assert_eq!((shard.in_force("lamp"), shard.problem()), (Some(in_force), problem), "minute {number}");
     }
-}
-
-#[test]
-fn a_released_device_without_a_safe_state_is_told_that_its_hold_time_is_over() {
-    let mut shard = lamp(TestShard::automatic::<Echo>());
-    shard.register("pump", "water_pump");
-    let step = |shard: &TestShard, change| {
-        let change = DesiredChange { twin: "a/pump".into(), attribute: "running".into(), change };
-        let cursor = shard.state.service(SERVICE).map(|service| service.cursor);
-        let step = step::with_desired([change]);
-        let step =
-            message::StepService { name: SERVICE.into(), kind: "lighting".into(), expected: cursor, cursor, ..step };
-        Request::StepService(Box::new(step))
-    };
-    shard.ask(step(&shard, Change::Set { value: Value::Boolean(false), hold: Some(Duration::from_mins(30)) }));
-    // The pump must now keep this state for ten minutes.
-    shard.ask(step(&shard, Change::Set { value: Value::Boolean(true), hold: Some(Duration::from_mins(30)) }));
-    shard.now = minute(1);
-    shard.ask(step(&shard, Change::Release));
-    let [.., Effect::EndedEarly { device, value }] = &shard.effects[..] else { panic!("{:?}", shard.effects) };
-    assert_eq!((Some(*device), value.until_us), (shard.state.find("a/pump"), minute(1).0));
-    assert_eq!(shard.state.device_named("a/pump").unwrap().wishes(), []);
 }
 
 #[test]

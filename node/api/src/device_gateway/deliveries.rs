@@ -1,15 +1,18 @@
 //! The commands and desired values of a gateway's devices, by name, after the checks that the API asks of devices.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Weak};
 use std::time::SystemTime;
 
 use futures::FutureExt as _;
-use tokio::sync::mpsc;
 
-use super::{Parts, Shared, State};
-use crate::v1::{CommandDelivery, DesiredState, Kind, Value};
-use crate::{Admission, ApiError, DeviceName, GatewayEvent, SendError};
+use super::holds::time_of;
+use super::{Confirmation, Shared, State, wall_clock};
+use crate::v1::{CommandDelivery, DesiredAttribute, Kind, Priority, ReleaseConfirmation, Value};
+use crate::{Admission, ApiError, DeviceName, SendError};
+
+/// Commands that wait to be read. Further ones are left out; the cluster sends them again.
+const COMMANDS_MAX: usize = 16_384;
 
 /// What the cluster wants of a device.
 #[derive(Clone, Debug)]
@@ -17,7 +20,8 @@ use crate::{Admission, ApiError, DeviceName, GatewayEvent, SendError};
 pub enum Delivery {
     /// Execute it, and call [`Gateway::complete`](super::Gateway::complete). A gateway gets each command once.
     Command(DeviceCommand),
-    /// Values that the device does not report yet. They are delivered again, with backoff, until it does.
+    /// Values and releases for the device; its other attributes stay as they are. A value that the device does not
+    /// report is delivered again with backoff, but one that it reports may be delivered only once.
     Desired { device: DeviceName, kind: Arc<Kind>, settings: Vec<DesiredSetting> },
 }
 
@@ -40,33 +44,88 @@ pub struct DeviceCommand {
 pub struct DesiredSetting {
     pub attribute: String,
     pub value: Value,
-    /// When the device returns to its local control; `None`: never. A time that has passed releases it now.
+    /// When the value ends; `None`: never. The program needs no timer for that: another value or a release is delivered
+    /// then, also while the cluster is out of reach.
     pub until: Option<SystemTime>,
+    /// The value has ended: return the device to its local control, and do not apply `value`, which is the last one.
+    pub is_released: bool,
+    /// Of the value's holder; unspecified for a release, and from older nodes.
+    pub priority: Priority,
+    /// For a release.
+    pub(super) confirmation: Option<ReleaseConfirmation>,
+}
+
+/// What waits for the program, in the order of its arrival.
+#[derive(Debug, Default)]
+pub(super) struct Inbox {
+    waiting: VecDeque<Waiting>,
+    /// The aliases of the `Waiting::Desired`. Their values are in the holds, so none is lost and none is outdated.
+    devices: BTreeSet<u32>,
+}
+
+#[derive(Debug)]
+enum Waiting {
+    Command(CommandDelivery),
+    Desired { alias: u32 },
+}
+
+impl Inbox {
+    pub(super) fn is_empty(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
+    pub(super) fn push_command(&mut self, command: CommandDelivery) {
+        if self.waiting.len() - self.devices.len() < COMMANDS_MAX {
+            self.waiting.push_back(Waiting::Command(command));
+        }
+    }
+
+    pub(super) fn push_desired(&mut self, alias: u32) {
+        if self.devices.insert(alias) {
+            self.waiting.push_back(Waiting::Desired { alias });
+        }
+    }
+
+    fn pop(&mut self) -> Option<Waiting> {
+        let waiting = self.waiting.pop_front()?;
+        if let Waiting::Desired { alias } = &waiting {
+            self.devices.remove(alias);
+        }
+        Some(waiting)
+    }
 }
 
 /// The deliveries of a gateway, in order.
 #[derive(Debug)]
 pub struct Deliveries {
-    events: mpsc::Receiver<GatewayEvent>,
     state: Arc<State>,
     /// Weak, so that the stream ends with the gateway.
     shared: Weak<Shared>,
+    confirmation: Confirmation,
+    /// The releases of the last delivery, which the next call confirms.
+    taken: Vec<ReleaseConfirmation>,
 }
 
 impl Deliveries {
-    pub(super) fn new(events: mpsc::Receiver<GatewayEvent>, shared: &Arc<Shared>) -> Self {
-        Self { events, state: Arc::clone(&shared.state), shared: Arc::downgrade(shared) }
+    pub(super) fn new(shared: &Arc<Shared>, confirmation: Confirmation) -> Self {
+        Self { state: Arc::clone(&shared.state), shared: Arc::downgrade(shared), confirmation, taken: Vec::new() }
     }
 
     /// The next delivery, or why the gateway has ended. Leaves out commands that are repeated or past their deadline,
     /// and everything from a deposed leader. Cancel safe.
     pub async fn next(&mut self) -> Result<Delivery, ApiError> {
+        self.taken.drain(..).for_each(|release| self.state.confirm(release));
         loop {
-            let delivery = match self.events.recv().await {
-                Some(GatewayEvent::Command(command)) => self.admit(command),
-                Some(GatewayEvent::Desired(desired)) => desired_by_name(&mut self.state.lock(), desired),
-                Some(_) => None,
-                None => return Err(self.state.ended(&SendError::Ended)),
+            let has_ended = *self.state.has_ended.borrow();
+            let waiting = self.state.lock().inbox.pop();
+            let delivery = match waiting {
+                Some(Waiting::Command(command)) => self.admit(command),
+                Some(Waiting::Desired { alias }) => self.desired(alias),
+                None if has_ended => return Err(self.state.ended(&SendError::Ended)),
+                None => {
+                    self.state.has_deliveries.notified().await;
+                    None
+                }
             };
             if let Some(delivery) = delivery {
                 return Ok(delivery);
@@ -74,9 +133,31 @@ impl Deliveries {
         }
     }
 
+    fn desired(&mut self, alias: u32) -> Option<Delivery> {
+        let mut parts = self.state.lock();
+        let values = parts.holds.take(alias);
+        let member = parts.roster.member(alias)?;
+        let setting = |desired: DesiredAttribute| {
+            let DesiredAttribute { attribute, until_time, released, .. } = desired;
+            Some(DesiredSetting {
+                attribute: member.kind.attributes.iter().find(|it| it.number == attribute)?.name.clone(),
+                priority: desired.priority(),
+                value: desired.value?,
+                until: time_of(until_time),
+                is_released: released,
+                confirmation: released.then_some(ReleaseConfirmation { alias, attribute, until_time }),
+            })
+        };
+        let settings: Vec<_> = values.into_iter().filter_map(setting).collect();
+        if self.confirmation == Confirmation::OnNext {
+            self.taken.extend(settings.iter().filter_map(|setting| setting.confirmation));
+        }
+        let (device, kind) = (member.name.clone(), Arc::clone(&member.kind));
+        (!settings.is_empty()).then_some(Delivery::Desired { device, kind, settings })
+    }
+
     fn admit(&self, delivery: CommandDelivery) -> Option<Delivery> {
-        #[expect(clippy::disallowed_methods, reason = "deadlines are times of the wall clock")]
-        let now = SystemTime::now();
+        let now = wall_clock();
         let mut parts = self.state.lock();
         let member = parts.roster.member(delivery.alias)?;
         let device = member.name.clone();
@@ -98,16 +179,4 @@ impl Deliveries {
             Admission::Executing | Admission::Refuse(_) => None,
         }
     }
-}
-
-fn desired_by_name(parts: &mut Parts, desired: DesiredState) -> Option<Delivery> {
-    parts.ledger.fence(desired.shard, desired.epoch).ok()?;
-    let member = parts.roster.member(desired.alias)?;
-    let settings = desired.attributes.into_iter().filter_map(|desired| {
-        let attribute = member.kind.attributes.iter().find(|attribute| attribute.number == desired.attribute)?;
-        let until = desired.until_time.and_then(|until| SystemTime::try_from(until).ok());
-        Some(DesiredSetting { attribute: attribute.name.clone(), value: desired.value?, until })
-    });
-    let settings = settings.collect();
-    Some(Delivery::Desired { device: member.name.clone(), kind: Arc::clone(&member.kind), settings })
 }

@@ -16,7 +16,7 @@ use crate::endpoints::EndpointId;
 use crate::endpoints::shared::Dialing;
 use crate::error::ApiError;
 use crate::v1::connect_response::Message;
-use crate::v1::{ConnectResponse, StreamOpened};
+use crate::v1::{ConnectResponse, HandBack, StreamOpened};
 
 const CONNECT: &str = "/kvarter.v1.DeviceGateway/Connect";
 
@@ -40,9 +40,15 @@ pub(super) struct Connection {
 impl Connection {
     /// Opens a stream at the node `id`, or resumes it if `stream` is not empty. `number` is `OpenStream.connection`:
     /// higher than all before, including failed ones.
-    pub(super) async fn open(client: &Client, id: EndpointId, stream: &str, number: u64) -> Result<Self, ApiError> {
+    pub(super) async fn open(
+        client: &Client,
+        id: EndpointId,
+        stream: &str,
+        number: u64,
+        hand_back: HandBack,
+    ) -> Result<Self, ApiError> {
         let patience = client.config().attempt_deadline;
-        let opened = match timeout(patience, Self::open_at(client, id, stream, number)).await {
+        let opened = match timeout(patience, Self::open_at(client, id, stream, number, hand_back)).await {
             Ok(opened) => opened,
             Err(_elapsed) => Err(client.silent(id, patience)),
         };
@@ -53,7 +59,13 @@ impl Connection {
         opened
     }
 
-    async fn open_at(client: &Client, id: EndpointId, stream: &str, number: u64) -> Result<Self, ApiError> {
+    async fn open_at(
+        client: &Client,
+        id: EndpointId,
+        stream: &str,
+        number: u64,
+        hand_back: HandBack,
+    ) -> Result<Self, ApiError> {
         let address = client.endpoints().address(id);
         let unreachable = |error: &dyn Error| ApiError::NotApplied {
             reason: None,
@@ -65,7 +77,7 @@ impl Connection {
         let mut grpc = Grpc::new(channel);
         grpc.ready().await.map_err(|error| unreachable(&error))?;
         let (to_node, frames) = mpsc::channel(FRAMES_MAX);
-        let opening = Frame::open(stream.to_owned(), number, client.config().criticality);
+        let opening = Frame::open(stream.to_owned(), number, client.config().criticality, hand_back);
         to_node.try_send(opening).expect("a new channel has room");
         let request = client.endpoints().request(ReceiverStream::new(frames));
         let response = grpc.streaming(request, PathAndQuery::from_static(CONNECT), FrameCodec).await?;

@@ -26,7 +26,7 @@ use crate::backoff::Resume;
 use crate::client::Client;
 use crate::endpoints::EndpointId;
 use crate::error::ApiError;
-use crate::v1::{Attachment, CommandAcknowledgement};
+use crate::v1::{Attachment, CommandAcknowledgement, HandBack, ReleaseConfirmation};
 
 /// Requests from [`super::GatewayStream`].
 #[derive(Debug)]
@@ -34,6 +34,7 @@ pub(super) enum Request {
     Send { sequence: BatchSequence, frame: Frame, readings: u32, called_at: Instant },
     Attach { devices: Vec<Attachment>, reply: AttachReply },
     Acknowledge(CommandAcknowledgement),
+    Confirm(Vec<ReleaseConfirmation>),
     Close,
 }
 
@@ -58,6 +59,7 @@ pub(super) struct Driver {
     pub(super) stream: String,
     /// Connections of the stream so far, including failed ones.
     pub(super) connections: u64,
+    pub(super) hand_back: HandBack,
     pub(super) requests: mpsc::Receiver<Request>,
     pub(super) outbox: EventOutbox,
     pub(super) totals: watch::Sender<StreamTotals>,
@@ -142,7 +144,7 @@ impl Driver {
     /// Resumes the stream at the node `id`.
     async fn open(&mut self, id: EndpointId) -> Result<Connection, ApiError> {
         self.connections += 1;
-        let opening = Connection::open(&self.client, id, &self.stream, self.connections);
+        let opening = Connection::open(&self.client, id, &self.stream, self.connections, self.hand_back);
         let connection = self.outbox.flush_during(opening).await?;
         self.begin_again(&connection);
         Ok(connection)

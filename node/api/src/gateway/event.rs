@@ -13,7 +13,7 @@ pub enum GatewayEvent {
     Acknowledged(BatchAcknowledgement),
     /// A command to a device; call [`crate::CommandLedger::admit`] before executing it.
     Command(CommandDelivery),
-    /// Desired attributes that the device does not report yet.
+    /// The desired values in force of a device, and its releases.
     Desired(DesiredState),
     /// The stream is moving to another node automatically: the current one is draining, or the other one leads the
     /// shards of most devices.

@@ -10,7 +10,7 @@ use super::BatchSequence;
 use crate::v1::connect_request::Message as Request;
 use crate::v1::{
     AttachDevices, Attachment, CommandAcknowledgement, CommandAcknowledgements, ConnectRequest, ConnectResponse,
-    Criticality, OpenStream, Reading, ReadingBatch,
+    Criticality, HandBack, OpenStream, Reading, ReadingBatch, ReleaseConfirmation,
 };
 
 /// Frames that are ready at the same time are written together, up to this size.
@@ -22,8 +22,9 @@ pub(crate) struct Frame(Bytes);
 
 impl Frame {
     /// `stream` empty: a new one; `connection`: see `OpenStream.connection`.
-    pub(crate) fn open(stream: String, connection: u64, criticality: Criticality) -> Self {
-        Self::encode(Request::Open(OpenStream { stream, criticality: criticality.into(), connection }))
+    pub(crate) fn open(stream: String, connection: u64, criticality: Criticality, hand_back: HandBack) -> Self {
+        let open = OpenStream { stream, criticality: criticality.into(), connection, hand_back: hand_back.into() };
+        Self::encode(Request::Open(open))
     }
 
     pub(crate) fn attach(devices: Vec<Attachment>) -> Self {
@@ -35,7 +36,11 @@ impl Frame {
     }
 
     pub(crate) fn acknowledgements(acknowledgements: Vec<CommandAcknowledgement>) -> Self {
-        Self::encode(Request::Acknowledgements(CommandAcknowledgements { acknowledgements }))
+        Self::encode(Request::Acknowledgements(CommandAcknowledgements { acknowledgements, releases: Vec::new() }))
+    }
+
+    pub(crate) fn confirmations(releases: Vec<ReleaseConfirmation>) -> Self {
+        Self::encode(Request::Acknowledgements(CommandAcknowledgements { acknowledgements: Vec::new(), releases }))
     }
 
     fn encode(message: Request) -> Self {

@@ -120,6 +120,7 @@ impl Driver {
                 self.recent.push(Instant::now(), acknowledgement.clone());
                 self.urgent.push_back(Frame::acknowledgements(vec![acknowledgement]));
             }
+            Some(Request::Confirm(releases)) => self.urgent.push_back(Frame::confirmations(releases)),
             Some(Request::Close) | None => return true,
         }
         false

@@ -60,7 +60,7 @@ fn command(id: &str, epoch: u64, deadline_s: i64) -> Message {
 }
 
 fn desired(level: f64, epoch: u64) -> Message {
-    let attributes = vec![DesiredAttribute { attribute: 1, value: Some(level.into()), until_time: None }];
+    let attributes = vec![DesiredAttribute { attribute: 1, value: Some(level.into()), ..Default::default() }];
     Message::Desired(DesiredState { attributes, epoch, ..DesiredState::default() })
 }
 

@@ -1,4 +1,4 @@
-//! `kvarter twin set` and `twin release`: properties, title, place, labels and desired values of one twin.
+//! `kvarter twin set`: properties, title, place, labels and desired values of one twin.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -112,18 +112,6 @@ impl Change {
         };
         patch(request, description, &done, &warnings, client, output).await
     }
-}
-
-pub(super) async fn release(
-    device: &DeviceName,
-    attributes: Vec<String>,
-    priority: Priority,
-    client: &Client,
-    output: &mut Output,
-) -> anyhow::Result<()> {
-    let (name, priority) = (device.to_string(), priority.into());
-    let request = PatchDesiredRequest { name, clear: attributes, priority, ..PatchDesiredRequest::default() };
-    patch(request, Description::default(), "released", &[], client, output).await
 }
 
 /// An operator's kind may have an attribute of that name.

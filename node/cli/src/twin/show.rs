@@ -10,7 +10,7 @@ use kvarter_api::{ApiError, Client, DeviceName, Row};
 use kvarter_conventions::{short, unit_symbol};
 use serde_json::{Map, Value as Json};
 
-use super::{authors, holder, is_connected, labels, references, running, wished};
+use super::{authors, holder, is_connected, labels, references, release, running, wished};
 use crate::output::Output;
 use crate::table::Table;
 use crate::{json, subjects, time, value};
@@ -268,7 +268,7 @@ impl Shown<'_> {
         (!rows.is_empty()).then(|| format!("{}:\n{}", list.name, rows_table(list, &rows, &self.titles, self.zone)))
     }
 
-    /// Who holds which value, and the open commands.
+    /// Who holds which value, the pending releases, and the open commands.
     fn notes(&self) -> Vec<String> {
         let wished = |wish: &DesiredValue| wished(wish, &self.value(&wish.attribute, wish.value.as_ref()), self.zone);
         let is_in_table = |wish: &DesiredValue| {
@@ -288,7 +288,12 @@ impl Shown<'_> {
         });
         let outranked = self.twin.outranked.iter().map(|wish| format!("  then {} {}", wish.attribute, wished(wish)));
         let commands = self.twin.open_commands.iter().map(|command| format!("open command: {}", short(command)));
-        held.chain(outranked).chain(commands).map(|note| note.replace(char::is_control, " ")).collect()
+        let releases = self.twin.releases.iter().map(|it| {
+            let state =
+                release::warning(self.twin, it).unwrap_or_else(|| "its gateway has not confirmed that yet".to_owned());
+            format!("{} is released; {state}", it.attribute)
+        });
+        held.chain(outranked).chain(releases).chain(commands).map(|note| note.replace(char::is_control, " ")).collect()
     }
 }
 

@@ -106,6 +106,7 @@ async fn serve(
     };
     // Higher criticalities are reserved for operators and devices, whatever clients claim.
     let criticality = Criticality::from_message(open.criticality() as u32);
+    let hand_back = open.hand_back();
     let is_resumed = !open.stream.is_empty();
     let ticket = if is_resumed {
         match StreamTicket::parse(&open.stream) {
@@ -123,7 +124,8 @@ async fn serve(
         Err(error @ ClaimError::Forbidden { .. }) => return Some(status::forbidden(error.to_string())),
     };
     tracing::debug!(stream = %ticket.id, client, is_resumed, "stream opened");
-    let identity = StreamIdentity::new(ticket, client, city.cluster().node(), connection);
+    let identity =
+        StreamIdentity { hand_back, ..StreamIdentity::new(ticket, client, city.cluster().node(), connection) };
     let context = CallContext { criticality, rights: caller.rights().if_restricted(), ..CallContext::default() };
     let stream = Stream::new(identity, is_resumed);
     let connection = Connection::new(city, ticket, stream, context, Arc::clone(caller.audit()), requests, responses);

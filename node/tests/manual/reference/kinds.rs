@@ -75,17 +75,40 @@ fn section(kind: &Kind) -> String {
     text + &paragraph(&rules(kind))
 }
 
+/// What a device gets when its last desired value ends, and the defaults of its properties.
+fn after_hold(kind: &Kind) -> Vec<String> {
+    let (mut safe, mut local, mut defaults) = (Vec::new(), Vec::new(), Vec::new());
+    for attribute in &kind.attributes {
+        let name = &attribute.name;
+        match kind.safe_state.get(name).map(|state| format!("{name}={}", value(state))) {
+            default if attribute.property => defaults.extend(default),
+            Some(state) if kind.safe_after_s > 0 => safe.push(state),
+            _ if attribute.writable => local.push(name.clone()),
+            _ => {}
+        }
+    }
+    let mut rules = Vec::new();
+    if !defaults.is_empty() {
+        rules.push(format!("Defaults of properties: {}", codes(defaults, ", ")));
+    }
+    if !safe.is_empty() {
+        let (after, safe) = (duration(kind.safe_after_s), codes(safe, ", "));
+        rules.push(format!("The device gets the safe state {safe} {after} after its last hold has ended, or at once if a service releases it"));
+    }
+    if !local.is_empty() {
+        rules
+            .push(format!("When the last hold ends, the device gets back the local control of {}", codes(local, ", ")));
+    }
+    rules
+}
+
 fn rules(kind: &Kind) -> String {
     let mut rules = Vec::new();
     if !kind.interlocks.is_empty() {
         rules.push(format!("Interlocks, which bound every desired value: {}", codes(&kind.interlocks, ", ")));
     }
-    if kind.class == Class::Device && !kind.safe_state.is_empty() {
-        let values = kind.safe_state.iter().map(|(name, safe)| format!("{name}={}", value(safe)));
-        rules.push(format!("Safe state: {}", codes(values, ", ")));
-    }
-    if kind.safe_after_s > 0 {
-        rules.push(format!("The safe state applies {} after the device was released", duration(kind.safe_after_s)));
+    if kind.class == Class::Device {
+        rules.extend(after_hold(kind));
     }
     if kind.class == Class::Record {
         rules.push(format!("The record is closed when its `status` is {}", codes(&kind.closed, " or ")));

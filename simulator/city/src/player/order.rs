@@ -1,5 +1,4 @@
 //! Converts commands and desired values into the simulation's orders. Pure.
-use jiff::Timestamp;
 use kvarter_api::v1;
 
 use crate::order::{Argument, Order};
@@ -11,20 +10,19 @@ pub(super) fn from_command(delivery: &v1::CommandDelivery) -> Order {
     Order { action: delivery.action.clone(), arguments: delivery.arguments.iter().filter_map(argument).collect() }
 }
 
-/// A desired value, and when it ends in real time.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Desired {
     pub(super) signal: Signal,
-    pub(super) value: Argument,
-    pub(super) until: Option<Timestamp>,
+    /// `None`: it is released. Like a real one, a device keeps its value until then.
+    pub(super) value: Option<Argument>,
 }
 
 /// The desired values for a device of this kind, without unknown attributes and types.
 pub(super) fn from_desired(desired: &v1::DesiredState, kind: SimulatedKind, catalog: &SignalCatalog) -> Vec<Desired> {
     let wish = |attribute: &v1::DesiredAttribute| {
-        let (signal, value) = (catalog.signal(kind, attribute.attribute)?, argument_of(attribute.value.as_ref()?)?);
-        let until = attribute.until_time.and_then(|until| Timestamp::new(until.seconds, until.nanos).ok());
-        Some(Desired { signal, value, until })
+        let signal = catalog.signal(kind, attribute.attribute)?;
+        let value = argument_of(attribute.value.as_ref()?)?;
+        Some(Desired { signal, value: (!attribute.released).then_some(value) })
     };
     desired.attributes.iter().filter_map(wish).collect()
 }
@@ -72,13 +70,13 @@ mod tests {
     fn a_wish_is_for_an_attribute_of_the_device_s_kind() {
         let catalog = SignalCatalog::resolve(&kinds()).unwrap();
         let wish = |attribute| v1::DesiredState {
-            attributes: vec![v1::DesiredAttribute { attribute, value: number(25.0), until_time: None }],
+            attributes: vec![v1::DesiredAttribute { attribute, value: number(25.0), ..Default::default() }],
             ..Default::default()
         };
         let level = wish(catalog.number(Signal::LuminaireDimmingLevel));
         let lamp = from_desired(&level, SimulatedKind::Luminaire, &catalog);
         let (signal, value) = (Signal::LuminaireDimmingLevel, Argument::Number(25.0));
-        assert_eq!(lamp, [Desired { signal, value, until: None }]);
+        assert_eq!(lamp, [Desired { signal, value: Some(value) }]);
         assert_eq!(from_desired(&wish(4_000), SimulatedKind::Luminaire, &catalog), []);
     }
 }

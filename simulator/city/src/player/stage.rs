@@ -1,5 +1,4 @@
 //! The loop that advances a world. It owns everything, and waits only for time and events.
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -21,7 +20,7 @@ use crate::clock::wall_clock;
 use crate::device::DeviceIndex;
 use crate::latency::Latencies;
 use crate::order::OrderRefused;
-use crate::signal::{Signal, SignalCatalog, SimulatedKind, TimedReading};
+use crate::signal::{SignalCatalog, SimulatedKind, TimedReading};
 use crate::world::World;
 
 /// How often the world advances and outboxes are emptied.
@@ -57,8 +56,6 @@ pub(super) struct Stage {
     latencies: Latencies,
     status: PlayStatus,
     failures: Vec<String>,
-    /// When desired values end, in real time.
-    ends: BTreeMap<(DeviceIndex, Signal), Timestamp>,
     /// Answers that devices delay; the number of open commands bounds them.
     slow: Vec<SlowAnswer>,
 }
@@ -100,7 +97,6 @@ impl Stage {
             world,
             catalog,
             seating,
-            ends: BTreeMap::new(),
             slow: Vec::new(),
             gateways,
             heard,
@@ -203,7 +199,6 @@ impl Stage {
             self.take(&mut readings);
         }
         self.publisher.go_on(&mut self.world);
-        self.end_wishes();
         self.answer_slowly();
         self.gateways.iter_mut().for_each(ActiveGateway::flush);
     }
@@ -326,17 +321,6 @@ impl Stage {
         gateway.outbox.acknowledge(acknowledgement);
     }
 
-    /// Devices return to their own plan when a desired value ends and no other has come.
-    fn end_wishes(&mut self) {
-        if self.ends.is_empty() {
-            return;
-        }
-        let (now, at) = (wall_clock(), self.position);
-        for ((device, signal), _) in self.ends.extract_if(.., |_, until| *until <= now) {
-            self.world.release(device, signal, at);
-        }
-    }
-
     /// Sends the delayed answers that are due.
     fn answer_slowly(&mut self) {
         let now = Instant::now();
@@ -347,9 +331,9 @@ impl Stage {
     }
 
     fn obey_desired(&mut self, gateway: usize, desired: &v1::DesiredState) {
-        let kind = self.seating.device(gateway, desired.alias).filter(|device| device.0 < self.world.device_count());
-        let Some(kind) = kind.map(|device| self.world.kind(device)) else { return };
-        let wishes = order::from_desired(desired, kind, &self.catalog);
+        let device = self.seating.device(gateway, desired.alias).filter(|device| device.0 < self.world.device_count());
+        let Some(device) = device else { return };
+        let wishes = order::from_desired(desired, self.world.kind(device), &self.catalog);
         if wishes.is_empty() {
             return;
         }
@@ -360,17 +344,15 @@ impl Stage {
             return;
         }
         let at = self.position;
-        for Desired { signal, value, until } in wishes {
+        for Desired { signal, value } in wishes {
+            let Some(value) = value else {
+                self.world.release(device, signal, at);
+                continue;
+            };
             let unknown = OrderRefused::NotWritable { attribute: signal.attribute() };
             let followed = self.with_device(gateway, desired.alias, unknown, |world, device, readings| {
                 world.follow(device, signal, &value, at, readings)
             });
-            if let Some(device) = self.seating.device(gateway, desired.alias) {
-                match until {
-                    Some(until) => drop(self.ends.insert((device, signal), until)),
-                    None => drop(self.ends.remove(&(device, signal))),
-                }
-            }
             match followed {
                 Ok(Obedience::Ignored) => self.status.commands_ignored += 1,
                 Ok(Obedience::Prompt | Obedience::Slow(_)) => self.status.commands_executed += 1,

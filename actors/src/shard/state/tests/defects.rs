@@ -73,14 +73,7 @@ impl Shard {
     fn with_poisoned_stream() -> Self {
         let mut shard = Self::with_lamps();
         let stream = StreamId(poison::STREAM).to_message();
-        let opened = message::StreamOpened {
-            stream,
-            client: "client:test".to_owned(),
-            node: 1,
-            issued_us: 0,
-            connection: 0,
-            rights: None,
-        };
+        let opened = message::StreamOpened { stream, client: "client:test".to_owned(), node: 1, ..Default::default() };
         let fact = message::Fact { fact: Some(message::fact::Fact::StreamOpened(opened)), ..Default::default() };
         let facts = message::Facts { format: 1, time_us: shard.now.0, facts: vec![fact], traceparents: Vec::new() };
         shard.proposed = Some(facts.encode_to_vec().into());

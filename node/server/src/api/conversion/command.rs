@@ -117,13 +117,22 @@ pub(crate) fn delivery(
 
 /// Desired attributes for the device under `alias`.
 pub(crate) fn desired(desired: message::DesiredDelivery, alias: u32, shard: ShardId, epoch: u64) -> v1::DesiredState {
-    let to_public = |desired: message::DesiredAttribute| v1::DesiredAttribute {
-        attribute: desired.attribute,
-        value: desired.value.map(value::to_public),
-        until_time: timestamp_if_any(desired.until_us),
-    };
-    let attributes = desired.attributes.into_iter().map(to_public).collect();
-    v1::DesiredState { alias, attributes, shard: shard.0, epoch }
+    let attributes = desired.attributes.into_iter().map(delivered).collect();
+    // The time is added when the message is written.
+    v1::DesiredState { alias, attributes, shard: shard.0, epoch, send_time: None }
+}
+
+fn delivered(value: message::DeliveredValue) -> v1::DesiredAttribute {
+    let outage_max = prost_types::Duration { seconds: value.outage_max_s.into(), nanos: 0 };
+    v1::DesiredAttribute {
+        attribute: value.attribute,
+        value: value.value.map(value::to_public),
+        until_time: timestamp_if_any(value.until_us),
+        released: value.is_released,
+        following: value.following.into_iter().map(delivered).collect(),
+        outage_max: (value.outage_max_s > 0).then_some(outage_max),
+        priority: named::<v1::Priority>(value.priority).into(),
+    }
 }
 
 #[cfg(test)]

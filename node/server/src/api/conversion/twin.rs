@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kvarter_actors::{
-    Attribute, AttributeNumber, Catalog, Description, Kind, Priority, TimeZone, Value, Wish, message,
+    Attribute, AttributeNumber, Catalog, Description, Explained, Explainer, Kind, Priority, Value, Wish, message,
 };
 use kvarter_api::v1;
 use kvarter_conventions::DeviceName;
@@ -20,22 +20,25 @@ const HOLD_TIME_MIN: Duration = Duration::from_secs(1);
 const HOLD_TIME_MAX: Duration = Duration::from_secs(366 * 24 * 3600);
 
 /// A twin with the attribute names from `catalog`.
-pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, time_zone: &TimeZone) -> v1::Twin {
+pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, explainer: &Explainer) -> v1::Twin {
     let kind = catalog.kind(&twin.kind).map(AsRef::as_ref);
     let properties = kind.map(|kind| properties(&twin, kind)).unwrap_or_default();
     let device = Some(v1::Device { properties, ..device_to_public(&twin.name, &twin.kind, twin.description()) });
     let open_commands = twin.open_commands.iter().map(|command| name::command(&twin.name, &command.id)).collect();
-    let sentences = |reported: &message::ReportedAttribute| {
-        attribute(kind, reported.attribute).filter(|attribute| attribute.is_reason())?;
-        let reason = Value::from_message(reported.value.as_ref()?)?;
-        Some(catalog.sentences(reason.text()?, reported.observed_us, time_zone))
-    };
-    let reported = |reported: message::ReportedAttribute| v1::ReportedAttribute {
-        sentences: sentences(&reported).unwrap_or_default(),
-        attribute: attribute_name(kind, reported.attribute),
-        value: reported.value.map(value::to_public),
-        observe_time: Some(timestamp(reported.observed_us)),
-        quality: named::<v1::Quality>(reported.quality).into(),
+    let mut explained = explainer.explain(&twin, catalog);
+    let reported = |reported: message::ReportedAttribute| {
+        let is_reason = attribute(kind, reported.attribute).is_some_and(Attribute::is_reason);
+        let explained = explained.take_if(|_| is_reason);
+        let reason = explained.as_ref().map(|explained| Value::Text(explained.reason.as_str().into()).to_message());
+        let Explained { sentences, replaced_sentences, .. } = explained.unwrap_or_default();
+        v1::ReportedAttribute {
+            attribute: attribute_name(kind, reported.attribute),
+            value: reason.or(reported.value).map(value::to_public),
+            observe_time: Some(timestamp(reported.observed_us)),
+            quality: named::<v1::Quality>(reported.quality).into(),
+            sentences,
+            replaced_sentences,
+        }
     };
     // The first desired value of an attribute is the one in force.
     let mut last = None;
@@ -45,13 +48,20 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, time_zone: &Time
         .filter(|wish| !wish.is_property)
         .partition(|wish| wish.bound == 0 && last.replace(wish.attribute) != Some(wish.attribute));
     let wishes = |wishes: Vec<_>| wishes.into_iter().map(|wish| desired_to_public(wish, kind)).collect();
+    let release = |release: message::Release| v1::PendingRelease {
+        attribute: attribute_name(kind, release.attribute),
+        value: release.value.map(value::to_public),
+        end_time: Some(timestamp(release.end_us)),
+    };
     v1::Twin {
+        releases: twin.releases.into_iter().map(release).collect(),
         reported: twin.reported.into_iter().map(reported).collect(),
         desired: wishes(desired),
         outranked: wishes(outranked),
         connectivity: Some(v1::Connectivity {
             connected: twin.connected,
             change_time: timestamp_if_any(twin.connectivity_us),
+            hand_back: twin.hand_back,
         }),
         version: twin.version,
         open_commands,
@@ -184,7 +194,7 @@ mod tests {
             open_commands: vec![message::Command { id: "a1".to_owned(), ..Default::default() }],
             ..Default::default()
         };
-        let public = to_public(twin, &catalog, &TimeZone::UTC);
+        let public = to_public(twin, &catalog, &Explainer::new(kvarter_actors::TimeZone::UTC));
         assert_eq!(public.device.expect("a device").name, "districts/c/devices/lamp-1");
         assert_eq!(public.reported[0].attribute, attribute.name);
         assert_eq!(public.reported[0].quality(), v1::Quality::OutOfRange);

@@ -259,7 +259,8 @@ impl Connection {
         let (field, problem) = match request.message {
             Some(connect_request::Message::Readings(batch)) => return self.stream.readings(&batch),
             Some(connect_request::Message::Acknowledgements(said)) => {
-                return self.stream.acknowledgements(said.acknowledgements);
+                self.stream.acknowledgements(said.acknowledgements)?;
+                return self.stream.confirmations(&said.releases);
             }
             Some(connect_request::Message::Attach(attach)) => {
                 self.waiting = Some((attach, Instant::now() + route::DISTRICT_WAIT));
@@ -395,7 +396,7 @@ fn cost(request: &ConnectRequest) -> usize {
     let count = match &request.message {
         Some(connect_request::Message::Readings(batch)) => batch.readings.len(),
         Some(connect_request::Message::Attach(attach)) => attach.devices.len(),
-        Some(connect_request::Message::Acknowledgements(said)) => said.acknowledgements.len(),
+        Some(connect_request::Message::Acknowledgements(said)) => said.acknowledgements.len() + said.releases.len(),
         Some(connect_request::Message::Open(_)) | None => 0,
     };
     count.max(1)

@@ -47,7 +47,10 @@ pub fn requests(mut bytes: &[u8]) {
 fn take(stream: &mut Stream, request: ConnectRequest) -> Result<(), Ended> {
     match request.message {
         Some(connect_request::Message::Readings(batch)) => stream.readings(&batch),
-        Some(connect_request::Message::Acknowledgements(said)) => stream.acknowledgements(said.acknowledgements),
+        Some(connect_request::Message::Acknowledgements(said)) => {
+            stream.acknowledgements(said.acknowledgements)?;
+            stream.confirmations(&said.releases)
+        }
         Some(connect_request::Message::Attach(attach)) => {
             let attaching = attach.devices.into_iter().map(|device| {
                 let place = name::parse_device(&device.device, "attach.devices.device")

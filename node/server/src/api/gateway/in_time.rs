@@ -1,5 +1,5 @@
 //! Checks a command's deadline just before it is written, so that a client that stops reading gets no late command when
-//! it continues.
+//! it continues. Desired values get the time at which they are written.
 
 use std::future::ready;
 use std::sync::Arc;
@@ -7,6 +7,7 @@ use std::sync::Arc;
 use futures::StreamExt;
 use kvarter_api::v1::{ConnectResponse, connect_response::Message};
 use kvarter_cluster::Clock;
+use tonic::Status;
 
 use crate::api::conversion;
 use crate::api::response_stream::ResponseStream;
@@ -16,12 +17,22 @@ pub(crate) fn in_time(
     responses: ResponseStream<ConnectResponse>,
     clock: Arc<dyn Clock>,
 ) -> ResponseStream<ConnectResponse> {
-    let is_late = move |response: &ConnectResponse| {
-        let Some(Message::Command(command)) = &response.message else { return false };
-        let now = conversion::timestamp(clock.now().0);
-        command.deadline.is_some_and(|deadline| (deadline.seconds, deadline.nanos) <= (now.seconds, now.nanos))
+    let at_last_moment = move |mut response: Result<ConnectResponse, Status>| {
+        let now = || conversion::timestamp(clock.now().0);
+        let is_late = match response.as_mut().map(|response| &mut response.message) {
+            Ok(Some(Message::Command(command))) => {
+                let now = now();
+                command.deadline.is_some_and(|deadline| (deadline.seconds, deadline.nanos) <= (now.seconds, now.nanos))
+            }
+            Ok(Some(Message::Desired(desired))) => {
+                desired.send_time = Some(now());
+                false
+            }
+            _ => false,
+        };
+        ready((!is_late).then_some(response))
     };
-    responses.filter(move |response| ready(!response.as_ref().is_ok_and(&is_late))).boxed()
+    responses.filter_map(at_last_moment).boxed()
 }
 
 #[cfg(test)]
@@ -51,12 +62,12 @@ mod tests {
     #[tokio::test]
     async fn a_client_that_did_not_read_gets_no_command_past_its_deadline() {
         let clock = Arc::new(TestClock::default());
-        let desired = Message::Desired(DesiredState::default());
-        let sent = [command("a", 1_000), desired.clone(), command("b", 1_000_001), command("c", 1_000_002)];
+        let desired = |send_time| Message::Desired(DesiredState { send_time, ..DesiredState::default() });
+        let sent = [command("a", 1_000), desired(None), command("b", 1_000_001), command("c", 1_000_002)];
         let sent = stream::iter(sent.map(|message| Ok(ConnectResponse { message: Some(message) }))).boxed();
         let responses = in_time(sent, Arc::clone(&clock) as Arc<dyn Clock>);
         clock.0.store(1_000_001, Ordering::Relaxed);
         let read: Vec<_> = responses.map(|response| response.expect("no end").message).collect().await;
-        assert_eq!(read, [Some(desired), Some(command("c", 1_000_002))]);
+        assert_eq!(read, [Some(desired(Some(conversion::timestamp(1_000_001)))), Some(command("c", 1_000_002))]);
     }
 }

@@ -1,10 +1,10 @@
-//! Sends acknowledgements of commands to one shard. Pure; at most one request is in flight.
+//! Sends acknowledgements of commands and releases to one shard. Pure; at most one request is in flight.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use kvarter_actors::message::{
-    AcknowledgeCommands, Acknowledgement, Failure, shard_reply::Reply, shard_request::Request,
+    AcknowledgeCommands, Acknowledgement, Failure, Release, shard_reply::Reply, shard_request::Request,
 };
 
 use super::aliases::{Aliases, DEVICE_NONE};
@@ -13,7 +13,12 @@ use super::shard_session::{PAUSES, is_passing};
 /// Acknowledgements in one request.
 const REQUEST_ACKNOWLEDGEMENTS_MAX: usize = 1_000;
 
-/// Acknowledgements of commands for one shard. The stream that adds them bounds their number.
+/// Confirms the release of `attribute` whose value ended at `end_us`.
+pub(crate) fn confirmation(attribute: u32, end_us: i64) -> Acknowledgement {
+    Acknowledgement { release: Some(Release { attribute, value: None, end_us }), ..Acknowledgement::default() }
+}
+
+/// Acknowledgements for one shard. The stream that adds them bounds their number.
 #[derive(Default)]
 pub(crate) struct Outbox {
     /// By alias, since the device may still be being attached.

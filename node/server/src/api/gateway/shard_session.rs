@@ -4,16 +4,16 @@
 //! join the next shard batch. A request that fails without an answer is repeated unchanged: every request of a session
 //! is idempotent in the shard.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::time::Duration;
 
 use kvarter_actors::message::{self, Failure, FailureReason, StreamTotals, shard_reply::Reply, shard_request::Request};
-use kvarter_api::v1::Reading;
+use kvarter_api::v1::{HandBack, Reading};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::Backoff;
 
 use super::names::Names;
-use super::outbox::Outbox;
+use super::outbox::{Outbox, confirmation};
 use super::shard_batch::{BatchSize, ShardBatch};
 use super::stream::{ATTACH_DEVICES_MAX, Ended};
 use super::stream_context::{CallId, StreamContext};
@@ -25,7 +25,7 @@ pub(crate) struct ShardSessionId(pub(crate) u32);
 /// Pauses after failures; jitter is added where they are slept.
 pub(crate) const PAUSES: Backoff = Backoff { first: Duration::from_millis(25), max: Duration::from_secs(1) };
 
-/// Deliveries that a session keeps for devices that are not attached yet. Beyond this the oldest is dropped, and the
+/// Commands that a session keeps for devices that are not attached yet. Beyond this the oldest is dropped, and the
 /// shard repeats it.
 const EARLY_MAX: usize = 256;
 
@@ -49,10 +49,12 @@ pub(crate) struct ShardSession {
     failures: u32,
     /// Highest epoch seen in a delivery from the shard.
     epoch: u64,
-    /// Deliveries for devices that are not attached yet, oldest first. The shard knows the devices of a resumed stream
+    /// Commands for devices that are not attached yet, oldest first. The shard knows the devices of a resumed stream
     /// before this connection does.
     early: VecDeque<(u64, message::Delivery)>,
-    /// Acknowledgements of commands.
+    /// The same for desired values, the latest of each device. The shard does not repeat all of them.
+    early_desired: BTreeMap<u32, (u64, message::Delivery)>,
+    /// Acknowledgements of commands and releases.
     pub(crate) outbox: Outbox,
 }
 
@@ -99,6 +101,7 @@ impl ShardSession {
             failures: 0,
             epoch: 0,
             early: VecDeque::new(),
+            early_desired: BTreeMap::new(),
             outbox: Outbox::default(),
         }
     }
@@ -151,13 +154,28 @@ impl ShardSession {
             return;
         }
         self.epoch = epoch;
-        if let Some(alias) = self.aliases.get(&delivery.device).copied().or_else(|| self.attach_named(&delivery, ctx)) {
-            return ctx.deliver(self.shard, epoch, alias, delivery);
+        let alias = self.aliases.get(&delivery.device).copied().or_else(|| self.attach_named(&delivery, ctx));
+        match (alias, &delivery.delivery) {
+            (Some(alias), Some(message::delivery::Delivery::Desired(desired))) => {
+                self.early_desired.remove(&delivery.device);
+                if ctx.identity.hand_back == HandBack::Unspecified {
+                    for release in desired.attributes.iter().filter(|value| value.is_released) {
+                        self.outbox.push(alias, confirmation(release.attribute, release.until_us));
+                    }
+                }
+                ctx.deliver(self.shard, epoch, alias, delivery);
+            }
+            (Some(alias), _) => ctx.deliver(self.shard, epoch, alias, delivery),
+            (None, Some(message::delivery::Delivery::Desired(_))) => {
+                self.early_desired.insert(delivery.device, (epoch, delivery));
+            }
+            (None, _) => {
+                if self.early.len() == EARLY_MAX {
+                    self.early.pop_front();
+                }
+                self.early.push_back((epoch, delivery));
+            }
         }
-        if self.early.len() == EARLY_MAX {
-            self.early.pop_front();
-        }
-        self.early.push_back((epoch, delivery));
     }
 
     /// Attaches a device that was registered again under the name of one of the client's devices, as the shard has
@@ -314,7 +332,8 @@ impl ShardSession {
 
     /// Passes on deliveries that arrived before their device was attached.
     fn deliver_early(&mut self, ctx: &mut StreamContext) {
-        for (epoch, delivery) in std::mem::take(&mut self.early) {
+        let desired = std::mem::take(&mut self.early_desired).into_values();
+        for (epoch, delivery) in std::mem::take(&mut self.early).into_iter().chain(desired) {
             self.deliver(epoch, delivery, ctx);
         }
     }

@@ -7,11 +7,14 @@
 use bytes::Bytes;
 use kvarter_actors::message::{self, Failure, shard_reply::Reply};
 use kvarter_actors::{ConnectionNumber, StreamDelivery};
-use kvarter_api::v1::{CommandAcknowledgement, CommandOutcome, ReadingBatch, connect_response::Message};
+use kvarter_api::v1::{
+    CommandAcknowledgement, CommandOutcome, HandBack, ReadingBatch, ReleaseConfirmation, connect_response::Message,
+};
 use kvarter_cluster::{NodeId, ShardId, Timestamp};
 
 use super::aliases::ALIAS_MAX;
 use super::attach::Attaching;
+use super::outbox::confirmation;
 use super::shard_batch::{self, BatchSize, OutcomesMismatch};
 use super::shard_session::{AttachShare, AttachingDevice, ShardSession, ShardSessionId};
 use super::stream_context::{CallId, Effect, StreamContext};
@@ -37,11 +40,19 @@ pub(crate) struct StreamIdentity {
     pub(crate) node: NodeId,
     pub(crate) issued: Timestamp,
     pub(crate) connection: ConnectionNumber,
+    pub(crate) hand_back: HandBack,
 }
 
 impl StreamIdentity {
     pub(crate) fn new(ticket: StreamTicket, client: String, node: NodeId, connection: ConnectionNumber) -> Self {
-        Self { bytes: ticket.id.to_message(), client, node, issued: ticket.issued, connection }
+        Self {
+            bytes: ticket.id.to_message(),
+            client,
+            node,
+            issued: ticket.issued,
+            connection,
+            hand_back: HandBack::Unspecified,
+        }
     }
 
     /// `unused`: the stream never had a device in the shard.
@@ -53,6 +64,7 @@ impl StreamIdentity {
             issued_us: self.issued.0,
             connection: self.connection.0,
             unused,
+            hand_back: self.hand_back.into(),
         }
     }
 
@@ -233,15 +245,36 @@ impl Stream {
                     return Err(Ended::Misuse { field, problem: format!("{} has no known outcome", said.id) });
                 }
             };
-            if let Some(session) =
-                self.ctx.aliases.session(said.alias).filter(|_| !self.ctx.aliases.is_refused(said.alias))
-            {
-                let acknowledgement = message::Acknowledgement { device: 0, id: said.id, outcome, detail: said.detail };
-                self.sessions[session.0 as usize].outbox.push(said.alias, acknowledgement);
-            }
+            let acknowledgement =
+                message::Acknowledgement { id: said.id, outcome, detail: said.detail, ..Default::default() };
+            self.acknowledge(said.alias, acknowledgement);
         }
         self.advance();
         Ok(())
+    }
+
+    /// Takes confirmations of releases, like acknowledgements.
+    pub(crate) fn confirmations(&mut self, confirmations: &[ReleaseConfirmation]) -> Result<(), Ended> {
+        if confirmations.len() > MESSAGE_ACKNOWLEDGEMENTS_MAX {
+            let problem = format!("{} at once, at most {MESSAGE_ACKNOWLEDGEMENTS_MAX}", confirmations.len());
+            return Err(Ended::Misuse { field: "acknowledgements.releases", problem });
+        }
+        for said in confirmations {
+            let Some(until) = said.until_time else {
+                let problem = format!("the release of attribute {} has no `until_time`", said.attribute);
+                return Err(Ended::Misuse { field: "acknowledgements.releases", problem });
+            };
+            let end_us = until.seconds.saturating_mul(1_000_000).saturating_add((until.nanos / 1_000).into());
+            self.acknowledge(said.alias, confirmation(said.attribute, end_us));
+        }
+        self.advance();
+        Ok(())
+    }
+
+    fn acknowledge(&mut self, alias: u32, acknowledgement: message::Acknowledgement) {
+        if let Some(session) = self.ctx.aliases.session(alias).filter(|_| !self.ctx.aliases.is_refused(alias)) {
+            self.sessions[session.0 as usize].outbox.push(alias, acknowledgement);
+        }
     }
 
     /// Reports to every shard that the stream is still connected.
@@ -267,6 +300,7 @@ impl Stream {
         let StreamDelivery { shard, epoch, delivery } = delivery;
         if let Some(session) = self.sessions.iter_mut().find(|session| session.shard == shard) {
             session.deliver(epoch, delivery, &mut self.ctx);
+            session.advance(&mut self.ctx);
         }
     }
 

@@ -383,6 +383,28 @@ fn what_came_too_early_is_bounded_and_fenced_when_its_device_is_attached() {
 }
 
 #[test]
+fn a_release_waits_for_its_device_and_is_confirmed_for_a_gateway_that_confirms_nothing() {
+    use kvarter_api::v1::HandBack;
+    for (hand_back, confirmed) in [(HandBack::Unspecified, 1), (HandBack::Confirmed, 0)] {
+        let mut test_harness = Chain::new();
+        test_harness.calls.clear();
+        test_harness.stream = Stream::new(super::stream::StreamIdentity { hand_back, ..identity() }, false);
+        test_harness.attach(vec![attaching(0, 0)]);
+        // Device 0 of the shard will be d/0. The others never come, and must not displace it.
+        for device in 0..300 {
+            let release =
+                message::DeliveredValue { attribute: 1, until_us: 7, is_released: true, ..Default::default() };
+            let desired = message::delivery::Delivery::Desired(message::DesiredDelivery { attributes: vec![release] });
+            let delivery = message::Delivery { device, delivery: Some(desired), ..Default::default() };
+            test_harness.stream.deliver(kvarter_actors::StreamDelivery { shard: ShardId(1), epoch: 1, delivery });
+        }
+        test_harness.settle();
+        let expected = vec![super::outbox::confirmation(1, 7); confirmed];
+        assert_eq!(test_harness.shards[&ShardId(1)].acknowledged, expected);
+    }
+}
+
+#[test]
 fn acknowledgements_of_commands_wait_for_their_devices_and_are_repeated() {
     let mut test_harness = Chain::new();
     let said = |alias, id: &str| CommandAcknowledgement {
@@ -401,7 +423,7 @@ fn acknowledgements_of_commands_wait_for_their_devices_and_are_repeated() {
     }
     let acknowledged = &test_harness.shards[&ShardId(1)].acknowledged;
     let device = test_harness.device("d/3");
-    let expected = message::Acknowledgement { device, id: "a".to_owned(), outcome: 1, detail: String::new() };
+    let expected = message::Acknowledgement { device, id: "a".to_owned(), outcome: 1, ..Default::default() };
     assert_eq!(acknowledged[..], [expected.clone(), expected]);
     assert!(test_harness.stream.is_idle());
 }

@@ -1,0 +1,246 @@
+//! However the last desired value ends, the twin keeps a release until the gateway has confirmed it.
+
+use super::commands::{set_mode, step, taken};
+use super::conditions::found;
+use super::*;
+use crate::Priority;
+use crate::message::{DeliveredValue, HandBack, PatchDesired};
+
+const PUMP: &str = "a/pump";
+const LAMP: &str = "a/lamp";
+const SECOND_US: i64 = 1_000_000;
+
+/// A pump that stands still and a lamp, at the gateway of stream 1. The service `a/lighting` is automatic.
+fn shard(hand_back: HandBack) -> Shard {
+    let mut shard = Shard::new();
+    shard.ask(register([device(PUMP, "pump"), device(LAMP, "luminaire")]));
+    connect(&mut shard, 1, hand_back);
+    shard.submit(&[(0, 1, 0, ValueRef::Number(0.0))]);
+    steer(&mut shard, message::StepService::default());
+    set_mode(&mut shard, "automatic");
+    shard
+}
+
+fn connect(shard: &mut Shard, stream: u128, hand_back: HandBack) -> Vec<Effect> {
+    let open = Request::OpenStream(message::OpenStream { hand_back: hand_back.into(), ..opening(stream) });
+    let [_, attached] = shard.ask_together([open, attach(stream, &[PUMP, LAMP])]);
+    attached.effects
+}
+
+/// The next step of the service, with the values and releases of `parts`.
+fn steer(shard: &mut Shard, parts: message::StepService) {
+    let cursor = shard.state.service("a/lighting").map_or(0, |service| service.cursor.index);
+    let message::StepService { wishes, releases, .. } = parts;
+    taken(shard, message::StepService { commands: Vec::new(), wishes, releases, ..step(cursor, cursor + 1, 0) });
+}
+
+fn attribute_of(name: &str) -> &'static str {
+    if name == PUMP { "speed" } else { "dimmingLevel" }
+}
+
+fn hold(name: &str, value: f64, priority: Priority, for_s: u64) -> PatchDesired {
+    let Request::PatchDesired(patch) = patch(name, attribute_of(name), ValueRef::Number(value), 0) else {
+        panic!("no patch")
+    };
+    PatchDesired { priority: priority.to_message(), for_ms: for_s * 1_000, ..patch }
+}
+
+fn release(name: &str, priority: Priority) -> PatchDesired {
+    let clear = vec![attribute_of(name).to_owned()];
+    PatchDesired { name: name.into(), clear, priority: priority.to_message(), ..Default::default() }
+}
+
+fn ask(shard: &mut Shard, patch: PatchDesired) {
+    assert!(matches!(shard.ask(Request::PatchDesired(patch)), Reply::DesiredPatched(_)));
+}
+
+fn service_holds(shard: &mut Shard, name: &str, value: f64, for_s: u64) {
+    steer(
+        shard,
+        message::StepService { wishes: vec![hold(name, value, Priority::Service, for_s)], ..Default::default() },
+    );
+}
+
+fn set_speed(id: &str, speed: f64) -> message::IssueCommand {
+    message::IssueCommand {
+        name: PUMP.into(),
+        id: id.into(),
+        action: "set_speed".into(),
+        arguments: vec![crate::request::samples::argument("speed", ValueRef::Number(speed))],
+        priority: Priority::Operator.to_message(),
+        ..Default::default()
+    }
+}
+
+fn wait(shard: &mut Shard, seconds: i64) {
+    shard.now.0 += seconds * SECOND_US;
+    shard.commit(|decider| {
+        decider.sweep(100);
+        decider.end_abandoned(0, 100)
+    });
+}
+
+fn confirm(shard: &mut Shard, end_us: i64) {
+    let release = Some(message::Release { attribute: 1, value: None, end_us });
+    let acknowledgements = vec![message::Acknowledgement { release, ..Default::default() }];
+    shard.ask(Request::AcknowledgeCommands(message::AcknowledgeCommands { acknowledgements }));
+}
+
+fn number(delivered: &DeliveredValue) -> f64 {
+    Value::from_message(delivered.value.as_ref().unwrap()).unwrap().as_ref().number().unwrap()
+}
+
+/// What the pump would be sent: each value, and whether it is released.
+fn sent(shard: &Shard) -> Vec<(f64, bool)> {
+    shard.pending(PUMP).desired.iter().map(|delivered| (number(delivered), delivered.is_released)).collect()
+}
+
+#[test]
+fn each_way_in_which_a_hold_ends_leaves_a_release_for_the_next_gateway() {
+    type Ending = fn(&mut Shard);
+    let endings: [(&str, Ending); 8] = [
+        ("expiry", |shard| {
+            ask(shard, hold(PUMP, 30.0, Priority::Operator, 10));
+            wait(shard, 10);
+        }),
+        ("an operator's release", |shard| {
+            ask(shard, hold(PUMP, 30.0, Priority::Operator, 0));
+            ask(shard, release(PUMP, Priority::Operator));
+        }),
+        ("a cleared default", |shard| {
+            ask(shard, hold(PUMP, 30.0, Priority::Default, 0));
+            ask(shard, release(PUMP, Priority::Default));
+        }),
+        ("a service lets go", |shard| {
+            service_holds(shard, PUMP, 30.0, 600);
+            steer(
+                shard,
+                message::StepService { releases: vec![release(PUMP, Priority::Service)], ..Default::default() },
+            );
+        }),
+        ("a service leaves automatic", |shard| {
+            service_holds(shard, PUMP, 30.0, 0);
+            set_mode(shard, "advise");
+        }),
+        ("a service is gone", |shard| {
+            service_holds(shard, PUMP, 30.0, 0);
+            wait(shard, 599);
+            assert_eq!(sent(shard), [(30.0, false)]);
+            wait(shard, 1);
+        }),
+        ("a service is retired", |shard| {
+            service_holds(shard, PUMP, 30.0, 0);
+            shard.ask(retire("a/lighting"));
+        }),
+        ("an order is undone", |shard| {
+            shard.submit(&[(0, 1, 1, ValueRef::Number(30.0))]);
+            shard.ask(Request::IssueCommand(message::IssueCommand { is_undoable: true, ..set_speed("order", 40.0) }));
+            shard.ask(acknowledge(0, "order", 1));
+            shard.ask(Request::UndoCommand(message::UndoCommand { name: PUMP.into(), id: "order".into() }));
+            assert_eq!(sent(shard), [(30.0, false)], "first it returns to what it had");
+            wait(shard, 60);
+        }),
+    ];
+    for (name, end) in endings {
+        let mut shard = shard(HandBack::Confirmed);
+        end(&mut shard);
+        assert_eq!(sent(&shard), [(30.0, true)], "{name}");
+        assert!(shard.pending(PUMP).is_diverging, "{name}: it is repeated");
+        assert_eq!(connect(&mut shard, 2, HandBack::Confirmed), [Effect::Activate(DeviceNumber(0))], "{name}");
+        let end_us = shard.now.0;
+        confirm(&mut shard, end_us);
+        assert!(!shard.state.device_named(PUMP).unwrap().has_work(), "{name}");
+    }
+}
+
+#[test]
+fn a_late_confirmation_does_not_end_a_later_release_and_a_new_value_does() {
+    let mut shard = shard(HandBack::Confirmed);
+    ask(&mut shard, hold(PUMP, 30.0, Priority::Operator, 10));
+    wait(&mut shard, 10);
+    let first_us = shard.now.0;
+    ask(&mut shard, hold(PUMP, 20.0, Priority::Operator, 10));
+    assert_eq!(sent(&shard), [(20.0, false)]);
+    wait(&mut shard, 10);
+    confirm(&mut shard, first_us);
+    assert_eq!(sent(&shard), [(20.0, true)]);
+}
+
+#[test]
+fn nothing_is_released_while_another_value_holds_or_where_none_was_held() {
+    let mut shard = shard(HandBack::Confirmed);
+    ask(&mut shard, release(PUMP, Priority::Operator));
+    assert_eq!(sent(&shard), []);
+    service_holds(&mut shard, PUMP, 30.0, 600);
+    ask(&mut shard, hold(PUMP, 20.0, Priority::Operator, 10));
+    wait(&mut shard, 10);
+    assert_eq!(sent(&shard), [(30.0, false)]);
+}
+
+#[test]
+fn a_pause_between_changes_does_not_delay_a_release() {
+    let mut shard = shard(HandBack::Confirmed);
+    let mut pump = Kind::clone(shard.catalog.kind("pump").unwrap());
+    pump.attributes[0].change_interval_s = 600;
+    shard.catalog = [pump].into_iter().collect();
+    ask(&mut shard, hold(PUMP, 30.0, Priority::Operator, 0));
+    assert_eq!(shard.state.device_named(PUMP).unwrap().desired().next().unwrap().priority, Priority::Limit);
+    ask(&mut shard, release(PUMP, Priority::Operator));
+    assert_eq!(sent(&shard), [(30.0, true)]);
+}
+
+#[test]
+fn stay_off_reaches_a_pump_that_stands_still_also_after_a_restart_of_its_gateway() {
+    let mut shard = shard(HandBack::Confirmed);
+    ask(&mut shard, hold(PUMP, 0.0, Priority::Operator, 0));
+    assert_eq!(sent(&shard), [(0.0, false)]);
+    assert!(!shard.pending(PUMP).is_diverging, "once is enough");
+    assert_eq!(connect(&mut shard, 2, HandBack::Confirmed), [Effect::Activate(DeviceNumber(0))]);
+    shard.ask(Request::IssueCommand(set_speed("start", 30.0)));
+    assert_eq!(sent(&shard), [], "the old value would undo the command");
+}
+
+#[test]
+fn a_value_comes_with_what_follows_it_without_the_cluster() {
+    let mut shard = shard(HandBack::Confirmed);
+    let course = |shard: &Shard, name| {
+        let [first] = &shard.pending(name).desired[..] else { panic!("one value is in force") };
+        let step = |it: &DeliveredValue| (number(it), (it.until_us - NOW_US).max(0) / SECOND_US, it.outage_max_s);
+        [first].into_iter().chain(&first.following).map(step).collect::<Vec<_>>()
+    };
+    ask(&mut shard, hold(PUMP, 0.0, Priority::Operator, 0));
+    ask(&mut shard, hold(PUMP, 30.0, Priority::Emergency, 10));
+    assert_eq!(course(&shard, PUMP), [(30.0, 10, 0), (0.0, 0, 0)]);
+    ask(&mut shard, hold(LAMP, 93.0, Priority::Operator, 60));
+    assert_eq!(course(&shard, LAMP), [(93.0, 60, 0), (93.0, 960, 0), (100.0, 0, 0)]);
+    service_holds(&mut shard, LAMP, 40.0, 0);
+    assert_eq!(course(&shard, LAMP), [(93.0, 60, 0), (40.0, 0, 900), (100.0, 0, 0)]);
+}
+
+#[test]
+fn a_device_that_was_not_told_has_an_alarm() {
+    let has_alarm =
+        |shard: &Shard| found(shard).iter().any(|(rule, cause, _)| rule == "not_handed_back" && cause == PUMP);
+    for (hand_back, is_at_once) in [(HandBack::Impossible, true), (HandBack::Confirmed, false)] {
+        let mut shard = shard(hand_back);
+        ask(&mut shard, hold(PUMP, 30.0, Priority::Operator, 10));
+        wait(&mut shard, 10);
+        assert_eq!((has_alarm(&shard), sent(&shard).is_empty()), (is_at_once, is_at_once));
+        wait(&mut shard, 120);
+        assert!(has_alarm(&shard));
+        connect(&mut shard, 2, HandBack::Confirmed);
+        assert_eq!(sent(&shard), [(30.0, true)]);
+        confirm(&mut shard, NOW_US + 10 * SECOND_US);
+        assert!(!has_alarm(&shard));
+    }
+}
+
+#[test]
+fn while_there_are_older_programs_a_release_is_sent_once_and_not_stored() {
+    let mut shard = shard(HandBack::Confirmed);
+    shard.catalog = shard.catalog.clone().at(9, 1);
+    ask(&mut shard, hold(PUMP, 30.0, Priority::Operator, 0));
+    let [decision] = shard.ask_together([Request::PatchDesired(release(PUMP, Priority::Operator))]);
+    assert!(matches!(decision.effects[0], Effect::Released { device: DeviceNumber(0), .. }), "{decision:?}");
+    assert_eq!(sent(&shard), []);
+}

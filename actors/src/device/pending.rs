@@ -1,0 +1,106 @@
+//! What a twin says that its device has to be sent. Pure.
+
+use crate::decide::sets;
+use crate::device::Session;
+use crate::kind::Kind;
+use crate::message::{self, DeliveredValue};
+use crate::state::wishes::Place;
+use crate::{Priority, TwinRef, Wish};
+
+/// The pending deliveries of a device according to its twin.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct PendingDeliveries {
+    /// In the order in which they are tried. Empty: not connected.
+    pub(crate) sessions: Vec<Session>,
+    /// Open commands, most urgent first.
+    pub(crate) commands: Vec<message::CommandDelivery>,
+    /// The values in force, and the releases.
+    pub(crate) desired: Vec<DeliveredValue>,
+    /// The device does not report some of these values, or a release is not confirmed. Otherwise, one delivery is enough.
+    pub(crate) is_diverging: bool,
+}
+
+impl PendingDeliveries {
+    pub(crate) fn of(twin: TwinRef<'_>, kind: Option<&Kind>) -> Self {
+        let sessions = twin.open_sessions().map(|(stream, record)| Session {
+            stream,
+            node: record.node,
+            connection: record.connection,
+            since_us: record.state_us,
+        });
+        let mut open: Vec<_> = twin.open_commands().collect();
+        // Stable: commands of equal priority stay in the order of their issue.
+        open.sort_by_key(|command| command.priority);
+        // The old value of such an attribute would undo the command.
+        let commanded = kind.into_iter().flat_map(|kind| open.iter().flat_map(move |it| sets(kind, &it.action)));
+        let commanded: Vec<u32> = commanded.map(|(_, attribute)| attribute.number.to_message()).collect();
+        let is_due = |wish: &&Wish| !commanded.contains(&wish.attribute.to_message()) || !twin.reports(wish);
+        let values = twin.desired().filter(is_due).map(|wish| delivered(twin, kind, wish));
+        let releases = twin.deliverable_releases().iter().filter(|release| !commanded.contains(&release.attribute));
+        let releases: Vec<DeliveredValue> = releases.cloned().map(Into::into).collect();
+        Self {
+            sessions: sessions.collect(),
+            commands: open.into_iter().map(command_delivery).collect(),
+            is_diverging: !releases.is_empty() || twin.diverging().next().is_some(),
+            desired: values.chain(releases).collect(),
+        }
+    }
+}
+
+fn command_delivery(command: &message::CommandRecord) -> message::CommandDelivery {
+    message::CommandDelivery {
+        id: command.id.clone(),
+        action: command.action.clone(),
+        arguments: command.arguments.clone(),
+        deadline_us: command.deadline_us,
+        traceparent: command.traceparent.clone(),
+    }
+}
+
+/// A value in force, with what its gateway needs to go on without the cluster.
+fn delivered(twin: TwinRef<'_>, kind: Option<&Kind>, in_force: &Wish) -> DeliveredValue {
+    let value = Some(in_force.value.to_message());
+    let Some((kind, wanted)) = kind.zip(twin.wanted(in_force)) else {
+        let attribute = in_force.attribute.to_message();
+        return DeliveredValue { attribute, value, priority: in_force.priority.to_message(), ..Default::default() };
+    };
+    let following = following(twin, kind, wanted).iter().map(|wish| held(twin, kind, wish)).collect();
+    DeliveredValue { value, following, ..held(twin, kind, wanted) }
+}
+
+/// The values that the shard would put in force after `wanted`, if nobody set or renewed any.
+fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &Wish) -> Vec<Wish> {
+    let all = || twin.twin.wishes.wanted(wanted.attribute);
+    let mut following: Vec<Wish> = all().skip(1).cloned().collect();
+    let default = twin.twin.wishes.at(&Place::exact(wanted.attribute, Priority::Default));
+    if default.is_some_and(|default| default.until_us.is_none()) {
+        return following;
+    }
+    let last = all().max_by_key(|wish| wish.until_us.unwrap_or(i64::MAX));
+    let heir = last.and_then(|last| kind.heir(last, last.until_us?));
+    following.extend(heir.filter(|heir| heir.until_us.is_some()));
+    following.extend(kind.safe_wish(wanted));
+    following
+}
+
+/// A value of the priority array, within the bounds that apply to it.
+fn held(twin: TwinRef<'_>, kind: &Kind, wish: &Wish) -> DeliveredValue {
+    let attribute = kind.attribute(wish.attribute);
+    let bounded = attribute.and_then(|attribute| attribute.bounded(&wish.value, &twin.twin.wishes, wish.priority));
+    let is_endless_of_service = wish.until_us.is_none() && twin.state.service(&wish.holder).is_some();
+    let outage_max_s = if is_endless_of_service { kind.abandoned_after_s(wish) } else { None };
+    DeliveredValue {
+        attribute: wish.attribute.to_message(),
+        value: Some(bounded.as_ref().map_or(&wish.value, |(value, _)| value).to_message()),
+        priority: wish.priority.to_message(),
+        until_us: wish.until_us.unwrap_or_default(),
+        outage_max_s: outage_max_s.unwrap_or_default(),
+        ..Default::default()
+    }
+}
+
+impl From<message::Release> for DeliveredValue {
+    fn from(message::Release { attribute, value, end_us }: message::Release) -> Self {
+        Self { attribute, value, until_us: end_us, is_released: true, ..Self::default() }
+    }
+}

@@ -1,0 +1,50 @@
+//! What a kind says about the time after a hold: a safe state, or else the device's local control.
+
+use crate::Priority;
+use crate::decide::SERVICE_GONE_US;
+use crate::kind::{Class, Kind};
+use crate::state::wishes::{SAFE_STATE, Wish};
+
+/// How long a service's value without an end outlasts its service, where the kind has no `safe_after_s`.
+const ABANDONED_AFTER_S: u32 = 600;
+
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a minute")]
+const SERVICE_GONE_S: u32 = (SERVICE_GONE_US / 1_000_000) as u32;
+
+impl Kind {
+    /// The safe state in place of `ended`. `None`: the device returns to its local control.
+    pub(crate) fn safe_wish(&self, ended: &Wish) -> Option<Wish> {
+        if self.safe_after_s == 0 {
+            return None;
+        }
+        let value = self.safe_state.get(&self.attribute(ended.attribute)?.name)?.clone();
+        Some(Wish {
+            value,
+            priority: Priority::Default,
+            holder: SAFE_STATE.into(),
+            caller: None,
+            until_us: None,
+            earlier: None,
+            ..ended.clone()
+        })
+    }
+
+    /// What replaces the last value of an attribute when it ends at `end_us`: the same value, for as long as a device
+    /// may continue without a controller; then the safe state.
+    pub(crate) fn heir(&self, ended: &Wish, end_us: i64) -> Option<Wish> {
+        let safe = self.safe_wish(ended)?;
+        if ended.priority == Priority::Default {
+            return Some(safe);
+        }
+        let until_us = Some(end_us.saturating_add(i64::from(self.safe_after_s) * 1_000_000));
+        Some(Wish { value: ended.value.clone(), holder: "".into(), until_us, ..safe })
+    }
+
+    /// For how many seconds a service's value stays after the service's last step. `None`: until its own end, if any.
+    pub(crate) fn abandoned_after_s(&self, wish: &Wish) -> Option<u32> {
+        if self.safe_after_s > 0 {
+            return Some(self.safe_after_s.max(SERVICE_GONE_S));
+        }
+        (self.class == Class::Device && wish.until_us.is_none()).then_some(ABANDONED_AFTER_S)
+    }
+}
