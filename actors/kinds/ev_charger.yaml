@@ -144,6 +144,30 @@ attributes:
     title: {en: Station is offline, da: Ladestationen er offline}
     type: boolean
     description: Its central system has no connection to the station.
+  - number: 125
+    name: errorCode
+    title: {en: Error code, da: Fejlkode}
+    type: text
+    bytes_max: 400
+    description: The error that the station reports for this connector or for itself, with its maker's code and text; empty without one.
+  - number: 126
+    name: warning
+    title: {en: Warning, da: Advarsel}
+    type: boolean
+    description: The station reports an error, but the connector is not faulted.
+  - number: 127
+    name: meterOffsets
+    title: {en: Offsets of the meter, da: Målerens forskydninger}
+    type: list
+    columns:
+      - name: readings
+        title: {en: Readings, da: Aflæsninger}
+        type: text
+      - name: offset
+        title: {en: Offset, da: Forskydning}
+        type: number
+        unit: KWH
+    description: What the OCPP connector adds to each series of the station's meter readings, so that they form one counter.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}
@@ -205,7 +229,9 @@ safe_state:
 safe_after_s: 900
 alarms:
   - 'faulted medium: connectorStatus = Faulted for 10m'
+  - 'warning low: warning = true for 10m'
   - 'station_offline medium: stationOffline = true for 30s'
 alarm_titles:
   faulted: {en: Charger fault, da: Fejl på ladestanderen}
+  warning: {en: Warning of the charger, da: Advarsel fra ladestanderen}
   station_offline: {en: No contact with the charging station, da: Ingen kontakt til ladestationen}

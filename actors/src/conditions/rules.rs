@@ -17,6 +17,8 @@ const SILENT_MIN: Duration = Duration::from_secs(300);
 const OUT_OF_RANGE: u8 = 3;
 /// A single implausible reading is no alarm, seconds.
 const IMPLAUSIBLE_S: u32 = 60;
+/// The text attribute that the alarms of rules with `=` quote, if the kind has it.
+const ERROR_CODE: &str = "errorCode";
 
 pub(crate) struct KindRules<'a> {
     pub(super) kind: &'a Kind,
@@ -126,7 +128,11 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
         }
         Trigger::Is { attribute, value: named } => match value(*attribute) {
             Some(value) if is_named(value, named) => {
-                Verdict::Met(Box::new(condition(&text::has_value(name(*attribute), named))))
+                let text = match error_code(kind, twin) {
+                    Some(code) => text::has_value_and_error(name(*attribute), named, code),
+                    None => text::has_value(name(*attribute), named),
+                };
+                Verdict::Met(Box::new(condition(&text)))
             }
             Some(_) | None => Verdict::NotMet,
         },
@@ -148,6 +154,13 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
             Some(_) | None => Verdict::NotMet,
         },
         Trigger::Silent => Verdict::Unknown,
+    }
+}
+
+fn error_code<'t>(kind: &Kind, twin: TwinRef<'t>) -> Option<&'t str> {
+    match twin.value(kind.attribute_named(ERROR_CODE)?)?.as_ref() {
+        ValueRef::Text(code) if !code.is_empty() => Some(code),
+        _ => None,
     }
 }
 
