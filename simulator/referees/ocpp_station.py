@@ -44,6 +44,8 @@ class Station:
             **dict.fromkeys(["MeterValuesSampledData", "TxUpdatedMeasurands"], "Energy.Active.Import.Register"),
             **dict.fromkeys(["MeterValueSampleInterval", "TxUpdatedInterval"], "900"),
         }
+        self.accepts: Callable[[Payload], bool] = lambda _profile: True
+        """What it asks of a profile, beside its unit and its stack level."""
         self.schedules: dict[int, Payload] = {}
         """By stack level."""
         self.received: list[tuple[str, Payload]] = []
@@ -183,7 +185,8 @@ class Station:
             case "SetChargingProfile":
                 profile = payload.get("cs_charging_profiles") or payload["charging_profile"]
                 schedule = profile["charging_schedule"] if self.version == "1.6" else profile["charging_schedule"][0]
-                if schedule["charging_rate_unit"] != self.unit or profile["stack_level"] > self.stack_level_max:
+                fits = schedule["charging_rate_unit"] == self.unit and profile["stack_level"] <= self.stack_level_max
+                if not fits or not self.accepts(profile):
                     return {"status": "Rejected"}
                 self.schedules[profile["stack_level"]] = schedule
         return {"status": "Unlocked" if action == "UnlockConnector" else "Accepted"}

@@ -6,12 +6,16 @@
 //!                  └──── steering ◄─ commands, and the limits in the twins
 //! ```
 //!
-//! `frame`, `request`, `meter`, `outlet`, `session`, `call` and `profile` are pure. What OCPP 1.6 calls a connector, and
-//! 2.0.1 an EVSE, is an *outlet* here. Each outlet has a twin.
+//! `frame`, `request`, `clock`, `meter`, `outlet`, `counter`, `fault`, `session`, `call`, `allowance` and `profile` are
+//! pure. What OCPP 1.6 calls a connector, and 2.0.1 an EVSE, is an *outlet* here. Each outlet has a twin.
 
 mod admission;
+mod allowance;
 mod answer;
 mod call;
+mod clock;
+mod counter;
+mod fault;
 mod frame;
 mod link;
 mod meter;
@@ -26,6 +30,7 @@ mod steering;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -34,7 +39,7 @@ use std::sync::Arc;
 use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
 use kvarter_api::v1::Value;
-use kvarter_api::{ApiError, DeviceCommand, Gateway};
+use kvarter_api::{ApiError, Confirmation, Delivery, DesiredSetting, DeviceCommand, Gateway, HandBackOptions};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::mpsc;
@@ -42,6 +47,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use self::admission::{Gate, Passwords};
+use self::clock::Arrival;
 use self::frame::Frame;
 use self::outlet::Outlet;
 use self::records::Records;
@@ -60,8 +66,8 @@ const CHARGER_KIND: &str = "ev_charger";
 const OCPP_CONNECTIONS_MAX: u32 = 20_000;
 /// File descriptors that are left for the connections to the cluster.
 const FILES_RESERVED: u64 = 64;
-/// Results of commands that wait for the gateway.
-const RESULTS_QUEUED: usize = 1_024;
+/// Results of commands and releases that wait for the gateway.
+const COMPLETIONS_QUEUED: usize = 1_024;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -98,6 +104,9 @@ pub(crate) struct OcppArguments {
     /// Let every token charge, instead of those that are registered as `charging_token`
     #[arg(long)]
     any_token: bool,
+    /// Also send each limit as a TxProfile, for stations that apply a TxDefaultProfile only to their next session
+    #[arg(long)]
+    tx_profile: bool,
     /// For simulators with their own clock: what has no time gets that of its twin's last reading
     #[arg(long)]
     simulated_time: bool,
@@ -106,22 +115,26 @@ pub(crate) struct OcppArguments {
 pub(crate) struct Ocpp {
     arguments: OcppArguments,
     gate: Gate,
-    kind_safe_w: f64,
+    kind_safe_w: Option<f64>,
 }
 
-type CommandResult = (DeviceCommand, Result<(), Refusal>);
+/// What a station has done with an order.
+enum Completion {
+    Command(DeviceCommand, Result<(), Refusal>),
+    Release(DesiredSetting),
+}
 
 /// What the connections of all stations share.
 struct Central {
     arguments: OcppArguments,
     gate: Gate,
     /// The safe state of the kind `ev_charger`.
-    kind_safe_w: f64,
+    kind_safe_w: Option<f64>,
     stations: Stations,
     records: Records,
     intake: Intake,
     health: Health,
-    results: mpsc::Sender<CommandResult>,
+    completions: mpsc::Sender<Completion>,
     stop: CancellationToken,
 }
 
@@ -141,7 +154,7 @@ impl OcppArguments {
         };
         let pair = KeyPair::of(self.certificate.as_deref(), self.key.as_deref());
         let tls = pair.map(|pair| tls::acceptor_for_clients_of(self.station_ca.as_deref(), pair)).transpose()?;
-        Ok(Ocpp { arguments: self, gate: Gate { tls, passwords, authenticates }, kind_safe_w: f64::INFINITY })
+        Ok(Ocpp { arguments: self, gate: Gate { tls, passwords, authenticates }, kind_safe_w: None })
     }
 }
 
@@ -157,18 +170,24 @@ impl Connector for Ocpp {
         Description { name: "ocpp".to_owned(), source, has_districts: false }
     }
 
+    fn hand_back(&self) -> HandBackOptions {
+        HandBackOptions { confirmation: Confirmation::Explicit, outage_max: None }
+    }
+
     fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()> {
         let kind = kind_named(kinds, CHARGER_KIND).map_err(anyhow::Error::msg)?;
-        self.kind_safe_w = kind.safe_state.get(profile::LIMIT).and_then(Value::number).unwrap_or(f64::INFINITY);
+        self.kind_safe_w = kind.safe_state.get(allowance::LIMIT).and_then(Value::number);
         Ok(())
     }
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
         let recording = crate::text_file::decoded(recording);
         let lines = recording.lines().map(str::trim).filter(|line| !line.is_empty());
+        let mut outlets = BTreeMap::new();
         let convert = |line: &str| {
             let (station, frame) = line.split_once(' ').context("write each line as: STATION [2, ID, ACTION, {…}]")?;
-            Ok(recorded_message(station, frame).unwrap_or_else(|refusal| Message::refused(station, refusal)))
+            let message = recorded_message(station, frame, &mut outlets);
+            Ok(message.unwrap_or_else(|refusal| Message::refused(station, refusal)))
         };
         lines.map(convert).collect()
     }
@@ -180,13 +199,13 @@ impl Connector for Ocpp {
         let listener = listen(address).with_context(|| format!("cannot listen on {address}"))?;
         log(format_args!("listening on {}", self.url(listener.local_addr()?)));
         let stations = Stations::with_outlets(directory.members());
-        let (results, results_rx) = mpsc::channel(RESULTS_QUEUED);
+        let (completions, completions_rx) = mpsc::channel(COMPLETIONS_QUEUED);
         let Self { arguments, gate, kind_safe_w } = self;
         let central =
-            Arc::new(Central { arguments, gate, kind_safe_w, stations, records, intake, health, results, stop });
+            Arc::new(Central { arguments, gate, kind_safe_w, stations, records, intake, health, completions, stop });
         tokio::select! {
             () = accept_all(listener, &central) => Ok(()),
-            Err(error) = pass_orders(orders, results_rx, &central, gateway) => Err(error.into()),
+            Err(error) = pass_orders(orders, completions_rx, &central, gateway) => Err(error.into()),
             // A reading with the real time would move a simulator's clock.
             Err(error) = presence::report_offline(&central, gateway), if !central.arguments.simulated_time => {
                 Err(error.into())
@@ -196,13 +215,15 @@ impl Connector for Ocpp {
     }
 }
 
-fn recorded_message(station: &str, frame: &str) -> Result<Message, Refusal> {
+/// `outlets` are by their ids.
+fn recorded_message(station: &str, frame: &str, outlets: &mut BTreeMap<String, Outlet>) -> Result<Message, Refusal> {
     let mut observations = Vec::new();
     if let Frame::Call { action, payload, .. } = Frame::parse(frame.as_bytes())? {
         let now = Timestamp::now();
-        let request = StationRequest::parse(&action, &payload, now).map_err(|error| error.to_string())?;
-        if let Some((number, report)) = request.into_report() {
-            observations = Outlet::default().observe(&station::address(station, number), report, now);
+        let request = StationRequest::parse(&action, &payload, Arrival::uncorrected(now));
+        for (number, report) in request.map_err(|error| error.to_string())?.into_reports() {
+            let address = station::address(station, number);
+            observations.extend(outlets.entry(address.id.clone()).or_default().observe(&address, report, now));
         }
     }
     Ok(Message { origin: station.to_owned(), bytes: frame.len(), observations })
@@ -251,14 +272,29 @@ async fn accept_all(listener: TcpListener, central: &Arc<Central>) {
 
 async fn pass_orders(
     mut orders: mpsc::Receiver<Order>,
-    mut results: mpsc::Receiver<CommandResult>,
+    mut completions: mpsc::Receiver<Completion>,
     central: &Central,
     gateway: &Gateway,
 ) -> Result<Infallible, ApiError> {
     loop {
         tokio::select! {
-            Some(order) = orders.recv() => central.stations.deliver(order),
-            Some((command, result)) = results.recv() => gateway.complete(&command, result).await?,
+            Some(order) = orders.recv() => {
+                confirm_unsent(&order, gateway);
+                central.stations.deliver(order);
+            }
+            Some(completion) = completions.recv() => match completion {
+                Completion::Command(command, result) => gateway.complete(&command, result).await?,
+                Completion::Release(setting) => gateway.confirm_release(&setting),
+            },
+        }
+    }
+}
+
+/// A town may add writable attributes to the kind. OCPP has not sent them, so there is nothing to hand back.
+fn confirm_unsent(order: &Order, gateway: &Gateway) {
+    if let Delivery::Desired { settings, .. } = &order.delivery {
+        for setting in settings.iter().filter(|it| it.is_released && it.attribute != allowance::LIMIT) {
+            gateway.confirm_release(setting);
         }
     }
 }

@@ -54,9 +54,11 @@ class Ocpp(OnCluster, unittest.IsolatedAsyncioTestCase):
         self.connector = self.start([KVARTER, *arguments.split()], cwd=self.data, stderr=subprocess.PIPE)
         return next(found[1] for line in self.connector.stderr if (found := re.match(r"listening on (\S+)", line)))
 
+    def twin(self, station: Station) -> dict:
+        return json.loads(self.ask("twin", "get", charger(station), "--json"))
+
     def reported(self, station: Station, attribute: str) -> object:
-        twin = json.loads(self.ask("twin", "get", charger(station), "--json"))
-        return twin["reported"].get(attribute, {}).get("value")
+        return self.twin(station)["reported"].get(attribute, {}).get("value")
 
     async def test_cars_charge_under_a_limit_that_ends_above_safe_states_that_fit_the_connection(self) -> None:
         url = self.start_connector()
@@ -102,6 +104,31 @@ class Ocpp(OnCluster, unittest.IsolatedAsyncioTestCase):
         self.assertIn("Inoperative", (await send("set_availability available=false", "ChangeAvailability")).values())
         self.assertIn((await send("reset", "Reset"))["type"], ["Soft", "Immediate"])
 
+    async def test_a_tx_profile_follows_each_session_and_a_release_leaves_the_safe_state(self) -> None:
+        url = self.start_connector()
+        for station in self.stations:
+            station.accepts = lambda profile: profile["charging_profile_purpose"] == "TxProfile"
+            await self.enterAsyncContext(station.connected(url))
+            await station.boot(now())
+            await self.kvarter(f"twin set {charger(station)} chargingLimit=6900 --priority default")
+            for hour in (2, 1):
+                station.schedules.clear()
+                await station.start(now() - hour * HOUR, CARD, 0)
+                await self.until(lambda it=station: it.limit_w() == 6_900)
+            await self.kvarter(f"twin release {charger(station)} chargingLimit --priority default")
+            await self.until(lambda it=station: it.limit_w() == 4_140)
+            await self.until(lambda it=station: "chargingLimit" not in json.dumps(self.twin(it).get("releases")))
+
+    async def test_a_fault_of_the_whole_station_raises_an_alarm_with_its_code(self) -> None:
+        kind = await self.kvarter("kind get ev_charger --yaml")
+        (self.data / "kind.yaml").write_text(kind.replace("Faulted for 10m", "Faulted"), encoding="utf-8")
+        await self.kvarter(f"kind put {self.data}/kind.yaml")
+        station = await self.enterAsyncContext(self.stations[0].connected(self.start_connector()))
+        await station.boot(now())
+        fault = {"status": "Faulted", "error_code": "GroundFailure", "vendor_error_code": "E7"}
+        await station.call("StatusNotification", connector_id=0, **fault)
+        await self.until(lambda: "GroundFailure, E7" in self.ask("alarm", "list", "--json"))
+
     async def test_sessions_from_days_offline_are_stored_once_across_a_crash(self) -> None:
         begin = now() - timedelta(days=3)
         url = self.start_connector()
@@ -126,6 +153,7 @@ class Ocpp(OnCluster, unittest.IsolatedAsyncioTestCase):
             for _ in range(2):
                 await station.stop(begin + 3 * HOUR, 9_900)
             self.assertEqual(self.reported(station, "powerActiveImport"), 0)
+            self.assertEqual(self.reported(station, "energyActiveImportRegister"), 9.9)
             export = await self.kvarter(f"twin list --kind charging_session --where station={station.name} --csv")
             rows = csv.DictReader(re.sub(r" [\[(]kWh[\])]", "", export).splitlines())
             self.assertEqual(

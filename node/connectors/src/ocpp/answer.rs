@@ -1,18 +1,23 @@
 //! Answers the calls of a station, each after the commit of its readings and its session.
 
+use std::collections::BTreeSet;
+
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Twin, Value};
 use serde_json::{Value as Json, json};
 use tokio::sync::mpsc;
 
+use super::clock::Arrival;
+use super::fault::{ErrorChange, FAULTED};
 use super::frame::{self, OcppVersion};
 use super::link::{StationCall, StationLink};
+use super::meter::MeterSample;
 use super::outlet::{ChargingNeeds, OutletReport};
 use super::records::TokenStatus;
 use super::request::StationRequest;
 use super::session::{ChargingSession, Stage, Transaction};
 use super::{call, station};
-use crate::observation::{Message, Observation, Refusal};
+use crate::observation::{Message, Observation, Refusal, listed};
 
 const HEARTBEAT_S: u32 = 240;
 
@@ -20,7 +25,8 @@ impl StationLink {
     /// Runs until the connector stops.
     pub(super) async fn answer_all(&self, mut calls: mpsc::Receiver<StationCall>) -> anyhow::Result<()> {
         while let Some(Some(call)) = self.central.stop.run_until_cancelled(calls.recv()).await {
-            let request = match StationRequest::parse(&call.action, &call.payload, Timestamp::now()) {
+            let lead_before = self.station.state().clock.lead;
+            let request = match StationRequest::parse(&call.action, &call.payload, self.arrival(&call)) {
                 Ok(request) => request,
                 Err(error) => {
                     self.refuse(&call.id, &error).await?;
@@ -28,18 +34,38 @@ impl StationLink {
                 }
             };
             let is_boot = matches!(request, StationRequest::Boot);
+            let may_change_transaction =
+                matches!(&request, StationRequest::Transaction(message, _) if message.stage != Stage::Updated);
             match Box::pin(self.answer(request)).await {
                 Ok(result) => self.send(&frame::result(&call.id, &result)).await?,
                 // No answer, as in an outage: after a few errors, the station would discard its message.
                 Err(error) => self.central.health.count_refused(&self.id, &format!("{error:#}")),
             }
             if is_boot {
-                self.station.state().has_booted = true;
+                self.station.state().on_boot();
+            }
+            // A `TxProfile` has to follow the result that gives the transaction its id.
+            if is_boot || may_change_transaction || self.station.state().clock.lead != lead_before {
                 self.station.changed.notify_one();
             }
             self.answered.notify_one();
         }
         Ok(())
+    }
+
+    fn arrival(&self, call: &StationCall) -> Arrival {
+        if self.central.arguments.simulated_time {
+            return Arrival::uncorrected(Timestamp::now());
+        }
+        let clock = &mut self.station.state().clock;
+        let lead_before = clock.lead;
+        let arrival = clock.on_call(&call.action, &call.payload, Timestamp::now());
+        if arrival.is_corrected() && clock.lead != lead_before {
+            let lead_min = clock.lead.as_mins();
+            let notice = format!("that of {} is off by {lead_min} minutes, so its times are corrected", self.id);
+            self.central.health.keep_notice("wrong clocks", &notice);
+        }
+        arrival
     }
 
     async fn answer(&self, request: StationRequest) -> anyhow::Result<Json> {
@@ -53,12 +79,16 @@ impl StationLink {
                 json!({ "currentTime": now() })
             }
             StationRequest::Authorize { token } => self.token_result(self.authorize(&token).await?),
-            StationRequest::Report { outlet, report, result } => {
-                self.report(outlet, report).await?;
+            StationRequest::Reports { reports, result } => {
+                for (outlet, report) in reports {
+                    match outlet {
+                        0 => self.report_for_station(report).await?,
+                        _ => self.report(outlet, report).await?,
+                    }
+                }
                 result
             }
             StationRequest::Transaction(message, report) => self.transact(&message, report).await?,
-            StationRequest::Notification { result } => result,
         })
     }
 
@@ -81,37 +111,75 @@ impl StationLink {
         }
     }
 
+    /// The station as a whole has no twin, so its errors go to each outlet. Every station has an outlet 1.
+    async fn report_for_station(&self, mut report: OutletReport) -> anyhow::Result<()> {
+        if !std::mem::take(&mut report.samples).is_empty() {
+            self.central.health.count_refused(&self.id, "the station's main meter, connector 0, has no twin");
+        }
+        let mut outlets: Vec<_> = self.station.twins().into_keys().collect();
+        let has_error = report.status == Some(FAULTED) || report.error.as_ref().is_some_and(ErrorChange::is_error);
+        if outlets.is_empty() && has_error {
+            outlets.push(1);
+        }
+        let has_status = report.status.is_some();
+        let OutletReport { time, status, error, .. } = report;
+        let report = OutletReport { time, status, error, is_of_station: true, ..OutletReport::default() };
+        for outlet in outlets {
+            self.report(outlet, report.clone()).await?;
+        }
+        self.station.state().has_new_errors |= has_status;
+        Ok(())
+    }
+
     /// Returns after the commit. The first report of an outlet registers its twin.
     pub(super) async fn report(&self, number: u32, report: OutletReport) -> anyhow::Result<()> {
-        if number == 0 {
-            if report.status == Some("Faulted") {
-                self.central.health.note(format_args!("{} reports a fault of the whole station", self.id));
-            }
-            return Ok(());
-        }
+        self.restore(number).await?;
+        self.name_unused(&report.samples);
         let observations = self.observe(number, report);
         let message = Message { origin: self.id.clone(), bytes: 0, observations };
         let outcome = self.central.intake.submit(message).await.await?;
         if let Some(twin) = outcome.device
-            && self.station.state().outlets.entry(number).or_default().twin.replace(twin).is_none()
+            && self.station.state().outlet(number).twin.replace(twin).is_none()
         {
             self.station.changed.notify_one();
         }
         Ok(())
     }
 
+    /// Nearly every station sends some, so its message does not count as refused.
+    fn name_unused(&self, samples: &[MeterSample]) {
+        let unused: BTreeSet<_> = samples.iter().flat_map(|sample| sample.unused.iter().copied()).collect();
+        if unused.is_empty() {
+            return;
+        }
+        let notice = format!("a charger has no attribute for {}", listed(unused.into_iter()));
+        self.central.health.keep_notice("measurands that are not stored", &notice);
+    }
+
+    /// Lets an outlet go on from its twin, so that its counter and its errors outlast a restart of the connector.
+    async fn restore(&self, number: u32) -> anyhow::Result<()> {
+        if self.station.state().outlet(number).is_restored {
+            return Ok(());
+        }
+        let twin = match self.station.twins().remove(&number) {
+            Some(name) => self.central.records.twin(&name).await?,
+            None => self.central.records.charger(&station::address(&self.id, number).id).await?,
+        };
+        self.station.state().restore(number, &twin.unwrap_or_default());
+        Ok(())
+    }
+
     fn observe(&self, number: u32, report: OutletReport) -> Vec<Result<Observation, Refusal>> {
         let address = station::address(&self.id, number);
         let mut state = self.station.state();
-        let outlet = state.outlets.entry(number).or_default();
+        let outlet = state.outlet(number);
         let now = Timestamp::now();
         if self.central.arguments.simulated_time {
             // With the time of the last power, a lower limit would seem to be exceeded.
-            let delay = SignedDuration::from_millis(report.limit_w.is_some().into());
+            let delay = SignedDuration::from_millis(report.limit.is_some().into());
             return outlet.observe(&address, report, outlet.observed.map_or(now, |last| last + delay));
         }
-        let restated = outlet.restate(&report, now);
-        restated.into_iter().chain([report]).flat_map(|report| outlet.observe(&address, report, now)).collect()
+        outlet.observe_live(&address, report, now)
     }
 
     /// The session is stored last. If it has the message, so have the readings.
@@ -128,12 +196,18 @@ impl StationLink {
         let mut session = before.clone();
         session.apply(message, status.map(|status| status == TokenStatus::Accepted), Timestamp::now());
         let is_repeat = message.stage != Stage::Updated && session == before;
-        if let Some(outlet) = session.outlet()
-            && !is_repeat
-        {
-            let report = self.follow_session(outlet, &before, &session, report).await?;
-            self.report(outlet, report).await?;
-            session.fill("charger", self.station.twins().get(&outlet).map(|twin| twin.short()));
+        match session.outlet().filter(|outlet| *outlet > 0) {
+            _ if is_repeat => {}
+            Some(outlet) => {
+                let report = self.follow_session(outlet, &before, &session, report).await?;
+                self.report(outlet, report).await?;
+                session.fill("charger", self.station.twins().get(&outlet).map(|twin| twin.short()));
+            }
+            None if report.samples.iter().any(MeterSample::has_values) => {
+                let refusal = "a transaction has named no connector, so its meter readings are only in its session";
+                self.central.health.count_refused(&self.id, refusal);
+            }
+            None => {}
         }
         if session != before {
             self.central.records.store(&self.id, &session).await?;
@@ -156,14 +230,15 @@ impl StationLink {
         session: &ChargingSession,
         mut report: OutletReport,
     ) -> anyhow::Result<OutletReport> {
+        report.transaction = Some(session.id().to_owned());
+        report.begins_transaction = before.outlet().is_none();
+        report.ends_transaction = session.has_ended();
         if session.has_ended() {
-            report.transaction = Some(String::new());
             let twin = self.twin(outlet).await?;
             if twin.value("energyNeeded").or(twin.value("departureTime")).is_some() {
                 report.needs = Some(ChargingNeeds { energy_wh: Some(0.0), departure: Some(Timestamp::UNIX_EPOCH) });
             }
-        } else if before.outlet().is_none() {
-            report.transaction = Some(session.id().to_owned());
+        } else if report.begins_transaction {
             // A station that loses its power may never end the session before.
             if let Some(earlier) = transaction_at(&self.twin(outlet).await?).filter(|id| *id != session.id()) {
                 let mut abandoned = self.central.records.session(&self.id, earlier).await?;

@@ -67,6 +67,29 @@ impl Frame {
     }
 }
 
+/// What can still be read of a frame that [`Frame::parse`] refuses.
+#[derive(Debug, PartialEq)]
+pub(super) enum BrokenFrame {
+    /// With the id for its error, which is -1 if it has none.
+    Call(Json),
+    Reply(String),
+}
+
+impl BrokenFrame {
+    pub(super) fn read(bytes: &[u8]) -> Self {
+        let text = String::from_utf8_lossy(bytes);
+        let head = text.trim_start().strip_prefix('[').and_then(|rest| rest.split_once(','));
+        let (sort, rest) = head.unwrap_or_default();
+        let id = serde_json::Deserializer::from_str(rest).into_iter::<Json>().next().and_then(Result::ok);
+        let id = id.unwrap_or_default();
+        match (sort.trim().parse::<u64>(), values::text(&id)) {
+            (Ok(CALL_RESULT | CALL_ERROR), Some(id)) => Self::Reply(id),
+            (Ok(_), Some(_)) => Self::Call(id),
+            _ => Self::Call("-1".into()),
+        }
+    }
+}
+
 pub(super) fn call(id: &str, action: &str, payload: &Json) -> Json {
     json!([CALL, id, action, payload])
 }

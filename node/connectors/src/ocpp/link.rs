@@ -17,7 +17,7 @@ use tokio_tungstenite::tungstenite::{Error, Message};
 
 use super::Central;
 use super::admission::Handshake;
-use super::frame::{self, CallError, Frame, OcppVersion};
+use super::frame::{self, BrokenFrame, CallError, Frame, OcppVersion};
 use super::presence::Pings;
 use super::station::Station;
 use super::steering::Steering;
@@ -34,8 +34,8 @@ const FRAMES_QUEUED: usize = 8;
 
 type WebSocket = WebSocketStream<TokioIo<Upgraded>>;
 
-/// The id of a call of the connector, with its result or the code of its error.
-pub(super) type CallReply = (String, Result<Json, String>);
+/// The id of a call of the connector, with its result or the code of its error. `None`: the reply is broken.
+pub(super) type CallReply = (String, Option<Result<Json, String>>);
 
 pub(super) struct StationCall {
     pub(super) id: Json,
@@ -111,15 +111,22 @@ impl StationLink {
             if !message.is_text() && !message.is_binary() {
                 continue;
             }
-            match Frame::parse(&message.into_data()) {
+            let bytes = message.into_data();
+            match Frame::parse(&bytes) {
                 Ok(Frame::Call { id, action, payload }) => calls.send(StationCall { id, action, payload }).await?,
                 Ok(Frame::Reply { id, result }) => {
                     // The queue is full only of replies that nobody waits for.
-                    drop(replies.try_send((id, result)));
+                    drop(replies.try_send((id, Some(result))));
                     // A station may close at once after it has accepted a reset. Its reply counts first.
                     tokio::task::yield_now().await;
                 }
-                Err(refusal) => self.refuse(&"-1".into(), &CallError::Malformed(refusal)).await?,
+                Err(refusal) => match BrokenFrame::read(&bytes) {
+                    BrokenFrame::Call(id) => self.refuse(&id, &CallError::Malformed(refusal)).await?,
+                    BrokenFrame::Reply(id) => {
+                        self.central.health.count_refused(&self.id, &format!("an answer is broken: {refusal}"));
+                        drop(replies.try_send((id, None)));
+                    }
+                },
             }
         }
     }

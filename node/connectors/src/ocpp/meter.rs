@@ -1,62 +1,108 @@
-//! Reads the meter values and the times of both versions. Pure.
+//! Reads the meter values of both versions. Pure.
 
 use std::collections::BTreeMap;
 
-use jiff::civil::DateTime;
-use jiff::tz::Offset;
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use serde_json::Value as Json;
 
-use crate::observation::{Refusal, quoted};
+use super::clock::Arrival;
+use crate::observation::{Refusal, listed, quoted};
 use crate::values;
 
 pub(super) const POWER: &str = "Power.Active.Import";
 /// The measurand of a value that names none.
 const REGISTER: &str = "Energy.Active.Import.Register";
-/// The start of 2015. A clock that was never set begins in 1970 or 2000.
-const EARLIEST: Timestamp = Timestamp::constant(1_420_070_400, 0);
-/// A clock that is further ahead is wrong, as when local time is sent as UTC.
-const CLOCK_LEAD: SignedDuration = SignedDuration::from_mins(5);
+const CURRENT: &str = "Current.Import";
+const CHARGE: &str = "SoC";
+const SIGNED: &str = "SignedData";
+/// The other measurands of both standards. The kind has no attributes for them.
+const UNUSED: [&str; 23] = [
+    "Current.Export",
+    "Current.Offered",
+    "Energy.Active.Export.Interval",
+    "Energy.Active.Export.Register",
+    "Energy.Active.Import.Interval",
+    "Energy.Active.Net",
+    "Energy.Apparent.Export",
+    "Energy.Apparent.Import",
+    "Energy.Apparent.Net",
+    "Energy.Reactive.Export.Interval",
+    "Energy.Reactive.Export.Register",
+    "Energy.Reactive.Import.Interval",
+    "Energy.Reactive.Import.Register",
+    "Energy.Reactive.Net",
+    "Frequency",
+    "Power.Active.Export",
+    "Power.Factor",
+    "Power.Offered",
+    "Power.Reactive.Export",
+    "Power.Reactive.Import",
+    "RPM",
+    "Temperature",
+    "Voltage",
+];
+const NEUTRAL: &str = "N";
+const PHASES: [&str; 7] = ["L1", "L2", "L3", "L1-N", "L2-N", "L3-N", NEUTRAL];
 
 /// What an outlet has measured at one time.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct MeterSample {
     pub(super) time: Option<Timestamp>,
+    pub(super) context: SampleContext,
     pub(super) register_wh: Option<f64>,
     pub(super) power_w: Option<f64>,
     /// Of the phase with the highest load.
     pub(super) current_a: Option<f64>,
     pub(super) charge_percent: Option<f64>,
-    /// It is from the start of its transaction.
-    pub(super) is_begin: bool,
+    /// Measurands of the standards that it had beside these.
+    pub(super) unused: Vec<&'static str>,
     pub(super) refusals: Vec<Refusal>,
 }
 
-/// A time without an offset is UTC.
-pub(super) fn timestamp(json: &Json) -> Option<Timestamp> {
-    let text = json.as_str()?.trim();
-    text.parse().ok().or_else(|| Offset::UTC.to_timestamp(text.parse::<DateTime>().ok()?).ok())
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum SampleContext {
+    /// From the start of its transaction, although it may come with any message, and with that message's time.
+    Begin,
+    #[default]
+    Periodic,
+    /// Listed in the end of its transaction. It may have arrived before.
+    Recapitulated,
+    /// The final reading of its transaction.
+    End,
 }
 
-/// The `timestamp` of `object`, unless the station's clock is wrong.
-pub(super) fn time_of(object: &Json, now: Timestamp) -> Option<Timestamp> {
-    timestamp(&object["timestamp"]).filter(|time| (EARLIEST..now + CLOCK_LEAD).contains(time))
+impl MeterSample {
+    pub(super) fn has_values(&self) -> bool {
+        self.register_wh.or(self.power_w).or(self.current_a).or(self.charge_percent).is_some()
+    }
+
+    pub(super) fn keep_only_register(&mut self) {
+        self.power_w = None;
+        self.current_a = None;
+        self.charge_percent = None;
+    }
 }
 
-/// Oldest first.
-pub(super) fn samples(meter_values: &Json, now: Timestamp) -> Vec<MeterSample> {
+/// Those from the start of the transaction first, and then the oldest.
+pub(super) fn samples(meter_values: &Json, arrival: Arrival) -> Vec<MeterSample> {
     let mut samples = Vec::new();
     for meter_value in elements(meter_values) {
-        let of_outlet = elements(&meter_value["sampledValue"]).filter(|value| is_usable(value));
-        // The end of a transaction may have the first and the last reading under one time.
-        let (first, others): (Vec<_>, Vec<_>) = of_outlet.partition(|value| value["context"] == "Transaction.Begin");
-        for (values, is_begin) in [(first, true), (others, false)] {
-            if !values.is_empty() {
-                samples.push(MeterSample { time: time_of(meter_value, now), is_begin, ..sample(&values) });
-            }
+        let given = elements(&meter_value["sampledValue"]).filter(|value| value["value"] != "");
+        let (first, others): (Vec<_>, Vec<_>) = given.partition(|value| has_context(value, "Transaction.Begin"));
+        let (last, others): (Vec<_>, Vec<_>) =
+            others.into_iter().partition(|value| has_context(value, "Transaction.End"));
+        let groups =
+            [(first, SampleContext::Begin), (others, SampleContext::Periodic), (last, SampleContext::Periodic)];
+        for (values, context) in groups.into_iter().filter(|(values, _)| !values.is_empty()) {
+            samples.push(MeterSample { time: arrival.time_of(meter_value), context, ..sample(&values) });
         }
     }
-    samples.sort_by_key(|sample| sample.time);
+    if !samples.iter().any(MeterSample::has_values) {
+        for sample in samples.iter_mut().filter(|sample| !sample.unused.is_empty()) {
+            sample.refusals.push(format!("a charger has no attribute for {}", listed(sample.unused.iter().copied())));
+        }
+    }
+    samples.sort_by_key(|sample| (sample.context, sample.time));
     samples
 }
 
@@ -64,12 +110,34 @@ fn elements(array: &Json) -> impl Iterator<Item = &Json> {
     array.as_array().into_iter().flatten()
 }
 
-fn is_usable(value: &Json) -> bool {
-    value["value"] != "" && value["format"] != "SignedData" && value["phase"] != "N"
+fn has_context(value: &Json, context: &str) -> bool {
+    value["context"].as_str().is_some_and(|stated| stated.eq_ignore_ascii_case(context))
+}
+
+/// The phase is empty for a total. Some stations append it to the measurand.
+fn measurand_and_phase(value: &Json) -> (&str, String) {
+    if value["format"] == SIGNED {
+        return (SIGNED, String::new());
+    }
+    let stated = value["measurand"].as_str().map(str::trim).filter(|name| !name.is_empty()).unwrap_or(REGISTER);
+    let is_phase = |suffix: &str| PHASES.iter().any(|phase| phase.eq_ignore_ascii_case(suffix));
+    let appended = stated.rsplit_once(['.', '_', ' ']).filter(|(_, suffix)| is_phase(suffix));
+    let (measurand, phase) = appended.unwrap_or((stated, value["phase"].as_str().unwrap_or_default()));
+    (measurand, phase.to_ascii_uppercase().trim_end_matches("-N").to_owned())
 }
 
 fn sample(values: &[&Json]) -> MeterSample {
     let mut refusals = Vec::new();
+    let mut unused = Vec::new();
+    for (measurand, _) in values.iter().map(|value| measurand_and_phase(value)) {
+        let is_it = |known: &&str| known.eq_ignore_ascii_case(measurand);
+        if let Some(known) = UNUSED.into_iter().chain([SIGNED]).find(is_it) {
+            unused.push(known);
+        } else if ![REGISTER, POWER, CURRENT, CHARGE].iter().any(is_it) {
+            refusals.push(format!("the measurand {} is not known", quoted(measurand)));
+        }
+    }
+    unused.dedup();
     let mut read = |measurand: &str, unit: &str, join: fn(f64, f64) -> f64| {
         total(values, measurand, unit, join).unwrap_or_else(|refusal| {
             refusals.push(format!("{measurand}: {refusal}"));
@@ -79,23 +147,24 @@ fn sample(values: &[&Json]) -> MeterSample {
     MeterSample {
         register_wh: read(REGISTER, "wh", std::ops::Add::add),
         power_w: read(POWER, "w", std::ops::Add::add),
-        current_a: read("Current.Import", "a", f64::max),
-        charge_percent: read("SoC", "percent", f64::max),
+        current_a: read(CURRENT, "a", f64::max),
+        charge_percent: read(CHARGE, "percent", f64::max),
+        unused,
         refusals,
         ..MeterSample::default()
     }
 }
 
-/// The value without a phase, or else those of the phases joined.
+/// The value without a phase, or else those of the phases joined. With one phase, the neutral conductor has its load.
 fn total(values: &[&Json], measurand: &str, unit: &str, join: fn(f64, f64) -> f64) -> Result<Option<f64>, Refusal> {
-    let is_wanted = |value: &&&Json| value["measurand"].as_str().unwrap_or(REGISTER).eq_ignore_ascii_case(measurand);
+    let is_wanted = |value: &&&Json| measurand_and_phase(value).0.eq_ignore_ascii_case(measurand);
     let (inlet, outlet): (Vec<&Json>, _) = values.iter().filter(is_wanted).partition(|it| it["location"] == "Inlet");
     let mut by_phase = BTreeMap::new();
     for value in if outlet.is_empty() { inlet } else { outlet } {
-        let phase = value["phase"].as_str().unwrap_or_default().trim_end_matches("-N");
-        by_phase.insert(phase, in_unit(value, unit)?);
+        by_phase.insert(measurand_and_phase(value).1, in_unit(value, unit)?);
     }
-    Ok(by_phase.remove("").or_else(|| by_phase.into_values().reduce(join)))
+    let neutral = by_phase.remove(NEUTRAL);
+    Ok(by_phase.remove("").or_else(|| by_phase.into_values().reduce(join)).or(neutral))
 }
 
 fn in_unit(value: &Json, unit: &str) -> Result<f64, Refusal> {
@@ -108,5 +177,6 @@ fn in_unit(value: &Json, unit: &str) -> Result<f64, Refusal> {
         _ => return Err(format!("its unit {} does not fit", quoted(stated))),
     };
     let exponent = values::number(&value["unitOfMeasure"]["multiplier"]).unwrap_or_default();
-    Ok(number * factor * 10_f64.powf(exponent))
+    let scaled = number * factor * 10_f64.powf(exponent);
+    if scaled.is_finite() { Ok(scaled) } else { Err(format!("{} is too large", values::shown(&value["value"]))) }
 }

@@ -1,33 +1,52 @@
 //! Turns what a station says about an outlet into the readings of its twin. Pure.
 
+use std::time::SystemTime;
+
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::DeviceName;
+use kvarter_api::v1::{Twin, Value};
 use serde_json::Value as Json;
 
 use super::CHARGER_KIND;
-use super::meter::MeterSample;
+use super::counter::{Count, Counter, Occasion};
+use super::fault::{ErrorChange, FAULTED, OutletErrors};
+use super::meter::{MeterSample, SampleContext};
 use super::presence::OFFLINE;
 use crate::observation::{Address, Field, Observation, Refusal};
 use crate::values;
 
 pub(super) const IDLE: &str = "Idle";
-/// A state that has not changed is reported again after this time, so that it does not become stale.
+const STATUS: &str = "connectorStatus";
+const STATE: &str = "chargingState";
+const TRANSACTION: &str = "transactionId";
+const REGISTER: &str = "energyActiveImportRegister";
+const OFFSETS: &str = "meterOffsets";
+const ERROR_CODE: &str = "errorCode";
+const WARNING: &str = "warning";
+
+/// A state is reported again when it is this old, so that it does not become stale.
 const RESTATE_PAUSE: SignedDuration = SignedDuration::from_mins(3);
 /// It gets a time that is this much earlier, so that a change which is on its way is newer.
 const RESTATE_LAG: SignedDuration = SignedDuration::from_secs(30);
+const MILLISECOND: SignedDuration = SignedDuration::from_millis(1);
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct OutletReport {
     /// `None`: it has none that can be believed.
     pub(super) time: Option<Timestamp>,
+    /// `status` and `error` are those of the station as a whole.
+    pub(super) is_of_station: bool,
     pub(super) status: Option<&'static str>,
+    pub(super) error: Option<ErrorChange>,
     /// The plug that has this status. An EVSE may have several, of which one is used at a time.
     pub(super) plug: Option<u32>,
     pub(super) state: Option<String>,
-    /// Empty: it has ended.
+    /// The id of the transaction that it is about.
     pub(super) transaction: Option<String>,
+    pub(super) begins_transaction: bool,
+    pub(super) ends_transaction: bool,
     pub(super) needs: Option<ChargingNeeds>,
-    pub(super) limit_w: Option<f64>,
+    pub(super) limit: Option<AcceptedLimit>,
     /// Its twin says that the station is offline.
     pub(super) has_returned: bool,
     pub(super) samples: Vec<MeterSample>,
@@ -40,29 +59,49 @@ pub(super) struct ChargingNeeds {
     pub(super) departure: Option<Timestamp>,
 }
 
+#[derive(Clone, Copy, Debug)]
+pub(super) struct AcceptedLimit {
+    pub(super) power_w: f64,
+    /// The station ends it without the connector.
+    pub(super) expires: bool,
+}
+
 #[derive(Default)]
 pub(super) struct Outlet {
     /// `None` until a reading was taken.
     pub(super) twin: Option<DeviceName>,
+    /// It goes on from what its twin had.
+    pub(super) is_restored: bool,
     pub(super) occupied_plug: Option<u32>,
+    /// The id of the running one.
+    pub(super) transaction: Option<String>,
+    pub(super) errors: OutletErrors,
     /// The time of the last reading.
     pub(super) observed: Option<Timestamp>,
-    register_wh: Option<f64>,
+    counter: Counter,
+    counted_wh: Option<f64>,
     measures_current: bool,
     /// What the car still needs, if it has said so.
     needed_wh: Option<f64>,
     last_change: Option<StateChange>,
-    standing: Option<StandingState>,
+    standing: StandingState,
+    bookkeeping: Bookkeeping,
 }
 
-/// The last state, with its time by the station's clock, and by the connector's.
+/// The present status and state. Stations report them only when they change.
+#[derive(Default)]
 struct StandingState {
+    /// Without regard to a fault of the whole station.
     status: Option<&'static str>,
     state: Option<String>,
     /// When `state` began, by the station's clock.
     since: Option<Timestamp>,
-    stated: Timestamp,
-    arrived: Timestamp,
+    /// The time of the twin's newest status or state.
+    stored: Option<Timestamp>,
+    /// The twin has another state with a newer time.
+    is_overtaken: bool,
+    /// A station that has returned has until then to say what has changed.
+    unconfirmed_until: Option<Timestamp>,
 }
 
 struct StateChange {
@@ -71,97 +110,131 @@ struct StateChange {
     fields: Vec<Field>,
 }
 
-impl StandingState {
-    fn advance(&mut self, now: Timestamp) {
-        self.stated += now.duration_since(self.arrived);
-        self.arrived = now;
-    }
-
-    /// After an outage, a station may send its present status before the transactions that it has queued. These replace
-    /// no newer state, and do not turn the clock back.
-    fn follow(&mut self, report: &OutletReport, now: Timestamp) {
-        let time = report.time.unwrap_or(now);
-        let may_be_queued = report.status.is_none();
-        self.advance(now);
-        self.stated = if may_be_queued { self.stated.max(time) } else { time };
-        self.status = report.status.or(self.status);
-        if report.state.is_some() && (!may_be_queued || self.since <= Some(time)) {
-            self.state.clone_from(&report.state);
-            self.since = Some(time);
-        }
-    }
+/// What the twin has of the attributes whose last value has to count, whatever the station's clock says.
+#[derive(Default)]
+struct Bookkeeping {
+    time: Option<Timestamp>,
+    transaction: Option<String>,
+    error_code: String,
+    is_warning: bool,
+    offsets: Option<Json>,
 }
 
 impl Outlet {
-    /// Gives a station that returns the time to say what has changed, before its old state is restated.
-    pub(super) fn reconnect(&mut self, now: Timestamp) {
-        if let Some(standing) = self.standing.as_mut().filter(|standing| standing.arrived + RESTATE_PAUSE <= now) {
-            standing.advance(now - RESTATE_PAUSE + RESTATE_LAG);
+    /// Only the first call counts. `has_new_errors`: the station has booted or reported its own status meanwhile.
+    pub(super) fn restore(&mut self, twin: &Twin, has_new_errors: bool) {
+        if std::mem::replace(&mut self.is_restored, true) {
+            return;
         }
+        let text = |name| twin.value(name).and_then(Value::text).unwrap_or_default();
+        let time = |name: &str| {
+            let reported = twin.reported.iter().find(|reported| reported.attribute == name)?;
+            Timestamp::try_from(SystemTime::try_from(reported.observe_time?).ok()?).ok()
+        };
+        self.transaction = Some(text(TRANSACTION).to_owned()).filter(|id| !id.is_empty());
+        self.counted_wh = twin.value(REGISTER).and_then(Value::number).map(|kwh| kwh * 1e3);
+        let newest = self.counted_wh.zip(time(REGISTER)).map(|(wh, time)| Count { wh, time });
+        self.counter = Counter::restored(newest, text(OFFSETS), self.transaction.is_some());
+        self.standing.stored = time(STATUS).max(time(STATE));
+        if !has_new_errors && twin.value(STATUS).or(twin.value(ERROR_CODE)).is_some() {
+            self.errors = OutletErrors::restored(text(ERROR_CODE), text(STATUS) == FAULTED);
+        }
+        self.bookkeeping = Bookkeeping {
+            time: [TRANSACTION, ERROR_CODE, WARNING, OFFSETS].into_iter().filter_map(time).max(),
+            transaction: self.transaction.clone(),
+            error_code: text(ERROR_CODE).to_owned(),
+            is_warning: twin.value(WARNING) == Some(&true.into()),
+            offsets: self.counter.offsets(),
+        };
+    }
+
+    pub(super) fn reconnect(&mut self, now: Timestamp) {
+        self.standing.unconfirmed_until = Some(now + RESTATE_LAG);
     }
 
     pub(super) fn has_state(&self) -> bool {
-        self.standing.is_some()
+        self.standing.status.is_some() || self.standing.state.is_some()
     }
 
-    /// Call it with each sign of life. Stations report a state only when it changes, so this returns the last one when
-    /// it is due again. Its time continues the station's clock, however wrong that is.
-    pub(super) fn restate(&mut self, report: &OutletReport, now: Timestamp) -> Option<OutletReport> {
-        if (report.status.is_some() || report.state.is_some()) && self.follow_plug(report) {
-            let stated = report.time.unwrap_or(now);
-            let first = StandingState { status: None, state: None, since: None, stated, arrived: now };
-            self.standing.get_or_insert(first).follow(report, now);
+    /// For a sign of life: also confirms the present state, if the twin has it only with an old time.
+    pub(super) fn observe_live(
+        &mut self,
+        address: &Address,
+        report: OutletReport,
+        now: Timestamp,
+    ) -> Vec<Result<Observation, Refusal>> {
+        // Queued meter values may follow the other reports.
+        let confirms_power = report.status.is_some() || (report.state.is_none() && report.samples.is_empty());
+        let mut observations = self.observe(address, report, now);
+        let is_old = self.standing.stored.is_some_and(|stored| stored + RESTATE_PAUSE <= now);
+        let is_confirmed = self.standing.unconfirmed_until.is_none_or(|until| until <= now);
+        if self.has_state() && (self.standing.is_overtaken || (is_old && is_confirmed)) {
+            let time = after(self.standing.stored, now - RESTATE_LAG);
+            self.standing.stored = Some(time);
+            self.standing.is_overtaken = false;
+            let mut fields = self.state_fields(self.standing.status, self.standing.state.as_deref());
+            if confirms_power {
+                fields.extend(self.idle_fields(self.standing.state.as_deref()));
+            }
+            observations.push(Ok(observation(address, time, fields)));
         }
-        let standing = self.standing.as_mut().filter(|standing| standing.arrived + RESTATE_PAUSE <= now)?;
-        standing.advance(now);
-        let time = Some(standing.stated - RESTATE_LAG);
-        Some(OutletReport {
-            time,
-            status: standing.status,
-            state: standing.state.clone(),
-            plug: self.occupied_plug,
-            ..OutletReport::default()
-        })
+        observations
     }
 
     /// What has no time gets `now`.
     pub(super) fn observe(
         &mut self,
         address: &Address,
-        report: OutletReport,
+        mut report: OutletReport,
         now: Timestamp,
     ) -> Vec<Result<Observation, Refusal>> {
-        if !self.follow_plug(&report) {
-            return Vec::new();
-        }
         let stated = report.time.unwrap_or(now);
-        let changed = self.change(&report);
-        let mut timed = vec![(self.order(stated, &changed), changed)];
-        if let Some(limit_w) = report.limit_w {
-            timed.push((
-                stated,
-                present([("chargingLimit", Some(limit_w.into())), ("limitExpires", Some(true.into()))]),
-            ));
+        let mut timed = Vec::new();
+        let mut refusals = Vec::new();
+        if report.is_of_station {
+            timed.extend(self.follow_station(&report, stated));
+        } else if self.follow_plug(&report) {
+            self.errors.own.follow(report.status, report.error.as_ref());
+            timed.push(self.change(&report, stated));
+        }
+        if let Some(AcceptedLimit { power_w, expires }) = report.limit {
+            timed.push((stated, vec![Field::new("chargingLimit", power_w), Field::new("limitExpires", expires)]));
         }
         if report.has_returned {
             timed.push((now, vec![Field::new(OFFLINE, false)]));
         }
-        let mut observations = Vec::new();
-        for sample in report.samples {
-            timed.push((sample.time.unwrap_or(now), self.measure(&sample)));
-            observations.extend(sample.refusals.into_iter().map(Err));
+        if report.begins_transaction {
+            self.transaction.clone_from(&report.transaction);
+            self.counter.begin(stated);
         }
-        for (time, fields) in timed.into_iter().filter(|(_, fields)| !fields.is_empty()) {
-            self.observed = Some(time);
-            observations.push(Ok(Observation {
-                address: address.clone(),
-                kind: Some(CHARGER_KIND.to_owned()),
-                time: Some(time),
-                fields,
-                ..Observation::default()
-            }));
+        let is_foreign = self.transaction.is_some() && report.transaction != self.transaction;
+        let has_later_sample = report.samples.iter().any(|sample| sample.context != SampleContext::Begin);
+        for mut sample in std::mem::take(&mut report.samples) {
+            refusals.append(&mut sample.refusals);
+            if sample.context == SampleContext::Begin && has_later_sample && !report.begins_transaction {
+                sample.keep_only_register();
+            }
+            let occasion = match sample.context {
+                SampleContext::Begin => Occasion::Begin,
+                SampleContext::Recapitulated if !sample.time.is_some_and(|time| self.counter.lacks(time)) => continue,
+                _ if report.transaction.is_none() => Occasion::Unrelated,
+                _ if is_foreign => Occasion::Foreign,
+                SampleContext::Periodic | SampleContext::Recapitulated => Occasion::Periodic,
+                SampleContext::End => Occasion::End,
+            };
+            timed.extend(self.measure(&sample, occasion, now, &mut refusals));
         }
-        observations
+        if report.ends_transaction && !is_foreign {
+            self.transaction = None;
+            self.counter.end();
+        }
+        // If the connector dies between two commits, the repeated message needs the offsets of its readings.
+        let time = timed.iter().filter(|(_, fields)| !fields.is_empty()).map(|(time, _)| *time).min();
+        timed.insert(0, self.keep_books(time.unwrap_or(stated)));
+        timed.retain(|(_, fields)| !fields.is_empty());
+        self.observed = timed.last().map(|(time, _)| *time).or(self.observed);
+        let observations = timed.into_iter().map(|(time, fields)| Ok(observation(address, time, fields)));
+        observations.chain(refusals.into_iter().map(Err)).collect()
     }
 
     /// Whether the report counts. While one plug is used, the others are unavailable, but the outlet is not.
@@ -175,17 +248,49 @@ impl Outlet {
         true
     }
 
-    fn change(&mut self, report: &OutletReport) -> Vec<Field> {
-        let is_idle = report.state.as_deref() == Some(IDLE);
+    /// A fault of the whole station is one of each outlet, for as long as it lasts.
+    fn follow_station(&mut self, report: &OutletReport, stated: Timestamp) -> Option<(Timestamp, Vec<Field>)> {
+        let was_faulted = self.errors.station.is_faulted;
+        self.errors.station.follow(report.status, report.error.as_ref());
+        if self.errors.station.is_faulted == was_faulted {
+            return None;
+        }
+        let assumed = match (self.errors.own.is_faulted, &self.transaction) {
+            (true, _) => FAULTED,
+            (false, Some(_)) => "Occupied",
+            (false, None) => "Available",
+        };
+        let status = *self.standing.status.get_or_insert(assumed);
+        let time = after(self.standing.stored, stated);
+        self.standing.stored = Some(time);
+        self.standing.unconfirmed_until = None;
+        Some((time, self.state_fields(Some(status), None)))
+    }
+
+    fn change(&mut self, report: &OutletReport, stated: Timestamp) -> (Timestamp, Vec<Field>) {
+        let state = report.state.as_deref();
         let needs = report.needs.unwrap_or_default();
-        self.needed_wh = if is_idle { None } else { needs.energy_wh.or(self.needed_wh) };
-        present([
-            ("connectorStatus", report.status.map(Json::from)),
-            ("chargingState", report.state.clone().map(Json::from)),
-            ("transactionId", report.transaction.clone().map(Json::from)),
+        self.needed_wh = if state == Some(IDLE) { None } else { needs.energy_wh.or(self.needed_wh) };
+        let mut fields = self.state_fields(report.status, state);
+        fields.extend(self.idle_fields(state));
+        fields.extend(present([
             ("energyNeeded", needs.energy_wh.and_then(kilo)),
             ("departureTime", needs.departure.map(|time| time.as_second().into())),
-            // Stations send no meter values after a transaction, so the last ones would stay.
+        ]));
+        let time = self.order(stated, &fields);
+        self.standing.follow(report, time);
+        (time, fields)
+    }
+
+    fn state_fields(&self, status: Option<&str>, state: Option<&str>) -> Vec<Field> {
+        let status = status.map(|own| if self.errors.station.is_faulted { FAULTED } else { own });
+        present([(STATUS, status.map(Json::from)), (STATE, state.map(Json::from))])
+    }
+
+    /// Stations send no meter values after a transaction, so the last ones would stay.
+    fn idle_fields(&self, state: Option<&str>) -> Vec<Field> {
+        let is_idle = state == Some(IDLE);
+        present([
             ("powerActiveImport", is_idle.then(|| 0.into())),
             ("currentImport", (is_idle && self.measures_current).then(|| 0.into())),
         ])
@@ -197,28 +302,113 @@ impl Outlet {
         let stored = match self.last_change.as_ref().filter(|last| last.stated == stated) {
             _ if fields.is_empty() => return stated,
             Some(last) if last.fields == fields => last.stored,
-            Some(last) => last.stored + SignedDuration::from_millis(1),
+            Some(last) => last.stored + MILLISECOND,
             None => stated,
         };
         self.last_change = Some(StateChange { stated, stored, fields: fields.to_vec() });
         stored
     }
 
-    fn measure(&mut self, sample: &MeterSample) -> Vec<Field> {
-        if let (Some(needed_wh), Some(before_wh), Some(now_wh)) = (self.needed_wh, self.register_wh, sample.register_wh)
-        {
-            self.needed_wh = Some((needed_wh - (now_wh - before_wh)).max(0.0));
+    fn measure(
+        &mut self,
+        sample: &MeterSample,
+        occasion: Occasion,
+        now: Timestamp,
+        refusals: &mut Vec<Refusal>,
+    ) -> Vec<(Timestamp, Vec<Field>)> {
+        let mut time = sample.time.unwrap_or(now);
+        let mut timed = Vec::new();
+        if let Some(stated_wh) = sample.register_wh {
+            if occasion != Occasion::Begin
+                && let Some(started) = self.counter.start_from_zero(stated_wh, time)
+            {
+                let start = self.counter.count(0.0, Occasion::Begin, started, now).count;
+                timed.extend(start.map(|count| (count.time, self.count_fields(count))));
+            }
+            let counted = self.counter.count(stated_wh, occasion, time, now);
+            refusals.extend(counted.refusal);
+            if let Some(count) = counted.count {
+                // The counter may have shown that the station's clock is wrong.
+                time = time.max(count.time);
+                timed.push((count.time, self.count_fields(count)));
+            }
         }
         self.measures_current |= sample.current_a.is_some();
-        self.register_wh = sample.register_wh.or(self.register_wh);
-        present([
-            ("energyActiveImportRegister", sample.register_wh.and_then(kilo)),
-            ("energyNeeded", sample.register_wh.and(self.needed_wh).and_then(kilo)),
+        let fields = present([
             ("powerActiveImport", sample.power_w.and_then(values::rounded)),
             ("currentImport", sample.current_a.and_then(values::rounded)),
             ("stateOfCharge", sample.charge_percent.and_then(values::rounded)),
-        ])
+        ]);
+        match timed.last_mut() {
+            Some((counted_at, counted)) if *counted_at == time => counted.extend(fields),
+            _ => timed.push((time, fields)),
+        }
+        timed
     }
+
+    fn count_fields(&mut self, count: Count) -> Vec<Field> {
+        let before_wh = self.counted_wh.unwrap_or(count.wh);
+        let used_wh = (count.wh - before_wh).max(0.0);
+        self.counted_wh = Some(before_wh + used_wh);
+        self.needed_wh = self.needed_wh.map(|needed_wh| (needed_wh - used_wh).max(0.0));
+        present([(REGISTER, kilo(count.wh)), ("energyNeeded", self.needed_wh.and_then(kilo))])
+    }
+
+    fn keep_books(&mut self, time: Timestamp) -> (Timestamp, Vec<Field>) {
+        let before = std::mem::take(&mut self.bookkeeping);
+        let mut kept = Bookkeeping {
+            time: before.time,
+            transaction: self.transaction.clone(),
+            error_code: self.errors.code(),
+            is_warning: self.errors.is_warning(),
+            offsets: self.counter.offsets(),
+        };
+        let transaction = kept.transaction.as_deref().unwrap_or_default();
+        let fields = present([
+            (TRANSACTION, (kept.transaction != before.transaction).then(|| transaction.into())),
+            (ERROR_CODE, (kept.error_code != before.error_code).then(|| kept.error_code.as_str().into())),
+            (WARNING, (kept.is_warning != before.is_warning).then(|| kept.is_warning.into())),
+            (OFFSETS, if kept.offsets == before.offsets { None } else { kept.offsets.clone() }),
+        ]);
+        let time = after(before.time, time);
+        if !fields.is_empty() {
+            kept.time = Some(time);
+        }
+        self.bookkeeping = kept;
+        (time, fields)
+    }
+}
+
+impl StandingState {
+    /// After an outage, a station may send its present status before the transactions that it has queued. These replace
+    /// no newer state.
+    fn follow(&mut self, report: &OutletReport, time: Timestamp) {
+        let is_queued = report.status.is_none() && self.since > Some(time);
+        if is_queued || (report.status.is_none() && report.state.is_none()) {
+            return;
+        }
+        let status = report.status.or(self.status);
+        let state = report.state.clone().or_else(|| self.state.clone());
+        let has_changed = status != self.status || state != self.state;
+        self.is_overtaken |= has_changed && self.stored > Some(time);
+        self.status = status;
+        self.state = state;
+        if report.state.is_some() {
+            self.since = Some(report.time.unwrap_or(time));
+        }
+        self.stored = self.stored.max(Some(time));
+        self.unconfirmed_until = None;
+    }
+}
+
+/// `time`, unless a node would then take the reading for older than the last one.
+fn after(last: Option<Timestamp>, time: Timestamp) -> Timestamp {
+    last.map_or(time, |last| time.max(last + MILLISECOND))
+}
+
+fn observation(address: &Address, time: Timestamp, fields: Vec<Field>) -> Observation {
+    let kind = Some(CHARGER_KIND.to_owned());
+    Observation { address: address.clone(), kind, time: Some(time), fields, ..Observation::default() }
 }
 
 fn kilo(number: f64) -> Option<Json> {

@@ -1,32 +1,19 @@
-//! The two charging profiles of an outlet: its limit, which ends, above its safe state, which does not. Pure.
+//! Writes an allowance as charging profiles, in each form that a station may take. Pure.
 //!
-//! Both are `TxDefaultProfile`s, so that they hold for the running transaction and for the next one.
-
-use std::time::SystemTime;
+//! The best form has two `TxDefaultProfile`s: the holds, which end, above the safe state, which does not. The station
+//! then does the right thing without the connector, in the running transaction and in the next one.
 
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::v1::{DesiredValue, Priority, Twin, Value};
 use serde_json::{Value as Json, json};
 
+use super::allowance::{Allowance, LOWEST_A, VOLTS};
 use super::call::{CentralCall, time};
+use super::clock;
 use super::frame::OcppVersion;
 use crate::values::json_number;
 
-pub(super) const LIMIT: &str = "chargingLimit";
-/// A limit is sent again after this time.
-pub(super) const RENEWAL: SignedDuration = SignedDuration::from_mins(5);
-/// For how long a limit above the safe state holds.
-const HIGH_VALIDITY: SignedDuration = SignedDuration::from_mins(15);
-/// For a lower one. When Kvarter is gone, all outlets have fallen to their safe states before any rises to it.
-const LOW_VALIDITY: SignedDuration = SignedDuration::from_mins(30);
-/// A schedule starts this much earlier, so that it holds at once at a station whose clock is behind.
-const CLOCK_LAG: SignedDuration = SignedDuration::from_mins(5);
-/// Between a phase and the neutral conductor (EN 50160).
-const VOLTS: f64 = 230.0;
-/// A car cannot be offered less (IEC 61851).
-const LOWEST_A: f64 = 6.0;
-/// 32 A on one phase.
-const ONE_PHASE_W: f64 = 7_400.0;
+/// Above the ids of all `TxDefaultProfile`s.
+const TRANSACTION_IDS: u32 = 1_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, serde::Serialize)]
 pub(super) enum RateUnit {
@@ -41,6 +28,8 @@ pub(super) enum RateUnit {
 pub(super) struct ProfileForm {
     pub(super) unit: RateUnit,
     pub(super) stack: Stack,
+    /// A `TxProfile`, which ends with the running transaction.
+    pub(super) is_of_transaction: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -48,18 +37,36 @@ pub(super) enum Stack {
     /// The safe state needs no clock, so it holds after a power cut, too.
     OnRelative,
     OnAbsolute,
-    /// One profile, whose second period is the safe state.
+    /// One profile, whose last period is the safe state.
     Flat,
+    /// Two relative profiles. Their periods would begin anew with each transaction, so only `validTo` ends the limit.
+    Relative,
+    /// One relative profile with the limit. Only the connector can end it.
+    RelativeFlat,
 }
 
-/// What an outlet may draw.
+/// The profiles that an outlet can have.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Allowance {
-    pub(super) limit_w: f64,
-    /// When the limit's hold ends.
-    pub(super) until: Option<Timestamp>,
-    pub(super) safe_w: f64,
-    pub(super) phases: u8,
+pub(super) enum Slot {
+    Lower,
+    Upper,
+    Transaction,
+}
+
+/// Where profiles go, and when.
+pub(super) struct Recipient {
+    pub(super) version: OcppVersion,
+    pub(super) outlet: u32,
+    /// The id of the running one.
+    pub(super) transaction: Option<String>,
+    pub(super) now: Timestamp,
+    /// Of the station's clock.
+    pub(super) clock_lead: SignedDuration,
+}
+
+pub(super) struct Profiles {
+    pub(super) safe: Option<CentralCall>,
+    pub(super) limit: CentralCall,
 }
 
 impl ProfileForm {
@@ -72,64 +79,52 @@ impl ProfileForm {
             // If it took watts for amperes, it would confirm a limit and have none.
             _ => vec![RateUnit::Amperes],
         };
-        let stacks: &[Stack] = match stack_level_max {
-            Some("0") => &[Stack::Flat],
-            _ => &[Stack::OnRelative, Stack::OnAbsolute, Stack::Flat],
-        };
-        units.into_iter().flat_map(|unit| stacks.iter().map(move |stack| Self { unit, stack: *stack })).collect()
+        let stacks = [Stack::OnRelative, Stack::OnAbsolute, Stack::Flat, Stack::Relative, Stack::RelativeFlat];
+        let mut forms = Vec::new();
+        for unit in units {
+            forms.extend(stacks.map(|stack| Self { unit, stack, is_of_transaction: false }));
+            forms.extend([Stack::Flat, Stack::RelativeFlat].map(|stack| Self { unit, stack, is_of_transaction: true }));
+        }
+        forms.retain(|form| stack_level_max != Some("0") || !form.is_stacked());
+        forms
+    }
+
+    pub(super) fn is_stacked(self) -> bool {
+        !matches!(self.stack, Stack::Flat | Stack::RelativeFlat)
+    }
+
+    /// The `TxProfile` that a station with this form is likeliest to accept.
+    pub(super) fn for_transaction(self) -> Self {
+        let is_relative = matches!(self.stack, Stack::Relative | Stack::RelativeFlat);
+        Self { stack: if is_relative { Stack::RelativeFlat } else { Stack::Flat }, is_of_transaction: true, ..self }
     }
 }
 
-impl Allowance {
-    /// `None`: nothing limits the outlet. `kind_safe_w` is for an outlet without a safe state of its own.
-    pub(super) fn desired_by(twin: &Twin, kind_safe_w: f64) -> Option<Self> {
-        let desired = twin.desired.iter().find(|desired| desired.attribute == LIMIT)?;
-        let until = desired.until_time.and_then(|until| Timestamp::try_from(SystemTime::try_from(until).ok()?).ok());
-        Some(Self { until, ..Self::with_limit(watts(desired)?, twin, kind_safe_w) })
-    }
-
-    pub(super) fn with_limit(limit_w: f64, twin: &Twin, kind_safe_w: f64) -> Self {
-        let is_safe_state =
-            |it: &&DesiredValue| it.attribute == LIMIT && it.priority() == Priority::Default && it.until_time.is_none();
-        let own_safe_w = twin.desired.iter().chain(&twin.outranked).find(is_safe_state).and_then(watts);
-        let property = |name| twin.value(name).and_then(Value::number);
-        // Three phases are the safe guess: they give the lower current.
-        let has_one_phase = property("powerRating").is_some_and(|rating_w| rating_w <= ONE_PHASE_W)
-            && property("powerMin").is_none_or(|lowest_w| lowest_w < 2.0 * LOWEST_A * VOLTS);
-        let safe_w = own_safe_w.unwrap_or(kind_safe_w.min(limit_w));
-        Self { limit_w, until: None, safe_w, phases: if has_one_phase { 1 } else { 3 } }
-    }
-
+impl RateUnit {
     /// Rounded down to whole watts, or to tenths of an ampere on each phase.
-    pub(super) fn rate(&self, power_w: f64, unit: RateUnit) -> f64 {
-        let current_a = (power_w * 10.0 / (VOLTS * f64::from(self.phases))).floor() / 10.0;
-        match unit {
-            RateUnit::Watts => power_w.floor(),
-            RateUnit::Amperes if current_a < LOWEST_A => 0.0,
-            RateUnit::Amperes => current_a,
+    pub(super) fn rate(self, power_w: f64, phases: u8) -> f64 {
+        let current_a = (power_w * 10.0 / (VOLTS * f64::from(phases))).floor() / 10.0;
+        match self {
+            Self::Watts => power_w.floor(),
+            Self::Amperes if current_a < LOWEST_A => 0.0,
+            Self::Amperes => current_a,
         }
     }
+}
 
-    pub(super) fn end(&self, now: Timestamp) -> Timestamp {
-        let validity = if self.limit_w > self.safe_w { HIGH_VALIDITY } else { LOW_VALIDITY };
-        self.until.unwrap_or(Timestamp::MAX).clamp(now, now + validity)
-    }
-
-    /// The calls that set it, lowest stack level first. The last one has the limit.
-    pub(super) fn calls(
-        &self,
-        version: OcppVersion,
-        outlet: u32,
-        form: ProfileForm,
-        now: Timestamp,
-    ) -> Vec<CentralCall> {
-        let start = now - CLOCK_LAG;
-        let end = self.end(now);
-        let duration_s = end.as_second() - start.as_second();
+impl Recipient {
+    /// `None` if the allowance has no hold.
+    pub(super) fn profiles(&self, allowance: &Allowance, form: ProfileForm) -> Option<Profiles> {
+        let allowance = allowance.clone().leased_at(self.now).at(self.now);
+        let first = *allowance.holds.first()?;
+        // It also holds at a station whose clock is a little behind, or has just been put right.
+        let start = self.by_station_clock(self.now).min(self.now) - clock::TOLERANCE;
+        let after_start_s = |time: Timestamp| self.by_station_clock(time).as_second() - start.as_second();
         let period = |start_s: i64, power_w| {
-            let mut period = json!({ "startPeriod": start_s, "limit": json_number(self.rate(power_w, form.unit)) });
+            let limit = json_number(form.unit.rate(power_w, allowance.phases));
+            let mut period = json!({ "startPeriod": start_s, "limit": limit });
             // Without it, a station assumes three.
-            if self.phases == 1 {
+            if allowance.phases == 1 {
                 period["numberPhases"] = 1.into();
             }
             period
@@ -140,55 +135,86 @@ impl Allowance {
             schedule["startSchedule"] = time(start).into();
             schedule
         };
-        let lowest = match form.stack {
-            Stack::OnRelative => relative(&[period(0, self.safe_w)]),
-            Stack::OnAbsolute => absolute(&[period(0, self.safe_w)]),
-            Stack::Flat => absolute(&[period(0, self.limit_w), period(duration_s, self.safe_w)]),
+        let mut periods = Vec::new();
+        let mut end = None;
+        for hold in &allowance.holds {
+            periods.push(period(end.map_or(0, after_start_s), hold.limit_w));
+            end = hold.until;
+        }
+        if let (Stack::Flat, Some(last), Some(safe_w)) = (form.stack, end, allowance.safe_w) {
+            periods.push(period(after_start_s(last), safe_w));
+            end = None;
+        }
+        let (mut schedule, valid_to) = match form.stack {
+            Stack::RelativeFlat => (relative(&periods[..1]), None),
+            Stack::Relative => (relative(&periods[..1]), first.until),
+            Stack::OnRelative if first.until.is_none() => (relative(&periods), None),
+            Stack::OnRelative | Stack::OnAbsolute | Stack::Flat => (absolute(&periods), end),
         };
-        let mut calls = vec![set(version, outlet, 0, lowest, None)];
-        if form.stack != Stack::Flat {
-            let mut limit = absolute(&[period(0, self.limit_w)]);
-            limit["duration"] = duration_s.into();
-            calls.push(set(version, outlet, 1, limit, Some(end)));
+        if let Some(end) = valid_to.filter(|_| form.stack != Stack::Relative) {
+            schedule["duration"] = after_start_s(end).into();
         }
-        calls
+        let safe = match (form.stack, allowance.safe_w) {
+            (Stack::OnRelative | Stack::Relative, Some(safe_w)) => Some(relative(&[period(0, safe_w)])),
+            (Stack::OnAbsolute, Some(safe_w)) => Some(absolute(&[period(0, safe_w)])),
+            _ => None,
+        };
+        let slot = match (form.is_of_transaction, form.is_stacked()) {
+            (true, _) => Slot::Transaction,
+            (false, true) => Slot::Upper,
+            (false, false) => Slot::Lower,
+        };
+        let safe = safe.map(|schedule| self.set(Slot::Lower, schedule, None));
+        Some(Profiles { safe, limit: self.set(slot, schedule, valid_to) })
     }
-}
 
-fn watts(desired: &DesiredValue) -> Option<f64> {
-    desired.value.as_ref()?.number()
-}
-
-/// A profile replaces the one with its id.
-fn profile_id(outlet: u32, level: u32) -> u32 {
-    2 * outlet + level - 1
-}
-
-fn set(version: OcppVersion, outlet: u32, level: u32, mut schedule: Json, end: Option<Timestamp>) -> CentralCall {
-    let id = profile_id(outlet, level);
-    let kind = if schedule["startSchedule"].is_null() { "Relative" } else { "Absolute" };
-    let mut profile =
-        json!({ "stackLevel": level, "chargingProfilePurpose": "TxDefaultProfile", "chargingProfileKind": kind });
-    if let Some(end) = end {
-        profile["validTo"] = time(end).into();
+    pub(super) fn clear(&self, slot: Slot) -> CentralCall {
+        let field = if self.version == OcppVersion::V16 { "id" } else { "chargingProfileId" };
+        ("ClearChargingProfile", json!({ field: self.profile_id(slot) }))
     }
-    let payload = match version {
-        OcppVersion::V16 => {
-            profile["chargingProfileId"] = id.into();
-            profile["chargingSchedule"] = schedule;
-            json!({ "connectorId": outlet, "csChargingProfiles": profile })
-        }
-        OcppVersion::V201 => {
-            schedule["id"] = id.into();
-            profile["id"] = id.into();
-            profile["chargingSchedule"] = json!([schedule]);
-            json!({ "evseId": outlet, "chargingProfile": profile })
-        }
-    };
-    ("SetChargingProfile", payload)
-}
 
-pub(super) fn clear(version: OcppVersion, outlet: u32, level: u32) -> CentralCall {
-    let field = if version == OcppVersion::V16 { "id" } else { "chargingProfileId" };
-    ("ClearChargingProfile", json!({ field: profile_id(outlet, level) }))
+    fn by_station_clock(&self, time: Timestamp) -> Timestamp {
+        time.checked_add(self.clock_lead).unwrap_or(time)
+    }
+
+    /// A profile replaces the one with its id.
+    fn profile_id(&self, slot: Slot) -> u32 {
+        match slot {
+            Slot::Lower => 2 * self.outlet - 1,
+            Slot::Upper => 2 * self.outlet,
+            Slot::Transaction => TRANSACTION_IDS + self.outlet,
+        }
+    }
+
+    fn set(&self, slot: Slot, mut schedule: Json, end: Option<Timestamp>) -> CentralCall {
+        let id = self.profile_id(slot);
+        let kind = if schedule["startSchedule"].is_null() { "Relative" } else { "Absolute" };
+        let purpose = if slot == Slot::Transaction { "TxProfile" } else { "TxDefaultProfile" };
+        let level = u32::from(slot == Slot::Upper);
+        let mut profile =
+            json!({ "stackLevel": level, "chargingProfilePurpose": purpose, "chargingProfileKind": kind });
+        if let Some(end) = end {
+            profile["validTo"] = time(self.by_station_clock(end)).into();
+        }
+        if let (Slot::Transaction, Some(id)) = (slot, &self.transaction) {
+            profile["transactionId"] = match (self.version, id.parse::<i32>()) {
+                (OcppVersion::V16, Ok(number)) => number.into(),
+                _ => id.as_str().into(),
+            };
+        }
+        let payload = match self.version {
+            OcppVersion::V16 => {
+                profile["chargingProfileId"] = id.into();
+                profile["chargingSchedule"] = schedule;
+                json!({ "connectorId": self.outlet, "csChargingProfiles": profile })
+            }
+            OcppVersion::V201 => {
+                schedule["id"] = id.into();
+                profile["id"] = id.into();
+                profile["chargingSchedule"] = json!([schedule]);
+                json!({ "evseId": self.outlet, "chargingProfile": profile })
+            }
+        };
+        ("SetChargingProfile", payload)
+    }
 }

@@ -8,6 +8,7 @@ use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
 use kvarter_api::v1::{AttributeCondition, Comparison, Device, KindClass, Twin, TwinFilter, Value};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
+use kvarter_conventions::name_part;
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
@@ -115,6 +116,12 @@ impl Records {
         let (answer, answer_rx) = oneshot::channel();
         self.reads.send((name.clone(), answer)).await?;
         Ok(answer_rx.await?)
+    }
+
+    /// The twin that an outlet with this id has by its name, which a person may have registered.
+    pub(super) async fn charger(&self, id: &str) -> anyhow::Result<Option<Twin>> {
+        let Ok(name) = DeviceName::new(&self.district, &name_part(id)) else { return Ok(None) };
+        self.twin(&name).await
     }
 
     async fn list(&self, district: &str, kind: Option<&str>, filter: TwinFilter) -> Result<Vec<Twin>, ApiError> {

@@ -2,11 +2,12 @@
 //!
 //! It does not check them against the schemas, which many stations break: it asks only for the fields that it uses.
 
-use jiff::Timestamp;
 use serde_json::{Value as Json, json};
 
+use super::clock::{self, Arrival};
+use super::fault::ErrorChange;
 use super::frame::CallError;
-use super::meter::{self, MeterSample};
+use super::meter::{self, MeterSample, SampleContext};
 use super::outlet::{ChargingNeeds, IDLE, OutletReport};
 use super::session::{Stage, Transaction};
 use crate::log::printable;
@@ -18,13 +19,12 @@ const OUTLETS_MAX: u32 = 128;
 const TEXT_BYTES: usize = 128;
 
 /// They need an empty result, and say nothing about an outlet. A station would repeat them after an error.
-const NOTIFICATIONS: [&str; 10] = [
+const NOTIFICATIONS: [&str; 9] = [
     "ClearedChargingLimit",
     "DiagnosticsStatusNotification",
     "FirmwareStatusNotification",
     "LogStatusNotification",
     "NotifyChargingLimit",
-    "NotifyEvent",
     "NotifyReport",
     "ReportChargingProfiles",
     "SecurityEventNotification",
@@ -59,32 +59,32 @@ const STATUSES: [(&str, &str, Option<&str>); 10] = [
 ];
 
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "a connection has one at a time")]
 pub(super) enum StationRequest {
     Boot,
     Heartbeat,
     Authorize {
         token: String,
     },
-    /// Outlet 0 is the station as a whole.
-    Report {
-        outlet: u32,
-        report: OutletReport,
+    /// With the numbers of their outlets. Outlet 0 is the station as a whole.
+    Reports {
+        reports: Vec<(u32, OutletReport)>,
         result: Json,
     },
     Transaction(Transaction, OutletReport),
-    Notification {
-        result: Json,
-    },
 }
 
 impl StationRequest {
-    pub(super) fn parse(action: &str, payload: &Json, now: Timestamp) -> Result<Self, CallError> {
+    pub(super) fn parse(action: &str, payload: &Json, arrival: Arrival) -> Result<Self, CallError> {
         let report = OutletReport {
-            time: meter::time_of(payload, now),
-            samples: meter::samples(&payload["meterValue"], now),
+            time: arrival.time_of(payload),
+            transaction: text(&payload["transactionId"]),
+            samples: meter::samples(&payload["meterValue"], arrival),
             ..OutletReport::default()
         };
-        let about_outlet = |report, result| Ok(Self::Report { outlet: required_outlet(payload)?, report, result });
+        let about_outlet =
+            |report, result| Ok(Self::Reports { reports: vec![(required_outlet(payload)?, report)], result });
+        let about_nothing = |result| Ok(Self::Reports { reports: Vec::new(), result });
         match action {
             "BootNotification" => Ok(Self::Boot),
             "Heartbeat" => Ok(Self::Heartbeat),
@@ -96,22 +96,31 @@ impl StationRequest {
                 // `Accepted` would promise a schedule for the whole stay.
                 about_outlet(OutletReport { needs, ..report }, json!({ "status": "Processing" }))
             }
-            "StartTransaction" => start(payload, report),
-            "StopTransaction" => Ok(stop(payload, report)),
-            "TransactionEvent" => event(payload, report),
-            "DataTransfer" => Ok(Self::Notification { result: json!({ "status": "UnknownVendorId" }) }),
-            _ if NOTIFICATIONS.contains(&action) => Ok(Self::Notification { result: json!({}) }),
+            "NotifyEvent" => {
+                let events = payload["eventData"].as_array().into_iter().flatten();
+                let reports = events.filter_map(|event| component_event(event, arrival)).collect();
+                Ok(Self::Reports { reports, result: json!({}) })
+            }
+            "StartTransaction" => start(payload, report, arrival),
+            "StopTransaction" => Ok(stop(payload, report, arrival)),
+            "TransactionEvent" => event(payload, report, arrival),
+            "DataTransfer" => about_nothing(json!({ "status": "UnknownVendorId" })),
+            _ if NOTIFICATIONS.contains(&action) => about_nothing(json!({})),
             _ if UNSUPPORTED.contains(&action) => Err(CallError::UnsupportedAction(action.to_owned())),
             _ => Err(CallError::UnknownAction(action.to_owned())),
         }
     }
 
-    /// With the number of its outlet, if it names one.
-    pub(super) fn into_report(self) -> Option<(u32, OutletReport)> {
+    /// Those that name their outlet, with its number. A station's own messages are taken to begin and end transactions.
+    pub(super) fn into_reports(self) -> Vec<(u32, OutletReport)> {
         match self {
-            Self::Report { outlet, report, .. } if outlet > 0 => Some((outlet, report)),
-            Self::Transaction(transaction, report) => Some((transaction.outlet?, report)),
-            _ => None,
+            Self::Reports { reports, .. } => reports.into_iter().filter(|(outlet, _)| *outlet > 0).collect(),
+            Self::Transaction(transaction, mut report) => {
+                report.begins_transaction = transaction.stage == Stage::Started;
+                report.ends_transaction = transaction.stage == Stage::Ended;
+                transaction.outlet.map(|outlet| (outlet, report)).into_iter().collect()
+            }
+            _ => Vec::new(),
         }
     }
 }
@@ -136,51 +145,72 @@ fn required_outlet(payload: &Json) -> Result<u32, CallError> {
 fn with_status(report: OutletReport, payload: &Json) -> Result<OutletReport, CallError> {
     let stated = payload["connectorStatus"].as_str().or(payload["status"].as_str());
     let stated = stated.ok_or(CallError::Missing("status"))?;
-    let known = STATUSES.iter().find(|(name, ..)| name.eq_ignore_ascii_case(stated));
-    let (_, status, state) = known.ok_or(CallError::Invalid("status"))?;
+    let (status, state) = status_named(stated).ok_or(CallError::Invalid("status"))?;
     let plug = outlet(&payload["connectorId"]);
-    Ok(OutletReport { status: Some(status), state: state.map(str::to_owned), plug, ..report })
+    Ok(OutletReport { status: Some(status), error: ErrorChange::of_status(payload, status), state, plug, ..report })
+}
+
+fn status_named(stated: &str) -> Option<(&'static str, Option<String>)> {
+    let (_, status, state) = STATUSES.iter().find(|(name, ..)| name.eq_ignore_ascii_case(stated))?;
+    Some((status, state.map(str::to_owned)))
+}
+
+/// The error or the status in an event of OCPP 2.0.1, which has the codes that its `StatusNotification` lacks.
+fn component_event(event: &Json, arrival: Arrival) -> Option<(u32, OutletReport)> {
+    let component = &event["component"];
+    let number = outlet(&component["evse"]["id"]).unwrap_or(0);
+    let report = OutletReport { time: arrival.time_of(event), ..OutletReport::default() };
+    let has_status = component["name"] == if number == 0 { "ChargingStation" } else { "Connector" };
+    if has_status && event["variable"]["name"] == "AvailabilityState" {
+        let (status, state) = status_named(event["actualValue"].as_str()?)?;
+        let error = ErrorChange::of_event(event);
+        let plug = outlet(&component["evse"]["connectorId"]);
+        return Some((number, OutletReport { status: Some(status), error, state, plug, ..report }));
+    }
+    Some((number, OutletReport { error: Some(ErrorChange::of_event(event)?), ..report }))
 }
 
 fn needs(needs: &Json) -> ChargingNeeds {
     let amount = |parameters: &str| values::number(&needs[parameters]["energyAmount"]);
     ChargingNeeds {
         energy_wh: amount("acChargingParameters").or_else(|| amount("dcChargingParameters")),
-        departure: meter::timestamp(&needs["departureTime"]),
+        departure: clock::timestamp(&needs["departureTime"]),
     }
 }
 
 /// What the messages about a transaction have in common.
-fn transaction(stage: Stage, payload: &Json, report: &OutletReport) -> Transaction {
+fn transaction(stage: Stage, payload: &Json, arrival: Arrival) -> Transaction {
     let parts = ["connectorId", "timestamp", "meterStart", "meterStop"].map(|field| text(&payload[field]));
     Transaction {
         stage,
         fingerprint: parts.map(Option::unwrap_or_default).join(" "),
-        time: report.time,
+        // A correction may differ when the message is repeated.
+        time: if arrival.is_corrected() { None } else { arrival.time_of(payload) },
         token: token(payload),
         ..Transaction::default()
     }
 }
 
-fn start(payload: &Json, mut report: OutletReport) -> Result<StationRequest, CallError> {
-    let mut started = transaction(Stage::Started, payload, &report);
+fn start(payload: &Json, mut report: OutletReport, arrival: Arrival) -> Result<StationRequest, CallError> {
+    let mut started = transaction(Stage::Started, payload, arrival);
     started.outlet = Some(required_outlet(payload)?);
     started.start_wh = values::number(&payload["meterStart"]);
-    report.samples = vec![MeterSample { time: report.time, register_wh: started.start_wh, ..MeterSample::default() }];
+    report.samples = vec![register(&report, SampleContext::Begin, started.start_wh)];
     Ok(StationRequest::Transaction(started, report))
 }
 
-fn stop(payload: &Json, report: OutletReport) -> StationRequest {
-    let mut ended = transaction(Stage::Ended, payload, &report);
+fn stop(payload: &Json, mut report: OutletReport, arrival: Arrival) -> StationRequest {
+    let mut ended = transaction(Stage::Ended, payload, arrival);
+    report.samples = meter::samples(&payload["transactionData"], arrival);
     // Stations send -1 or 0 for a transaction that began while they were offline.
     ended.id = text(&payload["transactionId"]).filter(|id| id.parse().is_ok_and(|id: i64| id > 0));
-    ended.start_wh = begin_wh(&meter::samples(&payload["transactionData"], Timestamp::UNIX_EPOCH));
+    ended.start_wh = begin_wh(&report.samples);
     ended.register_wh = values::number(&payload["meterStop"]);
     ended.reason = text(&payload["reason"]);
     end(ended, report)
 }
 
-fn event(payload: &Json, mut report: OutletReport) -> Result<StationRequest, CallError> {
+fn event(payload: &Json, mut report: OutletReport, arrival: Arrival) -> Result<StationRequest, CallError> {
     let stage = match payload["eventType"].as_str().ok_or(CallError::Missing("eventType"))? {
         "Started" => Stage::Started,
         "Updated" => Stage::Updated,
@@ -188,22 +218,46 @@ fn event(payload: &Json, mut report: OutletReport) -> Result<StationRequest, Cal
         _ => return Err(CallError::Invalid("eventType")),
     };
     let details = &payload["transactionInfo"];
-    let mut event = transaction(stage, payload, &report);
+    let mut event = transaction(stage, payload, arrival);
     event.id = Some(text(&details["transactionId"]).ok_or(CallError::Missing("transactionId"))?);
     event.outlet = outlet(&payload["evse"]["id"]);
     event.start_wh = begin_wh(&report.samples);
-    event.register_wh = report.samples.iter().rev().filter(|it| !it.is_begin).find_map(|it| it.register_wh);
     event.reason = text(&details["stoppedReason"]);
+    report.transaction.clone_from(&event.id);
     report.state = text(&details["chargingState"]);
+    let last = report.samples.iter_mut().rfind(|it| it.context != SampleContext::Begin && it.register_wh.is_some());
+    if let Some(last) = last {
+        event.register_wh = last.register_wh;
+        match stage {
+            Stage::Started if event.start_wh.is_none() => last.context = SampleContext::Begin,
+            Stage::Ended => last.register_wh = None,
+            Stage::Started | Stage::Updated => {}
+        }
+    }
     Ok(if stage == Stage::Ended { end(event, report) } else { StationRequest::Transaction(event, report) })
 }
 
 fn begin_wh(samples: &[MeterSample]) -> Option<f64> {
-    samples.iter().filter(|sample| sample.is_begin).find_map(|sample| sample.register_wh)
+    samples.iter().filter(|sample| sample.context == SampleContext::Begin).find_map(|sample| sample.register_wh)
 }
 
-/// Of its meter values, only the last register is a reading. The others repeat those of earlier messages.
-fn end(ended: Transaction, report: OutletReport) -> StationRequest {
-    let samples = vec![MeterSample { time: report.time, register_wh: ended.register_wh, ..MeterSample::default() }];
-    StationRequest::Transaction(ended, OutletReport { state: Some(IDLE.to_owned()), samples, ..report })
+fn register(report: &OutletReport, context: SampleContext, register_wh: Option<f64>) -> MeterSample {
+    MeterSample { time: report.time, context, register_wh, ..MeterSample::default() }
+}
+
+/// Its meter values are readings unless earlier messages had them. From its own time on, the outlet draws nothing.
+fn end(ended: Transaction, mut report: OutletReport) -> StationRequest {
+    for sample in &mut report.samples {
+        if sample.context == SampleContext::Periodic {
+            sample.context = SampleContext::Recapitulated;
+        }
+        if sample.context == SampleContext::Begin {
+            sample.keep_only_register();
+        } else if report.time.is_none() || sample.time >= report.time {
+            sample.power_w = None;
+            sample.current_a = None;
+        }
+    }
+    report.samples.push(register(&report, SampleContext::End, ended.register_wh));
+    StationRequest::Transaction(ended, OutletReport { state: Some(IDLE.to_owned()), ..report })
 }

@@ -5,11 +5,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
-use kvarter_api::{Delivery, DeviceCommand, DeviceName};
+use kvarter_api::v1::Twin;
+use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::allowance::{Allowance, LIMIT};
+use super::clock::StationClock;
+use super::fault::OutletErrors;
 use super::outlet::Outlet;
 use crate::connector::Order;
 use crate::observation::Address;
@@ -34,6 +38,13 @@ pub(super) struct StationState {
     pub(super) outlets: BTreeMap<u32, Outlet>,
     /// It has booted, and was not configured since.
     pub(super) has_booted: bool,
+    /// It has booted or reported its own status, so the errors in its twins are outdated.
+    pub(super) has_new_errors: bool,
+    pub(super) clock: StationClock,
+    /// What each outlet may draw while the cluster is out of reach.
+    pub(super) allowances: BTreeMap<u32, Allowance>,
+    /// Those of limits that wait for their confirmation, by outlet.
+    pub(super) releases: BTreeMap<u32, DesiredSetting>,
     /// With the numbers of their outlets. The cluster limits the open commands of a device.
     commands: VecDeque<(u32, DeviceCommand)>,
     /// For each outlet, the token of its last remote start, and when that was made.
@@ -84,10 +95,19 @@ impl Stations {
     }
 
     /// A command waits for its station until its deadline. Desired values only prompt a look at the twin.
+    /// A release waits until the station has followed it.
     pub(super) fn deliver(&self, order: Order) {
         let Some((station, outlet)) = self.at(&order.address) else { return };
-        if let Delivery::Command(command) = order.delivery {
-            station.state().open_commands().push_back((outlet, command));
+        match order.delivery {
+            Delivery::Command(command) => station.state().open_commands().push_back((outlet, command)),
+            Delivery::Desired { settings, .. } => {
+                match settings.into_iter().find(|setting| setting.attribute == LIMIT) {
+                    Some(limit) if limit.is_released => drop(station.state().releases.insert(outlet, limit)),
+                    Some(_) => drop(station.state().releases.remove(&outlet)),
+                    None => {}
+                }
+            }
+            _ => {}
         }
         station.changed.notify_one();
     }
@@ -133,6 +153,30 @@ impl Station {
 }
 
 impl StationState {
+    /// A new one shares the errors of the station as a whole.
+    pub(super) fn outlet(&mut self, number: u32) -> &mut Outlet {
+        let of_station = self.outlets.values().next().map(|other| other.errors.station.clone());
+        self.outlets.entry(number).or_insert_with(|| {
+            let mut outlet = Outlet::default();
+            outlet.errors.station = of_station.unwrap_or_default();
+            outlet
+        })
+    }
+
+    pub(super) fn restore(&mut self, number: u32, twin: &Twin) {
+        let has_new_errors = self.has_new_errors;
+        self.outlet(number).restore(twin, has_new_errors);
+    }
+
+    /// After its boot, a station reports the errors that it still has.
+    pub(super) fn on_boot(&mut self) {
+        self.has_booted = true;
+        self.has_new_errors = true;
+        for outlet in self.outlets.values_mut() {
+            outlet.errors = OutletErrors::default();
+        }
+    }
+
     fn open_commands(&mut self) -> &mut VecDeque<(u32, DeviceCommand)> {
         let now = SystemTime::from(Timestamp::now());
         self.commands.retain(|(_, command)| command.deadline > now);

@@ -1,9 +1,9 @@
-//! Calls a station: configures its meter, passes on commands, and keeps its profiles as its twins say.
+//! Calls a station: configures its meter, passes on commands, and has `limits` keep its profiles.
 //!
-//! Limits are read from the twins, since deliveries do not have the safe state. So a limit is renewed only while the
-//! cluster answers.
+//! Limits are read from the twins, since deliveries do not have the safe state.
 
-use std::collections::BTreeMap;
+mod limits;
+
 use std::convert::Infallible;
 use std::time::{Duration, SystemTime};
 
@@ -15,31 +15,30 @@ use serde_json::Value as Json;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
+use self::limits::StationProfiles;
 use super::answer::transaction_at;
 use super::call::{self, CentralCall, StationSetting};
 use super::link::{CallReply, StationLink};
-use super::outlet::OutletReport;
-use super::presence::OFFLINE;
-use super::profile::{self, Allowance, ProfileForm, RENEWAL, Stack};
-use super::{frame, meter};
+use super::{Completion, frame, meter};
 use crate::observation::Refusal;
 use crate::retry::random;
 
 /// A station that has sent nothing for this long has reconnected without a boot.
 const BOOT_TIMEOUT: Duration = Duration::from_secs(3);
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
-/// Between two looks at a station's twins, unless something is delivered for it.
-const POLL_PAUSE: Duration = Duration::from_secs(30);
+/// After this time without an answer, the cluster counts as out of reach.
+const CLUSTER_TIMEOUT: Duration = Duration::from_secs(3);
+/// A command outlasts a change of the leader.
+const COMMAND_READ_TIMEOUT: Duration = Duration::from_secs(15);
 /// The service `charging` expects the power this often.
 const SAMPLE_INTERVAL_S: u32 = 60;
 
 pub(super) struct Steering<'a> {
     link: &'a StationLink,
     replies: mpsc::Receiver<CallReply>,
-    /// Those that the station may accept. Empty before it was asked, and one once it has accepted a limit.
-    forms: Vec<ProfileForm>,
-    /// What each outlet has accepted on this connection, and when.
-    accepted: BTreeMap<u32, (Allowance, Timestamp)>,
+    profiles: StationProfiles,
+    /// It has left a question about a setting unanswered. Each further one would hold up its commands.
+    ignores_reads: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -50,6 +49,9 @@ enum SteeringError {
     /// Perhaps done.
     #[error("the station does not answer")]
     Unanswered,
+    /// Perhaps done.
+    #[error("the station's answer cannot be read")]
+    Unreadable,
     /// The connection or the connector is ending.
     #[error(transparent)]
     Ended(#[from] anyhow::Error),
@@ -57,7 +59,7 @@ enum SteeringError {
 
 impl<'a> Steering<'a> {
     pub(super) fn new(link: &'a StationLink, replies: mpsc::Receiver<CallReply>) -> Self {
-        Self { link, replies, forms: Vec::new(), accepted: BTreeMap::new() }
+        Self { link, replies, profiles: StationProfiles::default(), ignores_reads: false }
     }
 
     pub(super) async fn run(mut self) -> anyhow::Result<Infallible> {
@@ -71,17 +73,15 @@ impl<'a> Steering<'a> {
         loop {
             let has_booted = std::mem::take(&mut station.state().has_booted);
             if has_booted {
-                self.forms.clear();
-                self.accepted.clear();
+                self.profiles = StationProfiles::default();
             }
-            for outlet in station.twins().into_keys() {
-                let followed = self.follow_twin(outlet).await;
-                self.settle("a charging profile", followed)?;
-            }
+            let pause = self.follow_twins().await?;
             if has_booted {
                 let configured = self.configure_meter().await;
                 self.settle("the meter's settings", configured)?;
             }
+            // Commands wait for the cluster, since they need the twin.
+            let Some(pause) = pause else { continue };
             while let Some((outlet, command)) = station.next_command() {
                 let result = match self.execute(outlet, &command).await {
                     Ok(()) => Ok(()),
@@ -92,9 +92,9 @@ impl<'a> Steering<'a> {
                         continue;
                     }
                 };
-                self.link.central.results.send((command, result)).await?;
+                self.link.central.completions.send(Completion::Command(command, result)).await?;
             }
-            drop(timeout(POLL_PAUSE, station.changed.notified()).await);
+            drop(timeout(pause, station.changed.notified()).await);
         }
     }
 
@@ -118,6 +118,7 @@ impl<'a> Steering<'a> {
             loop {
                 let (replied_id, result) = self.replies.recv().await.context("the connection has ended")?;
                 if replied_id == id {
+                    let result = result.ok_or(SteeringError::Unreadable)?;
                     return result.map_err(|code| SteeringError::Refused(format!("the station answers {code}")));
                 }
             }
@@ -131,9 +132,16 @@ impl<'a> Steering<'a> {
 
     /// `None`: the station does not say.
     async fn read(&mut self, setting: &StationSetting) -> anyhow::Result<Option<String>> {
+        if self.ignores_reads {
+            return Ok(None);
+        }
         match self.call(setting.read(self.link.version)).await {
             Ok(result) => Ok(setting.value_in(&result)),
             Err(SteeringError::Ended(error)) => Err(error),
+            Err(SteeringError::Unanswered) => {
+                self.ignores_reads = true;
+                Ok(None)
+            }
             Err(_) => Ok(None),
         }
     }
@@ -168,9 +176,10 @@ impl<'a> Steering<'a> {
     }
 
     async fn execute(&mut self, outlet: u32, command: &DeviceCommand) -> Result<(), SteeringError> {
-        let StationLink { station, version, central, .. } = self.link;
+        let StationLink { station, version, .. } = self.link;
         let refused = |reason: &str| SteeringError::Refused(reason.to_owned());
-        let twin = self.link.twin(outlet).await?;
+        let twin = timeout(COMMAND_READ_TIMEOUT, self.link.twin(outlet)).await;
+        let twin = twin.map_err(|_elapsed| refused("its connector cannot reach the cluster"))??;
         if command.deadline <= SystemTime::from(Timestamp::now()) {
             return Err(refused("its deadline has passed"));
         }
@@ -191,67 +200,10 @@ impl<'a> Steering<'a> {
             "set_charging_limit" => {
                 let limit_w = command.arguments.get("limit").and_then(Value::number);
                 let limit_w = limit_w.ok_or_else(|| refused("it has no limit"))?;
-                return self.allow(outlet, Allowance::with_limit(limit_w, &twin, central.kind_safe_w)).await;
+                return self.set_limit(outlet, limit_w, &twin).await;
             }
             _ => return Err(refused("OCPP has no message for it")),
         };
         self.request(call).await
-    }
-
-    async fn follow_twin(&mut self, outlet: u32) -> Result<(), SteeringError> {
-        let twin = self.link.twin(outlet).await?;
-        if twin.value(OFFLINE) == Some(&true.into()) {
-            self.link.report(outlet, OutletReport { has_returned: true, ..OutletReport::default() }).await?;
-        }
-        let Some(wanted) = Allowance::desired_by(&twin, self.link.central.kind_safe_w) else {
-            return Ok(());
-        };
-        match self.accepted.get(&outlet) {
-            Some((accepted, at)) if *accepted == wanted && Timestamp::now() < *at + RENEWAL => Ok(()),
-            _ => self.allow(outlet, wanted).await,
-        }
-    }
-
-    /// Sets the profiles in the first form that the station accepts, and then reports the limit.
-    async fn allow(&mut self, outlet: u32, allowance: Allowance) -> Result<(), SteeringError> {
-        if self.forms.is_empty() {
-            let units = self.read(&call::RATE_UNITS).await?;
-            let stack_level_max = self.read(&call::STACK_LEVEL).await?;
-            self.forms = ProfileForm::candidates(units.as_deref(), stack_level_max.as_deref());
-        }
-        let mut forms = self.forms.clone().into_iter().peekable();
-        let form = loop {
-            let form = forms.next().expect("there are candidates, and the last one ends the loop");
-            match self.set_profiles(outlet, allowance, form).await {
-                Err(SteeringError::Refused(_)) if forms.peek().is_some() => {}
-                result => break result.map(|()| form)?,
-            }
-        };
-        if form.stack == Stack::Flat && self.forms.first().is_some_and(|best| best.stack != Stack::Flat) {
-            // A limit from an earlier connection would be above it.
-            self.call(profile::clear(self.link.version, outlet, 1)).await?;
-        }
-        self.forms = vec![form];
-        self.accepted.insert(outlet, (allowance, Timestamp::now()));
-        let is_paused = allowance.rate(allowance.limit_w, form.unit) == 0.0;
-        let limit_w = Some(if is_paused { 0.0 } else { allowance.limit_w });
-        Ok(self.link.report(outlet, OutletReport { limit_w, ..OutletReport::default() }).await?)
-    }
-
-    async fn set_profiles(
-        &mut self,
-        outlet: u32,
-        allowance: Allowance,
-        form: ProfileForm,
-    ) -> Result<(), SteeringError> {
-        let mut calls = allowance.calls(self.link.version, outlet, form, Timestamp::now());
-        let before = self.accepted.remove(&outlet);
-        if before.is_some_and(|(before, _)| before.safe_w == allowance.safe_w && before.phases == allowance.phases) {
-            calls.drain(..calls.len() - 1);
-        }
-        for call in calls {
-            self.request(call).await?;
-        }
-        Ok(())
     }
 }

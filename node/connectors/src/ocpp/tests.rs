@@ -1,15 +1,19 @@
 //! The pure parts, mostly with what real stations send against the standard. `test_ocpp.py` has whole stations.
 
+mod meters;
+mod profiles;
+mod states;
+
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value as Json, json};
 
 use super::admission::Passwords;
-use super::frame::OcppVersion;
+use super::clock::{Arrival, StationClock};
+use super::frame::BrokenFrame;
 use super::outlet::{Outlet, OutletReport};
 use super::presence::Pings;
-use super::profile::{Allowance, ProfileForm, RENEWAL, RateUnit};
 use super::request::StationRequest;
 use super::session::{ChargingSession, Transaction, record_name};
 use super::{meter, station};
@@ -21,13 +25,17 @@ fn now() -> Timestamp {
     TIME.parse().unwrap()
 }
 
+fn arrival() -> Arrival {
+    Arrival::uncorrected(now())
+}
+
 fn observe(outlet: &mut Outlet, action: &str, payload: &Json) -> Vec<Observation> {
-    let (number, report) = StationRequest::parse(action, payload, now()).unwrap().into_report().unwrap();
+    let (number, report) = StationRequest::parse(action, payload, arrival()).unwrap().into_reports().remove(0);
     outlet.observe(&station::address("CP", number), report, now()).into_iter().map(Result::unwrap).collect()
 }
 
 fn transaction(action: &str, payload: &Json) -> Transaction {
-    match StationRequest::parse(action, payload, now()).unwrap() {
+    match StationRequest::parse(action, payload, arrival()).unwrap() {
         StationRequest::Transaction(transaction, _) => transaction,
         other => panic!("{other:?}"),
     }
@@ -46,11 +54,12 @@ fn phases_are_joined_unless_there_is_a_total_and_empty_values_are_left_out() {
         { "value": "60", "phase": "L1" },
         { "value": "OCMF|{}", "format": "SignedData" },
     ]);
-    let samples = meter::samples(&json!([{ "sampledValue": [] }, { "sampledValue": values }]), now());
+    let samples = meter::samples(&json!([{ "sampledValue": [] }, { "sampledValue": values }]), arrival());
     let expected = meter::MeterSample {
         power_w: Some(3_500.0),
         current_a: Some(8.7),
         register_wh: Some(184.0),
+        unused: vec!["SignedData"],
         ..meter::MeterSample::default()
     };
     assert_eq!(samples, [expected]);
@@ -58,7 +67,7 @@ fn phases_are_joined_unless_there_is_a_total_and_empty_values_are_left_out() {
 
 #[test]
 fn a_clock_that_is_unset_or_ahead_is_not_believed() {
-    let time = |text: &str| meter::time_of(&json!({ "timestamp": text }), now());
+    let time = |text: &str| arrival().time_of(&json!({ "timestamp": text }));
     assert_eq!(["2026-03-01T12:00:00", "2026-03-01T13:00:00.000+01:00"].map(time), [Some(now()); 2]);
     assert_eq!(["1970-01-01T00:00:00.740Z", "2026-03-01T13:00:00Z", "0"].map(time), [None; 3]);
 }
@@ -84,35 +93,44 @@ fn the_other_plug_of_an_occupied_outlet_does_not_count() {
 }
 
 #[test]
-fn an_unchanged_status_is_restated_by_the_clock_of_its_station() {
-    let mut outlet = Outlet::default();
-    let behind = now() - SignedDuration::from_hours(1);
-    let status = OutletReport { time: Some(behind), status: Some("Available"), ..OutletReport::default() };
-    assert!(outlet.restate(&status, now()).is_none());
-    let mut after = |minutes| outlet.restate(&OutletReport::default(), now() + SignedDuration::from_mins(minutes));
-    let restated = after(4).unwrap();
-    assert_eq!((restated.status, restated.time), (status.status, Some(behind + SignedDuration::from_secs(210))));
-    assert!(after(5).is_none());
+fn a_clock_is_behind_only_if_its_messages_keep_their_age() {
+    let lead_min = |messages: [(i64, i64); 2]| {
+        let mut clock = StationClock::default();
+        for (stated, arrived) in messages {
+            clock.on_call(
+                "StartTransaction",
+                &json!({ "timestamp": meters::at(stated).to_string() }),
+                meters::at(arrived),
+            );
+        }
+        clock.lead.as_mins()
+    };
+    assert_eq!([[(-60, 0), (-59, 1)], [(-60, 0), (-59, 0)], [(60, 0), (1, 1)]].map(lead_min), [-60, 0, 0]);
 }
 
 #[test]
-fn a_state_from_before_or_during_an_outage_is_not_restated_after_it() {
-    let at = |minutes| now() + SignedDuration::from_mins(minutes);
-    let report = |minutes, status, state: &str| OutletReport {
-        time: Some(at(minutes)),
-        status,
-        state: Some(state.to_owned()),
-        ..OutletReport::default()
-    };
+fn a_state_from_before_an_outage_is_not_confirmed_before_the_station_can_correct_it() {
+    let address = station::address("CP", 1);
     let mut outlet = Outlet::default();
-    outlet.restate(&report(0, Some("Available"), "Idle"), at(0));
-    outlet.reconnect(at(60));
-    assert!(outlet.restate(&OutletReport::default(), at(60)).is_none());
-    outlet.restate(&report(60, Some("Occupied"), "Charging"), at(60));
-    outlet.restate(&report(58, None, "Idle"), at(60));
-    let restated = outlet.restate(&OutletReport::default(), at(64)).unwrap();
-    assert_eq!(restated.state.as_deref(), Some("Charging"));
-    assert!(restated.time > Some(at(63)));
+    outlet.observe_live(&address, OutletReport { status: Some("Available"), ..OutletReport::default() }, now());
+    outlet.reconnect(meters::at(60));
+    let counts =
+        [60, 61].map(|minute| outlet.observe_live(&address, OutletReport::default(), meters::at(minute)).len());
+    assert_eq!(counts, [0, 1]);
+}
+
+#[test]
+fn a_broken_frame_keeps_its_id() {
+    let frames = [r#" [3, "a,1",{"key":["#, r#"[2,"m","MeterValues",{,}]"#, "[2,7,", "[2,\"cut", "<html>"];
+    let [m, seven, none] = [json!("m"), json!(7), json!("-1")];
+    let expected = [
+        BrokenFrame::Reply("a,1".to_owned()),
+        BrokenFrame::Call(m),
+        BrokenFrame::Call(seven),
+        BrokenFrame::Call(none.clone()),
+        BrokenFrame::Call(none),
+    ];
+    assert_eq!(frames.map(|frame| BrokenFrame::read(frame.as_bytes())), expected);
 }
 
 #[test]
@@ -180,33 +198,6 @@ fn an_end_finds_its_session_with_a_token_in_another_case_and_again_with_another_
     assert!(session.can_end_with(&stop(900, TIME)));
     session.apply(&stop(900, TIME), Some(true), now());
     assert_eq!([900, 1_800].map(|wh| session.has_other_end(&stop(wh, "2026-03-01T12:01:00Z"))), [false, true]);
-}
-
-#[test]
-fn a_station_that_takes_only_amperes_gets_no_watts_and_is_told_of_a_single_phase() {
-    let allowance = Allowance { limit_w: 3_680.0, until: None, safe_w: 3_680.0, phases: 1 };
-    let forms = ProfileForm::candidates(Some("Current"), None);
-    for (_, call) in forms.into_iter().flat_map(|form| allowance.calls(OcppVersion::V16, 1, form, now())) {
-        let period = &call["csChargingProfiles"]["chargingSchedule"]["chargingSchedulePeriod"][0];
-        assert_eq!((period["limit"].as_f64(), period["numberPhases"].as_u64()), (Some(16.0), Some(1)));
-    }
-}
-
-#[test]
-fn a_current_is_rounded_down_and_below_six_amperes_is_a_pause() {
-    let allowance = Allowance { limit_w: 0.0, until: None, safe_w: 0.0, phases: 3 };
-    assert_eq!(
-        [11_000.0, 4_140.0, 4_139.0].map(|power_w| allowance.rate(power_w, RateUnit::Amperes)),
-        [15.9, 6.0, 0.0]
-    );
-    assert_eq!(Allowance { phases: 1, ..allowance }.rate(3_680.0, RateUnit::Amperes), 16.0);
-}
-
-#[test]
-fn the_newest_high_limit_ends_before_the_oldest_low_one() {
-    let high = Allowance { limit_w: 11_000.0, until: None, safe_w: 4_140.0, phases: 3 };
-    let low = Allowance { limit_w: 0.0, ..high };
-    assert!(high.end(now()) < low.end(now() - 2 * RENEWAL));
 }
 
 #[test]

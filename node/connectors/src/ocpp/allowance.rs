@@ -1,0 +1,119 @@
+//! What an outlet may draw, now and when its holds end, as its twin says. Pure.
+
+use std::time::SystemTime;
+
+use jiff::{SignedDuration, Timestamp};
+use kvarter_api::v1::{Bound, DesiredValue, Priority, Twin, Value};
+
+pub(super) const LIMIT: &str = "chargingLimit";
+/// A limit is sent again after this time.
+pub(super) const RENEWAL: SignedDuration = SignedDuration::from_mins(5);
+/// For how long a service's limit above the safe state holds without the cluster.
+const HIGH_LEASE: SignedDuration = SignedDuration::from_mins(15);
+/// For a lower one. When Kvarter is gone, all outlets have fallen to their safe states before any rises to it.
+const LOW_LEASE: SignedDuration = SignedDuration::from_mins(30);
+/// Between a phase and the neutral conductor (EN 50160).
+pub(super) const VOLTS: f64 = 230.0;
+/// A car cannot be offered less (IEC 61851).
+pub(super) const LOWEST_A: f64 = 6.0;
+/// 32 A on one phase.
+const ONE_PHASE_W: f64 = 7_400.0;
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Allowance {
+    /// The one in force first. Each applies when those before it have ended.
+    pub(super) holds: Vec<Hold>,
+    /// What applies after them. `None`: the station's own control.
+    pub(super) safe_w: Option<f64>,
+    pub(super) phases: u8,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Hold {
+    pub(super) limit_w: f64,
+    pub(super) until: Option<Timestamp>,
+    /// It also ends when the cluster no longer confirms it. An operator's hold does not.
+    pub(super) is_leased: bool,
+}
+
+impl Allowance {
+    /// Without any hold. `kind_safe_w` is for an outlet without a safe state of its own.
+    pub(super) fn safe(twin: &Twin, kind_safe_w: Option<f64>) -> Self {
+        let own_safe_w = limits(twin).find(|desired| is_safe_state(desired)).and_then(watts);
+        let property = |name| twin.value(name).and_then(Value::number);
+        // Three phases are the safe guess: they give the lower current.
+        let has_one_phase = property("powerRating").is_some_and(|rating_w| rating_w <= ONE_PHASE_W)
+            && property("powerMin").is_none_or(|lowest_w| lowest_w < 2.0 * LOWEST_A * VOLTS);
+        Self { holds: Vec::new(), safe_w: own_safe_w.or(kind_safe_w), phases: if has_one_phase { 1 } else { 3 } }
+    }
+
+    /// `None`: nothing limits the outlet.
+    pub(super) fn desired_by(twin: &Twin, kind_safe_w: Option<f64>) -> Option<Self> {
+        // A limit of the kind only stands in for the value below it.
+        let wanted = limits(twin).find(|desired| desired.priority() != Priority::Limit);
+        let mut values = limits(twin);
+        let in_force = values.next()?;
+        let mut holds = vec![hold(in_force, wanted.is_none_or(is_leased))?];
+        let following = values.filter(|desired| !is_leased(desired));
+        holds.extend(following.filter_map(|desired| hold(desired, false)));
+        Some(Self { holds, ..Self::safe(twin, kind_safe_w) })
+    }
+
+    /// Gives each lease its end, counted from `confirmed`.
+    pub(super) fn leased_at(mut self, confirmed: Timestamp) -> Self {
+        for hold in self.holds.iter_mut().filter(|hold| hold.is_leased) {
+            let is_high = self.safe_w.is_some_and(|safe_w| hold.limit_w > safe_w);
+            let end = confirmed + if is_high { HIGH_LEASE } else { LOW_LEASE };
+            *hold = Hold { until: Some(hold.until.map_or(end, |until| until.min(end))), is_leased: false, ..*hold };
+        }
+        self
+    }
+
+    /// Without the holds that have ended, or will have before their turn. The safe state is the hold if none is left.
+    pub(super) fn at(mut self, now: Timestamp) -> Self {
+        let mut turn = now;
+        self.holds.retain(|hold| {
+            let end = hold.until.unwrap_or(Timestamp::MAX);
+            let has_turn = end > turn;
+            if has_turn && !hold.is_leased {
+                turn = end;
+            }
+            has_turn
+        });
+        if self.holds.is_empty() {
+            self.holds.extend(self.safe_w.map(|limit_w| Hold { limit_w, until: None, is_leased: false }));
+        }
+        self
+    }
+
+    pub(super) fn limit_w(&self) -> Option<f64> {
+        self.holds.first().map(|hold| hold.limit_w)
+    }
+
+    pub(super) fn next_end(&self) -> Option<Timestamp> {
+        self.holds.first()?.until
+    }
+}
+
+/// The one in force first.
+fn limits(twin: &Twin) -> impl Iterator<Item = &DesiredValue> {
+    let values = twin.desired.iter().chain(&twin.outranked);
+    values.filter(|desired| desired.attribute == LIMIT && desired.bound() == Bound::Unspecified)
+}
+
+fn is_safe_state(desired: &DesiredValue) -> bool {
+    desired.priority() == Priority::Default && desired.until_time.is_none()
+}
+
+fn is_leased(desired: &DesiredValue) -> bool {
+    matches!(desired.priority(), Priority::Service | Priority::Default)
+}
+
+fn hold(desired: &DesiredValue, is_leased: bool) -> Option<Hold> {
+    let until = desired.until_time.and_then(|until| Timestamp::try_from(SystemTime::try_from(until).ok()?).ok());
+    Some(Hold { limit_w: watts(desired)?, until, is_leased })
+}
+
+fn watts(desired: &DesiredValue) -> Option<f64> {
+    desired.value.as_ref()?.number()
+}

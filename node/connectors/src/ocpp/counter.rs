@@ -1,0 +1,409 @@
+//! Joins the meter readings of an outlet to one counter that rises by what was used. Pure. Start at [`Counter::count`].
+//!
+//! Stations count from their first day, or from zero in each transaction, and some do both. So a reading belongs to one
+//! of a few [`Series`], each with an offset to the counter. It is taken for the one that raises the counter least,
+//! since the final reading can add what is missing, but nothing can take back too much. All constants are assumed.
+
+use jiff::{SignedDuration, Timestamp};
+use serde_json::{Value as Json, json};
+
+use crate::observation::Refusal;
+use crate::values;
+
+/// A reading may be this far below the one before, since series are rounded differently.
+const ROUNDING_WH: f64 = 100.0;
+/// Some stations count whole kilowatt hours during a transaction.
+const COARSE_ROUNDING_WH: f64 = 1_000.0;
+/// A series may rise by this in any time, since clocks are wrong.
+const STEP_WH: f64 = 20_000.0;
+/// The same for a first reading that is to count from zero, and for a whole transaction.
+const FIRST_STEP_WH: f64 = 2_000.0;
+const TRANSACTION_WH: f64 = 200_000.0;
+/// Few outlets deliver more than the first, and none more than the second.
+const USUAL_POWER_W: f64 = 150_000.0;
+const HIGHEST_POWER_W: f64 = 500_000.0;
+/// History takes a fall below this share for a meter that began again at 0.
+const RESET_SHARE: f64 = 0.9;
+/// A time that is further behind the reading before comes from a clock that was set back.
+const CLOCK_JITTER: SignedDuration = SignedDuration::from_mins(1);
+const SERIES_KEPT: usize = 4;
+
+/// The names of the rows of `meterOffsets`.
+const START: &str = "start";
+const ENDS: &str = "ends";
+const ORIGINS: [(Origin, &str); 3] =
+    [(Origin::Register, "register"), (Origin::Zero, "session"), (Origin::Assumed, "assumed")];
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Count {
+    pub(super) wh: f64,
+    pub(super) time: Timestamp,
+}
+
+/// Why a station sends a reading.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Occasion {
+    /// It was taken at the start of the transaction, and may be repeated.
+    Begin,
+    Periodic,
+    End,
+    /// It names another transaction than the running one.
+    Foreign,
+    /// It names no transaction, so it may overtake queued messages.
+    Unrelated,
+}
+
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct Counted {
+    /// `None`: there is nothing to store.
+    pub(super) count: Option<Count>,
+    pub(super) refusal: Option<Refusal>,
+}
+
+#[derive(Default)]
+pub(super) struct Counter {
+    newest: Option<Count>,
+    /// Of the last message of a transaction. Those arrive in order, but perhaps long after newer readings.
+    followed: Option<Count>,
+    /// The last used first.
+    series: Vec<Series>,
+    /// The counter at the start of the last transaction.
+    start_wh: Option<f64>,
+    /// The offset of that transaction's start and final readings.
+    ends_offset_wh: Option<f64>,
+    /// `None` also after a restart.
+    started: Option<Timestamp>,
+    is_running: bool,
+    /// The running transaction has had no reading.
+    awaits_reading: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Series {
+    origin: Origin,
+    offset_wh: f64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Origin {
+    /// It goes on from one transaction to the next.
+    Register,
+    /// It counts from the start of this transaction.
+    Zero,
+    /// It first appeared within this transaction. It may count from zero, so that its first reading is missing.
+    Assumed,
+}
+
+/// A reading, and the count that it follows.
+#[derive(Clone, Copy)]
+struct Step {
+    from: Count,
+    stated_wh: f64,
+    time: Timestamp,
+}
+
+impl Step {
+    fn rise_wh(self, offset_wh: f64) -> f64 {
+        self.stated_wh + offset_wh - self.from.wh
+    }
+
+    /// What can have been used since the count before.
+    fn possible_wh(self) -> f64 {
+        STEP_WH + energy_wh(HIGHEST_POWER_W, self.from.time, self.time)
+    }
+
+    /// Of these series, each with the most by which it may rise, the one that changes the counter least.
+    fn nearest(self, candidates: impl Iterator<Item = (Series, f64)>, rounding_wh: f64) -> Option<Series> {
+        let fitting =
+            candidates.filter(|(it, most_wh)| (-rounding_wh..=*most_wh).contains(&self.rise_wh(it.offset_wh)));
+        let change_wh = |series: &Series| self.rise_wh(series.offset_wh).abs();
+        fitting.map(|(series, _)| series).min_by(|one, other| change_wh(one).total_cmp(&change_wh(other)))
+    }
+
+    fn break_refusal(self) -> Refusal {
+        let stated_kwh = self.stated_wh / 1e3;
+        format!("the meter reading {stated_kwh} kWh does not continue those before it, so it counts as no use")
+    }
+}
+
+impl Counter {
+    /// From the twin's `energyActiveImportRegister` and `meterOffsets`.
+    pub(super) fn restored(newest: Option<Count>, offsets: &str, is_running: bool) -> Self {
+        let mut counter = Self { newest, followed: newest, is_running, ..Self::default() };
+        let cells: Vec<Json> = serde_json::from_str(offsets).unwrap_or_default();
+        for [name, offset] in cells.as_chunks::<2>().0 {
+            let Some(offset_wh) = offset.as_f64().map(|kwh| kwh * 1e3) else { continue };
+            match name.as_str().unwrap_or_default() {
+                START => counter.start_wh = Some(offset_wh),
+                ENDS => counter.ends_offset_wh = Some(offset_wh),
+                name => {
+                    let known = ORIGINS.into_iter().find(|(_, known)| *known == name);
+                    counter.series.extend(known.map(|(origin, _)| Series { origin, offset_wh }));
+                }
+            }
+        }
+        if newest.is_some() && cells.is_empty() {
+            counter.series.push(Series { origin: Origin::Register, offset_wh: 0.0 });
+        }
+        counter
+    }
+
+    /// The value of `meterOffsets`. `None` for a single register before its first transaction, which needs none.
+    pub(super) fn offsets(&self) -> Option<Json> {
+        if self.start_wh.is_none() && self.series.iter().all(|series| series.offset_wh == 0.0) {
+            return None;
+        }
+        let mut rows = vec![(START, self.start_wh), (ENDS, self.ends_offset_wh)];
+        for series in &self.series {
+            let named = ORIGINS.into_iter().find(|(origin, _)| *origin == series.origin);
+            rows.extend(named.map(|(_, name)| (name, Some(series.offset_wh))));
+        }
+        let rows = rows.into_iter().filter_map(|(name, wh)| Some([json!(name), values::rounded(wh? / 1e3)?]));
+        Some(rows.flatten().collect())
+    }
+
+    pub(super) fn begin(&mut self, time: Timestamp) {
+        let counted_from_zero = self.start_wh.is_some() && self.ends_offset_wh == self.start_wh;
+        self.followed = self.before(time, Occasion::Begin);
+        self.start_wh = self.followed.map(|count| count.wh);
+        if counted_from_zero {
+            self.ends_offset_wh = self.start_wh;
+        }
+        self.series.retain(|series| series.origin != Origin::Zero);
+        for series in &mut self.series {
+            series.origin = Origin::Register;
+        }
+        self.started = Some(time);
+        self.is_running = true;
+        self.awaits_reading = true;
+    }
+
+    pub(super) fn end(&mut self) {
+        self.is_running = false;
+        self.awaits_reading = false;
+    }
+
+    /// Whether the messages of transactions have had no reading of this time or a later one.
+    pub(super) fn lacks(&self, time: Timestamp) -> bool {
+        self.followed.is_none_or(|followed| followed.time < time)
+    }
+
+    /// The start of the transaction, if that had no reading and this first one of the outlet counts from it.
+    pub(super) fn start_from_zero(&self, stated_wh: f64, time: Timestamp) -> Option<Timestamp> {
+        let started = self.started.filter(|started| *started < time)?;
+        let is_first = self.awaits_reading && self.newest.is_none();
+        (is_first && stated_wh <= first_step_wh(started, time)).then_some(started)
+    }
+
+    /// The count has another time if the station's cannot be right. `now` is when the reading has arrived.
+    pub(super) fn count(&mut self, stated_wh: f64, occasion: Occasion, time: Timestamp, now: Timestamp) -> Counted {
+        if stated_wh < 0.0 {
+            return Counted { count: None, refusal: Some(format!("the meter reading {stated_wh} Wh is negative")) };
+        }
+        let is_first = std::mem::take(&mut self.awaits_reading);
+        let is_start = is_first && occasion == Occasion::Begin;
+        let time = if is_start { self.started.unwrap_or(time).min(time) } else { time };
+        let Some(from) = self.before(time, occasion) else {
+            return self.count_first(Count { wh: stated_wh, time }, is_start);
+        };
+        let step = Step { from, stated_wh, time };
+        let offset_wh = match occasion {
+            Occasion::Begin if is_start => {
+                if let Some(count) = self.overtaken_start(step) {
+                    return Counted { count: Some(count), refusal: None };
+                }
+                self.offset_of_start(step)
+            }
+            Occasion::Begin => match self.offset_of_repeated_start(step) {
+                Some(offset_wh) => Some(offset_wh),
+                None => return Counted::default(),
+            },
+            Occasion::End => self.offset_of_end(step),
+            _ if time < from.time && (occasion == Occasion::Foreign || !self.rises(step)) => {
+                return self.count_late(step, occasion);
+            }
+            _ => self.fitting(step).map(|series| self.take(series)),
+        };
+        let wh = offset_wh.map_or(from.wh, |offset_wh| from.wh.max(stated_wh + offset_wh));
+        let mut refusal = None;
+        if offset_wh.is_none() {
+            // A series that begins with the first periodic reading is usual, and the final reading completes it.
+            let is_usual = self.is_running && occasion == Occasion::Periodic && self.start_wh == Some(from.wh);
+            refusal = (!is_usual).then(|| step.break_refusal());
+            let origin = if !is_start && self.may_count_from_zero(step) { Origin::Assumed } else { Origin::Register };
+            self.take(Series { origin, offset_wh: wh - stated_wh });
+        }
+        if is_start {
+            self.start_wh = Some(wh);
+            self.ends_offset_wh = Some(offset_wh.unwrap_or(wh - stated_wh));
+        }
+        Counted { count: Some(self.advance(wh, step, occasion, now)), refusal }
+    }
+
+    /// The count that a reading continues.
+    fn before(&self, time: Timestamp, occasion: Occasion) -> Option<Count> {
+        let newest = self.newest?;
+        let may_be_queued = time < newest.time && !matches!(occasion, Occasion::Foreign | Occasion::Unrelated);
+        Some(if may_be_queued { self.followed.unwrap_or(newest) } else { newest })
+    }
+
+    fn count_first(&mut self, count: Count, is_start: bool) -> Counted {
+        if is_start {
+            self.start_wh = Some(count.wh);
+            self.ends_offset_wh = Some(0.0);
+        }
+        if !is_start || count.wh > 0.0 {
+            self.take(Series { origin: Origin::Register, offset_wh: 0.0 });
+        }
+        self.newest = Some(count);
+        self.followed = Some(count);
+        Counted { count: Some(count), refusal: None }
+    }
+
+    /// A reading from before the last one adds nothing to the total. It is stored if its series is certain.
+    fn count_late(&self, step: Step, occasion: Occasion) -> Counted {
+        let latest = self.series.first().map(|series| (series.origin, step.stated_wh + series.offset_wh));
+        if let Some((origin, wh)) = latest {
+            if wh == step.from.wh {
+                return Counted::default();
+            }
+            let is_of_transaction = occasion != Occasion::Foreign
+                && self.started.is_some_and(|started| started <= step.time)
+                && self.start_wh.is_some_and(|start_wh| start_wh < wh);
+            let is_of_register = origin == Origin::Register && wh >= RESET_SHARE * step.from.wh;
+            if wh < step.from.wh && (is_of_transaction || is_of_register) {
+                return Counted { count: Some(Count { wh, time: step.time }), refusal: None };
+            }
+        }
+        let stated_kwh = step.stated_wh / 1e3;
+        let refusal = format!("the meter reading {stated_kwh} kWh is older than the last one, which includes its use");
+        Counted { count: None, refusal: Some(refusal) }
+    }
+
+    /// The start of a queued transaction whose use a newer reading of the register already includes.
+    fn overtaken_start(&mut self, step: Step) -> Option<Count> {
+        let register = self.series.first()?;
+        let count = Count { wh: step.stated_wh + register.offset_wh, time: step.time };
+        if step.time >= step.from.time || step.stated_wh == 0.0 || !(0.0..step.from.wh).contains(&count.wh) {
+            return None;
+        }
+        self.ends_offset_wh = Some(register.offset_wh);
+        self.start_wh = Some(count.wh);
+        self.followed = Some(count);
+        Some(count)
+    }
+
+    fn offset_of_start(&mut self, step: Step) -> Option<f64> {
+        if step.stated_wh == 0.0 {
+            return Some(step.from.wh);
+        }
+        // The first transaction of a new meter has looked as if it counted from zero.
+        let new_meter = Series { origin: Origin::Register, offset_wh: 0.0 };
+        let candidates = self.series.iter().copied().chain([new_meter]).map(|series| (series, step.possible_wh()));
+        step.nearest(candidates, COARSE_ROUNDING_WH).map(|series| self.take(series))
+    }
+
+    /// `None` unless it is a periodic reading with a wrong context. Otherwise it may show the offset of those.
+    fn offset_of_repeated_start(&mut self, step: Step) -> Option<f64> {
+        let offset_wh = self.start_wh? - step.stated_wh;
+        let is_known = |series: &Series| (series.offset_wh - offset_wh).abs() <= COARSE_ROUNDING_WH;
+        if step.stated_wh == 0.0 || !self.is_running || self.series.iter().any(is_known) {
+            return None;
+        }
+        let continued = self.series.first().map(|series| series.offset_wh);
+        if continued.is_some_and(|offset_wh| (0.0..=STEP_WH).contains(&step.rise_wh(offset_wh))) {
+            return continued;
+        }
+        self.take(Series { origin: Origin::Register, offset_wh });
+        None
+    }
+
+    /// The difference of the final and the start reading counts, unless they are plainly of different series.
+    fn offset_of_end(&mut self, step: Step) -> Option<f64> {
+        let most_wh = TRANSACTION_WH + step.possible_wh();
+        if let Some((start_wh, offset_wh)) = self.start_wh.zip(self.ends_offset_wh)
+            && step.stated_wh + offset_wh >= start_wh - COARSE_ROUNDING_WH
+        {
+            let rest_wh = step.rise_wh(offset_wh);
+            let continues = |series: &Series| match step.rise_wh(series.offset_wh) {
+                rise_wh if rise_wh < -ROUNDING_WH => false,
+                rise_wh if rest_wh < -COARSE_ROUNDING_WH => rise_wh <= STEP_WH,
+                rise_wh if rest_wh > STEP_WH && rise_wh < rest_wh => series.origin == Origin::Register,
+                _ => false,
+            };
+            if let Some(periodic) = self.series.first().filter(|series| continues(series)) {
+                return Some(periodic.offset_wh);
+            }
+            if rest_wh <= most_wh {
+                if offset_wh == start_wh {
+                    self.take(Series { origin: Origin::Zero, offset_wh });
+                }
+                return Some(offset_wh);
+            }
+        }
+        let candidates = self.series.iter().copied().chain(self.unused_zero()).map(|series| (series, most_wh));
+        let series = step.nearest(candidates, ROUNDING_WH)?;
+        self.ends_offset_wh = Some(series.offset_wh);
+        Some(self.take(series))
+    }
+
+    /// The series of a periodic reading.
+    fn fitting(&self, step: Step) -> Option<Series> {
+        let known = self.series.iter().map(|series| match series.origin {
+            Origin::Zero if self.is_running => (*series, STEP_WH),
+            Origin::Zero => (*series, ROUNDING_WH),
+            Origin::Register | Origin::Assumed => (*series, step.possible_wh()),
+        });
+        let zero = self.unused_zero().map(|series| (series, first_step_wh(step.from.time, step.time)));
+        step.nearest(known.chain(zero), ROUNDING_WH)
+    }
+
+    fn may_count_from_zero(&self, step: Step) -> bool {
+        let usual_wh = STEP_WH + energy_wh(USUAL_POWER_W, step.from.time, step.time);
+        self.is_running && self.start_wh.is_some_and(|start_wh| step.rise_wh(start_wh) <= usual_wh)
+    }
+
+    fn rises(&self, step: Step) -> bool {
+        self.fitting(step).is_some_and(|series| step.rise_wh(series.offset_wh) > 0.0)
+    }
+
+    fn unused_zero(&self) -> Option<Series> {
+        let is_unused = self.is_running && self.series.iter().all(|series| series.origin != Origin::Zero);
+        let offset_wh = self.start_wh?;
+        is_unused.then_some(Series { origin: Origin::Zero, offset_wh })
+    }
+
+    /// Makes it the last used series, and returns its offset.
+    fn take(&mut self, series: Series) -> f64 {
+        self.series.retain(|other| *other != series);
+        self.series.insert(0, series);
+        self.series.truncate(SERIES_KEPT);
+        series.offset_wh
+    }
+
+    /// A higher count cannot be older than a lower one. History would count the use between them twice.
+    fn advance(&mut self, wh: f64, step: Step, occasion: Occasion, now: Timestamp) -> Count {
+        let newest = self.newest.unwrap_or(step.from);
+        let mut count = Count { wh, time: step.time };
+        if step.time < step.from.time || (step.time <= newest.time && wh > newest.wh) {
+            let next = newest.time + SignedDuration::from_millis(1);
+            let is_set_back = newest.time.duration_since(step.time) > CLOCK_JITTER;
+            count = Count { wh: wh.max(newest.wh), time: if is_set_back { next.max(now) } else { next } };
+        }
+        if count.time >= newest.time {
+            self.newest = Some(count);
+        }
+        if occasion != Occasion::Unrelated {
+            self.followed = Some(count);
+        }
+        count
+    }
+}
+
+fn energy_wh(power_w: f64, from: Timestamp, until: Timestamp) -> f64 {
+    power_w * until.duration_since(from).as_secs_f64().max(0.0) / 3_600.0
+}
+
+fn first_step_wh(from: Timestamp, until: Timestamp) -> f64 {
+    STEP_WH.min(FIRST_STEP_WH + energy_wh(USUAL_POWER_W, from, until))
+}

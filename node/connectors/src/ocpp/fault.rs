@@ -1,0 +1,122 @@
+//! The errors that a station reports for an outlet, and for itself. Pure.
+
+use serde_json::Value as Json;
+
+use crate::log::printable;
+use crate::values;
+
+pub(super) const FAULTED: &str = "Faulted";
+/// Two of them fit the attribute `errorCode`.
+const CODE_BYTES: usize = 180;
+const SEPARATOR: &str = "; ";
+/// They end the code of the station as a whole.
+const OF_STATION: &str = " (station)";
+const OF_FAULTED_STATION: &str = " (whole station)";
+/// The variables of OCPP 2.0.1 that are true while their component has an error.
+const ERROR_VARIABLES: [&str; 3] = ["Problem", "Tripped", "Overload"];
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum ErrorChange {
+    /// Empty: there is no error.
+    Code(String),
+    /// The error whose code begins so has ended.
+    Cleared(String),
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct ErrorState {
+    pub(super) is_faulted: bool,
+    /// Empty: there is none, or the station names none.
+    code: String,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct OutletErrors {
+    pub(super) own: ErrorState,
+    pub(super) station: ErrorState,
+}
+
+impl ErrorChange {
+    /// `None` in OCPP 2.0.1, whose status has no code.
+    pub(super) fn of_status(payload: &Json, status: &str) -> Option<Self> {
+        let code = values::text(&payload["errorCode"])?;
+        let is_named = !code.is_empty() && !code.eq_ignore_ascii_case("NoError");
+        if !is_named && status != FAULTED {
+            return Some(Self::Code(String::new()));
+        }
+        Some(Self::Code(with_details(is_named.then_some(code), [&payload["vendorErrorCode"], &payload["info"]])))
+    }
+
+    /// `None` if this event of OCPP 2.0.1 is about no error.
+    pub(super) fn of_event(event: &Json) -> Option<Self> {
+        let variable = event["variable"]["name"].as_str()?;
+        let name = format!("{} {variable}", event["component"]["name"].as_str()?);
+        let is_error_variable = ERROR_VARIABLES.iter().any(|known| known.eq_ignore_ascii_case(variable));
+        if event["cleared"] == true || (is_error_variable && values::boolean(&event["actualValue"]) == Some(false)) {
+            return Some(Self::Cleared(name));
+        }
+        let is_error = is_error_variable || (event["trigger"] == "Alerting" && !event["techCode"].is_null());
+        is_error.then(|| Self::Code(with_details(Some(name), [&event["techCode"], &event["techInfo"]])))
+    }
+
+    pub(super) fn is_error(&self) -> bool {
+        matches!(self, Self::Code(code) if !code.is_empty())
+    }
+}
+
+fn with_details(code: Option<String>, details: [&Json; 2]) -> String {
+    let mut parts: Vec<_> = code.into_iter().chain(details.into_iter().filter_map(values::text)).collect();
+    parts.retain(|part| !part.trim().is_empty());
+    printable(&parts.join(", ").replace(';', ","), CODE_BYTES)
+}
+
+impl ErrorState {
+    pub(super) fn follow(&mut self, status: Option<&str>, change: Option<&ErrorChange>) {
+        if let Some(status) = status {
+            if self.is_faulted && status != FAULTED {
+                self.code.clear();
+            }
+            self.is_faulted = status == FAULTED;
+        }
+        match change {
+            Some(ErrorChange::Code(code)) => self.code.clone_from(code),
+            Some(ErrorChange::Cleared(name)) if self.code.starts_with(name) => self.code.clear(),
+            Some(ErrorChange::Cleared(_)) | None => {}
+        }
+    }
+}
+
+impl OutletErrors {
+    /// From the twin's `errorCode` and `connectorStatus`.
+    pub(super) fn restored(code: &str, is_faulted: bool) -> Self {
+        let mut errors = Self::default();
+        for part in code.split(SEPARATOR) {
+            if let Some(code) = part.strip_suffix(OF_FAULTED_STATION) {
+                errors.station = ErrorState { is_faulted: true, code: code.to_owned() };
+            } else if let Some(code) = part.strip_suffix(OF_STATION) {
+                code.clone_into(&mut errors.station.code);
+            } else {
+                part.clone_into(&mut errors.own.code);
+            }
+        }
+        errors.own.is_faulted = is_faulted && !errors.station.is_faulted;
+        errors
+    }
+
+    /// The value of `errorCode`.
+    pub(super) fn code(&self) -> String {
+        let of_station = match (self.station.code.as_str(), self.station.is_faulted) {
+            ("", false) => String::new(),
+            ("", true) => format!("{FAULTED}{OF_FAULTED_STATION}"),
+            (code, false) => format!("{code}{OF_STATION}"),
+            (code, true) => format!("{code}{OF_FAULTED_STATION}"),
+        };
+        let codes = [self.own.code.as_str(), &of_station];
+        codes.into_iter().filter(|code| !code.is_empty()).collect::<Vec<_>>().join(SEPARATOR)
+    }
+
+    pub(super) fn is_warning(&self) -> bool {
+        let has_code = !self.own.code.is_empty() || !self.station.code.is_empty();
+        has_code && !self.own.is_faulted && !self.station.is_faulted
+    }
+}

@@ -1,0 +1,230 @@
+//! Keeps the profiles of a station as its twins say: at each connection and boot, at each change, and periodically.
+//!
+//! While the cluster is out of reach, it goes on with what it has last read.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures::future::try_join_all;
+use jiff::{SignedDuration, Timestamp};
+use kvarter_api::v1::Twin;
+use tokio::time::timeout;
+
+use super::{CLUSTER_TIMEOUT, Steering, SteeringError};
+use crate::ocpp::allowance::{Allowance, Hold, RENEWAL};
+use crate::ocpp::outlet::{AcceptedLimit, OutletReport};
+use crate::ocpp::presence::OFFLINE;
+use crate::ocpp::profile::{ProfileForm, Recipient, Slot, Stack};
+use crate::ocpp::{Completion, call};
+
+/// Between two looks at a station's twins, unless something is delivered for it.
+const POLL_PAUSE: Duration = Duration::from_secs(30);
+/// Time for the cluster to say what follows a hold.
+const END_GRACE: SignedDuration = SignedDuration::from_secs(3);
+
+/// What a station has said about profiles on this connection, and since its boot.
+#[derive(Default)]
+pub(super) struct StationProfiles {
+    /// The forms that it may accept. Empty before it was asked.
+    candidates: Vec<ProfileForm>,
+    /// The last one that it has accepted.
+    form: Option<ProfileForm>,
+    accepted: BTreeMap<u32, Accepted>,
+}
+
+struct Accepted {
+    allowance: Allowance,
+    form: ProfileForm,
+    recipient: Recipient,
+}
+
+impl Steering<'_> {
+    /// Returns the pause until the next look. `None`: the cluster has not answered.
+    pub(super) async fn follow_twins(&mut self) -> anyhow::Result<Option<Duration>> {
+        let link = self.link;
+        let outlets: Vec<_> = link.station.twins().into_keys().collect();
+        // Twins that are read afterwards are at least as new as these.
+        let mut releases = link.station.state().releases.clone();
+        let reads = try_join_all(outlets.iter().map(|outlet| link.twin(*outlet)));
+        let Ok(twins) = timeout(CLUSTER_TIMEOUT, reads).await else {
+            let known = link.station.state().allowances.clone();
+            for (outlet, allowance) in known {
+                let kept = self.keep(outlet, allowance).await;
+                self.settle("a charging profile", kept)?;
+            }
+            return Ok(None);
+        };
+        for (outlet, twin) in outlets.into_iter().zip(twins?) {
+            let release = releases.remove(&outlet);
+            let followed = self.follow_twin(outlet, &twin, release.is_some()).await;
+            if let (Ok(()), Some(setting)) = (&followed, release) {
+                link.station.state().releases.remove(&outlet);
+                link.central.completions.send(Completion::Release(setting)).await?;
+            }
+            self.settle("a charging profile", followed)?;
+        }
+        let next_end = link.station.state().allowances.values().filter_map(Allowance::next_end).min();
+        let until_end =
+            next_end.map(|end| (end.duration_since(Timestamp::now()) + END_GRACE).max(SignedDuration::ZERO));
+        Ok(Some(until_end.map_or(POLL_PAUSE, |pause| pause.unsigned_abs().min(POLL_PAUSE))))
+    }
+
+    /// Only a release hands an outlet back. A twin that is missing or has no limit changes nothing.
+    async fn follow_twin(&mut self, outlet: u32, twin: &Twin, is_released: bool) -> Result<(), SteeringError> {
+        let link = self.link;
+        link.station.state().restore(outlet, twin);
+        if twin.value(OFFLINE) == Some(&true.into()) {
+            self.report(outlet, OutletReport { has_returned: true, ..OutletReport::default() }).await?;
+        }
+        let kind_safe_w = link.central.kind_safe_w;
+        match Allowance::desired_by(twin, kind_safe_w) {
+            Some(wanted) => self.keep(outlet, wanted).await,
+            None if is_released => self.keep(outlet, Allowance::safe(twin, kind_safe_w)).await,
+            None => {
+                link.station.state().allowances.remove(&outlet);
+                Ok(())
+            }
+        }
+    }
+
+    /// For the command `set_charging_limit`, whose hold the twin may not have yet.
+    pub(super) async fn set_limit(&mut self, outlet: u32, limit_w: f64, twin: &Twin) -> Result<(), SteeringError> {
+        let kind_safe_w = self.link.central.kind_safe_w;
+        let desired = Allowance::desired_by(twin, kind_safe_w).filter(|it| it.limit_w() == Some(limit_w));
+        let allowance = desired.unwrap_or_else(|| {
+            let holds = vec![Hold { limit_w, until: None, is_leased: true }];
+            Allowance { holds, ..Allowance::safe(twin, kind_safe_w) }
+        });
+        self.allow(allowance, self.recipient(outlet)).await
+    }
+
+    /// Sends an allowance unless the station has it.
+    async fn keep(&mut self, outlet: u32, wanted: Allowance) -> Result<(), SteeringError> {
+        let recipient = self.recipient(outlet);
+        let wanted = wanted.at(recipient.now);
+        self.link.station.state().allowances.insert(outlet, wanted.clone().leased_at(recipient.now));
+        let has_it = self.profiles.accepted.get(&outlet).is_some_and(|accepted| {
+            let follows_transaction = accepted.form.is_of_transaction || self.link.central.arguments.tx_profile;
+            accepted.allowance == wanted
+                && recipient.now < accepted.recipient.now + RENEWAL
+                && accepted.recipient.clock_lead == recipient.clock_lead
+                && (!follows_transaction || accepted.recipient.transaction == recipient.transaction)
+        });
+        if has_it { Ok(()) } else { self.allow(wanted, recipient).await }
+    }
+
+    fn recipient(&self, outlet: u32) -> Recipient {
+        let state = self.link.station.state();
+        Recipient {
+            version: self.link.version,
+            outlet,
+            transaction: state.outlets.get(&outlet).and_then(|outlet| outlet.transaction.clone()),
+            now: Timestamp::now(),
+            clock_lead: state.clock.lead,
+        }
+    }
+
+    /// Sets the profiles in the first form that the station accepts, and then reports the limit.
+    async fn allow(&mut self, allowance: Allowance, recipient: Recipient) -> Result<(), SteeringError> {
+        let outlet = recipient.outlet;
+        let mut before = self.profiles.accepted.remove(&outlet);
+        let form_before = before.as_ref().map(|before| before.form);
+        let Some(limit_w) = allowance.limit_w() else { return self.hand_back(&recipient).await };
+        let mut forms = self.forms_for(&recipient).await?.into_iter().peekable();
+        let form = loop {
+            let form = forms.next().expect("there are candidates, and the last one ends the loop");
+            let has_safe_state = before.take().is_some_and(|before| {
+                let has_same_values =
+                    before.allowance.safe_w == allowance.safe_w && before.allowance.phases == allowance.phases;
+                has_same_values && before.form == form && before.recipient.clock_lead == recipient.clock_lead
+            });
+            match self.set_profiles(&allowance, form, &recipient, has_safe_state).await {
+                Err(SteeringError::Refused(_)) if forms.peek().is_some() => {}
+                result => break result.map(|()| form)?,
+            }
+        };
+        self.profiles.form = Some(form);
+        if form_before != Some(form) && !form.is_stacked() && self.profiles.candidates.iter().any(|it| it.is_stacked())
+        {
+            // An earlier limit would be above it.
+            self.clear(&recipient, Slot::Upper).await?;
+        }
+        if !form.is_of_transaction && recipient.transaction.is_some() {
+            if self.link.central.arguments.tx_profile {
+                self.add_transaction_profile(&allowance, form, &recipient).await?;
+            } else if form_before.is_some_and(|before| before.is_of_transaction) {
+                self.clear(&recipient, Slot::Transaction).await?;
+            }
+        }
+        let is_paused = form.unit.rate(limit_w, allowance.phases) == 0.0;
+        let is_endless = allowance.holds.first().is_some_and(|hold| !hold.is_leased && hold.until.is_none());
+        let limit = AcceptedLimit {
+            power_w: if is_paused { 0.0 } else { limit_w },
+            expires: allowance.safe_w == Some(limit_w) || (form.stack != Stack::RelativeFlat && !is_endless),
+        };
+        self.profiles.accepted.insert(outlet, Accepted { allowance, form, recipient });
+        Ok(self.report(outlet, OutletReport { limit: Some(limit), ..OutletReport::default() }).await?)
+    }
+
+    /// The last accepted one first.
+    async fn forms_for(&mut self, recipient: &Recipient) -> anyhow::Result<Vec<ProfileForm>> {
+        if self.profiles.candidates.is_empty() {
+            let units = self.read(&call::RATE_UNITS).await?;
+            let stack_level_max = self.read(&call::STACK_LEVEL).await?;
+            self.profiles.candidates = ProfileForm::candidates(units.as_deref(), stack_level_max.as_deref());
+        }
+        let mut forms = self.profiles.candidates.clone();
+        forms.retain(|form| recipient.transaction.is_some() || !form.is_of_transaction);
+        forms.sort_by_key(|form| Some(*form) != self.profiles.form);
+        Ok(forms)
+    }
+
+    async fn set_profiles(
+        &mut self,
+        allowance: &Allowance,
+        form: ProfileForm,
+        recipient: &Recipient,
+        has_safe_state: bool,
+    ) -> Result<(), SteeringError> {
+        let Some(profiles) = recipient.profiles(allowance, form) else { return Ok(()) };
+        if !has_safe_state && let Some(safe) = profiles.safe {
+            self.request(safe).await?;
+        }
+        self.request(profiles.limit).await
+    }
+
+    async fn add_transaction_profile(
+        &mut self,
+        allowance: &Allowance,
+        form: ProfileForm,
+        recipient: &Recipient,
+    ) -> Result<(), SteeringError> {
+        match self.set_profiles(allowance, form.for_transaction(), recipient, false).await {
+            refused @ Err(SteeringError::Refused(_)) => {
+                self.settle("a TxProfile", refused)?;
+                self.clear(recipient, Slot::Transaction).await
+            }
+            result => result,
+        }
+    }
+
+    /// For an outlet without a safe state, whose profiles are all limits.
+    async fn hand_back(&mut self, recipient: &Recipient) -> Result<(), SteeringError> {
+        for slot in [Slot::Transaction, Slot::Upper, Slot::Lower] {
+            self.call(recipient.clear(slot)).await?;
+        }
+        self.link.station.state().allowances.remove(&recipient.outlet);
+        Ok(())
+    }
+
+    /// A station that cannot clear it has probably never had it.
+    async fn clear(&mut self, recipient: &Recipient, slot: Slot) -> Result<(), SteeringError> {
+        let cleared = self.call(recipient.clear(slot)).await.map(drop);
+        Ok(self.settle("the removal of a profile", cleared)?)
+    }
+
+    /// Does not wait through an outage, in which the reading stays queued.
+    async fn report(&self, outlet: u32, report: OutletReport) -> anyhow::Result<()> {
+        timeout(CLUSTER_TIMEOUT, self.link.report(outlet, report)).await.unwrap_or(Ok(()))
+    }
+}

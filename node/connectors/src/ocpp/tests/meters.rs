@@ -1,0 +1,324 @@
+//! Stations that count their energy in different ways. Each test sums the readings as history does.
+
+use jiff::{SignedDuration, Timestamp};
+use kvarter_api::v1::{ReportedAttribute, Twin, Value};
+use serde_json::{Value as Json, json};
+
+use super::now;
+use crate::ocpp::clock::StationClock;
+use crate::ocpp::outlet::Outlet;
+use crate::ocpp::request::StationRequest;
+use crate::ocpp::station;
+
+const REGISTER: &str = "energyActiveImportRegister";
+const LIFETIME_WH: u32 = 70_000;
+
+/// A connector with one outlet, and what the cluster has of it.
+#[derive(Default)]
+pub(super) struct Site {
+    outlet: Outlet,
+    clock: StationClock,
+    /// Of the present, after `now()`.
+    pub(super) minute: i64,
+    /// The station's clock is ahead by this.
+    lead_min: i64,
+    readings: Vec<(String, Timestamp, Json)>,
+    pub(super) refusals: Vec<String>,
+    transactions: u32,
+    restarts_after_each_call: bool,
+}
+
+/// What a reading counts from.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Base {
+    Lifetime,
+    Zero,
+    OtherMeter,
+    /// There is no such reading.
+    Absent,
+}
+
+pub(super) fn at(minute: i64) -> Timestamp {
+    now() + SignedDuration::from_mins(minute)
+}
+
+impl Base {
+    fn reading(self, before_wh: u32, used_wh: u32) -> Option<u32> {
+        match self {
+            Self::Lifetime => Some(LIFETIME_WH + before_wh + used_wh),
+            Self::Zero => Some(used_wh),
+            Self::OtherMeter => Some(9_000_000 + before_wh + used_wh),
+            Self::Absent => None,
+        }
+    }
+}
+
+impl Site {
+    pub(super) fn call(&mut self, action: &str, payload: &Json) {
+        let now = at(self.minute);
+        let request = StationRequest::parse(action, payload, self.clock.on_call(action, payload, now)).unwrap();
+        let reports = match request {
+            StationRequest::Heartbeat => vec![(1, Default::default())],
+            StationRequest::Reports { reports, .. } => reports,
+            StationRequest::Transaction(mut message, mut report) => {
+                message.outlet = Some(1);
+                report.transaction = Some(self.transactions.to_string());
+                StationRequest::Transaction(message, report).into_reports()
+            }
+            other => panic!("{other:?}"),
+        };
+        for (number, mut report) in reports {
+            report.is_of_station = number == 0;
+            for observed in self.outlet.observe_live(&station::address("CP", 1), report, now) {
+                match observed {
+                    Ok(it) => {
+                        let fields = it.fields.into_iter();
+                        self.readings.extend(fields.map(|field| (field.name, it.time.unwrap(), field.value.unwrap())));
+                    }
+                    Err(refusal) => self.refusals.push(refusal),
+                }
+            }
+        }
+        if self.restarts_after_each_call {
+            self.restart();
+        }
+    }
+
+    pub(super) fn restart(&mut self) {
+        let mut twin = Twin::default();
+        for (name, ..) in &self.readings {
+            let (time, value) = self.latest(name).unwrap();
+            let value = match value {
+                Json::Number(number) => Value::from(number.as_f64().unwrap()),
+                Json::Bool(boolean) => boolean.into(),
+                Json::String(text) => text.into(),
+                list => list.to_string().into(),
+            };
+            let observe_time = Some(std::time::SystemTime::from(time).into());
+            let attribute = name.clone();
+            twin.reported.push(ReportedAttribute { attribute, value: Some(value), observe_time, ..Default::default() });
+        }
+        self.clock = StationClock::default();
+        self.outlet = Outlet::default();
+        self.outlet.restore(&twin, false);
+    }
+
+    fn history(&self, attribute: &str) -> Vec<(Timestamp, Json)> {
+        let of_it = self.readings.iter().filter(|(name, ..)| name == attribute);
+        let mut history: Vec<_> = of_it.map(|(_, time, value)| (*time, value.clone())).collect();
+        history.sort_by_key(|(time, _)| *time);
+        history
+    }
+
+    pub(super) fn latest(&self, attribute: &str) -> Option<(Timestamp, Json)> {
+        self.history(attribute).pop()
+    }
+
+    pub(super) fn value(&self, attribute: &str) -> Json {
+        self.latest(attribute).map_or(Json::Null, |(_, value)| value)
+    }
+
+    fn counts_kwh(&self) -> Vec<f64> {
+        self.history(REGISTER).iter().map(|(_, value)| value.as_f64().unwrap()).collect()
+    }
+
+    fn used_kwh(&self) -> f64 {
+        let counts = self.counts_kwh();
+        assert!(counts.is_sorted(), "{counts:?}");
+        counts.last().unwrap() - counts[0]
+    }
+
+    fn stamp(&self, minute: i64) -> String {
+        at(minute + self.lead_min).to_string()
+    }
+
+    fn start(&mut self, minute: i64, wh: u32) {
+        self.transactions += 1;
+        self.call("StartTransaction", &json!({ "connectorId": 1, "meterStart": wh, "timestamp": self.stamp(minute) }));
+    }
+
+    fn measure(&mut self, minute: i64, values: &Json) {
+        let values = json!([{ "timestamp": self.stamp(minute), "sampledValue": values }]);
+        let id = self.transactions;
+        self.call("MeterValues", &json!({ "connectorId": 1, "transactionId": id, "meterValue": values }));
+    }
+
+    fn measure_idle(&mut self, minute: i64, wh: u32) {
+        let values = json!([{ "timestamp": self.stamp(minute), "sampledValue": [{ "value": wh }] }]);
+        self.call("MeterValues", &json!({ "connectorId": 1, "meterValue": values }));
+    }
+
+    fn stop(&mut self, minute: i64, wh: u32) {
+        self.call("StopTransaction", &json!({ "meterStop": wh, "timestamp": self.stamp(minute) }));
+    }
+
+    fn event(&mut self, stage: &str, minute: i64, values: &Json) {
+        let time = self.stamp(minute);
+        let mut event = json!({ "eventType": stage, "timestamp": time, "transactionInfo": { "transactionId": "t" } });
+        event["meterValue"] = json!([{ "timestamp": time, "sampledValue": values }]);
+        self.call("TransactionEvent", &event);
+    }
+
+    /// 1 kWh a minute, and half a kWh after the last periodic reading. The present follows unless it is later.
+    fn charge(
+        &mut self,
+        first: i64,
+        before_wh: u32,
+        minutes: u32,
+        (ends, periodic): (Base, Base),
+        repeats_start: bool,
+    ) {
+        self.minute = self.minute.max(first);
+        self.start(first, ends.reading(before_wh, 0).unwrap());
+        for step in 1..=minutes {
+            let Some(wh) = periodic.reading(before_wh, 1_000 * step) else { break };
+            let mut values = vec![json!({ "value": wh })];
+            if repeats_start {
+                values.push(json!({ "value": periodic.reading(before_wh, 0), "context": "Transaction.Begin" }));
+            }
+            self.minute = self.minute.max(first + i64::from(step));
+            self.measure(first + i64::from(step), &values.into());
+        }
+        let last = first + i64::from(minutes) + 1;
+        self.minute = self.minute.max(last);
+        self.stop(last, ends.reading(before_wh, 1_000 * minutes + 500).unwrap());
+    }
+}
+
+#[test]
+fn three_charges_add_up_whatever_their_readings_count_from_and_however_often_the_connector_restarts() {
+    for ends in [Base::Lifetime, Base::Zero] {
+        for periodic in [Base::Lifetime, Base::Zero, Base::OtherMeter, Base::Absent] {
+            for variant in 0..8 {
+                let [repeats_start, restarts_after_each_call, is_queued] = [1, 2, 4].map(|bit| variant & bit != 0);
+                let minute = if is_queued { 3_000 } else { 0 };
+                let mut site = Site { restarts_after_each_call, minute, ..Site::default() };
+                site.charge(0, 0, 10, (ends, periodic), repeats_start);
+                site.charge(100, 10_500, 2, (ends, periodic), repeats_start);
+                site.charge(200, 13_000, 30, (ends, periodic), repeats_start);
+                assert_eq!(site.used_kwh(), 43.5, "{ends:?}, {periodic:?}, {variant}: {:?}", site.counts_kwh());
+                assert_eq!(site.refusals, [""; 0], "{ends:?}, {periodic:?}, {variant}");
+                if ends == Base::Lifetime {
+                    assert_eq!(site.value(REGISTER), 113.5, "the twin shows the meter");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn events_add_up_also_without_a_reading_at_their_start() {
+    for base in [Base::Lifetime, Base::Zero] {
+        for has_start in [true, false] {
+            let mut site = Site { minute: 1_000, ..Site::default() };
+            for (first, before_wh, minutes) in [(0, 0, 4), (100, 4_500, 9), (200, 14_000, 1)] {
+                site.transactions += 1;
+                let begin = json!({ "value": base.reading(before_wh, 0), "context": "Transaction.Begin" });
+                site.event("Started", first, &if has_start { json!([begin]) } else { json!([]) });
+                for step in 1..=minutes {
+                    let value = json!([{ "value": base.reading(before_wh, 1_000 * step) }]);
+                    site.event("Updated", first + i64::from(step), &value);
+                }
+                let end =
+                    json!({ "value": base.reading(before_wh, 1_000 * minutes + 500), "context": "Transaction.End" });
+                site.event("Ended", first + 20, &json!([end, begin]));
+            }
+            let unseen_kwh = if base == Base::Lifetime && !has_start { 1.0 } else { 0.0 };
+            assert_eq!(site.used_kwh(), 15.5 - unseen_kwh, "{base:?}, {has_start}: {:?}", site.counts_kwh());
+        }
+    }
+}
+
+#[test]
+fn queued_charges_keep_their_times_after_a_newer_reading_of_the_register() {
+    for bases in [(Base::Lifetime, Base::Lifetime), (Base::Lifetime, Base::Zero), (Base::Zero, Base::Zero)] {
+        let mut site = Site::default();
+        site.measure_idle(0, LIFETIME_WH);
+        site.minute = 500;
+        site.measure_idle(500, LIFETIME_WH + 13_000);
+        site.charge(100, 0, 10, bases, false);
+        site.charge(200, 10_500, 2, bases, false);
+        assert_eq!(site.used_kwh(), 13.0, "{bases:?}");
+        assert!(site.history(REGISTER).contains(&(at(111), json!(80.5))), "{bases:?}");
+    }
+}
+
+#[test]
+fn a_reading_of_zero_a_spike_and_a_new_meter_count_as_no_use_and_are_named() {
+    let mut site = Site { minute: 100, ..Site::default() };
+    for (minute, wh) in (0..).zip([70_000, 71_000, 0, 72_000, u32::MAX, 73_000, 40, 1_040]) {
+        site.measure_idle(minute, wh);
+    }
+    assert_eq!(site.counts_kwh(), [70.0, 71.0, 71.0, 72.0, 72.0, 73.0, 73.0, 74.0]);
+    assert_eq!(site.refusals.len(), 3);
+    assert!(site.refusals[2].contains("0.04 kWh"));
+}
+
+#[test]
+fn a_start_of_zero_beside_a_lifetime_register_does_not_count_the_lifetime() {
+    for (is_register_known, used_kwh) in [(true, 8.0), (false, 7.0)] {
+        let mut site = Site { minute: 1_000, ..Site::default() };
+        if is_register_known {
+            site.measure_idle(0, LIFETIME_WH);
+        }
+        site.start(10, 0);
+        site.measure(20, &json!([{ "value": LIFETIME_WH + 1_000 }]));
+        site.stop(300, LIFETIME_WH + 8_000);
+        assert_eq!(site.used_kwh(), used_kwh);
+    }
+}
+
+#[test]
+fn the_final_reading_adds_a_large_first_one_that_counted_from_zero() {
+    let mut site = Site { minute: 1_000, ..Site::default() };
+    site.start(0, 0);
+    site.measure(30, &json!([{ "value": 45_000 }]));
+    site.stop(40, 60_000);
+    assert_eq!(site.used_kwh(), 60.0);
+}
+
+#[test]
+fn readings_that_only_the_end_lists_are_stored_once() {
+    let mut site = Site { minute: 100, ..Site::default() };
+    site.start(0, 70_000);
+    site.measure(1, &json!([{ "value": 71_000 }]));
+    let listed =
+        [1, 2].map(|it| json!({ "timestamp": site.stamp(it), "sampledValue": [{ "value": 70_000 + 1_000 * it }] }));
+    site.call(
+        "StopTransaction",
+        &json!({ "meterStop": 72_500, "timestamp": site.stamp(3), "transactionData": listed }),
+    );
+    assert_eq!(site.counts_kwh(), [70.0, 71.0, 72.0, 72.5]);
+}
+
+#[test]
+fn a_wrong_clock_loses_no_reading() {
+    let year_min = 365 * 24 * 60;
+    for base in [Base::Lifetime, Base::Zero] {
+        for lead_min in [60, -60, -2_880, -7 * year_min, -56 * year_min] {
+            let mut site = Site::default();
+            site.charge(0, 0, 10, (base, base), false);
+            site.lead_min = lead_min;
+            site.charge(20, 10_500, 10, (base, base), false);
+            assert_eq!((site.counts_kwh().len(), site.used_kwh()), (24, 21.0), "{base:?}, {lead_min}");
+            assert_eq!(site.latest(REGISTER).unwrap().0, at(31), "{base:?}, {lead_min}");
+            assert_eq!(site.latest("chargingState").unwrap(), (at(31), json!("Idle")), "{base:?}, {lead_min}");
+        }
+    }
+}
+
+#[test]
+fn a_phase_may_be_the_neutral_conductor_or_part_of_the_measurand_and_others_are_named() {
+    let values = [
+        json!([{ "measurand": "Current.Import", "phase": "N", "value": "9.5" }]),
+        json!([{ "measurand": "Current.Import.L1", "value": "9.5" }, { "measurand": "Current.Import.N", "value": "11" }]),
+    ];
+    for values in values {
+        let mut site = Site::default();
+        site.measure(0, &values);
+        assert_eq!((site.value("currentImport"), site.refusals), (json!(9.5), Vec::new()));
+    }
+    let mut site = Site::default();
+    site.measure(0, &json!([{ "measurand": "Power.Total", "value": "1" }, { "measurand": "Voltage", "value": "230" }]));
+    assert_eq!(site.refusals, ["the measurand `Power.Total` is not known", "a charger has no attribute for Voltage"]);
+}
