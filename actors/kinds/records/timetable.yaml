@@ -119,3 +119,13 @@ attributes:
         title: {en: Destination, da: Destination}
         type: text
     description: For each stop at which the destination changes, its number in the trip and the destination from there on (GTFS stop_headsign).
+  - number: 14
+    name: routeId
+    title: {en: Route id, da: Rute-id}
+    type: text
+    description: The operator's id of the route (GTFS route_id), by which a live position may name its trip.
+  - number: 15
+    name: directionId
+    title: {en: Direction, da: Retning}
+    type: text
+    description: 0 or 1 (GTFS direction_id), if the timetable states it.

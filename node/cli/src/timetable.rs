@@ -73,8 +73,8 @@ impl Call for TimetableCommand {
 impl Call for ImportArguments {
     async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
         let feed = Feed::read(&self.feed, &self.selection, jiff::Timestamp::now())?;
-        let twins = Twins::new(feed, &self.district).with_context(|| self.feed.display().to_string())?;
-        cluster::check_kinds(client, &twins).await?;
+        let mut twins = Twins::new(feed, &self.district).with_context(|| self.feed.display().to_string())?;
+        cluster::fit_to_kinds(client, &mut twins).await?;
         let district = cluster::read_district(client, &self.district).await?;
         let plan = Plan::new(&twins, &district).context("nothing was changed")?;
         if !self.dry_run {

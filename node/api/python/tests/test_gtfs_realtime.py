@@ -64,7 +64,8 @@ class Operator(BaseHTTPRequestHandler):
             "agency": ["agency_name,agency_url,agency_timezone", f"Buses,https://example.org,{zone}"],
             "routes": ["route_id,route_short_name,route_type", "R:2,2A,3"],
             "stops": ["stop_id,stop_name,stop_lat,stop_lon", *(f"{k},Stop {k},{v},10.2" for k, v in LATITUDES.items())],
-            "trips": ["route_id,service_id,trip_id,trip_headsign", *(f"R:2,s,{trip},Torvet" for trip in TRIPS)],
+            "trips": ["route_id,service_id,trip_id,trip_headsign,direction_id"]
+            + [f"R:2,s,{trip},Torvet,{int(trip == 'back')}" for trip in TRIPS],
             "stop_times": ["trip_id,arrival_time,departure_time,stop_id,stop_sequence"]
             + [f"{trip},{visit}" for trip in TRIPS for visit in visits],
             "frequencies": ["trip_id,start_time,end_time,headway_secs", f"often,{cls.clock(0)},{cls.clock(1200)},600"],
@@ -87,11 +88,14 @@ class Operator(BaseHTTPRequestHandler):
             bus("often", 600),
             bus("extra", 0),
         ]
+        buses[1]["trip"] = {"route_id": "R:2", "direction_id": 1, "start_time": cls.clock(0)}
         entities = [{"id": str(number), "vehicle": vehicle} for number, vehicle in enumerate(buses)]
         return gzip.compress(encode({"header": {"gtfs_realtime_version": "1.0"}, "entity": entities}, SCHEMA))
 
     def do_GET(self) -> None:
-        is_allowed = self.headers["X-Api-Key"] == self.key
+        is_allowed = self.headers["X-Api-Key"] == self.key and self.headers["Accept"].startswith(
+            "application/x-protobuf"
+        )
         self.send_response(200 if is_allowed else 401)
         self.end_headers()
         self.wfile.write(self.positions() if is_allowed else f"{KEY} is not valid yet".encode())

@@ -18,10 +18,15 @@ use crate::failure::explained_if_of_a_call;
 /// Concurrent requests.
 const REQUESTS_MAX: usize = 16;
 
-/// Fails if the cluster's kinds lack something that the twins need.
-pub(super) async fn check_kinds(client: &Client, twins: &Twins) -> anyhow::Result<()> {
+/// Fails if the cluster's kinds lack something that the twins need. Removes what they can do without.
+pub(super) async fn fit_to_kinds(client: &Client, twins: &mut Twins) -> anyhow::Result<()> {
     client.kind(STOP).await?;
     let kind = client.kind(record::KIND).await?;
+    for attribute in [record::ROUTE_ID, record::DIRECTION_ID] {
+        if kind.attributes.iter().all(|known| known.name != attribute) {
+            twins.timetables.iter_mut().for_each(|timetable| drop(timetable.content.0.remove(attribute)));
+        }
+    }
     let used: BTreeSet<&String> = twins.timetables.iter().flat_map(|timetable| timetable.content.0.keys()).collect();
     for attribute in used {
         anyhow::ensure!(

@@ -52,6 +52,9 @@ pub(super) struct Stop {
 pub(super) struct Pattern {
     pub(super) line: String,
     pub(super) visits: Vec<Visit>,
+    pub(super) route_id: String,
+    /// Empty if the feed states none.
+    pub(super) direction_id: String,
 }
 
 pub(super) struct Trip {
@@ -65,6 +68,8 @@ pub(super) struct Trip {
 struct TripRow {
     id: String,
     line: String,
+    route_id: String,
+    direction_id: String,
     service: String,
     head_sign: u32,
     block: String,
@@ -153,7 +158,8 @@ impl Feed {
             return Ok(());
         }
         let (start_s, visits) = stop_times::visits(times)?;
-        let trips = self.trips.entry(Pattern { line: trip.line, visits }).or_default().entry(trip.service).or_default();
+        let pattern = Pattern { line: trip.line, visits, route_id: trip.route_id, direction_id: trip.direction_id };
+        let trips = self.trips.entry(pattern).or_default().entry(trip.service).or_default();
         match trip.repeated_s {
             None => trips.push(Trip { id: trip.id, start_s, block: trip.block }),
             Some(starts_s) => trips.extend(starts_s.into_iter().map(|start_s| {
@@ -298,6 +304,8 @@ fn trips(
         let trip = TripRow {
             id: id.to_owned(),
             line: line.clone(),
+            route_id: route.to_owned(),
+            direction_id: row.text("direction_id").to_owned(),
             service: service.to_owned(),
             head_sign: head_signs.intern(row.text("trip_headsign")),
             block: row.text("block_id").to_owned(),

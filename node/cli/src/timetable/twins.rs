@@ -79,7 +79,11 @@ impl Twins {
                 }
             }
             let stem = stem(&common, district);
-            let common = common.with(record::STATUS, record::VALID).with(record::FIRST_DAY, period.first.to_string());
+            let common = common
+                .with(record::STATUS, record::VALID)
+                .with(record::FIRST_DAY, period.first.to_string())
+                .with(record::ROUTE_ID, remarks.cut(&pattern.route_id, TEXT_BYTES_MAX))
+                .with(record::DIRECTION_ID, remarks.cut(&pattern.direction_id, TEXT_BYTES_MAX));
             for (days, mut trips) in by_days {
                 trips.sort_by_key(|trip| (trip.start_s, &trip.id));
                 trip_count += trips.len();

@@ -61,6 +61,7 @@ struct Track {
 struct Entry<'a> {
     vehicle: &'a VehiclePosition,
     trip: &'a TripDescriptor,
+    trip_id: &'a str,
 }
 
 pub(super) struct Changes {
@@ -73,23 +74,36 @@ pub(super) struct Changes {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Cause {
     NoTripId,
+    AmbiguousTrip,
+    UnknownDeparture,
     UnknownTrip,
     Old,
     Future,
     NotRunning,
     OffRoute,
+    /// Only the stop is refused.
+    FarStop,
 }
 
 impl Cause {
     /// The origin of its refusal, and the words before the ids.
     fn texts(self) -> (&'static str, &'static str) {
         match self {
-            Self::NoTripId => ("positions without a trip", "a trip_id is needed, but they name only a route"),
+            Self::NoTripId => {
+                ("positions without a trip", "they have neither a trip_id nor a start_time, on the routes")
+            }
+            Self::AmbiguousTrip => {
+                ("ambiguous trips", "they need a trip_id, since several trips leave then on the routes")
+            }
+            Self::UnknownDeparture => {
+                ("unknown departures", "import the operator's current GTFS feed; no trip leaves then on the routes")
+            }
             Self::UnknownTrip => ("unknown trips", "import the operator's current GTFS feed; the timetable lacks"),
             Self::Old => ("old positions", "they are older than ten minutes, on the trips"),
             Self::Future => ("positions from the future", "the operator's clock or this one is wrong, on the trips"),
             Self::NotRunning => ("trips out of their time", "by the timetable, these do not run around this time"),
             Self::OffRoute => ("positions off the route", "they have no place near the stops of the trips"),
+            Self::FarStop => ("stops far from their bus", "the place counts instead, on the trips"),
         }
     }
 }
@@ -107,25 +121,37 @@ impl Fleet {
     pub(super) fn read(&mut self, feed: &FeedMessage, trips: &Trips, now_s: i64) -> Changes {
         let mut refused = BTreeMap::<Cause, BTreeSet<&str>>::new();
         let mut entries = Vec::new();
+        let feed_s = feed_time_s(feed).unwrap_or(now_s);
         for vehicle in feed.entity.iter().filter(|it| !it.is_deleted()).filter_map(|it| it.vehicle.as_deref()) {
             let Some(trip) = vehicle.trip.as_ref().filter(|it| !OFF_TIMETABLE.contains(&it.schedule_relationship()))
             else {
                 continue;
             };
-            match trip.trip_id().trim() {
-                id if trips.has(id) => entries.push(Entry { vehicle, trip }),
-                _ if self.ignores_unknown_trips => {}
-                "" if trip.route_id().is_empty() => {}
-                "" => drop(refused.entry(Cause::NoTripId).or_default().insert(trip.route_id())),
-                id => drop(refused.entry(Cause::UnknownTrip).or_default().insert(id)),
+            let entry = Entry { vehicle, trip, trip_id: trip.trip_id().trim() };
+            let route_id = trip.route_id().trim();
+            let (found, named) = match entry.trip_id {
+                id if trips.has(id) => (Ok(id), id),
+                "" if route_id.is_empty() => continue,
+                "" => (entry.trip_by_departure(trips, feed_s, now_s), route_id),
+                id => (Err(Cause::UnknownTrip), id),
+            };
+            match found {
+                Ok(trip_id) => entries.push(Entry { trip_id, ..entry }),
+                Err(cause) if self.ignores_unknown_trips && cause != Cause::AmbiguousTrip => {}
+                Err(cause) => drop(refused.entry(cause).or_default().insert(named)),
             }
         }
-        let feed_s = feed_time_s(feed).unwrap_or(now_s);
         let mut messages = Vec::new();
         for (entry, id) in entries.iter().zip(self.identify(&entries, trips)) {
             match self.follow(id, entry, trips, feed_s, now_s) {
-                Ok(observation) => messages.extend(observation.map(message)),
-                Err(cause) => drop(refused.entry(cause).or_default().insert(entry.trip_id())),
+                Ok(None) => {}
+                Ok(Some((observation, has_far_stop))) => {
+                    messages.push(message(observation));
+                    if has_far_stop {
+                        refused.entry(Cause::FarStop).or_default().insert(entry.trip_id);
+                    }
+                }
+                Err(cause) => drop(refused.entry(cause).or_default().insert(entry.trip_id)),
             }
         }
         let absent = self.tracks.extract_if(.., |_, track| now_s - track.listed_s > ABSENT_S);
@@ -165,7 +191,7 @@ impl Fleet {
         // Several buses run a repeated trip at once. Each is the one that was nearest.
         let mut pairs = Vec::new();
         for (index, entry) in entries.iter().enumerate().filter(|(index, _)| ids[*index].is_none()) {
-            for (id, track) in by_trip.get(entry.trip_id()).into_iter().flatten() {
+            for (id, track) in by_trip.get(entry.trip_id).into_iter().flatten() {
                 let moved_m = entry.place().zip(track.place).map_or(0.0, |(now, then)| now.distance_m(then));
                 pairs.push((moved_m, index, *id));
             }
@@ -181,7 +207,7 @@ impl Fleet {
         ids.into_iter().filter_map(|id| id.or_else(|| free.next())).collect()
     }
 
-    /// `None` if the entry says nothing new.
+    /// `None` if the entry says nothing new. Otherwise also whether its stop was too far away to count.
     fn follow(
         &mut self,
         id: String,
@@ -189,7 +215,7 @@ impl Fleet {
         trips: &Trips,
         feed_s: i64,
         now_s: i64,
-    ) -> Result<Option<Observation>, Cause> {
+    ) -> Result<Option<(Observation, bool)>, Cause> {
         let own_s = seconds(entry.vehicle.timestamp);
         let at_s = own_s.unwrap_or(feed_s);
         if now_s - at_s > AGE_MAX_S {
@@ -198,12 +224,13 @@ impl Fleet {
         if at_s - now_s > AHEAD_MAX_S {
             return Err(Cause::Future);
         }
-        let runs = trips.runs(entry.trip_id(), entry.trip.start_time(), at_s);
+        let runs = trips.runs(entry.trip_id, entry.trip.start_time(), at_s);
         if runs.is_empty() {
             return Err(Cause::NotRunning);
         }
         let before = self.tracks.get(&id).map(|track| track.matches_on(&runs)).unwrap_or_default();
-        let matches = locate(&runs, &entry.sighting(at_s), &before);
+        let sighting = entry.sighting(at_s);
+        let matches = locate(&runs, &sighting, &before);
         let best = *matches.first().ok_or(Cause::OffRoute)?;
         let is_matched = |run: &&Run<'_>| run.start_s == best.start_s && best.index < run.route.stops.len();
         let run = runs.iter().find(is_matched).expect("a match is on one of the runs");
@@ -213,7 +240,7 @@ impl Fleet {
             last.listed_s = now_s;
             // Without a time of its own, a repeated position may be of any age.
             let is_same_place = last.place == place && (place.is_some() || last.sequence == sequence);
-            let is_repeated = own_s.is_none() && is_same_place && trips.id_of(&last.trip) == entry.trip_id();
+            let is_repeated = own_s.is_none() && is_same_place && trips.id_of(&last.trip) == entry.trip_id;
             if at_s <= last.at_s || is_repeated {
                 return Ok(None);
             }
@@ -221,7 +248,8 @@ impl Fleet {
         let is_under_way = (1..run.route.stops.len() - usize::from(best.is_standing)).contains(&best.index);
         let track = Track { trip: run.name.to_owned(), at_s, place, sequence, is_under_way, matches, listed_s: now_s };
         self.tracks.insert(id.clone(), track);
-        Ok(Some(entry.observation(id, at_s, run, &best)))
+        let has_far_stop = best.index > 0 && sighting.has_far_stop(run);
+        Ok(Some((entry.observation(id, at_s, run, &best), has_far_stop)))
     }
 }
 
@@ -261,9 +289,23 @@ impl Track {
     }
 }
 
-impl<'a> Entry<'a> {
-    fn trip_id(&self) -> &'a str {
-        self.trip.trip_id().trim()
+impl Entry<'_> {
+    /// The trip that its route, direction and time of departure name. Of several, the only one that has its place.
+    fn trip_by_departure<'t>(&self, trips: &'t Trips, feed_s: i64, now_s: i64) -> Result<&'t str, Cause> {
+        let start_time = self.trip.start_time();
+        let ids = trips.leaving(self.trip.route_id().trim(), self.trip.direction_id, start_time, now_s);
+        let mut ids = ids.ok_or(Cause::NoTripId)?;
+        if ids.is_empty() {
+            return Err(Cause::UnknownDeparture);
+        }
+        if ids.len() > 1 {
+            let at_s = seconds(self.vehicle.timestamp).unwrap_or(feed_s).clamp(now_s - AGE_MAX_S, now_s + AHEAD_MAX_S);
+            ids.retain(|id| !locate(&trips.runs(id, start_time, at_s), &self.sighting(at_s), &[]).is_empty());
+        }
+        match (ids.pop_first(), ids.is_empty()) {
+            (Some(id), true) => Ok(id),
+            _ => Err(Cause::AmbiguousTrip),
+        }
     }
 
     fn vehicle_id(&self) -> Option<&str> {

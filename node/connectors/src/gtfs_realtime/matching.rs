@@ -108,9 +108,32 @@ impl Sighting<'_> {
         }
     }
 
+    /// Whether the feed names a stop that the bus is far from, as when it is stuck at an earlier one.
+    pub(super) fn has_far_stop(&self, run: &Run<'_>) -> bool {
+        let stated = self.stated(run);
+        !stated.is_empty() && stated.into_iter().all(|index| self.is_far_from(run, index))
+    }
+
+    /// From the stop `index`, and from the way there unless the bus is said to stand.
+    fn is_far_from(&self, run: &Run<'_>, index: usize) -> bool {
+        let Some((place, stop)) = self.place.zip(run.route.stops[index].place) else { return false };
+        if place.distance_m(stop) <= OFF_ROUTE_M {
+            return false;
+        }
+        if index == 0 || self.is_standing == Some(true) {
+            return true;
+        }
+        self.project(run, index).is_some_and(|nearest| {
+            let is_between = nearest.fraction > 0.0 && nearest.fraction < 1.0;
+            nearest.off_m > OFF_ROUTE_M + if is_between { length_m(run, index) / 2.0 } else { 0.0 }
+        })
+    }
+
     /// At most one for each stop, with the cost of this position alone.
     fn matches(&self, run: &Run<'_>) -> Vec<Match> {
-        let stated = self.stated(run);
+        let mut stated = self.stated(run);
+        let may_approach = stated.contains(&0) && self.is_standing != Some(true);
+        stated.retain(|index| !self.is_far_from(run, *index));
         let mut matches = Vec::new();
         let mut along_m = 0.0;
         for index in 0..run.route.stops.len() {
@@ -118,6 +141,10 @@ impl Sighting<'_> {
             if stated.is_empty() || stated.contains(&index) {
                 matches.extend(self.towards(run, index, along_m, !stated.is_empty()));
             }
+        }
+        // A bus may drive to its start from anywhere, also when it is late.
+        if matches.is_empty() && may_approach {
+            matches.extend(self.towards(run, 0, 0.0, true));
         }
         matches
     }

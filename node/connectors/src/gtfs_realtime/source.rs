@@ -4,6 +4,7 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, bail};
+use http::header::ACCEPT;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use prost::Message as _;
 use url::Url;
@@ -15,6 +16,9 @@ use crate::text_file::read_secret;
 
 /// Before and after decompression.
 const FEED_BYTES_MAX: usize = 16 << 20;
+/// Some servers answer with JSON unless they are asked for this.
+const MEDIA_TYPES: &str =
+    "application/x-protobuf, application/protobuf;q=0.9, application/octet-stream;q=0.8, */*;q=0.1";
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 #[derive(Debug, clap::Args)]
@@ -45,7 +49,7 @@ impl SourceArguments {
         };
         let url = Url::parse(&address).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
         let url = url.context("the feed's address must begin with https:// or http://; for a file, use --try")?;
-        let headers = match &self.header_file {
+        let mut headers = match &self.header_file {
             Some(file) => headers(&read_secret(file)?).with_context(|| file.display().to_string())?,
             None => HeaderMap::new(),
         };
@@ -53,6 +57,7 @@ impl SourceArguments {
         if has_key && url.scheme() == "http" && !is_loopback(&url) {
             log("warning: the key is sent without encryption: use https:// if the operator offers it");
         }
+        headers.entry(ACCEPT).or_insert(HeaderValue::from_static(MEDIA_TYPES));
         Ok(FeedServer { fetcher: Fetcher::new(&url, None)?, url, headers })
     }
 }
@@ -93,7 +98,9 @@ pub(super) fn decode(bytes: &[u8]) -> Result<FeedMessage, String> {
         }
         _ if bytes.starts_with(b"PK") => "it is an archive, perhaps the timetable".to_owned(),
         _ if matches!(bytes.trim_ascii_start(), [b'<' | b'{' | b'[', ..]) => {
-            "it is HTML, XML or JSON instead of Protocol Buffers".to_owned()
+            "it is HTML, XML or JSON instead of Protocol Buffers; ask the operator for the address of that format, or for \
+             the `Accept` header to put in --header-file"
+                .to_owned()
         }
         Ok(_) => "it has no header".to_owned(),
         Err(error) => error.to_string(),

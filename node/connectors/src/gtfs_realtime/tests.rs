@@ -9,7 +9,9 @@ use serde_json::json;
 use super::fleet::{Changes, Fleet};
 use super::source::headers;
 use super::trips::{Route, Stop, Trips};
-use super::wire::{FeedEntity, FeedHeader, FeedMessage, Position, TripDescriptor, VehicleDescriptor, VehiclePosition};
+use super::wire::{
+    FeedEntity, FeedHeader, FeedMessage, Position, STOPPED_AT, TripDescriptor, VehicleDescriptor, VehiclePosition,
+};
 
 /// 6 January 2026 at 08:00 in Copenhagen. Other times are seconds after it.
 const EIGHT_S: i64 = 1_767_682_800;
@@ -53,7 +55,7 @@ impl Operator {
             place: Point::from_degrees(at.latitude.into(), at.longitude.into()),
         });
         let mut trips = Trips::default();
-        trips.add(Route { pattern, stops: stops.collect() }, rows);
+        trips.add(Route { id: "r".to_owned(), direction: Some(1), pattern, stops: stops.collect() }, rows);
         Self { trips, fleet: Fleet::new(false) }
     }
 
@@ -143,6 +145,36 @@ fn what_the_operator_states_counts_before_the_place() {
     stated.timestamp = Some((EIGHT_S + 480) * 1_000);
     let lines = Operator::new(OUT_AND_BACK).lines(500, &[stated.clone(), stated]);
     assert_eq!(lines, ["bus-7 [f 08:00:00,20,IN_TRANSIT_TO,300.0]"]);
+}
+
+#[test]
+fn a_stated_stop_that_is_far_from_the_place_does_not_count() {
+    for (sequence, status) in [(0, Some(STOPPED_AT)), (10, Some(STOPPED_AT)), (0, None), (10, None), (40, None)] {
+        let stuck = VehiclePosition {
+            current_stop_sequence: Some(sequence),
+            current_status: status,
+            ..bus("t", (600.0, 600.0))
+        };
+        let lines = Operator::new(LOOP).lines(240, &[stuck]);
+        assert_eq!(lines, ["unnamed-bus-1 [t,20,STOPPED_AT,0.0]", "stops far from their bus []"], "{sequence}");
+    }
+    let approaching = VehiclePosition { current_stop_sequence: Some(0), ..bus("t", (-3e3, 0.0)) };
+    assert_eq!(Operator::new(LOOP).lines(60, &[approaching]), ["unnamed-bus-1 [t,0,IN_TRANSIT_TO,60.0]"]);
+}
+
+#[test]
+fn a_route_a_direction_and_a_time_of_departure_name_a_trip() {
+    let lines = |at_s, direction_id, start_time: &str| {
+        let start_time = Some(start_time.to_owned());
+        let trip = TripDescriptor { route_id: Some("r".to_owned()), direction_id, start_time, ..Default::default() };
+        Operator::new(LOOP).lines(at_s, &[VehiclePosition { trip: Some(trip), ..bus("", (600.0, 0.0)) }])
+    };
+    assert_eq!(lines(420, Some(1), "08:05:00"), ["unnamed-bus-1 [f 08:05:00,10,STOPPED_AT,0.0]"]);
+    assert_eq!(lines(59_520, None, "00:30:00"), ["unnamed-bus-1 [night,10,STOPPED_AT,0.0]"]);
+    assert_eq!(lines(420, Some(0), "08:05:00"), ["unknown departures []"]);
+    assert_eq!(lines(420 + 86_400, Some(1), "08:05:00"), ["unknown departures []"]);
+    assert_eq!(lines(120, Some(1), "08:00:00"), ["ambiguous trips []"]);
+    assert_eq!(lines(120, Some(1), ""), ["positions without a trip []"]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The imported trips of a district, by the ids of the operator's GTFS feed.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use kvarter_api::v1::{Twin, Value};
@@ -11,11 +11,17 @@ use kvarter_routing::{Pattern, TripRow, repeated_trip};
 /// A bus may report its trip this long before the start, and this long after the planned end.
 const BEFORE_S: i64 = 2 * 3_600;
 const AFTER_S: i64 = 3 * 3_600;
+/// A `start_time` may differ from the timetable by this, since some operators round to minutes.
+const START_TOLERANCE_S: i64 = 59;
+/// The same for a repeated trip, whose departures need not be exact.
+const REPEATED_START_TOLERANCE_S: i64 = 15 * 60;
 
 #[derive(Default)]
 pub(super) struct Trips {
     /// Several for a repeated trip, and for one that two seasons have.
     by_id: HashMap<String, Vec<Trip>>,
+    /// The ids of each route's trips.
+    by_route: HashMap<String, BTreeSet<String>>,
 }
 
 struct Trip {
@@ -27,6 +33,9 @@ struct Trip {
 }
 
 pub(super) struct Route {
+    /// The operator's. Timetables of earlier releases have only the name of the line.
+    pub(super) id: String,
+    pub(super) direction: Option<u32>,
     pub(super) pattern: Pattern,
     /// One for each of the pattern.
     pub(super) stops: Vec<Stop>,
@@ -62,11 +71,17 @@ impl Trips {
         }
         let records = list(client, district, "timetable", |twin| {
             let text = |name: &str| twin.value(name).and_then(Value::text);
-            if text("status") == Some("expired") { None } else { Pattern::read(district.district(), text) }
-        });
-        for (pattern, rows) in records.await? {
+            if text("status") == Some("expired") {
+                return None;
+            }
+            let (pattern, rows) = Pattern::read(district.district(), text)?;
+            let id = text("routeId").unwrap_or(&pattern.line).to_owned();
+            let direction = text("directionId").and_then(|digit| digit.parse().ok());
             let stops = pattern.stops.iter().map(|name| stops.get(name).cloned().unwrap_or_default()).collect();
-            trips.add(Route { pattern, stops }, rows);
+            Some((Route { id, direction, pattern, stops }, rows))
+        });
+        for (route, rows) in records.await? {
+            trips.add(route, rows);
         }
         Ok(trips)
     }
@@ -75,6 +90,7 @@ impl Trips {
         let route = Arc::new(route);
         for (name, start_s, _block) in rows {
             let id = repeated_trip(&name, start_s).map_or(&*name, |(id, _)| id).to_owned();
+            self.by_route.entry(route.id.clone()).or_default().insert(id.clone());
             self.by_id.entry(id).or_default().push(Trip { name, start_s, route: Arc::clone(&route) });
         }
     }
@@ -92,22 +108,50 @@ impl Trips {
         if self.has(name) { name } else { name.rsplit_once(' ').map_or(name, |(id, _)| id) }
     }
 
+    /// The ids of the trips that leave nearest to `start_time` on a route, and run around `at_s`. `None`: that is no time.
+    pub(super) fn leaving(
+        &self,
+        route_id: &str,
+        direction: Option<u32>,
+        start_time: &str,
+        at_s: i64,
+    ) -> Option<BTreeSet<&str>> {
+        let stated_s = seconds_of(start_time)?;
+        let mut found = Vec::new();
+        for id in self.by_route.get(route_id).into_iter().flatten() {
+            for trip in &self.by_id[id] {
+                let tolerance_s = if trip.name == *id { START_TOLERANCE_S } else { REPEATED_START_TOLERANCE_S };
+                let distance_s = clock_distance_s(trip.start_s, stated_s);
+                let has_direction = direction.zip(trip.route.direction).is_none_or(|(stated, own)| stated == own);
+                if distance_s <= tolerance_s && has_direction && trip.runs(at_s).next().is_some() {
+                    found.push((distance_s, id.as_str()));
+                }
+            }
+        }
+        let least_s = found.iter().map(|(distance_s, _)| *distance_s).min();
+        Some(found.into_iter().filter(|(distance_s, _)| Some(*distance_s) == least_s).map(|(_, id)| id).collect())
+    }
+
     /// The runs of a trip that a bus can be on at `at_s`. A `start_time` selects the nearest departure.
     pub(super) fn runs(&self, id: &str, start_time: &str, at_s: i64) -> Vec<Run<'_>> {
         let mut runs = Vec::new();
-        for Trip { name, start_s: after_midnight_s, route } in self.by_id.get(id).into_iter().flatten() {
-            let length_s = route.pattern.arrivals_s.last().expect("a pattern has stops");
-            for (_day, start_s) in route.pattern.runs_around(*after_midnight_s, at_s) {
-                if (-BEFORE_S..length_s + AFTER_S).contains(&(at_s - start_s)) {
-                    runs.push((*after_midnight_s, Run { name, route, start_s }));
-                }
-            }
+        for trip in self.by_id.get(id).into_iter().flatten() {
+            runs.extend(trip.runs(at_s).map(|run| (trip.start_s, run)));
         }
         if let Some(stated_s) = seconds_of(start_time) {
             runs.sort_by_key(|(planned_s, _)| clock_distance_s(*planned_s, stated_s));
             runs.truncate(1);
         }
         runs.into_iter().map(|(_, run)| run).collect()
+    }
+}
+
+impl Trip {
+    fn runs(&self, at_s: i64) -> impl Iterator<Item = Run<'_>> {
+        let length_s = self.route.pattern.arrivals_s.last().expect("a pattern has stops");
+        let starts_s = self.route.pattern.runs_around(self.start_s, at_s).map(|(_day, start_s)| start_s);
+        let near_s = starts_s.filter(move |start_s| (-BEFORE_S..length_s + AFTER_S).contains(&(at_s - start_s)));
+        near_s.map(|start_s| Run { name: &self.name, route: &self.route, start_s })
     }
 }
 

@@ -99,6 +99,8 @@ pub struct TripDescriptor {
     pub schedule_relationship: Option<i32>,
     #[prost(string, optional, tag = "5")]
     pub route_id: Option<String>,
+    #[prost(uint32, optional, tag = "6")]
+    pub direction_id: Option<u32>,
 }
 
 #[derive(Clone, PartialEq, Message)]

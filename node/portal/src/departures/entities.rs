@@ -255,7 +255,7 @@ impl Run<'_> {
             start_time: self.start_time.map(str::to_owned),
             start_date: Some(self.day.strftime("%Y%m%d").to_string()),
             schedule_relationship: self.relationship(),
-            route_id: None,
+            ..TripDescriptor::default()
         }
     }
 }
