@@ -17,7 +17,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Self, TypeAlias
 
-from kvarter import Client, Gateway, from_value
+from kvarter import Client, Gateway, Order, from_value
 from kvarter.v1 import cluster_admin_pb2, cluster_admin_pb2_grpc, service_pb2, service_pb2_grpc, twin_pb2, twin_pb2_grpc
 from kvarter.value import Plain
 
@@ -102,10 +102,10 @@ class District:
         """Says what devices see `now`, without waiting for the service: for simulators that run freely."""
         await stored(self._gateway.report(self._full(it), observed=now, **seen) for it, seen in readings.items())
 
-    async def orders(self) -> AsyncIterator[tuple[str, Values]]:
-        """What is wished of devices, as the cluster delivers it."""
+    async def orders(self) -> AsyncIterator[tuple[str, Order]]:
+        """Desired values and their releases as the cluster delivers them, each with the name of its device."""
         async for order in self._gateway.orders():
-            yield order.device.rsplit("/", 1)[1], order.values
+            yield order.device.rsplit("/", 1)[1], order
 
     async def recall(self, device: str, history: Mapping[datetime, Values]) -> None:
         """Says what a device has seen before all that is reported."""

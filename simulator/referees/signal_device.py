@@ -15,6 +15,8 @@ CLEARANCE_S = 1
 GREEN_MIN_S = 6
 ALONE_AFTER_S = 30
 """Without a decision for so long, the signal follows its own fixed plan."""
+RELEASED = 0
+"""In place of a phase: the signal returns to its own fixed plan at once."""
 SIGHT_M = 150
 CREEPS_BELOW = 2.0
 """m/s. Slower cars count as standing."""
@@ -128,6 +130,8 @@ class Signal:
 
     def show(self, phase: int | None, now: float) -> None:
         """Changes to `phase` if its least green allows it. `None`: nobody has decided."""
+        if phase == RELEASED:
+            phase, self._decided = None, now - ALONE_AFTER_S
         if phase is not None:
             self._decided = now
         elif now - self._decided >= ALONE_AFTER_S:

@@ -31,6 +31,7 @@ from typing import Any
 import referee
 from district import District, Values
 from loop_rules import PERIOD_S
+from signal_device import RELEASED
 from town import DETECTORS, WISHES, Score, baselines, maps
 
 from kvarter import Client
@@ -141,19 +142,20 @@ async def play_in_lock_step(towns: Towns, district: District) -> None:
     while not towns.scores:
         await district.report(towns.now, towns.signals | {CLOCK: {"controlMode": "control"}})
         wishes = await district.wishes()
-        await towns.show({signal: wishes[signal].get("cyclePhase") for signal in towns.signals})
+        await towns.show({signal: wishes[signal].get("cyclePhase", RELEASED) for signal in towns.signals})
 
 
 async def play_freely(towns: Towns, district: District, speed: float) -> None:
-    """The towns never wait for the cluster: signals show what was wished last, and know when nobody listens to them."""
+    """The towns never wait for the cluster: signals keep a phase until its release, and know when nobody listens."""
     phases: dict[str, Plain | None] = {}
     stored, first = MIDNIGHT, towns.now
     clock = asyncio.get_running_loop().time
     begin = clock()
 
     async def listen() -> None:
-        async for signal, wishes in district.orders():
-            phases[signal] = wishes.get("cyclePhase", phases.get(signal))
+        async for signal, order in district.orders():
+            if "cyclePhase" in order.values:
+                phases[signal] = RELEASED if order.is_released else order.values["cyclePhase"]
 
     async def report(now: datetime, signals: dict[str, Values]) -> None:
         nonlocal stored

@@ -92,6 +92,9 @@ reasons:
   pedestrians:
     en: Chose phase {phase} for pedestrians who had waited {seconds} s at crossing {crossing}.
     da: Valgte fase {phase} for fodgængere, der havde ventet {seconds} s ved felt {crossing}.
+  turning_vehicles:
+    en: Chose phase {phase} to clear the junction of turning vehicles, since lane {lane} stood still during green.
+    da: Valgte fase {phase} for at rømme krydset for svingende køretøjer, da spor {lane} holdt stille under grønt.
   long_wait:
     en: Chose phase {phase}, since vehicles had waited {seconds} s for it.
     da: Valgte fase {phase}, da køretøjer havde ventet {seconds} s på den.
@@ -162,6 +165,9 @@ texts:
   lane_stuck:
     en: has vehicles in lane {lane} that never move
     da: viser køretøjer i vognbane {lane}, som aldrig flytter sig
+  gridlock:
+    en: had queues that its greens did not move, and runs its own plan; check whether the junction or an exit is blocked
+    da: havde køer, som ikke flyttede sig ved grønt, og kører sit eget program; undersøg, om krydset eller en frafart er spærret
   misses_traffic:
     en: misses most of its traffic in `{attribute:attribute}`
     da: overser det meste af trafikken i {attribute:attribute}

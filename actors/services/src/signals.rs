@@ -127,7 +127,10 @@ impl Service for Signals {
                 Sight::Lanes(lanes) => {
                     junctions += 1;
                     waiting += lanes.iter().map(Lane::standing).sum::<usize>();
+                    // Detectors under a standing queue soon look faulty, so the gridlock is named first.
+                    let is_gridlocked = junction.is_gridlocked() && reported_fault(signal).is_none();
                     match check(signal, &junction, &lanes) {
+                        _ if is_gridlocked => scope.leave_out(signal, text::GRIDLOCK),
                         Err(fault) => scope.leave_out(signal, &text::not_controlled(fault)),
                         Ok(crossings) => {
                             failed_detectors.extend(report_doubts(scope, signal, &junction));

@@ -45,6 +45,8 @@ const PEDESTRIAN_INTERVAL_S: u32 = 90;
 pub(crate) struct Crossing {
     name: &'static str,
     is_called: bool,
+    /// Nobody can leave, also during green.
+    pub(crate) is_blocked: bool,
     pub(crate) roads: [Road; 2],
     second: u32,
     /// The road that has green, or gets it next.
@@ -55,7 +57,7 @@ pub(crate) struct Crossing {
 #[derive(Debug, Default)]
 pub(crate) struct Road {
     /// Chance of a new car in a step, percent.
-    traffic: u32,
+    pub(crate) traffic: u32,
     /// Its green in the signal's own plan.
     planned_s: u32,
     /// When each car reaches the stop line.
@@ -87,7 +89,8 @@ impl Crossing {
         harness.register::<TrafficSignal>(name, None);
         harness.set(name, PHASE_GREEN_MIN, "[6, 6]");
         let road = |traffic, planned_s| Road { traffic, planned_s, ..Road::default() };
-        Self { name, is_called: false, roads: [road(36, 40), road(18, 20)], second: 0, green: MAIN, green_from_s: 0 }
+        let roads = [road(36, 40), road(18, 20)];
+        Self { name, is_called: false, is_blocked: false, roads, second: 0, green: MAIN, green_from_s: 0 }
     }
 
     pub(crate) fn play(&mut self, harness: &mut Harness, time: Duration) {
@@ -104,7 +107,7 @@ impl Crossing {
         self.second += STEP_S;
         let is_changing = self.second < self.green_from_s;
         for (index, road) in self.roads.iter_mut().enumerate() {
-            road.step(self.second, index == self.green && !is_changing);
+            road.step(self.second, index == self.green && !is_changing && !self.is_blocked);
         }
         harness.report(name, CYCLE_PHASE, if is_changing { 0 } else { i64::try_from(self.green + 1).unwrap() });
         if name == LOOP_SIGNAL {
@@ -169,7 +172,11 @@ impl Road {
     /// The stop-line loop, which counts a car as it arrives, and the advance loop.
     fn loop_states(&self, second: u32) -> [serde_json::Value; 4] {
         let is_occupied = self.standing(second) > 0 && !self.is_dead;
-        [json!(self.counted + u64::from(is_occupied)), json!(is_occupied), json!(self.entered), json!(false)]
+        // Those behind the advance loop have not reached it.
+        let behind = self.cars.len().saturating_sub(SIGHT_CARS) as u64;
+        let entered = if self.is_dead { self.entered } else { self.entered - behind };
+        let is_full = self.standing(second) >= SIGHT_CARS && !self.is_dead;
+        [json!(self.counted + u64::from(is_occupied)), json!(is_occupied), json!(entered), json!(is_full)]
     }
 
     fn arrivals(&self, second: u32) -> String {

@@ -36,6 +36,7 @@ fn reason_for(choice: Choice) -> Reason<kinds::Signals> {
         Cause::EmergencyVehicle { lane } => reason::emergency_vehicle(phase, number(lane)),
         Cause::UsualFlow { lane, rate } => reason::usual_flow(phase, rate * HOUR_S, number(lane)),
         Cause::Pedestrians { crossing, waited_s } => reason::pedestrians(phase, waited_s, number(crossing)),
+        Cause::TurningVehicles { lane } => reason::turning_vehicles(phase, number(lane)),
         Cause::LongWait { waited_s } => reason::long_wait(phase, waited_s),
         Cause::LaneRed { lane, red_s } => reason::lane_red(phase, number(lane), red_s),
         Cause::CrossingRed { crossing, red_s } => reason::crossing_red(phase, number(crossing), red_s),

@@ -5,17 +5,20 @@
 //! makes amber and clearance and keeps the least green; here they are only taken into account.
 //!
 //! Detectors may fail: [`guarantee`] gives each movement green whatever they see, and [`detector`] estimates the traffic
-//! that they miss.
+//! that they miss. [`turning`] keeps the junction itself clear, and [`gridlock`] notices when nothing moves.
 
 mod choice;
 mod detector;
+mod gridlock;
 mod guarantee;
 mod model;
+mod turning;
 
 use prost::Message;
 
 pub(super) use self::choice::{Cause, Choice};
-use self::detector::{Detector, Sample};
+use self::detector::{Detector, QUEUE_FULL, Sample};
+use self::gridlock::{Gridlock, Traffic};
 use kvarter_control::kinds::signals::text;
 
 use super::layout::LaneLayout;
@@ -76,6 +79,8 @@ pub(crate) struct Junction {
     /// The service controls it, or would if it did not only advise.
     #[prost(bool, tag = "23")]
     pub(super) is_controlled: bool,
+    #[prost(message, optional, tag = "24")]
+    gridlock: Option<Gridlock>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -118,6 +123,9 @@ struct Flow {
     red_s: f64,
     #[prost(message, required, tag = "8")]
     detector: Detector,
+    /// Time since a vehicle last passed the stop line.
+    #[prost(double, tag = "9")]
+    since_passed_s: f64,
 }
 
 /// The cars that a signal sees in a lane.
@@ -150,6 +158,10 @@ pub(super) struct LoopSight {
     /// The sum of the counts of its loops.
     pub(super) counted: u64,
     pub(super) is_at_line: bool,
+    /// Vehicles that were counted since the last observation, as near to the stop line as a sound loop lies.
+    pub(super) moved: f64,
+    /// All its loops are covered, the advance loop among them. They may also be stuck.
+    pub(super) is_full: bool,
     /// Vehicles that arrive later have not reached the advance loop yet.
     pub(super) travel_s: u32,
 }
@@ -199,6 +211,15 @@ impl Lane {
         self.arrivals_s.iter().filter(|arrival_s| **arrival_s == 0).count()
     }
 
+    /// Whether a vehicle is seen to wait, and not only estimated to.
+    fn has_queue(&self) -> bool {
+        self.loops.map_or_else(|| self.standing() > 0, |loops| loops.is_at_line)
+    }
+
+    fn is_full(&self) -> bool {
+        self.loops.map_or_else(|| self.standing() >= QUEUE_FULL as usize, |loops| loops.is_full)
+    }
+
     fn cars(&self) -> u32 {
         u32::try_from(self.arrivals_s.len()).unwrap_or(u32::MAX)
     }
@@ -231,7 +252,7 @@ impl Flow {
 
     /// Compares the vehicles that have left during green with those that the model expects.
     fn measure_flow(&mut self, sample: &Sample<'_>) {
-        let has_queue = sample.seen.loops.map_or_else(|| sample.seen.standing() > 0, |loops| loops.is_at_line);
+        let has_queue = sample.seen.has_queue();
         let flow = if has_queue { (sample.passed * self.headway_s() / sample.elapsed_s).min(2.0) } else { 1.0 };
         let gain = (sample.elapsed_s / FLOW_S).min(1.0);
         self.flow = (self.flow + (flow - self.flow) * gain).min(1.0);
@@ -370,6 +391,7 @@ impl Junction {
     /// Forgets the measurements from before a gap.
     fn restart(&mut self) {
         self.known_s = 0.0;
+        self.gridlock = None;
         self.phase_since_s = self.seen_s;
         for phase in &mut self.phases {
             phase.served_s = self.seen_s;
@@ -415,6 +437,7 @@ impl Junction {
         let is_flowing = self.seen_s - self.phase_since_s >= FLOW_S + elapsed_s;
         let passed: Vec<f64> = self.lanes.iter_mut().map(Flow::take_passed).collect();
         self.learn_shares(&passed);
+        self.watch_for_gridlock(seen, &passed, elapsed_s);
         for (index, seen) in seen.iter().enumerate().take(self.lanes.len()) {
             let sample = Sample {
                 seen,
@@ -428,6 +451,7 @@ impl Junction {
             };
             let lane = &mut self.lanes[index];
             lane.detector.observe(&sample);
+            lane.since_passed_s = if sample.passed > 0.0 { 0.0 } else { lane.since_passed_s + elapsed_s };
             lane.cars = seen.cars();
             if lane.cars > 0 {
                 lane.is_cycle_track = seen.has_bicycles_alone;
@@ -448,6 +472,24 @@ impl Junction {
             }
         }
         passage
+    }
+
+    fn watch_for_gridlock(&mut self, seen: &[Lane], passed: &[f64], elapsed_s: f64) {
+        // With loops, `passed` is an estimate wherever the stop-line loop has been covered for long.
+        let served = |(lane, passed): (&Lane, &f64)| lane.loops.map_or(*passed, |loops| loops.moved);
+        let standing: usize = seen.iter().map(Lane::standing).sum();
+        let traffic = Traffic {
+            elapsed_s,
+            served: seen.iter().zip(passed).map(served).sum(),
+            standing: u32::try_from(standing).unwrap_or(u32::MAX),
+            has_full_lane: seen.iter().any(Lane::is_full),
+        };
+        self.gridlock.get_or_insert_default().observe(traffic, self.is_controlled, self.seen_s);
+    }
+
+    /// Whether it must run its own plan, since its greens serve nobody or did so lately.
+    pub(super) fn is_gridlocked(&self) -> bool {
+        self.gridlock.is_some_and(|gridlock| gridlock.is_active(self.seen_s))
     }
 
     /// Why its readings are not good enough to steer it; follows the signal's name.

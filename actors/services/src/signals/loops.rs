@@ -88,6 +88,9 @@ struct Queue {
     recent: f64,
     #[prost(double, tag = "6")]
     departed: f64,
+    /// As in [`LoopSight`].
+    #[prost(double, tag = "7")]
+    moved: f64,
 }
 
 /// The vehicles of one count of an advance loop.
@@ -151,7 +154,9 @@ impl Loops {
             let has_departure = count_of(lane.stop_loop) > 0.0;
             let is_free = !has_departure && !self.is_at_line(lane);
             let has_followers = has_departure && self.sound(lane.advance_loop).is_none();
+            let nearest = self.sound(lane.stop_loop).and(lane.stop_loop).or(lane.advance_loop);
             let queue = &mut self.queues[index];
+            queue.moved = count_of(nearest);
             if has_followers {
                 queue.waiting = queue.waiting.max(FOLLOWERS);
             }
@@ -222,9 +227,12 @@ impl Loops {
     pub(super) fn lanes(&self, layout: &[LaneLayout]) -> Vec<Lane> {
         let estimate = |(queue, lane): (&Queue, &LaneLayout)| {
             let is_at_line = self.is_at_line(lane);
+            let is_covered = |index: usize| self.loops[index].covered_s >= COVERED_AFTER_S;
             let sight = LoopSight {
                 counted: lane.loops().map(|index| self.loops[index].count).fold(0, u64::wrapping_add),
                 is_at_line,
+                moved: queue.moved,
+                is_full: lane.advance_loop.is_some() && lane.loops().all(is_covered),
                 travel_s: whole(lane.travel_s),
             };
             Lane { arrivals_s: queue.arrivals_s(is_at_line), loops: Some(sight), ..Lane::EMPTY }

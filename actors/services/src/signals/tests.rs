@@ -152,6 +152,47 @@ fn a_detector_that_is_stuck_leaves_the_signal_to_its_own_plan() {
     assert_eq!(town.problem(), "north has vehicles in lane 2 that never move and is not controlled");
 }
 
+#[test]
+fn a_junction_whose_greens_serve_nobody_runs_its_own_plan_until_its_traffic_has_moved_for_a_while() {
+    for (name, plant) in [(SIGNAL, Crossing::new as fn(&mut Harness) -> Crossing), (LOOP_SIGNAL, Crossing::with_loops)]
+    {
+        let mut town = Harness::new::<Signals>();
+        let mut crossing = plant(&mut town);
+        crossing.play(&mut town, Duration::from_mins(1));
+        crossing.is_blocked = true;
+        crossing.play(&mut town, Duration::from_secs(90));
+        assert!(town.ordered(name, CYCLE_PHASE).is_some(), "a short blockage is no gridlock");
+        let alarm = format!("{name} {}", text::GRIDLOCK);
+        for minutes in [2, 12] {
+            crossing.play(&mut town, Duration::from_mins(minutes));
+            assert_eq!((town.ordered(name, CYCLE_PHASE), town.problem()), (None, alarm.clone()));
+            town.restart();
+        }
+
+        crossing.is_blocked = false;
+        crossing.play(&mut town, Duration::from_mins(9));
+        assert_eq!((town.ordered(name, CYCLE_PHASE), town.problem()), (None, alarm));
+        crossing.play(&mut town, Duration::from_mins(2));
+        assert!(town.ordered(name, CYCLE_PHASE).is_some());
+        assert_eq!(town.problem(), "");
+    }
+}
+
+#[test]
+fn a_saturated_junction_stays_under_control() {
+    for (name, plant) in [(SIGNAL, Crossing::new as fn(&mut Harness) -> Crossing), (LOOP_SIGNAL, Crossing::with_loops)]
+    {
+        let mut town = Harness::new::<Signals>();
+        let mut crossing = plant(&mut town);
+        crossing.roads[MAIN].traffic = 90;
+        crossing.roads[SIDE].traffic = 60;
+        crossing.play(&mut town, Duration::from_mins(10));
+        assert!(crossing.roads.iter().any(|road| road.queue_max > 60), "{:?}", crossing.roads);
+        assert!(town.ordered(name, CYCLE_PHASE).is_some());
+        assert_eq!(town.problem(), "");
+    }
+}
+
 /// The signal runs its own plan, and reports only its phase.
 fn cycle(town: &mut Harness) {
     for phase in [2, 1] {

@@ -1,7 +1,7 @@
 //! Chooses the phase of a junction, and says why. Start at [`Junction::choose`].
 //!
-//! Some plans are played forward in a queue model, and the first step of the one with the least delay is taken. The
-//! longest wait of pedestrians overrides that, and the longest red overrides both.
+//! Some plans are played forward in a queue model, and the first step of the one with the least delay is taken. A
+//! turning phase may have to come first. The longest wait of pedestrians overrides that, and the longest red overrides all.
 
 use super::guarantee::{self, Movement};
 use super::model::{Model, Step};
@@ -49,6 +49,10 @@ pub(in crate::signals) enum Cause {
         crossing: usize,
         waited_s: f64,
     },
+    /// The lane stands still behind vehicles that wait inside the junction.
+    TurningVehicles {
+        lane: usize,
+    },
     LongWait {
         waited_s: f64,
     },
@@ -82,6 +86,7 @@ impl Junction {
             (phase, self.main_demand(phase, lanes, crossings))
         });
         if !matches!(chosen.1, Cause::EmergencyVehicle { .. }) {
+            chosen = self.turning_phase(current, chosen.0, lanes).unwrap_or(chosen);
             let calls = Movement::calls(crossings, wait_max_s);
             chosen = guarantee::urgent_phase(self, current, chosen.0, calls).unwrap_or(chosen);
         }

@@ -23,7 +23,7 @@ const MISSED_FAILED: f64 = 40.0;
 const BLIND_WEIGHT: f64 = 0.5;
 const FAILED_WEIGHT: f64 = 2.0;
 /// A queue of this many vehicles may fill the detector's 150 m, and then looks the same while it moves.
-const QUEUE_FULL: u32 = 15;
+pub(super) const QUEUE_FULL: u32 = 15;
 /// The estimated queue is at most this long, vehicles: about a minute of green.
 const QUEUE_MAX: f64 = 30.0;
 /// A blind lane gets green for one standard deviation more than usually arrives in this time, seconds: about a cycle.

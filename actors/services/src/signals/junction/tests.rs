@@ -179,3 +179,34 @@ fn a_lane_that_no_phase_serves_fully_gets_each_of_its_phases() {
     let (_, shown) = play_beside_a_busy_lane(&["21", "01"]);
     assert_eq!(shown, BTreeSet::from([1, 2]));
 }
+
+/// The choice after 10 s of green for a main road, with a long queue in the side road. Lane 2 has left turns, and phase 2
+/// serves them alone. `passing` has the vehicles that leave that lane every 2 s.
+fn choice_beside_left_turns(turning: Lane, passing: u64, side_road: Lane) -> Choice {
+    let mut junction = Junction::default();
+    junction.set_phases(["220", "010", "002"].into_iter());
+    junction.set_phase(1, 1_000.0);
+    let seen = [CARS, turning, Lane { arrivals_s: vec![0; 14], weight: 10.0, ..side_road }];
+    for step in 0..6_u32 {
+        junction.set_counts(&[0, passing * u64::from(step), 0]);
+        junction.observe(&seen, 1_000.0 + 2.0 * f64::from(step));
+    }
+    junction.choose(&seen, &[], 0.0).unwrap()
+}
+
+#[test]
+fn a_turning_phase_clears_the_junction_if_its_lane_stands_still_during_green() {
+    let standing = || Lane { arrivals_s: vec![0], ..CARS };
+    let clearing = Choice { phase: 2, cause: Cause::TurningVehicles { lane: 1 } };
+    assert_eq!(choice_beside_left_turns(standing(), 0, CARS), clearing);
+    let loops = LoopSight { counted: 0, is_at_line: true, moved: 0.0, is_full: false, travel_s: 7 };
+    assert_eq!(choice_beside_left_turns(Lane { loops: Some(loops), ..standing() }, 0, CARS), clearing);
+}
+
+#[test]
+fn a_turning_phase_is_skipped_if_its_lane_is_empty_or_moves_and_for_an_emergency_vehicle() {
+    let standing = || Lane { arrivals_s: vec![0], ..CARS };
+    assert_eq!(choice_beside_left_turns(CARS, 0, CARS).phase, 3);
+    assert_eq!(choice_beside_left_turns(standing(), 1, CARS).phase, 3);
+    assert_eq!(choice_beside_left_turns(standing(), 0, Lane { priority: Priority::Emergency, ..CARS }).phase, 3);
+}
