@@ -12,7 +12,9 @@ use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::Role;
 
+use super::chargers::Chargers;
 use super::peer::{CONNECTOR_LOG, Flaw, Peer, Traffic, Uplink, read_log};
+use super::plants::Plants;
 
 type WebSocket = WebSocketStream<BufReader<TcpStream>>;
 
@@ -24,6 +26,25 @@ pub(super) struct Stations {
     results: RefCell<HashMap<String, Json>>,
     /// Ends the connections that are open.
     stopped: Notify,
+    chargers: Chargers,
+}
+
+/// Each start of the connector has another port.
+fn address(dir: &Path) -> Option<String> {
+    let log = read_log(&dir.join(CONNECTOR_LOG));
+    Some(log.rsplit_once("listening on ws://")?.1.split_once('/')?.0.to_owned())
+}
+
+/// `dir` is that of the case.
+pub(super) async fn connect(dir: &Path, subprotocol: &str, station: &str) -> Option<WebSocket> {
+    let request = format!(
+        "GET /ocpp/{station} HTTP/1.1\r\nHost: connector\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\
+        Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: {subprotocol}\r\n\r\n"
+    );
+    let mut stream = BufReader::new(TcpStream::connect(address(dir)?).await.ok()?);
+    stream.write_all(request.as_bytes()).await.ok()?;
+    while stream.read_line(&mut String::new()).await.ok()? > "\r\n".len() {}
+    Some(WebSocket::from_raw_socket(stream, Role::Client, None).await)
 }
 
 impl Stations {
@@ -35,25 +56,8 @@ impl Stations {
             traffic: Cell::default(),
             results: RefCell::default(),
             stopped: Notify::new(),
+            chargers: Chargers::new(dir, subprotocol),
         }
-    }
-
-    /// Each start of the connector has another port.
-    fn address(&self) -> Option<String> {
-        let log = read_log(&self.dir.join(CONNECTOR_LOG));
-        Some(log.rsplit_once("listening on ws://")?.1.split_once('/')?.0.to_owned())
-    }
-
-    async fn connect(&self, station: &str) -> Option<WebSocket> {
-        let request = format!(
-            "GET /ocpp/{station} HTTP/1.1\r\nHost: connector\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\
-            Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: {}\r\n\r\n",
-            self.subprotocol
-        );
-        let mut stream = BufReader::new(TcpStream::connect(self.address()?).await.ok()?);
-        stream.write_all(request.as_bytes()).await.ok()?;
-        while stream.read_line(&mut String::new()).await.ok()? > "\r\n".len() {}
-        Some(WebSocket::from_raw_socket(stream, Role::Client, None).await)
     }
 
     /// The result or error. Calls of the connector get no answer.
@@ -72,7 +76,7 @@ impl Stations {
     /// Its meter rises by 1 kWh. After a failure, it goes on with the first call that has no result.
     async fn transact(&self, number: u32) -> Option<()> {
         let time = Uplink::numbered(&self.dir, number).time;
-        let mut socket = self.connect(&format!("{}-{number}", self.subprotocol)).await?;
+        let mut socket = connect(&self.dir, self.subprotocol, &format!("{}-{number}", self.subprotocol)).await?;
         let mut call = async |action: &str, mut payload: Json| {
             payload["timestamp"] = time.as_str().into();
             let frame = json!([2, number.to_string(), action, payload]).to_string();
@@ -109,7 +113,7 @@ impl Peer for Stations {
     }
 
     fn is_ready(&self) -> bool {
-        self.address().is_some()
+        address(&self.dir).is_some()
     }
 
     async fn send(&self, number: u32) -> bool {
@@ -127,7 +131,7 @@ impl Peer for Stations {
             Flaw::UnknownFields => (&uplink.fields, "it lacks `connectorId`"),
             Flaw::NotJson | Flaw::Oversized => (&uplink.fields, reason),
         };
-        let mut socket = self.connect(&uplink.lamp).await.unwrap();
+        let mut socket = connect(&self.dir, self.subprotocol, &uplink.lamp).await.unwrap();
         let reply = self.exchange(&mut socket, uplink.encode(&json!([2, "1", "MeterValues", payload]))).await;
         assert_eq!(reply.is_none(), matches!(flaw, Flaw::Oversized), "{flaw:?}");
         reason
@@ -139,6 +143,11 @@ impl Peer for Stations {
 
     async fn stop(&self) {
         self.stopped.notify_waiters();
+        self.chargers.are_online.send_replace(false);
+    }
+
+    async fn start(&self) {
+        self.chargers.are_online.send_replace(true);
     }
 
     fn flow_length(&self) -> u32 {
@@ -147,5 +156,9 @@ impl Peer for Stations {
 
     fn attribute(&self) -> &'static str {
         "stateOfCharge"
+    }
+
+    fn plants(&self) -> Option<&dyn Plants> {
+        Some(&self.chargers)
     }
 }
