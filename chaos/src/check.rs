@@ -3,9 +3,11 @@
 //!
 //! `feed` compares the devices' own ledgers with the facts, `twins` with the twins, `history` with what nodes tell of the
 //! past. `replicas` compares state hashes.
-//! `commands` compares the records of operators, devices and the feed, `registers` writes with reads.
+//! `commands` compares the records of operators, devices and the feed, `registers` writes with reads, and `hand_back` the ends
+//! of holds with what their devices were told.
 mod commands;
 mod feed;
+mod hand_back;
 mod history;
 mod registers;
 mod replicas;
@@ -19,6 +21,7 @@ pub(crate) use commands::{
     IssuedCommand, Receipt, is_end,
 };
 pub(crate) use feed::{FeedAudit, FeedPosition};
+pub(crate) use hand_back::{Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back};
 pub(crate) use history::{ToldValue, check_history};
 pub(crate) use registers::{
     RegisterCounts, RegisterHistory, RegisterRead, RegisterWrite, WriteOutcome, check_registers,
@@ -109,6 +112,18 @@ pub(crate) enum Violation {
     RegisterBroken { device: String, what: String },
     #[error("{service} received {heard} readings, but {stored} were stored")]
     ServiceMiscounted { service: String, heard: u64, stored: u64 },
+    #[error("{device}: its hold ended by {ending:?}, and the device was not under local control when that was due")]
+    NotHandedBack { device: String, ending: Ending },
+    #[error("{device}: released while its hold lasted")]
+    ReleasedEarly { device: String },
+    #[error("{device}: steered or released, although nobody held it")]
+    ToldWithoutHold { device: String },
+    #[error("{device}: it got the value {got}, and {held} was held")]
+    ToldOtherValue { device: String, got: String, held: String },
+    #[error("{device}: it never got the value that was held")]
+    NeverTaken { device: String },
+    #[error("{device}: its twin still has a release that the gateway has confirmed")]
+    ReleaseStillPending { device: String },
     #[error("{what}")]
     Broken { what: String },
     #[error("{count} valid readings of the load were rejected")]

@@ -7,8 +7,8 @@ use kvarter_bench::{Axis, Page, Plot};
 use serde::Serialize;
 
 use crate::drill::fault_injection::{
-    DamagedDisk, Double, Fault, FullDisk, Garbage, HungDisk, Kill, KillWriters, Overload, Panics, Partition, Pause,
-    Poison, PowerCut, SlowDisk, Streams, WrongClock,
+    DamagedDisk, Double, Fault, FullDisk, Garbage, HandBack, HungDisk, Kill, KillWriters, Overload, Panics, Partition,
+    Pause, Poison, PowerCut, SlowDisk, Streams, WrongClock,
 };
 use crate::drill::{Drill, DrillReport};
 use crate::fault::Victims;
@@ -30,7 +30,7 @@ impl Drill {
 }
 
 /// Every drill. All of them together take about a quarter of an hour.
-pub(crate) const DRILLS: [Drill; 21] = [
+pub(crate) const DRILLS: [Drill; 22] = [
     drill("kill", &Kill, EachInTurn, 2, 0).how("SIGKILL of each node in turn"),
     drill("kill-all", &Kill, All, 1, 0).how("SIGKILL of all nodes"),
     drill("history", &KillWriters, EachInTurn, 1, 0)
@@ -59,6 +59,9 @@ pub(crate) const DRILLS: [Drill; 21] = [
         .how("the busiest leader's link to the other nodes is down, clients still reach it"),
     drill("partition", &Partition(CutOff::Everybody), BusiestLeader, 1, 10)
         .how("all network links of the busiest leader are down"),
+    drill("hand-back", &HandBack, BusiestLeader, 5, 12)
+        .how("holds end in every way while the leader is killed, the gateway is cut off, the leader is cut off (paused \
+              without a stage), the gateway is restarted, and all nodes are killed"),
     drill("garbage", &Garbage, All, 1, 0)
         .how("hostile bytes, certificates, messages and values to every node"),
     drill("overload", &Overload, All, 2, 0)

@@ -2,18 +2,20 @@
 //! own.
 //!
 //! Each fault is a [`Fault`] in a file of its own. Everything to undo is written to the journal first. `wire` speaks to
-//! nodes below the client crate.
+//! nodes below the client crate, and `proxy` cuts the connections of clients.
 mod assault;
 mod clock;
 mod damage;
 mod double;
 mod full_disk;
+mod hand_back;
 mod hung_disk;
 mod kill;
 mod kill_writers;
 mod partition;
 mod pause;
 mod power_cut;
+mod proxy;
 mod slow_disk;
 mod wire;
 
@@ -22,6 +24,7 @@ pub(crate) use clock::WrongClock;
 pub(crate) use damage::DamagedDisk;
 pub(crate) use double::Double;
 pub(crate) use full_disk::FullDisk;
+pub(crate) use hand_back::HandBack;
 pub(crate) use hung_disk::HungDisk;
 pub(crate) use kill::Kill;
 pub(crate) use kill_writers::KillWriters;

@@ -1,11 +1,10 @@
 //! Misbehaving clients, and the answers that the cluster must give them.
 //!
 //! `garbage` sends invalid input, `overload` more than the cluster can handle. `streams` loses connections and leaves
-//! streams unread, `poison` has a device whose code fails. Some use `proxy`, which can cut connections.
+//! streams unread, `poison` has a device whose code fails.
 mod garbage;
 mod overload;
 mod poison;
-mod proxy;
 mod streams;
 
 pub(crate) use garbage::Garbage;

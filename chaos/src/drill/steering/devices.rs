@@ -144,7 +144,7 @@ impl Devices {
 
     /// Adopts the desired values, and reports them.
     async fn comply(&mut self, desired: DesiredState) -> Result<(), SendError> {
-        let DesiredState { alias, attributes, shard, epoch } = desired;
+        let DesiredState { alias, attributes, shard, epoch, .. } = desired;
         let (device, behind) = (self.name(alias).to_owned(), self.deliveries.commands.len());
         let connection = self.connection;
         self.deliveries.desired.push(DeliveredDesired { device, connection, shard, epoch, behind });
@@ -159,7 +159,7 @@ impl Devices {
             }
             _ => None,
         };
-        let readings: Vec<Reading> = attributes.into_iter().filter_map(report).collect();
+        let readings: Vec<Reading> = attributes.into_iter().filter(|wish| !wish.released).filter_map(report).collect();
         if readings.is_empty() { Ok(()) } else { self.stream.send(readings).await.map(drop) }
     }
 }

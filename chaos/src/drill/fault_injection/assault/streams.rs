@@ -23,9 +23,9 @@ use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
 use tonic::{Status, Streaming};
 
-use super::proxy::Proxy;
 use super::{Aftermath, Context, load_plan, precise};
 use crate::drill::RECOVERY_MAX;
+use crate::drill::fault_injection::proxy::Proxy;
 use crate::drill::fault_injection::wire::{self, CONNECT, Papers};
 use crate::drill::fault_injection::{Fault, FaultInjection};
 use crate::fault::Victims;

@@ -1,4 +1,4 @@
-//! A proxy between a client and a node. It forwards bytes in both directions, and can break all connections at once.
+//! A proxy between a client and a node. It forwards bytes in both directions, and can break or block all connections.
 use std::io;
 use std::net::Ipv4Addr;
 
@@ -10,8 +10,8 @@ use tokio::task::JoinSet;
 /// Runs until it is dropped.
 pub(super) struct Proxy {
     address: String,
-    /// Incremented with each cut.
-    cuts: watch::Sender<u64>,
+    /// Each value that is sent breaks all connections.
+    is_blocked: watch::Sender<bool>,
     _task: JoinSet<()>,
 }
 
@@ -20,10 +20,10 @@ impl Proxy {
     pub(super) async fn open(address: String) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let own = listener.local_addr()?.to_string();
-        let (cuts, seen) = watch::channel(0);
+        let (is_blocked, seen) = watch::channel(false);
         let mut task = JoinSet::new();
         task.spawn(serve(listener, address, seen));
-        Ok(Self { address: own, cuts, _task: task })
+        Ok(Self { address: own, is_blocked, _task: task })
     }
 
     pub(super) fn address(&self) -> &str {
@@ -32,18 +32,25 @@ impl Proxy {
 
     /// Breaks all connections; new ones are accepted.
     pub(super) fn cut(&self) {
-        self.cuts.send_modify(|cuts| *cuts += 1);
+        self.is_blocked.send_replace(false);
+    }
+
+    /// Breaks all connections, and new ones until the next [`Self::cut`].
+    pub(super) fn block(&self) {
+        self.is_blocked.send_replace(true);
     }
 }
 
-async fn serve(listener: TcpListener, address: String, cuts: watch::Receiver<u64>) {
+async fn serve(listener: TcpListener, address: String, is_blocked: watch::Receiver<bool>) {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
             accepted = listener.accept() => {
                 let Ok((client, _)) = accepted else { continue };
-                let (address, mut cuts) = (address.clone(), cuts.clone());
-                cuts.mark_unchanged();
+                let (address, mut cuts) = (address.clone(), is_blocked.clone());
+                if *cuts.borrow_and_update() {
+                    continue;
+                }
                 connections.spawn(async move {
                     tokio::select! {
                         () = pass(client, &address) => {}
@@ -83,5 +90,8 @@ mod tests {
             proxy.cut();
             assert!(matches!(client.read(&mut heard).await, Ok(0) | Err(_)), "cut off");
         }
+        proxy.block();
+        let mut client = TcpStream::connect(proxy.address()).await.unwrap();
+        assert!(matches!(client.read(&mut [0]).await, Ok(0) | Err(_)), "blocked");
     }
 }

@@ -1,0 +1,201 @@
+//! Promise 13: a device whose hold has ended returns to its local control in time, and no other device does.
+//!
+//! All times are counted from one moment of the drill's own clock.
+use std::time::Duration;
+
+use super::{Violation, Violations};
+
+/// From the end of a hold, or from the end of the outage if that is later, until the device is under local control.
+/// It includes a change of leader.
+const HAND_BACK_MAX: Duration = Duration::from_secs(30);
+/// The same for a hold that expires while its gateway runs, which needs no cluster: the client waits 3 to 4 s.
+const EXPIRY_MAX: Duration = Duration::from_secs(8);
+
+/// Why a hold ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Ending {
+    Expiry,
+    OperatorRelease,
+    UndoneOrder,
+    /// A required input is missing.
+    ServiceLetsGo,
+    ServiceLeavesAutomatic,
+}
+
+impl Ending {
+    pub(crate) const ALL: [Self; 5] =
+        [Self::Expiry, Self::OperatorRelease, Self::UndoneOrder, Self::ServiceLetsGo, Self::ServiceLeavesAutomatic];
+}
+
+/// The hold ended at some time from `earliest` to `latest`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct HoldEnd {
+    pub(crate) ending: Ending,
+    pub(crate) earliest: Duration,
+    pub(crate) latest: Duration,
+}
+
+/// An order that a device has carried out.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PlantOrder {
+    pub(crate) time: Duration,
+    /// `None`: it has returned to its local control.
+    pub(crate) value: Option<f64>,
+}
+
+/// A device with at most one hold.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PlantHistory {
+    pub(crate) device: String,
+    /// `None`: nobody has steered it.
+    pub(crate) held: Option<f64>,
+    /// `None`: its hold, if any, still lasts.
+    pub(crate) end: Option<HoldEnd>,
+    pub(crate) orders: Vec<PlantOrder>,
+    /// Its twin has a pending release in the end.
+    pub(crate) is_release_pending: bool,
+}
+
+impl PlantHistory {
+    /// Since when the device has been under local control after a release.
+    pub(crate) fn handed_back(&self) -> Option<Duration> {
+        self.orders.iter().rev().take_while(|order| order.value.is_none()).last().map(|order| order.time)
+    }
+}
+
+/// Judges the devices of one fault. From `reachable` on, their gateway could reach a majority of the nodes for good.
+/// `has_gateway_run`: the gateway was never down.
+pub(crate) fn check_hand_back(plants: &[PlantHistory], reachable: Duration, has_gateway_run: bool) -> Violations {
+    let mut found = Violations::default();
+    for plant in plants {
+        let due = plant.end.map(|end| match end.ending {
+            Ending::Expiry if has_gateway_run => end.latest + EXPIRY_MAX,
+            _ => end.latest.max(reachable) + HAND_BACK_MAX,
+        });
+        if let Some(violation) = violation_of(plant, due) {
+            found.add(violation);
+        }
+    }
+    let count = |is_counted: &dyn Fn(&PlantHistory) -> bool| plants.iter().filter(|it| is_counted(it)).count() as u64;
+    let has_ended_by = |ending: &&Ending| plants.iter().any(|it| it.end.is_some_and(|end| end.ending == **ending));
+    let endings = Ending::ALL.iter().filter(has_ended_by).count();
+    found.require("hand-back", "ways in which holds end", endings as u64, Ending::ALL.len() as u64);
+    found.require("hand-back", "holds without an end", count(&|it| it.held.is_some() && it.end.is_none()), 1);
+    found.require("hand-back", "devices without a hold", count(&|it| it.held.is_none()), 1);
+    found
+}
+
+fn violation_of(plant: &PlantHistory, due: Option<Duration>) -> Option<Violation> {
+    let device = plant.device.clone();
+    let Some(held) = plant.held else {
+        return (!plant.orders.is_empty()).then_some(Violation::ToldWithoutHold { device });
+    };
+    let mut values = plant.orders.iter().filter_map(|order| order.value).peekable();
+    if values.peek().is_none() {
+        return Some(Violation::NeverTaken { device });
+    }
+    if let Some(got) = values.find(|value| *value != held) {
+        return Some(Violation::ToldOtherValue { device, got: got.to_string(), held: held.to_string() });
+    }
+    let first_release = plant.orders.iter().find(|order| order.value.is_none());
+    if first_release.is_some_and(|release| plant.end.is_none_or(|end| release.time < end.earliest)) {
+        return Some(Violation::ReleasedEarly { device });
+    }
+    let (end, due) = plant.end.zip(due)?;
+    if plant.handed_back().is_none_or(|time| time > due) {
+        return Some(Violation::NotHandedBack { device, ending: end.ending });
+    }
+    plant.is_release_pending.then_some(Violation::ReleaseStillPending { device })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HELD: Option<f64> = Some(80.0);
+    const RELEASE: Option<f64> = None;
+    const EXPIRED: usize = 0;
+    const RELEASED: usize = 1;
+    const ENDLESS: usize = 5;
+    const UNTOUCHED: usize = 6;
+
+    fn orders(orders: &[(u64, Option<f64>)]) -> Vec<PlantOrder> {
+        orders.iter().map(|(time_s, value)| PlantOrder { time: Duration::from_secs(*time_s), value: *value }).collect()
+    }
+
+    /// Holds end from second 10 to 11, and their devices are released in second 12.
+    fn sound() -> Vec<PlantHistory> {
+        let untouched = PlantHistory { device: "pump".to_owned(), ..PlantHistory::default() };
+        let endless = PlantHistory { held: HELD, orders: orders(&[(1, HELD), (20, HELD)]), ..untouched.clone() };
+        let ended = |ending| PlantHistory {
+            end: Some(HoldEnd { ending, earliest: Duration::from_secs(10), latest: Duration::from_secs(11) }),
+            orders: orders(&[(1, HELD), (12, RELEASE), (90, RELEASE)]),
+            ..endless.clone()
+        };
+        let mut plants = Ending::ALL.map(ended).to_vec();
+        plants.extend([endless, untouched]);
+        plants
+    }
+
+    /// The violations if one device has got these orders, and the cluster could be reached from second 20 on.
+    fn judged(index: usize, got: &[(u64, Option<f64>)], has_gateway_run: bool) -> Vec<Violation> {
+        let mut plants = sound();
+        plants[index].orders = orders(got);
+        check_hand_back(&plants, Duration::from_secs(20), has_gateway_run).first
+    }
+
+    #[test]
+    fn a_device_must_be_handed_back_in_time_and_stay_so() {
+        assert_eq!(judged(RELEASED, &[(1, HELD), (50, RELEASE)], true), []);
+        assert_eq!(judged(RELEASED, &[(1, HELD), (12, RELEASE), (13, HELD), (14, RELEASE)], true), []);
+        for got in [&[(1, HELD)][..], &[(1, HELD), (51, RELEASE)], &[(1, HELD), (12, RELEASE), (21, HELD)]] {
+            assert!(matches!(judged(RELEASED, got, true)[..], [Violation::NotHandedBack { .. }]), "{got:?}");
+        }
+    }
+
+    #[test]
+    fn a_gateway_that_runs_must_not_wait_for_the_cluster_to_end_an_expired_hold() {
+        let late = [(1, HELD), (21, RELEASE)];
+        assert!(matches!(judged(EXPIRED, &late, true)[..], [Violation::NotHandedBack { ending: Ending::Expiry, .. }]));
+        assert_eq!(judged(EXPIRED, &late, false), []);
+    }
+
+    #[test]
+    fn no_device_is_released_while_its_hold_lasts_or_without_one() {
+        assert!(matches!(judged(EXPIRED, &[(1, HELD), (9, RELEASE)], true)[..], [Violation::ReleasedEarly { .. }]));
+        let interrupted = [(1, HELD), (15, RELEASE), (21, HELD)];
+        assert!(matches!(judged(ENDLESS, &interrupted, true)[..], [Violation::ReleasedEarly { .. }]));
+        assert!(matches!(judged(UNTOUCHED, &[(21, RELEASE)], true)[..], [Violation::ToldWithoutHold { .. }]));
+    }
+
+    #[test]
+    fn a_device_must_get_the_held_value_and_no_other() {
+        assert!(matches!(judged(ENDLESS, &[], true)[..], [Violation::NeverTaken { .. }]));
+        assert!(matches!(judged(RELEASED, &[(12, RELEASE)], true)[..], [Violation::NeverTaken { .. }]));
+        assert!(matches!(judged(ENDLESS, &[(1, HELD), (5, Some(0.0))], true)[..], [Violation::ToldOtherValue { .. }]));
+    }
+
+    #[test]
+    fn a_release_that_stays_pending_is_found() {
+        let mut plants = sound();
+        plants[RELEASED].is_release_pending = true;
+        assert!(matches!(
+            check_hand_back(&plants, Duration::ZERO, true).first[..],
+            [Violation::ReleaseStillPending { .. }]
+        ));
+    }
+
+    #[test]
+    fn a_hand_back_drill_that_lacks_any_case_does_not_pass() {
+        assert_eq!(check_hand_back(&sound(), Duration::ZERO, true).first, []);
+        assert_eq!(check_hand_back(&[], Duration::ZERO, true).count, 3);
+        for index in 0..sound().len() {
+            let mut plants = sound();
+            plants.remove(index);
+            assert!(matches!(
+                check_hand_back(&plants, Duration::ZERO, true).first[..],
+                [Violation::TooLittleSeen { .. }]
+            ));
+        }
+    }
+}
