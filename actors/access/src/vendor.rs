@@ -100,7 +100,7 @@ mod tests {
         assert!(rights.allows(Permission::Steer, lamp("quay/1")) && !rights.allows(Permission::Steer, lamp("mill/1")));
         assert_eq!(Rights::of(&[short, binding("operator", "quay")]).hold_max(lamp("quay/1")), None);
         assert_eq!(rights.gained(lamp("quay/1"), lamp("park/1")), Some(Permission::Steer));
-        assert_eq!(rights.gained(lamp("park/1"), lamp("school/1")), Some(Permission::Steer));
+        assert!(rights.loosens_hold(lamp("park/1"), lamp("school/1")));
         assert_eq!(rights.gained(lamp("park/1"), lamp("quay/1")), None);
     }
 
