@@ -1,11 +1,15 @@
 //! The conformance test that every connector passes, with real processes.
 //!
 //! All connectors run side by side on one cluster, each against its [`Peer`]. Numbered messages flow while the cluster,
-//! its leader, the connectors and the peers fail in turn. A new connector adds a peer, and a line in [`peers`].
+//! its leader, the connectors and the peers fail in turn. A new connector adds a peer, and a line in [`peers`]. One that
+//! steers also passes `hand_back.rs`.
 mod case;
+mod chargers;
 mod downlinks;
+mod hand_back;
 mod mosquitto;
 mod peer;
+mod plants;
 mod poster;
 mod provider;
 mod site;

@@ -11,6 +11,7 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use super::peer::{Flaw, Peer, Traffic, Uplink, read_log};
+use super::plants::{Plants, Steering};
 use crate::fleet::{PATIENCE, terminate};
 
 const BROKER: &str = "/usr/sbin/mosquitto";
@@ -20,25 +21,32 @@ const PASSWORD: &str = "s3cret";
 struct Format {
     /// With `{}` for the device.
     up_topic: &'static str,
+    /// Without its last level.
     down_topic: &'static str,
     uplink: fn(&Uplink) -> Json,
-    /// Points to the level in a downlink.
-    level: &'static str,
+    /// Points to the values in a downlink.
+    fields: &'static str,
 }
 
 const CHIRPSTACK: Format = Format {
     up_topic: "application/town/device/{}/event/up",
-    down_topic: "application/town/device/{}/command/down",
+    down_topic: "application/town/device/{}/command",
     uplink: |uplink| json!({ "deviceInfo": { "devEui": uplink.lamp }, "time": uplink.time, "object": uplink.fields }),
-    level: "/object/dimmingLevel",
+    fields: "/object",
 };
 
 const THINGS_STACK: Format = Format {
     up_topic: "v3/town@ttn/devices/{}/up",
-    down_topic: "v3/town@ttn/devices/{}/down/replace",
+    down_topic: "v3/town@ttn/devices/{}/down",
     uplink: |uplink| json!({ "uplink_message": { "received_at": uplink.time, "decoded_payload": uplink.fields } }),
-    level: "/downlinks/0/decoded_payload/dimmingLevel",
+    fields: "/downlinks/0/decoded_payload",
 };
+
+const PLAIN: Format =
+    Format { up_topic: "devices/{}", down_topic: "devices/{}", uplink: |uplink| uplink.fields.clone(), fields: "" };
+
+/// The speed with which pumps at The Things Stack are released.
+const AUTOMATIC: f64 = -1.0;
 
 pub(super) struct Mosquitto {
     dir: PathBuf,
@@ -68,7 +76,8 @@ impl Mosquitto {
         let access = "certfile broker.pem\nkeyfile broker.key\npassword_file users";
         let path = dir.display();
         let options = format!(
-            "--format chirpstack --mqtt-version 5 --ca {path}/broker.pem --user kvarter --password-file {path}/password"
+            "--kind luminaire --format chirpstack --mqtt-version 5 --ca {path}/broker.pem --user kvarter \
+            --password-file {path}/password"
         );
         Self::new(dir, CHIRPSTACK, "mqtts", access, &options).await
     }
@@ -76,7 +85,23 @@ impl Mosquitto {
     /// MQTT 3.1.1.
     pub(super) async fn things_stack(dir: &Path) -> Self {
         std::fs::create_dir(dir).unwrap();
-        Self::new(dir, THINGS_STACK, "mqtt", "allow_anonymous true", "--format things-stack --mqtt-version 3.1.1").await
+        let options = "--kind luminaire --format things-stack --mqtt-version 3.1.1";
+        Self::new(dir, THINGS_STACK, "mqtt", "allow_anonymous true", options).await
+    }
+
+    /// MQTT 5 and the plain format, which has a topic for releases.
+    pub(super) async fn plain_pumps(dir: &Path) -> Self {
+        std::fs::create_dir(dir).unwrap();
+        Self::new(dir, PLAIN, "mqtt", "allow_anonymous true", "--kind pump --mqtt-version 5").await
+    }
+
+    /// MQTT 3.1.1, and a mapping that releases with a value.
+    pub(super) async fn things_stack_pumps(dir: &Path) -> Self {
+        std::fs::create_dir(dir).unwrap();
+        let mapping = format!("format: things-stack\ndown: {{release: {{values: {{speed: {AUTOMATIC}}}}}}}");
+        std::fs::write(dir.join("pumps.yaml"), mapping).unwrap();
+        let options = format!("--kind pump --mapping {}/pumps.yaml --mqtt-version 3.1.1", dir.display());
+        Self::new(dir, THINGS_STACK, "mqtt", "allow_anonymous true", &options).await
     }
 
     /// The connector gets a listener with the settings `access`, and the other clients a Unix socket.
@@ -88,8 +113,7 @@ impl Mosquitto {
             listener 0 socket\nallow_anonymous true\nlistener {port} 127.0.0.1\n{access}\n"
         );
         std::fs::write(dir.join("mosquitto.conf"), settings).unwrap();
-        let arguments =
-            format!("mqtt --broker {scheme}://127.0.0.1:{port} --client-id connector --kind luminaire {options}");
+        let arguments = format!("mqtt --broker {scheme}://127.0.0.1:{port} --client-id connector {options}");
         let arguments = arguments.split(' ').map(str::to_owned).collect();
         let mosquitto =
             Self { dir: dir.to_owned(), format, arguments, broker: RefCell::default(), subscriber: RefCell::default() };
@@ -115,6 +139,17 @@ impl Mosquitto {
     async fn publish_uplink(&self, uplink: &Uplink) -> bool {
         self.publish(&self.format.up_topic.replace("{}", &uplink.lamp), &uplink.encode(&(self.format.uplink)(uplink)))
             .await
+    }
+
+    /// What a device has got, oldest first: the last level of each topic, and the values.
+    fn downlinks(&self, device: &str) -> Vec<(String, Json)> {
+        let topic = self.format.down_topic.replace("{}", device) + "/";
+        let downlink = |line: &str| {
+            let (level, message) = line.strip_prefix(&topic)?.split_once(' ')?;
+            let message: Json = serde_json::from_str(message).ok()?;
+            Some((level.to_owned(), message.pointer(self.format.fields)?.clone()))
+        };
+        read_log(&self.dir.join("downlinks")).lines().filter_map(downlink).collect()
     }
 
     fn logged(&self, event: &str) -> usize {
@@ -160,17 +195,52 @@ impl Peer for Mosquitto {
         self.broker.replace(Some(start_logged(&mut broker, &self.dir.join("mosquitto.log")).unwrap()));
         let listening = timeout(PATIENCE, async { while !self.publish("probe", "{}").await {} }).await;
         listening.unwrap_or_else(|_| panic!("{}", read_log(&self.dir.join("mosquitto.log"))));
-        let mut subscriber = self.client("mosquitto_sub", &self.format.down_topic.replace("{}", "+"));
+        let mut subscriber = self.client("mosquitto_sub", &(self.format.down_topic.replace("{}", "+") + "/+"));
         subscriber.args(["--id", "devices", "--disable-clean-session", "--verbose"]);
         self.subscriber.replace(Some(start_logged(&mut subscriber, &self.dir.join("downlinks")).unwrap()));
     }
 
     fn levels_sent_to(&self, lamp: &str) -> Option<Vec<f64>> {
-        let topic = self.format.down_topic.replace("{}", lamp);
-        let level = |line: &str| {
-            let downlink: Json = serde_json::from_str(line.strip_prefix(&topic)?).ok()?;
-            downlink.pointer(self.format.level)?.as_f64()
-        };
-        Some(read_log(&self.dir.join("downlinks")).lines().filter_map(level).collect())
+        Some(self.downlinks(lamp).iter().filter_map(|(_, values)| values["dimmingLevel"].as_f64()).collect())
+    }
+
+    fn plants(&self) -> Option<&dyn Plants> {
+        Some(self)
+    }
+}
+
+#[tonic::async_trait(?Send)]
+impl Plants for Mosquitto {
+    fn steering(&self) -> Steering {
+        Steering {
+            kind: "pump",
+            attribute: "speed",
+            command: "set_speed",
+            argument: "speed",
+            values: [80.0, 0.0],
+            property: ("flowMax", 100.0),
+        }
+    }
+
+    async fn add(&self, id: &str) -> String {
+        assert!(self.publish_uplink(&Uplink::now(id, json!({ "flow": 0 }))).await);
+        id.to_owned()
+    }
+
+    async fn report(&self, id: &str, value: f64) {
+        assert!(self.publish_uplink(&Uplink::now(id, json!({ "speed": value }))).await);
+    }
+
+    async fn order(&self, id: &str) -> Option<f64> {
+        let (level, values) = self.downlinks(id).pop()?;
+        if level == "release" {
+            assert_eq!(values, json!({ "attributes": ["speed"] }));
+            return None;
+        }
+        Some(values["speed"].as_f64().expect("an order has a speed")).filter(|speed| *speed != AUTOMATIC)
+    }
+
+    async fn messages(&self, id: &str) -> usize {
+        self.downlinks(id).len()
     }
 }

@@ -6,6 +6,7 @@ use kvarter_cluster::Ports;
 use prost_types::Timestamp;
 use serde_json::{Value as Json, json};
 
+use super::plants::Plants;
 use crate::fleet::Fleet;
 
 /// So many that a flow has 3 messages of each. Nodes recognise a repeat among the last 8 readings of a device.
@@ -55,6 +56,11 @@ pub(super) trait Peer {
     fn levels_sent_to(&self, _lamp: &str) -> Option<Vec<f64>> {
         None
     }
+
+    /// `None` if it has no devices for the test of hand-back.
+    fn plants(&self) -> Option<&dyn Plants> {
+        None
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -92,6 +98,12 @@ impl Uplink {
             fields: json!({ "activePower": number }),
             is_cut_off: false,
         }
+    }
+
+    /// One of the present time.
+    pub(super) fn now(device: &str, fields: Json) -> Self {
+        let time = Timestamp { seconds: Ports::system().clock.now().0 / 1_000_000, nanos: 0 }.to_string();
+        Self { lamp: device.to_owned(), time, fields, is_cut_off: false }
     }
 
     /// With a part of the reason for its refusal. Each flaw has a lamp of its own.
