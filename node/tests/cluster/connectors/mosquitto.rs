@@ -107,9 +107,11 @@ impl Mosquitto {
     /// The connector gets a listener with the settings `access`, and the other clients a Unix socket.
     async fn new(dir: &Path, format: Format, scheme: &str, access: &str, options: &str) -> Self {
         let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        // With settings for each listener, a restarted Mosquitto drops the messages for a client until that is back.
+        let has_users = access.contains("password_file");
         // `user` only matters if the test runs as root: Mosquitto would change to a user who cannot read `dir`.
         let settings = format!(
-            "user root\nper_listener_settings true\npersistence true\nlog_type all\n\
+            "user root\nper_listener_settings {has_users}\npersistence true\nlog_type all\n\
             listener 0 socket\nallow_anonymous true\nlistener {port} 127.0.0.1\n{access}\n"
         );
         std::fs::write(dir.join("mosquitto.conf"), settings).unwrap();
