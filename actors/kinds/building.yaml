@@ -214,6 +214,11 @@ attributes:
     maximum: 1000000000
     property: true
     description: For space heating in a normal year, if it has no heat pump.
+  - number: 151
+    name: offline
+    title: {en: Offline, da: Offline}
+    type: boolean
+    description: Its network says that it cannot be reached.
   - number: 200
     name: reason
     title: {en: Reason, da: Begrundelse}
@@ -251,6 +256,7 @@ commands:
     sets:
       setpoint: temperatureSetpoint
     hold_s: 28800
-safe_state:
-  temperatureSetpoint: 19
-  ventilationMode: occupied
+alarms:
+  - 'offline medium: offline = true for 30s'
+alarm_titles:
+  offline: {en: No contact with the device, da: Ingen kontakt til enheden}

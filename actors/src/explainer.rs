@@ -80,7 +80,10 @@ impl Explainer {
             holdings.retain(|holding| holding.is_wanted && holding.source != Source::Own);
         }
         let mut parts: Vec<Title> = holdings.iter().map(|holding| holding.sentences(catalog)).collect();
-        if is_inactive {
+        if !twin.releases.is_empty() && twin.hand_back() == message::HandBack::Impossible {
+            explained.reason = format!("{}.{REPLACED}", reason.service);
+            parts.push(holding::not_handed_back());
+        } else if is_inactive {
             explained.reason = format!("{}.{INACTIVE}", reason.service);
             parts.push(holding::inactive(reason.service, catalog));
         } else if is_steering && is_replaced && !reason.is_release() {

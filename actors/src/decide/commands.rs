@@ -189,10 +189,12 @@ impl Decider<'_> {
     pub(super) fn end_command(&mut self, number: DeviceNumber, id: &str, state: CommandState, detail: &str) {
         let command = self.scratch.device(number).and_then(|device| device.command(id));
         let Some(command) = command.filter(|command| command.is_open()) else { return };
-        let carried_out = (state == CommandState::Succeeded).then(|| command.clone());
+        let command = command.clone();
         self.change_command(number, id, state, detail);
-        if let Some(command) = carried_out {
+        if state == CommandState::Succeeded {
             self.hold_by_command(number, &command);
+        } else if state == CommandState::Expired && command.state == CommandState::Delivered.to_message() {
+            self.release_unanswered(number, &command);
         }
         self.effects.push(Effect::CommandEnded { device: number, id: id.to_owned() });
         let Some(device) = self.scratch.device(number) else { return };
@@ -219,11 +221,8 @@ impl Decider<'_> {
         let hold_us = i64::try_from(command.hold_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
         let until_us = (hold_us > 0).then(|| self.now.0.saturating_add(hold_us));
         let wishes = sets(&kind, &command.action).filter_map(|(argument, attribute)| {
-            let given = command.arguments.iter().find(|given| given.name == *argument)?;
-            let value = Value::from_message(given.value.as_ref()?)?;
-            let (attribute, tolerance) = (attribute.number, attribute.tolerance);
             let (holder, caller) = (holder.as_str().into(), caller.clone());
-            let wish = Wish { holder, caller, until_us, tolerance, ..Wish::new(attribute, priority, value) };
+            let wish = Wish { holder, caller, until_us, ..commanded(command, argument, attribute, priority)? };
             let earlier = command.undoable.as_ref().map(|undoable| Arc::new(self.earlier(number, &wish, undoable)));
             Some(Wish { earlier, ..wish })
         });
@@ -234,6 +233,22 @@ impl Decider<'_> {
             for wish in wishes {
                 self.overrule(number, &kind, wish.attribute, |other| other > priority);
             }
+        }
+    }
+
+    /// The device may have executed a command whose answer is missing, and no hold would ever end that. Gateways that do
+    /// not know releases are left out, since they might apply the value after the command's deadline.
+    fn release_unanswered(&mut self, number: DeviceNumber, command: &message::CommandRecord) {
+        let twin = self.scratch.device(number).filter(|twin| twin.hand_back() != message::HandBack::Unspecified);
+        let Some((twin, kind)) = twin.and_then(|twin| Some((twin, self.catalog.kind(twin.kind())?))) else { return };
+        let is_free = |attribute: &Attribute| twin.in_force(attribute.number).is_none();
+        let free = sets(kind, &command.action).filter(|(_, attribute)| is_free(attribute));
+        let wishes =
+            free.filter_map(|(argument, attribute)| commanded(command, argument, attribute, Priority::Default));
+        let wishes: Vec<Wish> = wishes.collect();
+        if !wishes.is_empty() {
+            self.change_wishes(number, &wishes, &[]);
+            wishes.iter().for_each(|wish| self.release_now(number, wish));
         }
     }
 
@@ -288,6 +303,18 @@ impl Decider<'_> {
             detail: detail.to_owned(),
         }));
     }
+}
+
+/// The value that a command's `argument` gives to `attribute`.
+fn commanded(
+    command: &message::CommandRecord,
+    argument: &str,
+    attribute: &Attribute,
+    priority: Priority,
+) -> Option<Wish> {
+    let given = command.arguments.iter().find(|given| given.name == argument)?;
+    let value = Value::from_message(given.value.as_ref()?)?;
+    Some(Wish { tolerance: attribute.tolerance, ..Wish::new(attribute.number, priority, value) })
 }
 
 pub(super) fn priority_of(priority: u32) -> Result<Priority, Failure> {

@@ -194,9 +194,15 @@ impl Decider<'_> {
         self.effects.extend(departed.into_iter().map(Effect::Activate));
     }
 
-    /// Whether the device's actor will have work, considering this batch's readings.
+    /// Whether the device's actor has work for a new connection, considering this batch's readings.
     pub(super) fn has_work(&self, number: DeviceNumber) -> bool {
         let Some(twin) = self.scratch.device(number) else { return false };
+        // Such a gateway has to know a service's value, to end it in an outage. A new leader need not repeat it.
+        if twin.sessions_keeping_holds().next().is_some()
+            && twin.desired().any(|wish| wish.priority == Priority::Service)
+        {
+            return true;
+        }
         let touched = self.touched.get(&number);
         twin.has_work_if(|wish| match touched.and_then(|touched| touched.latest(wish.attribute)) {
             Some(latest) => latest.meets(wish),

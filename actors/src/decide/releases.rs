@@ -73,7 +73,7 @@ impl Decider<'_> {
     }
 
     /// Ends a desired value. Without another one, the safe state applies at once.
-    fn release_now(&mut self, device: DeviceNumber, wish: &Wish) {
+    pub(super) fn release_now(&mut self, device: DeviceNumber, wish: &Wish) {
         let kind = self.scratch.device(device).map(|device| device.twin.identity.kind);
         let kind = kind.and_then(|kind| self.kind(kind).ok());
         let heir = kind.filter(|_| self.is_last(device, wish)).and_then(|kind| kind.safe_wish(wish));

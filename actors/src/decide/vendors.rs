@@ -1,5 +1,5 @@
 //! Limits callers who may steer a device only with the role `vendor`: they cannot use the priority `emergency`, their
-//! holds end, and they end or replace only their own values and commands.
+//! holds end, they set no bounds, and they end or replace only their own values and commands.
 //!
 //! Deliberately not here: whether a caller may steer the device at all, which [`crate::authorization`] checks before.
 
@@ -15,11 +15,12 @@ use crate::kind::{Attribute, Kind};
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
 use crate::request::VENDORS_VERSION;
 use crate::state::CommandState;
-use crate::state::wishes::{Bound, Place, SAFE_STATE, Wish};
+use crate::state::wishes::{Place, SAFE_STATE, Wish};
 use crate::{DeviceNumber, Priority, TwinRef};
-use kvarter_control::ValueRef;
 
 const ONLY_OWN: &str = "the role `vendor` ends or replaces only what you have set, so ask an operator of the town";
+const NO_BOUNDS: &str =
+    "the role `vendor` may not set a bound, which would also limit the town's operators: set a value";
 
 /// A vendor's request to one device.
 struct Steering<'a> {
@@ -96,12 +97,11 @@ impl Steering<'_> {
             let Some(attribute) = steered(&named.name) else { continue };
             check_priority(priority)?;
             check_hold_time(patch.for_ms, self.hold_max)?;
-            if named.bound == 0 {
-                self.check_replacement(attribute, priority)?;
-                self.check_overruling(attribute, priority)?;
-            } else {
-                self.check_bound(attribute, priority, named)?;
+            if named.bound != 0 {
+                return Err(denial(FailureReason::Forbidden, NO_BOUNDS));
             }
+            self.check_replacement(attribute, priority)?;
+            self.check_overruling(attribute, priority)?;
         }
         let mut released = patch.clear.iter().filter_map(|name| steered(name));
         released.try_for_each(|attribute| self.check_release(attribute, priority))
@@ -140,36 +140,9 @@ impl Steering<'_> {
         foreign.map_or(Ok(()), |command| Err(self.foreign_command(command)))
     }
 
-    /// A bound also limits the value of its own priority, and may win against the opposite bound.
-    fn check_bound(
-        &self,
-        attribute: &Attribute,
-        priority: Priority,
-        named: &message::NamedValue,
-    ) -> Result<(), Failure> {
-        let bound = Bound::from_message(named.bound);
-        let limit = named.value.as_ref().and_then(ValueRef::from_message).and_then(|value| value.number());
-        // The patch itself refuses what is no bound.
-        let Some((bound, limit)) = bound.zip(limit) else { return Ok(()) };
-        let is_outside = |number: f64| if bound == Bound::AtMost { number > limit } else { number < limit };
-        let contradicted = self.values_at(attribute, priority).find(|wish| {
-            wish.bound != bound
-                && !may_replace(self.caller, wish)
-                && wish.value.as_ref().number().is_some_and(is_outside)
-        });
-        self.refuse_if_any(contradicted)
-    }
-
-    /// The holder of a bound releases it, and leaves the value of another holder.
     fn check_release(&self, attribute: &Attribute, priority: Priority) -> Result<(), Failure> {
-        if self.values_at(attribute, priority).any(|wish| is_own(self.caller, wish)) {
-            return Ok(());
-        }
-        self.refuse_if_any(self.values_at(attribute, priority).next())
-    }
-
-    fn values_at(&self, attribute: &Attribute, priority: Priority) -> impl Iterator<Item = &Wish> {
-        self.twin.wishes().iter().filter(move |wish| wish.attribute == attribute.number && wish.priority == priority)
+        let released = self.twin.twin.wishes.at(&Place::exact(attribute.number, priority));
+        self.refuse_if_any(released.filter(|released| !is_own(self.caller, released)))
     }
 
     fn refuse_if_any(&self, foreign: Option<&Wish>) -> Result<(), Failure> {

@@ -36,13 +36,12 @@ impl PendingDeliveries {
         let commanded: Vec<u32> = commanded.map(|(_, attribute)| attribute.number.to_message()).collect();
         let is_due = |wish: &&Wish| !commanded.contains(&wish.attribute.to_message()) || !twin.reports(wish);
         let values = twin.desired().filter(is_due).map(|wish| delivered(twin, kind, wish));
-        let releases = twin.deliverable_releases().iter().filter(|release| !commanded.contains(&release.attribute));
-        let releases: Vec<DeliveredValue> = releases.cloned().map(Into::into).collect();
+        let releases = twin.releases().iter().filter(|release| !commanded.contains(&release.attribute));
         Self {
             sessions: sessions.collect(),
             commands: open.into_iter().map(command_delivery).collect(),
-            is_diverging: !releases.is_empty() || twin.diverging().next().is_some(),
-            desired: values.chain(releases).collect(),
+            is_diverging: twin.awaits_confirmation() || twin.diverging().next().is_some(),
+            desired: values.chain(releases.cloned().map(Into::into)).collect(),
         }
     }
 }

@@ -34,6 +34,8 @@ pub(crate) enum Subject {
     Desired,
     /// A release of this attribute that the twin does not keep. It is sent once, without the device's actor.
     Release(u32),
+    /// The desired values for a further stream of the device. Its outcome starts no other attempt.
+    Copy(StreamId),
 }
 
 /// The result of a delivery at the node of the session.
@@ -148,14 +150,8 @@ impl DeviceState {
             // Values that the device had and then left are due at once.
             let is_same = |known: &Attempts| known.desired == pending.desired && (!pending.is_diverging || !was_met);
             let known = before.remove(&Subject::Desired).filter(is_same);
-            let mut attempts = known.unwrap_or_else(|| {
-                let mut attempts = Attempts { desired: pending.desired.clone(), ..Attempts::default() };
-                // These attempts belong to ended commands. One may have set the value: its reading is on the way.
-                if !before.is_empty() {
-                    attempts.tried(session, ctx);
-                }
-                attempts
-            });
+            let mut attempts =
+                known.unwrap_or_else(|| Attempts { desired: pending.desired.clone(), ..Attempts::default() });
             let is_done = !pending.is_diverging && attempts.is_written;
             if is_done {
                 attempts.due_us = i64::MAX;

@@ -123,6 +123,20 @@ pub(super) fn inactive(kind: &str, catalog: &Catalog) -> Title {
     ])
 }
 
+/// The sentences about a device whose gateway cannot tell it of a release.
+pub(super) fn not_handed_back() -> Title {
+    Title::from([
+        (
+            "en".to_owned(),
+            "It keeps its last order, since its gateway cannot tell it that the order has ended.".to_owned(),
+        ),
+        (
+            "da".to_owned(),
+            "Den beholder sin sidste ordre, da gatewayen ikke kan give besked om, at ordren er ophørt.".to_owned(),
+        ),
+    ])
+}
+
 fn service_title(kind: &str, language: &str, catalog: &Catalog) -> String {
     catalog.kind(kind).map_or_else(|| kind.to_owned(), |known| in_language(&known.title, language, kind))
 }

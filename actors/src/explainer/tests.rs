@@ -23,6 +23,15 @@ fn lamp(reason: &str, levels: &[(Priority, &str, f64)]) -> message::Twin {
 }
 
 #[test]
+fn a_device_that_cannot_be_handed_back_is_not_said_to_follow_its_own_control() {
+    let hand_back = message::HandBack::Impossible.into();
+    let twin =
+        message::Twin { releases: vec![message::Release::default()], hand_back, ..lamp("lighting.released", &[]) };
+    let explained = Explainer::new(TimeZone::UTC).explain(&twin, &Catalog::built_in()).unwrap();
+    assert!(explained.sentences["en"].starts_with("It keeps its last order"), "{explained:?}");
+}
+
+#[test]
 fn a_reason_explains_the_value_in_force() {
     let catalog = Catalog::built_in();
     let explainer = Explainer::new(TimeZone::UTC);

@@ -16,7 +16,7 @@ use crate::shard::outbox::{Outbox, Parcel};
 use crate::shard::slots::{SlotAction, Slots};
 use crate::shard::{ShardContext, ShardMessage};
 use crate::supervision::ActorStatus;
-use crate::{DeviceNumber, Epoch, ShardState, ValueRef, message};
+use crate::{DeviceNumber, Epoch, ShardState, StreamId, TwinRef, ValueRef, message};
 
 /// Failed devices that the status of a shard names. It counts the others.
 const FAILED_NAMED_MAX: usize = 100;
@@ -150,10 +150,19 @@ impl Devices {
         let Some(session) = intent.session.filter(|_| !intent.deliveries.is_empty()) else { return };
         let view = self.ctx.handle.view::<ShardState>();
         let name = view.state.identity(device).map_or("", |(name, _)| name);
-        for (subject, delivery) in intent.deliveries {
-            let (stream, name) = (session.stream.to_message(), name.to_owned());
+        let parcel = |stream: StreamId, subject, delivery| {
+            let (stream, name) = (stream.to_message(), name.to_owned());
             let delivery = message::Delivery { stream, device: device.0, delivery: Some(delivery), name };
-            self.outbox.push(session.node, Parcel { device, subject, delivery });
+            Parcel { device, subject, delivery }
+        };
+        for (subject, delivery) in intent.deliveries {
+            // Without the renewals, another gateway would end the holds that it knows.
+            let twin = view.state.device(device).filter(|_| subject == Subject::Desired);
+            let keeping = twin.into_iter().flat_map(TwinRef::sessions_keeping_holds);
+            for (stream, record) in keeping.filter(|(stream, _)| *stream != session.stream) {
+                self.outbox.push(record.node, parcel(stream, Subject::Copy(stream), delivery.clone()));
+            }
+            self.outbox.push(session.node, parcel(session.stream, subject, delivery));
         }
         self.flush();
     }

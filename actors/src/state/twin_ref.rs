@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use kvarter_access::Target;
 use kvarter_conventions::{Point, district_of_short};
 
+use crate::message::HandBack;
 use crate::state::wishes::Wish;
 use crate::state::{ShardState, Stream, commands, page, recent, twins};
 use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, ReadingMark, StreamId, message};
@@ -206,15 +207,22 @@ impl<'a> TwinRef<'a> {
         self.twin.releases.all()
     }
 
-    /// What the device's gateway does with releases, or its last one did.
-    pub(crate) fn hand_back(self) -> message::HandBack {
-        self.session().and_then(|id| self.state.stream(id)).map_or_else(Default::default, |stream| stream.hand_back)
+    /// The open streams whose gateways say what they do with releases. Such gateways keep holds, and end them in an outage.
+    pub(crate) fn sessions_keeping_holds(self) -> impl Iterator<Item = (StreamId, &'a Stream)> {
+        self.open_sessions().filter(|(_, stream)| stream.hand_back != HandBack::Unspecified)
     }
 
-    /// The releases, unless its gateway cannot pass them on.
-    pub(crate) fn deliverable_releases(self) -> &'a [message::Release] {
-        let releases = self.releases();
-        if releases.is_empty() || self.hand_back() == message::HandBack::Impossible { &[] } else { releases }
+    /// What the device's gateway does with releases, or its last one did. Of several, one that confirms them counts.
+    pub(crate) fn hand_back(self) -> HandBack {
+        if self.open_sessions().any(|(_, stream)| stream.hand_back == HandBack::Confirmed) {
+            return HandBack::Confirmed;
+        }
+        self.session().and_then(|id| self.state.stream(id)).map_or(HandBack::Unspecified, |stream| stream.hand_back)
+    }
+
+    /// Whether a release is to be repeated until its gateway confirms it.
+    pub(crate) fn awaits_confirmation(self) -> bool {
+        !self.releases().is_empty() && self.hand_back() != HandBack::Impossible
     }
 
     pub(crate) fn reports(self, wish: &Wish) -> bool {
@@ -245,7 +253,7 @@ impl<'a> TwinRef<'a> {
     /// The same, if `is_met` says which values the device reports.
     pub(crate) fn has_work_if(self, is_met: impl Fn(&Wish) -> bool) -> bool {
         self.open_commands().next().is_some()
-            || !self.deliverable_releases().is_empty()
+            || self.awaits_confirmation()
             || self.desired().any(|wish| self.wanted(wish).is_some_and(Wish::must_be_known) || !is_met(wish))
     }
 }

@@ -51,6 +51,11 @@ impl Resume {
         self.give_up = None;
     }
 
+    /// The deadline counts from the next failure.
+    pub(crate) fn postpone(&mut self) {
+        self.give_up = None;
+    }
+
     /// The connection that was opened at `opened_at` was lost.
     pub(crate) fn lose(&mut self, opened_at: Instant) {
         if opened_at.elapsed() >= STEADY {

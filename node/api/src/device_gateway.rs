@@ -10,6 +10,7 @@ mod holds;
 mod roster;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
@@ -43,7 +44,8 @@ const DETAIL_BYTES_MAX: usize = 256;
 /// Connects devices to the cluster. All methods can be called from several tasks.
 ///
 /// Reports that are made at the same time share a batch. Like its stream, the gateway survives lost connections and
-/// nodes, and each reading is counted once. Dropping it breaks the connection; [`Gateway::close`] ends it in order.
+/// nodes, and each reading is counted once. It outlasts `ClientConfig::resume_deadline` while it has holds to end.
+/// Dropping it breaks the connection; [`Gateway::close`] ends it in order.
 #[derive(Debug)]
 pub struct Gateway {
     client: Client,
@@ -161,7 +163,7 @@ impl Gateway {
         let mut sender = JoinSet::new();
         sender.spawn(send(reports_rx, Arc::clone(&shared)));
         let mut receiver = JoinSet::new();
-        receiver.spawn(receive(events, state));
+        receiver.spawn(receive(events, state, Arc::clone(&shared.stream.must_resume)));
         let kinds = tokio::sync::Mutex::default();
         Ok((Self { client: client.clone(), shared, reports, kinds, sender, receiver }, deliveries))
     }
@@ -343,7 +345,7 @@ async fn send_confirmations(shared: &Shared) {
 }
 
 /// Handles the events of the stream until it ends, and never waits for the reader of the deliveries.
-async fn receive(mut events: GatewayEvents, state: Arc<State>) {
+async fn receive(mut events: GatewayEvents, state: Arc<State>, must_resume: Arc<AtomicBool>) {
     let _unresolved = EndOfCommits(&state);
     let mut ticks = tokio::time::interval(EXPIRY_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -355,7 +357,12 @@ async fn receive(mut events: GatewayEvents, state: Arc<State>) {
                 Some(event) => state.lock().handle(event, Instant::now()),
                 None => return,
             },
-            _ = ticks.tick() => state.lock().expire(Instant::now()),
+            _ = ticks.tick() => {
+                let mut parts = state.lock();
+                parts.expire(Instant::now());
+                // A gateway that gave up now would leave devices with orders that nobody ends.
+                must_resume.store(parts.holds.can_end_in_outage(), Ordering::Relaxed);
+            }
         }
         if !state.lock().inbox.is_empty() {
             state.has_deliveries.notify_one();
@@ -391,9 +398,9 @@ impl Parts {
                     self.holds.update(desired, now);
                 }
             }
-            GatewayEvent::Disconnected(_) => self.holds.disconnected(now),
+            // A draining node may be the last one.
+            GatewayEvent::Disconnected(_) | GatewayEvent::Moving => self.holds.disconnected(now),
             GatewayEvent::Resumed { .. } => self.holds.resumed(now),
-            GatewayEvent::Moving => {}
         }
     }
 

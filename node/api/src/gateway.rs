@@ -17,6 +17,7 @@ mod totals;
 mod window;
 
 use std::collections::VecDeque;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex as StdMutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -104,6 +105,8 @@ pub struct GatewayStream {
     window: Arc<Semaphore>,
     totals: watch::Receiver<StreamTotals>,
     batch_readings_max: u32,
+    /// While it is set, the stream outlasts `ClientConfig::resume_deadline`.
+    pub(crate) must_resume: Arc<AtomicBool>,
     /// The task, aborted when this is dropped.
     task: JoinSet<()>,
 }
@@ -162,7 +165,9 @@ impl GatewayStream {
         // With a smaller window, a full batch could never be sent.
         let window_readings = connection.opened.readings_in_flight_max.max(batch_readings_max);
         let window = Arc::new(Semaphore::new(window_readings as usize));
+        let must_resume = Arc::<AtomicBool>::default();
         let driver = Driver {
+            must_resume: Arc::clone(&must_resume),
             client: client.clone(),
             stream: connection.opened.stream.clone(),
             connections: FIRST_CONNECTION,
@@ -183,7 +188,7 @@ impl GatewayStream {
         task.spawn(driver.run(connection));
         let (aliases, sent) = (StdMutex::default(), Mutex::default());
         Ok((
-            Self { requests: requests_tx, aliases, sent, window, totals, batch_readings_max, task },
+            Self { requests: requests_tx, aliases, sent, window, totals, batch_readings_max, must_resume, task },
             GatewayEvents { events },
         ))
     }

@@ -10,7 +10,7 @@
  * @typedef {{attribute: string, value?: Value, observeTime?: string, quality?: string, sentences?: Title, replacedSentences?: Title}} Reported
  * @typedef {{attribute: string, value?: Value, priority?: string, holder?: string, untilTime?: string, caller?: string, bound?: string}} Desired
  * @typedef {{
- *   device: Device, reported?: Reported[], desired?: Desired[], outranked?: Desired[],
+ *   device: Device, reported?: Reported[], desired?: Desired[], outranked?: Desired[], releases?: {attribute: string, value?: Value}[],
  *   connectivity?: {connected?: boolean, changeTime?: string}, version?: string, registerTime?: string, openCommands?: string[],
  *   activity?: {running?: boolean, stepTime?: string},
  * }} Twin

@@ -98,7 +98,12 @@ fn sent(shard: &Shard) -> Vec<(f64, bool)> {
 #[test]
 fn each_way_in_which_a_hold_ends_leaves_a_release_for_the_next_gateway() {
     type Ending = fn(&mut Shard);
-    let endings: [(&str, Ending); 8] = [
+    let endings: [(&str, Ending); 9] = [
+        ("a command is not answered", |shard| {
+            shard.ask(Request::IssueCommand(set_speed("lost", 30.0)));
+            shard.commit(|decider| decider.mark_delivered([(DeviceNumber(0), "lost")]));
+            wait(shard, 30);
+        }),
         ("expiry", |shard| {
             ask(shard, hold(PUMP, 30.0, Priority::Operator, 10));
             wait(shard, 10);
@@ -201,6 +206,15 @@ fn stay_off_reaches_a_pump_that_stands_still_also_after_a_restart_of_its_gateway
 }
 
 #[test]
+fn a_restarted_gateway_that_ends_holds_by_itself_learns_of_a_services_endless_value() {
+    for (hand_back, activated) in [(HandBack::Confirmed, 1), (HandBack::Unspecified, 0)] {
+        let mut shard = shard(hand_back);
+        service_holds(&mut shard, PUMP, 0.0, 0);
+        assert_eq!(connect(&mut shard, 2, hand_back).len(), activated);
+    }
+}
+
+#[test]
 fn a_value_comes_with_what_follows_it_without_the_cluster() {
     let mut shard = shard(HandBack::Confirmed);
     let course = |shard: &Shard, name| {
@@ -225,7 +239,7 @@ fn a_device_that_was_not_told_has_an_alarm() {
         let mut shard = shard(hand_back);
         ask(&mut shard, hold(PUMP, 30.0, Priority::Operator, 10));
         wait(&mut shard, 10);
-        assert_eq!((has_alarm(&shard), sent(&shard).is_empty()), (is_at_once, is_at_once));
+        assert_eq!((has_alarm(&shard), shard.pending(PUMP).is_diverging), (is_at_once, !is_at_once));
         wait(&mut shard, 120);
         assert!(has_alarm(&shard));
         connect(&mut shard, 2, HandBack::Confirmed);

@@ -94,13 +94,11 @@ fn a_vendor_neither_ends_nor_replaces_nor_bounds_a_value_of_the_town() {
     assert!(shard.patch_error_of(VENDOR, release(Emergency)).contains("held by client:town"));
     shard.patch_error_of(TOWN, release(Emergency));
     shard.patch_error_of(TOWN, level(Operator, 80.0, HOUR_MS));
-    for patch in [release(Operator), level(Operator, 0.0, HOUR_MS), bound(Bound::AtMost, 50.0, HOUR_MS)] {
+    for patch in [release(Operator), level(Operator, 0.0, HOUR_MS)] {
         assert!(shard.patch_error_of(VENDOR, patch).contains("only what you have set"));
     }
     assert!(shard.error_of(VENDOR, command("a", Operator, Some(HOUR_MS))).contains("held by client:town"));
-    for patch in [bound(Bound::AtMost, 90.0, HOUR_MS), release(Operator)] {
-        assert_eq!(shard.patch_error_of(VENDOR, patch), "");
-    }
+    assert!(shard.patch_error_of(VENDOR, bound(Bound::AtMost, 90.0, HOUR_MS)).contains("may not set a bound"));
     assert_eq!(shard.lamp_level(), Some(Value::Number(80.0)));
 }
 
@@ -119,7 +117,6 @@ fn the_safe_state_returns_after_a_vendor_has_replaced_it() {
 fn a_vendor_cannot_contradict_a_bound_of_the_town() {
     let mut shard = Shard::with_lamps(1);
     shard.patch_error_of(TOWN, bound(Bound::AtLeast, 30.0, 0));
-    assert!(shard.patch_error_of(VENDOR, bound(Bound::AtMost, 0.0, HOUR_MS)).contains("held by client:town"));
     assert_eq!(shard.patch_error_of(VENDOR, level(Operator, 0.0, HOUR_MS)), "");
     assert_eq!(shard.lamp_level(), Some(Value::Number(30.0)));
 }

@@ -125,6 +125,14 @@ impl Holds {
         aliases
     }
 
+    /// Whether there is an outage, and a value that will end if it lasts.
+    pub(super) fn can_end_in_outage(&self) -> bool {
+        let can_end = |desired: &DesiredAttribute| {
+            !desired.released && (desired.until_time.is_some() || outage_max(desired, self.outage_max).is_some())
+        };
+        self.outage.is_some() && self.holds.values().any(|hold| can_end(&hold.desired))
+    }
+
     fn time(&self, now: Instant) -> SystemTime {
         let (then, time) = self.clock;
         time + (now - then)
@@ -208,7 +216,9 @@ mod tests {
         let mut gateway =
             Gateway::with(DesiredAttribute { following, ..value(80.0, Priority::Emergency, Some(10)) }, None);
         gateway.holds.disconnected(gateway.at(1));
+        assert!(gateway.holds.can_end_in_outage());
         assert_eq!(gateway.gets(13), [Some(0.0)]);
+        assert!(!gateway.holds.can_end_in_outage());
         assert_eq!(gateway.gets(1_000_000), []);
     }
 

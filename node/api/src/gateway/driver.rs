@@ -8,6 +8,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::sync::{Semaphore, mpsc, watch};
@@ -71,6 +72,7 @@ pub(super) struct Driver {
     /// Frames that are sent before those of the window.
     pub(super) urgent: VecDeque<Frame>,
     pub(super) resume: Resume,
+    pub(super) must_resume: Arc<AtomicBool>,
     /// When a reading was last acknowledged, a device was attached, or no reading was waiting.
     pub(super) heard_at: Instant,
     /// After this time without an acknowledgement, another node is tried. It doubles each time until something is
@@ -131,6 +133,9 @@ impl Driver {
 
     async fn reconnect(&mut self, mut error: ApiError) -> Result<Connection, ApiError> {
         loop {
+            if self.must_resume.load(Ordering::Relaxed) {
+                self.resume.postpone();
+            }
             let pause = self.resume.fail(error, self.client.entropy())?;
             tracing::debug!(stream = self.stream, ?pause, "resuming the gateway stream");
             self.outbox.flush_during(sleep(pause)).await;

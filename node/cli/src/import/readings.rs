@@ -147,7 +147,8 @@ impl Pairs {
             if let Some((name, value)) = part.split_once('=') {
                 pairs.push((name, value.to_owned()));
             } else {
-                let (_, value) = pairs.last_mut().ok_or("write two words with = between them")?;
+                let (_, value) =
+                    pairs.last_mut().ok_or("write NAME=VALUE, such as --unit currentLevel=cm or --map time=Dato")?;
                 value.push(',');
                 value.push_str(part);
             }

@@ -31,7 +31,8 @@ Examples:
   kvarter import undo 3f9a01c2
 
 Queries, exports and open data no longer have its values. Live readings and other imports stay. Services keep what they \
-have learnt from it. It is safe to repeat an undo. To get the values back, import the file again.")]
+have learnt from it. It is safe to repeat an undo. To get the values back, import the file again. Later imports with \
+--per-interval have continued its counters: undo them too, and import the files again in the order of time.")]
 pub(crate) struct UndoArguments {
     /// As `kvarter import list` shows it
     id: String,

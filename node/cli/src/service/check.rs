@@ -65,17 +65,17 @@ pub(super) async fn run(name: Option<&str>, client: &Client, output: &mut Output
     Ok(if is_ready { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// What the service lacks, if that includes a required input.
+/// What the service lacks, if that includes a required input or a way to hand its devices back.
 pub(super) async fn warning(name: &str, client: &Client, output: Output) -> anyhow::Result<Option<String>> {
     let overview = Overview::read(client).await?;
     let selections = [overview.select(name, client).await?];
     let [(service, _)] = &selections;
-    if !service.inputs.iter().any(is_needed) {
+    if !service.inputs.iter().any(|input| is_needed(input) || input.follows_within_s > 0) {
         return Ok(None);
     }
     let evaluations = overview.evaluate(&selections, client).await?.remove(0);
     if evaluations.iter().all(Evaluation::is_ready) {
-        return Ok(None);
+        return Ok(super::hand_back::warning(evaluations.iter().flat_map(|it| &it.without_hand_back)));
     }
     let zone = &time::shown_zone(client, output).await;
     let Overview { ref kinds, has_scope, .. } = overview;

@@ -68,6 +68,11 @@ impl<'a> Snapshot<'a> {
         measured.map(|reported| time_of(reported.observe_time)).max()
     }
 
+    /// Without its `device`.
+    pub(super) fn twin(&self, id: TwinId) -> &Twin {
+        &self.entry(id).twin
+    }
+
     fn entry(&self, id: TwinId) -> &Entry {
         &self.entries[id.0 as usize]
     }

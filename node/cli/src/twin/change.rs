@@ -13,7 +13,7 @@ use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::unit_symbol;
 use serde_json::json;
 
-use super::{authors, kind_of, references, show, wished};
+use super::{authors, kind_of, references, release, show, wished};
 use crate::command::priority;
 use crate::duration::{self, HoldTime};
 use crate::output::Output;
@@ -101,7 +101,8 @@ impl Change {
             }
             hold_time => format!("held {hold_time}"),
         };
-        let warnings = references::warnings(&self.device, &kind, values, client).await?;
+        let mut warnings = references::warnings(&self.device, &kind, values, client).await?;
+        warnings.extend(release::warning_before(&self.device, &kind, &set, client).await);
         let request = PatchDesiredRequest {
             name: self.device.to_string(),
             clear: self.clear,

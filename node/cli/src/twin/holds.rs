@@ -5,9 +5,7 @@ use std::time::Duration;
 
 use futures::stream::{self, StreamExt as _};
 use kvarter_access::Permission;
-use kvarter_api::v1::{
-    DesiredValue, ErrorReason, HandBack, HoldFilter, KindClass, PatchDesiredRequest, Priority, Twin,
-};
+use kvarter_api::v1::{DesiredValue, ErrorReason, HoldFilter, KindClass, PatchDesiredRequest, Priority, Twin};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinPages, TwinSelection};
 use kvarter_conventions::short;
 use serde_json::{Value as Json, json};
@@ -108,7 +106,7 @@ impl Holds {
                             let text = format!("  {}  {} {wished}", short(&device), hold.attribute);
                             output.say(&to_json(&twin, hold), text)?;
                         }
-                        if twin.connectivity.is_some_and(|it| it.hand_back() == HandBack::Impossible) {
+                        if super::release::is_impossible(&twin) {
                             let device = short(&device);
                             output.note(format!(
                                 "warning: the gateway of {device} cannot hand back: see `kvarter twin get {device}`"

@@ -4,13 +4,17 @@ use std::time::Duration;
 
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{DesiredValue, HandBack, Kind, PatchDesiredRequest, PendingRelease, Priority, Twin};
-use kvarter_api::{Client, DeviceName};
+use kvarter_api::{ApiError, Client, DeviceName};
 use serde_json::json;
+use tokio::time::{Instant, sleep};
 
 use super::{authors, is_connected, show, wished};
 use crate::kind::after_hold;
 use crate::output::Output;
 use crate::{json, subjects, time, value};
+
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) async fn run(
     device: &DeviceName,
@@ -23,7 +27,7 @@ pub(super) async fn run(
     let request =
         PatchDesiredRequest { name: device.to_string(), clear, priority: priority.into(), ..Default::default() };
     let answer = client.patch_desired(request).await?;
-    let mut twin = client.twin(device, Duration::ZERO).await?.twin.unwrap_or_default();
+    let mut twin = confirmed(device, attributes, client).await?;
     twin.desired.retain(|held| attributes.contains(&held.attribute));
     twin.outranked.retain(|held| attributes.contains(&held.attribute));
     twin.releases.retain(|release| attributes.contains(&release.attribute));
@@ -32,7 +36,7 @@ pub(super) async fn run(
     if !output.is_json() {
         subjects::name_people(authors(twin.desired.iter_mut().chain(&mut twin.outranked)), client).await;
     }
-    let warnings: Vec<_> = twin.releases.iter().filter_map(|release| warning(&twin, release)).collect();
+    let warnings: Vec<_> = twin.releases.iter().map(|release| warning(&twin, release)).collect();
     let done = match answer.position {
         Some(_) => "released".to_owned(),
         None => format!("nothing was held with the priority {}", json::priority(priority).to_lowercase()),
@@ -43,7 +47,9 @@ pub(super) async fn run(
         let is_held = |name: &String| twin.desired.iter().any(|held| held.attribute == *name);
         let steered = after_hold::steered(&kind).map(|attribute| &attribute.name);
         let returned = steered.filter(|name| attributes.contains(name) && !is_held(name));
-        lines.extend(returned.map(|name| format!("{name} returns to the device's local control")));
+        let is_confirmed = twin.connectivity.is_some_and(|it| it.hand_back() == HandBack::Confirmed);
+        let doubt = if is_confirmed { "" } else { ", if its gateway passes that on: it confirms no releases" };
+        lines.extend(returned.map(|name| format!("{name} returns to the device's local control{doubt}")));
     }
     lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
     let json = json!({
@@ -55,6 +61,23 @@ pub(super) async fn run(
     });
     let lines: Vec<_> = lines.iter().map(|line| line.replace(char::is_control, " ")).collect();
     Ok(output.say(&json, lines.join("\n"))?)
+}
+
+/// The twin, after a connected gateway has had some time to confirm the releases.
+async fn confirmed(device: &DeviceName, attributes: &[String], client: &Client) -> Result<Twin, ApiError> {
+    let deadline = Instant::now() + CONFIRMATION_TIMEOUT;
+    loop {
+        let twin = client.twin(device, Duration::ZERO).await?.twin.unwrap_or_default();
+        let is_pending = twin.releases.iter().any(|release| attributes.contains(&release.attribute));
+        if !is_pending || !is_connected(&twin) || is_impossible(&twin) || Instant::now() >= deadline {
+            return Ok(twin);
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+pub(super) fn is_impossible(twin: &Twin) -> bool {
+    twin.connectivity.is_some_and(|connectivity| connectivity.hand_back() == HandBack::Impossible)
 }
 
 fn still_held(held: &DesiredValue, kind: &Kind, zone: &TimeZone) -> String {
@@ -69,21 +92,42 @@ fn still_held(held: &DesiredValue, kind: &Kind, zone: &TimeZone) -> String {
             format!("{name} stays at {value} until {until}, and then gets its safe state, {}", shown(safe))
         }
         (Priority::Emergency, _) => {
-            format!("{name} is still held {}; release that with --priority emergency", wished(held, &value, zone))
+            format!(
+                "{name} is still held {}; an operator releases that with --priority emergency",
+                wished(held, &value, zone)
+            )
         }
         _ => format!("{name} is still held {}", wished(held, &value, zone)),
     }
 }
 
-/// Why the device does not learn of a release now.
-pub(super) fn warning(twin: &Twin, release: &PendingRelease) -> Option<String> {
-    let kept = format!("the device keeps {}={}", release.attribute, value::display(release.value.as_ref()));
-    if twin.connectivity.is_some_and(|connectivity| connectivity.hand_back() == HandBack::Impossible) {
-        return Some(format!(
-            "{kept}: its gateway cannot hand it back. Set the value that it should have, or give its mapping a `release`"
-        ));
+/// For values that are about to be set, if the device would not learn of their end.
+pub(super) async fn warning_before(
+    device: &DeviceName,
+    kind: &Kind,
+    set: &[DesiredValue],
+    client: &Client,
+) -> Option<String> {
+    let mut local = after_hold::steered(kind).filter(|it| after_hold::safe_state(kind, &it.name).is_none());
+    if !local.any(|attribute| set.iter().any(|value| value.attribute == attribute.name)) {
+        return None;
     }
-    (!is_connected(twin)).then(|| format!("{kept} until its gateway is connected again"))
+    // A busy shard refuses other reads. The order matters more than the warning.
+    let twin = client.twin(device, super::KIND_AGE_MAX).await.ok()?.twin?;
+    is_impossible(&twin)
+        .then(|| "the device will keep this value after the hold: its gateway cannot hand it back".to_owned())
+}
+
+/// Why the device may not have learnt of a release.
+pub(super) fn warning(twin: &Twin, release: &PendingRelease) -> String {
+    let cause = if is_impossible(twin) {
+        ": its gateway cannot hand it back. Set the value that it should have, or give its mapping a `release`"
+    } else if is_connected(twin) {
+        " for now: its gateway has not confirmed the release. Over MQTT, check that the device subscribes to it"
+    } else {
+        " until its gateway is connected again"
+    };
+    format!("the device keeps {}={}{cause}", release.attribute, value::display(release.value.as_ref()))
 }
 
 #[cfg(test)]
@@ -97,9 +141,9 @@ mod tests {
         let release = PendingRelease { attribute: "speed".to_owned(), value: Some(80.0.into()), end_time: None };
         let warning = |connected, hand_back: HandBack| {
             let connectivity = Some(Connectivity { connected, hand_back: hand_back.into(), change_time: None });
-            warning(&Twin { connectivity, ..Twin::default() }, &release).unwrap_or_default()
+            warning(&Twin { connectivity, ..Twin::default() }, &release)
         };
-        assert_eq!(warning(true, HandBack::Confirmed), "");
+        assert!(warning(true, HandBack::Confirmed).contains("has not confirmed the release"));
         assert_eq!(
             warning(false, HandBack::Confirmed),
             "the device keeps speed=80 until its gateway is connected again"
@@ -127,7 +171,7 @@ mod tests {
         };
         assert_eq!(
             text(Priority::Emergency, "client:lumen", None),
-            "dimmingLevel is still held at 0 by client:lumen (emergency); release that with --priority emergency"
+            "dimmingLevel is still held at 0 by client:lumen (emergency); an operator releases that with --priority emergency"
         );
         let kept = text(Priority::Default, "", Some(prost_types::Timestamp { seconds: 900, nanos: 0 }));
         assert!(

@@ -288,11 +288,11 @@ impl Shown<'_> {
         });
         let outranked = self.twin.outranked.iter().map(|wish| format!("  then {} {}", wish.attribute, wished(wish)));
         let commands = self.twin.open_commands.iter().map(|command| format!("open command: {}", short(command)));
-        let releases = self.twin.releases.iter().map(|it| {
-            let state =
-                release::warning(self.twin, it).unwrap_or_else(|| "its gateway has not confirmed that yet".to_owned());
-            format!("{} is released; {state}", it.attribute)
-        });
+        let releases = self
+            .twin
+            .releases
+            .iter()
+            .map(|it| format!("{} is released, but {}", it.attribute, release::warning(self.twin, it)));
         held.chain(outranked).chain(releases).chain(commands).map(|note| note.replace(char::is_control, " ")).collect()
     }
 }

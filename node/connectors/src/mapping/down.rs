@@ -194,10 +194,10 @@ impl Mapping {
     fn variables(&self, address: &Address, Timing { now, deadline, until, .. }: Timing) -> Variables {
         let mut variables = Variables::from([("id".to_owned(), address.id.as_str().into())]);
         variables.extend(address.parts.iter().map(|(name, value)| (name.clone(), value.as_str().into())));
-        variables.remove("device");
         let is_in_topic = self.changes("device") && self.topic.has_part("device");
-        let device = if is_in_topic { variables.get(TOPIC_DEVICE).cloned() } else { Some(address.id.as_str().into()) };
-        variables.extend(device.map(|device| ("device".to_owned(), device)));
+        // Twins from before the label have the topic's level as their id.
+        let level = variables.get(TOPIC_DEVICE).filter(|_| is_in_topic).cloned();
+        variables.insert("device".to_owned(), level.unwrap_or_else(|| address.id.as_str().into()));
         let written = |time: Option<Timestamp>| Json::from(time.map(|time| format!("{time:.0}")));
         // Rounded up, since 0 often means no end.
         let left_s = until.map(|until| (until.duration_since(now).as_millis() + 999) / 1_000);
@@ -252,9 +252,8 @@ fn fill_text(template: &str, variables: &Variables) -> Result<String, Refusal> {
     let mut filled = String::new();
     let mut rest = template;
     while let Some((before, name, after)) = next_name(rest) {
-        let label = if name == "device" { TOPIC_DEVICE } else { name };
         let unknown =
-            || format!("{{{name}}} is not known before the device has sent a message, or has the label `{label}`");
+            || format!("{{{name}}} is not known before the device has sent a message, or has the label `{name}`");
         let value = variables.get(name).ok_or_else(unknown)?;
         filled += before;
         match value {

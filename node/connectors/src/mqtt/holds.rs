@@ -12,7 +12,8 @@ use crate::mapping::DownRules;
 
 /// A message that the cluster would repeat expires when it may be repeated, but is valid for at least this long.
 const VALIDITY_MIN: Duration = Duration::from_secs(30);
-/// For the first message with a person's value. The cluster does not repeat a value that the device reports.
+/// For the first message with a person's value that the device reports already, which the cluster does not repeat. Any
+/// other would change a device that returns long after the hold has ended.
 const PERSONS_VALIDITY: Duration = Duration::from_secs(365 * 24 * 3_600);
 
 /// The desired value of an attribute, or its release.
@@ -23,6 +24,8 @@ pub(super) struct Hold {
     pub(super) until: Option<Timestamp>,
     pub(super) is_released: bool,
     pub(super) is_persons: bool,
+    /// The device's last report had this value.
+    pub(super) is_reported: bool,
 }
 
 /// What a message is about. Each has at most one message in flight.
@@ -116,15 +119,8 @@ impl Holds {
         self.0.retain(|_, entry| is_kept(&entry.hold));
     }
 
-    /// Forgets the values that were sent and are not among `current`. Returns whether no others are left.
-    pub(super) fn narrow_to(&mut self, current: &[Hold]) -> bool {
-        let is_current = |name: &String| current.iter().any(|hold| hold.attribute == *name);
-        self.0.retain(|name, entry| is_current(name) || entry.progress == Progress::New);
-        self.0.keys().all(is_current)
-    }
-
     /// Makes all values due, as if they had never been sent.
-    pub(super) fn renew_values(&mut self) {
+    fn renew_values(&mut self) {
         self.of_mut(Subject::Values).for_each(|entry| entry.progress = Progress::New);
     }
 
@@ -174,8 +170,8 @@ impl Holds {
         }
         let mut draft = Draft { holds: Vec::new(), deadline: None, until: None };
         if subject == Subject::Values {
-            let validity =
-                if self.is_urgent(subject) { PERSONS_VALIDITY } else { rules.repeat_after.max(VALIDITY_MIN) };
+            let is_sent_once = self.is_urgent(subject) && self.of(subject).all(|entry| entry.hold.is_reported);
+            let validity = if is_sent_once { PERSONS_VALIDITY } else { rules.repeat_after.max(VALIDITY_MIN) };
             draft.until = self.of(subject).filter_map(|entry| entry.hold.until).min();
             draft.deadline = Some(draft.until.unwrap_or(Timestamp::MAX).min(now + validity));
         }

@@ -5,13 +5,12 @@
 
 use std::cell::RefCell;
 use std::convert::Infallible;
-use std::time::Duration;
 
 use kvarter_api::ApiError;
 use tokio::sync::{Notify, mpsc};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::sleep_until;
 
-use super::outbox::{Outbox, Turn, UNCHECKED_AGE};
+use super::outbox::{Outbox, Turn};
 use super::packet::{self, FAILURE, NO_SUBSCRIBERS, Outgoing};
 use crate::connector::Order;
 use crate::directory::Directory;
@@ -20,8 +19,6 @@ use crate::observation::Refusal;
 
 /// Messages that wait for the broker's acknowledgement.
 pub(super) const IN_FLIGHT_MAX: u16 = 256;
-/// After a twin could not be read in time, no other is waited for during this time.
-const CHECK_PAUSE: Duration = Duration::from_secs(30);
 
 pub(super) struct Publisher<'a> {
     directory: &'a Directory<'a>,
@@ -60,22 +57,11 @@ impl<'a> Publisher<'a> {
         outgoing: &mpsc::Sender<Outgoing>,
         receive_maximum: u16,
     ) -> anyhow::Result<Infallible> {
-        let mut checks_from = Instant::now();
         loop {
             let turn = self.outbox.borrow_mut().next_turn(receive_maximum.min(IN_FLIGHT_MAX));
             self.has_answers.notify_one();
             match turn {
                 Turn::Publish(packet) => outgoing.send(packet).await?,
-                Turn::Check(device) => {
-                    let mut twin = None;
-                    if checks_from <= Instant::now() {
-                        match timeout(UNCHECKED_AGE / 2, self.directory.client.twin(&device, Duration::ZERO)).await {
-                            Ok(answer) => twin = answer.ok().and_then(|answer| answer.twin),
-                            Err(_elapsed) => checks_from = Instant::now() + CHECK_PAUSE,
-                        }
-                    }
-                    self.outbox.borrow_mut().check(&device, twin.as_ref());
-                }
                 Turn::Wait(Some(end)) => tokio::select! {
                     () = self.has_changed.notified() => {}
                     () = sleep_until(end) => {}

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
-use kvarter_api::v1::{Priority, Twin};
+use kvarter_api::v1::Priority;
 use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
 use kvarter_conventions::Backoff;
 use tokio::time::Instant;
@@ -24,14 +24,10 @@ use crate::retry::random;
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(30) };
 /// Between two looks at whether a device is online again.
 const OFFLINE_PAUSE: Duration = Duration::from_secs(2);
-/// A connector that cannot hand back is not told of releases. So it reads the twin before it sends a value that is older.
-pub(super) const UNCHECKED_AGE: Duration = Duration::from_secs(3);
 
 /// What to do next.
 pub(super) enum Turn {
     Publish(Outgoing),
-    /// Read this twin, and call [`Outbox::check`].
-    Check(DeviceName),
     /// Until this time, or until something happens.
     Wait(Option<Instant>),
 }
@@ -58,8 +54,6 @@ struct Recipient {
     holds: Holds,
     /// Those that are not confirmed yet.
     releases: Vec<DesiredSetting>,
-    /// When the holds were last known to be in force.
-    checked_at: Instant,
     /// By subject.
     lanes: [Lane; 2],
 }
@@ -134,7 +128,7 @@ impl<'a> Outbox<'a> {
 
     fn accept_settings(&mut self, device: &DeviceName, settings: Vec<DesiredSetting>) {
         let is_untold = |hold: &Hold| hold.is_released && !self.mapping.can_release(&hold.attribute);
-        let (untold, holds): (Vec<_>, Vec<_>) = settings.iter().map(hold).partition(is_untold);
+        let (untold, holds): (Vec<_>, Vec<_>) = settings.iter().map(|it| self.hold(device, it)).partition(is_untold);
         for Hold { attribute, .. } in &untold {
             self.refuse(device, &format!("it keeps its {attribute}: the mapping has no `down.release` for that"));
         }
@@ -143,17 +137,6 @@ impl<'a> Outbox<'a> {
         recipient.releases.retain(|release| settings.iter().all(|it| it.attribute != release.attribute));
         let is_told = |setting: &DesiredSetting| setting.is_released && self.mapping.can_release(&setting.attribute);
         recipient.releases.extend(settings.into_iter().filter(is_told));
-        if !self.mapping.has_release() {
-            // Releases are not delivered then, so only this delivery is known to be in force.
-            if recipient.holds.narrow_to(&holds) {
-                recipient.checked_at = Instant::now();
-            }
-            // The cluster does not repeat what a device reports, so this was set again.
-            let is_reported = |hold: &Hold| self.directory.has_reported(device, &hold.attribute, &hold.value);
-            if holds.iter().any(|hold| hold.is_persons) && holds.iter().all(is_reported) {
-                recipient.holds.renew_values();
-            }
-        }
         let has_news = recipient.holds.update(holds, self.mapping.down_rules(), Timestamp::now());
         for lane in &mut recipient.lanes {
             if has_news && matches!(lane.stage, Stage::Paused(_)) {
@@ -161,6 +144,17 @@ impl<'a> Outbox<'a> {
             }
         }
         self.advance(device);
+    }
+
+    fn hold(&self, device: &DeviceName, setting: &DesiredSetting) -> Hold {
+        Hold {
+            attribute: setting.attribute.clone(),
+            value: setting.value.clone(),
+            until: setting.until.map(timestamp),
+            is_released: setting.is_released,
+            is_persons: matches!(setting.priority, Priority::Emergency | Priority::Operator),
+            is_reported: self.directory.has_reported(device, &setting.attribute, &setting.value),
+        }
     }
 
     /// Confirms the releases that the broker has, and queues what is due.
@@ -212,11 +206,6 @@ impl<'a> Outbox<'a> {
             }
         }
         while let Some((device, subject)) = self.next_lane() {
-            if !self.mapping.has_release() && self.devices[&device].checked_at + UNCHECKED_AGE < now {
-                self.set_stage(&device, subject, Stage::Urgent);
-                self.urgent.push_front((device.clone(), subject));
-                return Turn::Check(device);
-            }
             match self.holds_message(&device, subject) {
                 Some(Ok(message)) => return self.publish(id, message, InFlight::Holds(device, subject)),
                 Some(Err(refusal)) => self.finish_holds(&device, subject, &Err(refusal)),
@@ -238,16 +227,6 @@ impl<'a> Outbox<'a> {
                 return Some((device, subject));
             }
         }
-    }
-
-    /// Forgets the values that `twin` no longer has. `None`: it could not be read, which says nothing.
-    pub(super) fn check(&mut self, device: &DeviceName, twin: Option<&Twin>) {
-        let Some(recipient) = self.devices.get_mut(device) else { return };
-        // A delivery that has arrived meanwhile may be newer than the twin.
-        if let Some(twin) = twin.filter(|_| recipient.checked_at.elapsed() > UNCHECKED_AGE) {
-            recipient.holds.retain(|hold| twin.desired.iter().any(|desired| desired.attribute == hold.attribute));
-        }
-        recipient.checked_at = Instant::now();
     }
 
     fn command_message(&self, command: &DeviceCommand) -> Result<Expiring, Refusal> {
@@ -361,7 +340,7 @@ impl<'a> Outbox<'a> {
         }
     }
 
-    /// A broker that has forgotten the connector has probably forgotten the messages that waited for devices, too.
+    /// For messages that a broker has probably forgotten, or that a source has missed.
     pub(super) fn repeat_waiting(&mut self) {
         for device in self.devices.keys().cloned().collect::<Vec<_>>() {
             let heard_at = self.directory.contact(&device).and_then(|contact| contact.heard_at);
@@ -409,17 +388,7 @@ impl<'a> Outbox<'a> {
 
 impl Recipient {
     fn new() -> Self {
-        Self { holds: Holds::default(), releases: Vec::new(), checked_at: Instant::now(), lanes: Default::default() }
-    }
-}
-
-fn hold(setting: &DesiredSetting) -> Hold {
-    Hold {
-        attribute: setting.attribute.clone(),
-        value: setting.value.clone(),
-        until: setting.until.map(timestamp),
-        is_released: setting.is_released,
-        is_persons: matches!(setting.priority, Priority::Emergency | Priority::Operator),
+        Self { holds: Holds::default(), releases: Vec::new(), lanes: Default::default() }
     }
 }
 

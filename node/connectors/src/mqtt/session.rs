@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::broker::{Link, described};
 use super::orders::Publisher;
+use super::outbox::Outbox;
 use super::packet::{self, FAILURE, Incoming, MQTT_MESSAGE_BYTES_MAX, Outgoing, Publish, Version};
 use crate::clock;
 use crate::health::Health;
@@ -155,6 +156,8 @@ impl Session<'_> {
         let Some(is_online) = self.mapping.source_state(&publish.topic, payload) else { return };
         self.publisher.change(|outbox| outbox.is_source_offline = !is_online);
         if is_online {
+            // It has missed what was published before it subscribed again.
+            self.publisher.change(Outbox::repeat_waiting);
             self.health.succeed();
         } else {
             self.health.fail(format_args!("{} says that the source is offline", publish.topic));

@@ -9,6 +9,8 @@ pub(super) const FAULTED: &str = "Faulted";
 /// Two of them fit the attribute `errorCode`.
 const CODE_BYTES: usize = 180;
 const SEPARATOR: &str = "; ";
+/// Between the errors of several components.
+const AND: &str = " + ";
 /// They end the code of the station as a whole.
 const OF_STATION: &str = " (station)";
 const OF_FAULTED_STATION: &str = " (whole station)";
@@ -79,10 +81,18 @@ impl ErrorState {
             self.is_faulted = status == FAULTED;
         }
         match change {
-            Some(ErrorChange::Code(code)) => self.code.clone_from(code),
-            Some(ErrorChange::Cleared(name)) if self.code.starts_with(name) => self.code.clear(),
-            Some(ErrorChange::Cleared(_)) | None => {}
+            // A status names all that is wrong, and an event only one component.
+            Some(ErrorChange::Code(code)) if status.is_some() || code.is_empty() => self.code.clone_from(code),
+            Some(ErrorChange::Code(code)) => self.replace(code.split(',').next().unwrap_or(code), Some(code.as_str())),
+            Some(ErrorChange::Cleared(name)) => self.replace(name, None),
+            None => {}
         }
+    }
+
+    /// Replaces the error whose code begins with `name`, and keeps the others.
+    fn replace(&mut self, name: &str, code: Option<&str>) {
+        let others = self.code.split(AND).filter(|other| !other.is_empty() && !other.starts_with(name));
+        self.code = printable(&others.chain(code).collect::<Vec<_>>().join(AND), CODE_BYTES);
     }
 }
 
@@ -118,5 +128,20 @@ impl OutletErrors {
     pub(super) fn is_warning(&self) -> bool {
         let has_code = !self.own.code.is_empty() || !self.station.code.is_empty();
         has_code && !self.own.is_faulted && !self.station.is_faulted
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_end_of_one_components_error_leaves_that_of_another() {
+        let mut state = ErrorState::default();
+        state.follow(None, Some(&ErrorChange::Code("RCD Tripped, E1".to_owned())));
+        state.follow(None, Some(&ErrorChange::Code("TemperatureSensor Problem".to_owned())));
+        assert_eq!(state.code, "RCD Tripped, E1 + TemperatureSensor Problem");
+        state.follow(None, Some(&ErrorChange::Cleared("TemperatureSensor Problem".to_owned())));
+        assert_eq!(state.code, "RCD Tripped, E1");
     }
 }

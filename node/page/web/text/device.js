@@ -20,6 +20,10 @@ export const device = {
   holdFor: both("For how long", "Hvor længe"),
   untilGivenBack: both("Until given back", "Indtil den gives tilbage"),
   ownControl: both("The device controls it itself", "Enheden styrer det selv"),
+  notTold: both(
+    (/** @type {string} */ value) => `Released, but the device has not been told and may keep ${value}`,
+    (value) => `Frigivet, men enheden har ikke fået besked og beholder måske ${value}`,
+  ),
   lastValueKept: both("The last value is kept", "Den seneste værdi fastholdes"),
   takenBy: both((/** @type {string} */ who) => `Taken over by ${who}`, (who) => `Overtaget af ${who}`),
   setBy: both((/** @type {string} */ who) => `Set by ${who}`, (who) => `Sat af ${who}`),

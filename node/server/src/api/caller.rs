@@ -124,6 +124,10 @@ impl Caller {
         self.node.city.catalog().borrow().clone()
     }
 
+    pub(crate) fn explainer(&self) -> std::sync::Arc<kvarter_actors::Explainer> {
+        self.node.city.explainer()
+    }
+
     pub(crate) fn time_zone(&self) -> &TimeZone {
         self.node.city.time_zone()
     }

@@ -128,6 +128,11 @@ pub(super) fn join(
     if let Some(stored) = within.iter().find(|stored| !fits(stored)) {
         return Err(stored.misfit(zone));
     }
+    // A later import may have continued one that is undone now. The step up to it would count as use.
+    let is_step = |after: &&Stored| after.time_us == end_us && after.value > start + total + tolerance;
+    if let Some(after) = after.as_ref().filter(is_step) {
+        return Err(after.misfit(zone));
+    }
     if let Some(after) = after.as_ref().filter(|after| after.value < start + total - tolerance) {
         // A counter that begins anew is no fault, and neither is the repeat of such an import.
         let is_new_meter = after.value == 0.0 || (after.import_id.is_empty() && anchor.is_none());

@@ -16,6 +16,8 @@ use crate::sheet::Sheet;
 use crate::twin::Heading;
 
 pub(super) struct Statements {
+    /// In the city's zone.
+    now: Zoned,
     /// Of times without an offset.
     pub(super) zone: TimeZone,
     /// A text that speaks of a zone, and does not say for certain which one the rows have.
@@ -45,6 +47,7 @@ impl Statements {
         let titles = sheet.titles()?;
         let mut statements = Self {
             zone: arguments.time_zone.clone().unwrap_or_else(|| now.time_zone().clone()),
+            now: now.clone(),
             unclear_zone: None,
             title_units: Vec::new(),
             column_units: BTreeMap::new(),
@@ -60,16 +63,7 @@ impl Statements {
         let mut of_titles: Vec<_> = lines.filter_map(|text| zones::of_title(&text).map(|zone| (text, zone))).collect();
         of_titles.sort_by_key(|(_, stated)| *stated == Stated::Unclear);
         if let Some((text, stated)) = of_headings.chain(of_titles).next() {
-            let zone = match stated {
-                Stated::Zone(zone) => Some(zone),
-                Stated::Local => Some(now.time_zone().clone()),
-                Stated::StandardTime => Some(standard_time(now)),
-                Stated::Unclear => None,
-            };
-            match zone {
-                Some(zone) => statements.set_zone(zone, &text, arguments),
-                None => statements.unclear_zone = arguments.time_zone.is_none().then_some(text),
-            }
+            statements.state_zone(stated, &text, arguments);
         }
 
         let has_other_headings = columns.index(Field::Attribute).is_some() || arguments.attribute.is_some();
@@ -109,11 +103,20 @@ impl Statements {
         }
         self.has_row_of_units |= has_known_unit;
         for text in [Field::Time, Field::Date].map(|field| columns.cell(row, field)) {
-            if let Some(Stated::Zone(zone)) = zones::of_heading(text) {
-                self.set_zone(zone, text, arguments);
+            if let Some(stated) = zones::of_heading(text) {
+                self.state_zone(stated, text, arguments);
             }
         }
         true
+    }
+
+    fn state_zone(&mut self, stated: Stated, text: &str, arguments: &ReadingsArguments) {
+        match stated {
+            Stated::Zone(zone) => self.set_zone(zone, text, arguments),
+            Stated::Local => self.set_zone(self.now.time_zone().clone(), text, arguments),
+            Stated::StandardTime => self.set_zone(standard_time(&self.now), text, arguments),
+            Stated::Unclear => self.unclear_zone = arguments.time_zone.is_none().then(|| text.to_owned()),
+        }
     }
 
     fn set_zone(&mut self, zone: TimeZone, text: &str, arguments: &ReadingsArguments) {

@@ -11,7 +11,10 @@ const LABELS: [&str; 8] =
 const WORDS: [&str; 14] =
     ["in", "min", "meter", "meters", "timer", "hours", "dage", "days", "døgn", "ha", "bar", "ton", "mi", "pa"];
 /// No number is converted from these, but it must not be taken for another unit either.
-const FOREIGN: [&str; 12] = ["dkk", "kr", "øre", "sek", "nok", "usd", "gbp", "gwh", "mj", "gal", "gallons", "psi"];
+const FOREIGN: [&str; 18] = [
+    "dkk", "kr", "øre", "sek", "nok", "usd", "gbp", "gwh", "mj", "gal", "gallons", "psi", "gcal", "kcal", "btu",
+    "mmbtu", "ccf", "therms",
+];
 
 /// A unit in a row above the header.
 pub(super) struct TitleUnit {
@@ -84,6 +87,7 @@ fn mentioned(text: &str) -> Vec<TitleUnit> {
     let words = spaced.split(|sign: char| sign.is_whitespace() || ")]:;=_-".contains(sign)).filter(|it| !it.is_empty());
     let mut units = Vec::new();
     let mut previous = "";
+    let mut was_labelled = false;
     for word in words {
         let word = word.trim_end_matches('.');
         let is_labelled = is_label(previous);
@@ -92,7 +96,11 @@ fn mentioned(text: &str) -> Vec<TitleUnit> {
         let unit = if is_unit(word) { (is_announced || !is_ordinary).then_some(word) } else { at_end(word) };
         if let Some(unit) = unit.filter(|_| !is_amount(previous)) {
             units.push(TitleUnit { unit: unit.to_owned(), column: None, is_labelled });
+        } else if was_labelled && is_unit(word) && is_amount(previous) {
+            // As in `Unit: 1000 m3`, which no conversion knows.
+            units.push(TitleUnit { unit: format!("{previous} {word}"), column: None, is_labelled: true });
         }
+        was_labelled = is_labelled;
         previous = word;
     }
     units

@@ -113,6 +113,9 @@ fn mentioned(text: &str) -> Option<Stated> {
     if let Some(stated) = named(text) {
         return Some(stated);
     }
+    if is_name_in_windows(text) && !has(&DANISH) {
+        return Some(Stated::Unclear);
+    }
     if has(&WITHOUT_SUMMER_TIME) {
         return by_utc(text).or(Some(Stated::StandardTime));
     }
@@ -122,6 +125,17 @@ fn mentioned(text: &str) -> Option<Stated> {
     }
     let is_local = has(&LOCAL) && has(&["tid", "time"]);
     by_utc(text).or_else(|| abbreviated(text)).or(is_local.then_some(Stated::Local))
+}
+
+/// `Eastern Standard Time` or `(UTC+01:00) Amsterdam, Berlin`. Both may have summer time.
+fn is_name_in_windows(text: &str) -> bool {
+    let before = text.split_once(" Standard Time").and_then(|(before, _)| before.rsplit([' ', '(', '[']).next());
+    let is_region = |word: &str| {
+        word.starts_with(char::is_uppercase) && !word.ends_with(':') && !["Local", "Danish"].contains(&word)
+    };
+    let towns =
+        text.split_once("(UTC").or_else(|| text.split_once("(GMT")).and_then(|(_, rest)| rest.split_once("0) "));
+    before.is_some_and(is_region) || towns.is_some_and(|(_, towns)| towns.starts_with(char::is_uppercase))
 }
 
 /// By its name in the IANA database.
@@ -146,7 +160,7 @@ fn by_utc(text: &str) -> Option<Stated> {
     let rest = lower[start + 3..].trim_start_matches([' ', '_']);
     let labelled =
         rest.trim_start_matches('-').strip_prefix("offset").map(|rest| rest.trim_start_matches([' ', ':', '=']));
-    let offset = labelled.unwrap_or(rest).replace("+ ", "+").replace("- ", "-");
+    let offset = labelled.unwrap_or(rest).replace('–', "-").replace("+ ", "+").replace("- ", "-");
     let number =
         offset.split(|sign: char| !sign.is_ascii_digit() && !"+-−:.,".contains(sign)).next().unwrap_or_default();
     let number = number.trim_end_matches(|sign: char| !sign.is_ascii_digit());
@@ -169,4 +183,18 @@ fn abbreviated(text: &str) -> Option<Stated> {
     let fixed = FIXED.iter().find(|(name, _)| has(name));
     let fixed = fixed.map(|(_, hours)| Stated::Zone(Offset::constant(*hours).to_time_zone()));
     fixed.or_else(|| UNCLEAR.iter().any(|name| has(name)).then_some(Stated::Unclear))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_that_may_have_summer_time_is_no_fixed_offset() {
+        for name in ["Eastern Standard Time", "Romance Standard Time", "(UTC+01:00) Amsterdam, Berlin, Bern"] {
+            assert_eq!(of_title(&format!("Time zone: {name}")), Some(Stated::Unclear), "{name}");
+        }
+        assert_eq!(of_title("Time zone: Local Standard Time"), Some(Stated::StandardTime));
+        assert_eq!(of_heading("Time UTC–5"), read_offset("-5").map(Stated::Zone));
+    }
 }

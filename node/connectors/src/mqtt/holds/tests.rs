@@ -11,7 +11,14 @@ fn at(second: i64) -> Timestamp {
 
 fn of_service(speed: f64, until_s: i64) -> Hold {
     let until = Some(at(until_s));
-    Hold { attribute: "speed".to_owned(), value: speed.into(), until, is_released: false, is_persons: false }
+    Hold {
+        attribute: "speed".to_owned(),
+        value: speed.into(),
+        until,
+        is_released: false,
+        is_persons: false,
+        is_reported: speed == 0.0,
+    }
 }
 
 fn of_person(speed: f64) -> Hold {
@@ -75,6 +82,12 @@ fn a_persons_value_is_sent_although_it_equals_an_earlier_message_and_waits_for_t
     assert_eq!(deliver(&mut holds, &[of_person(0.0)], LORAWAN, 4).len(), 1);
     let [repeat] = deliver(&mut holds, &[of_person(0.0)], LORAWAN, 2 * HOUR_S).try_into().unwrap();
     assert_eq!(repeat.deadline, Some(at(3 * HOUR_S)));
+}
+
+#[test]
+fn a_persons_value_that_would_start_a_device_expires_since_the_cluster_repeats_it() {
+    let [first] = deliver(&mut Holds::default(), &[of_person(80.0)], LORAWAN, 0).try_into().unwrap();
+    assert_eq!(first.deadline, Some(at(HOUR_S)));
 }
 
 #[test]

@@ -152,7 +152,8 @@ impl Steering<'_> {
         if !form.is_of_transaction && recipient.transaction.is_some() {
             if self.link.central.arguments.tx_profile {
                 self.add_transaction_profile(&allowance, form, &recipient).await?;
-            } else if form_before.is_some_and(|before| before.is_of_transaction) {
+            } else if form_before.is_none_or(|before| before.is_of_transaction) {
+                // It would override the new limit, also if an earlier connection has set it.
                 self.clear(&recipient, Slot::Transaction).await?;
             }
         }

@@ -42,6 +42,8 @@ function Control({ shown, attribute }) {
   const { reported, desired, outranked } = valuesOf(shown.twin, attribute);
   const maySet = allowedPriorities(shown, attribute).length > 0;
   const isTaken = [desired, ...outranked].some((one) => one?.priority === OPERATOR);
+  const release = shown.twin.releases?.find((one) => one.attribute === attribute.name);
+  const unheld = release ? t().device.notTold(written(release.value, attribute)) : t().device.ownControl;
   const title = titleOf(attribute);
   const action = isTaken ? t().device.change : t().device.takeOver;
   const giveBack = async () => {
@@ -52,7 +54,7 @@ function Control({ shown, attribute }) {
     <${Icon} name=${isTaken ? "hand" : "workflow"} tone=${isTaken ? "accent" : "quiet"} />
     <div class="control-text">
       <strong>${title}${desired && `: ${written(desired.value, attribute)}`}</strong>
-      <div class="small quiet">${desired ? heldText(desired, desired.priority === OPERATOR ? t().device.takenBy : undefined) : t().device.ownControl}</div>
+      <div class="small quiet">${desired ? heldText(desired, desired.priority === OPERATOR ? t().device.takenBy : undefined) : unheld}</div>
       ${outranked.map((one) => html`<div class="small quiet">${t().device.afterwards(written(one.value, attribute))} · ${heldText(one)}</div>`)}
     </div>
     ${maySet && html`<div class="actions">

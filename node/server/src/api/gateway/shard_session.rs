@@ -156,14 +156,9 @@ impl ShardSession {
         self.epoch = epoch;
         let alias = self.aliases.get(&delivery.device).copied().or_else(|| self.attach_named(&delivery, ctx));
         match (alias, &delivery.delivery) {
-            (Some(alias), Some(message::delivery::Delivery::Desired(desired))) => {
+            (Some(alias), Some(message::delivery::Delivery::Desired(_))) => {
                 self.early_desired.remove(&delivery.device);
-                if ctx.identity.hand_back == HandBack::Unspecified {
-                    for release in desired.attributes.iter().filter(|value| value.is_released) {
-                        self.outbox.push(alias, confirmation(release.attribute, release.until_us));
-                    }
-                }
-                ctx.deliver(self.shard, epoch, alias, delivery);
+                self.deliver_desired(alias, delivery, ctx);
             }
             (Some(alias), _) => ctx.deliver(self.shard, epoch, alias, delivery),
             (None, Some(message::delivery::Delivery::Desired(_))) => {
@@ -175,6 +170,25 @@ impl ShardSession {
                 }
                 self.early.push_back((epoch, delivery));
             }
+        }
+    }
+
+    /// A gateway that does not know releases takes a message's first end for that of all its values. So it gets them in a
+    /// message of their own, and this confirms them.
+    fn deliver_desired(&mut self, alias: u32, mut delivery: message::Delivery, ctx: &mut StreamContext) {
+        let Some(message::delivery::Delivery::Desired(desired)) = &mut delivery.delivery else { return };
+        let is_separate = ctx.identity.hand_back == HandBack::Unspecified;
+        let attributes: Vec<_> = desired.attributes.extract_if(.., |value| is_separate && value.is_released).collect();
+        let has_others = !desired.attributes.is_empty();
+        attributes
+            .iter()
+            .for_each(|release| self.outbox.push(alias, confirmation(release.attribute, release.until_us)));
+        if !attributes.is_empty() {
+            let releases = Some(message::delivery::Delivery::Desired(message::DesiredDelivery { attributes }));
+            ctx.deliver(self.shard, self.epoch, alias, message::Delivery { delivery: releases, ..Default::default() });
+        }
+        if has_others {
+            ctx.deliver(self.shard, self.epoch, alias, delivery);
         }
     }
 

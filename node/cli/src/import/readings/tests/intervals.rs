@@ -78,5 +78,6 @@ fn a_summed_counter_continues_history_or_leads_up_to_it() {
 fn a_summed_counter_that_contradicts_history_is_refused() {
     assert!(joined(&[(0, 0.0, "wrong"), (1, 1_000.0, "wrong")]).unwrap_err().contains("import undo wrong"));
     assert!(joined(&[(-1, 50.0, "earlier"), (2, 50.0, "later")]).unwrap_err().contains("import undo later"));
+    assert!(joined(&[(-1, 50.0, "earlier"), (2, 3_050.0, "later")]).unwrap_err().contains("import undo later"));
     assert!(joined(&[(-1, 50.0, ""), (5, 51.0, "")]).unwrap_err().contains("check the unit"));
 }
