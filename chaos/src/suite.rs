@@ -29,7 +29,7 @@ impl Drill {
     }
 }
 
-/// Every drill. All of them together take about a quarter of an hour.
+/// Every drill. All of them together take about twenty minutes.
 pub(crate) const DRILLS: [Drill; 22] = [
     drill("kill", &Kill, EachInTurn, 2, 0).how("SIGKILL of each node in turn"),
     drill("kill-all", &Kill, All, 1, 0).how("SIGKILL of all nodes"),

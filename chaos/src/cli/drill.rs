@@ -41,7 +41,7 @@ pub(super) struct DrillArgs {
 
 fn names() -> impl Iterator<Item = PossibleValue> {
     let drills = DRILLS.iter().map(|drill| PossibleValue::new(drill.name).help(drill.how));
-    drills.chain([PossibleValue::new(ALL).help("every drill, in about a quarter of an hour")])
+    drills.chain([PossibleValue::new(ALL).help("every drill, in about twenty minutes")])
 }
 
 impl DrillArgs {
