@@ -8,7 +8,7 @@ use crate::state::wishes::{SAFE_STATE, Wish};
 /// How long a service's value without an end outlasts its service, where the kind has no `safe_after_s`.
 const ABANDONED_AFTER_S: u32 = 600;
 
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a minute")]
+#[expect(clippy::cast_possible_truncation, reason = "a minute")]
 const SERVICE_GONE_S: u32 = (SERVICE_GONE_US / 1_000_000) as u32;
 
 impl Kind {
