@@ -191,7 +191,7 @@ async fn a_hold_ends_while_the_cluster_is_away(cases: &[Case], fleet: &mut Fleet
         plant.set(plant.steering.values[0], Some(OUTAGE_HOLD_S), fleet).await;
         plant.obeys(Some(plant.steering.values[0])).await;
     };
-    join_all(timed.iter().map(|plant| hold(plant))).await;
+    join_all(timed.iter().map(hold)).await;
     for node in &NODES[..2] {
         fleet.kill(*node).await;
     }
