@@ -182,11 +182,13 @@ fn a_lane_that_no_phase_serves_fully_gets_each_of_its_phases() {
 
 /// The choice after 10 s of green for a main road, with a long queue in the side road. Lane 2 has left turns, and phase 2
 /// serves them alone. `passing` has the vehicles that leave that lane every 2 s.
-fn choice_beside_left_turns(turning: Lane, passing: u64, side_road: Lane) -> Choice {
+fn choice_beside_left_turns(turning: Lane, passing: u64, mut side_road: Lane) -> Choice {
     let mut junction = Junction::default();
     junction.set_phases(["220", "010", "002"].into_iter());
     junction.set_phase(1, 1_000.0);
-    let seen = [CARS, turning, Lane { arrivals_s: vec![0; 14], weight: 10.0, ..side_road }];
+    side_road.arrivals_s = vec![0; 14];
+    side_road.weight = 10.0;
+    let seen = [CARS, turning, side_road];
     for step in 0..6_u32 {
         junction.set_counts(&[0, passing * u64::from(step), 0]);
         junction.observe(&seen, 1_000.0 + 2.0 * f64::from(step));
