@@ -71,6 +71,8 @@ impl Subscription {
         for beginning in beginnings {
             self.cursors.entry(beginning.shard).or_insert(beginning);
         }
+        // The cursors say where to resume, and nodes refuse a request with both.
+        self.request.from_beginning = false;
         self.messages.go_on(id, messages);
         Ok(())
     }

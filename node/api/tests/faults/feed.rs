@@ -32,7 +32,10 @@ impl FeedService for Feed {
             *connections += 1;
             *connections
         };
-        let mut cursors = request.into_inner().cursors;
+        let SubscribeRequest { mut cursors, from_beginning, .. } = request.into_inner();
+        if from_beginning && !cursors.is_empty() {
+            return Err(Status::invalid_argument("from_beginning: not allowed together with cursors"));
+        }
         if cursors.is_empty() {
             cursors = (1..=SHARDS).map(|shard| Position { shard, index: 10, ordinal: 0 }).collect();
         }
@@ -58,7 +61,8 @@ async fn a_subscription_has_no_gap_and_no_repeat() {
         nodes.start(Routes::new(FeedServiceServer::new(Feed::default()))).await;
     }
     let client = nodes.client().await;
-    let mut subscription = client.subscribe(SubscribeRequest::default()).await.expect("a node is up");
+    let request = SubscribeRequest { from_beginning: true, ..SubscribeRequest::default() };
+    let mut subscription = client.subscribe(request).await.expect("a node is up");
     let mut last = [10_u64; SHARDS as usize];
     for _ in 0..20 {
         let message = subscription.next().await.expect("the subscription goes on");
