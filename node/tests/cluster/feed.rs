@@ -6,7 +6,7 @@ use kvarter_api::v1::{Fact, Position, SubscribeRequest, fact};
 use tokio::time::timeout;
 
 use crate::fleet::PATIENCE;
-use crate::sensors::Observation;
+use crate::sensors::{ALARM_SERVICE, Observation};
 
 /// The current end of every shard's feed.
 pub(crate) async fn cursors(client: &Client) -> Vec<Position> {
@@ -43,6 +43,9 @@ pub(crate) async fn check(client: &Client, cursors: &[Position], expected: &BTre
 
 fn observation(fact: &Fact) -> Option<Observation> {
     let Some(fact::Fact::AttributeReported(reported)) = &fact.fact else { return None };
+    if fact.device == ALARM_SERVICE {
+        return None;
+    }
     let time = reported.observe_time.expect("an observation has a time");
     Some((fact.device.clone(), time.seconds * 1_000_000 + i64::from(time.nanos) / 1_000))
 }

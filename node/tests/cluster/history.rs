@@ -11,7 +11,7 @@ use serde_json::Value;
 use tokio::process::Child;
 
 use crate::fleet::{Fleet, NODES, SHARDS, kvarter, terminate};
-use crate::sensors::{Observation, Sensors};
+use crate::sensors::{ALARM_SERVICE, Observation, Sensors};
 
 /// So small that files are sealed continuously.
 const SEGMENT_BYTES: &str = "8000";
@@ -42,7 +42,8 @@ async fn observations(dir: &Path) -> Option<Vec<Observation>> {
         let observed_us = time.seconds * 1_000_000 + i64::from(time.nanos) / 1_000;
         Some((fact["device"].as_str().unwrap().to_owned(), observed_us))
     };
-    Some(history("cat", dir).await?.into_iter().filter_map(observation).collect())
+    let facts = history("cat", dir).await?.into_iter().filter(|fact| fact["device"] != ALARM_SERVICE);
+    Some(facts.filter_map(observation).collect())
 }
 
 #[tokio::test(flavor = "multi_thread")]

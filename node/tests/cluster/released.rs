@@ -235,8 +235,12 @@ async fn released_data_is_found_whole_and_json_keeps_its_fields() {
     use_ring();
     let releases = std::fs::read_dir(releases()).unwrap();
     let releases: Vec<_> = releases.map(|release| release.unwrap().path()).collect();
-    let answers = join_all(releases.iter().map(|release| answers(release))).await;
-    for (release, today) in releases.iter().zip(answers) {
+    let mut all_answers = Vec::new();
+    // A town needs most of a processor. With more at once, their calls could miss their deadlines.
+    for pair in releases.chunks(2) {
+        all_answers.extend(join_all(pair.iter().map(|release| answers(release))).await);
+    }
+    for (release, today) in releases.iter().zip(all_answers) {
         let file = release.join("answers.txt");
         if !file.exists() {
             std::fs::write(&file, today.iter().map(|line| format!("{line}\n")).collect::<String>()).unwrap();

@@ -17,6 +17,9 @@ const ROUND_INTERVAL_US: i64 = 1_000_000;
 /// The first round is this long ago, so that all rounds are in the past.
 const AGE_US: i64 = 3_600_000_000;
 
+/// It reports beside the sensors once a node has been gone for long enough to raise an alarm.
+pub(crate) const ALARM_SERVICE: &str = "districts/city/devices/alarms";
+
 /// A reading as in the feed: device and time of the observation.
 pub(crate) type Observation = (String, i64);
 
