@@ -2,11 +2,13 @@
 
 use std::iter;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use futures::future::FutureExt;
 use futures::stream::{self, BoxStream, StreamExt};
 use kvarter_api::v1::feed_service_server::{FeedService, FeedServiceServer};
 use kvarter_api::v1::{Fact, FeedMessage, Position, SubscribeRequest};
+use kvarter_api::{Client, ClientConfig};
 use tokio::sync::watch;
 use tokio::task::yield_now;
 use tonic::service::Routes;
@@ -110,7 +112,11 @@ async fn subscriptions_that_are_not_read_for_a_while_are_not_lost() {
     let mut nodes = Nodes::new();
     let senders = vec![sent; 3];
     nodes.start(Routes::new(FeedServiceServer::new(Talkative(Mutex::new(senders))))).await;
-    let client = nodes.client().await;
+    // The node shares the client's thread, so its answers to calls and probes wait behind all messages.
+    let never = Duration::from_secs(3_600);
+    let config =
+        ClientConfig { deadline: never, attempt_deadline: never, keep_alive_interval: never, ..nodes.config() };
+    let client = Client::connect(config).await.expect("the node is up");
     let mut subscriptions = Vec::new();
     for _ in 0..3 {
         subscriptions.push(client.subscribe(SubscribeRequest::default()).await.expect("the node is up"));
