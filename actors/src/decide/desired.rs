@@ -8,7 +8,7 @@ use crate::operations::RecordWrite;
 use crate::reading::Reading;
 use crate::request::HAND_BACK_VERSION;
 use crate::state::wishes::{Bound, Place, Wish};
-use crate::{DeviceNumber, Priority};
+use crate::{DeviceNumber, Priority, TwinRef};
 use kvarter_control::{Time, Value, playbook};
 
 /// Longest name of a holder, bytes: twins are stored in pages of bounded size.
@@ -58,13 +58,13 @@ impl Decider<'_> {
                 ..Wish::new(attribute.number, priority, value)
             };
             let above = device.desired().find(|other| other.attribute == wish.attribute && other.priority < priority);
-            outranked_by.extend(above.map(Wish::to_message));
+            outranked_by.extend(above.cloned());
             let replaced = device.twin.wishes.at(&wish.place());
             // Other services would replace the value of a playbook in their next step.
             if let Some(held) = replaced.filter(|it| *it.holder == *playbook::SERVICE && it.holder != wish.holder)
                 && kind.class == Class::Device
             {
-                outranked_by.push(held.to_message());
+                outranked_by.push(held.clone());
                 continue;
             }
             if until_us.is_some() && replaced.is_some_and(|replaced| replaced.is_property) {
@@ -108,11 +108,15 @@ impl Decider<'_> {
                 self.overrule(number, &kind, attribute.number, |other| other >= priority);
             }
         }
-        let outranked_in = if outranked_by.is_empty() { String::new() } else { kind.name.clone() };
         let mut position = None;
         if !set.is_empty() || !ended.is_empty() {
             position = Some(self.change_wishes(number, &set, &ended));
         }
+        // The change may have ended or renewed what outranked it, such as a limit on the rate of change.
+        let remaining = self.scratch.device(number).map(TwinRef::wishes).unwrap_or_default();
+        let current = |above: Wish| Some(remaining.iter().find(|wish| wish.place() == above.place())?.to_message());
+        let outranked_by: Vec<_> = outranked_by.into_iter().filter_map(current).collect();
+        let outranked_in = if outranked_by.is_empty() { String::new() } else { kind.name.clone() };
         let version = self.version(number);
         Ok(Reply::DesiredPatched(message::DesiredPatched { version, position, outranked_by, kind: outranked_in }))
     }

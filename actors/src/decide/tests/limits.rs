@@ -95,6 +95,23 @@ fn a_value_stays_for_its_shortest_time_whoever_asks() {
 }
 
 #[test]
+fn an_emergency_is_not_said_to_wait_for_the_limit_that_it_ends() {
+    let mut shard = shard();
+    shard.catalog = Catalog::built_in();
+    let Request::PatchDesired(mut bound) = set("a/pump", "speed", ValueRef::Number(40.0), Priority::Operator) else {
+        panic!("no patch")
+    };
+    bound.set[0].bound = Bound::AtMost as u32;
+    bound.holder = "crew".to_owned();
+    shard.ask(Request::PatchDesired(bound));
+    shard.ask(set("a/pump", "speed", ValueRef::Number(90.0), Priority::Service));
+    assert_eq!(in_force(&shard, "a/pump"), Some(40.0));
+    let reply = shard.ask(set("a/pump", "speed", ValueRef::Number(100.0), Priority::Emergency));
+    let Reply::DesiredPatched(patched) = reply else { panic!("{reply:?}") };
+    assert_eq!(patched.outranked_by, []);
+}
+
+#[test]
 fn commands_keep_to_the_limits() {
     let mut shard = shard();
     shard.ask(set("a/pump", "speed", ValueRef::Number(0.0), Priority::Service));
