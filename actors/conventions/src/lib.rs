@@ -21,7 +21,7 @@ pub use name::{
 };
 pub use place::Point;
 pub use sun::Sun;
-pub use unit::{unit_code, unit_symbol, unit_symbols};
+pub use unit::{DKK_PER_EUR, unit_code, unit_symbol, unit_symbols};
 
 /// Maximum number of gateway streams that a client puts on one connection.
 pub const STREAMS_PER_CONNECTION: u32 = 10;

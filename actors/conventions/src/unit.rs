@@ -1,5 +1,8 @@
 //! Units of measurement: UN/CEFACT common codes (Recommendation 20), which are stored, and the symbols that users see.
 
+/// The krone's central rate in ERM II.
+pub const DKK_PER_EUR: f64 = 7.46038;
+
 /// Codes with their symbols. If a code has several, the first one is shown.
 const UNITS: [(&str, &str); 55] = [
     ("2N", "dB"),

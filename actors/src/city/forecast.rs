@@ -14,6 +14,7 @@ use kvarter_control::kinds::forecast::{
     PRECIPITATION, PRICES, SOLAR_RADIATION, STATUS, Status, TARIFFS,
 };
 use kvarter_control::{Class, Currency, Forecast, Mode, Series, Tariffs, TwinId, Twins as _};
+use kvarter_conventions::DKK_PER_EUR;
 
 const KIND: &str = "forecast";
 const NAME: &str = "city/forecast";
@@ -21,9 +22,6 @@ const NAME: &str = "city/forecast";
 /// Time between two reads of the record, and the age that its copy may have.
 const INTERVAL: Duration = Duration::from_secs(5);
 const CONSISTENCY: Option<message::Consistency> = Some(message::Consistency { staleness_max_ms: 10_000 });
-
-/// The krone's central rate in ERM II.
-const DKK_PER_EURO: f64 = 7.46038;
 
 impl Inner {
     /// Publishes the record's content until the city stops. While it cannot be read, the last content stays.
@@ -105,6 +103,6 @@ impl Inner {
 /// `None` without a code of three letters and a rate. The page does the same.
 fn currency(code: &str, per_euro: Option<f64>) -> Option<Currency> {
     let code = code.to_ascii_uppercase();
-    let per_euro = per_euro.filter(|rate| *rate > 0.0).or((code == "DKK").then_some(DKK_PER_EURO))?;
+    let per_euro = per_euro.filter(|rate| *rate > 0.0).or((code == "DKK").then_some(DKK_PER_EUR))?;
     (code.len() == 3 && code.bytes().all(|letter| letter.is_ascii_uppercase())).then_some(Currency { code, per_euro })
 }

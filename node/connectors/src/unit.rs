@@ -84,9 +84,6 @@ fn find(unit: &str) -> Option<(Quantity, f64)> {
         .map(|(quantity, size, _)| (*quantity, *size))
 }
 
-/// The krone's central rate in ERM II.
-pub const DKK_PER_EUR: f64 = 7.46038;
-
 /// Whether `text` is a unit that is known here or to the kinds.
 pub fn is_unit(text: &str) -> bool {
     find(text).is_some() || unit_code(text).is_some()

@@ -1,7 +1,7 @@
 //! The currency of a report. Services count money in euros. Pure.
 
 use anyhow::bail;
-use kvarter_connectors::unit::DKK_PER_EUR;
+use kvarter_conventions::DKK_PER_EUR;
 
 pub(super) const EUR: &str = "EUR";
 pub(super) const DKK: &str = "DKK";

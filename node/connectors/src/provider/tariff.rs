@@ -12,7 +12,7 @@ use super::energinet::{TARIFFS, records};
 use super::fetch::Request;
 use super::series::{market_zone, timestamp};
 use crate::observation::{Refusal, quoted};
-use crate::unit::DKK_PER_EUR;
+use kvarter_conventions::DKK_PER_EUR;
 
 const KWH_PER_MWH: f64 = 1_000.0;
 const GLN_DIGITS: usize = 13;

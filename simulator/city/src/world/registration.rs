@@ -14,8 +14,6 @@ use crate::signal::{Signal, SimulatedKind};
 const TOWN_TITLE: &str = "Lillevig";
 /// Local hours, each with the tariff from then on in EUR/MWh. Assumed, after Danish tariffs for the time of use.
 const TARIFFS: &str = "[0,15,6,45,17,130,21,45]";
-/// The krone's central rate in ERM II.
-const DKK_PER_EUR: f64 = 7.460_38;
 
 /// Simulated chargers can charge on one phase, whatever their rating: 6 A (IEC 61851-1).
 const CHARGER_POWER_MIN_W: f64 = 1_380.0;
@@ -89,7 +87,7 @@ impl World {
         if plan.streets().is_generated() {
             records.push(record("city", Some(TOWN_TITLE.to_owned()), plan.centre));
         }
-        let rate = v1::value::Kind::Number(DKK_PER_EUR);
+        let rate = v1::value::Kind::Number(kvarter_conventions::DKK_PER_EUR);
         records.push(Record {
             name: "districts/city/devices/forecast".to_owned(),
             kind: "forecast",
