@@ -22,6 +22,8 @@ pub(crate) const KIND: &str = "connector";
 const REPORT_PAUSE: Duration = Duration::from_secs(2);
 /// The status is reported this often without a change: its interval in the kind.
 const HEARTBEAT: Duration = Duration::from_secs(30);
+/// A report that takes this long is logged as an outage. An election takes less.
+const OUTAGE_MIN: Duration = Duration::from_secs(10);
 const REFUSALS_KEPT: usize = 10;
 /// Sizes that fit the kind, also if JSON doubles them.
 const ORIGIN_BYTES: usize = 160;
@@ -46,6 +48,8 @@ struct State {
     refused: i64,
     sent: i64,
     unsent: i64,
+    /// Values of accepted messages for which their kind has no attribute.
+    unused: usize,
     /// The kind has an attribute for that.
     counts_unsent: bool,
     /// An earlier run of the connector has accepted messages.
@@ -154,6 +158,13 @@ impl Health {
         self.keep_refusal(origin, reason);
     }
 
+    /// Returns the count since the start.
+    pub(crate) fn count_unused(&self, values: usize) -> usize {
+        let mut state = self.state();
+        state.unused += values;
+        state.unused
+    }
+
     pub(crate) fn count_refused(&self, origin: &str, reason: &str) {
         self.state().refused += 1;
         self.keep_refusal(origin, reason);
@@ -204,7 +215,7 @@ impl Health {
             }
             let is_due = |value: &&(String, Value)| !reported.contains(*value) || (is_heartbeat && value.0 == "status");
             let due = values.iter().filter(is_due).cloned().collect();
-            self.commit(gateway, due).await?;
+            logging_outage(self.commit(gateway, due)).await?;
             reported = values;
             sleep(REPORT_PAUSE).await;
             let lines = std::mem::take(&mut self.state().lines);
@@ -238,6 +249,15 @@ impl Health {
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+async fn logging_outage(commit: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
+    let mut commit = std::pin::pin!(commit);
+    if let Ok(committed) = tokio::time::timeout(OUTAGE_MIN, &mut commit).await {
+        return committed;
+    }
+    log("the cluster does not answer; messages wait, and holds end at their time");
+    commit.await.inspect(|()| log("the cluster answers again"))
 }
 
 impl State {

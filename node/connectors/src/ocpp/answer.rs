@@ -152,7 +152,8 @@ impl StationLink {
         if unused.is_empty() {
             return;
         }
-        let notice = format!("a charger has no attribute for {}", listed(unused.into_iter()));
+        let count = self.central.health.count_unused(samples.iter().map(|sample| sample.unused.len()).sum());
+        let notice = format!("a charger has no attribute for {} ({count} since the start)", listed(unused.into_iter()));
         self.central.health.keep_notice("measurands that are not stored", &notice);
     }
 
