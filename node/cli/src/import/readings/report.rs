@@ -136,6 +136,9 @@ impl fmt::Display for Report {
         for id in conflicting_imports.iter().take(REASONS_MAX) {
             writeln!(f, "to replace those of the import {id}, run `kvarter import undo {id}` first")?;
         }
+        if conflicting_imports.len() > REASONS_MAX {
+            writeln!(f, "and {} more imports, which --json lists", conflicting_imports.len() - REASONS_MAX)?;
+        }
         for (device, time) in self.ended_early.iter().take(REASONS_MAX) {
             writeln!(f, "warning: the readings of {device} end early, at {}", time::show(*time, &self.zone))?;
         }
