@@ -49,7 +49,7 @@ impl Decider<'_> {
         self.cancel_orders_of(&service);
         let has_local_control = |(twin, wish): &(TwinRef<'_>, &Wish)| {
             let kind = self.catalog.kind(twin.kind());
-            kind.is_some_and(|kind| kind.class == Class::Device && kind.safe_wish(wish).is_none())
+            kind.is_some_and(|kind| kind.class == Class::Device && kind.safe_value(wish).is_none())
         };
         // More would exceed one entry; the rest ends as abandoned.
         let held = held_by(&self.scratch, &service).filter(has_local_control).take(RELEASED_MAX);
@@ -76,7 +76,7 @@ impl Decider<'_> {
     pub(super) fn release_now(&mut self, device: DeviceNumber, wish: &Wish) {
         let kind = self.scratch.device(device).map(|device| device.twin.identity.kind);
         let kind = kind.and_then(|kind| self.kind(kind).ok());
-        let heir = kind.filter(|_| self.is_last(device, wish)).and_then(|kind| kind.safe_wish(wish));
+        let heir = kind.filter(|_| self.is_last(device, wish)).and_then(|kind| kind.safe_value(wish));
         self.change_wishes(device, heir.as_slice(), &[wish.place()]);
     }
 

@@ -78,7 +78,7 @@ fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &Wish) -> Vec<Wish> {
     let last = all().max_by_key(|wish| wish.until_us.unwrap_or(i64::MAX));
     let heir = last.and_then(|last| kind.heir(last, last.until_us?));
     following.extend(heir.filter(|heir| heir.until_us.is_some()));
-    following.extend(kind.safe_wish(wanted));
+    following.extend(kind.safe_value(wanted));
     following
 }
 

@@ -13,7 +13,7 @@ const SERVICE_GONE_S: u32 = (SERVICE_GONE_US / 1_000_000) as u32;
 
 impl Kind {
     /// The safe state in place of `ended`. `None`: the device returns to its local control.
-    pub(crate) fn safe_wish(&self, ended: &Wish) -> Option<Wish> {
+    pub(crate) fn safe_value(&self, ended: &Wish) -> Option<Wish> {
         if self.safe_after_s == 0 {
             return None;
         }
@@ -32,7 +32,7 @@ impl Kind {
     /// What replaces the last value of an attribute when it ends at `end_us`: the same value, for as long as a device
     /// may continue without a controller; then the safe state.
     pub(crate) fn heir(&self, ended: &Wish, end_us: i64) -> Option<Wish> {
-        let safe = self.safe_wish(ended)?;
+        let safe = self.safe_value(ended)?;
         if ended.priority == Priority::Default {
             return Some(safe);
         }
