@@ -15,6 +15,10 @@ fn main() -> Result<(), Box<dyn Error>> {
         .btree_map(".")
         .bytes(".")
         // Rarely set. Unboxed, they would make every answer as large as a failure.
+        .boxed("kvarter.city.v1.DeviceRegistered.route")
+        .boxed("kvarter.city.v1.DeviceRegistration.route")
+        .boxed("kvarter.city.v1.Twin.route")
+        .boxed("kvarter.city.v1.TwinRecord.route")
         .boxed("kvarter.city.v1.Failure.held")
         .boxed("kvarter.city.v1.Failure.retired")
         .boxed("kvarter.city.v1.Failure.totals")

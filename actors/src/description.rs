@@ -1,4 +1,4 @@
-//! What people state about a device when they register it, besides its name and kind.
+//! What a registration states about a device, besides its name and kind.
 //!
 //! A new field stands here, in the messages of `twin.proto` that have it, and in the public `Device`.
 
@@ -14,6 +14,7 @@ pub const LABELS_MAX: usize = 8;
 pub const LABEL_KEY_BYTES_MAX: usize = 31;
 pub const LABEL_VALUE_BYTES_MAX: usize = 64;
 pub const TITLE_BYTES_MAX: usize = 128;
+const ROUTE_ADDRESS_BYTES_MAX: usize = 1_024;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Description {
@@ -21,20 +22,26 @@ pub struct Description {
     /// Shared by neighbouring twins with the same labels, since a map takes more memory than the rest of a twin.
     pub labels: Arc<BTreeMap<String, String>>,
     pub title: Option<String>,
+    pub route: Option<Box<message::Route>>,
 }
 
 macro_rules! described {
     ($($Message:ident),+) => {$(
         impl message::$Message {
             pub fn description(&self) -> Description {
-                Description { location: self.location, labels: self.labels.clone().into(), title: self.title.clone() }
+                Description {
+                    location: self.location,
+                    labels: self.labels.clone().into(),
+                    title: self.title.clone(),
+                    route: self.route.clone(),
+                }
             }
         }
 
         /// All other fields have their defaults.
         impl From<Description> for message::$Message {
-            fn from(Description { location, labels, title }: Description) -> Self {
-                Self { location, labels: Arc::unwrap_or_clone(labels), title, ..Self::default() }
+            fn from(Description { location, labels, title, route }: Description) -> Self {
+                Self { location, labels: Arc::unwrap_or_clone(labels), title, route, ..Self::default() }
             }
         }
     )+};
@@ -50,6 +57,13 @@ impl Description {
         }
         if self.title.as_ref().is_some_and(|title| title.len() > TITLE_BYTES_MAX) {
             return Err(format!("the title is above {TITLE_BYTES_MAX} bytes"));
+        }
+        if let Some(route) = &self.route
+            && (route.gateway.len() > LABEL_VALUE_BYTES_MAX || route.address.len() > ROUTE_ADDRESS_BYTES_MAX)
+        {
+            return Err(format!(
+                "a route's gateway has at most {LABEL_VALUE_BYTES_MAX} bytes, and its address {ROUTE_ADDRESS_BYTES_MAX}"
+            ));
         }
         check_labels(&self.labels)
     }

@@ -128,6 +128,9 @@ impl Request {
     pub(crate) fn properties(&self) -> Properties {
         use Criticality::{High, Low, Normal, Vital};
         match self {
+            Self::RegisterDevices(register) if register.devices.iter().any(|it| it.route.is_some()) => {
+                RequestKind::Intake.of(Low).since(HAND_BACK_VERSION)
+            }
             Self::RegisterDevices(register) => {
                 let is_plain = register.devices.iter().all(|it| it.title.is_none() && it.properties.is_empty());
                 RequestKind::Intake.of(Low).since(if is_plain { 1 } else { PROPERTIES_VERSION })

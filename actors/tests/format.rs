@@ -44,6 +44,7 @@ fn registered(device: u32, name: &str) -> Fact {
         labels: BTreeMap::from([("street".into(), "Algade".into())]),
         class: 0,
         title: None,
+        route: None,
     })
 }
 

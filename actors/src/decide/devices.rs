@@ -81,6 +81,8 @@ impl Decider<'_> {
         description.check()?;
         let title = description.title.or_else(|| known?.description().title.clone());
         description.title = title.filter(|title| !title.is_empty());
+        let route = description.route.or_else(|| known?.description().route.clone());
+        description.route = route.filter(|route| !route.gateway.is_empty());
         let changes = self.property_changes(kind, device, known)?;
         let is_described = known.is_some_and(|known| *known.description() == description);
         if is_described && changes.is_empty() {

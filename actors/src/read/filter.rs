@@ -23,7 +23,7 @@ impl<'f> Filter<'f> {
 
     /// An attribute that is not visible counts as one without a value.
     pub(super) fn matches(&self, twin: TwinRef<'_>, is_visible: impl Fn(AttributeNumber) -> bool) -> bool {
-        let message::TwinFilter { area, labels, held, r#where, refers_to, search: _ } = self.filter;
+        let message::TwinFilter { area, labels, held, r#where, refers_to, route_gateway, search: _ } = self.filter;
         let kind = self.catalog.kind(twin.kind()).map(AsRef::as_ref);
         let meets = |condition: &message::AttributeCondition| {
             let attribute = kind.and_then(|kind| kind.attribute_named(&condition.attribute));
@@ -31,6 +31,7 @@ impl<'f> Filter<'f> {
             value.is_some_and(|value| holds(value.as_ref(), condition))
         };
         let refers = |kind: &Kind| twin.references(kind).any(|(_, target)| target == *refers_to);
+        let route = twin.description().route.as_deref();
         area.as_ref().is_none_or(|area| twin.location().is_some_and(|place| is_in(place, area)))
             && labels.iter().all(|(name, value)| twin.labels().get(name) == Some(value))
             && held
@@ -38,6 +39,7 @@ impl<'f> Filter<'f> {
                 .is_none_or(|held| twin.wishes().iter().any(|wish| is_so(wish, held) && is_visible(wish.attribute)))
             && r#where.iter().all(meets)
             && (refers_to.is_empty() || kind.is_some_and(refers))
+            && (route_gateway.is_empty() || route.is_some_and(|route| route.gateway == *route_gateway))
             && self.search.finds(twin, kind)
     }
 }

@@ -80,7 +80,7 @@ impl Query {
             labels,
             search: self.search.clone().unwrap_or_default(),
             refers_to: self.refers_to.as_ref().map(ToString::to_string).unwrap_or_default(),
-            held: None,
+            ..TwinFilter::default()
         })
     }
 

@@ -1,13 +1,14 @@
-//! The devices of a connector: attaches them when they are first seen, and registers those that are new.
+//! The devices of a connector: attaches them when they are first seen, registers those that are new, and
+//! stores the routes by which it finds the others after a restart.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use jiff::Timestamp;
-use kvarter_api::v1::{Device, Kind, Value};
+use kvarter_api::v1::{Device, Kind, Twin, Value};
 use kvarter_api::{ApiError, Client, DeviceName, Gateway};
-use kvarter_conventions::NAME_PART_BYTES_MAX;
+use kvarter_conventions::{NAME_PART_BYTES_MAX, short};
 use tokio::time::Instant;
 
 use crate::health::Health;
@@ -40,6 +41,8 @@ struct Entries {
     absent: HashMap<DeviceName, Option<Refusal>>,
     absent_since: Instant,
     districts_registered_in: HashSet<String>,
+    /// Steered members that a restarted connector would not find, or would give another address.
+    unrouted: BTreeMap<DeviceName, Address>,
 }
 
 struct Member {
@@ -47,6 +50,8 @@ struct Member {
     address: Address,
     /// Whether the id in `address` is certainly the source's: a connector registered the device with it.
     owns_id: bool,
+    /// The connector attaches it at its start.
+    is_own: bool,
     /// It was registered, and has not reported yet.
     is_new: bool,
     readings: LastReadings,
@@ -74,6 +79,7 @@ impl<'a> Directory<'a> {
             absent: HashMap::new(),
             absent_since: Instant::now(),
             districts_registered_in: HashSet::new(),
+            unrouted: BTreeMap::new(),
         };
         Self { client, gateway, health, entries: Mutex::new(entries), attaching: tokio::sync::Mutex::default() }
     }
@@ -154,12 +160,12 @@ impl<'a> Directory<'a> {
             match outcome {
                 Ok(added) => {
                     let owns_id = added.device.labels.contains_key(CONNECTOR_LABEL);
+                    let is_own = naming.is_own(&added.device);
                     let address = naming.stored_address(&added.device);
                     entries.absent.remove(&name);
                     let readings = LastReadings::default();
-                    entries
-                        .members
-                        .insert(name, Member { kind: added.kind, address, owns_id, is_new: false, readings });
+                    let member = Member { kind: added.kind, address, owns_id, is_own, is_new: false, readings };
+                    entries.members.insert(name, member);
                 }
                 Err(refused) => entries.refuse(name, format!("it cannot be attached: {refused}")),
             }
@@ -197,10 +203,45 @@ impl<'a> Directory<'a> {
                 name.short()
             ));
         }
+        let admitted = Admitted { kind: Arc::clone(&member.kind), is_new: std::mem::take(&mut member.is_new) };
+        let is_stored = member.is_own && member.address.includes(&observation.address);
+        member.is_own = true;
         if member.address != observation.address {
             member.address = observation.address.clone();
         }
-        Ok(Admitted { kind: Arc::clone(&member.kind), is_new: std::mem::take(&mut member.is_new) })
+        if !is_stored && admitted.kind.attributes.iter().any(|attribute| attribute.writable) {
+            entries.unrouted.insert(name.clone(), observation.address.clone());
+        }
+        Ok(admitted)
+    }
+
+    /// Stores the routes that [`Directory::admit`] found missing.
+    pub(crate) async fn store_routes(&self, naming: &Naming) -> Result<(), ApiError> {
+        let unrouted = std::mem::take(&mut self.entries().unrouted);
+        if unrouted.is_empty() {
+            return Ok(());
+        }
+        let names: Vec<_> = unrouted.keys().cloned().collect();
+        let twins = through_outages(|| self.client.twins_named(&names, Duration::ZERO)).await?;
+        let routed = |twin: Twin| {
+            let Device { name, kind, location, labels, .. } = twin.device?;
+            let route = Some(naming.route(unrouted.get(&name.parse().ok()?)?));
+            Some(Device { name, kind, location, labels, route, ..Device::default() })
+        };
+        let devices: Vec<_> = twins.into_iter().filter_map(routed).collect();
+        let refusals: Vec<_> = match through_outages(|| self.client.register(devices.clone())).await {
+            Ok(outcomes) => outcomes.into_iter().map(|outcome| (outcome.name, outcome.error)).collect(),
+            // A cluster that is being upgraded stores no routes yet, and takes the readings all the same.
+            Err(error) => devices.into_iter().map(|device| (device.name, error.to_string())).collect(),
+        };
+        for (name, error) in refusals.into_iter().filter(|(_, error)| !error.is_empty()) {
+            let notice = format!(
+                "after a restart of the connector, {} gets no release before its next message: {error}",
+                short(&name)
+            );
+            self.health.keep_notice("routes", &notice);
+        }
+        Ok(())
     }
 
     /// Lets the next message of a device that was retired, or left the connector's scope, count as its first.

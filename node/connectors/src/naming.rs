@@ -5,7 +5,7 @@ use std::hash::Hasher as _;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvarter_api::v1::{Device, Kind, KindClass, Point, Twin, TwinFilter};
+use kvarter_api::v1::{Device, Kind, KindClass, Point, Route, Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::{ID_LABEL, NAME_PART_BYTES_MAX, last_part, name_part, short};
 use tokio::time::Instant;
@@ -17,7 +17,7 @@ use crate::log::printable;
 use crate::observation::{Address, Observation, Refusal, is_same_name, quoted};
 use crate::retry::through_outages;
 
-/// The label with the connector's name. A connector attaches the devices that have it when it starts.
+/// The label with the name of the connector that registered a device.
 pub(crate) const CONNECTOR_LABEL: &str = "connector";
 
 const LABEL_BYTES_MAX: usize = 64;
@@ -72,7 +72,7 @@ impl Naming {
         let is_known = self.labelled.get(&key).is_some_and(|names| names.len() == 1);
         let age_max = if is_known { LISTING_AGE_MAX } else { LISTING_PAUSE };
         if self.listed_at.is_none_or(|time| time.elapsed() > age_max) {
-            let devices = list(client, self.only_district(), BTreeMap::new(), |twin| {
+            let devices = list(client, self.only_district(), TwinFilter::default(), |twin| {
                 label_of(twin.device.as_ref()?, &label).map(plain)
             })
             .await?;
@@ -136,7 +136,7 @@ impl Naming {
             _ if !self.kinds.contains_key(&device.kind) => {
                 Some(format!("{name} is a {}, which was no kind of device when the connector started", device.kind))
             }
-            Some(other) if is_connected && self.template.labels.get(CONNECTOR_LABEL) != Some(other) => {
+            Some(other) if is_connected && self.connector() != other => {
                 Some(format!("{name} is connected, and its label `{CONNECTOR_LABEL}` says that `{other}` serves it"))
             }
             _ => None,
@@ -151,27 +151,68 @@ impl Naming {
         &self.kinds
     }
 
-    /// The devices that have this connector's label.
+    fn connector(&self) -> &str {
+        self.template.labels.get(CONNECTOR_LABEL).map_or("", String::as_str)
+    }
+
+    /// Whether this connector attaches the device when it starts. A route is newer than the label.
+    pub(crate) fn is_own(&self, device: &Device) -> bool {
+        let routed = device.route.as_ref().map(|route| &route.gateway);
+        routed.or(device.labels.get(CONNECTOR_LABEL)).is_some_and(|name| name == self.connector())
+    }
+
+    /// The devices that have this connector's route or label.
     pub(crate) async fn own_devices(&self, client: &Client) -> Result<Vec<DeviceName>, ApiError> {
-        Ok(self.own_readings(client).await?.into_iter().map(|(name, _)| name).collect())
+        Ok(self.own_readings(client).await?.into_keys().collect())
     }
 
     /// The same, each with what it has reported.
-    pub(crate) async fn own_readings(&self, client: &Client) -> Result<Vec<(DeviceName, LastReadings)>, ApiError> {
-        let own = self.template.labels.get_key_value(CONNECTOR_LABEL);
-        let labels = own.map(|(label, name)| (label.clone(), name.clone())).into_iter().collect();
-        let readings = |twin: &Twin| (twin.device.as_ref()?.kind != health::KIND).then(|| LastReadings::of(twin));
-        list(client, self.only_district(), labels, readings).await
+    pub(crate) async fn own_readings(&self, client: &Client) -> Result<BTreeMap<DeviceName, LastReadings>, ApiError> {
+        let labels = [(CONNECTOR_LABEL.to_owned(), self.connector().to_owned())].into();
+        let labelled = TwinFilter { labels, ..TwinFilter::default() };
+        let routed = TwinFilter { route_gateway: self.connector().to_owned(), ..TwinFilter::default() };
+        let readings = |twin: &Twin| {
+            let device = twin.device.as_ref()?;
+            (device.kind != health::KIND && self.is_own(device)).then(|| LastReadings::of(twin))
+        };
+        let mut own = BTreeMap::new();
+        for filter in [labelled, routed] {
+            own.extend(list(client, self.only_district(), filter, readings).await?);
+        }
+        Ok(own)
+    }
+
+    /// The route by which [`Naming::stored_address`] finds this address again.
+    pub(crate) fn route(&self, address: &Address) -> Route {
+        let address = serde_json::to_string(address).expect("an address has only texts");
+        Route { gateway: self.connector().to_owned(), address }
     }
 
     /// The address of a device that has sent nothing since the start.
     pub(crate) fn stored_address(&self, device: &Device) -> Address {
+        if let Some(address) = self.routed_address(device) {
+            return address;
+        }
         let id = label_of(device, self.id_label.as_deref().unwrap_or(ID_LABEL));
         let mut id = id.unwrap_or_else(|| last_part(&device.name)).to_owned();
         if self.id_label.is_some() && is_eui(&plain(&id)) {
             id = plain(&id);
         }
         Address { id, parts: device.labels.clone().into_iter().collect() }
+    }
+
+    /// `None` also if the route's id no longer leads to this twin, as after its hardware was replaced.
+    fn routed_address(&self, device: &Device) -> Option<Address> {
+        let route = device.route.as_ref().filter(|route| route.gateway == self.connector())?;
+        let address: Address = serde_json::from_str(&route.address).ok()?;
+        let is_current = match &self.id_label {
+            Some(label) => label_of(device, label).map(plain) == Some(plain(&address.id)),
+            None => {
+                let name: DeviceName = device.name.parse().ok()?;
+                name_in(Some(&name.district().to_owned()), &address.id) == Ok(name)
+            }
+        };
+        is_current.then_some(address)
     }
 }
 
@@ -186,17 +227,17 @@ fn label_of<'d>(device: &'d Device, label: &str) -> Option<&'d str> {
     device.labels.get(label).or_else(alike).map(String::as_str)
 }
 
-/// The devices of a district or the city that have `labels`, each with what `keep` finds in its twin.
+/// The devices of a district or the city that pass `filter`, each with what `keep` finds in its twin.
 async fn list<T>(
     client: &Client,
     district: Option<&str>,
-    labels: BTreeMap<String, String>,
+    filter: TwinFilter,
     keep: impl Fn(&Twin) -> Option<T>,
 ) -> Result<Vec<(DeviceName, T)>, ApiError> {
     let selection = TwinSelection {
         district: district.and_then(|district| DistrictName::new(district).ok()),
         class: KindClass::Device,
-        filter: TwinFilter { labels: labels.into_iter().collect(), ..TwinFilter::default() },
+        filter,
         ..TwinSelection::default()
     };
     let listing = async || {
@@ -259,6 +300,37 @@ mod tests {
             ["deveui", "DevEUI", "eui"].map(|label| label_of(&device, label)),
             [Some("24E1"), Some("24E1"), None]
         );
+    }
+
+    fn naming(connector: &str, id_label: Option<&str>) -> Naming {
+        let labels = [(CONNECTOR_LABEL.to_owned(), connector.to_owned())].into();
+        let template = Template { labels, location: None, registers: true };
+        Naming::new(None, false, id_label.map(str::to_owned), Kinds::default(), template)
+    }
+
+    fn pump(labels: &[(&str, &str)], route: Option<Route>) -> Device {
+        let labels = labels.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+        Device { name: DeviceName::in_full("quay/pump-1"), labels, route, ..Device::default() }
+    }
+
+    #[test]
+    fn a_device_belongs_to_the_connector_of_its_route_and_has_the_address_of_its_last_message() {
+        let (old, new) = (naming("old", None), naming("new", None));
+        let address = Address { id: "Pump_1".to_owned(), parts: vec![("application".to_owned(), "town".to_owned())] };
+        assert!(old.is_own(&pump(&[(CONNECTOR_LABEL, "old")], None)));
+        let moved = pump(&[(CONNECTOR_LABEL, "old")], Some(new.route(&address)));
+        assert!(new.is_own(&moved) && !old.is_own(&moved));
+        assert_eq!(new.stored_address(&moved), address);
+    }
+
+    #[test]
+    fn a_route_to_another_device_is_not_followed() {
+        let address = |id: &str| Address { id: id.to_owned(), parts: Vec::new() };
+        let by_name = naming("pumps", None);
+        assert_eq!(by_name.stored_address(&pump(&[], Some(by_name.route(&address("pump-2"))))).id, "pump-1");
+        let by_label = naming("pumps", Some("serial"));
+        let replaced = pump(&[("serial", "new")], Some(by_label.route(&address("old"))));
+        assert_eq!(by_label.stored_address(&replaced).id, "new");
     }
 
     #[test]

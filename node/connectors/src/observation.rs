@@ -62,11 +62,18 @@ pub(crate) struct Observation {
 }
 
 /// How the source names a device.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Address {
     pub(crate) id: String,
     /// Other named parts of its topic, which messages to the device need.
     pub(crate) parts: Vec<(String, String)>,
+}
+
+impl Address {
+    /// Whether a message to this address goes where one to `other` goes.
+    pub(crate) fn includes(&self, other: &Self) -> bool {
+        self.id == other.id && other.parts.iter().all(|part| self.parts.contains(part))
+    }
 }
 
 #[derive(Clone, Debug, PartialEq)]

@@ -71,12 +71,15 @@ impl Plants for Chargers {
         }
     }
 
-    async fn add(&self, id: &str) -> String {
+    fn name(&self, id: &str) -> String {
+        format!("{id}-1")
+    }
+
+    async fn add(&self, id: &str) {
         let (memory, memory_rx) = watch::channel(Memory::default());
         self.memories.borrow_mut().insert(id.to_owned(), memory_rx);
         let charger = Charger { dir: self.dir.clone(), subprotocol: self.subprotocol, id: id.to_owned(), memory };
         self.tasks.borrow_mut().spawn(charger.run(self.are_online.subscribe()));
-        format!("{id}-1")
     }
 
     async fn order(&self, id: &str) -> Option<f64> {

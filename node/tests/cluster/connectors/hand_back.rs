@@ -40,6 +40,7 @@ async fn every_connector_that_steers_hands_its_devices_back_however_a_hold_ends(
     for (name, peer) in &peers {
         peer.set_up(&fleet).await;
         case::add_client(name, &fleet, &dir.path().join(name)).await;
+        run(&fleet, &format!("role grant gateway client:{name} --label supplier={name}")).await;
         put_kinds(peer.plants().unwrap().steering(), &fleet, dir.path()).await;
     }
     let starts = peers.into_iter().map(|(name, peer)| Case::start(name, peer, &fleet, dir.path().join(name)));
@@ -149,10 +150,12 @@ async fn holds_end_while_the_connector_is_dead(case: &Case, fleet: &Fleet) {
     let held = |purpose| Box::pin(Plant::held(case, purpose, fleet));
     let (released, expired, kept, retired) = tokio::join!(held("lost"), held("late"), held("kept"), held("retired"));
     let untouched = Plant::new(case, "untouched", fleet).await;
+    let imported = Box::pin(Plant::imported(case, fleet)).await;
     let [first, second] = kept.steering.values;
     case.kill_connector().await;
     expired.set(first, Some(1), fleet).await;
     released.release(fleet).await;
+    imported.release(fleet).await;
     fleet.client().retire(&retired.name).await.unwrap();
     let has_ended = async || expired.twin(fleet).await.is_some_and(|twin| !has_hold(&twin));
     expired.eventually("has no hold in its twin", has_ended).await;
@@ -160,6 +163,7 @@ async fn holds_end_while_the_connector_is_dead(case: &Case, fleet: &Fleet) {
     case.start_connector();
     released.is_handed_back(fleet).await;
     expired.is_handed_back(fleet).await;
+    imported.is_handed_back(fleet).await;
     assert_eq!(kept.order().await, Some(first), "{}", kept.id);
     // All that the start has caused arrives before this.
     kept.set(second, None, fleet).await;
@@ -206,7 +210,8 @@ impl<'a> Plant<'a> {
     async fn new(case: &'a Case, purpose: &str, fleet: &Fleet) -> Self {
         let plants = case.peer.plants().expect("it steers");
         let id = format!("{}-{purpose}", case.name);
-        let name = DeviceName::new(DISTRICT, &plants.add(&id).await).unwrap();
+        let name = DeviceName::new(DISTRICT, &plants.name(&id)).unwrap();
+        plants.add(&id).await;
         let plant = Self { case, plants, steering: plants.steering(), id, name };
         let is_connected = |twin: Twin| twin.connectivity.is_some_and(|connectivity| connectivity.connected);
         plant.eventually("is connected", async || plant.twin(fleet).await.is_some_and(is_connected)).await;
@@ -218,6 +223,17 @@ impl<'a> Plant<'a> {
         let plant = Self::new(case, purpose, fleet).await;
         plant.set(plant.steering.values[0], None, fleet).await;
         plant.obeys(Some(plant.steering.values[0])).await;
+        plant
+    }
+
+    /// As [`Plant::held`], but a person has registered it, without the connector's label.
+    async fn imported(case: &'a Case, fleet: &Fleet) -> Self {
+        let plants = case.peer.plants().expect("it steers");
+        let name = plants.name(&format!("{}-imported", case.name));
+        let kind = plants.steering().kind;
+        run(fleet, &format!("twin register {DISTRICT}/{name} --kind {kind} --label supplier={}", case.name)).await;
+        let plant = Self::held(case, "imported", fleet).await;
+        plant.eventually("has a route", async || plant.twin(fleet).await.is_some_and(has_route)).await;
         plant
     }
 
@@ -310,6 +326,10 @@ impl<'a> Plant<'a> {
 /// Whether the twin has a desired value other than its safe state.
 fn has_hold(twin: &Twin) -> bool {
     twin.desired.iter().any(|desired| desired.holder != "safe state")
+}
+
+fn has_route(twin: Twin) -> bool {
+    twin.device.is_some_and(|device| device.route.is_some())
 }
 
 /// Repeats a command until it succeeds, since one of many may time out on a busy machine.

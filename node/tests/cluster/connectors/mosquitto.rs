@@ -224,9 +224,8 @@ impl Plants for Mosquitto {
         }
     }
 
-    async fn add(&self, id: &str) -> String {
+    async fn add(&self, id: &str) {
         assert!(self.publish_uplink(&Uplink::now(id, json!({ "flow": 0 }))).await);
-        id.to_owned()
     }
 
     async fn report(&self, id: &str, value: f64) {

@@ -19,9 +19,14 @@ pub(super) struct Steering {
 pub(super) trait Plants {
     fn steering(&self) -> Steering;
 
-    /// Starts a device, which reports something other than the steered attribute. Returns the last part of the name with
-    /// which the connector will register it. It returns to a connector that is restarted.
-    async fn add(&self, id: &str) -> String;
+    /// The last part of the name that the connector gives to a device.
+    fn name(&self, id: &str) -> String {
+        id.to_owned()
+    }
+
+    /// Starts a device, which reports something other than the steered attribute. It returns to a connector that is
+    /// restarted.
+    async fn add(&self, id: &str);
 
     /// Lets the device report this value of the steered attribute. The default is for one whose connector reports for it.
     async fn report(&self, _id: &str, _value: f64) {}

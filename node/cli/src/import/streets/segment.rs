@@ -113,6 +113,7 @@ pub(super) fn device(name: &DeviceName, segment: &StreetSegment, street: &Street
         labels,
         title: street.name.clone(),
         properties: properties.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect(),
+        route: None,
     }
 }
 

@@ -41,7 +41,8 @@ pub(crate) fn from_public(
         "" => String::new(),
         target => name::parse_device(target, &format!("{field}.refers_to"))?.short(),
     };
-    Ok(Some(message::TwinFilter { r#where, area, held, labels: filter.labels, search: filter.search, refers_to }))
+    let v1::TwinFilter { labels, search, route_gateway, .. } = filter;
+    Ok(Some(message::TwinFilter { r#where, area, held, labels, search, refers_to, route_gateway }))
 }
 
 fn held_from_public(held: v1::HoldFilter, field: &str) -> Result<message::HoldFilter, Status> {

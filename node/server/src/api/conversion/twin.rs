@@ -85,7 +85,7 @@ fn properties(twin: &message::Twin, kind: &Kind) -> BTreeMap<String, v1::Value> 
 
 /// `name` is `{district}/{device}`.
 pub(crate) fn device_to_public(name: &str, kind: &str, description: Description) -> v1::Device {
-    let Description { location, labels, title } = description;
+    let Description { location, labels, title, route } = description;
     let labels = std::sync::Arc::unwrap_or_clone(labels);
     let location = location.map(|location| value::point_to_public(location.into()));
     v1::Device {
@@ -94,6 +94,7 @@ pub(crate) fn device_to_public(name: &str, kind: &str, description: Description)
         location,
         labels,
         title,
+        route: route.map(|route| v1::Route { gateway: route.gateway, address: route.address }),
         ..v1::Device::default()
     }
 }
@@ -143,8 +144,10 @@ pub fn registration_from_public(
         };
         properties.insert(attribute, value);
     }
-    let v1::Device { kind, labels, title, .. } = device;
-    let registration = message::DeviceRegistration { name: name.short(), kind, location, labels, title, properties };
+    let v1::Device { kind, labels, title, route, .. } = device;
+    let route = route.map(|v1::Route { gateway, address }| Box::new(message::Route { gateway, address }));
+    let registration =
+        message::DeviceRegistration { name: name.short(), kind, location, labels, title, properties, route };
     Ok((name, registration))
 }
 

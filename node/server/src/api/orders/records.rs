@@ -103,10 +103,10 @@ impl Records {
         let record = message::DeviceRegistration {
             name: name.short(),
             kind: ORDER_KIND.to_owned(),
-            location: None,
             labels,
             title: Some(checkpoint.plan().title),
             properties: attributes(checkpoint).collect(),
+            ..Default::default()
         };
         let registered =
             ask::ask(&self.0, shard, message::RegisterDevices { devices: vec![record] }, context()).await?;
