@@ -4,11 +4,12 @@
 //! `feed` compares the devices' own ledgers with the facts, `twins` with the twins, `history` with what nodes tell of the
 //! past. `replicas` compares state hashes.
 //! `commands` compares the records of operators, devices and the feed, `registers` writes with reads, and `hand_back` the ends
-//! of holds with what their devices were told.
+//! of holds with what their devices were told. `recovery` compares a restored town with the one that was backed up.
 mod commands;
 mod feed;
 mod hand_back;
 mod history;
+mod recovery;
 mod registers;
 mod replicas;
 mod twins;
@@ -23,6 +24,7 @@ pub(crate) use commands::{
 pub(crate) use feed::{FeedAudit, FeedPosition};
 pub(crate) use hand_back::{Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back};
 pub(crate) use history::{ToldValue, check_history};
+pub(crate) use recovery::{Inventory, check_recovery};
 pub(crate) use registers::{
     RegisterCounts, RegisterHistory, RegisterRead, RegisterWrite, WriteOutcome, check_registers,
 };

@@ -7,12 +7,13 @@
 //! `subscriber` reads the feed continuously, `health` decides when the next fault may begin, and `evidence` collects
 //! the other data for the checkers, `histories` that of the past. `trial` runs all of them. If the cluster does not recover, the drill injects no
 //! further faults, but still judges.
-//! A `witness` is a drill whose faults are caused by others.
+//! A `witness` is a drill whose faults are caused by others. A `recovery` destroys and restores a cluster of its own.
 mod evidence;
 pub(crate) mod fault_injection;
 mod health;
 mod histories;
 mod probe;
+mod recovery;
 mod report;
 mod steering;
 mod street;
@@ -36,6 +37,7 @@ use fault_injection::{Fault, FaultInjection};
 use health::Health;
 use histories::compare_histories;
 use probe::Probe;
+pub(crate) use recovery::{Recovery, RecoveryReport};
 pub(crate) use report::DrillReport;
 use report::StrikeRecord;
 use subscriber::Subscriber;

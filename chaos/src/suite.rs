@@ -10,7 +10,7 @@ use crate::drill::fault_injection::{
     DamagedDisk, Double, Fault, FullDisk, Garbage, HandBack, HungDisk, Kill, KillWriters, Overload, Panics, Partition,
     Pause, Poison, PowerCut, SlowDisk, Streams, WrongClock,
 };
-use crate::drill::{Drill, DrillReport};
+use crate::drill::{Drill, DrillReport, RecoveryReport};
 use crate::fault::Victims;
 use crate::fault::Victims::{All, BusiestLeader, EachInTurn};
 use crate::stage::CutOff;
@@ -29,7 +29,7 @@ impl Drill {
     }
 }
 
-/// Every drill. All of them together take about twenty minutes.
+/// Every drill on a running cluster. All of them together take about twenty minutes.
 pub(crate) const DRILLS: [Drill; 22] = [
     drill("kill", &Kill, EachInTurn, 2, 0).how("SIGKILL of each node in turn"),
     drill("kill-all", &Kill, All, 1, 0).how("SIGKILL of all nodes"),
@@ -89,6 +89,9 @@ pub(crate) struct SuiteRow {
 #[serde(tag = "outcome", rename_all = "snake_case")]
 pub(crate) enum SuiteOutcome {
     Ran(Box<DrillReport>),
+    /// The same for a drill that restores a town.
+    #[serde(rename = "ran")]
+    Restored(RecoveryReport),
     /// Neither failed nor passed.
     Skipped {
         reason: String,
@@ -111,6 +114,7 @@ impl SuiteRow {
     pub(crate) fn has_failed(&self) -> bool {
         match &self.outcome {
             SuiteOutcome::Ran(report) => !report.is_passed,
+            SuiteOutcome::Restored(report) => !report.is_passed,
             SuiteOutcome::Broken { .. } => true,
             SuiteOutcome::Skipped { .. } => false,
         }
@@ -121,6 +125,7 @@ impl fmt::Display for SuiteRow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.outcome {
             SuiteOutcome::Ran(report) => write!(f, "{}: {}\n\n{report}", self.name, self.how),
+            SuiteOutcome::Restored(report) => write!(f, "{}: {}\n\n{report}", self.name, self.how),
             SuiteOutcome::Skipped { reason } => write!(f, "skipped: {reason}"),
             SuiteOutcome::Broken { reason } => write!(f, "FAILED: {reason}"),
         }
@@ -130,7 +135,7 @@ impl fmt::Display for SuiteRow {
 impl Suite {
     /// Passes if at least one drill ran and none failed; skipped ones are ignored.
     pub(crate) fn new(rows: Vec<SuiteRow>, elapsed: Duration) -> Self {
-        let has_run = rows.iter().any(|row| matches!(row.outcome, SuiteOutcome::Ran(_)));
+        let has_run = rows.iter().any(|row| matches!(row.outcome, SuiteOutcome::Ran(_) | SuiteOutcome::Restored(_)));
         Self { is_passed: has_run && !rows.iter().any(SuiteRow::has_failed), elapsed_s: elapsed.as_secs(), rows }
     }
 
@@ -145,6 +150,13 @@ impl Suite {
                     report.checked.operations().to_string(),
                     report.outage_median_ms.to_string(),
                     report.outage_worst_ms.to_string(),
+                    if report.is_passed { "passed" } else { "FAILED" }.to_owned(),
+                ],
+                SuiteOutcome::Restored(report) => [
+                    report.restores.to_string(),
+                    report.compared.values().sum::<u64>().to_string(),
+                    "-".to_owned(),
+                    "-".to_owned(),
                     if report.is_passed { "passed" } else { "FAILED" }.to_owned(),
                 ],
                 _ => ["-", "-", "-", "-", &row.to_string()].map(str::to_owned),
@@ -166,6 +178,10 @@ impl Suite {
         ));
         page.table(&self.table());
         for SuiteRow { name, outcome, .. } in &self.rows {
+            if let SuiteOutcome::Restored(report) = outcome {
+                page.heading(name);
+                report.to_string().lines().for_each(|line| page.paragraph(line));
+            }
             let SuiteOutcome::Ran(report) = outcome else { continue };
             page.heading(name);
             let outages = (1_u32..).zip(&report.strikes).map(|(number, strike)| {
@@ -184,11 +200,15 @@ impl fmt::Display for Suite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for row in self.table() {
             let [name, _how, times, checked, median, worst, outcome] = row.as_slice() else { continue };
-            writeln!(f, "{name:<16}{times:>6}{checked:>12}{median:>18}{worst:>8}  {outcome}")?;
+            writeln!(f, "{name:<20}{times:>6}{checked:>12}{median:>18}{worst:>8}  {outcome}")?;
         }
         for row in &self.rows {
-            let SuiteOutcome::Ran(report) = &row.outcome else { continue };
-            for violation in report.verdict.values().flat_map(|found| &found.first).take(SHOWN_MAX) {
+            let found = match &row.outcome {
+                SuiteOutcome::Ran(report) => report.verdict.values().collect(),
+                SuiteOutcome::Restored(report) => vec![&report.violations],
+                SuiteOutcome::Skipped { .. } | SuiteOutcome::Broken { .. } => continue,
+            };
+            for violation in found.into_iter().flat_map(|found| &found.first).take(SHOWN_MAX) {
                 writeln!(f, "{}: {violation}", row.name)?;
             }
         }

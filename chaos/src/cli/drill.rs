@@ -12,7 +12,7 @@ use kvarter_bench::parse_duration;
 use kvarter_local::Fleet;
 
 use super::load::LoadArgs;
-use crate::drill::Drill;
+use crate::drill::{Drill, Recovery};
 use crate::suite::{DRILLS, Suite, SuiteOutcome, SuiteRow};
 
 /// Selects every drill.
@@ -41,25 +41,33 @@ pub(super) struct DrillArgs {
 
 fn names() -> impl Iterator<Item = PossibleValue> {
     let drills = DRILLS.iter().map(|drill| PossibleValue::new(drill.name).help(drill.how));
-    drills.chain([PossibleValue::new(ALL).help("every drill, in about twenty minutes")])
+    let recoveries = Recovery::ALL.map(|drill| PossibleValue::new(drill.name()).help(drill.how()));
+    drills.chain(recoveries).chain([PossibleValue::new(ALL).help("every drill, in about 25 minutes")])
 }
 
 impl DrillArgs {
     pub(super) async fn run(self, fleet: &Path) -> anyhow::Result<ExitCode> {
         let begin = Instant::now();
-        let fleet = Fleet::open(fleet)?;
-        let client = self.load.connect().await?;
-        let is_wanted = |drill: &&Drill| self.names.iter().any(|name| name == drill.name || name == ALL);
+        let drills: Vec<_> = DRILLS.iter().filter(|drill| self.wants(drill.name)).collect();
         let mut rows = Vec::new();
-        for drill in DRILLS.iter().filter(is_wanted) {
-            tracing::info!(drill = drill.name, "begins");
-            let outcome = self.carry_out(*drill, &client, &fleet).await;
-            rows.push(SuiteRow { name: drill.name, how: drill.how, outcome });
-            // Written after each drill, so that a drill that breaks the cluster does not lose the earlier results.
-            if let Some(page) = &self.report {
-                let html = Suite::new(rows.clone(), begin.elapsed()).page();
-                std::fs::write(page, html).with_context(|| format!("cannot write {}", page.display()))?;
+        if !drills.is_empty() {
+            let fleet = Fleet::open(fleet)?;
+            let client = self.load.connect().await?;
+            for drill in drills {
+                tracing::info!(drill = drill.name, "begins");
+                let outcome = self.carry_out(*drill, &client, &fleet).await;
+                rows.push(SuiteRow { name: drill.name, how: drill.how, outcome });
+                self.write_page(&rows, begin)?;
             }
+        }
+        for drill in Recovery::ALL.into_iter().filter(|drill| self.wants(drill.name())) {
+            tracing::info!(drill = drill.name(), "begins");
+            let outcome = match Box::pin(drill.run()).await {
+                Ok(report) => SuiteOutcome::Restored(report),
+                Err(error) => SuiteOutcome::Broken { reason: format!("{error:#}") },
+            };
+            rows.push(SuiteRow { name: drill.name(), how: drill.how(), outcome });
+            self.write_page(&rows, begin)?;
         }
         let has_failed = if let [row] = &rows[..] {
             self.tell(row, row)?;
@@ -70,6 +78,17 @@ impl DrillArgs {
             !suite.is_passed
         };
         Ok(if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    }
+
+    fn wants(&self, drill: &str) -> bool {
+        self.names.iter().any(|name| name == drill || name == ALL)
+    }
+
+    /// Called after each drill, so that a drill that breaks the cluster does not lose the earlier results.
+    fn write_page(&self, rows: &[SuiteRow], begin: Instant) -> anyhow::Result<()> {
+        let Some(page) = &self.report else { return Ok(()) };
+        let html = Suite::new(rows.to_vec(), begin.elapsed()).page();
+        std::fs::write(page, html).with_context(|| format!("cannot write {}", page.display()))
     }
 
     async fn carry_out(&self, mut drill: Drill, client: &Client, fleet: &Fleet) -> SuiteOutcome {

@@ -1,0 +1,166 @@
+//! A temporary directory with a town's cluster, portal and backups, and the commands that run in it.
+//!
+//! Commands get none of the caller's `KVARTER_…` variables, and only paths within the directory, so they reach no other
+//! cluster.
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+
+use anyhow::{Context as _, bail, ensure};
+use kvarter_api::{Client, Profile};
+use kvarter_local::{Fleet, Signal, signal, start_logged};
+use tempfile::TempDir;
+use tokio::process::{Child, Command};
+use tokio::time::{sleep, timeout};
+
+use crate::drill::RECOVERY_MAX;
+use crate::drill::health::until;
+use crate::tool;
+
+/// The data directory of `kvarter dev`.
+pub(super) const DATA: &str = "cluster";
+/// Where `kvarter dev` has its portal's token, log and store.
+const PORTAL: &str = "cluster/dev-portal";
+pub(super) const STORE: &str = "cluster/dev-portal/photos";
+pub(super) const BACKUPS: &str = "backups";
+/// The public half of the vote escrow.
+pub(super) const ESCROW_PUBLIC: &str = "escrow.pub";
+const BACKUP_KEY: &str = "the key of backups that exist only during a drill";
+const DEV_LOG: &str = "dev.log";
+/// Short, since a restore of a small town writes its files within a second.
+const KILL_POLL_INTERVAL: Duration = Duration::from_millis(1);
+
+pub(super) struct Site {
+    /// `kvarter dev`, while it runs. Its nodes and its portal end with it.
+    dev: Option<Child>,
+    directory: TempDir,
+    program: PathBuf,
+}
+
+impl Site {
+    /// Uses the program `kvarter` beside this one, or else the one on the path.
+    pub(super) fn create() -> anyhow::Result<Self> {
+        let beside = std::env::current_exe()?.with_file_name("kvarter");
+        let program = if beside.is_file() { beside } else { PathBuf::from("kvarter") };
+        ensure!(tool::is_installed("curl"), "it needs curl, to visit the portal");
+        Ok(Self { dev: None, directory: TempDir::with_prefix("kvarter-recovery-")?, program })
+    }
+
+    /// Leaves the directory in place.
+    pub(super) fn keep(self) -> PathBuf {
+        self.directory.keep()
+    }
+
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        self.directory.path().join(name)
+    }
+
+    /// All files below a directory; none if it is missing.
+    pub(super) fn files(&self, directory: &str) -> BTreeSet<PathBuf> {
+        files_below(&self.path(directory))
+    }
+
+    pub(super) fn command(&self, arguments: &[&str]) -> Command {
+        let mut command = Command::new(&self.program);
+        for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("KVARTER_")) {
+            command.env_remove(name);
+        }
+        command.env("KVARTER_PROFILE", self.fleet().client_profile()).env("KVARTER_BACKUP_KEY", BACKUP_KEY);
+        command.args(arguments).current_dir(self.directory.path()).stdin(Stdio::null()).kill_on_drop(true);
+        command
+    }
+
+    /// Runs `kvarter` as an admin, and returns its output.
+    pub(super) async fn run(&self, arguments: &[&str]) -> anyhow::Result<String> {
+        let ran = timeout(RECOVERY_MAX, tool::run(&mut self.command(arguments))).await;
+        ran.with_context(|| format!("kvarter {} does not end", arguments.join(" ")))?
+    }
+
+    /// Runs `kvarter`, and ends it with SIGKILL as soon as `is_due`. Fails if it ends before that.
+    pub(super) async fn kill_when(&self, arguments: &[&str], is_due: impl Fn() -> bool) -> anyhow::Result<()> {
+        let mut child = start_logged(&mut self.command(arguments), &self.path("killed.log"))?;
+        let due = async {
+            while !is_due() {
+                sleep(KILL_POLL_INTERVAL).await;
+            }
+        };
+        tokio::select! {
+            ended = child.wait() => bail!("kvarter {} ended before it was killed: {}", arguments.join(" "), ended?),
+            due = timeout(RECOVERY_MAX, due) => due.context("the command writes too few files")?,
+        }
+        Ok(child.kill().await?)
+    }
+
+    /// Requests a page of the portal with these options of `curl`. Fails with a status from 400.
+    pub(super) async fn visit(&self, page: &str, options: &[&str]) -> anyhow::Result<Vec<u8>> {
+        let portal = std::fs::read_to_string(self.path(DATA).join("portal.url"))?;
+        let mut curl = Command::new("curl");
+        curl.args(["--disable", "--silent", "--show-error", "--fail", "--noproxy", "*", "--max-time", "60"]);
+        curl.args(["--output", "page"]).args(options).arg(format!("{}{page}", portal.trim()));
+        // An empty answer creates no file.
+        std::fs::write(self.path("page"), "")?;
+        tool::run(curl.current_dir(self.directory.path())).await?;
+        Ok(std::fs::read(self.path("page"))?)
+    }
+
+    pub(super) async fn connect(&self) -> anyhow::Result<Client> {
+        Ok(Profile::load(&self.fleet().client_profile())?.connect().await?)
+    }
+
+    /// Starts three nodes and the portal on whatever data there is, and waits until the portal serves.
+    pub(super) async fn start(&mut self) -> anyhow::Result<()> {
+        // The portal's token may be from a cluster that is gone. Without its profile, `dev` adds one.
+        for file in self.files(PORTAL).iter().filter(|file| file.parent() == Some(&self.path(PORTAL))) {
+            if file.extension().is_none_or(|end| end != "log") {
+                std::fs::remove_file(file)?;
+            }
+        }
+        let mut dev = self.command(&["dev", "--idle", "--data", DATA]);
+        dev.env("KVARTER_PORTAL_VOTE_ESCROW", self.path(ESCROW_PUBLIC));
+        self.dev = Some(start_logged(&mut dev, &self.path(DEV_LOG))?);
+        let started = until(RECOVERY_MAX, async || self.visit("/", &[]).await).await;
+        started.map(drop).with_context(|| format!("the town does not start: see {DEV_LOG}"))
+    }
+
+    /// Kills the nodes, and waits until `kvarter dev` has ended.
+    pub(super) async fn stop(&mut self) -> anyhow::Result<()> {
+        let Some(mut dev) = self.dev.take() else { return Ok(()) };
+        if dev.try_wait()?.is_some() {
+            bail!("`kvarter dev` has ended by itself: see {DEV_LOG}");
+        }
+        for node in self.fleet().nodes()? {
+            node.kill()?;
+        }
+        signal(dev.id().context("it was not waited for")?, Signal::TERM)?;
+        timeout(RECOVERY_MAX, dev.wait()).await.context("`kvarter dev` does not end")??;
+        Ok(())
+    }
+
+    /// Deletes the data of all nodes and the portal's store. Settings, certificates and backups stay.
+    pub(super) async fn destroy(&mut self) -> anyhow::Result<()> {
+        let nodes = self.fleet().nodes()?;
+        self.stop().await?;
+        for node in nodes {
+            std::fs::remove_dir_all(self.path(DATA).join(format!("node{}", node.id)))?;
+        }
+        Ok(std::fs::remove_dir_all(self.path(STORE))?)
+    }
+
+    fn fleet(&self) -> Fleet {
+        Fleet::at(&self.path(DATA).join(Fleet::FILE))
+    }
+}
+
+/// Leaves out what is deleted meanwhile.
+fn files_below(directory: &Path) -> BTreeSet<PathBuf> {
+    let mut files = BTreeSet::new();
+    for path in std::fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()) {
+        if path.is_dir() {
+            files.append(&mut files_below(&path));
+        } else {
+            files.insert(path);
+        }
+    }
+    files
+}
