@@ -1,6 +1,7 @@
-//! `kvarter vote`: counts a published vote again, and makes the codes for a round.
+//! `kvarter vote`: counts a published vote again, makes the codes for a round, and keeps its key in escrow.
 
 mod codes;
+mod escrow;
 
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
@@ -41,6 +42,10 @@ unit at a time until the next raise would overspend. Ties go to more votes, the 
     },
     /// Make the codes with which people vote in a round, as CSV for letters
     Codes(codes::CodesArguments),
+    /// Make the key pair with which portals seal the keys of votes for backups; needs no cluster
+    Escrow(escrow::EscrowArguments),
+    /// Write the keys of open votes back into a portal's restored store; needs no cluster
+    Unseal(escrow::UnsealArguments),
 }
 
 impl VoteArguments {
@@ -48,6 +53,8 @@ impl VoteArguments {
         match self.command {
             VoteCommand::Count { file } => count(&file, Output::new(self.json)).map(|()| ExitCode::SUCCESS),
             VoteCommand::Codes(arguments) => call::run(&self.connection, self.json, arguments),
+            VoteCommand::Escrow(arguments) => arguments.run(Output::new(self.json)),
+            VoteCommand::Unseal(arguments) => arguments.run(Output::new(self.json)),
         }
     }
 }

@@ -27,6 +27,11 @@ impl Envelopes {
         self.0.entry(voter.pseudonym).or_insert(ballot);
     }
 
+    /// The [`BallotKey::receipt`] of each voter.
+    pub fn receipts(&self, key: &BallotKey) -> impl Iterator<Item = String> {
+        self.0.keys().map(|pseudonym| key.receipt_of(*pseudonym))
+    }
+
     pub fn ballots(&self) -> impl ExactSizeIterator<Item = &Ballot> {
         self.0.values()
     }
@@ -54,6 +59,15 @@ impl BallotKey {
         ticket
             .split_once('.')
             .is_some_and(|(code, _)| hashed(&self.with_signature(code)).as_ref() == hashed(ticket).as_ref())
+    }
+
+    /// Stands for the fact that this voter has voted. Without the key, it shows neither the voter nor the box.
+    pub fn receipt(&self, voter: Voter) -> String {
+        self.receipt_of(voter.pseudonym)
+    }
+
+    fn receipt_of(&self, pseudonym: [u8; PSEUDONYM_BYTES]) -> String {
+        signed(&self.secret, &format!("receipt {}", STANDARD_NO_PAD.encode(pseudonym)))
     }
 
     fn with_signature(&self, code: &str) -> String {
@@ -124,6 +138,18 @@ mod tests {
             assert_eq!(key("one").decrypt("other", &text), None);
             assert_eq!(key("one").decrypt(&name, &text), Some(envelopes));
         }
+    }
+
+    #[test]
+    fn a_receipt_depends_on_the_voter_and_the_key_but_not_on_the_ballot() {
+        let voter = Voter::of_code("1");
+        for ballot in [vec![0], vec![1, 2]] {
+            let mut envelopes = Envelopes::default();
+            envelopes.add(voter, ballot);
+            assert_eq!(envelopes.receipts(&key("one")).collect::<Vec<_>>(), [key("one").receipt(voter)]);
+        }
+        assert_ne!(key("one").receipt(voter), key("other").receipt(voter));
+        assert_ne!(key("one").receipt(voter), key("one").receipt(Voter::of_code("2")));
     }
 
     #[test]

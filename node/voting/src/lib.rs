@@ -1,14 +1,17 @@
-//! Votes on citizens' ideas, without I/O: the count by Equal Shares, Pabulib's files, voters' codes and encrypted ballots.
+//! Votes on citizens' ideas, without I/O: the count by Equal Shares, Pabulib's files, voters' codes, encrypted ballots,
+//! and the escrow of their keys.
 //!
 //! Start at [`Election::count`]. The portal's module `voting` stores the ballots.
 
 mod envelopes;
 mod equal_shares;
+mod escrow;
 pub mod pabulib;
 mod voter;
 
 pub use envelopes::{BallotKey, Envelopes};
 pub use equal_shares::{Outcome, Tally, Verdict};
+pub use escrow::{Escrow, EscrowError, EscrowSecret};
 pub use voter::{BOX_KIND, CodeKey, Roll, VOTERS_MAX, Voter};
 
 /// The indexes of the projects that a voter approves, ascending.
