@@ -56,6 +56,11 @@ attributes:
     title: {en: Overdue answers, da: Forsinkede svar}
     type: integer
     minimum: 0
+  - number: 19
+    name: roundsWithoutKey
+    title: {en: Rounds without their key, da: Runder uden deres nøgle}
+    type: integer
+    minimum: 0
   - number: 20
     name: supportNeeded
     title: {en: Supporters needed, da: Nødvendige støtter}
@@ -93,8 +98,10 @@ safe_state:
   answerDays: 30
 alarms:
   - 'overdue medium: overdueAnswers > 0'
+  - 'key_missing high: roundsWithoutKey > 0'
 alarm_titles:
   overdue: {en: The answer to a citizen's idea is overdue, da: Svaret på et borgerforslag er forsinket}
+  key_missing: {en: The key of a vote is missing; run kvarter vote unseal, da: Nøglen til en afstemning mangler; kør kvarter vote unseal}
 texts:
   not_automatic:
     en: moves no idea on and opens no round until its `mode` is `automatic`

@@ -75,6 +75,7 @@ impl Service for Ideas {
         }
         self.report_metrics(scope, &all);
         rounds::report_last(scope);
+        rounds::report_missing_keys(scope);
         self.listed.0 = all.len();
     }
 

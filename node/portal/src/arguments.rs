@@ -4,8 +4,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use anyhow::Context as _;
 use ipnet::IpNet;
-use kvarter_connectors::ConnectionArguments;
+use kvarter_connectors::{ConnectionArguments, text_file};
+use kvarter_voting::Escrow;
 use url::Url;
 
 use crate::Language;
@@ -29,7 +31,7 @@ The file of --mail:
   from = \"The town <tip@town.example>\"
 
 The portal stores only photos, and the keys and results of votes; all else is in the cluster. \
-Several portals can serve a town if they share --photos.";
+Several portals can serve a town if they share --photos. A store belongs to one town.";
 
 /// Serve the public: citizens' reports, Open311, departures, parking, and the pages of drivers and crews
 #[derive(Debug, clap::Args)]
@@ -49,6 +51,9 @@ pub struct PortalArguments {
     /// Take reports without photos
     #[arg(long, env = "KVARTER_PORTAL_NO_PHOTOS")]
     pub(crate) no_photos: bool,
+    /// Public key from `kvarter vote escrow`, or a file with it. Without it, no backup has the keys of open votes
+    #[arg(long, value_name = "PUBLIC_KEY_OR_FILE", env = "KVARTER_PORTAL_VOTE_ESCROW")]
+    vote_escrow: Option<String>,
     /// TOML file with a `[mail_server]`, as for `alarm notify`. Without it, citizens get only their link
     #[arg(long, value_name = "FILE", env = "KVARTER_PORTAL_MAIL")]
     pub(crate) mail: Option<PathBuf>,
@@ -112,6 +117,13 @@ impl PortalArguments {
         // A thread may still wait for standard input.
         runtime.shutdown_background();
         ended.map(|()| ExitCode::SUCCESS)
+    }
+
+    /// No error repeats the value, which may be the private key.
+    pub(crate) fn escrow(&self) -> anyhow::Result<Option<Escrow>> {
+        let Some(given) = self.vote_escrow.as_deref().filter(|given| !given.is_empty()) else { return Ok(None) };
+        let text = if Escrow::looks_like_key(given) { Ok(given.to_owned()) } else { text_file::read(given.as_ref()) };
+        text.and_then(|text| Ok(Some(text.parse()?))).context("--vote-escrow")
     }
 }
 

@@ -9,7 +9,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvarter_api::v1::{DesiredValue, Device, ErrorReason, Kind, PatchDesiredRequest, Priority, Twin, Value};
+use kvarter_api::v1::{
+    Caller, ClusterStatus, DesiredValue, Device, ErrorReason, Kind, PatchDesiredRequest, Priority, Twin, Value,
+};
 use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
 use kvarter_connectors::guard::RateLimit;
 use parking_lot::Mutex;
@@ -97,8 +99,8 @@ impl City {
     }
 
     /// Unlike [`Self::all`], it does not wait for the portal's latest writes.
-    pub(crate) async fn count<T: Listed>(&self) -> Result<usize, Problem> {
-        Ok(self.list_after::<T>(0).await?.len())
+    pub(crate) async fn count<T: Listed>(&self, counts: impl Fn(&T) -> bool) -> Result<usize, Problem> {
+        Ok(self.list_after::<T>(0).await?.iter().filter(|one| counts(one)).count())
     }
 
     async fn list_after<T: Listed>(&self, writes: u64) -> Result<Snapshot<Vec<T>>, Problem> {
@@ -127,6 +129,16 @@ impl City {
     /// Never from the copy, and without a budget: not for visitors' requests.
     pub(crate) async fn current_all<T: Listed>(&self) -> Result<Vec<T>, Problem> {
         Ok(Arc::clone(&self.calls).list().await?.value)
+    }
+
+    /// Never from the copy, and without a budget.
+    pub(crate) async fn status(&self) -> Result<ClusterStatus, Problem> {
+        self.calls.observe(self.calls.client.cluster_status()).await
+    }
+
+    /// The portal's own rights. Never from the copy, and without a budget.
+    pub(crate) async fn caller(&self) -> Result<Caller, Problem> {
+        self.calls.observe(self.calls.client.caller()).await
     }
 
     fn cached_twin(&self, name: &DeviceName) -> CachedTwin {
@@ -198,7 +210,8 @@ impl City {
 }
 
 fn patch_request<'a>(values: impl IntoIterator<Item = (&'a str, Value)>, if_version: u64) -> PatchDesiredRequest {
-    let mut request = PatchDesiredRequest { if_version, priority: Priority::Operator.into(), ..Default::default() };
+    let priority = Priority::Operator.into();
+    let mut request = PatchDesiredRequest { if_version, priority, as_portal: true, ..Default::default() };
     for (attribute, value) in values {
         let attribute = attribute.to_owned();
         match value.kind {

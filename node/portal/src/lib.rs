@@ -31,6 +31,8 @@ mod reports;
 mod search;
 mod secret;
 mod server;
+mod store;
+mod town;
 mod visit;
 mod voting;
 mod warnings;

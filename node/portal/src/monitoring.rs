@@ -6,7 +6,7 @@ use std::future::{pending, ready};
 use axum::response::{IntoResponse as _, Response};
 use http::StatusCode;
 use kvarter_connectors::http_server;
-use prometheus::{IntCounterVec, Opts, Registry, TextEncoder};
+use prometheus::{IntCounterVec, IntGauge, Opts, Registry, TextEncoder};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
@@ -22,6 +22,7 @@ pub(crate) struct Metrics {
     pub(crate) refusals: IntCounterVec,
     pub(crate) calls: IntCounterVec,
     pub(crate) mails: IntCounterVec,
+    pub(crate) orphaned_photos: IntGauge,
 }
 
 impl Metrics {
@@ -33,7 +34,11 @@ impl Metrics {
             registry.register(Box::new(counter.clone())).expect("it is registered once");
             counter
         };
+        let orphaned_photos = IntGauge::new("kvarter_portal_orphaned_photos", "Stored photos that no report names.");
+        let orphaned_photos = orphaned_photos.expect("its name is valid");
+        registry.register(Box::new(orphaned_photos.clone())).expect("it is registered once");
         Self {
+            orphaned_photos,
             responses: counter("responses", "status", "Responses to the public."),
             refusals: counter("refusals", "limit", "What was refused because of a limit."),
             calls: counter("cluster_calls", "outcome", "Calls to the cluster."),

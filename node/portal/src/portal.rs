@@ -20,10 +20,13 @@ use crate::limits::Limits;
 use crate::map::Streets;
 use crate::monitoring::{self, Metrics};
 use crate::reports::mailer;
-use crate::reports::photos::{self, Photos};
-use crate::voting::closing;
+use crate::reports::photos::{Photos, sweep};
+use crate::reports::record::Report;
+use crate::store::Store;
+use crate::town::{self, Town};
 use crate::voting::vault::Vault;
-use crate::{PortalArguments, server};
+use crate::voting::{closing, custody};
+use crate::{Listed as _, PortalArguments, server};
 
 const ROLE: &str = "portal";
 
@@ -36,6 +39,8 @@ pub(crate) struct Portal {
     pub(crate) metrics: Metrics,
     /// The content of `--map`.
     pub(crate) streets: Option<Streets>,
+    pub(crate) town: Town,
+    pub(crate) store: Arc<Store>,
     pub(crate) photos: Option<Photos>,
     pub(crate) vault: Vault,
     pub(crate) identity_provider: Option<kvarter_page::Provider>,
@@ -65,7 +70,9 @@ pub(crate) async fn run(settings: PortalArguments) -> anyhow::Result<()> {
         .map(|file| Tokens::parse(&text_file::read(file)?))
         .transpose()
         .context("--api-keys")?;
-    let photos = open_photos(&settings)?;
+    let escrow = settings.escrow()?;
+    let store = Arc::new(open_store(&settings)?);
+    let takes_photos = store.is_open() && !settings.no_photos;
     let identity_provider = settings.login.provider()?;
     let listener = bind(settings.listen).await?;
     let admin_listener = match settings.admin_listen {
@@ -78,23 +85,28 @@ pub(crate) async fn run(settings: PortalArguments) -> anyhow::Result<()> {
         log(format_args!("warning: links will begin with {local_url}, which nobody can open: set --public-url"));
     }
     let client = connect(&settings).await?;
-    let zone = client.cluster_status().await?.time_zone;
+    let status = client.cluster_status().await?;
+    client.keep_to_town(status.town_id());
+    let zone = &status.time_zone;
     let metrics = Metrics::new();
     let portal = Arc::new(Portal {
         city: City::new(client.clone(), metrics.clone()),
         editions: Editions::default(),
-        zone: if zone.is_empty() { TimeZone::UTC } else { TimeZone::get(&zone)? },
+        zone: if zone.is_empty() { TimeZone::UTC } else { TimeZone::get(zone)? },
         limits: Limits::new(&settings, &metrics),
         origin: settings.public_url.clone().unwrap_or_else(|| local_url.clone()),
         metrics,
         streets,
-        photos,
-        vault: Vault::below(&settings.photos),
+        town: Town::new(status.town_id()),
+        photos: takes_photos.then(|| Photos::new(Arc::clone(&store))),
+        vault: Vault::new(Arc::clone(&store), escrow),
+        store,
         identity_provider,
         mail,
         api_keys,
         settings,
     });
+    town::claim_store(&portal).await?;
     let signal = stop_signal().context("cannot install signal handlers")?;
     let stop = async {
         tokio::select! {
@@ -107,22 +119,23 @@ pub(crate) async fn run(settings: PortalArguments) -> anyhow::Result<()> {
         () = server::serve(Arc::clone(&portal), listener, tls, stop) => Ok(()),
         never = monitoring::serve(admin_listener, &portal.metrics) => match never {},
         never = mailer::run(&portal) => match never {},
-        never = closing::run(&portal) => match never {},
-        never = photos::sweep_hourly(&portal) => match never {},
+        never = town::watch(&portal) => match never {},
+        never = town::heed_refusals(&portal, &client) => match never {},
+        never = Box::pin(custody::run(&portal)) => match never {},
+        never = Box::pin(closing::run(&portal)) => match never {},
+        never = Box::pin(sweep::run(&portal)) => match never {},
         never = portal.settings.connection.follow_certificate(&client) => match never {},
     }
 }
 
-fn open_photos(settings: &PortalArguments) -> anyhow::Result<Option<Photos>> {
-    if settings.no_photos {
-        return Ok(None);
-    }
-    match Photos::open(&settings.photos).with_context(|| format!("--photos {} cannot be used", settings.photos)) {
-        Err(error) if settings.photos == DEFAULT_PHOTOS => {
-            log(format_args!("warning: reports can have no photos: {error:#}"));
-            Ok(None)
+/// A portal that was not asked to store photos also runs on a disk that it cannot write.
+fn open_store(settings: &PortalArguments) -> anyhow::Result<Store> {
+    match Store::open(&settings.photos).with_context(|| format!("--photos {} cannot be used", settings.photos)) {
+        Err(error) if settings.no_photos || settings.photos == DEFAULT_PHOTOS => {
+            log(format_args!("warning: reports can have no photos, and nobody can vote: {error:#}"));
+            Ok(Store::absent(&settings.photos))
         }
-        opened => opened.map(Some),
+        opened => opened,
     }
 }
 
@@ -135,9 +148,14 @@ async fn connect(settings: &PortalArguments) -> anyhow::Result<Client> {
     let config = settings.connection.connect().await?.config().clone();
     let client = Client::connect(ClientConfig { criticality: Criticality::Low, ..config }).await?;
     let caller = client.caller().await?;
-    let subject = caller.subject;
+    let subject = &caller.subject;
     let may_serve = caller.bindings.iter().any(|binding| [ROLE, "operator", "admin"].contains(&&*binding.role));
     anyhow::ensure!(may_serve, "{subject} lacks the role `{ROLE}`: run `kvarter role grant {ROLE} {subject}`");
+    anyhow::ensure!(
+        town::sees_all(&caller, Report::KIND),
+        "the role of {subject} does not cover all reports, which are in the district `city`: \
+         run `kvarter role grant {ROLE} {subject}` without a district, kind or label"
+    );
     if caller.bindings.iter().any(|binding| binding.role != ROLE) {
         log(format_args!("warning: {subject} has more rights than a portal needs; see `kvarter portal --help`"));
     }

@@ -1,14 +1,17 @@
 //! Voting in a round of citizens' ideas. `node/docs/decisions/ballots.md` explains how ballots stay secret.
 //!
 //! A voter types a code or goes through `login`, and gets the `ballot`. `boxes` keeps it in the cluster, encrypted with
-//! a key from the `vault`. When the round is over, `closing` counts it, and `result` explains the count.
+//! a key from the `vault`, which `custody` watches. When the round is over, `closing` counts it and finds its `losses`,
+//! and `result` explains the count.
 
 mod ballot;
 mod boxes;
 pub(crate) mod closing;
+pub(crate) mod custody;
 pub(crate) mod login;
+mod losses;
 mod result;
-mod round;
+pub(crate) mod round;
 pub(crate) mod vault;
 
 use axum::Router;

@@ -92,6 +92,14 @@ fn ballot(round: Twin<'_, IdeaRound>, chosen: &[Twin<'_, Idea>]) -> Result<(Stri
     Ok((list, budget))
 }
 
+/// Such a round takes no ballots, and cannot be counted.
+pub(super) fn report_missing_keys(scope: &mut Scope<'_, Ideas>) {
+    let mut rounds = scope.twins::<IdeaRound>();
+    rounds.retain(|round| matches!(round.status(), Some(idea_round::Status::Open | idea_round::Status::Closed)));
+    rounds.retain(|round| round.key_state() == Some(idea_round::KeyState::Missing));
+    scope.report_count(ideas::ROUNDS_WITHOUT_KEY, rounds.len());
+}
+
 pub(super) fn report_last(scope: &mut Scope<'_, Ideas>) {
     let mut rounds = scope.twins::<IdeaRound>();
     rounds.retain(|round| round.status() == Some(idea_round::Status::Counted) && round.voters() > Some(0));

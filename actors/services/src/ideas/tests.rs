@@ -63,6 +63,17 @@ fn support_and_the_answer_keep_the_terms_that_were_promised() {
 }
 
 #[test]
+fn a_missing_key_counts_until_its_round_ends() {
+    let mut town = town_with_round();
+    town.set(ROUND, idea_round::KEY_STATE, idea_round::KeyState::Missing);
+    for (status, rounds) in [(idea_round::Status::Closed, 1), (idea_round::Status::Cancelled, 0)] {
+        town.set(ROUND, idea_round::STATUS, status);
+        stages_after(&mut town, 0);
+        assert_eq!(town.metric(ideas::ROUNDS_WITHOUT_KEY), Some(rounds));
+    }
+}
+
+#[test]
 fn the_result_funds_ideas_and_each_counts_once() {
     let mut town = town_with_round();
     assert_eq!(stages_after(&mut town, 0), [Status::Voting; 2]);

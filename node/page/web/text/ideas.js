@@ -9,7 +9,7 @@ export const ideas = {
     all: both("All", "Alle"),
     rounds: both("Rounds", "Runder"),
   },
-  search: both("Title or number", "Titel eller nummer"),
+  search: both("Number, title or text", "Nummer, titel eller tekst"),
   empty: both("No ideas here", "Ingen forslag her"),
   emptyHint: both("What citizens propose on the portal arrives here.", "Her lander det, borgerne foreslår på portalen."),
   tooLong: both("the text is too long; characters to remove:", "teksten er for lang; tegn der skal fjernes:"),
@@ -35,6 +35,16 @@ export const ideas = {
   doesNotFit: both("Above the budget, or another currency", "Over budgettet eller anden valuta"),
   cannotOpen: both("The ballot needs at least one idea, and each must fit the budget.", "Stemmesedlen skal have mindst ét forslag, og hvert skal kunne rummes i budgettet."),
   isOpening: both("The vote opens in a few seconds. If it does not, the system Citizens shows why.", "Afstemningen åbner om få sekunder. Ellers viser systemet Borgere hvorfor."),
+  keyState: {
+    unescrowed: both(
+      "No backup has the key of these ballots, so they are lost if the portal's store is lost. Have the portal started with --vote-escrow.",
+      "Ingen sikkerhedskopi har stemmesedlernes nøgle, så de går tabt, hvis portalens lager går tabt. Få portalen startet med --vote-escrow.",
+    ),
+    missing: both(
+      "A portal lacks the key of these ballots, so it takes and counts none. After a restore, run kvarter vote unseal. All portals must have the same --photos.",
+      "En portal mangler stemmesedlernes nøgle, så den hverken modtager eller tæller dem. Kør kvarter vote unseal efter en gendannelse. Alle portaler skal have samme --photos.",
+    ),
+  },
   won: both("Funded", "Valgt"),
   onPortal: both("See it on the portal", "Se den på portalen"),
   open: {
@@ -53,6 +63,14 @@ export const ideas = {
   cancel: {
     action: both("Call the round off", "Aflys runden"),
     question: both("Call the round off?", "Vil du aflyse runden?"),
-    consequence: both("Its votes are not counted. Its ideas can be in another round.", "Stemmerne tælles ikke. Forslagene kan komme med i en anden runde."),
+    consequence: both(
+      "Its votes are not counted, unless you ask for that within 30 days. Its ideas can be in another round.",
+      "Stemmerne tælles ikke, medmindre du beder om det inden 30 dage. Forslagene kan komme med i en anden runde.",
+    ),
+  },
+  countCancelled: {
+    action: both("Count it after all", "Tæl den op alligevel"),
+    question: both("Count the cancelled round?", "Vil du tælle den aflyste runde op?"),
+    consequence: both("The portal publishes the result of the votes that were cast, and the winners are funded.", "Portalen offentliggør resultatet af de afgivne stemmer, og vinderne får pengene."),
   },
 };

@@ -20,7 +20,7 @@ use super::catalog::Catalog;
 use super::followers::{self, Consent, Follower};
 use super::record::{self, Report};
 use crate::monitoring::count_outcome;
-use crate::{Listed as _, Portal, Problem, say};
+use crate::{Listed as _, Portal, Problem, say, town};
 
 const ROUND_PAUSE: Duration = Duration::from_secs(3);
 /// Without a mail server, there are only addresses from earlier runs to erase.
@@ -112,6 +112,9 @@ async fn round(portal: &Portal) -> Result<(), Problem> {
         let Some(twin) = portal.city.current_twin(&followers::name_of(&follower.id)?).await? else { continue };
         if Follower::of(&twin).as_ref() != Some(follower) {
             continue;
+        }
+        if town::ask(portal).await?.unconfirmed_restore().is_some_and(|restore| restore.holds_orders) {
+            return Ok(());
         }
         match task {
             Task::AskToConfirm(report) | Task::SendUpdates(report) => send(portal, &twin, follower, report).await?,

@@ -6,6 +6,7 @@ use kvarter_voting::{BOX_KIND, Ballot, BallotKey, Envelopes, Voter};
 use ring::rand::{SystemRandom, generate};
 
 use super::round::{Round, Stage};
+use super::{custody, losses};
 use crate::reports::record::{in_city, with_texts};
 use crate::{Content as _, Portal, Problem};
 
@@ -55,7 +56,7 @@ pub(super) async fn vote(
             return Ok(Standing::UnknownCode);
         }
         if !has_key {
-            vault.with_key(city, &round).await?;
+            custody::with_key(portal, &round).await?;
             continue;
         }
         let key = vault.key(&round).await?;
@@ -63,10 +64,15 @@ pub(super) async fn vote(
             city.register(with_texts(&name, BOX_KIND, &[("round", &round.twin.name())])).await?;
             continue;
         };
+        let received = async || {
+            // The ballot counts also without the note.
+            let _logged = losses::note_ballot(&portal.store, &round, &key.receipt(voter)).await;
+            Standing::Received
+        };
         let mut envelopes = open(portal, &key, &twin)?;
         match (envelopes.ballot_of(voter), ballot) {
             // The client repeats a write whose answer was lost, and then gets a conflict with itself.
-            (Some(stored), Some(ballot)) if has_written && stored == ballot => return Ok(Standing::Received),
+            (Some(stored), Some(ballot)) if has_written && stored == ballot => return Ok(received().await),
             (Some(_), _) => return Ok(Standing::VotedBefore),
             _ if !is_open => return Ok(Standing::Closed),
             (None, None) => return Ok(Standing::MayVote),
@@ -79,12 +85,10 @@ pub(super) async fn vote(
         };
         let count = envelopes.ballots().len() as i64;
         has_written = true;
-        if city.patch_unchanged(&twin, [("envelopes", encrypted.into()), ("ballots", count.into())]).await? {
-            if count == 1 {
-                // The ballot counts also without the note.
-                let _logged = vault.note_box(round.fingerprint(), &twin.name()).await;
-            }
-            return Ok(Standing::Received);
+        // The count finds boxes by `round`, and staff may have registered this one with another.
+        let values = [("envelopes", encrypted.into()), ("ballots", count.into()), ("round", round.twin.name().into())];
+        if city.patch_unchanged(&twin, values).await? {
+            return Ok(received().await);
         }
     }
     Err(Problem::Unavailable)

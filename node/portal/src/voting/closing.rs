@@ -1,21 +1,26 @@
 //! Ends rounds: seals, counts, publishes, and then destroys what could link a ballot to its voter.
 //!
-//! Each step can be repeated, so any portal continues after a crash, and several can work at once.
+//! Each step can be repeated, so any portal continues after a crash, and several can work at once. Each step first asks
+//! the cluster whether a restore waits for its confirmation.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::time::Duration;
 
 use futures::future::try_join_all;
 use jiff::Timestamp;
-use kvarter_api::v1::{Twin, Value};
+use jiff::tz::TimeZone;
+use kvarter_api::v1::{ClusterStatus, Twin, Value};
+use kvarter_connectors::log;
+use kvarter_conventions::portal_store::{VOTE_BALLOTS, VOTE_KEY, VOTE_OUTCOME, VOTE_SEALED_KEY};
 use kvarter_voting::{BOX_KIND, Election, Outcome, pabulib};
 use tokio::time::sleep;
 
-use super::boxes;
+use super::losses::Losses;
 use super::round::{Round, Stage};
-use super::vault::{BALLOTS, KEY, LOST, OUTCOME};
-use crate::{Content as _, Listed, Portal, Problem};
+use super::vault::Count;
+use super::{boxes, custody};
+use crate::{Content as _, Language, Listed, Portal, Problem, town};
 
 const POLL_PAUSE: Duration = Duration::from_secs(3);
 /// With the pause, this leaves half of the portal's writes to its visitors.
@@ -34,37 +39,59 @@ impl Listed for BallotBox {
 }
 
 pub(crate) async fn run(portal: &Portal) -> Infallible {
-    let mut finished = BTreeSet::new();
+    let mut handled = BTreeMap::new();
     loop {
         sleep(POLL_PAUSE).await;
         // Failures are logged, and the next poll tries again.
         let Ok(rounds) = portal.city.all::<Round>().await else { continue };
+        if rounds.is_empty() {
+            continue;
+        }
+        let Ok(status) = town::ask(portal).await else { continue };
         for round in rounds.iter() {
-            let state = (round.id.clone(), round.twin.version);
-            let is_over = !matches!(round.stage(Timestamp::now()), Stage::Planned | Stage::Open);
-            let was_used = round.has_ballot() || round.code_key().is_some();
-            if is_over && was_used && !finished.contains(&state) && Box::pin(finish(portal, round)).await.is_ok() {
-                finished.insert(state);
+            let now = Timestamp::now();
+            // Versions repeat after a restore, which makes a new cluster.
+            let state = (status.cluster.clone(), round.twin.version, round.stage(now), round.is_abandoned(now));
+            if handled.get(&round.id) != Some(&state) && Box::pin(finish(portal, round)).await.is_ok() {
+                handled.insert(round.id.clone(), state);
             }
         }
     }
 }
 
+/// Does what the round's stage calls for.
 async fn finish(portal: &Portal, round: &Round) -> Result<(), Problem> {
     let city = &portal.city;
-    let round = portal.vault.with_key(city, round).await?;
     loop {
+        let status = may_go_on(portal).await?;
         let round = round.current(city).await?;
         let now = Timestamp::now();
         let changes = match round.stage(now) {
-            Stage::Planned | Stage::Open => return Ok(()),
-            _ if !round.is_sealed() => vec![("sealedAt", now.as_second().into())],
-            Stage::Counting => result(&round, &count(portal, &round).await?),
-            Stage::Counted | Stage::Cancelled => return destroy_secrets(portal, &round).await,
+            Stage::Planned => return Ok(()),
+            Stage::Open if !portal.vault.is_final(&round).await? => return Ok(()),
+            Stage::Cancelled if round.twin.value("cancelledAt").is_none() => {
+                vec![("cancelledAt", now.as_second().into())]
+            }
+            Stage::Cancelled if round.is_abandoned(now) => return destroy_secrets(portal, &round).await,
+            Stage::Cancelled => return Ok(()),
+            Stage::Counted => return end_counted(portal, &round, &status).await,
+            Stage::Open | Stage::Counting if round.fingerprint().is_empty() => {
+                custody::with_key(portal, &round).await?;
+                continue;
+            }
+            Stage::Open | Stage::Counting if !round.is_sealed() => vec![("sealedAt", now.as_second().into())],
+            Stage::Open | Stage::Counting if portal.vault.is_final(&round).await? => {
+                result(&round, &keep_published(portal, &round, &status).await?)
+            }
+            Stage::Open | Stage::Counting => result(&round, &count(portal, &round, &status).await?),
         };
         city.patch_unchanged(&round.twin, changes).await?;
         sleep(WRITE_PAUSE).await;
     }
+}
+
+async fn may_go_on(portal: &Portal) -> Result<ClusterStatus, Problem> {
+    town::may_destroy(portal, BOX_KIND).await
 }
 
 fn result(round: &Round, outcome: &Outcome) -> Vec<(&'static str, Value)> {
@@ -76,11 +103,6 @@ fn result(round: &Round, outcome: &Outcome) -> Vec<(&'static str, Value)> {
         ("voters", (outcome.voters as i64).into()),
         ("satisfiedVoters", (outcome.satisfied_voters as i64).into()),
     ]
-}
-
-pub(super) async fn stored_outcome(portal: &Portal, round: &Round) -> Result<Option<Outcome>, Problem> {
-    let Some(text) = portal.vault.read(round, OUTCOME).await? else { return Ok(None) };
-    serde_json::from_str(&text).map_err(|_damaged| portal.vault.missing(round, OUTCOME))
 }
 
 async fn boxes_of(portal: &Portal, round: &Round) -> Result<Vec<Twin>, Problem> {
@@ -100,62 +122,89 @@ async fn seal_boxes(portal: &Portal, round: &Round) -> Result<Vec<Twin>, Problem
     if twins.iter().any(boxes::is_open) { Err(Problem::Busy) } else { Ok(twins) }
 }
 
-/// Says so if boxes were retired or lost in a restore. The count goes on, since nothing would bring them back.
-async fn record_loss(portal: &Portal, round: &Round, twins: &[Twin]) -> Result<Option<String>, Problem> {
-    let filled: Vec<_> = twins.iter().filter(|twin| !twin.text("envelopes").is_empty()).map(Twin::name).collect();
-    let lost = portal.vault.lost_boxes(round.fingerprint(), &filled).await?;
-    if lost == 0 {
-        return Ok(None);
-    }
-    portal.vault.write(round.fingerprint(), LOST, lost.to_string()).await?;
-    let text = format!("ballot boxes that were lost before the count: {lost}");
-    kvarter_connectors::log(format_args!("warning: the round `{}`: {text}", round.id));
-    Ok(Some(text))
-}
-
-/// Stores the ballots and the outcome, unless that is done.
-async fn count(portal: &Portal, round: &Round) -> Result<Outcome, Problem> {
-    if let Some(outcome) = stored_outcome(portal, round).await? {
-        return Ok(outcome);
-    }
-    let key = portal.vault.key(round).await?;
+/// Counts the boxes that this cluster has. It replaces a stored count, which may be of another timeline.
+async fn count(portal: &Portal, round: &Round, status: &ClusterStatus) -> Result<Outcome, Problem> {
+    let vault = &portal.vault;
+    let key = vault.key(round).await?;
     let mut election = Election { budget: round.budget, projects: round.projects.clone(), ballots: Vec::new() };
+    let mut receipts = BTreeSet::new();
     let twins = seal_boxes(portal, round).await?;
     for twin in &twins {
-        election.ballots.extend(boxes::open(portal, &key, twin)?.ballots().cloned());
+        let envelopes = boxes::open(portal, &key, twin)?;
+        election.ballots.extend(envelopes.ballots().cloned());
+        receipts.extend(envelopes.receipts(&key));
     }
-    let loss = record_loss(portal, round, &twins).await?;
+    let filled: Vec<_> = twins.iter().filter(|twin| !twin.text("envelopes").is_empty()).map(Twin::name).collect();
+    // The count goes on after a loss, since nothing would bring those ballots back.
+    let losses = Losses::find(&portal.store, round, &receipts, &filled, &status.restores).await?;
+    let comment = losses.in_words(Language::En, &TimeZone::UTC).join(" ");
     let own = round.clone();
     let counted = tokio::task::spawn_blocking(move || {
         let outcome = election.count();
         let mut about =
             vec![("description", &*own.title), ("instance", &own.id), ("currency", own.twin.text("currency"))];
-        about.extend(loss.as_deref().map(|text| ("comment", text)));
+        if !comment.is_empty() {
+            about.push(("comment", &comment));
+        }
         (pabulib::write(&election, &outcome, &about), outcome)
     });
-    let (file, outcome) = counted.await.map_err(|error| portal.vault.failure(error))?;
-    let json = serde_json::to_string(&outcome).expect("it has only numbers and lists");
-    portal.vault.write(round.fingerprint(), BALLOTS, file).await?;
-    portal.vault.write(round.fingerprint(), OUTCOME, json).await?;
-    Ok(outcome)
+    let (file, outcome) = counted.await.map_err(|error| vault.failure(error))?;
+    may_go_on(portal).await?;
+    if vault.read(round, VOTE_BALLOTS).await?.is_some_and(|earlier| earlier != file) {
+        log(format_args!("warning: the round `{}` is counted again: its stored count had other ballots", round.id));
+    }
+    vault.write(round, VOTE_BALLOTS, file).await?;
+    publish(portal, round, Count { outcome, losses }).await
 }
 
-/// The key goes last: while it exists, there is work left.
+/// For a round that a restore has taken back to a time before its count, when its key is already destroyed.
+async fn keep_published(portal: &Portal, round: &Round, status: &ClusterStatus) -> Result<Outcome, Problem> {
+    let count = portal.vault.count(round).await?;
+    let mut count = count.ok_or_else(|| portal.vault.missing(round, VOTE_OUTCOME))?;
+    // Another portal may have ended the round just now.
+    let is_counted = round.current(&portal.city).await?.stage(Timestamp::now()) == Stage::Counted;
+    if is_counted || status.restores.is_empty() {
+        return Ok(count.outcome);
+    }
+    count.losses.predates_restore = true;
+    publish(portal, round, count).await
+}
+
+async fn publish(portal: &Portal, round: &Round, count: Count) -> Result<Outcome, Problem> {
+    let json = serde_json::to_string(&count).expect("it has only numbers and lists");
+    portal.vault.write(round, VOTE_OUTCOME, json).await?;
+    for sentence in count.losses.in_words(Language::En, &TimeZone::UTC) {
+        log(format_args!("warning: the round `{}`: {sentence}", round.id));
+    }
+    Ok(count.outcome)
+}
+
+/// Nothing is destroyed before the result is in the store.
+async fn end_counted(portal: &Portal, round: &Round, status: &ClusterStatus) -> Result<(), Problem> {
+    let vault = &portal.vault;
+    if !vault.has(round, VOTE_OUTCOME).await? {
+        if !vault.has(round, VOTE_KEY).await? && !vault.has(round, VOTE_SEALED_KEY).await? {
+            return Ok(());
+        }
+        // The store is older than the cluster, or staff wrote the result by hand under an earlier release.
+        count(portal, round, status).await?;
+    }
+    destroy_secrets(portal, round).await
+}
+
 async fn destroy_secrets(portal: &Portal, round: &Round) -> Result<(), Problem> {
-    if portal.vault.read(round, KEY).await?.is_none() {
-        return Ok(());
-    }
-    if round.stage(Timestamp::now()) == Stage::Counted {
-        // Staff can write a result by hand. The ballots are published all the same.
-        count(portal, round).await?;
-    }
     let mut filled = boxes_of(portal, round).await?;
     filled.retain(|twin| twin.text("status") != "emptied");
     let emptied = [("status", "emptied".into()), ("envelopes", Value::default()), ("roll", Value::default())];
     for twins in filled.chunks(WRITES_AT_ONCE) {
+        may_go_on(portal).await?;
         try_join_all(twins.iter().map(|twin| portal.city.patch(twin, emptied.clone()))).await?;
         sleep(WRITE_PAUSE).await;
     }
-    portal.city.patch(&round.twin, [("codeKey", Value::default())]).await?;
-    portal.vault.delete_key(round.fingerprint()).await
+    if round.code_key().is_some() {
+        may_go_on(portal).await?;
+        portal.city.patch(&round.twin, [("codeKey", Value::default())]).await?;
+    }
+    may_go_on(portal).await?;
+    portal.vault.destroy_key(round).await
 }

@@ -132,7 +132,7 @@ pub(super) async fn finish(mut visit: Visit, headers: HeaderMap) -> Answer {
 
 async fn admit(visit: &Visit, round: &Round, person: &str) -> Answer {
     // A round with a key gets no first codes, so its kind of roll is final from here on.
-    let round = visit.portal.vault.with_key(visit.city(), round).await?;
+    let round = super::custody::with_key(&visit.portal, round).await?;
     let code = match round.code_key() {
         Some(key) if key.roll() == Roll::Named => key.code(person),
         _ => visit.portal.vault.key(&round).await?.ticket(person),

@@ -2,12 +2,12 @@
 
 use axum::extract::Path;
 use axum::response::IntoResponse as _;
+use kvarter_conventions::portal_store::{VOTE_BALLOTS, VOTE_OUTCOME};
 use kvarter_voting::{Outcome, Project, Tally, Verdict};
 use maud::{Markup, html};
 
+use super::frame;
 use super::round::{Round, Stage};
-use super::vault::{BALLOTS, LOST, OUTCOME};
-use super::{closing, frame};
 use crate::{Answer, Problem, Visit, download, say};
 
 /// A smaller difference is rounding.
@@ -19,7 +19,7 @@ pub(super) async fn ballots(visit: Visit, Path(id): Path<String>) -> Answer {
         return Err(Problem::NotFound);
     }
     visit.portal.limits.searches.admit(visit.client)?;
-    let file = download("text/plain; charset=utf-8", visit.portal.vault.stream(&round, BALLOTS).await?);
+    let file = download("text/plain; charset=utf-8", visit.portal.vault.stream(&round, VOTE_BALLOTS).await?);
     Ok(([("access-control-allow-origin", "*")], file).into_response())
 }
 
@@ -27,17 +27,13 @@ pub(super) async fn page(visit: Visit, Path(id): Path<String>) -> Answer {
     let round = Round::find(visit.city(), &id).await?;
     let text = match round.stage(visit.now) {
         Stage::Counted => {
-            let outcome = closing::stored_outcome(&visit.portal, &round).await?;
-            let outcome = outcome.filter(|outcome| outcome.tallies.len() == round.projects.len());
-            let outcome = outcome.ok_or_else(|| visit.portal.vault.missing(&round, OUTCOME))?;
-            let lost = visit.portal.vault.read(&round, LOST).await?;
+            let count = visit.portal.vault.count(&round).await?;
+            let count = count.filter(|count| count.outcome.tallies.len() == round.projects.len());
+            let count = count.ok_or_else(|| visit.portal.vault.missing(&round, VOTE_OUTCOME))?;
+            let notices = count.losses.in_words(visit.language, &visit.portal.zone);
             return Ok(frame(&visit, &round).render(html! {
-                @if let Some(lost) = lost {
-                    p.notice.alarm { (say!(visit,
-                        "Some votes are not in this result. Ballot boxes that were lost before the count: {lost}.",
-                        "Nogle stemmer er ikke med i resultatet. Stemmeurner, der gik tabt før optællingen: {lost}.")) }
-                }
-                (explanation(&visit, &round, &outcome))
+                @for notice in notices { p.notice.alarm { (notice) } }
+                (explanation(&visit, &round, &count.outcome))
             }));
         }
         Stage::Cancelled => visit.pick("The town has cancelled this vote.", "Kommunen har aflyst afstemningen."),

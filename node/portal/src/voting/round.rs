@@ -1,8 +1,9 @@
 //! A round as voters see it: its ballot, which the service `ideas` fixes at the opening, and its stage.
 
+use std::ops::Range;
 use std::time::Duration;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Twin, Value};
 use kvarter_voting::{CodeKey, Project};
 
@@ -12,9 +13,11 @@ use crate::{Content as _, Listed, Problem, Visit, say};
 
 /// Smaller amounts are shown with their hundredths.
 const WHOLE_FROM: f64 = 100.0;
+/// The 30 days in which the cluster lets staff close a cancelled round, and an hour for clocks that differ.
+const CANCELLED_KEPT: SignedDuration = SignedDuration::from_hours(30 * 24 + 1);
 
 #[derive(Clone)]
-pub(super) struct Round {
+pub(crate) struct Round {
     pub(super) id: String,
     pub(super) title: String,
     pub(super) budget: f64,
@@ -85,12 +88,24 @@ impl Round {
     }
 
     /// Of the key of its ballots; empty until a portal has made that.
-    pub(super) fn fingerprint(&self) -> &str {
+    pub(crate) fn fingerprint(&self) -> &str {
         self.twin.text("ballotKey")
     }
 
     pub(super) fn is_sealed(&self) -> bool {
         self.twin.value("sealedAt").is_some()
+    }
+
+    /// Whether it was cancelled so long ago that it can no longer be counted.
+    pub(super) fn is_abandoned(&self, now: Timestamp) -> bool {
+        let is_old = |cancelled_at| now.duration_since(cancelled_at) > CANCELLED_KEPT;
+        self.stage(now) == Stage::Cancelled && self.twin.time("cancelledAt").is_some_and(is_old)
+    }
+
+    /// When it began and ceased to take ballots.
+    pub(super) fn open_time(&self) -> Range<Timestamp> {
+        let ends = ["closesAt", "sealedAt", "cancelledAt"].into_iter().filter_map(|end| self.twin.time(end));
+        self.twin.observed_at("ballot").unwrap_or_else(|| self.registered_at())..ends.min().unwrap_or(Timestamp::MAX)
     }
 
     /// A sealed round never opens again, whatever status it is given.
@@ -126,5 +141,28 @@ impl Round {
             text.insert(end, visit.pick(',', '.'));
         }
         format!("{text}\u{a0}{}", self.twin.text("currency")).trim_end().to_owned()
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+    use crate::reports::record::with_texts;
+
+    /// With `times` in seconds.
+    pub(in crate::voting) fn round(texts: &[(&str, &str)], times: &[(&str, i64)]) -> Round {
+        let mut record = with_texts(&in_city("round-parks").unwrap(), Round::KIND, texts);
+        record.properties.extend(times.iter().map(|(attribute, time)| ((*attribute).to_owned(), (*time).into())));
+        Round::of(&Twin { device: Some(record), ..Twin::default() }).unwrap()
+    }
+
+    #[test]
+    fn a_round_is_abandoned_only_30_days_after_a_cancellation_that_still_holds() {
+        let day = |number: i64| Timestamp::from_second(number * 86_400).unwrap();
+        let cancelled = [("cancelledAt", day(1).as_second())];
+        assert!(!round(&[("status", "cancelled")], &cancelled).is_abandoned(day(31)));
+        assert!(round(&[("status", "cancelled")], &cancelled).is_abandoned(day(32)));
+        assert!(!round(&[("status", "closed")], &cancelled).is_abandoned(day(32)));
+        assert!(!round(&[("status", "cancelled")], &[]).is_abandoned(day(32)));
     }
 }

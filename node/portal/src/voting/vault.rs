@@ -1,42 +1,41 @@
-//! The files of rounds, in `votes` below `--photos`: the key until the count, and then the ballots and the outcome.
+//! The files of a round in the store: its key and the sealed copy until the count, and then the ballots and the outcome.
 //!
 //! They are named by the key's fingerprint, which the round has. So a portal with another store finds none, and refuses.
 
-use std::collections::BTreeSet;
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt as _;
-use std::time::Duration;
+use std::sync::Arc;
 
 use axum::body::Body;
-use kvarter_voting::BallotKey;
-use object_store::path::Path;
-use object_store::{ObjectStore, ObjectStoreExt as _};
-use tokio::sync::OnceCell;
-use tokio::time::timeout;
+use kvarter_conventions::portal_store::{self, VOTE_KEY, VOTE_OUTCOME, VOTE_SEALED_KEY};
+use kvarter_voting::{BallotKey, Escrow, Outcome};
+use serde::{Deserialize, Serialize};
 
+use super::losses::Losses;
 use super::round::Round;
-use crate::city::City;
 use crate::limits::SparseLog;
-use crate::reports::photos::{if_present, open_store};
+use crate::store::Store;
 use crate::{Content as _, Problem, secret};
 
-pub(super) const KEY: &str = "key";
-pub(super) const BALLOTS: &str = "pb";
-pub(super) const OUTCOME: &str = "json";
-/// The number of boxes that the count missed; the file exists only if there were any.
-pub(super) const LOST: &str = "lost";
-const STORE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Earlier releases kept the number of lost boxes in a file with this extension.
+const LOST_BOXES: &str = "lost";
 
 pub(crate) struct Vault {
-    place: String,
-    /// Opened for the first round.
-    store: OnceCell<Box<dyn ObjectStore>>,
+    store: Arc<Store>,
+    pub(super) escrow: Option<Escrow>,
     log: SparseLog,
 }
 
+/// The content of the file [`VOTE_OUTCOME`].
+#[derive(Serialize, Deserialize)]
+pub(super) struct Count {
+    #[serde(flatten)]
+    pub(super) outcome: Outcome,
+    #[serde(default)]
+    pub(super) losses: Losses,
+}
+
 impl Vault {
-    pub(crate) fn below(photos: &str) -> Self {
-        Self { place: format!("{}/votes", photos.trim_end_matches('/')), store: OnceCell::new(), log: SparseLog::new() }
+    pub(crate) fn new(store: Arc<Store>, escrow: Option<Escrow>) -> Self {
+        Self { store, escrow, log: SparseLog::new() }
     }
 
     /// Logs why voting does not work.
@@ -45,99 +44,100 @@ impl Vault {
         Problem::Unavailable
     }
 
-    /// Other users of the machine cannot read a new directory.
-    fn open(&self) -> anyhow::Result<Box<dyn ObjectStore>> {
-        if url::Url::parse(&self.place).is_err() {
-            DirBuilder::new().recursive(true).mode(0o700).create(&self.place)?;
-        }
-        open_store(&self.place)
-    }
-
-    async fn store(&self) -> Result<&dyn ObjectStore, Problem> {
-        let store = self.store.get_or_try_init(|| async { self.open() }).await;
-        Ok(store.map_err(|error| self.failure(format_args!("{} of --photos: {error:#}", self.place)))?.as_ref())
-    }
-
-    async fn call<T>(&self, call: impl Future<Output = object_store::Result<T>>) -> Result<T, Problem> {
-        let answer = timeout(STORE_TIMEOUT, call).await;
-        answer
-            .map_err(|_elapsed| self.failure("the store of --photos does not answer"))?
-            .map_err(|error| self.failure(error))
-    }
-
     pub(super) fn missing(&self, round: &Round, extension: &str) -> Problem {
-        let file = file(round.fingerprint(), extension);
-        self.failure(format_args!(
-            "{}/{file} of the round `{}` is missing or damaged: all portals must have the same --photos",
-            self.place, round.id
-        ))
+        self.failure(self.lack(round, extension))
+    }
+
+    /// Names a file that is missing, and the remedy.
+    pub(super) fn lack(&self, round: &Round, extension: &str) -> String {
+        let remedy = if extension == VOTE_KEY { "kvarter vote unseal" } else { "kvarter restore --portal-store" };
+        format!(
+            "{}/{} of the round `{}` is missing or damaged: all portals must have the same --photos; \
+             after a loss, run `{remedy}`",
+            self.store.place,
+            file(round, extension),
+            round.id
+        )
+    }
+
+    pub(super) async fn has(&self, round: &Round, extension: &str) -> Result<bool, Problem> {
+        self.store.has(&file(round, extension)).await
     }
 
     pub(super) async fn read(&self, round: &Round, extension: &str) -> Result<Option<String>, Problem> {
-        let store = self.store().await?;
-        let read = async { store.get(&file(round.fingerprint(), extension)).await?.bytes().await };
-        Ok(self.call(if_present(read)).await?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
+        Ok(self.store.read(&file(round, extension)).await?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
     }
 
     pub(super) async fn stream(&self, round: &Round, extension: &str) -> Result<Body, Problem> {
-        let found = self.call(if_present(self.store().await?.get(&file(round.fingerprint(), extension)))).await?;
-        Ok(Body::from_stream(found.ok_or_else(|| self.missing(round, extension))?.into_stream()))
+        self.store.stream(&file(round, extension)).await?.ok_or_else(|| self.missing(round, extension))
     }
 
-    pub(super) async fn write(&self, fingerprint: &str, extension: &str, content: String) -> Result<(), Problem> {
-        self.call(self.store().await?.put(&file(fingerprint, extension), content.into())).await.map(drop)
+    pub(super) async fn write(&self, round: &Round, extension: &str, content: String) -> Result<(), Problem> {
+        self.store.write(&file(round, extension), content).await
     }
 
-    pub(super) async fn delete_key(&self, fingerprint: &str) -> Result<(), Problem> {
-        self.call(if_present(self.store().await?.delete(&file(fingerprint, KEY)))).await.map(drop)
-    }
-
-    /// Notes that a box got its first ballot. A box that is lost and begun again gets a second note.
-    pub(super) async fn note_box(&self, fingerprint: &str, name: &str) -> Result<(), Problem> {
-        let note = Path::from_iter([fingerprint, &format!("{}.{}", secret::random(), secret::digest([name]))]);
-        self.call(self.store().await?.put(&note, "".into())).await.map(drop)
-    }
-
-    /// How many noted boxes are not among those that are `filled` now.
-    pub(super) async fn lost_boxes(&self, fingerprint: &str, filled: &[String]) -> Result<usize, Problem> {
-        let directory = Path::from_iter([fingerprint]);
-        let notes = self.call(self.store().await?.list_with_delimiter(Some(&directory))).await?.objects;
-        let mut unmatched: BTreeSet<_> = filled.iter().map(|name| secret::digest([name])).collect();
-        Ok(notes.iter().filter_map(|note| note.location.extension()).filter(|name| !unmatched.remove(*name)).count())
-    }
-
-    /// Gives the round a key unless it has one. Of several portals that try, the first to name its key wins.
-    pub(super) async fn with_key(&self, city: &City, round: &Round) -> Result<Round, Problem> {
-        if !round.fingerprint().is_empty() {
-            return Ok(round.clone());
+    pub(super) async fn count(&self, round: &Round) -> Result<Option<Count>, Problem> {
+        let Some(text) = self.read(round, VOTE_OUTCOME).await? else { return Ok(None) };
+        let mut count: Count = serde_json::from_str(&text).map_err(|_damaged| self.missing(round, VOTE_OUTCOME))?;
+        if let Some(boxes) = self.read(round, LOST_BOXES).await?.and_then(|text| text.parse().ok()) {
+            count.losses.boxes = boxes;
         }
-        let mut round = round.current(city).await?;
-        while round.fingerprint().is_empty() {
-            let key = format!("{}.{}", secret::random(), digest_of_code_key(&round));
-            let fingerprint = secret::digest([&key]);
-            self.write(&fingerprint, KEY, key).await?;
-            city.patch_unchanged(&round.twin, [("ballotKey", fingerprint.as_str().into())]).await?;
-            round = round.current(city).await?;
-            if round.fingerprint() != fingerprint {
-                self.delete_key(&fingerprint).await?;
-            }
+        Ok(Some(count))
+    }
+
+    /// Whether the round was counted in some timeline, and has no key for another count.
+    pub(super) async fn is_final(&self, round: &Round) -> Result<bool, Problem> {
+        Ok(!self.has(round, VOTE_KEY).await? && self.has(round, VOTE_OUTCOME).await?)
+    }
+
+    /// Stores a new key that no round has yet, and returns its fingerprint.
+    pub(super) async fn add_key(&self, round: &Round) -> Result<String, Problem> {
+        let key = format!("{}.{}", secret::random(), digest_of_code_key(round));
+        let fingerprint = secret::digest([&key]);
+        self.store.write(&portal_store::vote(&fingerprint, VOTE_KEY), key).await?;
+        Ok(fingerprint)
+    }
+
+    /// Seals the key for this portal's escrow, unless that is done. Returns whether a sealed key exists.
+    pub(super) async fn seal(&self, round: &Round, key: &str) -> Result<bool, Problem> {
+        let sealed = self.read(round, VOTE_SEALED_KEY).await?;
+        let Some(escrow) = &self.escrow else { return Ok(sealed.is_some()) };
+        if sealed.is_some_and(|sealed| escrow.is_recipient_of(&sealed)) {
+            return Ok(true);
         }
-        Ok(round)
+        let name = file(round, VOTE_SEALED_KEY);
+        self.store.write(&name, escrow.seal(round.fingerprint(), key)).await?;
+        // Another portal may have destroyed the key since it was read. It writes the tombstone first.
+        if self.store.has(&portal_store::tombstone(&name)).await? {
+            self.store.delete(&name).await?;
+            return Ok(false);
+        }
+        Ok(true)
+    }
+
+    /// The tombstone also removes the sealed key from backups, which may have it although the store does not.
+    pub(super) async fn destroy_key(&self, round: &Round) -> Result<(), Problem> {
+        if round.fingerprint().is_empty() {
+            return Ok(());
+        }
+        self.store.erase(&file(round, VOTE_SEALED_KEY)).await?;
+        self.store.delete(&file(round, VOTE_KEY)).await
     }
 
     pub(super) async fn key(&self, round: &Round) -> Result<BallotKey, Problem> {
-        Ok(BallotKey::new(self.key_text(round).await?, round.projects.len()))
+        let key = self.key_text(round).await?.ok_or_else(|| self.missing(round, VOTE_KEY))?;
+        Ok(BallotKey::new(key, round.projects.len()))
     }
 
     /// Whether the round's `codeKey` differs from the one that it had when it got its key.
     pub(super) async fn has_other_codes(&self, round: &Round) -> Result<bool, Problem> {
-        let key = self.key_text(round).await?;
+        let key = self.key_text(round).await?.ok_or_else(|| self.missing(round, VOTE_KEY))?;
         Ok(key.split_once('.').is_some_and(|(_, digest)| digest != digest_of_code_key(round)))
     }
 
-    async fn key_text(&self, round: &Round) -> Result<String, Problem> {
-        let key = self.read(round, KEY).await?.filter(|key| secret::digest([key]) == round.fingerprint());
-        key.ok_or_else(|| self.missing(round, KEY))
+    /// `None` if it is missing or damaged.
+    pub(super) async fn key_text(&self, round: &Round) -> Result<Option<String>, Problem> {
+        Ok(self.read(round, VOTE_KEY).await?.filter(|key| secret::digest([key]) == round.fingerprint()))
     }
 }
 
@@ -145,23 +145,51 @@ fn digest_of_code_key(round: &Round) -> String {
     secret::digest([round.twin.text("codeKey")])
 }
 
-fn file(fingerprint: &str, extension: &str) -> Path {
-    Path::from_iter([format!("{fingerprint}.{extension}")])
+fn file(round: &Round, extension: &str) -> String {
+    portal_store::vote(round.fingerprint(), extension)
 }
 
 #[cfg(test)]
 mod tests {
+    use kvarter_voting::EscrowSecret;
+
+    use super::super::round::tests::round;
     use super::*;
+    use crate::store::tests::claimed;
 
     #[tokio::test]
-    async fn a_box_that_is_gone_or_was_begun_again_is_lost() {
+    async fn a_key_is_sealed_for_the_current_escrow_but_never_after_its_destruction() {
         let directory = tempfile::tempdir().unwrap();
-        let vault = Vault::below(directory.path().to_str().unwrap());
-        let filled = ["city/kept", "city/again", "city/unnoted"].map(str::to_owned);
-        for (name, lost) in [("city/kept", 0), ("city/again", 0), ("city/again", 1), ("city/gone", 2)] {
-            vault.note_box("round", name).await.unwrap();
-            assert_eq!(vault.lost_boxes("round", &filled).await, Ok(lost));
+        let store = Arc::new(claimed(&directory));
+        let round = round(&[("ballotKey", "1f")], &[]);
+        let without = Vault::new(Arc::clone(&store), None);
+        assert_eq!(without.seal(&round, "key").await, Ok(false));
+        for secret in [EscrowSecret::generate(), EscrowSecret::generate()] {
+            let vault = Vault::new(Arc::clone(&store), Some(secret.escrow()));
+            assert_eq!(vault.seal(&round, "key").await, Ok(true));
+            let sealed = vault.read(&round, VOTE_SEALED_KEY).await.unwrap().unwrap();
+            assert_eq!(secret.unseal("1f", &sealed).unwrap(), "key");
         }
-        assert_eq!(vault.lost_boxes("without-ballots", &[]).await, Ok(0));
+        assert_eq!(without.seal(&round, "key").await, Ok(true));
+        without.destroy_key(&round).await.unwrap();
+        let late = Vault::new(Arc::clone(&store), Some(EscrowSecret::generate().escrow()));
+        assert_eq!(late.seal(&round, "key").await, Ok(false));
+        assert_eq!(store.list("votes").await, Ok(Vec::new()));
+        assert_eq!(store.list("erased/votes").await.unwrap(), ["1f.sealed"]);
+    }
+
+    #[tokio::test]
+    async fn the_result_of_an_earlier_release_is_read_with_its_lost_boxes() {
+        let directory = tempfile::tempdir().unwrap();
+        let vault = Vault::new(Arc::new(claimed(&directory)), None);
+        let round = round(&[("ballotKey", "1f")], &[]);
+        let json = r#"{"winners":[0],"spent":100.0,"purse":50.0,"voters":2,"satisfied_voters":2,"tallies":[
+            {"votes":2,"verdict":{"Won":{"funds":100.0,"price":50.0}}},
+            {"votes":0,"verdict":{"Lost":{"funds":0.0,"spent_on":null}}}]}"#;
+        vault.write(&round, VOTE_OUTCOME, json.into()).await.unwrap();
+        vault.write(&round, LOST_BOXES, "3".into()).await.unwrap();
+        let count = vault.count(&round).await.unwrap().unwrap();
+        assert_eq!((count.outcome.voters, count.losses.boxes), (2, 3));
+        assert_eq!(vault.is_final(&round).await, Ok(true));
     }
 }

@@ -18,6 +18,9 @@ import { ROUND, amount, labelOf, setUnlessChanged, setValues, statusTitle } from
  * @typedef {{round: import("./records.js").Round, town: Town}} Props
  */
 
+/** A cancelled round can be counted for this long. */
+const CANCELLED_KEPT_MS = 30 * 24 * 3_600_000;
+
 /** @param {number | string} [closesAt] seconds @throws {InputError} */
 function checkEnd(closesAt) {
   if (Number(closesAt) * 1000 <= Date.now()) throw new InputError(t().ideas.endHasPassed);
@@ -108,7 +111,10 @@ export function RoundDetails({ round, town }) {
   const isFixed = round.ballot.length > 0;
   const isActive = ["planned", "open"].includes(status);
   const isEditable = isActive && may("edit-records", round.record);
+  const isCountable = status === "cancelled" && isFixed && (!texts.cancelledAt || Date.now() < Number(texts.cancelledAt) * 1000 + CANCELLED_KEPT_MS);
+  const count = () => setValues(round, { status: { text: "closed" } }).then(town.again);
   const portal = session.value?.portal;
+  const keyWarning = ["open", "closed"].includes(status) && Object.entries(words.keyState).find(([state]) => state === texts.keyState)?.[1];
   const facts = Object.entries({
     budget: amount(round.budget, round),
     closesAt: isActive && texts.closesAt && shortMoment(Number(texts.closesAt) * 1000),
@@ -117,9 +123,11 @@ export function RoundDetails({ round, town }) {
   });
   return html`<div class="report padded">
     <p role="status">${status === "open" && !isFixed ? words.isOpening : statusTitle(round)}</p>
+    ${keyWarning && html`<p class="notice warning">${keyWarning}</p>`}
     <dl>${facts.filter(([, value]) => value).map(([name, value]) => html`<dt class="quiet">${labelOf(ROUND, name)}</dt><dd>${value}</dd>`)}</dl>
     ${portal && isFixed && status !== "cancelled" && html`<a href=${`${portal}/vote/${round.id}`} target="_blank" rel="noreferrer">${words.onPortal}</a>`}
     ${isEditable && html`<${Actions} round=${round} town=${town} />`}
+    ${isCountable && may("edit-records", round.record) && html`<div class="report-actions"><${Confirmed} ...${words.countCancelled} work=${count} /></div>`}
     <h2>${labelOf(ROUND, "ballot")}</h2>
     ${isActive && !isFixed ? html`<${Draft} round=${round} town=${town} />` : html`<${Ballot} round=${round} />`}
     ${isEditable && html`<${Codes} name=${round.name} />`}

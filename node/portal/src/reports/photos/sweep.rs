@@ -1,0 +1,220 @@
+//! Deletes photos, but never because the cluster does not show their report. Start at [`fate`], which is pure.
+//!
+//! The cluster retires a closed report, and then nothing says why it is gone. So the portal notes beforehand when the
+//! photo expires, as an empty file `expiry/PHOTO.SECONDS`.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use kvarter_api::v1::Twin;
+use tokio::time::sleep;
+
+use super::parts_of;
+use crate::reports::record::{self, Report};
+use crate::store::Store;
+use crate::{Content as _, Listed, Portal, Problem, town};
+
+/// An erasure reaches its photo after this time.
+const SWEEP_PAUSE: Duration = Duration::from_secs(30);
+const DELETE_PAUSE: Duration = Duration::from_millis(100);
+const NOTES: &str = "expiry";
+const KEPT_DAYS_DEFAULT: u32 = 30;
+const DAY_S: i64 = 86_400;
+/// The lifetime of `photoLinks`. After it, the report would say in any timeline that the photo has expired.
+const LIFETIME_S: i64 = 365 * DAY_S;
+
+/// What a report says about its photos.
+#[derive(Clone, Default)]
+struct Owner {
+    id: String,
+    photo_ids: Vec<String>,
+    has_links: bool,
+    is_closed: bool,
+    closed_at_s: Option<i64>,
+}
+
+impl Listed for Owner {
+    const KIND: &str = Report::KIND;
+    const REFRESH: Duration = Duration::ZERO;
+
+    fn of(twin: &Twin) -> Option<Self> {
+        if twin.device.as_ref()?.kind != Self::KIND {
+            return None;
+        }
+        let report = Report::of(twin)?;
+        Some(Self {
+            photo_ids: twin.text("photos").split_whitespace().map(str::to_owned).collect(),
+            has_links: !twin.text("photoLinks").is_empty(),
+            is_closed: !report.is_open(),
+            closed_at_s: twin.time("closedAt").map(Timestamp::as_second),
+            id: report.id,
+        })
+    }
+}
+
+impl Owner {
+    fn names(&self, photo: &str) -> bool {
+        self.photo_ids.iter().any(|own| own == photo)
+    }
+
+    /// A report's name and its photos' ids follow from one key, so a report of this name began with photos.
+    fn has_erased(&self, photo: &str) -> bool {
+        self.photo_ids.is_empty() || (self.names(photo) && !self.has_links)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Fate {
+    Delete,
+    Keep,
+    /// Seconds since 1970. It is deleted after that once no report names it.
+    Expire(i64),
+}
+
+#[derive(Clone, Copy)]
+struct Terms {
+    now_s: i64,
+    /// How long the cluster keeps a closed report.
+    kept_s: i64,
+}
+
+fn fate(photo: &str, owner: Option<&Owner>, noted_s: Option<i64>, Terms { now_s, kept_s }: Terms) -> Fate {
+    if owner.is_some_and(|owner| owner.has_erased(photo)) {
+        return Fate::Delete;
+    }
+    let is_named = owner.is_some_and(|owner| owner.names(photo));
+    if !is_named && noted_s.is_some_and(|end_s| end_s <= now_s) {
+        return Fate::Delete;
+    }
+    match owner {
+        Some(Owner { is_closed: true, closed_at_s: Some(closed_at_s), .. }) => Fate::Expire(closed_at_s + kept_s),
+        Some(Owner { is_closed: true, .. }) => Fate::Expire(noted_s.unwrap_or(i64::MAX).min(now_s + kept_s)),
+        _ if is_named => Fate::Keep,
+        _ => Fate::Expire(noted_s.unwrap_or(now_s + LIFETIME_S)),
+    }
+}
+
+pub(crate) async fn run(portal: &Portal) -> Infallible {
+    loop {
+        if portal.store.is_claimed() {
+            // A failure is logged, and the next sweep finds what is left.
+            drop(sweep(portal).await);
+        }
+        sleep(SWEEP_PAUSE).await;
+    }
+}
+
+async fn sweep(portal: &Portal) -> Result<(), Problem> {
+    let Portal { store, city, .. } = portal;
+    let mut notes = read_notes(store).await?;
+    let mut files = store.list("").await?;
+    files.retain(|file| parts_of(file).is_some());
+    if files.is_empty() && notes.is_empty() {
+        portal.metrics.orphaned_photos.set(0);
+        return Ok(());
+    }
+    let listed_in = town::ask(portal).await?.cluster;
+    let owners = city.current_all::<Owner>().await?;
+    let owners: BTreeMap<_, _> = owners.iter().map(|owner| (&*owner.id, owner)).collect();
+    let is_orphan = |(report, photo): &(&str, &str)| owners.get(report).is_none_or(|owner| !owner.names(photo));
+    let mut orphans = files.iter().filter_map(|file| parts_of(file)).filter(is_orphan).count() as i64;
+    portal.metrics.orphaned_photos.set(orphans);
+    let may_destroy = async || {
+        let status = town::may_destroy(portal, Report::KIND).await?;
+        if status.cluster == listed_in { Ok(()) } else { Err(Problem::Busy) }
+    };
+    may_destroy().await?;
+    let kept_days = city.kinds().await?.get(Report::KIND).ok_or(Problem::NotFound)?.kept_days;
+    let kept_days = if kept_days == 0 { KEPT_DAYS_DEFAULT } else { kept_days };
+    let terms = Terms { now_s: Timestamp::now().as_second(), kept_s: i64::from(kept_days) * DAY_S };
+    for file in &files {
+        let Some((report, photo)) = parts_of(file) else { continue };
+        let noted = notes.remove(file).unwrap_or_default();
+        let noted_s = noted.iter().copied().max();
+        match fate(photo, owners.get(report).copied(), noted_s, terms) {
+            Fate::Keep => replace_notes(store, file, &noted, None).await?,
+            Fate::Expire(end_s) => replace_notes(store, file, &noted, Some(end_s)).await?,
+            Fate::Delete => {
+                let Ok(name) = record::name_of(report) else { continue };
+                sleep(DELETE_PAUSE).await;
+                let owner = city.current_twin(&name).await?.as_ref().and_then(Owner::of);
+                may_destroy().await?;
+                if fate(photo, owner.as_ref(), noted_s, terms) == Fate::Delete {
+                    store.erase(file).await?;
+                    replace_notes(store, file, &noted, None).await?;
+                    orphans -= i64::from(is_orphan(&(report, photo)));
+                    portal.metrics.orphaned_photos.set(orphans);
+                }
+            }
+        }
+    }
+    for (withdrawn, noted) in notes {
+        replace_notes(store, &withdrawn, &noted, None).await?;
+    }
+    Ok(())
+}
+
+/// By the photo's file. A restore or a second portal can leave several for one photo.
+async fn read_notes(store: &Store) -> Result<BTreeMap<String, Vec<i64>>, Problem> {
+    let mut notes = BTreeMap::<_, Vec<_>>::new();
+    for name in store.list(NOTES).await? {
+        let Some((file, end_s)) = name.rsplit_once('.') else { continue };
+        notes.entry(file.to_owned()).or_default().extend(end_s.parse::<i64>());
+    }
+    Ok(notes)
+}
+
+async fn replace_notes(store: &Store, file: &str, noted: &[i64], wanted: Option<i64>) -> Result<(), Problem> {
+    let note = |end_s: i64| format!("{NOTES}/{file}.{end_s}");
+    if let Some(end_s) = wanted.filter(|end_s| !noted.contains(end_s)) {
+        store.write(&note(end_s), "").await?;
+    }
+    for end_s in noted {
+        if Some(*end_s) != wanted {
+            store.delete(&note(*end_s)).await?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TERMS: Terms = Terms { now_s: 1_000, kept_s: 30 };
+
+    fn open() -> Owner {
+        Owner { photo_ids: vec!["1f".into()], has_links: true, ..Owner::default() }
+    }
+
+    #[test]
+    fn a_photo_goes_at_once_only_if_its_report_says_so() {
+        let erased = Owner { photo_ids: Vec::new(), has_links: false, ..open() };
+        let expired = Owner { has_links: false, ..open() };
+        assert_eq!(fate("1f", Some(&erased), None, TERMS), Fate::Delete);
+        assert_eq!(fate("1f", Some(&expired), None, TERMS), Fate::Delete);
+        assert_eq!(fate("1f", Some(&open()), None, TERMS), Fate::Keep);
+        for owner in [None, Some(&open()), Some(&expired)] {
+            assert_eq!(fate("2e", owner, None, TERMS), Fate::Expire(1_000 + LIFETIME_S));
+        }
+    }
+
+    #[test]
+    fn the_photo_of_a_retired_report_goes_after_the_retention_that_the_portal_has_noted() {
+        let closed = Owner { is_closed: true, closed_at_s: Some(900), ..open() };
+        assert_eq!(fate("1f", Some(&closed), None, TERMS), Fate::Expire(930));
+        assert_eq!(fate("1f", Some(&closed), Some(930), TERMS), Fate::Expire(930));
+        assert_eq!(fate("1f", None, Some(930), TERMS), Fate::Delete);
+        assert_eq!(fate("1f", None, Some(1_001), TERMS), Fate::Expire(1_001));
+    }
+
+    #[test]
+    fn a_report_that_is_reopened_or_comes_back_replaces_the_note() {
+        assert_eq!(fate("1f", Some(&open()), Some(930), TERMS), Fate::Keep);
+        let closed = Owner { is_closed: true, ..open() };
+        assert_eq!(fate("1f", Some(&closed), Some(LIFETIME_S), TERMS), Fate::Expire(1_030));
+        assert_eq!(fate("1f", Some(&closed), Some(1_010), TERMS), Fate::Expire(1_010));
+    }
+}
