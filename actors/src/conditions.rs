@@ -9,6 +9,7 @@ mod nodes;
 mod receivers;
 mod references;
 mod releases;
+mod room;
 mod rules;
 mod silence;
 mod survey;
@@ -119,6 +120,11 @@ impl<'a> Scan<'a> {
         let twins = devices.into_iter().filter_map(|device| self.state.device(device));
         let text = text::NO_COMMANDS;
         self.conditions.extend(twins.map(|twin| Condition::of_twin("quarantined", "high", twin, text)));
+    }
+
+    /// Adds what is nearly full, if a district may have `records_max` records.
+    pub(crate) fn add_lack_of_room(&mut self, catalog: &Catalog, records_max: u32) {
+        self.conditions.extend(room::conditions(self.state, catalog, records_max as usize));
     }
 
     /// The conditions, the most severe first, and what is known about the `active` alarms that have none.

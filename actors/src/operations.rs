@@ -24,12 +24,8 @@ const WARNING: AttributeKey = kinds::warning::MESSAGE_TYPE.key;
 const DATA_SET: AttributeKey = kinds::data_set::PUBLISHED_KIND.key;
 const OTHERS: [AttributeKey; 3] = [incident::PLAYBOOK.key, incident_step::ACTION.key, incident_entry::EVENT.key];
 
-fn has(kind: &Kind, key: AttributeKey) -> bool {
-    kind.name == key.kind && kind.attribute_named(key.name).is_some()
-}
-
 pub(crate) fn is_of_operations(kind: &Kind) -> bool {
-    [DATA_SET, PLAYBOOK, WARNING].into_iter().chain(OTHERS).any(|key| has(kind, key))
+    [DATA_SET, PLAYBOOK, WARNING].into_iter().chain(OTHERS).any(|key| kind.has(key))
 }
 
 /// A registration, a patch or the retirement of one of these records.
@@ -75,13 +71,13 @@ impl<'a> RecordWrite<'a> {
         if self.patch.is_some_and(|patch| patch.set.len() + patch.clear.len() > self.values.len()) {
             return Err("an attribute is named twice".to_owned());
         }
-        if has(self.kind, DATA_SET) {
+        if self.kind.has(DATA_SET) {
             return data_set::check(self, catalog);
         }
-        if has(self.kind, WARNING) {
+        if self.kind.has(WARNING) {
             return warning::check(self, now_s);
         }
-        if !has(self.kind, PLAYBOOK) {
+        if !self.kind.has(PLAYBOOK) {
             return Ok(());
         }
         // A second priority could hide a document from the check of rights.
@@ -98,12 +94,12 @@ impl<'a> RecordWrite<'a> {
     }
 
     pub(crate) fn check_rights(&self, rights: &Rights) -> Result<(), String> {
-        if has(self.kind, DATA_SET) {
+        if self.kind.has(DATA_SET) {
             return data_set::check_rights(rights);
         }
         // The steps of an incident replace the values of others, and hold theirs for as long as it lasts.
         let rights = rights.without_vendor();
-        if !has(self.kind, PLAYBOOK) {
+        if !self.kind.has(PLAYBOOK) {
             if rights.allows_everywhere(Permission::Steer) {
                 return Ok(());
             }

@@ -17,6 +17,8 @@ pub struct Role {
 
 impl Role {
     pub const ADMIN: &str = "admin";
+    /// Only it writes ballots and the results of rounds.
+    pub const PORTAL: &str = "portal";
     /// Its permission to steer is limited: see [`crate::Rights::hold_max`].
     pub const VENDOR: &str = "vendor";
 
@@ -59,7 +61,7 @@ impl Role {
             ],
         },
         Self {
-            name: "portal",
+            name: Self::PORTAL,
             purpose: "`kvarter portal`",
             parts: &[
                 (&[Read], &["alarm", "district", "road_segment", "warning"]),

@@ -5,10 +5,12 @@
 //! Pure functions of their arguments: the caller provides time and randomness.
 
 mod backoff;
+pub mod citizens;
 mod duration;
 mod foreign_id;
 mod name;
 mod place;
+pub mod portal_store;
 mod sun;
 mod unit;
 
@@ -28,3 +30,6 @@ pub const STREAMS_PER_CONNECTION: u32 = 10;
 /// HTTP/2 flow control: bytes that each side can send on a stream before the other confirms them. With the default of
 /// 64 KiB, feeds would wait for round trips.
 pub const STREAM_WINDOW_BYTES: u32 = 1 << 20;
+
+/// The label of a follower or a comment that says whether it is from the author of its report: `true` or `false`.
+pub const AUTHOR_LABEL: &str = "author";

@@ -121,6 +121,10 @@ alarm_titles:
   undelivered: {en: Alarms are not delivered, da: Alarmer bliver ikke leveret}
   unserved: {en: No notifier is running, da: Ingen afsender af alarmer kører}
   overflow: {en: Too many alarms, da: For mange alarmer}
+  records_nearly_full: {en: Little room for records, da: Kun lidt plads til poster}
+  reports_nearly_full: {en: Little room for reports, da: Kun lidt plads til henvendelser}
+  ideas_nearly_full: {en: Little room for ideas, da: Kun lidt plads til forslag}
+  moderation_nearly_full: {en: Many ideas wait for moderation, da: Mange forslag venter på gennemsyn}
   conditions_omitted: {en: Alarm conditions were omitted, da: Alarmtilstande er udeladt}
 texts:
   about:
@@ -240,6 +244,18 @@ texts:
   wrong_answer:
     en: its answer has the wrong type
     da: svaret har den forkerte type
+  records_nearly_full:
+    en: 'has {count} of at most {most} records: retire those that are not needed, or raise the limit of the nodes'
+    da: 'har {count} af højst {most} poster: fjern de overflødige, eller hæv nodernes grænse'
+  reports_nearly_full:
+    en: 'has {count} of the {most} reports, comments and followers that the portal takes: reject those that are not serious'
+    da: 'har {count} af de {most} henvendelser, kommentarer og følgere, som portalen tager imod: afvis de useriøse'
+  ideas_nearly_full:
+    en: 'has {count} of the {most} ideas that the portal takes: reject or retire some'
+    da: 'har {count} af de {most} forslag, som portalen tager imod: afvis eller fjern nogle'
+  moderation_nearly_full:
+    en: 'has {count} new ideas, and the portal takes no more at {most}: publish or reject them'
+    da: 'har {count} nye forslag, og ved {most} tager portalen ikke imod flere: offentliggør eller afvis dem'
   too_many_conditions:
     en: 'too many conditions at once: its {count} least severe conditions raise no alarm'
     da: 'for mange fejl på én gang: de {count} mindst alvorlige udløser ingen alarm'
@@ -276,9 +292,24 @@ texts:
   backup_old:
     en: 'the latest backup is older than a day: check the backup job'
     da: 'den seneste sikkerhedskopi er over et døgn gammel: kontrollér sikkerhedskopieringen'
+  backup_fails:
+    en: 'the last attempt at a backup has failed: the log of the backup job has the reason'
+    da: 'det seneste forsøg på sikkerhedskopiering mislykkedes: årsagen står i kopieringens log'
+  backup_partial:
+    en: 'the latest backup lacks parts of the town: `kvarter check-backup` names them'
+    da: 'den seneste sikkerhedskopi mangler dele af byens data: `kvarter check-backup` viser hvilke'
+  restore_waits:
+    en: 'the cluster was restored, and counts no vote and deletes no photo before `kvarter restore confirm`'
+    da: 'klyngen er gendannet og hverken tæller stemmer op eller sletter fotos før `kvarter restore confirm`'
+  restore_holds_orders:
+    en: 'the cluster was restored, and steers no device, mails no citizen and counts no vote before `kvarter restore confirm`'
+    da: 'klyngen er gendannet og hverken styrer enheder, skriver til borgere eller tæller stemmer op før `kvarter restore confirm`'
   history_not_copied:
     en: 'it cannot copy its history to the object store: check `history.copy_to`; its log has the reason'
     da: 'noden kan ikke kopiere sin historik til objektlageret: kontrollér `history.copy_to`; årsagen står i loggen'
+  history_of_other_town:
+    en: 'it copies no history, since `history.copy_to` belongs to another town: restore that town, or name another place'
+    da: 'noden kopierer ingen historik, da `history.copy_to` tilhører en anden by: gendan den by, eller angiv et andet sted'
   history_damaged:
     en: 'no replica has replaced a damaged file of its history: check the disk, then restore or delete `history/*/*.damaged`'
     da: 'ingen replika har erstattet en beskadiget fil i historikken: kontrollér disken, og gendan eller slet derefter `history/*/*.damaged`'

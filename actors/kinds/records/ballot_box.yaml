@@ -1,7 +1,7 @@
 name: ballot_box
 title: {en: Ballot box, da: Stemmeurne}
 class: record
-description: Some of the encrypted ballots of a round of citizens' ideas. The portal keeps these records; do not change them.
+description: Some of the encrypted ballots of a round of citizens' ideas. Only the portal changes these records; staff add voters to the roll.
 source: Kvarter
 closed: [emptied]
 kept_days: 1

@@ -4,6 +4,7 @@ class: record
 description: A vote in which citizens share a budget among ideas. Its name is city/round-NAME.
 source: Kvarter
 closed: [cancelled]
+kept_days: 60
 attributes:
   - number: 1
     name: status
@@ -16,6 +17,7 @@ attributes:
       closed: {en: Being counted, da: Tælles op}
       counted: {en: Counted, da: Optalt}
       cancelled: {en: Cancelled, da: Aflyst}
+    description: It only moves forward, and only the portal sets counted. A cancelled round can be closed, and so counted, for 30 days.
   - number: 2
     name: title
     title: {en: Title, da: Titel}
@@ -26,7 +28,7 @@ attributes:
     type: integer
     minimum: 1
     maximum: 1000000000000
-    description: In whole units of its currency. A change after the opening has no effect.
+    description: In whole units of its currency. It cannot be changed once the round has its ballot.
   - number: 4
     name: currency
     title: {en: Currency, da: Valuta}
@@ -56,7 +58,7 @@ attributes:
       - name: cost
         title: {en: Cost, da: Pris}
         type: integer
-    description: The service ideas derives it once, when the round opens. A desired value has no effect.
+    description: The service ideas derives it once, when the round opens. Nobody can set it.
   - number: 7
     name: ballotBudget
     title: {en: Budget of the ballot, da: Stemmesedlens budget}
@@ -97,5 +99,22 @@ attributes:
     unit: SEC
     time: true
     description: When the portal began the count.
+  - number: 23
+    name: cancelledAt
+    title: {en: Cancelled, da: Aflyst}
+    type: integer
+    unit: SEC
+    time: true
+    description: When the portal first saw the cancellation. It keeps the ballots for 30 days after that.
+  - number: 30
+    name: keyState
+    title: {en: Key of the ballots, da: Stemmesedlernes nøgle}
+    type: enum
+    values: [escrowed, unescrowed, missing]
+    value_titles:
+      escrowed: {en: Sealed for backups, da: Forseglet til sikkerhedskopier}
+      unescrowed: {en: In no backup, da: Ikke i nogen sikkerhedskopi}
+      missing: {en: Missing, da: Mangler}
+    description: Set by the portal until the count.
 safe_state:
   status: planned

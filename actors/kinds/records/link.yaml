@@ -46,5 +46,16 @@ attributes:
     type: text
     bytes_max: 300
     description: The default for the next link.
+  - number: 7
+    name: author
+    title: {en: Made by, da: Oprettet af}
+    type: text
+    description: Set by the cluster, which revokes the link when its author loses the role or the credential.
+  - number: 8
+    name: authorIdentity
+    title: {en: Identity of the author, da: Opretterens identitet}
+    type: text
+    bytes_max: 4000
+    description: Set by the cluster. The id of the author's credential, and the author's groups, encoded. It has no secret.
 safe_state:
   status: expired

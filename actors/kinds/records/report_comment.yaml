@@ -15,7 +15,7 @@ attributes:
       new: {en: New, da: Ny}
       read: {en: Read, da: Læst}
       expired: {en: Expired, da: Udløbet}
-    description: Staff mark it as read. It expires when its report is retired.
+    description: Staff mark it as read. It expires when its report is rejected or retired.
   - number: 2
     name: report
     title: {en: Report, da: Henvendelse}

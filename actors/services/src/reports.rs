@@ -179,10 +179,17 @@ fn past_rows(part: Twin<'_, PastReports>) -> Option<Vec<(String, Entry)>> {
     part.cells(past_reports::REPORTS).chunks(4).map(read).collect()
 }
 
+/// A comment that follows a rejection may be an objection, so it stays for the staff.
 fn expire_comments(scope: &mut Scope<'_, Reports>) {
     for comment in scope.twins::<ReportComment>() {
-        if scope.linked::<_, Report>(comment, report_comment::REPORT).is_none() {
+        let is_rejected_with_it = |report: Twin<'_, Report>| {
+            report.status() == Some(kinds::report::Status::Rejected)
+                && report.closed_at() >= Some(comment.registered().seconds().floor())
+        };
+        if scope.linked::<_, Report>(comment, report_comment::REPORT).is_none_or(is_rejected_with_it) {
             scope.set(comment, report_comment::STATUS, report_comment::Status::Expired);
+        } else {
+            scope.unset(comment, report_comment::STATUS);
         }
     }
 }

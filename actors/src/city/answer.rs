@@ -61,7 +61,7 @@ impl Inner {
         let catalog_min = match &request.request {
             Some(Request::CountDevices(count)) => Some(count.documents_version),
             // A newly formed cluster first has to get its first documents, the built-in kinds.
-            Some(Request::RegisterDevices(_)) => Some(1),
+            Some(Request::RegisterDevices(_) | Request::EraseValues(_)) => Some(1),
             _ => None,
         };
         if let Some(version) = catalog_min
@@ -152,6 +152,7 @@ impl Inner {
         let mut scan = Scan::new(&view.state, &catalog, self.cluster.ports().clock.now());
         let devices = self.counters.quarantined.borrow().get(&handle.id()).cloned().unwrap_or_default();
         scan.add_quarantined(devices);
+        scan.add_lack_of_room(&catalog, self.limits.district_devices_max);
         Reply::ConditionsRead(scan.finish(&read.active))
     }
 

@@ -1,7 +1,8 @@
 //! Changes the desired values of devices.
 
 use crate::decide::commands::priority_of;
-use crate::decide::{Decider, Effect};
+use crate::decide::record_change::RecordChange;
+use crate::decide::{Decider, Effect, links};
 use crate::kind::{Attribute, Class, Kind, Mode, ValueType};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::operations::RecordWrite;
@@ -103,6 +104,7 @@ impl Decider<'_> {
                 set.extend(has_heir.then(|| self.heir(number, &kind, wish)).flatten());
             }
         }
+        ended.extend(self.check_record(&kind, request, &set, &ended)?);
         for named in request.set.iter().filter(|named| named.bound == 0) {
             if let Some(attribute) = kind.attribute_named(&named.name) {
                 self.overrule(number, &kind, attribute.number, |other| other >= priority);
@@ -113,12 +115,44 @@ impl Decider<'_> {
             position = Some(self.change_wishes(number, &set, &ended));
         }
         // The change may have ended or renewed what outranked it, such as a limit on the rate of change.
-        let remaining = self.scratch.device(number).map(TwinRef::wishes).unwrap_or_default();
-        let current = |above: Wish| Some(remaining.iter().find(|wish| wish.place() == above.place())?.to_message());
-        let outranked_by: Vec<_> = outranked_by.into_iter().filter_map(current).collect();
+        let outranked_by = self.current_values(number, &outranked_by);
         let outranked_in = if outranked_by.is_empty() { String::new() } else { kind.name.clone() };
         let version = self.version(number);
-        Ok(Reply::DesiredPatched(message::DesiredPatched { version, position, outranked_by, kind: outranked_in }))
+        let erased = if ended.is_empty() { Vec::new() } else { super::erasure::erased_by(&kind, &request.clear) };
+        let kind = outranked_in;
+        Ok(Reply::DesiredPatched(message::DesiredPatched { version, position, outranked_by, kind, erased }))
+    }
+
+    /// The values that the device now has in the places of `earlier` ones.
+    fn current_values(&self, device: DeviceNumber, earlier: &[Wish]) -> Vec<message::DesiredAttribute> {
+        let remaining = self.scratch.device(device).map(TwinRef::wishes).unwrap_or_default();
+        let current =
+            |earlier: &Wish| Some(remaining.iter().find(|wish| wish.place() == earlier.place())?.to_message());
+        earlier.iter().filter_map(current).collect()
+    }
+
+    /// Checks the rules of links and of voting. Returns further values that end with the patch.
+    fn check_record(
+        &self,
+        kind: &Kind,
+        request: &message::PatchDesired,
+        set: &[Wish],
+        ended: &[Place],
+    ) -> Result<Vec<Place>, Failure> {
+        if kind.class != Class::Record {
+            return Ok(Vec::new());
+        }
+        let change = RecordChange {
+            kind,
+            name: &request.name,
+            known: self.scratch.device_named(&request.name),
+            set,
+            ended,
+            is_redescribed: false,
+            is_of_portal: request.is_of_portal,
+        };
+        links::check_patch(&change)?;
+        self.check_voting(&change)
     }
 
     /// Ends a desired value whose time is over.

@@ -5,7 +5,8 @@ use kvarter_control::Time;
 use kvarter_conventions::DeviceName;
 
 use crate::DeviceNumber;
-use crate::decide::{Decider, Effect};
+use crate::decide::record_change::RecordChange;
+use crate::decide::{Decider, Effect, links};
 use crate::kind::Class;
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::operations::RecordWrite;
@@ -15,7 +16,7 @@ use crate::state::CommandState;
 /// Devices in one request.
 const DEVICES_MAX: usize = 1_000;
 
-const DAY_US: i64 = 24 * 3_600 * 1_000_000;
+pub(super) const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 
 const REGISTERED: u32 = 1;
 const UNCHANGED: u32 = 2;
@@ -32,6 +33,8 @@ impl Decider<'_> {
             return Err(Failure::invalid("devices", text));
         }
         let permitted = self.authorization(rights).check_registrations(&request.devices);
+        let accepted = request.devices.iter().zip(&permitted).filter(|(_, permitted)| permitted.is_ok());
+        self.retire_discarded(accepted.map(|(device, _)| device));
         let outcomes =
             request.devices.iter().zip(permitted).map(|(device, permitted)| self.register_if(device, permitted));
         Ok(Reply::DevicesRegistered(message::DevicesRegistered { outcomes: outcomes.collect() }))
@@ -83,11 +86,23 @@ impl Decider<'_> {
         description.title = title.filter(|title| !title.is_empty());
         let route = description.route.or_else(|| known?.description().route.clone());
         description.route = route.filter(|route| !route.gateway.is_empty());
-        let changes = self.property_changes(kind, device, known)?;
+        let mut changes = self.property_changes(kind, device, known)?;
         let is_described = known.is_some_and(|known| *known.description() == description);
         if is_described && changes.is_empty() {
             return Ok(UNCHANGED);
         }
+        let change = RecordChange {
+            kind,
+            name: &device.name,
+            known,
+            set: &changes.set,
+            ended: &changes.ended,
+            is_redescribed: !is_described,
+            is_of_portal: false,
+        };
+        links::check_stays_revoked(&change).map_err(|failure| failure.message)?;
+        let also_ended = self.check_voting(&change).map_err(|failure| failure.message)?;
+        changes.ended.extend(also_ended);
         let number = match known {
             Some(known) => known.number().0,
             None => self.next_number(&name, kind.class, limit)?,
@@ -124,6 +139,7 @@ impl Decider<'_> {
     pub(super) fn retire_device(&mut self, request: &message::RetireDevice) -> Result<Reply, Failure> {
         let twin = self.scratch.required(&request.name)?;
         self.check_is_no_order(twin.kind())?;
+        self.check_voting_retirement(twin)?;
         let number = twin.number();
         if twin.twin.identity.class == Class::Service {
             self.release_service(&request.name)?;

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use kvarter_conventions::{CommandId, DeviceName, district_of_short, last_part};
 
-use crate::decide::Decider;
 use crate::decide::commands::{Order, priority_of};
 use crate::decide::desired::accept_wish;
+use crate::decide::{Decider, links};
 use crate::external_inputs::Guard;
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
@@ -147,7 +147,9 @@ impl Decider<'_> {
                 continue;
             };
             let (number, kind) = (device.number(), device.twin.identity.kind);
-            let values = values_of(&*self.kind(kind)?, &about.figures, "derived", |attribute| attribute.derived)?;
+            let kind = self.kind(kind)?;
+            self.check_may_derive(step, &kind)?;
+            let values = values_of(&kind, &about.figures, "derived", |attribute| attribute.derived)?;
             said.extend(values.into_iter().map(|(attribute, value)| (number, attribute, value)));
         }
         Ok((said, unknown))
@@ -231,7 +233,8 @@ impl Decider<'_> {
         guard.releases().for_each(|patch| self.release_values(&step.name, &patch));
         for (place, wishes) in step.wishes.iter().enumerate() {
             let (priority, holder) = (Priority::Service.to_message(), step.name.clone());
-            let patch = message::PatchDesired { priority, holder, if_version: 0, ..wishes.clone() };
+            let patch =
+                message::PatchDesired { priority, holder, if_version: 0, is_of_portal: false, ..wishes.clone() };
             if let Err(failure) = guard.check(&patch.name).and_then(|()| self.patch_desired(&patch)) {
                 let wrong = self.wrong_values(&patch);
                 refused.extend(
@@ -265,9 +268,8 @@ impl Decider<'_> {
         record: &message::DeviceRegistration,
         limit: u32,
     ) -> Result<u32, String> {
-        if self.catalog.current(&record.kind).is_none_or(|kind| kind.class != Class::Record) {
-            return Err(format!("`{}` is not a record kind", record.kind));
-        }
+        let kind = self.catalog.current(&record.kind).filter(|kind| kind.class == Class::Record);
+        links::check_is_for_services(kind.ok_or_else(|| format!("`{}` is not a record kind", record.kind))?)?;
         if district_of_short(&record.name) != district_of_short(service) {
             return Err(format!("`{}` is not in the service's district", record.name));
         }

@@ -60,6 +60,11 @@ impl Kind {
         twin.and_then(|twin| twin.in_force(attribute.number)).or_else(|| self.safe_state.get(name))
     }
 
+    /// Whether this is the built-in kind with that attribute, and not one that a town has given its name before.
+    pub(crate) fn has(&self, key: kvarter_control::AttributeKey) -> bool {
+        self.name == key.kind && self.attribute_named(key.name).is_some()
+    }
+
     /// The mode of a service's twin.
     pub(crate) fn mode(&self, twin: Option<TwinRef<'_>>) -> Mode {
         Mode::named(self.setting(twin, Mode::ATTRIBUTE).map(Value::as_ref))

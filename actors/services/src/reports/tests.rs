@@ -60,6 +60,23 @@ fn expected_day(town: &Harness, name: &str) -> Option<f64> {
 }
 
 #[test]
+fn a_rejection_expires_the_comments_before_it_and_withdraws_the_work() {
+    let mut town = reported_lamp();
+    let comment = |town: &mut Harness, name| {
+        town.register::<ReportComment>(name, None);
+        town.set(name, report_comment::REPORT, A);
+    };
+    comment(&mut town, "city/comment-1");
+    town.set(A, report::STATUS, Status::Rejected);
+    settle(&mut town);
+    comment(&mut town, "city/comment-2");
+    settle(&mut town);
+    assert_eq!(town.in_force("city/comment-1", report_comment::STATUS), Some(report_comment::Status::Expired));
+    assert_ne!(town.in_force("city/comment-2", report_comment::STATUS), Some(report_comment::Status::Expired));
+    assert_eq!(town.in_force(WORK, work_order::STATUS), Some(work_order::Status::Withdrawn));
+}
+
+#[test]
 fn reports_of_one_lamp_share_their_work_and_its_end_answers_both() {
     let mut town = town();
     add(&mut town, A, "lamp", 10.0);

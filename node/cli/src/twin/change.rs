@@ -110,6 +110,7 @@ impl Change {
             if_version: self.if_version.unwrap_or_default(),
             priority: self.priority.into(),
             hold_time: self.hold_time.to_message()?,
+            as_portal: false,
         };
         patch(request, description, &done, &warnings, client, output).await
     }

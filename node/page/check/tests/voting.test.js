@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFile, readdir, writeFile } from "node:fs/promises";
+import { readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, before, test } from "node:test";
@@ -41,7 +41,9 @@ const inData = (/** @type {string} */ name) => join(cluster.directory, name);
 const says = (/** @type {string} */ text) => phone.getByText(text).waitFor();
 const press = (/** @type {string} */ name) => phone.getByRole("button", { name }).click();
 const set = (/** @type {string} */ round, /** @type {string} */ value) => cluster.run("twin", "set", `city/round-${round}`, value);
-const keyFiles = async () => (await readdir(inData("dev-portal/photos/votes"))).filter((name) => name.endsWith(".key"));
+const STORE = "dev-portal/photos";
+const voteFiles = async (/** @type {string} */ ending) => (await readdir(inData(`${STORE}/votes`))).filter((name) => name.endsWith(ending));
+const keyFiles = () => voteFiles(".key");
 
 /** @param {string} path @param {string} text */
 function shows(path, text) {
@@ -120,7 +122,8 @@ before(async () => {
   await cluster.portal();
   await writeFile(inData("secret"), CLIENT_SECRET);
   const login = ["--oidc-issuer", provider.issuer, "--oidc-client-id", "kvarter", "--oidc-client-secret-file", inData("secret")];
-  url = (await startPortal("dev-portal/photos", ...login)).address;
+  const escrow = (await cluster.run("vote", "escrow", "--out", inData("escrow.key"))).trim();
+  url = (await startPortal("dev-portal/photos", "--vote-escrow", escrow, ...login)).address;
   provider.start(url);
   const watch = spawn(process.env.KVARTER ?? "", ["feed", "watch", "--json", "--profile", inData("client.toml")]);
   watch.stdout.on("data", (chunk) => (feed += chunk));
@@ -174,15 +177,15 @@ test("a person on the list has one ballot, by code or by login", async () => {
   await assert.rejects(makeCodes("parks", "--count", "1"), /could get two/);
 });
 
-test("a round takes no ballots while its key of the codes is changed or cleared", async () => {
-  const original = /named:[^"]+/.exec(await cluster.run("twin", "get", "city/round-parks", "--json"))?.[0];
-  for (const key of ["named:other", ""]) {
-    await set("parks", `codeKey=${key}`);
-    await logIn("parks", "ida");
-    await says("its codes were changed");
-    assert.equal(await cast(codes[2], [STAGE]), 409);
-  }
-  await set("parks", `codeKey=${original}`);
+test("not even an admin changes the codes, the result or the status of a round with ballots", async () => {
+  for (const key of ["named:other", ""]) await assert.rejects(set("parks", `codeKey=${key}`), /vote again/);
+  await assert.rejects(set("parks", `winners=${STAGE}`), /role `portal`/);
+  await assert.rejects(set("parks", "status=planned"), /cannot be planned again/);
+  await cluster.run("client", "add", "engineer", "--out", inData("engineer/client.toml"));
+  await cluster.run("role", "grant", "engineer", "client:engineer");
+  await writeFile(inData("round.yaml"), (await cluster.run("kind", "get", "idea_round", "--yaml")).replace("kept_days: 60", "kept_days: 1"));
+  const apply = () => cluster.runWith(inData("engineer/client.toml"), ["kind", "put", inData("round.yaml")]);
+  await until("the refusal", () => apply().then(() => assert.fail("the kind is changed"), ({ stderr }) => stderr.includes("only an admin")));
 });
 
 test("without codes, each account has one ballot until the closing time", async () => {
@@ -194,14 +197,12 @@ test("without codes, each account has one ballot until the closing time", async 
   await says("You have already voted");
   assert.equal(await cast(codes[2], ["1000000004"], `${url}/vote/all`), 403);
   await assert.rejects(makeCodes("all", "--count", "1"), /second ballot/);
-  await set("all", "codeKey=named:late");
-  await logIn("all", "guest");
-  await says("its codes were changed");
+  await assert.rejects(set("all", "codeKey=named:late"), /vote again/);
   await set("all", "closesAt=2020-01-01T12:00:00Z");
   await shows("/vote/all/result", "1 of 1");
 });
 
-test("staff print the same codes as the command line, and a cancelled round takes none", async () => {
+test("staff print the same codes as the command line, and a cancelled round takes none but can still be counted", async () => {
   const page = await openPage(browser, cluster, "/ideas?show=rounds&chosen=city/round-slips");
   await page.getByLabel("Codes in all").fill("3");
   await page.locator("input[name=portal]").fill(url);
@@ -213,12 +214,24 @@ test("staff print the same codes as the command line, and a cancelled round take
   assert.deepEqual(await makeCodes("slips", "--count", "3"), printed);
   await set("slips", "status=cancelled");
   assert.equal(await cast(printed[1], ["1000000005"], `${url}/vote/slips`), 409);
+  await until("the portal has seen it", async () => (await cluster.run("twin", "get", "city/round-slips", "--json")).includes("cancelledAt"));
+  await set("slips", "status=closed");
+  await shows("/vote/slips/result", "1 of 1");
 });
 
 test("a portal with another store refuses, and says why", async () => {
   const { address, log } = await startPortal("elsewhere");
   assert.equal(await post(`${address}/vote/parks`, codes[2], [STAGE]), 503);
   await until("the cause", () => log.some((line) => line.includes("the same --photos")));
+  await until("the alarm", async () => (await cluster.run("alarm", "list", "--json")).includes("key_missing"));
+});
+
+test("a lost key comes back from its sealed copy", async () => {
+  await until("the keys of ended rounds are deleted", async () => (await keyFiles()).length === 1);
+  await rm(inData(`${STORE}/votes/${(await keyFiles())[0]}`));
+  assert.equal(await post(`${url}/vote/parks`, codes[1], [STAGE]), 503);
+  assert.match(await cluster.run("vote", "unseal", "--portal-store", inData(STORE), "--escrow-key", inData("escrow.key")), /unsealed: 1;/);
+  assert.equal(await cast(codes[1], [STAGE]), 409);
 });
 
 test("ballots that are sent to two portals while the leader dies are stored once", async () => {
@@ -242,9 +255,8 @@ test("nothing that the cluster keeps has a choice, a voter or the key", async ()
   const single = (await boxes()).filter(({ round, ballots }) => round.text === "city/round-parks" && ballots?.integer === "1");
   assert.equal(new Set(single.map(({ envelopes }) => envelopes.text.length)).size, 1, "the length shows a choice");
   assert.equal(new Set(single.map(({ envelopes }) => envelopes.text.slice(0, 16))).size, single.length, "a nonce is used twice");
-  await until("the keys of ended rounds are deleted", async () => (await keyFiles()).length === 1);
   const key = await readFile(inData(`dev-portal/photos/votes/${(await keyFiles())[0]}`), "utf8");
-  await cluster.run("backup", inData("backups"));
+  await cluster.run("backup", inData("backups"), "--portal-store", inData(STORE));
   const records = {
     feed,
     audit: await until("all nodes answer", () => cluster.run("audit", "--json").catch(() => null)),
@@ -280,7 +292,8 @@ test("the result explains itself, the sorted ballots give it again, and the key 
   assert.deepEqual(JSON.parse(await cluster.run("vote", "count", inData("ballots.pb"), "--json")).winners, [BENCHES, TREES]);
   assert.match(await cluster.run("twin", "get", "city/round-parks", "--json"), new RegExp(`"${BENCHES} ${TREES}"`));
   await until("the key is deleted", async () => (await keyFiles()).length === 0);
+  assert.deepEqual([await voteFiles(".sealed"), (await readdir(inData(`${STORE}/erased/votes`))).length], [[], 3]);
   assert.deepEqual((await boxes()).filter(({ roll, envelopes }) => roll || envelopes), []);
-  await set("parks", "status=open");
+  await assert.rejects(set("parks", "status=open"), /is counted/);
   assert.equal(await cast(codes[2], [STAGE]), 409);
 });

@@ -2,6 +2,7 @@
 //! from it.
 
 use axum::response::{IntoResponse as _, Redirect};
+use kvarter_conventions::citizens::{IDEAS_MAX, NEW_IDEAS_MAX, is_discarded};
 use maud::html;
 
 use super::record::{self, Idea};
@@ -15,10 +16,6 @@ use crate::{Answer, Form, Listed as _, Page, Problem, Visit, icon, say, secret};
 /// In UTF-16 units, as browsers count. Each takes at most three bytes of the room in the kind.
 const TITLE_LENGTH_MAX: usize = 80;
 const TEXT_LENGTH_MAX: usize = 1_000;
-/// The rest of the district `city` is for reports, alarms and work.
-const IDEAS_MAX: usize = 3_000;
-/// A flood of proposals stops here until staff have looked at it.
-const UNMODERATED_MAX: usize = 500;
 
 fn step<'a>(visit: &'a Visit, number: u8, street: &str) -> Page<'a> {
     let step = say!(visit, "Step {number} of 2", "Trin {number} af 2");
@@ -96,7 +93,8 @@ async fn admit(visit: &Visit) -> Result<(), Problem> {
     limits.posts.admit(visit.client)?;
     let all = visit.city().all::<Idea>().await?;
     let unmoderated = all.iter().filter(|idea| idea.status == "new").count();
-    limits.records.unless(all.len() < IDEAS_MAX && unmoderated < UNMODERATED_MAX).map_err(|_busy| {
+    let kept = all.iter().filter(|idea| !is_discarded(Idea::KIND, &idea.status)).count();
+    limits.records.unless(kept < IDEAS_MAX && unmoderated < NEW_IDEAS_MAX).map_err(|_busy| {
         Problem::Forbidden(say!(
             visit,
             "The town has more ideas than it can handle now. Please keep your text, and try another day.",

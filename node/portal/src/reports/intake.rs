@@ -8,9 +8,10 @@ use kvarter_api::DeviceName;
 use kvarter_api::v1::{self, Device, Twin, Value};
 use kvarter_connectors::printable;
 use kvarter_conventions::Point;
+use kvarter_conventions::citizens::{REPORT_RECORDS_MAX, is_discarded};
 
 use super::catalog::Catalog;
-use super::followers::{self, Follower};
+use super::followers::{self, Consent, Follower};
 use super::record::{self, KEY_LABEL, Report, STREET_LABEL};
 use super::{photos, secret};
 use crate::{Content as _, Listed, Problem, Visit, say};
@@ -23,8 +24,6 @@ const DESCRIPTION_BYTES_MAX: usize = 8_000;
 const ADDRESS_BYTES_MAX: usize = 256;
 const URLS_BYTES_MAX: usize = 1_400;
 const LABEL_BYTES: usize = 64;
-/// Reports, comments and followers together. The rest of the district `city` is for alarms, tours and work.
-const RECORDS_MAX: usize = 12_000;
 /// A place this far beyond the town's streets is a mistake, such as swapped coordinates.
 const OUTSIDE_M: f64 = 50_000.0;
 
@@ -69,7 +68,7 @@ impl Submission<'_> {
             }
         }
         if let Some(email) = email {
-            followers::subscribe(visit, &id, &email).await?;
+            followers::subscribe(visit, &id, &email, true).await?;
         }
         Ok(id)
     }
@@ -147,14 +146,16 @@ pub(crate) struct Comment<'a> {
 }
 
 /// Comments are only counted.
-struct StoredComment;
+struct StoredComment {
+    is_discarded: bool,
+}
 
 impl Listed for StoredComment {
     const KIND: &str = "report_comment";
     const REFRESH: Duration = Duration::from_secs(60);
 
-    fn of(_: &Twin) -> Option<Self> {
-        Some(Self)
+    fn of(twin: &Twin) -> Option<Self> {
+        Some(Self { is_discarded: is_discarded(Self::KIND, twin.text("status")) })
     }
 }
 
@@ -187,7 +188,10 @@ impl Comment<'_> {
         let stored_at = city.current_twin(&name).await?.map(|earlier| earlier.registered_at());
         if stored_at.is_none() {
             let texts = [("report", &*report.short()), ("description", &text), ("claim", self.claim)];
-            city.register(record::with_texts(&name, StoredComment::KIND, &texts)).await?;
+            // Without an API key, only the author can reopen a report.
+            let is_author = self.reopens && !self.is_trusted;
+            let comment = record::with_texts(&name, StoredComment::KIND, &texts);
+            city.register(record::with_authorship(comment, is_author)).await?;
         }
         if self.reopens
             && let Some(twin) = city.current_twin(&report).await?
@@ -209,9 +213,12 @@ pub(super) async fn admit(visit: &Visit, is_trusted: bool) -> Result<(), Problem
     }
     limits.posts.admit(visit.client)?;
     let city = visit.city();
-    let (reports, comments, followers) =
-        tokio::try_join!(city.count::<Report>(), city.count::<StoredComment>(), city.count::<Follower>())?;
-    limits.records.unless(reports + comments + followers < RECORDS_MAX)
+    let (reports, comments, followers) = tokio::try_join!(
+        city.count(|report: &Report| !is_discarded(Report::KIND, &report.status)),
+        city.count(|comment: &StoredComment| !comment.is_discarded),
+        city.count(|follower: &Follower| follower.consent != Consent::Ended),
+    )?;
+    limits.records.unless(reports + comments + followers < REPORT_RECORDS_MAX)
 }
 
 fn description(visit: &Visit, typed: &str) -> Result<String, Problem> {

@@ -26,6 +26,9 @@ use crate::access::Access;
 use crate::history::History;
 use crate::map::Maps;
 
+/// Shards protect these records. Another default, lifetime or command in their kinds would get around that.
+const KINDS_WITH_RULES: [&str; 3] = ["ballot_box", "idea_round", "link"];
+
 /// The parts of the node that know the whole city.
 pub(super) struct Node {
     city: City,
@@ -149,6 +152,12 @@ impl Caller {
                 "only an admin may change `about` or `about_people` of the kind `{}`",
                 kind.name
             )));
+        }
+        if !self.rights().is_unrestricted
+            && KINDS_WITH_RULES.contains(&&*kind.name)
+            && self.catalog().kind(&kind.name).is_some_and(|old| **old != kind)
+        {
+            return Err(status::forbidden(format!("only an admin may change the kind `{}`", kind.name)));
         }
         self.node.city.put_kind(kind).await.map_err(|failure| status::of_failure(&failure))
     }

@@ -5,7 +5,7 @@ pub(crate) mod history;
 pub(crate) mod list;
 mod register;
 
-use kvarter_access::{Permission, Proof};
+use kvarter_access::{Permission, Proof, Rights, Role, Target};
 use kvarter_actors::{Priority, message};
 use kvarter_api::v1::twin_service_server::TwinService;
 use kvarter_api::v1::{
@@ -21,6 +21,9 @@ use crate::api::{ask, name, status};
 
 /// The kind of the records in which notifiers renew their leases every few seconds.
 const LEASE_KIND: &str = "receiver";
+
+/// The kind of the rounds of voting.
+const ROUND_KIND: &str = "idea_round";
 
 pub(crate) struct Twins;
 
@@ -95,7 +98,7 @@ pub(super) async fn get(caller: &Caller, request: GetTwinRequest) -> Result<GetT
 }
 
 pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Result<PatchDesiredResponse, Status> {
-    let PatchDesiredRequest { name: public, set, clear, if_version, priority, hold_time } = request;
+    let PatchDesiredRequest { name: public, set, clear, if_version, priority, hold_time, as_portal } = request;
     let device = name::parse_device(&public, "name")?;
     if set.len() + clear.len() > twin::PATCH_ATTRIBUTES_MAX {
         let problem = format!("more than {} attributes", twin::PATCH_ATTRIBUTES_MAX);
@@ -110,8 +113,10 @@ pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Resu
     // old answer. A vendor needs its name on each value, since it may change only its own.
     let has_holder = priority != Priority::Default.to_message() || caller.rights().is_vendor();
     let holder = if has_holder { caller.identity().subject.clone() } else { String::new() };
-    let patch = message::PatchDesired { name, set, clear, if_version, priority, holder, for_ms };
+    let is_of_portal = has_role_portal(caller, &name) || as_portal && caller.rights().is_unrestricted;
+    let patch = message::PatchDesired { name, set, clear, if_version, priority, holder, for_ms, is_of_portal };
     let answer: message::DesiredPatched = caller.ask(shard, patch).await?;
+    caller.access().note_cleared(device.short(), answer.erased).await;
     if answer.kind == LEASE_KIND && may_be_notifier(caller) {
         caller.audit().mark_as_routine();
     }
@@ -120,6 +125,14 @@ pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Resu
     let kind = catalog.kind(&answer.kind).map(AsRef::as_ref);
     let outranked_by = answer.outranked_by.into_iter().map(|wish| twin::desired_to_public(wish, kind));
     Ok(PatchDesiredResponse { version: answer.version, position, outranked_by: outranked_by.collect() })
+}
+
+/// Whether the caller has that role for the rounds in the district of `twin`.
+fn has_role_portal(caller: &Caller, twin: &str) -> bool {
+    let policy = caller.access().policy();
+    let mut bindings = policy.bindings_of(caller.identity(), caller.access().now_us());
+    bindings.retain(|binding| binding.role == Role::PORTAL);
+    Rights::of(bindings).allows(Permission::EditRecords, Target::without_labels(twin, ROUND_KIND))
 }
 
 /// Whether the caller has the role of a notifier, or all rights by a certificate, as notifiers of earlier releases do.

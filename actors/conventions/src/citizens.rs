@@ -1,0 +1,21 @@
+//! The limits of citizens' records, on which the portal and the shards agree.
+
+/// Reports, comments and followers together. The rest of the district `city` is for ideas, alarms, tours and work.
+pub const REPORT_RECORDS_MAX: usize = 12_000;
+/// Ideas in all stages.
+pub const IDEAS_MAX: usize = 3_000;
+/// A flood of proposals stops here until staff have looked at it.
+pub const NEW_IDEAS_MAX: usize = 500;
+
+/// The statuses, by kind, of records that count against none of these limits. Shards retire them early for room.
+pub const DISCARDED: [(&str, &[&str]); 4] = [
+    ("idea", &["rejected", "withdrawn"]),
+    ("report", &["rejected"]),
+    ("report_comment", &["expired"]),
+    ("report_follower", &["ended"]),
+];
+
+/// Whether [`DISCARDED`] has this status.
+pub fn is_discarded(kind: &str, status: &str) -> bool {
+    DISCARDED.iter().any(|(own_kind, statuses)| *own_kind == kind && statuses.contains(&status))
+}

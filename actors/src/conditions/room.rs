@@ -1,0 +1,62 @@
+//! Conditions of districts that have little room left for records, and of the portal's own limits.
+//!
+//! Discarded records do not count, since they give way to new ones.
+
+use kvarter_control::Kind as _;
+use kvarter_control::kinds::alarm::text;
+use kvarter_control::kinds::{Idea, Report, ReportComment, ReportFollower};
+use kvarter_conventions::citizens::{IDEAS_MAX, NEW_IDEAS_MAX, REPORT_RECORDS_MAX};
+
+use crate::discarded::{discarded, with_status};
+use crate::message::Condition;
+use crate::{CITY, Catalog, Class, DeviceNumber, ShardState};
+
+const NEARLY_FULL_PERCENT: usize = 90;
+
+/// A district may have `records_max` records.
+pub(super) fn conditions(state: &ShardState, catalog: &Catalog, records_max: usize) -> Vec<Condition> {
+    let Some(header) = state.header() else { return Vec::new() };
+    let mut conditions = Vec::new();
+    for district in header.districts_with_records() {
+        let count = header.count_of(Class::Record, district) as usize;
+        if is_nearly_full(count, records_max) {
+            let count = count - discarded(state, catalog, district).len();
+            let text = text::records_nearly_full(count, records_max);
+            conditions.extend(condition("records_nearly_full", district, count, records_max, &text));
+        }
+    }
+    // The lowest of the portal's limits.
+    if is_nearly_full(header.count_of(Class::Record, CITY) as usize, NEW_IDEAS_MAX) {
+        conditions.extend(of_portal(state, catalog));
+    }
+    conditions
+}
+
+fn of_portal(state: &ShardState, catalog: &Catalog) -> impl Iterator<Item = Condition> {
+    let discarded = discarded(state, catalog, CITY);
+    let count = |kind: &str| {
+        if catalog.shadows_built_in(kind) {
+            return 0;
+        }
+        let all = state.of_kind_in(kind, CITY, DeviceNumber(0)).count();
+        all - discarded.iter().filter(|record| record.kind() == kind).count()
+    };
+    let reports = count(Report::NAME) + count(ReportComment::NAME) + count(ReportFollower::NAME);
+    let ideas = count(Idea::NAME);
+    let new_ideas = with_status(state, catalog, CITY, Idea::NAME, &["new"]).len();
+    let tables = [
+        ("reports_nearly_full", reports, REPORT_RECORDS_MAX, text::reports_nearly_full(reports, REPORT_RECORDS_MAX)),
+        ("ideas_nearly_full", ideas, IDEAS_MAX, text::ideas_nearly_full(ideas, IDEAS_MAX)),
+        ("moderation_nearly_full", new_ideas, NEW_IDEAS_MAX, text::moderation_nearly_full(new_ideas, NEW_IDEAS_MAX)),
+    ];
+    tables.into_iter().filter_map(|(rule, count, limit, text)| condition(rule, CITY, count, limit, &text))
+}
+
+fn condition(rule: &str, district: &str, count: usize, limit: usize, text: &str) -> Option<Condition> {
+    let severity = if count < limit { "medium" } else { "high" };
+    is_nearly_full(count, limit).then(|| Condition::with_numbers(rule, severity, district, text))
+}
+
+fn is_nearly_full(count: usize, limit: usize) -> bool {
+    count * 100 >= limit * NEARLY_FULL_PERCENT
+}

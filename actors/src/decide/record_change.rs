@@ -1,0 +1,77 @@
+//! A change of a record's values, as the rules of [`super::rounds`] and [`super::links`] see it.
+//!
+//! Registrations and patches both end in such a change, also those of imports and of services.
+
+use kvarter_control::{AttributeKey, Value};
+
+use crate::authorization::denial;
+use crate::message::{Failure, FailureReason};
+use crate::state::wishes::{Place, Wish};
+use crate::{Attribute, Kind, TwinRef};
+
+pub(super) struct RecordChange<'a> {
+    pub(super) kind: &'a Kind,
+    /// `{district}/{device}`
+    pub(super) name: &'a str,
+    /// `None` for a new record.
+    pub(super) known: Option<TwinRef<'a>>,
+    pub(super) set: &'a [Wish],
+    pub(super) ended: &'a [Place],
+    /// Its title, place or labels change.
+    pub(super) is_redescribed: bool,
+    pub(super) is_of_portal: bool,
+}
+
+impl<'a> RecordChange<'a> {
+    /// The values that differ from those in their places. Another holder is no difference.
+    pub(super) fn new_values(&self) -> impl Iterator<Item = &'a Wish> {
+        let replaced = |wish: &Wish| Some(&self.known?.twin.wishes.at(&wish.place())?.value);
+        self.set.iter().filter(move |wish| replaced(wish) != Some(&wish.value))
+    }
+
+    /// The attributes that get a new value or lose one, at any priority.
+    pub(super) fn attributes(&self) -> impl Iterator<Item = &'a Attribute> {
+        let set = self.new_values().map(|wish| wish.attribute);
+        set.chain(self.ended.iter().map(|place| place.attribute)).filter_map(|number| self.kind.attribute(number))
+    }
+
+    /// The name of the first of these attributes that changes.
+    pub(super) fn first_of(&self, keys: &[AttributeKey]) -> Option<&'a str> {
+        let mut names = self.attributes().map(|attribute| attribute.name.as_str());
+        names.find(|name| keys.iter().any(|key| key.name == *name))
+    }
+
+    /// The new value that makes the attribute `text`, whether or not it comes into force.
+    pub(super) fn setting(&self, key: AttributeKey, text: &str) -> Option<&'a Wish> {
+        let number = self.kind.attribute_named(key.name)?.number;
+        self.new_values().find(|wish| wish.attribute == number && wish.value.text() == Some(text))
+    }
+
+    pub(super) fn before(&self, key: AttributeKey) -> Option<&'a Value> {
+        stored(self.kind, self.known?, key)
+    }
+
+    /// Empty if it has no value.
+    pub(super) fn text_before(&self, key: AttributeKey) -> &'a str {
+        self.before(key).and_then(Value::text).unwrap_or_default()
+    }
+
+    /// The text in force after the change; empty if there is none.
+    pub(super) fn text_after(&self, key: AttributeKey) -> String {
+        let mut wishes = self.known.map(|known| known.twin.wishes.clone()).unwrap_or_default();
+        self.ended.iter().for_each(|place| wishes.end(place));
+        self.set.iter().for_each(|wish| wishes.put(wish.clone()));
+        let number = self.kind.attribute_named(key.name).map(|attribute| attribute.number);
+        let in_force = wishes.in_force().find(|wish| Some(wish.attribute) == number);
+        in_force.and_then(|wish| wish.value.text()).unwrap_or_default().to_owned()
+    }
+}
+
+/// The value in force, or else the derived one.
+pub(super) fn stored<'a>(kind: &Kind, record: TwinRef<'a>, key: AttributeKey) -> Option<&'a Value> {
+    record.value(kind.attribute_named(key.name)?)
+}
+
+pub(super) fn forbidden(text: String) -> Failure {
+    denial(FailureReason::Forbidden, text)
+}

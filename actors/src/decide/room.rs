@@ -1,0 +1,56 @@
+//! Room for new records: [discarded](crate::discarded) ones are retired before their time is over.
+//!
+//! The newest are kept while there is room, so that their authors see the answer, and staff can undo a rejection.
+
+use std::collections::BTreeMap;
+
+use kvarter_conventions::district_of_short;
+
+use crate::decide::Decider;
+use crate::decide::devices::DAY_US;
+use crate::discarded::discarded;
+use crate::kind::Class;
+use crate::{TwinRef, message};
+
+/// Discarded records may take one part in so many of a district's limit.
+const DISCARDED_PARTS: usize = 10;
+
+/// Retirements for one request and district, beyond one for each new record. Bounds the entry.
+const BACKLOG_MAX: usize = 1_000;
+
+impl Decider<'_> {
+    /// Makes room for those of the `twins` that are new records.
+    pub(super) fn retire_discarded<'t>(&mut self, twins: impl IntoIterator<Item = &'t message::DeviceRegistration>) {
+        let mut counts = BTreeMap::<&str, usize>::new();
+        for twin in twins {
+            let is_record = self.catalog.current(&twin.kind).is_some_and(|kind| kind.class == Class::Record);
+            if is_record && self.scratch.device_named(&twin.name).is_none() {
+                *counts.entry(district_of_short(&twin.name)).or_default() += 1;
+            }
+        }
+        for (district, new_count) in counts {
+            self.retire_discarded_in(district, new_count);
+        }
+    }
+
+    fn retire_discarded_in(&mut self, district: &str, new_count: usize) {
+        let limit = self.limits.district_devices_max as usize;
+        let share = limit / DISCARDED_PARTS;
+        let count = self.scratch.header().map_or(0, |header| header.count_of(Class::Record, district)) as usize;
+        if count + new_count <= share {
+            return;
+        }
+        let records = discarded(&self.scratch, self.catalog, district);
+        let above_share = records.len().saturating_sub(share);
+        let above_limit = (count + new_count).saturating_sub(limit);
+        let mut oldest: Vec<_> = records.into_iter().map(|record| (self.closed_us(record), record.number())).collect();
+        oldest.sort_unstable();
+        oldest.truncate(above_share.max(above_limit).min(new_count + BACKLOG_MAX));
+        oldest.into_iter().for_each(|(_, record)| self.end_twin(record));
+    }
+
+    fn closed_us(&self, record: TwinRef<'_>) -> Option<i64> {
+        let kept_days = self.catalog.kind(record.kind())?.kept_days;
+        Some(record.twin.until_us? - i64::from(kept_days) * DAY_US)
+    }
+}

@@ -1,0 +1,234 @@
+//! The rules of rounds of voting and of their ballot boxes. They hold for admins, too.
+//!
+//! The node that takes a call says whether it is from a portal. These kinds have no commands and no gateways, so a
+//! registration, a patch, a derived value and a retirement are all the ways to change them.
+
+use kvarter_control::kinds::{Ideas, ballot_box, idea, idea_round};
+use kvarter_control::{AttributeKey, Kind as _, Value};
+
+use crate::decide::Decider;
+use crate::decide::record_change::{RecordChange, forbidden, stored};
+use crate::message::{self, Failure};
+use crate::request::HAND_BACK_VERSION;
+use crate::state::wishes::{Bound, Place, Wish};
+use crate::{Kind, Priority, TwinRef};
+
+/// Attributes that tell these kinds from those that a town has given the same names before.
+const ROUND: AttributeKey = idea_round::BALLOT_KEY.key;
+const BOX: AttributeKey = ballot_box::ENVELOPES.key;
+const IDEA: AttributeKey = idea::SUPPORTER_KEYS.key;
+
+const STATUS: AttributeKey = idea_round::STATUS.key;
+const CODE_KEY: AttributeKey = idea_round::CODE_KEY.key;
+const CANCELLED_AT: AttributeKey = idea_round::CANCELLED_AT.key;
+
+const PORTALS_OF_ROUND: [AttributeKey; 7] = [
+    idea_round::WINNERS.key,
+    idea_round::VOTERS.key,
+    idea_round::SATISFIED_VOTERS.key,
+    idea_round::BALLOT_KEY.key,
+    idea_round::SEALED_AT.key,
+    idea_round::KEY_STATE.key,
+    CANCELLED_AT,
+];
+const PORTALS_OF_BOX: [AttributeKey; 3] = [ballot_box::STATUS.key, ballot_box::ENVELOPES.key, ballot_box::BALLOTS.key];
+
+/// The statuses of a round that is not cancelled, in their order.
+const STAGES: [&str; 4] = ["planned", "open", "closed", "counted"];
+
+/// The twin of the service `ideas`.
+const SERVICE: &str = "city/ideas";
+
+/// A cancelled round can be counted for this long.
+const CANCELLED_KEPT_S: i64 = 30 * 24 * 3_600;
+
+impl Decider<'_> {
+    /// Returns the values that end with the change.
+    pub(super) fn check_voting(&self, change: &RecordChange<'_>) -> Result<Vec<Place>, Failure> {
+        if self.has_rules(change.kind, ROUND) {
+            check_is_plain(change)?;
+            check_not_counted(change)?;
+            check_values(change)?;
+            return self.check_status(change);
+        }
+        if self.has_rules(change.kind, BOX) {
+            check_is_plain(change)?;
+            self.check_box(change)?;
+        }
+        if self.has_rules(change.kind, IDEA)
+            && change.setting(idea::STATUS.key, "funded").is_some_and(|status| *status.holder != *SERVICE)
+        {
+            return Err(forbidden(format!("only the count of a round funds `{}`", change.name)));
+        }
+        Ok(Vec::new())
+    }
+
+    /// A name that is free again could be registered with any content, so this protects the status, too.
+    pub(super) fn check_voting_retirement(&self, record: TwinRef<'_>) -> Result<(), Failure> {
+        let Some(kind) = self.catalog.kind(record.kind()) else { return Ok(()) };
+        let name = record.name();
+        if self.has_rules(kind, ROUND) {
+            if text(kind, record, STATUS) == "counted" {
+                return Err(forbidden(format!("`{name}` is counted, and nobody can retire it")));
+            }
+            if stored(kind, record, idea_round::BALLOT_KEY.key).is_some() && self.can_be_counted(name) {
+                return Err(forbidden(format!("`{name}` may have ballots: cancel it, and it is retired by itself")));
+            }
+        }
+        if self.has_rules(kind, BOX) {
+            self.check_needs_no_ballots(text(kind, record, ballot_box::ROUND.key))?;
+        }
+        Ok(())
+    }
+
+    /// The ballot of a round is a derived value. Only built-in services make deliveries.
+    pub(super) fn check_may_derive(&self, step: &message::StepService, kind: &Kind) -> Result<(), Failure> {
+        if self.has_rules(kind, ROUND) && step.kind != Ideas::NAME && !step.is_delivery {
+            return Err(forbidden("only the service `ideas` derives the ballot of a round".to_owned()));
+        }
+        Ok(())
+    }
+
+    /// Older nodes do not say which requests are from a portal.
+    fn has_rules(&self, kind: &Kind, key: AttributeKey) -> bool {
+        kind.has(key) && self.catalog.knows(HAND_BACK_VERSION)
+    }
+
+    /// Returns the values that end with the change: a later cancellation has its own 30 days.
+    fn check_status(&self, change: &RecordChange<'_>) -> Result<Vec<Place>, Failure> {
+        let name = change.name;
+        let after = change.text_after(STATUS);
+        let after = or_planned(&after);
+        let before = or_planned(change.text_before(STATUS));
+        let stage = |status| STAGES.iter().position(|stage| *stage == status);
+        let problem = match (before, after) {
+            _ if before == after => return Ok(Vec::new()),
+            ("cancelled", "closed") if self.can_be_counted(name) => {
+                let cancelled_at = change.kind.attribute_named(CANCELLED_AT.name).map(|attribute| attribute.number);
+                let wishes = change.known.map(TwinRef::wishes).unwrap_or_default().iter();
+                return Ok(wishes.filter(|wish| Some(wish.attribute) == cancelled_at).map(Wish::place).collect());
+            }
+            ("cancelled", "closed") => "was cancelled more than 30 days ago, and cannot be counted".to_owned(),
+            ("cancelled", _) => "is cancelled: set `status=closed` to count its ballots, or create another".to_owned(),
+            (_, "cancelled") => return Ok(Vec::new()),
+            _ if stage(before) < stage(after) => return Ok(Vec::new()),
+            _ => format!("is {before}, and cannot be {after} again: cancel it, and create another"),
+        };
+        Err(forbidden(format!("the round `{name}` {problem}")))
+    }
+
+    /// Staff who make codes create boxes and add voters to their rolls.
+    fn check_box(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
+        let name = change.name;
+        let round = change.text_before(ballot_box::ROUND.key);
+        if change.is_of_portal {
+            let is_emptied = change.text_after(ballot_box::ENVELOPES.key).is_empty()
+                || change.text_after(ballot_box::STATUS.key) == "emptied";
+            let has_ballots = change.before(ballot_box::ENVELOPES.key).is_some();
+            return if is_emptied && has_ballots { self.check_needs_no_ballots(round) } else { Ok(()) };
+        }
+        if let Some(attribute) = change.first_of(&PORTALS_OF_BOX) {
+            return Err(only_portal(attribute, name));
+        }
+        if !round.is_empty() && change.first_of(&[ballot_box::ROUND.key]).is_some() {
+            return Err(forbidden(format!("the box `{name}` belongs to `{round}`, and cannot change its round")));
+        }
+        if change.first_of(&[ballot_box::ROLL.key]).is_none() {
+            return Ok(());
+        }
+        if !matches!(change.text_before(ballot_box::STATUS.key), "" | "open") {
+            return Err(forbidden(format!("the box `{name}` is sealed, and takes no further voters")));
+        }
+        let roll = change.text_after(ballot_box::ROLL.key);
+        let is_kept = |voter| roll.split_whitespace().any(|kept| kept == voter);
+        if change.text_before(ballot_box::ROLL.key).split_whitespace().all(is_kept) {
+            return Ok(());
+        }
+        Err(forbidden(format!("nobody can take a voter off the roll of `{name}`: if you made codes, make them again")))
+    }
+
+    fn check_needs_no_ballots(&self, round: &str) -> Result<(), Failure> {
+        if !self.can_be_counted(round) {
+            return Ok(());
+        }
+        Err(forbidden(format!("the boxes of `{round}` stay until its count, or for 30 days after its cancellation")))
+    }
+
+    /// Whether there is such a round, and it is neither counted nor cancelled for good.
+    fn can_be_counted(&self, round: &str) -> bool {
+        let Some(round) = self.scratch.device_named(round) else { return false };
+        let Some(kind) = self.catalog.kind(round.kind()).filter(|kind| kind.has(ROUND)) else { return false };
+        match (text(kind, round, STATUS), stored(kind, round, CANCELLED_AT)) {
+            ("counted", _) => false,
+            ("cancelled", Some(Value::Integer(at_s))) => self.now.0 / 1_000_000 < at_s.saturating_add(CANCELLED_KEPT_S),
+            _ => true,
+        }
+    }
+}
+
+/// A value with an end would change the record later, unchecked. One of a higher priority would outrank the portal's.
+fn check_is_plain(change: &RecordChange<'_>) -> Result<(), Failure> {
+    let is_plain = |wish: &Wish| {
+        matches!(wish.priority, Priority::Operator | Priority::Default)
+            && wish.until_us.is_none()
+            && wish.bound == Bound::Exact
+    };
+    if change.set.iter().all(is_plain) {
+        return Ok(());
+    }
+    Err(forbidden(format!(
+        "set the values of `{}` with the priority `operator`, and with no end or bound",
+        change.name
+    )))
+}
+
+fn check_not_counted(change: &RecordChange<'_>) -> Result<(), Failure> {
+    let has_result =
+        [idea_round::SEALED_AT.key, idea_round::VOTERS.key].iter().all(|key| change.before(*key).is_some());
+    // Earlier releases let staff set this status, and the portal then counts.
+    let is_counted = change.text_before(STATUS) == "counted" && (has_result || !change.is_of_portal);
+    let is_cleaning = change.is_of_portal && change.text_after(CODE_KEY).is_empty();
+    let is_changed = change.attributes().any(|attribute| !is_cleaning || attribute.name != CODE_KEY.name);
+    if is_counted && (is_changed || change.is_redescribed) {
+        return Err(forbidden(format!("`{}` is counted, and nobody can change it", change.name)));
+    }
+    Ok(())
+}
+
+fn check_values(change: &RecordChange<'_>) -> Result<(), Failure> {
+    let name = change.name;
+    if let Some(attribute) = change.first_of(&[idea_round::BALLOT.key, idea_round::BALLOT_BUDGET.key]) {
+        return Err(forbidden(format!("the service `ideas` derives `{attribute}` when `{name}` opens")));
+    }
+    if let Some(attribute) = change.first_of(&[idea_round::BUDGET.key, idea_round::CURRENCY.key])
+        && change.before(idea_round::BALLOT.key).is_some()
+    {
+        return Err(forbidden(format!("`{attribute}` was fixed when `{name}` opened: cancel it, and create another")));
+    }
+    if change.is_of_portal {
+        return Ok(());
+    }
+    if let Some(attribute) = change.first_of(&PORTALS_OF_ROUND) {
+        return Err(only_portal(attribute, name));
+    }
+    if change.setting(STATUS, "counted").is_some() {
+        return Err(forbidden(format!("set `status=closed`: the portal then counts `{name}`")));
+    }
+    if change.first_of(&[CODE_KEY]).is_some() && change.before(idea_round::BALLOT_KEY.key).is_some() {
+        return Err(forbidden(format!("voting in `{name}` has begun, and other codes would let people vote again")));
+    }
+    Ok(())
+}
+
+fn only_portal(attribute: &str, record: &str) -> Failure {
+    forbidden(format!("only `kvarter portal`, with the role `portal`, writes `{attribute}` of `{record}`"))
+}
+
+fn or_planned(status: &str) -> &str {
+    if status.is_empty() { STAGES[0] } else { status }
+}
+
+/// Empty if it has no value.
+fn text<'a>(kind: &Kind, record: TwinRef<'a>, key: AttributeKey) -> &'a str {
+    stored(kind, record, key).and_then(Value::text).unwrap_or_default()
+}
