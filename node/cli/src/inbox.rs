@@ -2,6 +2,7 @@
 
 pub(crate) mod categories;
 mod record;
+mod rejection;
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -61,6 +62,8 @@ The citizen is told who has the report now. Kvarter sends nothing to that author
     },
     /// Close a report without work, say why, and keep it private
     Reject(Answered),
+    /// Reject many reports or ideas that nobody has reviewed, such as those of a prank
+    RejectAll(rejection::Rejection),
     /// Let a report share the work, the date and the outcome of another
     Duplicate {
         #[command(flatten)]
@@ -99,6 +102,7 @@ impl Call for InboxCommand {
             Self::List { all } => return list(all, client, output).await.map(success),
             Self::Get(named) => return named.find(client).await?.print(client, output).await.map(success),
             Self::Categories => return Ok(Categories::read(client).await?.print(output).map(success)?),
+            Self::RejectAll(rejection) => return rejection.run(client, output).await,
             Self::Publish { report, text } => {
                 set.push(("published", true.into()));
                 set.extend(text.map(|text| ("description", text.into())));

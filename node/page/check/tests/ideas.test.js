@@ -167,11 +167,7 @@ test("staff run a round, whose ballot no later change reaches", async () => {
   await cluster.call("TwinService/PatchDesired", {
     name: fullName(nameOf(links.bench)), priority: "PRIORITY_OPERATOR", set: [{ attribute: "cost", value: { integer: "999999" } }],
   });
-  await cluster.call("TwinService/PatchDesired", {
-    name: fullName(new URL(staff.url()).searchParams.get("chosen") ?? ""),
-    priority: "PRIORITY_OPERATOR",
-    set: ["budget", "ballotBudget"].map((attribute) => ({ attribute, value: { integer: "1" } })),
-  });
+  await assert.rejects(cluster.run("twin", "set", new URL(staff.url()).searchParams.get("chosen") ?? "", "budget=1"), /was fixed/);
   await citizen.getByRole("link", { name: "Vote: Spring" }).click();
   await citizen.waitForURL(/\/vote\//);
   const vote = citizen.url().replace("/result", "");
@@ -204,4 +200,19 @@ test("citizens follow the work, and the town counts it", async () => {
     const { twin } = await cluster.call("TwinService/GetTwin", { name: "districts/city/devices/ideas" });
     return twin.reported.some((/** @type {any} */ { attribute, value }) => attribute === "completedIdeas" && value.integer === "1");
   });
+});
+
+test("a prank locks nobody out once staff have rejected it in one step", async () => {
+  const prank = (/** @type {number} */ number) => ({ name: fullName(`city/idea-${number}`), kind: "idea", properties: { proposal: { text: number < 20 ? "Free beer" : "Free pizza" } } });
+  await cluster.call("TwinService/BatchRegisterDevices", { devices: Array.from({ length: 500 }, (_, number) => prank(number)) });
+  const propose = async () => (await post(`${portal}/ideas/new/details`, { title: "A swing", text: "By the school." })).status;
+  await until("the alarm", async () => (await cluster.run("alarm", "list", "--json")).includes("moderation_nearly_full"));
+  const rejectAll = ["inbox", "reject-all", "No.", "--ideas", "--containing", "PIZZA", "--json"];
+  assert.equal((await cluster.run(...rejectAll)).trim().split("\n").length, 480);
+  assert.deepEqual(JSON.parse(await cluster.run(...rejectAll, "--yes")), { rejected: 480 });
+  await until("room for an idea", async () => (await propose()) === 200);
+  await show(staff, "/ideas", ".report-search");
+  await staff.getByRole("searchbox", { name: "Number, title or text" }).fill("beer");
+  await send("Reject 20 unreviewed", { answer: "No." });
+  assert.match(await cluster.run("inbox", "reject-all", "No.", "--ideas", "--json"), /^[^\n]*A swing[^\n]*\n$/);
 });

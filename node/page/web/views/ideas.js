@@ -15,6 +15,7 @@ import { useOnlyKind } from "./add/place.js";
 import { IdeaDetails, Stage } from "./ideas/idea.js";
 import { IDEA, ROUND, amount, readIdeas, statusTitle } from "./ideas/records.js";
 import { NewRound, RoundDetails } from "./ideas/round.js";
+import { RejectAll } from "./reports/reject-all.js";
 
 /** @typedef {import("./ideas/records.js").Town} Town */
 
@@ -40,7 +41,7 @@ function Lists({ town }) {
   const [rows, setRows] = useState(ROWS);
   const [search, setSearch] = useState("");
   const words = t().ideas;
-  const matches = (/** @type {{id: string, title: string}} */ { id, title }) => `${id} ${title}`.toLowerCase().includes(search.trim().toLowerCase());
+  const matches = (/** @type {Town["ideas" | "rounds"][0]} */ { id, title, texts }) => `${id} ${title} ${texts.proposal ?? ""}`.toLowerCase().includes(search.trim().toLowerCase());
   const all = town.ideas.filter(matches);
   /** @type {Record<string, Town["ideas"] | Town["rounds"]>} */
   const groups = {
@@ -51,11 +52,13 @@ function Lists({ town }) {
   };
   const group = Object.keys(groups).find((id) => id === place.value.query.get("show")) ?? "waiting";
   const listed = groups[group];
+  const unreviewed = all.filter(({ status, texts }) => status === "new" && !texts.title);
   const tabs = Object.entries(words.groups).map(([id, title]) => ({ id, title, count: groups[id].length }));
   return html`<div class="report-search">
       <input type="search" aria-label=${words.search} placeholder=${words.search} value=${search} onInput=${(/** @type {any} */ event) => setSearch(event.target.value)} />
     </div>
     <${Tabs} label=${t().state} choices=${tabs} chosen=${group} onChoose=${(/** @type {string} */ show) => refine({ show })} />
+    ${group === "waiting" && html`<${RejectAll} key=${search} records=${unreviewed.map(({ record }) => record)} again=${town.again} />`}
     ${group === "rounds" && maySome("edit-records", { kind: ROUND }) && html`<${NewRound} town=${town} />`}
     ${group !== "rounds" && listed.length === 0 && html`<${Empty} icon=${iconOf(IDEA)} title=${words.empty}>${town.ideas.length === 0 && words.emptyHint}<//>`}
     <ul class="ideas">${listed.slice(0, rows).map((one) => html`

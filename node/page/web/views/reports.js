@@ -12,6 +12,7 @@ import { html, useEffect, useRef, useState } from "../vendor/preact.js";
 import { shortMoment, t } from "../words.js";
 import { useOnlyKind } from "./add/place.js";
 import { Details, Progress } from "./reports/details.js";
+import { RejectAll } from "./reports/reject-all.js";
 import { KIND, hasNewComment, readReports } from "./reports/report.js";
 
 /** @typedef {import("./reports/report.js").Report} Report */
@@ -38,19 +39,21 @@ export function reportBadge() {
   return { count: twinCounts.value.get(KIND) ?? 0 };
 }
 
-/** @param {{all: Report[]}} props */
-function Inbox({ all }) {
+/** @param {{all: Report[], again: () => void}} props */
+function Inbox({ all, again }) {
   const [rows, setRows] = useState(ROWS);
   const [search, setSearch] = useState("");
   const words = t().reports;
   const group = Object.keys(GROUPS).find((id) => id === place.value.query.get("show")) ?? "review";
   const found = all.filter(({ id, title, address, description }) => `${id} ${title} ${address} ${description}`.toLowerCase().includes(search.trim().toLowerCase()));
   const listed = found.filter(GROUPS[group]);
+  const unreviewed = listed.filter(({ isClosed, isReviewed }) => !isClosed && !isReviewed);
   const tabs = Object.entries(words.groups).map(([id, title]) => ({ id, title, count: found.filter(GROUPS[id]).length }));
   return html`<div class="report-search">
       <input type="search" aria-label=${words.search} placeholder=${words.search} value=${search} onInput=${(/** @type {any} */ event) => setSearch(event.target.value)} />
     </div>
     <${Tabs} label=${t().state} choices=${tabs} chosen=${group} onChoose=${(/** @type {string} */ show) => refine({ show })} />
+    ${group === "review" && html`<${RejectAll} key=${search} records=${unreviewed.map(({ record }) => record)} again=${again} />`}
     ${listed.length === 0 && html`<${Empty} title=${words.empty}>${all.length === 0 && words.emptyHint}<//>`}
     <ul class="reports">${listed.slice(0, rows).map((report) => html`
       <${Row} key=${report.name} icon=${iconOf(KIND)} title=${report.title} href=${`/reports?show=${group}&report=${report.name}`}
@@ -81,7 +84,7 @@ export function ReportsView() {
     <${Panel} key=${chosen?.name} isMain title=${chosen?.title ?? t().views.reports} subtitle=${subtitle} aside=${toIdeas} onClose=${chosen && (() => choose(""))}>
       ${error && html`<p class="padded error" role="alert">${errorText(error)}</p>`}
       ${!data && !error && html`<p class="padded quiet">${t().loading}…</p>`}
-      ${data && (chosen ? html`<${Details} report=${chosen} all=${all} again=${again} />` : html`<${Inbox} all=${all} />`)}
+      ${data && (chosen ? html`<${Details} report=${chosen} all=${all} again=${again} />` : html`<${Inbox} all=${all} again=${again} />`)}
     <//>
   </div>`;
 }

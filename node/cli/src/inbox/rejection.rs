@@ -1,0 +1,132 @@
+//! `kvarter inbox reject-all`: rejects many reports or ideas in one step. The page does the same in `reports/reject-all.js`.
+
+use std::process::ExitCode;
+
+use anyhow::Context as _;
+use clap::builder::NonEmptyStringValueParser;
+use futures::{StreamExt as _, stream};
+use jiff::Timestamp;
+use kvarter_api::Client;
+use kvarter_api::v1::{DesiredValue, PatchDesiredRequest, Priority, Twin, Value};
+use kvarter_connectors::printable;
+use serde_json::json;
+
+use crate::alarm::record::{Content, records};
+use crate::output::Output;
+use crate::table::Table;
+use crate::time;
+
+const CALLS_AT_ONCE: usize = 8;
+const TEXT_BYTES_SHOWN: usize = 70;
+/// The attributes of reports and ideas that citizens write.
+const TEXTS: [&str; 4] = ["proposedTitle", "proposal", "description", "address"];
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  kvarter inbox reject-all 'This is no report.' --containing 'free pizza'
+  kvarter inbox reject-all 'This is no idea.' --ideas --since '2026-12-28 22:00' --yes
+
+Without --yes, it only lists them. It leaves out reports that are closed, published, kept private or marked as duplicates, \
+and ideas that are published. Rejected ones make room for new ones at once.")]
+pub(crate) struct Rejection {
+    /// The answer that each of them gets
+    #[arg(value_parser = NonEmptyStringValueParser::new())]
+    answer: String,
+    /// Citizens' ideas instead of reports
+    #[arg(long)]
+    ideas: bool,
+    /// Only those with this text, in any letter case
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    containing: Option<String>,
+    /// Only those that arrived at this time or later
+    #[arg(long, value_name = "TIME")]
+    since: Option<String>,
+    /// Only those that arrived before this time
+    #[arg(long, value_name = "TIME")]
+    until: Option<String>,
+    /// Reject them
+    #[arg(long)]
+    yes: bool,
+}
+
+impl Rejection {
+    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+        let kind = if self.ideas { "idea" } else { super::KIND };
+        let zone = time::city_zone(client).await?;
+        let parse = |typed: Option<&str>| typed.map(|text| time::parse(text, &zone)).transpose();
+        let since = parse(self.since.as_deref()).map_err(anyhow::Error::msg).context("--since")?;
+        let until = parse(self.until.as_deref()).map_err(anyhow::Error::msg).context("--until")?;
+        let period = since.unwrap_or(Timestamp::MIN)..until.unwrap_or(Timestamp::MAX);
+        let mut twins = records(client, kind).await?;
+        twins.retain(|twin| is_unreviewed(twin) && period.contains(&arrival(twin)) && self.has_text(twin));
+        if self.yes {
+            self.reject(&twins, client).await?;
+            output.say(&json!({ "rejected": twins.len() }), format!("{kind}s rejected: {}", twins.len()))?;
+            return Ok(ExitCode::SUCCESS);
+        }
+        let mut table = Table::new(&["NAME", "ARRIVED", "TEXT"]);
+        for twin in &twins {
+            let name = Content::of(twin).name().unwrap_or_default();
+            if output.is_json() {
+                output.json(&json!({ "name": name, "arrived_s": arrival(twin).as_second(), "text": text(twin) }))?;
+            } else {
+                table.row([&name, &time::show(arrival(twin), &zone), &printable(&text(twin), TEXT_BYTES_SHOWN)]);
+            }
+        }
+        if !output.is_json() && !twins.is_empty() {
+            output.line(table)?;
+        }
+        output.note(format!("{kind}s that match: {}; nothing is rejected without --yes", twins.len()))?;
+        Ok(ExitCode::SUCCESS)
+    }
+
+    fn has_text(&self, twin: &Twin) -> bool {
+        self.containing.as_ref().is_none_or(|wanted| text(twin).to_lowercase().contains(&wanted.to_lowercase()))
+    }
+
+    /// Stops at the first failure.
+    async fn reject(&self, twins: &[Twin], client: &Client) -> anyhow::Result<()> {
+        let mut values: Vec<(&str, Value)> =
+            vec![("status", "rejected".into()), ("answer", self.answer.as_str().into())];
+        if !self.ideas {
+            values.push(("published", false.into()));
+        }
+        let desired = |(attribute, value): (&str, Value)| DesiredValue {
+            attribute: attribute.to_owned(),
+            value: Some(value),
+            ..DesiredValue::default()
+        };
+        let set: Vec<_> = values.into_iter().map(desired).collect();
+        let calls = twins.iter().filter_map(|twin| twin.device.as_ref()).map(|record| {
+            client.patch_desired(PatchDesiredRequest {
+                name: record.name.clone(),
+                set: set.clone(),
+                priority: Priority::Operator.into(),
+                ..PatchDesiredRequest::default()
+            })
+        });
+        let mut answers = stream::iter(calls).buffered(CALLS_AT_ONCE).enumerate();
+        while let Some((done, answer)) = answers.next().await {
+            answer.with_context(|| format!("stopped after {done} of {}; a repeat rejects the rest", twins.len()))?;
+        }
+        Ok(())
+    }
+}
+
+/// Whether it is an open report or a new idea on which staff have not decided.
+fn is_unreviewed(twin: &Twin) -> bool {
+    let status = Content::of(twin).text("status");
+    let is_decided = |attribute| twin.value(attribute).is_some_and(|value| value.text() != Some(""));
+    ["", "new", "open", "ordered", "started"].contains(&&*status)
+        && !["published", "duplicateOf", "title"].into_iter().any(is_decided)
+}
+
+fn arrival(twin: &Twin) -> Timestamp {
+    time::from_message(twin.register_time.unwrap_or_default())
+}
+
+fn text(twin: &Twin) -> String {
+    let texts = TEXTS.map(|attribute| Content::of(twin).text(attribute)).join(" ");
+    texts.split_whitespace().collect::<Vec<_>>().join(" ")
+}
