@@ -16,7 +16,7 @@ use crate::output::Output;
 use crate::service::instance::Instance;
 use crate::table::Table;
 use crate::tour::twins_of;
-use crate::{duration, time};
+use crate::{duration, subjects, time};
 
 /// The name of a crew is personal data, and is kept no longer.
 const VALID_DAYS_MAX: u64 = 90;
@@ -41,7 +41,8 @@ Examples:
   kvarter link create --crew 'Lighting crew' --for 30d
 
 Everybody who has the link can see that work and mark it as done. A vehicle's link shows the tour of the day on which \
-it is opened. With a link, a vehicle gets tours without a gateway.")]
+it is opened. With a link, a vehicle gets tours without a gateway. A link is revoked when your role ends, or the \
+token or certificate with which you make it.")]
 pub(super) struct CreateArguments {
     /// Show the tour of this vehicle, as DISTRICT/DEVICE
     #[arg(long, value_parser = DeviceName::from_typed, required_unless_present = "crew", conflicts_with = "crew")]
@@ -134,8 +135,12 @@ async fn check_vehicle(client: &Client, name: &DeviceName) -> anyhow::Result<()>
 
 async fn list(client: &Client, links: &[Link], output: &mut Output) -> anyhow::Result<()> {
     let zone = time::shown_zone(client, *output).await;
-    let mut table = Table::new(&["LINK", "FOR", "STATUS", "UNTIL"]);
-    for link in links {
+    let mut table = Table::new(&["LINK", "FOR", "STATUS", "UNTIL", "MADE BY"]);
+    let mut authors: Vec<_> = links.iter().map(|link| link.author.clone()).collect();
+    if !output.is_json() {
+        subjects::name_people(&mut authors, client).await;
+    }
+    for (link, author) in links.iter().zip(authors) {
         let name = link.name.short();
         let status = link.status(time::now());
         let (sort, whose) = match &link.assignment {
@@ -143,10 +148,11 @@ async fn list(client: &Client, links: &[Link], output: &mut Output) -> anyhow::R
             Assignment::Crew(crew) => ("crew", crew.clone()),
         };
         if output.is_json() {
+            let expires = link.expires.to_string();
             output
-                .json(&json!({ "name": name, sort: whose, "status": status, "expires": link.expires.to_string() }))?;
+                .json(&json!({ "name": name, sort: whose, "status": status, "expires": expires, "author": author }))?;
         } else {
-            table.row([&name, &format!("{sort} {whose}"), &status, &time::show(link.expires, &zone)]);
+            table.row([&name, &format!("{sort} {whose}"), &status, &time::show(link.expires, &zone), &author]);
         }
     }
     if links.is_empty() {

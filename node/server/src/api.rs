@@ -11,6 +11,7 @@ mod allowance;
 pub(crate) mod ask;
 mod audit;
 pub(crate) mod authentication;
+mod backup_files;
 mod boundary;
 mod call_context;
 mod caller;
@@ -22,6 +23,7 @@ mod gateway;
 mod imports;
 mod kinds;
 mod leader_hint;
+mod links;
 mod list_preview;
 mod map;
 mod methods;
@@ -142,14 +144,16 @@ pub(crate) struct Parts {
     pub(crate) links: Option<Arc<Links>>,
 }
 
-/// The methods of the API behind their boundary. `calls` measures and traces each call. Also starts the task that
-/// carries out orders.
+/// The methods of the API behind their boundary. `calls` measures and traces each call. Also starts the tasks that
+/// carry out orders and revoke drivers' links.
 pub(crate) async fn router(parts: Parts, calls: CallMeter, lifetime: &Lifetime) -> Result<Router, ServeError> {
     let Parts { city, history, access, audit, leader_changes, reporter, links } = parts;
     let allowances = Allowances::new(reporter.settings.access.clone());
-    let admin = admin::Admin { reporter, leader_changes };
+    let admin = admin::Admin { reporter, leader_changes, history: history.clone(), audit: audit.clone() };
     let records = Records(city.clone());
     let routes = routes(admin, pages::Pages { links }, Orders(records.clone()), audit.clone(), lifetime).await?;
+    let revoker = links::Revoker { city: city.clone(), access: access.clone() };
+    lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(Box::pin(revoker.run())));
     let boundary = Boundary::new(city.clone(), history, access, audit, allowances, lifetime.clone());
     let runner = Runner { records, boundary: boundary.clone() };
     lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(Box::pin(runner.run())));

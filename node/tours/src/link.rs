@@ -25,6 +25,8 @@ pub struct Link {
     pub expires: Timestamp,
     /// The address of the portal for which it was made.
     pub portal: String,
+    /// The subject that made it; empty for a link of an earlier release.
+    pub author: String,
     status: String,
 }
 
@@ -49,6 +51,7 @@ impl Link {
             assignment,
             expires: twin.value("expiresAt")?.time()?.try_into().ok()?,
             portal: text("portal").unwrap_or_default().to_owned(),
+            author: text("author").unwrap_or_default().to_owned(),
             status: text("status").unwrap_or("expired").to_owned(),
         })
     }

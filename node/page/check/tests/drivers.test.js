@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
+import { join } from "node:path";
 import { after, before, test } from "node:test";
 import axe from "axe-core";
 import { launchBrowser } from "./browser.js";
@@ -196,4 +197,21 @@ test("a crew closes its own work orders, and no others", async () => {
   await phone.getByText("Løst dæksel: Ikke gemt").waitFor();
   assert.equal(await stored("order-2", "status"), "open");
   await checkAccessible(phone, "crew");
+});
+
+test("a link reaches no further than its author's role, and ends with it", async () => {
+  const profile = join(cluster.directory, "standin/client.toml");
+  await cluster.run("client", "add", "standin", "--out", profile);
+  await cluster.run("role", "grant", "operator", "client:standin", "--district", "city");
+  const create = () => cluster.runWith(profile, ["link", "create", "--crew", "Hold Øst", "--portal", portal]);
+  await until("the refusal", () => create().then(() => assert.fail("it has made a link"), ({ stderr }) => stderr.includes("in all districts")));
+  await cluster.run("role", "grant", "operator", "client:standin");
+  const link = (await until("a link", () => create().catch(() => null))).trim();
+  hasSignal = true;
+  await until("the link works", async () => (await fetch(link)).ok);
+  await cluster.run("role", "revoke", "operator", "client:standin");
+  await until("the link has ended", async () => (await fetch(link)).status === 403);
+  const links = await cluster.run("link", "list");
+  assert.match(links, /revoked .* client:standin/);
+  assert.match(links, /hold øst +active/);
 });

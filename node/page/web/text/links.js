@@ -20,8 +20,8 @@ export const links = {
   create: both("Make the link", "Opret linket"),
   address: both("Send this link", "Send dette link"),
   addressHint: both(
-    "It is shown only now. Everybody who has it can see this work and mark it as done.",
-    "Det vises kun nu. Alle, der har det, kan se arbejdet og melde det udført.",
+    "It is shown only now. Everybody who has it can see this work and mark it as done. It ends if you lose your role.",
+    "Det vises kun nu. Alle, der har det, kan se arbejdet og melde det udført. Det ophører, hvis du mister din rolle.",
   ),
   tooLong: both((/** @type {number} */ days) => `A link works for at most ${days} days.`, (days) => `Et link kan højst gælde i ${days} dage.`),
   needsHttps: both("Open this page with HTTPS to make a link.", "Åbn siden med HTTPS for at oprette et link."),

@@ -11,7 +11,7 @@ use tonic::Status;
 
 use crate::api::caller::Caller;
 use crate::api::conversion::{self, twin};
-use crate::api::{ask, status};
+use crate::api::{ask, links, status};
 use crate::audit::Outcome;
 
 /// Devices in one request.
@@ -36,8 +36,9 @@ pub(crate) async fn register(caller: &Caller, devices: Vec<Device>) -> Result<Ve
     let audited = caller.audit().items();
     let mut accepted = Vec::with_capacity(devices.len());
     for (place, device) in devices.into_iter().enumerate() {
-        let checked = twin::registration_from_public(device, &format!("devices[{place}]")).and_then(|checked| {
+        let checked = twin::registration_from_public(device, &format!("devices[{place}]")).and_then(|mut checked| {
             caller.check_may_register(&checked.1).map_err(|failure| status::of_failure(&failure))?;
+            links::add_author(caller, &mut checked.1)?;
             Ok(checked)
         });
         match checked {

@@ -1,0 +1,148 @@
+//! Ties links for drivers and crews to their authors: writes the author into a registration, and revokes a link when
+//! its author could no longer make it. Links of earlier releases have no author, and are left alone.
+//!
+//! Deliberately not here: what an author needs (`kvarter-access`), and that nobody changes a link (the shard).
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD_NO_PAD;
+use kvarter_access::{AuthorError, Identity, LinkSort};
+use kvarter_actors::{CITY, CallContext, City, Kind, Priority, ValueRef, message};
+use kvarter_cluster::ShardId;
+use prost::Message as _;
+use tokio::time::sleep;
+use tonic::Status;
+
+use super::call_context::DEADLINE_DEFAULT;
+use super::caller::Caller;
+use super::{ask, status};
+use crate::access::Access;
+
+const KIND: &str = "link";
+const AUTHOR: &str = "author";
+const AUTHOR_IDENTITY: &str = "authorIdentity";
+const VEHICLE: &str = "vehicle";
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// A poll reads the leader's own replica, and asks no other node.
+const STALENESS_MS: u32 = 1_000;
+const PAGE_SIZE: u32 = 1_000;
+
+/// Makes the caller the author, if `record` gives a link any content.
+pub(super) fn add_author(caller: &Caller, record: &mut message::DeviceRegistration) -> Result<(), Status> {
+    if record.kind != KIND || record.properties.is_empty() {
+        return Ok(());
+    }
+    if caller.catalog().kind(KIND).is_none_or(|kind| kind.attribute_named(AUTHOR_IDENTITY).is_none()) {
+        return Ok(());
+    }
+    let policy = caller.access().policy();
+    let now_us = caller.access().now_us();
+    let author = policy.author(caller.identity(), now_us);
+    let sort = sort_of(record.properties.get(VEHICLE));
+    policy.check_author(&author, sort, now_us).map_err(|error| status::forbidden(error.to_string()))?;
+    let encoded = STANDARD_NO_PAD.encode(author.encode_to_vec());
+    record.properties.insert(AUTHOR.to_owned(), ValueRef::Text(&author.subject).to_message());
+    record.properties.insert(AUTHOR_IDENTITY.to_owned(), ValueRef::Text(&encoded).to_message());
+    Ok(())
+}
+
+/// As the portal reads a link.
+fn sort_of(vehicle: Option<&message::Value>) -> LinkSort {
+    match vehicle.and_then(ValueRef::from_message) {
+        Some(ValueRef::Text(name)) if !name.trim().is_empty() => LinkSort::Vehicle,
+        _ => LinkSort::Crew,
+    }
+}
+
+/// Works on the node that leads the shard of the links.
+pub(super) struct Revoker {
+    pub(super) city: City,
+    pub(super) access: Access,
+}
+
+impl Revoker {
+    /// Never returns. It may be dropped at any moment.
+    pub(super) async fn run(self) {
+        let mut suspects = BTreeSet::new();
+        loop {
+            sleep(POLL_INTERVAL).await;
+            match self.poll(&suspects).await {
+                Ok(found) => suspects = found,
+                Err(status) => tracing::info!(error = status.message(), "the authors of links cannot be checked"),
+            }
+        }
+    }
+
+    /// Returns the links whose authors lack something. It revokes only those that the previous poll returned, since this
+    /// node may learn of a new role later than of the link.
+    async fn poll(&self, suspects: &BTreeSet<String>) -> Result<BTreeSet<String>, Status> {
+        let mut found = BTreeSet::new();
+        let kind = self.city.catalog().borrow().kind(KIND).cloned();
+        let Some((shard, kind)) = self.led_shard().zip(kind) else { return Ok(found) };
+        for link in self.active(shard).await? {
+            let Some(lack) = self.lack_of_author(&kind, &link) else { continue };
+            if suspects.contains(&link.name) {
+                ask::ask(&self.city, shard, revocation(&link.name), context()).await?;
+                tracing::info!(link = link.name, cause = %lack, "revoked a link");
+            }
+            found.insert(link.name);
+        }
+        Ok(found)
+    }
+
+    fn led_shard(&self) -> Option<ShardId> {
+        let shard = self.city.shard_of(CITY)?;
+        let (leader, _term) = self.city.cluster().leader(shard)?;
+        (leader == self.city.cluster().node()).then_some(shard)
+    }
+
+    async fn active(&self, shard: ShardId) -> Result<Vec<message::Twin>, Status> {
+        let mut links = Vec::new();
+        let mut next = Some(0);
+        while let Some(from_device) = next {
+            let page = message::ListTwins {
+                kind: KIND.to_owned(),
+                skips_closed: true,
+                consistency: Some(message::Consistency { staleness_max_ms: STALENESS_MS }),
+                limit: PAGE_SIZE,
+                from_device,
+                ..Default::default()
+            };
+            let listed = ask::ask(&self.city, shard, page, context()).await?;
+            links.extend(listed.twins);
+            next = listed.next_device;
+        }
+        Ok(links)
+    }
+
+    fn lack_of_author(&self, kind: &Kind, link: &message::Twin) -> Option<AuthorError> {
+        let value = |name| {
+            let number = kind.attribute_named(name)?.number.to_message();
+            link.desired.iter().find(|desired| desired.attribute == number)?.value.as_ref()
+        };
+        let ValueRef::Text(encoded) = ValueRef::from_message(value(AUTHOR_IDENTITY)?)? else { return None };
+        // A damaged author is nobody, and so has no role.
+        let author = STANDARD_NO_PAD.decode(encoded).ok().and_then(|bytes| Identity::decode(&*bytes).ok());
+        let author = author.unwrap_or_default();
+        self.access.policy().check_author(&author, sort_of(value(VEHICLE)), self.access.now_us()).err()
+    }
+}
+
+/// With the highest priority, so that no other status stays in force.
+fn revocation(link: &str) -> message::PatchDesired {
+    let value = Some(ValueRef::Text("revoked").to_message());
+    message::PatchDesired {
+        name: link.to_owned(),
+        set: vec![message::NamedValue { name: "status".to_owned(), value, bound: 0 }],
+        priority: Priority::Emergency.to_message(),
+        holder: "the cluster".to_owned(),
+        ..Default::default()
+    }
+}
+
+fn context() -> CallContext {
+    CallContext { deadline: DEADLINE_DEFAULT, ..CallContext::default() }
+}
