@@ -98,6 +98,7 @@ portal:
   # Do not use the bucket of the backups. Two portals then run. Empty: one portal runs, with a volume like a node's.
   photos: ""
   # Further arguments of `kvarter portal`, e.g. [--mail, /secrets/mail/mail.toml].
+  # Open votes are in backups only with [--vote-escrow, PUBLIC_KEY], from `kvarter vote escrow`.
   arguments: []
   # Their entries are the files /secrets/{secret}/{entry}.
   secrets: []
@@ -106,12 +107,18 @@ portal:
   # Empty: 512 MiB of memory.
   resources: {}
 
-# Backups of all the cluster has, to an object store. What that asks for is in the Secret {release}-backup, whose entries are variables:
-# AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, …, and KVARTER_BACKUP_KEY, a long secret by which backups are encrypted.
+# Backups of state, history, the audit log and the portal's store, to an object store. The entries of the Secret {release}-backup are
+# variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, …, and KVARTER_BACKUP_KEY, a long secret that encrypts the backups.
+# Keep a copy of that key outside of Kubernetes.
 backup:
   # E.g. s3://city/kvarter. Empty: none are taken.
   to: ""
   schedule: "*/10 * * * *"
+  # Backups and restores include the portal's photos and votes. With `portal.photos`, the credentials above need access to that bucket.
+  portalStore: true
+  # All backups of two days are kept, and one a day for `keepDays`, by default 30. `keep` keeps only that many of the newest instead.
+  # keepDays: 30
+  # keep: 336
   # An alert tells when the latest backup is older.
   ageMaxMinutes: 60
 # The backup that a new cluster begins with. One that has begun does not look at it.
@@ -119,6 +126,8 @@ restore:
   from: ""
   # E.g. 2026-12-18T21:30:00Z. Empty: as things were last.
   at: ""
+  # Devices get no orders and citizens no mail until `kvarter restore confirm`. Votes are not counted before that in any case.
+  holdOrders: true
 
 # Programs that call the cluster, e.g. {town: [kvarter-sim, run, --preset, odense]}, and the image that has them. Each runs once, and
 # again when it or the image's tag is another.

@@ -67,6 +67,10 @@ rules:
 {{ if semverCompare ">=1.21-0" .Capabilities.KubeVersion.Version }}batch/v1{{ else }}batch/v1beta1{{ end }}
 {{- end }}
 
+{{- define "kvarter.portalStore" -}}
+{{ .Values.portal.photos | default "/data/photos" }}
+{{- end }}
+
 {{- define "kvarter.peer" -}}
 {{ include "kvarter.name" . }}-nodes.{{ .Release.Namespace }}.svc
 {{- end }}
@@ -156,12 +160,17 @@ connectors add their own. */}}
 
 {{- /* A pod that runs `command` as `program`. Optional: further `labels` and `annotations`, another `restart` policy, further
 fields of the `container`, a Secret with `files` and a ConfigMap with `settings` for /etc/kvarter, `secrets` for /secrets/NAME, the
-`claim` of a volume for /data, and an empty `cache` for /cache. */}}
+`claim` of a volume for /data with `isClaimReadOnly`, an empty `cache` for /cache, and the labels of a pod `beside` which it runs. */}}
 {{- define "kvarter.caller" -}}
 metadata: {labels: {app.kubernetes.io/component: caller{{ range $label, $value := .labels }}, {{ $label }}: {{ $value }}{{ end }}}{{ with .annotations }}, annotations: {{ toJson . }}{{ end }}}
 spec:
   {{- include "kvarter.pod" .context | nindent 2 }}
   automountServiceAccountToken: false
+  {{- with .beside }}
+  affinity:
+    podAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {{ toJson . }}}}]
+  {{- end }}
   restartPolicy: {{ .restart | default "Never" }}
   containers:
   - name: caller
@@ -177,7 +186,7 @@ spec:
     envFrom: [{secretRef: {name: {{ . }}, optional: true}}]
     {{- end }}
     {{- with .container }}{{ toYaml . | nindent 4 }}{{ end }}
-    volumeMounts: [{name: profile, mountPath: /etc/kvarter, readOnly: true}{{ if .claim }}, {name: data, mountPath: /data}{{ end }}
+    volumeMounts: [{name: profile, mountPath: /etc/kvarter, readOnly: true}{{ if .claim }}, {name: data, mountPath: /data{{ if .isClaimReadOnly }}, readOnly: true{{ end }}}{{ end }}
       {{- if .cache }}, {name: cache, mountPath: /cache}{{ end }}
       {{- range $index, $secret := .secrets }}, {name: secret-{{ $index }}, mountPath: /secrets/{{ $secret }}, readOnly: true}{{ end }}]
   volumes:

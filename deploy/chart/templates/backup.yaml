@@ -1,9 +1,25 @@
-{{- with .Values.backup.to }}
-apiVersion: {{ include "kvarter.cron" $ }}
+{{- /* `helm upgrade --reuse-values` knows no values that are newer than the installed chart. */}}
+{{- $portal := .Values.portal | default dict }}
+{{- $name := include "kvarter.name" . }}
+{{- $pod := dict "context" . "program" "backup" "secret" (printf "%s-backup" $name) }}
+{{- $store := list }}
+{{- if and $portal.host .Values.backup.portalStore }}
+{{- $store = list (printf "--portal-store=%s" (include "kvarter.portalStore" .)) }}
+{{- if not $portal.photos }}
+{{- $_ := set $pod "claim" (printf "%s-portal" $name) }}
+{{- /* Only one machine at a time can mount the volume. */}}
+{{- $_ := set $pod "beside" (dict "app.kubernetes.io/name" "kvarter-portal" "app.kubernetes.io/instance" .Release.Name) }}
+{{- end }}
+{{- end }}
+{{- if .Values.backup.to }}
+{{- $command := concat (list "kvarter" "backup" .Values.backup.to) $store }}
+{{- with .Values.backup.keep }}{{ $command = append $command (printf "--keep=%d" (int .)) }}{{ end }}
+{{- with .Values.backup.keepDays }}{{ $command = append $command (printf "--keep-days=%d" (int .)) }}{{ end }}
+apiVersion: {{ include "kvarter.cron" . }}
 kind: CronJob
-metadata: {{ include "kvarter.metadata" (dict "context" $ "suffix" "backup") | nindent 2 }}
+metadata: {{ include "kvarter.metadata" (dict "context" . "suffix" "backup") | nindent 2 }}
 spec:
-  schedule: {{ $.Values.backup.schedule | quote }}
+  schedule: {{ .Values.backup.schedule | quote }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -11,5 +27,20 @@ spec:
       backoffLimit: 0
       activeDeadlineSeconds: 3600
       template:
-        {{- include "kvarter.caller" (dict "context" $ "image" $.Values.image.repository "program" "backup" "command" (list "kvarter" "backup" .) "secret" (printf "%s-backup" (include "kvarter.name" $))) | nindent 8 }}
+        {{- include "kvarter.caller" (merge (dict "command" $command "isClaimReadOnly" true) $pod) | nindent 8 }}
+{{- end }}
+{{- if and .Values.restore.from $store }}
+{{- $command := concat (list "kvarter" "restore" .Values.restore.from) $store }}
+{{- with .Values.restore.at }}{{ $command = append $command (printf "--at=%s" .) }}{{ end }}
+{{- $template := include "kvarter.caller" (merge (dict "command" $command) $pod) }}
+---
+# Fills the portal's store. It only adds files, so it may run again. Kubernetes changes no Job that exists: one with another content has
+# another name.
+apiVersion: batch/v1
+kind: Job
+metadata: {{ include "kvarter.metadata" (dict "context" . "suffix" (printf "restore-%s" (sha256sum $template | trunc 8)) "labels" (dict "app.kubernetes.io/component" "restore")) | nindent 2 }}
+spec:
+  backoffLimit: 6
+  template:
+    {{- $template | nindent 4 }}
 {{- end }}

@@ -60,6 +60,7 @@ spec:
         - {name: KVARTER_PROFILE, value: /etc/kvarter/client.toml}
         - {name: KVARTER_NODE__CLUSTER__RESTORE_FROM, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: restoreFrom}}}
         - {name: KVARTER_NODE__CLUSTER__RESTORE_AT, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: restoreAt}}}
+        - {name: KVARTER_NODE__CLUSTER__RESTORE_HOLDS_ORDERS, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: restoreHoldsOrders, optional: true}}}
         envFrom: [{secretRef: {name: {{ $name }}-backup, optional: true}}]
         ports:
         - {name: api, containerPort: 7400}
@@ -131,6 +132,10 @@ data:
   join: {{ toJson $addresses | squote }}
   restoreFrom: {{ .Values.restore.from | quote }}
   restoreAt: {{ .Values.restore.at | quote }}
+  {{- /* Only for a restore: earlier programs refuse the setting. */}}
+  {{- if and .Values.restore.from .Values.restore.holdOrders }}
+  restoreHoldsOrders: "true"
+  {{- end }}
   client.toml: |
     endpoints = ["{{ $name }}.{{ .Release.Namespace }}.svc:7400"]
     domain = "{{ $name }}.{{ .Release.Namespace }}.svc"

@@ -11,7 +11,7 @@
 {{- $command := list "kvarter" "portal" "--listen=0.0.0.0:8080" "--admin-listen=0.0.0.0:8081" }}
 {{- $command = append $command (printf "--public-url=https://%s" $portal.host) }}
 {{- $command = append $command (printf "--trusted-proxy=%s" $proxies) }}
-{{- $command = append $command (printf "--photos=%s" ($portal.photos | default "/data/photos")) }}
+{{- $command = append $command (printf "--photos=%s" (include "kvarter.portalStore" .)) }}
 {{- $command = concat $command ($portal.arguments | default list) }}
 {{- $container := dict "resources" ($portal.resources | default (dict "limits" (dict "memory" "512Mi"))) }}
 {{- $_ := set $container "ports" (list (dict "name" "http" "containerPort" 8080) (dict "name" "admin" "containerPort" 8081)) }}
@@ -23,7 +23,7 @@
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {{ $metadata }}
-  # No backup has the photos.
+  # No backup has the keys of open votes.
   annotations: {helm.sh/resource-policy: keep}
 spec:
   accessModes: [ReadWriteOnce]
