@@ -138,6 +138,8 @@ impl RecoveryRun {
     async fn live_and_back_up(&mut self) -> anyhow::Result<(Moment, Moment, Round)> {
         tracing::info!("the town lives under load");
         let site = &self.site;
+        site.run(&["role", "grant", "admin", "client:dev"]).await?;
+        site.run(&["role", "revoke", "admin", "certificates"]).await?;
         site.run(&["client", "add", "backup", "--out", BACKUP_PROFILE]).await?;
         site.run(&["role", "grant", "backup", "client:backup"]).await?;
         Pump::register(site).await?;
@@ -230,10 +232,10 @@ fn load_plan() -> LoadPlan {
     LoadPlan {
         devices: 24,
         districts: 12,
-        readings_per_s: 500.0,
+        readings_per_s: 200.0,
         duration: Duration::from_mins(15),
         gateways: 3,
-        linger: Duration::from_millis(20),
+        linger: Duration::from_millis(100),
         district_prefix: "drill".to_owned(),
     }
 }

@@ -36,7 +36,10 @@ async fn read_once(site: &Site) -> anyhow::Result<Inventory> {
         inventory.add("audit log", entry.to_owned());
     }
     for binding in site.run(&["role", "list", "--json"]).await?.lines() {
-        inventory.add("roles", binding.to_owned());
+        // The others are settings of the nodes.
+        if serde_json::from_str::<Value>(binding)?["configured"] == false {
+            inventory.add("roles", binding.to_owned());
+        }
     }
     Ok(inventory)
 }

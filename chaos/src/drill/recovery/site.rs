@@ -15,7 +15,7 @@ use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
 
 use crate::drill::RECOVERY_MAX;
-use crate::drill::health::until;
+use crate::drill::health::{LOOK_INTERVAL, until};
 use crate::tool;
 
 /// The data directory of `kvarter dev`.
@@ -27,6 +27,8 @@ pub(super) const BACKUPS: &str = "backups";
 /// The public half of the vote escrow.
 pub(super) const ESCROW_PUBLIC: &str = "escrow.pub";
 const BACKUP_KEY: &str = "the key of backups that exist only during a drill";
+/// How the errors of calls begin that may be repeated.
+const UNANSWERED: [&str; 2] = ["perhaps applied: ", "not applied: "];
 const DEV_LOG: &str = "dev.log";
 /// Short, since a restore of a small town writes its files within a second.
 const KILL_POLL_INTERVAL: Duration = Duration::from_millis(1);
@@ -71,9 +73,21 @@ impl Site {
         command
     }
 
-    /// Runs `kvarter` as an admin, and returns its output.
+    /// Runs `kvarter` as an admin, and returns its output. Repeats it if the cluster has not answered, as on a busy
+    /// machine.
     pub(super) async fn run(&self, arguments: &[&str]) -> anyhow::Result<String> {
-        let ran = timeout(RECOVERY_MAX, tool::run(&mut self.command(arguments))).await;
+        let answered = async {
+            loop {
+                match tool::run(&mut self.command(arguments)).await {
+                    Err(error) if UNANSWERED.iter().any(|words| error.to_string().contains(words)) => {
+                        tracing::info!(%error, "the command is repeated");
+                        sleep(LOOK_INTERVAL).await;
+                    }
+                    ran => return ran,
+                }
+            }
+        };
+        let ran = timeout(RECOVERY_MAX, answered).await;
         ran.with_context(|| format!("kvarter {} does not end", arguments.join(" ")))?
     }
 

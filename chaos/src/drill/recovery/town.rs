@@ -36,6 +36,8 @@ pub(super) async fn report_with_photo(site: &Site, location: &str) -> anyhow::Re
     let is_ordered = async || {
         let reports = twins(site, &["--kind", "report"]).await?;
         ensure!(reports.iter().all(|report| report["desired"]["workOrder"].is_string()), "a report has no work order");
+        let orders = twins(site, &["--kind", "work_order"]).await?;
+        ensure!(orders.iter().all(|order| order["desired"]["expectedBy"].is_number()), "a work order has no date");
         Ok(())
     };
     until(RECOVERY_MAX, is_ordered).await
