@@ -67,7 +67,9 @@ impl BallotKey {
     }
 
     fn receipt_of(&self, pseudonym: [u8; PSEUDONYM_BYTES]) -> String {
-        signed(&self.secret, &format!("receipt {}", STANDARD_NO_PAD.encode(pseudonym)))
+        let receipt = signed(&self.secret, &format!("receipt {}", STANDARD_NO_PAD.encode(pseudonym)));
+        // It must not be mistaken for a voter's code.
+        receipt.replace('-', "").to_lowercase()
     }
 
     fn with_signature(&self, code: &str) -> String {

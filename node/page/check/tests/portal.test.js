@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readdir, utimes, writeFile } from "node:fs/promises";
+import { mkdir, readdir, rm, utimes, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -86,6 +86,8 @@ async function startPortal(...options) {
   const [line] = await once(createInterface({ input: started.stderr }), "line");
   url = /^listening on (.*)/.exec(line)?.[1] ?? assert.fail(line);
 }
+
+const photoFiles = async (/** @type {string} */ directory) => (await readdir(inData(directory))).filter((name) => name.endsWith(".jpg")).sort();
 
 /** Checks WCAG 2.2 AA in both colour schemes. `SCREENSHOTS` names a directory for pictures. @param {string} name */
 async function inspect(name) {
@@ -202,7 +204,7 @@ test("a citizen reports a dark lamp on a phone, and learns that it was repaired"
   const stored = JSON.stringify(await Promise.all(["report", "report_comment", "report_follower"].map(twins)));
   assert.match(stored, /reopenedAt/);
   assert.doesNotMatch(stored, /spam|citizen@/);
-  assert.deepEqual([await readdir(inData("photos")), mails.length, problems], [[], 3, []]);
+  assert.deepEqual([await photoFiles("photos"), mails.length, problems], [[], 3, []]);
 });
 
 test("what is sent twice is stored once, and what is refused not at all", async () => {
@@ -232,16 +234,33 @@ test("what is sent twice is stored once, and what is refused not at all", async 
   assert.deepEqual(await update(), [{ update_id }]);
 });
 
-test("a photo is deleted with its report", async () => {
+test("a photo is deleted when its report is erased, but not when that is missing", async () => {
   const report = async (/** @type {string} */ address_string) =>
     (await (await post("/open311/v2/requests.json", { service_code: "bin", address_string, photo0: photo })).json())[0].service_request_id;
-  const [gone, kept] = await Promise.all(["here", "there"].map(report));
-  await cluster.call("TwinService/RetireDevice", { name: twinName(`city/report-${gone}`) });
+  const [missing, erased, kept] = await Promise.all(["here", "Anna Holm's door", "there"].map(report));
+  await cluster.call("TwinService/RetireDevice", { name: twinName(`city/report-${missing}`) });
+  await cluster.run("erase", "Anna Holm", "--mentions");
   await writeFile(inData("photos/foreign.jpg"), "");
-  for (const file of await readdir(inData("photos"))) await utimes(inData(`photos/${file}`), 1, 1);
+  for (const file of await photoFiles("photos")) await utimes(inData(`photos/${file}`), 1, 1);
+  // As in the store of an earlier release.
+  await rm(inData("photos/town"));
   await startPortal();
-  await until("it is deleted", async () => !(await readdir(inData("photos"))).join().includes(gone));
-  assert.deepEqual((await readdir(inData("photos"))).map((file) => file.split(".")[0]), ["foreign", `report-${kept}`]);
+  await until("it is deleted", async () => !(await photoFiles("photos")).join().includes(erased));
+  await until("the orphan is noted", async () => (await readdir(inData("photos/expiry"))).join().includes(missing));
+  assert.deepEqual((await photoFiles("photos")).map((file) => file.split(".")[0]), ["foreign", `report-${missing}`, `report-${kept}`].sort());
+  assert.match((await photoFiles("photos/erased")).join(), new RegExp(erased));
+});
+
+test("a portal refuses a store that is not its town's, and a role that hides reports", async () => {
+  const start = (profile = "dev-portal") => cluster.runWith(inData(`${profile}/client.toml`), ["portal", "--listen", "127.0.0.1:0", "--photos", inData("other")]);
+  await mkdir(inData("other"));
+  await writeFile(inData(`other/report-1.${"a".repeat(32)}.jpg`), "");
+  await assert.rejects(start(), /has none of their reports/);
+  await writeFile(inData("other/town"), "another");
+  await assert.rejects(start(), /belongs to the town another/);
+  await cluster.run("client", "add", "narrow", "--out", inData("narrow/client.toml"));
+  await cluster.run("role", "grant", "portal", "client:narrow", "--district", "harbour");
+  await until("the refusal", () => start("narrow").catch(({ stderr }) => stderr.includes("does not cover all reports")));
 });
 
 test("each client behind a proxy has its own limit, and reports are taken after a node has died", async () => {

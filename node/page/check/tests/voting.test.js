@@ -223,7 +223,7 @@ test("a portal with another store refuses, and says why", async () => {
   const { address, log } = await startPortal("elsewhere");
   assert.equal(await post(`${address}/vote/parks`, codes[2], [STAGE]), 503);
   await until("the cause", () => log.some((line) => line.includes("the same --photos")));
-  await until("the alarm", async () => (await cluster.run("alarm", "list", "--json")).includes("key_missing"));
+  await until("staff are told", () => /keyState.*"missing"/.test(feed));
 });
 
 test("a lost key comes back from its sealed copy", async () => {
