@@ -1,37 +1,15 @@
-//! Ends personal values: after the lifetime that their kind gives them, and on request.
+//! Ends personal values after the lifetime that their kind gives them. `erasure.rs` ends them on request.
 //!
 //! The lifetime is the end of the desired value, so the sweep enforces it. A fact that ends a value does not contain it.
 
 use std::borrow::Cow;
 
 use crate::decide::Decider;
-use crate::message::{self, shard_reply::Reply};
+use crate::message;
 use crate::state::wishes::Wish;
 use crate::{Catalog, Class, DeviceNumber, Kind, ShardState, TwinRef};
 
-/// Values that one request erases. Keeps its entry and its answer short.
-const ERASED_MAX: usize = 1_000;
-
 impl Decider<'_> {
-    pub(super) fn erase_values(&mut self, request: &message::EraseValues) -> Reply {
-        let text = request.text.trim().to_lowercase();
-        let is_meant = |wish: &Wish| wish.value.text().is_some_and(|value| value.trim().to_lowercase() == text);
-        let mut found = personal_values(&self.scratch, self.catalog).filter(|(_, _, wish)| is_meant(wish));
-        let (mut values, mut places) = (Vec::new(), Vec::new());
-        for (twin, kind, wish) in found.by_ref().take(ERASED_MAX) {
-            let attribute = kind.attribute(wish.attribute).expect("it is personal").name.clone();
-            values.push(message::ErasedValue { name: twin.name().to_owned(), attribute });
-            places.push((twin.number(), wish.place()));
-        }
-        let remaining = found.count() as u64;
-        if !request.dry_run {
-            for (device, place) in places {
-                self.change_wishes(device, &[], &[place]);
-            }
-        }
-        Reply::ValuesErased(message::ValuesErased { values, remaining })
-    }
-
     /// Gives an end to values that were set before their attribute became personal, or got a shorter lifetime.
     pub(crate) fn limit_personal(&mut self, facts_max: usize) {
         let unlimited = unlimited(&self.scratch, self.catalog, self.now.0).take(facts_max);
@@ -94,7 +72,7 @@ fn unlimited<'a>(
 }
 
 /// The values of all priorities.
-fn personal_values<'a>(
+pub(super) fn personal_values<'a>(
     state: &'a ShardState,
     catalog: &'a Catalog,
 ) -> impl Iterator<Item = (TwinRef<'a>, &'a Kind, &'a Wish)> {

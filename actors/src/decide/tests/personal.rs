@@ -60,9 +60,18 @@ fn sweep_after(shard: &mut Shard, time: Duration) {
 }
 
 fn erase(shard: &mut Shard, text: &str, dry_run: bool) -> (usize, u64) {
-    let reply = shard.ask(Request::EraseValues(message::EraseValues { text: text.to_owned(), dry_run }));
-    let Reply::ValuesErased(erased) = reply else { panic!("{reply:?}") };
+    let erased = erasing(shard, message::EraseValues { dry_run, ..erasure_of(text) });
     (erased.values.len(), erased.remaining)
+}
+
+fn erasure_of(text: &str) -> message::EraseValues {
+    message::EraseValues { text: text.to_owned(), ..Default::default() }
+}
+
+fn erasing(shard: &mut Shard, request: message::EraseValues) -> message::ValuesErased {
+    let reply = shard.ask(Request::EraseValues(request));
+    let Reply::ValuesErased(erased) = reply else { panic!("{reply:?}") };
+    erased
 }
 
 #[test]
@@ -176,7 +185,7 @@ fn an_erasure_ends_the_text_at_every_priority_and_does_not_write_it() {
     assign(&mut shard, ORDER, Priority::Operator, ANNA);
     assign(&mut shard, ORDER, Priority::Default, ANNA);
     assign(&mut shard, "b/order", Priority::Service, "anna ørsted ");
-    let request = Request::EraseValues(message::EraseValues { text: ANNA.to_owned(), dry_run: true });
+    let request = Request::EraseValues(message::EraseValues { dry_run: true, ..erasure_of(ANNA) });
     assert!(matches!(ask_as(&mut shard, "operator", request), Reply::Failure(_)));
     assert_eq!(erase(&mut shard, "ANNA ØRSTED", true), (3, 0));
     assert_eq!(erase(&mut shard, "ANNA ØRSTED", false), (3, 0));
@@ -197,4 +206,117 @@ fn an_erasure_of_many_values_says_how_many_remain() {
     shard.ask_together([register((0..600).map(order)), register((600..1_002).map(order))]);
     assert_eq!([erase(&mut shard, ANNA, false), erase(&mut shard, ANNA, false)], [(1_000, 2), (2, 0)]);
     assert!(!has(&shard, ANNA));
+}
+
+const ADDRESS: &str = "anna@example.org";
+const HER_TEXT: &str = "The lamp at my bedroom flickers";
+
+/// `author` is the value of that label; empty: there is none.
+fn record(name: &str, kind: &str, author: &str, texts: &[(&str, &str)]) -> message::DeviceRegistration {
+    let properties = texts.iter().map(|(name, text)| ((*name).to_owned(), ValueRef::Text(text).to_message())).collect();
+    let mut record = message::DeviceRegistration { properties, ..device(&format!("city/{name}"), kind) };
+    if !author.is_empty() {
+        record.labels.insert(kvarter_conventions::AUTHOR_LABEL.to_owned(), author.to_owned());
+    }
+    record
+}
+
+/// Anna has written `hers` and two ideas. She only follows `his`, which names her.
+fn with_citizens() -> Shard {
+    let mut shard = Shard::new();
+    let follower =
+        |name, report, author| record(name, "report_follower", author, &[("report", report), ("email", ADDRESS)]);
+    let comment =
+        |name, author| record(name, "report_comment", author, &[("report", "hers"), ("description", "Again")]);
+    let idea = |name, status| record(name, "idea", "", &[("status", status), ("title", "Ramp"), ("contact", ADDRESS)]);
+    shard.ask(register([
+        record("order", "work_order", "", &[("description", &format!("Repair it: {HER_TEXT}"))]),
+        record("hers", "report", "", &[("description", HER_TEXT), ("photos", "f00d"), ("workOrder", "order")]),
+        record("his", "report", "", &[("description", "Ask Anna Ørsted, or jo.anna@example.org."), ("photos", "beef")]),
+        follower("writes", "hers", "true"),
+        follower("follows", "his", "false"),
+        comment("own", "true"),
+        comment("foreign", "false"),
+        comment("released", ""),
+        idea("new", "support"),
+        idea("chosen", "done"),
+    ]));
+    shard
+}
+
+fn named(values: &[message::ErasedValue]) -> String {
+    let mut named: Vec<_> = values.iter().map(|it| format!("{}.{}", &it.name["city/".len()..], it.attribute)).collect();
+    named.sort();
+    named.join(" ")
+}
+
+const HERS: &str = "chosen.contact follows.email hers.description hers.photos new.contact new.title order.description \
+    own.description writes.email";
+
+#[test]
+fn an_address_leads_to_what_its_owner_wrote_and_not_to_what_she_follows() {
+    let mut shard = with_citizens();
+    let erased = erasing(&mut shard, erasure_of(ADDRESS));
+    assert_eq!(named(&erased.values), HERS);
+    assert_eq!(named(&erased.mentions), "chosen.title released.description");
+    assert!(!has(&shard, HER_TEXT) && !has(&shard, "f00d") && has(&shard, "beef"));
+}
+
+#[test]
+fn a_follower_of_an_earlier_release_is_the_author_only_if_it_came_with_the_report() {
+    for (delay, is_kept) in [(Duration::from_secs(1), false), (Duration::from_secs(60), true)] {
+        let mut shard = Shard::new();
+        shard.ask(register([record("hers", "report", "", &[("description", HER_TEXT)])]));
+        sweep_after(&mut shard, delay);
+        shard.ask(register([record("follows", "report_follower", "", &[("report", "hers"), ("email", ADDRESS)])]));
+        erase(&mut shard, ADDRESS, false);
+        assert_eq!(has(&shard, HER_TEXT), is_kept, "{delay:?}");
+    }
+}
+
+#[test]
+fn a_name_within_a_text_is_listed_and_erased_only_on_request() {
+    let mut shard = with_citizens();
+    assert_eq!(erasing(&mut shard, erasure_of("Anna Ørs")).mention_count, 0);
+    let listed = erasing(&mut shard, erasure_of(ANNA));
+    assert_eq!([named(&listed.values), named(&listed.mentions)], ["", "his.description"]);
+    let erased = erasing(&mut shard, message::EraseValues { with_mentions: true, ..erasure_of(ANNA) });
+    assert_eq!([named(&erased.values), named(&erased.mentions)], ["his.description his.photos", ""]);
+}
+
+#[test]
+fn a_repeated_erasure_needs_no_text_and_spares_what_was_set_later() {
+    let mut shard = with_citizens();
+    let time_us = shard.now.0 + 1;
+    let by_digest = message::PastErasure::of_text(" Anna@Example.org", 7, time_us);
+    assert!(!contains(&by_digest.encode_to_vec(), "example"));
+    let attributes = vec!["description".to_owned()];
+    let by_name = |record: &str| message::PastErasure {
+        time_us,
+        record: record.to_owned(),
+        attributes: attributes.clone(),
+        ..Default::default()
+    };
+    sweep_after(&mut shard, DAY);
+    shard.ask(Request::PatchDesired(setting("city/order", "assignedTo", Priority::Operator, ADDRESS)));
+    shard.ask(register([record("later", "report", "", &[("description", ADDRESS)])]));
+    let mut repeat = |past| named(&erasing(&mut shard, message::EraseValues { past, ..Default::default() }).values);
+    assert_eq!(repeat(vec![by_digest]), HERS);
+    assert_eq!(repeat(["city/his", "city/later", "city/gone"].map(by_name).to_vec()), "his.description");
+}
+
+#[test]
+fn a_change_says_when_it_has_cleared_what_a_citizen_wrote() {
+    let mut shard = with_citizens();
+    let mut clear = |name: &str, attributes: &[&str]| {
+        let clear = attributes.iter().map(|attribute| (*attribute).to_owned()).collect();
+        let priority = Priority::Operator.to_message();
+        let patch = message::PatchDesired { name: name.to_owned(), clear, priority, ..Default::default() };
+        let reply = shard.ask(Request::PatchDesired(patch));
+        let Reply::DesiredPatched(patched) = reply else { panic!("{reply:?}") };
+        patched.erased.join(" ")
+    };
+    assert_eq!(clear("city/new", &["contact", "title", "cost"]), "contact title");
+    assert_eq!(clear("city/new", &["contact"]), "", "nothing was left");
+    assert_eq!(clear("city/order", &["description"]), "");
 }

@@ -51,7 +51,12 @@ impl Client {
 
     /// Erases a text from all personal attributes, and the person with that name. With `dry_run` it only says what it would erase.
     pub async fn erase_personal_data(&self, text: &str, dry_run: bool) -> Result<Erasure, ApiError> {
-        self.call(None, ErasePersonalDataRequest { text: text.to_owned(), dry_run }).await
+        self.erase(ErasePersonalDataRequest { text: text.to_owned(), dry_run, with_mentions: false }).await
+    }
+
+    /// The same, with all options.
+    pub async fn erase(&self, request: ErasePersonalDataRequest) -> Result<Erasure, ApiError> {
+        self.call(None, request).await
     }
 
     /// Revokes the credential `id` of `subject`, or all if `id` is empty. Returns the known ones that were valid.

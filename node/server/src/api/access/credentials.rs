@@ -32,8 +32,18 @@ pub(super) async fn list(caller: &Caller, request: &ListCredentialsRequest) -> R
     listed.extend(unseen_certificates(&policy, &listed));
     let wanted = listed.into_iter().filter(|identity| is_wanted(&identity.subject));
     let mut credentials: Vec<_> = wanted.map(|identity| to_public(&identity, &policy, &uses, now_us)).collect();
+    for credential in &mut credentials {
+        credential.needs_login = uses.silent_nodes.is_empty() && has_lost_its_key(credential, &policy, caller);
+    }
     credentials.sort_by(|one, other| one.subject.cmp(&other.subject));
     Ok(ListCredentialsResponse { credentials, silent_nodes: uses.silent_nodes.iter().map(|node| node.0).collect() })
+}
+
+/// Each use lets a node sign the session anew, so only the key of an unused one is known.
+fn has_lost_its_key(credential: &v1::Credential, policy: &Policy, caller: &Caller) -> bool {
+    let key = policy.credentials.get(&credential.id).map_or("", |stored| &stored.page_key);
+    let is_unused = credential.state() == CredentialState::Valid && credential.last_use_time.is_none();
+    is_unused && !key.is_empty() && !caller.access().has_page_key(key)
 }
 
 pub(super) async fn add(caller: &Caller, request: AddCredentialRequest) -> Result<v1::Credential, Status> {
@@ -176,5 +186,6 @@ fn to_public(identity: &Identity, policy: &Policy, uses: &SeenUses, now_us: i64)
         end_time: revoked_us.into_iter().chain(certificate_end_us).min().map(timestamp),
         last_use_time: used.map(|used| timestamp(used.last_us)),
         last_address: used.map(|used| used.address.clone()).unwrap_or_default(),
+        needs_login: false,
     }
 }

@@ -1,10 +1,12 @@
-//! Erases a person from the policy, and a text from the personal attributes in all shards.
+//! Erases a person from the policy and from the records in all shards, and notes that for restores.
 //!
 //! The text must appear in no error, log line, trace or audit record.
 
 use kvarter_access::Policy;
-use kvarter_actors::{TEXTS_BYTES_MAX, message};
+use kvarter_actors::TEXTS_BYTES_MAX;
+use kvarter_actors::message::{self, PastErasure};
 use kvarter_api::v1::{ErasePersonalDataRequest, ErasedValue, Erasure};
+use kvarter_cluster::ShardId;
 use kvarter_conventions::DeviceName;
 use tonic::Status;
 
@@ -17,7 +19,7 @@ use crate::api::status;
 const NAMED_MAX: usize = 1_000;
 
 pub(super) async fn erase(caller: &Caller, request: ErasePersonalDataRequest) -> Result<Erasure, Status> {
-    let ErasePersonalDataRequest { text, dry_run } = request;
+    let ErasePersonalDataRequest { text, dry_run, with_mentions } = request;
     if text.trim().is_empty() || text.len() > TEXTS_BYTES_MAX {
         return Err(status::invalid("text", format!("must have 1 to {TEXTS_BYTES_MAX} bytes")));
     }
@@ -25,30 +27,69 @@ pub(super) async fn erase(caller: &Caller, request: ErasePersonalDataRequest) ->
     let person = if dry_run {
         Policy::clone(&caller.access().policy()).erase(&text, caller.access().now_us())
     } else {
-        change(caller, |policy, _, now_us| Ok(policy.erase(&text, now_us))).await?
+        let person = change(caller, |policy, _, now_us| Ok(policy.erase(&text, now_us))).await?;
+        // Also if nothing is found: a backup may have the text.
+        let digest = PastErasure::of_text(&text, caller.ports().random.next_u128(), caller.access().now_us());
+        note(caller, &[digest]).await.map_err(|failed| incomplete(&failed))?;
+        person
     };
     let (pseudonym, bindings) = person.unwrap_or_default();
     let mut erasure =
         Erasure { pseudonym, binding_count: u32::try_from(bindings).unwrap_or(u32::MAX), ..Erasure::default() };
+    let request = message::EraseValues { text, dry_run, with_mentions, past: Vec::new() };
     for shard in caller.shards() {
-        loop {
-            let erased = caller.ask(shard, message::EraseValues { text: text.clone(), dry_run }).await;
-            let erased = erased.map_err(|failed| if dry_run { failed } else { incomplete(&failed) })?;
-            erasure.value_count += erased.values.len() as u64;
-            let named = erased.values.into_iter().take(NAMED_MAX - erasure.values.len());
-            let public = |value: message::ErasedValue| ErasedValue {
-                twin: DeviceName::in_full(&value.name),
-                attribute: value.attribute,
-            };
-            erasure.values.extend(named.map(public));
-            if dry_run || erased.remaining == 0 {
-                erasure.value_count += erased.remaining;
-                break;
-            }
-        }
+        let erased = erase_in(caller, shard, &request, &mut erasure).await;
+        erased.map_err(|failed| if dry_run { failed } else { incomplete(&failed) })?;
     }
     let within_us = i64::try_from(caller.scrubbed_within().as_micros()).unwrap_or(i64::MAX);
     Ok(Erasure { files_clean_time: Some(timestamp(caller.access().now_us().saturating_add(within_us))), ..erasure })
+}
+
+/// Adds what it finds to `erasure`.
+async fn erase_in(
+    caller: &Caller,
+    shard: ShardId,
+    request: &message::EraseValues,
+    erasure: &mut Erasure,
+) -> Result<(), Status> {
+    let mut erased = caller.ask(shard, request.clone()).await?;
+    erasure.mention_count += erased.mention_count;
+    name(&erased.mentions, &mut erasure.mentions);
+    loop {
+        erasure.value_count += erased.values.len() as u64;
+        name(&erased.values, &mut erasure.values);
+        if request.dry_run {
+            erasure.value_count += erased.remaining;
+            return Ok(());
+        }
+        note(caller, &followed(&erased.values, caller.access().now_us())).await?;
+        if erased.remaining == 0 {
+            return Ok(());
+        }
+        erased = caller.ask(shard, request.clone()).await?;
+    }
+}
+
+fn name(values: &[message::ErasedValue], named: &mut Vec<ErasedValue>) {
+    for value in values.iter().take(NAMED_MAX - named.len()) {
+        named.push(ErasedValue { twin: DeviceName::in_full(&value.name), attribute: value.attribute.clone() });
+    }
+}
+
+/// The values that the digest of the text would not find again, by record.
+fn followed(values: &[message::ErasedValue], time_us: i64) -> Vec<PastErasure> {
+    let followed: Vec<_> = values.iter().filter(|value| value.is_followed).collect();
+    let of_record = |values: &[&message::ErasedValue]| PastErasure {
+        time_us,
+        record: values[0].name.clone(),
+        attributes: values.iter().map(|value| value.attribute.clone()).collect(),
+        ..PastErasure::default()
+    };
+    followed.chunk_by(|one, next| one.name == next.name).map(of_record).collect()
+}
+
+async fn note(caller: &Caller, entries: &[PastErasure]) -> Result<(), Status> {
+    caller.access().note_erasures(entries).await.map_err(status::of_access_error)
 }
 
 /// The policy and other shards may have changed, whatever this shard says.

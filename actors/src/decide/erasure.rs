@@ -1,0 +1,288 @@
+//! Erases a person from the records of a shard, and repeats erasures after a restore.
+//!
+//! A *clue* is a value that has the person's name or address. An address also leads to all that its owner has written. A name
+//! within a text does so only on request, since somebody else may have written it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kvarter_conventions::AUTHOR_LABEL;
+use ring::digest::{SHA256, digest};
+
+use super::personal::personal_values;
+use crate::decide::Decider;
+use crate::message::{self, PastErasure, shard_reply::Reply};
+use crate::state::wishes::Wish;
+use crate::{Catalog, DeviceNumber, Kind, ShardState, TwinRef};
+
+/// Values that one request erases. Keeps its entry and its answer short.
+const ERASED_MAX: usize = 1_000;
+/// Earlier releases did not mark the author among the followers. The portal registers that one right after the report.
+const AUTHOR_DELAY_MAX_US: i64 = 5_000_000;
+/// A shorter text may be in a work order by chance.
+const COPY_BYTES_MIN: usize = 20;
+
+const REPORT: &str = "report";
+const COMMENT: &str = "report_comment";
+const FOLLOWER: &str = "report_follower";
+const IDEA: &str = "idea";
+const WORK_ORDER: &str = "work_order";
+const DESCRIPTION: &str = "description";
+/// Voters and results need the public title of an idea with such a status.
+const ON_BALLOT: [&str; 4] = ["voting", "funded", "unfunded", "done"];
+
+/// The attributes with what a citizen has sent.
+fn written(kind: &str) -> &'static [&'static str] {
+    match kind {
+        REPORT => &[DESCRIPTION, "address", "photos", "photoLinks"],
+        COMMENT => &[DESCRIPTION],
+        FOLLOWER => &["email"],
+        IDEA => &["proposedTitle", "proposal", "contact"],
+        _ => &[],
+    }
+}
+
+/// The attributes into which staff may have copied that.
+fn copied(kind: &str) -> &'static [&'static str] {
+    match kind {
+        IDEA => &["title", DESCRIPTION],
+        WORK_ORDER => &[DESCRIPTION],
+        _ => &[],
+    }
+}
+
+/// Those of the `cleared` attributes that a restore must not bring back.
+pub(super) fn erased_by(kind: &Kind, cleared: &[String]) -> Vec<String> {
+    let is_written = |name: &String| written(&kind.name).contains(&name.as_str());
+    if !cleared.iter().any(is_written) {
+        return Vec::new();
+    }
+    cleared.iter().filter(|name| is_written(name) || copied(&kind.name).contains(&name.as_str())).cloned().collect()
+}
+
+impl PastErasure {
+    pub fn of_text(text: &str, salt: u128, time_us: i64) -> Self {
+        let salt = salt.to_be_bytes();
+        Self { time_us, digest: salted(&salt, text).into(), salt: salt.to_vec().into(), ..Self::default() }
+    }
+
+    pub fn has_erased(&self, text: &str) -> bool {
+        !self.digest.is_empty() && salted(&self.salt, text) == self.digest
+    }
+}
+
+fn salted(salt: &[u8], text: &str) -> Vec<u8> {
+    digest(&SHA256, &[salt, folded(text).as_bytes()].concat()).as_ref().to_vec()
+}
+
+fn folded(text: &str) -> String {
+    text.trim().to_lowercase()
+}
+
+/// In lower case. An e-mail address and a name with a hyphen are one word.
+fn words(text: &str) -> Vec<String> {
+    let parts = text.split(|sign: char| !sign.is_alphanumeric() && !"@.-_+".contains(sign));
+    let words = parts.map(|part| part.trim_matches(|sign: char| !sign.is_alphanumeric()));
+    words.filter(|word| !word.is_empty()).map(str::to_lowercase).collect()
+}
+
+impl Decider<'_> {
+    pub(super) fn erase_values(&mut self, request: &message::EraseValues) -> Reply {
+        let mut search = Search::new(&self.scratch, self.catalog);
+        if request.past.is_empty() {
+            search.find_text(&request.text, request.with_mentions);
+        }
+        request.past.iter().for_each(|past| search.find_again(past));
+        let (found, mentions) = search.finish();
+        let taken = &found[..found.len().min(ERASED_MAX)];
+        let text = folded(&request.text);
+        let named = |value: &Stored<'_>| message::ErasedValue {
+            name: value.twin.name().to_owned(),
+            attribute: value.attribute().to_owned(),
+            is_followed: folded(value.text()) != text,
+        };
+        let erased = message::ValuesErased {
+            values: taken.iter().map(named).collect(),
+            remaining: (found.len() - taken.len()) as u64,
+            mentions: mentions.iter().take(ERASED_MAX).map(named).collect(),
+            mention_count: mentions.len() as u64,
+        };
+        let places: Vec<_> = taken.iter().map(|value| (value.twin.number(), value.wish.place())).collect();
+        if !request.dry_run {
+            for (device, place) in places {
+                self.change_wishes(device, &[], &[place]);
+            }
+        }
+        Reply::ValuesErased(erased)
+    }
+}
+
+/// The value of a record's attribute at one priority.
+#[derive(Clone, Copy)]
+struct Stored<'a> {
+    twin: TwinRef<'a>,
+    kind: &'a Kind,
+    wish: &'a Wish,
+}
+
+impl<'a> Stored<'a> {
+    fn key(&self) -> (DeviceNumber, u32, u32) {
+        (self.twin.number(), self.wish.attribute.to_message(), self.wish.priority.to_message())
+    }
+
+    fn attribute(&self) -> &'a str {
+        self.kind.attribute(self.wish.attribute).map_or("", |attribute| &attribute.name)
+    }
+
+    fn text(&self) -> &'a str {
+        self.wish.value.text().unwrap_or_default()
+    }
+
+    fn is_written(&self) -> bool {
+        written(&self.kind.name).contains(&self.attribute())
+    }
+
+    /// Only the end of a personal value says when it was set. For others, the age of their record counts.
+    fn existed_at(&self, time_us: i64) -> bool {
+        let ends = self.wish.until_us.zip(self.kind.personal_until_us(self.wish.attribute, time_us));
+        self.twin.registered_us() <= time_us && ends.is_none_or(|(until_us, latest_us)| until_us <= latest_us)
+    }
+}
+
+struct Search<'a> {
+    state: &'a ShardState,
+    catalog: &'a Catalog,
+    /// Followers and comments by the name of their report.
+    additions: BTreeMap<String, Vec<TwinRef<'a>>>,
+    clues: Vec<Stored<'a>>,
+    followed: Vec<Stored<'a>>,
+    /// They may be by or about the person.
+    doubtful: Vec<Stored<'a>>,
+}
+
+impl<'a> Search<'a> {
+    fn new(state: &'a ShardState, catalog: &'a Catalog) -> Self {
+        let additions = BTreeMap::new();
+        let mut search =
+            Self { state, catalog, additions, clues: Vec::new(), followed: Vec::new(), doubtful: Vec::new() };
+        for addition in state.records_of_kind(FOLLOWER).chain(state.records_of_kind(COMMENT)) {
+            if let Some(report) = search.linked(addition, REPORT) {
+                search.additions.entry(report.name().to_owned()).or_default().push(addition);
+            }
+        }
+        search
+    }
+
+    fn find_text(&mut self, text: &str, with_mentions: bool) {
+        let (whole, wanted) = (folded(text), words(text));
+        let is_address = matches!(&wanted[..], [word] if word.contains('@'));
+        let equal: Vec<_> = self.personal().filter(|value| folded(value.text()) == whole).collect();
+        for clue in equal {
+            self.add_clue(clue, is_address);
+        }
+        if wanted.is_empty() {
+            return;
+        }
+        let state = self.state;
+        for record in [REPORT, COMMENT, IDEA, WORK_ORDER].into_iter().flat_map(|kind| state.records_of_kind(kind)) {
+            let mut texts = self.values(record, &[written(record.kind()), copied(record.kind())].concat());
+            texts.retain(|value| words(value.text()).windows(wanted.len()).any(|window| window == wanted));
+            for mention in texts {
+                if with_mentions || is_address && mention.is_written() {
+                    self.add_clue(mention, true);
+                } else {
+                    self.doubtful.push(mention);
+                }
+            }
+        }
+    }
+
+    fn find_again(&mut self, past: &PastErasure) {
+        let known = self.followed.len();
+        if let Some(record) = self.state.device_named(&past.record) {
+            let attributes: Vec<_> = past.attributes.iter().map(String::as_str).collect();
+            self.followed.extend(self.values(record, &attributes));
+        } else if !past.digest.is_empty() {
+            let is_clue = |value: &Stored<'_>| value.existed_at(past.time_us) && past.has_erased(value.text());
+            let clues: Vec<_> = self.personal().filter(is_clue).collect();
+            for clue in clues {
+                self.add_clue(clue, clue.text().contains('@'));
+            }
+        }
+        let found = self.followed.split_off(known);
+        self.followed.extend(found.into_iter().filter(|value| value.existed_at(past.time_us)));
+    }
+
+    fn add_clue(&mut self, clue: Stored<'a>, names_author: bool) {
+        self.clues.push(clue);
+        if !names_author || !clue.is_written() {
+            return;
+        }
+        if clue.kind.name != FOLLOWER {
+            self.add_record(clue.twin);
+        } else if let Some(report) = self.linked(clue.twin, REPORT)
+            && is_of_author(clue.twin, report) == Some(true)
+        {
+            self.add_record(report);
+        }
+    }
+
+    /// Adds what the author of `record` has written, and its copies.
+    fn add_record(&mut self, record: TwinRef<'a>) {
+        self.followed.extend(self.values(record, written(record.kind())));
+        let copies = self.values(record, copied(record.kind()));
+        if self.values(record, &["status"]).iter().any(|status| ON_BALLOT.contains(&status.text())) {
+            self.doubtful.extend(copies);
+        } else {
+            self.followed.extend(copies);
+        }
+        for addition in self.additions.get(record.name()).cloned().unwrap_or_default() {
+            let values = self.values(addition, written(addition.kind()));
+            match is_of_author(addition, record) {
+                Some(true) => self.followed.extend(values),
+                Some(false) => {}
+                None => self.doubtful.extend(values),
+            }
+        }
+        if let Some(order) = self.linked(record, "workOrder") {
+            let mut originals = self.values(record, &[DESCRIPTION]);
+            originals.retain(|original| original.text().len() >= COPY_BYTES_MIN);
+            let mut tasks = self.values(order, &[DESCRIPTION]);
+            tasks.retain(|task| originals.iter().any(|original| task.text().contains(original.text())));
+            self.followed.extend(tasks);
+        }
+    }
+
+    /// What to erase, and what stays in doubt. Clues are last, so that a further request finds the rest.
+    fn finish(mut self) -> (Vec<Stored<'a>>, Vec<Stored<'a>>) {
+        let mut seen = BTreeSet::new();
+        for values in [&mut self.clues, &mut self.followed, &mut self.doubtful] {
+            values.retain(|value| seen.insert(value.key()));
+        }
+        ([self.followed, self.clues].concat(), self.doubtful)
+    }
+
+    fn personal(&self) -> impl Iterator<Item = Stored<'a>> + use<'a> {
+        personal_values(self.state, self.catalog).map(|(twin, kind, wish)| Stored { twin, kind, wish })
+    }
+
+    fn values(&self, twin: TwinRef<'a>, attributes: &[&str]) -> Vec<Stored<'a>> {
+        let Some(kind) = self.catalog.kind(twin.kind()) else { return Vec::new() };
+        let values = twin.wishes().iter().map(|wish| Stored { twin, kind, wish });
+        values.filter(|value| attributes.contains(&value.attribute())).collect()
+    }
+
+    fn linked(&self, twin: TwinRef<'a>, reference: &str) -> Option<TwinRef<'a>> {
+        self.state.device_named(&twin.target(self.catalog.kind(twin.kind())?, reference)?)
+    }
+}
+
+/// Whether a follower or a comment is from the author of `report`. `None`: a comment of an earlier release does not say.
+fn is_of_author(addition: TwinRef<'_>, report: TwinRef<'_>) -> Option<bool> {
+    match addition.labels().get(AUTHOR_LABEL) {
+        Some(label) => Some(label == "true"),
+        None if addition.kind() == FOLLOWER => {
+            Some(addition.registered_us() - report.registered_us() <= AUTHOR_DELAY_MAX_US)
+        }
+        None => None,
+    }
+}
