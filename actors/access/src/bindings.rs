@@ -11,7 +11,8 @@ impl Policy {
     /// Adds `binding`, or changes the end and the longest hold of the one with the same subject, role and scope. Returns
     /// whether anything changed.
     pub fn grant(&mut self, caller: &Identity, binding: Binding, now_us: i64) -> Result<bool, ChangeError> {
-        let binding = Binding { granted_by: caller.subject.clone(), granted_us: now_us, ..binding.checked()? };
+        let granted_by = caller.subject.clone();
+        let mut binding = Binding { granted_by, granted_us: now_us, first_granted_us: now_us, ..binding.checked()? };
         if binding.has_ended(now_us) {
             return Err(ChangeError::Invalid { field: "until_time", problem: "is in the past".to_owned() });
         }
@@ -28,7 +29,7 @@ impl Policy {
             }
             // An earlier end takes something away.
             self.check_holds(caller, known, now_us)?;
-            self.bindings.remove(index);
+            binding.first_granted_us = self.bindings.remove(index).since_us();
         }
         if self.bindings.len() >= BINDINGS_MAX {
             let problem = format!("a cluster has at most {BINDINGS_MAX} bindings: grant roles to groups");
@@ -117,7 +118,12 @@ impl Binding {
         Ok(Self { hold_max_s: binding.hold_max_or_default_s(), ..binding })
     }
 
-    fn is_same(&self, other: &Self) -> bool {
+    /// Since when the subject has this role without a break, as far as that is known.
+    pub(crate) fn since_us(&self) -> i64 {
+        if self.first_granted_us == 0 { self.granted_us } else { self.first_granted_us }
+    }
+
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
         self.subject == other.subject && self.role == other.role && self.scope == other.scope
     }
 }

@@ -76,6 +76,11 @@ impl Policy {
                 credential.revoke(end_us);
             }
         }
+        self.refuse_unknown(subject, end_us, now_us);
+    }
+
+    /// From `end_us` on, refuses the credentials of `subject` that this policy does not have.
+    pub(crate) fn refuse_unknown(&mut self, subject: &str, end_us: i64, now_us: i64) {
         // A rotation with a period of grace must not admit again what is refused already.
         let earlier_us = self.revoked_us.get(subject).copied();
         let end_us =
@@ -107,7 +112,7 @@ impl Credential {
         }
     }
 
-    fn revoke(&mut self, end_us: i64) {
+    pub(crate) fn revoke(&mut self, end_us: i64) {
         if !self.has_ended(end_us) {
             self.until_us = Some(end_us);
             self.is_revoked = true;

@@ -117,6 +117,12 @@ impl Policy {
         Err(ChangeError::Forbidden { problem })
     }
 
+    /// Records the key of the page that signs the sessions that have begun at `now_us`.
+    pub fn note_page_key(&mut self, key: &str, now_us: i64) {
+        let is_new = |it: &&mut Credential| it.proof() == Proof::Session && it.created_us == now_us;
+        self.credentials.values_mut().filter(is_new).for_each(|session| key.clone_into(&mut session.page_key));
+    }
+
     /// The pseudonym of the person with this account, or else of the one with this name who has no account yet.
     fn pin(&mut self, login: &Login, random: u64) -> Result<String, ChangeError> {
         let invalid = |problem: String| ChangeError::Invalid { field: "name", problem };

@@ -24,6 +24,8 @@ use crate::table::Table;
 use crate::{duration, json, time};
 
 const NONE_REVOKED: &str = "no known credential was revoked";
+const NEEDS_LOGIN: &str = "needs login: the nodes have other keys than when this session began, so browsers and links \
+    cannot use it. The person logs in again, or gets a new personal link";
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum CredentialCommand {
@@ -224,6 +226,9 @@ async fn list(subject: &str, zone: &TimeZone, client: &Client, output: &mut Outp
         bail!("{subject} has no token, and no node has seen a certificate or a session of it; {hint}");
     }
     output.line(table(&listed.credentials, zone))?;
+    if listed.credentials.iter().any(|credential| credential.needs_login) {
+        output.line(NEEDS_LOGIN)?;
+    }
     for node in listed.silent_nodes {
         output.line(format!("node {node} does not answer, so the uses that it has seen are missing"))?;
     }
@@ -292,7 +297,7 @@ fn table(credentials: &[Credential], zone: &TimeZone) -> Table {
             &subject,
             &type_name(it),
             &id,
-            &state_name(it),
+            &if it.needs_login { "needs login" } else { state_name(it) },
             &show(it.end_time),
             &show(it.last_use_time),
             &it.last_address,
@@ -302,7 +307,7 @@ fn table(credentials: &[Credential], zone: &TimeZone) -> Table {
 }
 
 fn to_json(credential: &Credential) -> Json {
-    json::fields!(credential: id, subject, subject_name, last_address;
+    json::fields!(credential: id, subject, subject_name, last_address, needs_login;
         "type": type_name(credential),
         "state": state_name(credential),
         "create_time": json::time(credential.create_time.as_ref()),

@@ -1,16 +1,19 @@
 //! The policy on this node: follows its document in the meta group, and changes it. A node that is cut off keeps the last
 //! one. The rules are in `kvarter-access`; `api/boundary.rs` applies them to calls.
 
+pub(crate) mod erasures;
 mod uses;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use kvarter_access::{Binding, ChangeError, Identity, Policy};
 use kvarter_actors::{ACCESS_VERSION, VENDORS_VERSION};
-use kvarter_cluster::{Cluster, MetaError, MetaView};
-use prost::Message as _;
+use kvarter_cluster::{Cluster, MetaError, MetaView, NodeId};
+use kvarter_page::Neighbour;
+use prost::{DecodeError, Message as _};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -18,8 +21,8 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use self::uses::{SeenUses, Uses};
 
 /// Name among the meta group's documents. Without it, the policy is [`Policy::initial`].
-const DOCUMENT: &str = "access/policy";
-/// Attempts to change the policy while others change the meta group's documents too.
+pub(crate) const DOCUMENT: &str = "access/policy";
+/// Attempts to change a document while others change the meta group's documents too.
 const CHANGE_ATTEMPTS_MAX: u32 = 10;
 /// Maximum wait until this node sees a change of the meta group.
 const SEEN_MAX: Duration = Duration::from_secs(2);
@@ -134,22 +137,36 @@ impl Access {
         &self,
         mut change: impl FnMut(&mut Policy, i64) -> Result<T, ChangeError>,
     ) -> Result<T, AccessError> {
-        for _ in 0..CHANGE_ATTEMPTS_MAX {
-            let meta = self.cluster.meta();
+        let page_key = self.page_key(self.cluster.node()).unwrap_or_default();
+        let changed = self.change_document(DOCUMENT, |meta| {
             if meta.version() < ACCESS_VERSION {
                 return Err(AccessError::NeedsUpgrade);
             }
-            let mut policy = read(&meta, &self.configured);
-            let result = change(&mut policy, self.now_us())?;
+            let (mut policy, now_us) = (read(meta, &self.configured), self.now_us());
+            let result = change(&mut policy, now_us)?;
+            policy.note_page_key(&page_key, now_us);
             let stored = policy.without_configured();
             // An older program would drop the longest hold when it writes the policy.
             if meta.version() < VENDORS_VERSION && stored.bindings.iter().any(|binding| binding.hold_max().is_some()) {
                 let problem = format!("the role `vendor` needs cluster version {VENDORS_VERSION}: upgrade every node");
                 return Err(ChangeError::Limit { problem }.into());
             }
+            Ok((stored.encode_to_vec(), result))
+        });
+        changed.await
+    }
+
+    /// Stores the content that `change` makes of the latest documents.
+    async fn change_document<T>(
+        &self,
+        name: &str,
+        mut change: impl FnMut(&MetaView) -> Result<(Vec<u8>, T), AccessError>,
+    ) -> Result<T, AccessError> {
+        for _ in 0..CHANGE_ATTEMPTS_MAX {
+            let meta = self.cluster.meta();
+            let (content, result) = change(&meta)?;
             // Also without a difference: only the meta group knows whether this node's document is the latest.
-            let document = Bytes::from(stored.encode_to_vec());
-            let documents = vec![(DOCUMENT.to_owned(), Some(document))];
+            let documents = vec![(name.to_owned(), Some(Bytes::from(content)))];
             match self.cluster.put_documents(documents, Some(meta.documents_version)).await {
                 Ok(version) => {
                     self.await_version(version).await;
@@ -162,6 +179,15 @@ impl Access {
         Err(MetaError::Unavailable { reason: "its documents change all the time".to_owned() }.into())
     }
 
+    /// Whether a node has the key with which a page has signed a session.
+    pub(crate) fn has_page_key(&self, key: &str) -> bool {
+        self.cluster.meta().nodes.keys().any(|node| self.page_key(*node).is_some_and(|own| own == key))
+    }
+
+    fn page_key(&self, node: NodeId) -> Option<String> {
+        serde_json::from_slice(&self.cluster.notice(node)).ok().map(|page: Neighbour| page.key)
+    }
+
     async fn await_version(&self, version: u64) {
         let mut changes = self.cluster.meta_changes();
         // If it takes longer, `follow` takes the document over.
@@ -170,10 +196,13 @@ impl Access {
     }
 }
 
+pub(crate) fn stored_policy(documents: &BTreeMap<String, Bytes>) -> Result<Policy, DecodeError> {
+    documents.get(DOCUMENT).map_or_else(|| Ok(Policy::initial()), |bytes| Policy::decode(&**bytes))
+}
+
 /// A damaged document gives nobody any right; an admin in the node's settings can replace it.
 fn read(meta: &MetaView, configured: &[Binding]) -> Policy {
-    let stored = meta.documents.get(DOCUMENT).map_or_else(|| Ok(Policy::initial()), |bytes| Policy::decode(&**bytes));
-    let stored = stored.unwrap_or_else(|error| {
+    let stored = stored_policy(&meta.documents).unwrap_or_else(|error| {
         tracing::error!(%error, "the stored roles are damaged: only those in `access.grants` hold");
         Policy::default()
     });

@@ -45,7 +45,8 @@ impl Nodes for Neighbours {
     }
 
     fn cookie_name(&self) -> String {
-        format!("kvarter-{:08x}", self.0.meta().cluster.map_or(0, |id| id.0 >> 96))
+        // Not the cluster's id, so that browsers stay logged in after a restore.
+        format!("kvarter-{:.8}", crate::backup::town::id(&self.0.meta()))
     }
 
     fn now(&self) -> i64 {

@@ -108,6 +108,8 @@ async fn certificates_lose_their_rights_by_one_command_also_in_a_restored_cluste
     let admin = Program::add(&fleet, "root", &["admin"]).await.client;
     run(&fleet, "role grant backup client:dev").await;
     run(&fleet, "role grant reader name@town.example --district quay --until 2d").await;
+    run(&fleet, "role grant crew client:dev").await;
+    run(&fleet, "twin register quay/order --kind work_order assignedTo=anna@example.org").await;
     let exported = run(&fleet, "config export").await;
     assert!(exported.contains("person:name@town.example") && !exported.contains("certificates"), "{exported}");
     admin.revoke_role(request).await.unwrap();
@@ -123,11 +125,24 @@ async fn certificates_lose_their_rights_by_one_command_also_in_a_restored_cluste
     }
 
     let place = tempfile::tempdir().unwrap();
-    fleet.command(&["backup", place.path().to_str().unwrap()]).await;
+    let place = place.path().to_str().unwrap();
+    let first: serde_json::Value = serde_json::from_str(&fleet.command(&["backup", place, "--json"]).await).unwrap();
+    assert_eq!(admin.erase_personal_data("anna@example.org", false).await.unwrap().value_count, 1);
+    fleet.command(&["backup", place]).await;
+    let town = admin.cluster_status().await.unwrap().town;
     admin.revoke_credentials("client:dev", "").await.unwrap();
     refused_everywhere(&fleet, fleet.client(), ErrorReason::Unauthenticated).await;
     drop(fleet);
-    assert!(is_closed(&Fleet::start_from_backup(place.path().to_str().unwrap()).await, 1).await);
+    let fleet = Fleet::start_from_backup(place, first["time"].as_str().unwrap()).await;
+    assert!(is_closed(&fleet, 1).await);
+    let is_erased = async || (!run(&fleet, "twin get quay/order").await.contains("anna")).then_some(());
+    fleet.eventually("the later erasure is repeated", is_erased).await;
+
+    let client = fleet.only(1);
+    client.keep_to_town(&town);
+    assert_eq!(client.cluster_status().await.unwrap().cluster, client.cluster_id());
+    client.keep_to_town("another");
+    assert_eq!(client.caller().await.unwrap_err().reason(), Some(ErrorReason::OtherTown));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,0 +1,173 @@
+//! The list of erasures in the meta group, which a restored cluster repeats. It has digests and names of records, and never
+//! what was erased. `backup/later.rs` merges the lists of backups.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use kvarter_actors::message::{EraseValues, Failure, PastErasure};
+use kvarter_actors::{CallContext, City};
+use kvarter_cluster::MetaView;
+use prost::{DecodeError, Message};
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use super::{Access, AccessError};
+use crate::api::{ask, route};
+
+/// Name among the meta group's documents.
+pub(crate) const DOCUMENT: &str = "access/erasures";
+/// Three times as long as backups reach back by default. A digest confirms a guessed address, so it is not kept for ever.
+const KEPT_US: i64 = 90 * 24 * 3_600 * 1_000_000;
+/// Every erasure writes the whole list. Each sort has its own limit, so that visitors of the portal cannot displace digests.
+const DIGESTS_MAX: usize = 1_000;
+const RECORDS_MAX: usize = 5_000;
+/// A shard hashes all its personal values for each digest.
+const REQUEST_ERASURES_MAX: usize = 20;
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
+
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct Erasures {
+    /// The oldest first.
+    #[prost(message, repeated, tag = "1")]
+    pub(crate) entries: Vec<PastErasure>,
+    /// The time of the latest one that the limits have removed.
+    #[prost(int64, optional, tag = "2")]
+    pub(crate) forgotten_us: Option<i64>,
+    /// Set by a restore: those after this time have yet to be repeated.
+    #[prost(int64, optional, tag = "3")]
+    pub(crate) repeat_after_us: Option<i64>,
+}
+
+impl Erasures {
+    pub(crate) fn read(documents: &BTreeMap<String, Bytes>) -> Result<Self, DecodeError> {
+        documents.get(DOCUMENT).map_or_else(|| Ok(Self::default()), |bytes| Self::decode(bytes.clone()))
+    }
+
+    fn of(meta: &MetaView) -> Self {
+        Self::read(&meta.documents).unwrap_or_else(|error| {
+            tracing::error!(%error, "the list of erasures is damaged: repeat earlier erasures after a restore");
+            Self::default()
+        })
+    }
+
+    pub(crate) fn add(&mut self, entries: &[PastErasure]) {
+        self.entries.extend_from_slice(entries);
+        self.entries.sort_by_cached_key(|entry| (entry.time_us, entry.encode_to_vec()));
+        self.entries.dedup();
+    }
+
+    pub(crate) fn to_repeat(&self) -> &[PastErasure] {
+        let done = |after_us| self.entries.partition_point(|entry| entry.time_us <= after_us);
+        self.repeat_after_us.map_or(&[], |after_us| &self.entries[done(after_us)..])
+    }
+
+    fn keep_limits(&mut self, now_us: i64) {
+        if self.repeat_after_us.is_some() {
+            return;
+        }
+        let (mut digests_left, mut records_left) = (DIGESTS_MAX, RECORDS_MAX);
+        for entry in std::mem::take(&mut self.entries).into_iter().rev() {
+            let left = if entry.digest.is_empty() { &mut records_left } else { &mut digests_left };
+            if *left > 0 && now_us - entry.time_us <= KEPT_US {
+                *left -= 1;
+                self.entries.push(entry);
+            } else {
+                self.forgotten_us = self.forgotten_us.max(Some(entry.time_us));
+            }
+        }
+        self.entries.reverse();
+    }
+}
+
+impl Access {
+    pub(crate) async fn note_erasures(&self, entries: &[PastErasure]) -> Result<(), AccessError> {
+        if entries.is_empty() {
+            return Ok(());
+        }
+        self.change_erasures(|erasures| erasures.add(entries)).await
+    }
+
+    /// Notes that a change has cleared a citizen's words. That change stands, so a failure is only logged.
+    pub(crate) async fn note_cleared(&self, record: String, attributes: Vec<String>) {
+        if attributes.is_empty() {
+            return;
+        }
+        let entry = PastErasure { time_us: self.now_us(), record: record.clone(), attributes, ..Default::default() };
+        if let Err(error) = self.note_erasures(&[entry]).await {
+            tracing::error!(record, %error, "an erasure is not on the list, so a restore can bring its texts back");
+        }
+    }
+
+    /// Repeats the erasures that a restore may have undone. Every node does so, which does no harm.
+    pub(crate) async fn repeat_erasures(self, city: City, stop: CancellationToken) {
+        let repeat = async {
+            let mut is_logged = false;
+            while let Err(error) = self.try_to_repeat(&city).await {
+                if !std::mem::replace(&mut is_logged, true) {
+                    tracing::warn!(%error, "erasures are not yet repeated after the restore; this is tried again");
+                }
+                sleep(RETRY_PAUSE).await;
+            }
+        };
+        stop.run_until_cancelled(repeat).await;
+    }
+
+    async fn try_to_repeat(&self, city: &City) -> anyhow::Result<()> {
+        let erasures = Erasures::of(&self.cluster.meta());
+        if erasures.repeat_after_us.is_none() {
+            return Ok(());
+        }
+        let mut values = 0;
+        for past in erasures.to_repeat().chunks(REQUEST_ERASURES_MAX) {
+            values += repeat_in_shards(city, past).await.map_err(|failure| anyhow::anyhow!(failure.message))?;
+        }
+        self.change_erasures(|erasures| erasures.repeat_after_us = None).await?;
+        tracing::info!(erasures = erasures.to_repeat().len(), values, "erasures are repeated after the restore");
+        Ok(())
+    }
+
+    async fn change_erasures(&self, change: impl Fn(&mut Erasures)) -> Result<(), AccessError> {
+        let changed = self.change_document(DOCUMENT, |meta| {
+            let mut erasures = Erasures::of(meta);
+            change(&mut erasures);
+            erasures.keep_limits(self.now_us());
+            Ok((erasures.encode_to_vec(), ()))
+        });
+        changed.await
+    }
+}
+
+/// Returns the number of values that it has ended.
+async fn repeat_in_shards(city: &City, past: &[PastErasure]) -> Result<usize, Failure> {
+    let mut values = 0;
+    for shard in route::shards(city) {
+        loop {
+            let request = EraseValues { past: past.to_vec(), ..EraseValues::default() };
+            let erased = ask::try_ask(city, shard, request, CallContext::default()).await?;
+            values += erased.values.len();
+            if erased.remaining == 0 {
+                break;
+            }
+        }
+    }
+    Ok(values)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_list_is_bounded_and_says_up_to_when_it_has_forgotten() {
+        let mut erasures = Erasures::default();
+        erasures.add(&[PastErasure::of_text("anna@example.org", 1, 1)]);
+        let of_record = |time_us| PastErasure { time_us, record: "city/report-1".to_owned(), ..Default::default() };
+        erasures.add(&Vec::from_iter((2..).take(RECORDS_MAX + 2).map(of_record)));
+        erasures.keep_limits(KEPT_US);
+        assert_eq!((erasures.entries.len(), erasures.forgotten_us), (RECORDS_MAX + 1, Some(3)));
+        assert!(erasures.entries[0].has_erased("Anna@example.org"), "records displace no digest");
+        erasures.keep_limits(KEPT_US + 5);
+        assert_eq!((erasures.entries[0].time_us, erasures.forgotten_us), (5, Some(4)));
+    }
+}

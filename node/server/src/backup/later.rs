@@ -1,0 +1,199 @@
+//! What a restore takes from other backups than its own: revocations and erasures hold, and later grants do not.
+//!
+//! Pure and deterministic, since each node computes it for itself. The rules for roles are in `kvarter-access`.
+
+use std::collections::BTreeMap;
+
+use anyhow::Context as _;
+use bytes::Bytes;
+use kvarter_access::{LaterPolicy, Policy};
+use prost::Message as _;
+
+use crate::access;
+use crate::access::erasures::{self, Erasures};
+use crate::api::timestamp;
+
+/// Sentences about single roles and credentials.
+const LISTED_MAX: usize = 16;
+/// An erasure is listed before the shards have done it. This is more than that takes, with the error of the clocks.
+const ERASURE_MAX_US: i64 = 10 * 60 * 1_000_000;
+
+pub(super) type Documents = BTreeMap<String, Bytes>;
+
+/// The meta group's documents in another backup of the same town.
+pub(super) struct OtherBackup {
+    pub(super) began_us: i64,
+    /// `Some` if its cluster was itself restored after `until_us`: the earliest time to which it went back.
+    pub(super) restored_to_us: Option<i64>,
+    pub(super) documents: Documents,
+}
+
+/// Makes `documents`, from the first backup at or after `until_us` or else the last one, those of the restored cluster.
+/// `earlier` is the backup before that one, and `later` has the last later backup of each cluster, oldest first.
+///
+/// Returns sentences for the plan that `kvarter restore` prints.
+pub(super) fn carry_over(
+    documents: &mut Documents,
+    until_us: Option<i64>,
+    earlier: Option<&OtherBackup>,
+    later: &[OtherBackup],
+) -> anyhow::Result<Vec<String>> {
+    let before = read_policy(documents)?;
+    let mut policy = before.clone();
+    let mut erasures = read_erasures(documents)?;
+    let mut erased = merge(&mut erasures, &mut policy, later)?;
+    let mut sentences = Vec::new();
+    // Also the latest state has later backups, if a restore was not confirmed.
+    if let Some(until_us) = until_us.or(later.first().map(|backup| backup.began_us)) {
+        let earlier = earlier.map(|backup| read_policy(&backup.documents)).transpose()?;
+        let later = later.iter().map(later_policy).collect::<anyhow::Result<Vec<_>>>()?;
+        sentences = policy.go_back(until_us, earlier.as_ref(), &later);
+    }
+    erased.retain(|sentence| !sentences.contains(sentence));
+    sentences.extend(erased);
+    if sentences.len() > LISTED_MAX {
+        let more = sentences.drain(LISTED_MAX..).count();
+        sentences.push(format!("and {more} more: see `kvarter role list` and `kvarter client list` afterwards"));
+    }
+
+    // Shards are backed up before the meta group, and may come from the backup before.
+    let applied_us = earlier.map_or(i64::MIN, |backup| backup.began_us - ERASURE_MAX_US);
+    erasures.repeat_after_us = Some(erasures.repeat_after_us.map_or(applied_us, |after_us| after_us.min(applied_us)));
+    sentences.extend(describe(&erasures, until_us));
+    if !erasures.entries.is_empty() {
+        documents.insert(erasures::DOCUMENT.to_owned(), erasures.encode_to_vec().into());
+    }
+
+    let latest_us =
+        earlier.into_iter().chain(later).map(|backup| backup.began_us).chain(until_us).max().unwrap_or_default();
+    if !policy.may_have_admin(&before, latest_us) {
+        sentences.push(
+            "warning: no admin remains in the stored roles. Unless the nodes' settings have one, add \
+             `access.grants = [\"admin=client:NAME\"]` for a client with a certificate"
+                .to_owned(),
+        );
+    }
+    if policy != before {
+        documents.insert(access::DOCUMENT.to_owned(), policy.encode_to_vec().into());
+    }
+    Ok(sentences)
+}
+
+/// Adds the erasures of `later`, and erases their people: a cluster that had gone back may have known them only by name.
+fn merge(erasures: &mut Erasures, policy: &mut Policy, later: &[OtherBackup]) -> anyhow::Result<Vec<String>> {
+    let mut sentences = Vec::new();
+    for backup in later {
+        let theirs = read_erasures(&backup.documents)?;
+        for entry in theirs.entries.iter().filter(|it| !it.digest.is_empty() && !erasures.entries.contains(it)) {
+            let person = policy.people.values().find(|person| entry.has_erased(&person.name)).cloned();
+            if let Some((pseudonym, _)) = person.and_then(|person| policy.erase(&person.name, entry.time_us)) {
+                sentences.push(format!("{pseudonym} stays erased"));
+            }
+        }
+        erasures.add(&theirs.entries);
+        erasures.forgotten_us = erasures.forgotten_us.max(theirs.forgotten_us);
+    }
+    Ok(sentences)
+}
+
+fn describe(erasures: &Erasures, until_us: Option<i64>) -> Vec<String> {
+    let Some(until_us) = until_us else { return Vec::new() };
+    let mut sentences = Vec::new();
+    if erasures.entries.iter().any(|entry| entry.time_us > until_us) {
+        sentences.push("later requests to erase personal data are repeated when the cluster starts".to_owned());
+    }
+    if let Some(forgotten_us) = erasures.forgotten_us.filter(|forgotten_us| *forgotten_us > until_us) {
+        let forgotten = timestamp(forgotten_us);
+        sentences.push(format!("warning: some erasures up to {forgotten} are no longer on record: repeat them"));
+    }
+    sentences
+}
+
+fn later_policy(backup: &OtherBackup) -> anyhow::Result<LaterPolicy> {
+    let policy = read_policy(&backup.documents)?;
+    Ok(LaterPolicy { policy, backup_us: backup.began_us, restored_to_us: backup.restored_to_us })
+}
+
+fn read_policy(documents: &Documents) -> anyhow::Result<Policy> {
+    access::stored_policy(documents).context("the roles in a backup are damaged")
+}
+
+fn read_erasures(documents: &Documents) -> anyhow::Result<Erasures> {
+    Erasures::read(documents).context("the list of erasures in a backup is damaged")
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_access::{Binding, Subject};
+    use kvarter_actors::message::PastErasure;
+
+    use super::*;
+
+    const HOUR_US: i64 = 3_600_000_000;
+    const CHOSEN_US: i64 = 10 * HOUR_US;
+    const ANNA: &str = "anna@example.org";
+
+    fn documents(policy: &Policy, entries: &[PastErasure], forgotten_us: Option<i64>) -> Documents {
+        let erasures = Erasures { entries: entries.to_vec(), forgotten_us, repeat_after_us: None };
+        let both = [(access::DOCUMENT, policy.encode_to_vec()), (erasures::DOCUMENT, erasures.encode_to_vec())];
+        both.map(|(name, content)| (name.to_owned(), content.into())).into()
+    }
+
+    #[test]
+    fn a_backup_without_roles_and_erasures_stays_as_it_is() {
+        for until_us in [None, Some(CHOSEN_US)] {
+            let mut restored = Documents::new();
+            assert_eq!(carry_over(&mut restored, until_us, None, &[]).unwrap(), [""; 0]);
+            assert_eq!(restored, Documents::new());
+        }
+    }
+
+    #[test]
+    fn erasures_since_the_backup_before_are_repeated_also_those_of_a_cluster_that_did_not_know_the_person() {
+        let [old, own, later] = [1, 9, 20].map(|hour| PastErasure::of_text(ANNA, 7, hour * HOUR_US));
+        let mut policy = Policy::initial();
+        let anna = policy.enrol(&Subject::Person(ANNA.to_owned()), 1);
+        let mut restored = documents(&policy, &[old.clone(), own.clone()], None);
+        let earlier = OtherBackup { began_us: 8 * HOUR_US, restored_to_us: None, documents: Documents::new() };
+        let theirs = documents(&Policy::initial(), &[old, later.clone()], Some(11 * HOUR_US));
+        let wrong = OtherBackup { began_us: 21 * HOUR_US, restored_to_us: Some(2 * HOUR_US), documents: theirs };
+        let sentences = carry_over(&mut restored, Some(CHOSEN_US), Some(&earlier), &[wrong]).unwrap();
+        assert_eq!(read_erasures(&restored).unwrap().to_repeat(), [own, later]);
+        assert!(read_policy(&restored).unwrap().people.is_empty());
+        let expected = [
+            &format!("{anna} stays erased"),
+            "later requests to erase personal data are repeated when the cluster starts",
+            "warning: some erasures up to 1970-01-01T11:00:00Z are no longer on record: repeat them",
+        ];
+        assert_eq!(sentences, expected);
+    }
+
+    #[test]
+    fn what_an_unconfirmed_restore_has_revoked_is_not_in_the_latest_state() {
+        let leaked = Binding { subject: "client:leaked".to_owned(), granted_us: HOUR_US, ..Binding::default() };
+        let policy = Policy { bindings: vec![leaked], ..Policy::default() };
+        let theirs = documents(&Policy::default(), &[], None);
+        let wrong = [OtherBackup { began_us: 9 * HOUR_US, restored_to_us: Some(2 * HOUR_US), documents: theirs }];
+        for until_us in [None, Some(CHOSEN_US)] {
+            let mut restored = documents(&policy, &[], None);
+            carry_over(&mut restored, until_us, None, &wrong).unwrap();
+            assert_eq!(read_policy(&restored).unwrap().bindings, []);
+        }
+    }
+
+    #[test]
+    fn the_plan_is_short_and_warns_if_no_admin_remains() {
+        let admin = |number| Binding {
+            subject: format!("client:{number:02}"),
+            role: "admin".to_owned(),
+            granted_us: CHOSEN_US + 1,
+            ..Binding::default()
+        };
+        let policy = Policy { bindings: (0..30).map(admin).collect(), ..Policy::default() };
+        let mut restored = documents(&policy, &[], None);
+        let sentences = carry_over(&mut restored, Some(CHOSEN_US), None, &[]).unwrap();
+        let [.., more, warning] = &sentences[..] else { panic!("{sentences:?}") };
+        assert!(more.starts_with("and 14 more") && warning.contains("access.grants"), "{sentences:?}");
+        assert_eq!(read_policy(&restored).unwrap(), Policy::default());
+    }
+}
