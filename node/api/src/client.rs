@@ -18,6 +18,7 @@ mod orders;
 mod routing;
 mod services;
 mod subscription;
+mod town;
 mod twins;
 mod watch;
 mod waves;
@@ -54,6 +55,7 @@ struct Shared {
     /// Test connections to nodes that responses named; at most one for each.
     probes: Mutex<JoinSet<()>>,
     entropy: Entropy,
+    town: town::Town,
 }
 
 impl Client {
@@ -84,7 +86,9 @@ impl Client {
     /// yet.
     pub fn only(&self, address: &str) -> Result<Self, ConnectError> {
         let (endpoints, tls) = (vec![address.to_owned()], self.endpoints().tls());
-        Self::new(ClientConfig { endpoints, tls, routes_to_leaders: false, ..self.config().clone() })
+        let only = Self::new(ClientConfig { endpoints, tls, routes_to_leaders: false, ..self.config().clone() })?;
+        only.keep_to_town(&self.town());
+        Ok(only)
     }
 
     /// Uses `tls`, such as a renewed certificate, for new connections of this client and all its clones. Current calls
@@ -99,9 +103,9 @@ impl Client {
     fn new(config: ClientConfig) -> Result<Self, ConnectError> {
         let entropy = Entropy::new(config.seed);
         let endpoints = Endpoints::new(&config, |count| entropy.below(count))?;
-        Ok(Self {
-            shared: Arc::new(Shared { config, endpoints, routes: Mutex::default(), probes: Mutex::default(), entropy }),
-        })
+        let town = town::Town::default();
+        let shared = Shared { config, endpoints, routes: Mutex::default(), probes: Mutex::default(), entropy, town };
+        Ok(Self { shared: Arc::new(shared) })
     }
 
     /// The configuration with which this client was created. Its TLS identity may have been renewed since.

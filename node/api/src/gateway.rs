@@ -8,6 +8,7 @@ mod aliases;
 mod attachments;
 mod connection;
 mod driver;
+mod epochs;
 mod event;
 mod frame;
 mod outbox;
@@ -171,6 +172,7 @@ impl GatewayStream {
             client: client.clone(),
             stream: connection.opened.stream.clone(),
             connections: FIRST_CONNECTION,
+            epochs: epochs::Epochs::new(connection.cluster.clone()),
             hand_back,
             requests,
             outbox: EventOutbox::new(events_tx),

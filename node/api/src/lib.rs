@@ -84,6 +84,12 @@ pub const LEADER_KEY: &str = "kvarter-leader";
 /// Metadata of responses from a draining node: send the next call to another node, since this one will stop soon.
 pub const DRAINING_KEY: &str = "kvarter-draining";
 
+/// Metadata of a request: the id of the only town that may answer it. See [`Client::keep_to_town`].
+pub const TOWN_KEY: &str = "kvarter-town";
+
+/// Metadata of responses: the id of the answering cluster, which a restore changes.
+pub const CLUSTER_KEY: &str = "kvarter-cluster";
+
 /// The messages, clients and servers of package `kvarter.v1`, generated from `proto/`.
 pub mod v1 {
     #![allow(

@@ -28,6 +28,7 @@ impl ErrorReason {
             | Self::Stopping
             | Self::Superseded
             | Self::TooSlow
+            | Self::OtherTown
             | Self::NoReplica => Effect::NotApplied,
             Self::Unspecified | Self::OutcomeUnknown | Self::BrokenContract => Effect::PerhapsApplied,
             Self::Invalid
@@ -45,8 +46,17 @@ impl ErrorReason {
         }
     }
 
-    /// Another node may succeed: the called one is stopping, cut off from the others, or has no replica of the shard.
+    /// Another node may succeed: the called one is stopping, cut off from the others, of another town, or has no replica
+    /// of the shard.
     pub(crate) fn is_about_node(self) -> bool {
-        matches!(self, Self::NotLeader | Self::OutcomeUnknown | Self::Draining | Self::Stopping | Self::NoReplica)
+        matches!(
+            self,
+            Self::NotLeader
+                | Self::OutcomeUnknown
+                | Self::Draining
+                | Self::Stopping
+                | Self::NoReplica
+                | Self::OtherTown
+        )
     }
 }

@@ -52,6 +52,7 @@ fn advice(error: &ApiError) -> Option<&'static str> {
             Some("use another profile with --profile, or ask an admin for a new one (`kvarter client rotate`)")
         }
         (_, Some(ErrorReason::Forbidden)) => Some("`kvarter whoami` shows your roles"),
+        (_, Some(ErrorReason::OtherTown)) => Some("to work for this town instead, name another directory"),
         (ApiError::NotApplied { .. }, _) => Some("nothing was changed; `kvarter cluster status` shows what is wrong"),
         (ApiError::Unknown { .. }, _) => Some("it may have been applied, or may still be: check before you repeat it"),
         (ApiError::Rejected { .. }, _) => None,

@@ -25,7 +25,7 @@ use crate::log::log;
 use crate::naming::{CONNECTOR_LABEL, Naming, Template, is_for_sources};
 use crate::observation::{Address, Message, similar};
 use crate::retry::OUTAGE_MAX;
-use crate::{dry_run, stop_signal};
+use crate::{dry_run, stop_signal, town, warn_of_admin};
 
 /// Time for committing and acknowledging what has arrived, and again for the last report of the connector's twin.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -165,6 +165,7 @@ impl CommonArguments {
             tokio::select! {
                 ended = self.start(connector, &client) => ended,
                 never = self.connection.follow_certificate(&client) => match never {},
+                never = town::log_refusals(&client) => match never {},
             }
         }))
     }
@@ -188,10 +189,18 @@ impl CommonArguments {
         if let Some(file) = &self.recorded {
             return dry_run::run(file, &connector, naming, client).await;
         }
+        town::adopt(client).await?;
+        warn_of_admin(client, "a connector", "gateway").await;
         let (gateway, deliveries) = Gateway::open_with(client, connector.hand_back()).await?;
         let health = Health::register(client, &gateway, &twin, labels, &description.source).await?;
         let directory = Directory::new(client, &gateway, &health);
         directory.attach_known(&naming).await?;
+        for other in naming.stopped_connectors(client, &description.source).await? {
+            log(format_args!(
+                "warning: the connector `{other}` has served this source. If this one replaces it, start it with \
+                 `--name {other}`: otherwise its devices get no releases before their next message"
+            ));
+        }
         log(format_args!("{}: {}; see `kvarter twin get {}`", twin.short(), description.source, twin.short()));
         let ended = serve(connector, &twin, &directory, naming, deliveries).await;
         drop(timeout(STOP_TIMEOUT, health.report_stop(&gateway, ended.as_ref().err())).await);
@@ -208,7 +217,7 @@ async fn serve(
     naming: Naming,
     deliveries: Deliveries,
 ) -> anyhow::Result<()> {
-    let Directory { gateway, health, .. } = *directory;
+    let Directory { client, gateway, health, .. } = *directory;
     let (intake, submissions) = Intake::new();
     let (orders_tx, orders) = mpsc::channel(ORDERS_MAX);
     let stop = CancellationToken::new();
@@ -226,7 +235,7 @@ async fn serve(
         ended = running => return ended,
         () = stopping => return Ok(()),
         Err(failed) = intake::run(submissions, directory, naming) => failed,
-        Err(failed) = health.report(gateway) => failed,
+        Err(failed) = health.report(client, gateway) => failed,
         Err(failed) = pass_orders(deliveries, directory, orders_tx) => failed.into(),
     };
     Err(failed)

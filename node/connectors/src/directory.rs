@@ -37,6 +37,8 @@ pub(crate) struct Directory<'a> {
 
 struct Entries {
     members: HashMap<DeviceName, Member>,
+    /// The id of the cluster in which the members are registered.
+    cluster: String,
     /// Devices that could not be attached, with the cluster's reason unless they are merely not registered.
     absent: HashMap<DeviceName, Option<Refusal>>,
     absent_since: Instant,
@@ -52,6 +54,8 @@ struct Member {
     owns_id: bool,
     /// The connector attaches it at its start.
     is_own: bool,
+    /// Its twin has `address` as its route.
+    has_route: bool,
     /// It was registered, and has not reported yet.
     is_new: bool,
     readings: LastReadings,
@@ -76,6 +80,7 @@ impl<'a> Directory<'a> {
     pub(crate) fn new(client: &'a Client, gateway: &'a Gateway, health: &'a Health) -> Self {
         let entries = Entries {
             members: HashMap::new(),
+            cluster: client.cluster_id(),
             absent: HashMap::new(),
             absent_since: Instant::now(),
             districts_registered_in: HashSet::new(),
@@ -99,6 +104,7 @@ impl<'a> Directory<'a> {
     /// Attaches the devices of these observations that are not attached yet. A new one is registered if its
     /// observation confirms its kind.
     pub(crate) async fn prepare(&self, seen: &[(&DeviceName, &Observation)], naming: &Naming) -> Result<(), ApiError> {
+        self.follow_restore().await?;
         let mut unknown = self.entries().unknown(seen, naming);
         if unknown.is_empty() {
             return Ok(());
@@ -133,6 +139,22 @@ impl<'a> Directory<'a> {
         Ok(())
     }
 
+    /// Forgets the members that a restore has lost, so that their next messages register them again.
+    async fn follow_restore(&self) -> Result<(), ApiError> {
+        let cluster = self.client.cluster_id();
+        if self.entries().cluster == cluster {
+            return Ok(());
+        }
+        let names: Vec<_> = self.entries().members.keys().cloned().collect();
+        for names in names.chunks(DEVICES_PER_CALL) {
+            let twins = through_outages(|| self.client.twins_named(names, Duration::ZERO)).await?;
+            let kept: HashSet<_> = twins.into_iter().filter_map(|twin| Some(twin.device?.name)).collect();
+            names.iter().filter(|name| !kept.contains(&name.to_string())).for_each(|name| self.forget(name));
+        }
+        self.entries().cluster = cluster;
+        Ok(())
+    }
+
     /// Returns those that the cluster has taken.
     async fn register(&self, devices: Vec<Device>) -> Result<Vec<DeviceName>, ApiError> {
         let mut registered = Vec::new();
@@ -164,7 +186,9 @@ impl<'a> Directory<'a> {
                     let address = naming.stored_address(&added.device);
                     entries.absent.remove(&name);
                     let readings = LastReadings::default();
-                    let member = Member { kind: added.kind, address, owns_id, is_own, is_new: false, readings };
+                    let has_route = is_own && added.device.route.is_some();
+                    let member =
+                        Member { kind: added.kind, address, owns_id, is_own, has_route, is_new: false, readings };
                     entries.members.insert(name, member);
                 }
                 Err(refused) => entries.refuse(name, format!("it cannot be attached: {refused}")),
@@ -205,11 +229,14 @@ impl<'a> Directory<'a> {
         }
         let admitted = Admitted { kind: Arc::clone(&member.kind), is_new: std::mem::take(&mut member.is_new) };
         let is_stored = member.is_own && member.address.includes(&observation.address);
-        member.is_own = true;
-        if member.address != observation.address {
+        let is_steered = admitted.kind.attributes.iter().any(|attribute| attribute.writable);
+        // Orders may be in force under the earlier spelling, so `store_routes` decides.
+        let is_respelt = is_steered && member.has_route && naming.is_by_name() && member.address.id != *id;
+        if !is_respelt && member.address != observation.address {
             member.address = observation.address.clone();
         }
-        if !is_stored && admitted.kind.attributes.iter().any(|attribute| attribute.writable) {
+        member.is_own = true;
+        if is_steered && !is_stored {
             entries.unrouted.insert(name.clone(), observation.address.clone());
         }
         Ok(admitted)
@@ -224,13 +251,24 @@ impl<'a> Directory<'a> {
         let names: Vec<_> = unrouted.keys().cloned().collect();
         let twins = through_outages(|| self.client.twins_named(&names, Duration::ZERO)).await?;
         let routed = |twin: Twin| {
+            let is_held = !twin.desired.is_empty() || !twin.releases.is_empty();
             let Device { name, kind, location, labels, .. } = twin.device?;
-            let route = Some(naming.route(unrouted.get(&name.parse().ok()?)?));
-            Some(Device { name, kind, location, labels, route, ..Device::default() })
+            let device: DeviceName = name.parse().ok()?;
+            let address = unrouted.get(&device)?;
+            self.readdress(&device, address, is_held)?;
+            Some(Device { name, kind, location, labels, route: Some(naming.route(address)), ..Device::default() })
         };
         let devices: Vec<_> = twins.into_iter().filter_map(routed).collect();
-        let refusals: Vec<_> = match through_outages(|| self.client.register(devices.clone())).await {
+        if devices.is_empty() {
+            return Ok(());
+        }
+        let refusals: Vec<_> = match self.client.register(devices.clone()).await {
             Ok(outcomes) => outcomes.into_iter().map(|outcome| (outcome.name, outcome.error)).collect(),
+            // The next round reads the twins again, since a late registration would undo what people have changed.
+            Err(ApiError::NotApplied { .. } | ApiError::Unknown { .. }) => {
+                self.entries().unrouted.extend(unrouted);
+                return Ok(());
+            }
             // A cluster that is being upgraded stores no routes yet, and takes the readings all the same.
             Err(error) => devices.into_iter().map(|device| (device.name, error.to_string())).collect(),
         };
@@ -242,6 +280,21 @@ impl<'a> Directory<'a> {
             self.health.keep_notice("routes", &notice);
         }
         Ok(())
+    }
+
+    /// `None`: the device keeps its address, since a release must go where the order went.
+    fn readdress(&self, name: &DeviceName, address: &Address, is_held: bool) -> Option<()> {
+        let mut entries = self.entries();
+        let member = entries.members.get_mut(name)?;
+        if is_held && member.address.id != address.id {
+            let (name, new, old) = (name.short(), quoted(&address.id), quoted(&member.address.id));
+            let notice = format!("{name} also reports as {new}; its orders go to {old} until it is handed back");
+            self.health.keep_notice("spellings", &notice);
+            return None;
+        }
+        member.address = address.clone();
+        member.has_route = true;
+        Some(())
     }
 
     /// Lets the next message of a device that was retired, or left the connector's scope, count as its first.

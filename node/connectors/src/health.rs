@@ -14,6 +14,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use crate::log::{log, printable};
+use crate::retry::through_outages;
 
 /// The kind of connectors' twins.
 pub(crate) const KIND: &str = "connector";
@@ -40,6 +41,8 @@ pub(crate) struct Health {
 
 #[derive(Default)]
 struct State {
+    /// How the connector's twin is registered.
+    twin: Device,
     source: String,
     /// Why the source fails.
     error: Option<String>,
@@ -79,9 +82,9 @@ impl Health {
     ) -> anyhow::Result<Self> {
         let labels = labels.into_iter().collect();
         let twin = Device { name: name.to_string(), kind: KIND.to_owned(), labels, ..Device::default() };
-        let state = State { source: printable(source, TEXT_BYTES), ..State::default() };
+        let state = State { twin, source: printable(source, TEXT_BYTES), ..State::default() };
         let health = Self { name: name.clone(), state: Arc::new(Mutex::new(state)) };
-        health.attach(twin, client, gateway).await.with_context(|| {
+        health.attach(client, gateway).await.with_context(|| {
             format!(
                 "the connector cannot use its twin {}. It needs the role `gateway` for that twin and its devices",
                 name.short()
@@ -90,8 +93,8 @@ impl Health {
         Ok(health)
     }
 
-    async fn attach(&self, twin: Device, client: &Client, gateway: &Gateway) -> anyhow::Result<()> {
-        match client.twin(&self.name, Duration::ZERO).await {
+    async fn attach(&self, client: &Client, gateway: &Gateway) -> anyhow::Result<()> {
+        match through_outages(|| client.twin(&self.name, Duration::ZERO)).await {
             Ok(answer) => {
                 let twin = answer.twin.unwrap_or_default();
                 self.state().has_run_before = twin.value("lastAcceptedAt").is_some();
@@ -99,7 +102,9 @@ impl Health {
                 ensure!(kind == KIND, "a {kind} has that name: choose another one with --name");
             }
             Err(error) if error.is_not_found() => {
-                client.register_all(vec![twin]).await?.map_err(|refused| anyhow::anyhow!(refused.reason))?;
+                let twin = self.state().twin.clone();
+                let registered = through_outages(|| client.register_all(vec![twin.clone()])).await?;
+                registered.map_err(|refused| anyhow::anyhow!(refused.reason))?;
             }
             Err(error) => return Err(error.into()),
         }
@@ -204,10 +209,23 @@ impl Health {
     }
 
     /// Reports what changes, until the gateway fails or the twin is retired.
-    pub(crate) async fn report(&self, gateway: &Gateway) -> anyhow::Result<Infallible> {
+    pub(crate) async fn report(&self, client: &Client, gateway: &Gateway) -> anyhow::Result<Infallible> {
+        loop {
+            let cluster = client.cluster_id();
+            let is_restored = || !cluster.is_empty() && client.cluster_id() != cluster;
+            match self.report_until(is_restored, gateway).await {
+                Err(error) if !is_restored() => return Err(error),
+                // The twin may be younger than the restored state.
+                Ok(()) | Err(_) => self.attach(client, gateway).await?,
+            }
+            log("the town was restored from a backup; the connector goes on");
+        }
+    }
+
+    async fn report_until(&self, is_over: impl Fn() -> bool, gateway: &Gateway) -> anyhow::Result<()> {
         let mut reported = Vec::new();
         let mut heartbeat_at = Instant::now();
-        loop {
+        while !is_over() {
             let values = self.state().values();
             let is_heartbeat = heartbeat_at <= Instant::now();
             if is_heartbeat {
@@ -223,6 +241,7 @@ impl Health {
                 log(format_args!("{} more lines were left out", lines - LINES_MAX));
             }
         }
+        Ok(())
     }
 
     /// Reports the last counts, and why the connector ends.

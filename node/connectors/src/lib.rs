@@ -34,11 +34,13 @@ mod observation;
 mod ocpp;
 mod provider;
 mod retry;
+mod rights;
 mod signal;
 #[cfg(test)]
 mod test_harness;
 pub mod text_file;
 pub mod tls;
+pub mod town;
 pub mod unit;
 mod values;
 
@@ -48,6 +50,8 @@ use std::process::ExitCode;
 pub use connection::ConnectionArguments;
 pub use log::{log, printable};
 pub use mqtt::{MqttClient, MqttMessage};
+pub use retry::through_outages;
+pub use rights::warn_of_admin;
 pub use signal::stop_signal;
 pub use values::to_json as value_to_json;
 

@@ -5,7 +5,7 @@ use std::hash::Hasher as _;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvarter_api::v1::{Device, Kind, KindClass, Point, Route, Twin, TwinFilter};
+use kvarter_api::v1::{AttributeCondition, Comparison, Device, Kind, KindClass, Point, Route, Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::{ID_LABEL, NAME_PART_BYTES_MAX, last_part, name_part, short};
 use tokio::time::Instant;
@@ -180,6 +180,23 @@ impl Naming {
             own.extend(list(client, self.only_district(), filter, readings).await?);
         }
         Ok(own)
+    }
+
+    /// The other connectors of this source that do not run. This one may be meant to replace them.
+    pub(crate) async fn stopped_connectors(&self, client: &Client, source: &str) -> Result<Vec<String>, ApiError> {
+        let source = AttributeCondition {
+            attribute: "source".to_owned(),
+            comparison: Comparison::Equal.into(),
+            value: Some(source.into()),
+        };
+        let stopped = |twin: &Twin| {
+            let name =
+                twin.device.as_ref().filter(|device| device.kind == health::KIND)?.labels.get(CONNECTOR_LABEL)?;
+            let runs = twin.connectivity.is_some_and(|connectivity| connectivity.connected);
+            (!runs && name != self.connector()).then(|| name.clone())
+        };
+        let filter = TwinFilter { r#where: vec![source], ..TwinFilter::default() };
+        Ok(list(client, self.only_district(), filter, stopped).await?.into_iter().map(|(_, name)| name).collect())
     }
 
     /// The route by which [`Naming::stored_address`] finds this address again.

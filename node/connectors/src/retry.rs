@@ -17,8 +17,8 @@ pub(crate) fn random() -> u64 {
     RandomState::new().hash_one(())
 }
 
-/// Repeats a call that is safe to repeat until it succeeds or is rejected, for at most [`OUTAGE_MAX`].
-pub(crate) async fn through_outages<T, F>(mut call: impl FnMut() -> F) -> Result<T, ApiError>
+/// Repeats a call that is safe to repeat until it succeeds or is rejected, for at most a day.
+pub async fn through_outages<T, F>(mut call: impl FnMut() -> F) -> Result<T, ApiError>
 where
     F: Future<Output = Result<T, ApiError>>,
 {

@@ -188,7 +188,7 @@ async fn an_object_store_gets_each_range_once_although_it_could_not_be_reached()
     let of_nodes = |shard| NODES.map(|node| ranges(&fleet.data_dir(node).join("history"), shard));
     for shard in 1..=SHARDS {
         let copied = async || {
-            let cluster = std::fs::read_dir(&store).ok()?.next()?.unwrap().path();
+            let cluster = store.join(fleet.client().cluster_status().await.ok()?.cluster);
             let (copied, of_nodes) = (ranges(&cluster, shard), of_nodes(shard));
             let last = of_nodes.iter().filter_map(|files| files.keys().next_back()).max()?;
             (copied.len() > 2 && copied.keys().next_back() == Some(last)).then_some(copied)

@@ -37,6 +37,8 @@ pub(super) enum Repeat {
     Search,
     /// None beyond the first call: the server recognises the repeat, or the result is the same.
     IdempotentWrite,
+    /// Like `IdempotentWrite`, but only the first answer says what has changed. So one attempt gets all of the deadline.
+    LongWrite,
     /// It may apply the change twice, or undo a later one. Repeated only if it was certainly not applied.
     Write,
 }
@@ -52,8 +54,8 @@ impl Client {
         let mut perhaps_applied = None;
         loop {
             let remaining = give_up.saturating_duration_since(Instant::now());
-            let is_search = M::REPEAT == Repeat::Search;
-            let patience = if is_search { remaining } else { self.config().attempt_deadline.min(remaining) };
+            let is_long = matches!(M::REPEAT, Repeat::Search | Repeat::LongWrite);
+            let patience = if is_long { remaining } else { self.config().attempt_deadline.min(remaining) };
             let mut request = self.request(message.clone());
             request.set_timeout(patience);
             let error = match self.attempt(district, request, patience).await {
@@ -63,7 +65,7 @@ impl Client {
             let (may_repeat, retry_after) = match &error {
                 ApiError::NotApplied { retry_after, .. } => (true, *retry_after),
                 ApiError::Unknown { .. } => {
-                    if matches!(M::REPEAT, Repeat::IdempotentWrite | Repeat::Write) {
+                    if matches!(M::REPEAT, Repeat::IdempotentWrite | Repeat::LongWrite | Repeat::Write) {
                         perhaps_applied = Some(error.clone());
                     }
                     (M::REPEAT != Repeat::Write, None)
@@ -99,6 +101,7 @@ impl Client {
         let error = match timeout(patience, M::put(self.endpoints().channel(id), request)).await {
             Ok(Ok(response)) => {
                 self.endpoints().succeeded(id);
+                self.note_cluster(response.metadata());
                 self.learn(district, id, response.metadata());
                 if response.metadata().contains_key(DRAINING_KEY) {
                     self.leave(id);
@@ -121,6 +124,7 @@ impl Client {
     /// `message` with this client's metadata.
     fn request<M>(&self, message: M) -> Request<M> {
         let mut request = self.endpoints().request(message);
+        self.name_town(request.metadata_mut());
         let criticality = match self.config().criticality {
             Criticality::Unspecified => return request,
             Criticality::Low => "low",
@@ -133,6 +137,7 @@ impl Client {
 
     /// Avoids a node for a while if the error may be caused by it.
     pub(crate) fn judge(&self, id: EndpointId, error: &ApiError) {
+        self.note_refusal(error);
         if error.is_about_node() {
             self.leave(id);
         }

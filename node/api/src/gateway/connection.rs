@@ -33,6 +33,8 @@ pub(super) struct Connection {
     pub(super) from_node: Streaming<ConnectResponse>,
     pub(super) opened: StreamOpened,
     pub(super) opened_at: Instant,
+    /// `None`: the node is of an earlier release.
+    pub(super) cluster: Option<String>,
     /// Its place on the shared connection.
     _joined: Arc<Dialing>,
 }
@@ -79,13 +81,15 @@ impl Connection {
         let (to_node, frames) = mpsc::channel(FRAMES_MAX);
         let opening = Frame::open(stream.to_owned(), number, client.config().criticality, hand_back);
         to_node.try_send(opening).expect("a new channel has room");
-        let request = client.endpoints().request(ReceiverStream::new(frames));
+        let mut request = client.endpoints().request(ReceiverStream::new(frames));
+        client.name_town(request.metadata_mut());
         let response = grpc.streaming(request, PathAndQuery::from_static(CONNECT), FrameCodec).await?;
+        let cluster = client.note_cluster(response.metadata()).map(str::to_owned);
         let mut from_node = response.into_inner();
         match from_node.message().await?.and_then(|response| response.message) {
             Some(Message::Opened(opened)) => {
                 let opened_at = Instant::now();
-                Ok(Self { id, to_node: Some(to_node), from_node, opened, opened_at, _joined: joined })
+                Ok(Self { id, to_node: Some(to_node), from_node, opened, opened_at, cluster, _joined: joined })
             }
             _ => Err(ApiError::broken_contract(&address, "the first response is not `opened`")),
         }

@@ -118,7 +118,7 @@ async fn serve(
     let mut watcher = Watcher::new(store.notifier(), &outcomes, view_tx, output);
     let stop = stop_signal()?;
     let ended = tokio::select! {
-        ended = watcher.run(connection) => ended.map(drop),
+        ended = watcher.run(connection, dir) => ended.map(drop),
         ended = try_join_all(channels) => ended.map(drop),
         ended = heartbeat::run(config.heartbeat.as_ref(), view, &outcomes, output) => ended.map(drop),
         () = stop => Ok(()),

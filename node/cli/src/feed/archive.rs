@@ -1,16 +1,19 @@
 //! `kvarter feed archive`: a subscriber that writes the feed to sealed files.
 //!
 //! One task reads the feed and one thread writes. The queue between them is bounded, so a slow disk slows the reading.
+//! The directory belongs to one town, and the positions in its files to one cluster of that town.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::pin::{Pin, pin};
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context;
-use kvarter_api::v1::{FeedFilter, FeedMessage, SubscribeRequest};
-use kvarter_api::{Client, Subscription};
+use kvarter_api::v1::{FeedFilter, FeedMessage, Position, SubscribeRequest};
+use kvarter_api::{ApiError, Client, Subscription};
 use kvarter_cluster::Ports;
-use kvarter_connectors::stop_signal;
+use kvarter_connectors::town::log_refusals;
+use kvarter_connectors::{log, stop_signal, through_outages};
 use prost_types::Timestamp;
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
@@ -19,13 +22,15 @@ use super::{Devices, cursor};
 use crate::history::{Archive, SealedFile, SegmentBounds};
 use crate::json::fields;
 use crate::output::Output;
-use crate::{duration, json};
+use crate::{duration, json, town};
 use kvarter_server::timestamp;
 
 /// Messages that wait for the disk; each has a few thousand facts at most.
 const MESSAGES_MAX: usize = 32;
 /// How often the age of files is checked.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// Has the id of the cluster whose feed the files continue.
+const CLUSTER_FILE: &str = "cluster";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
@@ -59,6 +64,22 @@ enum Told {
     Tick,
 }
 
+/// Why the reading of one cluster's feed has ended.
+enum End {
+    Stopped,
+    Failed(ApiError),
+    Restored,
+}
+
+/// What stays the same when the town is restored.
+struct Archiver<'a> {
+    client: &'a Client,
+    dir: PathBuf,
+    filter: FeedFilter,
+    bounds: SegmentBounds,
+    is_json: bool,
+}
+
 impl ArchiveArguments {
     pub(super) async fn run(self, client: &Client, output: &Output) -> anyhow::Result<ExitCode> {
         let stop = stop_signal().context("cannot install signal handlers")?;
@@ -66,53 +87,115 @@ impl ArchiveArguments {
         filter.districts.sort();
         filter.kinds.sort();
         let bounds = SegmentBounds { bytes: self.segment_bytes, age: self.segment_age };
-        let (dir, of_files) = (self.dir, filter.clone());
-        let archive =
-            tokio::task::spawn_blocking(move || Archive::open(&dir, of_files, bounds, now(&Ports::system()))).await??;
-        let mut feed = subscribe(client, filter, &archive).await?;
+        let archiver = Archiver { client, dir: self.dir, filter, bounds, is_json: output.is_json() };
+        std::fs::create_dir_all(&archiver.dir).with_context(|| archiver.dir.display().to_string())?;
+        town::keep(client, &archiver.dir).await?;
+        let cluster = client.cluster_status().await?.cluster;
+        tokio::select! {
+            ended = archiver.run(cluster, stop) => ended.map(|()| ExitCode::SUCCESS),
+            never = log_refusals(client) => match never {},
+        }
+    }
+}
+
+impl Archiver<'_> {
+    /// Outlasts outages and restores.
+    async fn run(&self, mut cluster: String, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
+        let mut stop = pin!(stop);
+        loop {
+            let refusal = match self.archive(&cluster, stop.as_mut()).await? {
+                End::Stopped => return Ok(()),
+                End::Failed(error @ ApiError::Rejected { .. }) => Some(error),
+                End::Failed(error) => {
+                    log(format_args!("waiting for the cluster: {error}"));
+                    None
+                }
+                End::Restored => None,
+            };
+            let status = tokio::select! {
+                status = through_outages(|| self.client.cluster_status()) => status?,
+                () = &mut stop => return Ok(()),
+            };
+            match refusal {
+                // A restored cluster refuses cursors that are ahead of it.
+                Some(error) if status.cluster == cluster => return Err(error.into()),
+                _ => cluster = status.cluster,
+            }
+        }
+    }
+
+    /// Writes the feed of `cluster`, and seals the files at the end.
+    async fn archive(&self, cluster: &str, stop: Pin<&mut impl Future<Output = ()>>) -> anyhow::Result<End> {
+        let (dir, filter, bounds) = (self.dir.clone(), self.filter.clone(), self.bounds);
+        let mut archive =
+            tokio::task::spawn_blocking(move || Archive::open(&dir, filter, bounds, now(&Ports::system()))).await??;
+        let mut feed = self.subscribe(cluster, &mut archive).await?;
 
         let (told_tx, told) = mpsc::channel(MESSAGES_MAX);
-        let mut lines = Output::new(output.is_json());
+        let mut lines = Output::new(self.is_json);
         let mut writing = tokio::task::spawn_blocking(move || write(archive, told, &mut lines));
-        let reading = pass_on(&mut feed, &told_tx);
-        let ended = tokio::select! {
-            error = reading => Err(error),
-            () = stop => Ok(()),
+        let is_restored = || ![cluster, ""].contains(&&*self.client.cluster_id());
+        let end = tokio::select! {
+            end = pass_on(&mut feed, is_restored, &told_tx) => end,
+            () = stop => End::Stopped,
             failed = &mut writing => return Err(failed?.err().unwrap_or_else(|| anyhow::anyhow!("the writer ended by itself"))),
         };
         // The writer seals its files and ends.
         drop(told_tx);
         writing.await??;
-        ended.map(|()| ExitCode::SUCCESS)
+        Ok(end)
+    }
+
+    /// Subscribes to every shard that the filter can match, each from the end of its files.
+    async fn subscribe(&self, cluster: &str, archive: &mut Archive) -> anyhow::Result<Subscription> {
+        let request = SubscribeRequest {
+            filter: Some(self.filter.clone()),
+            without_personal_data: true,
+            with_reasons: true,
+            ..SubscribeRequest::default()
+        };
+        // The first subscription only serves to list the shards, and where their feeds begin.
+        let firsts =
+            self.client.subscribe(SubscribeRequest { from_beginning: true, ..request.clone() }).await?.cursors();
+        follow_restore(&self.dir, cluster, &firsts, archive)?;
+        let cursors = archive.cursors(firsts.iter().map(|first| first.shard));
+        Ok(self.client.subscribe(SubscribeRequest { cursors, ..request }).await?)
     }
 }
 
-/// Subscribes to every shard that the filter can match, each from the end of its files.
-async fn subscribe(client: &Client, filter: FeedFilter, archive: &Archive) -> anyhow::Result<Subscription> {
-    let request = SubscribeRequest {
-        filter: Some(filter),
-        without_personal_data: true,
-        with_reasons: true,
-        ..SubscribeRequest::default()
-    };
-    // The first subscription only serves to list the shards.
-    let shards = client.subscribe(request.clone()).await?.cursors();
-    let cursors = archive.cursors(shards.into_iter().map(|cursor| cursor.shard));
-    Ok(client.subscribe(SubscribeRequest { cursors, ..request }).await?)
+/// A restored feed begins far after that of its backup, which gives a gap. But two restores of the same backups use the
+/// same positions, so the files of the first one have to make way.
+fn follow_restore(dir: &Path, cluster: &str, firsts: &[Position], archive: &mut Archive) -> anyhow::Result<()> {
+    let file = dir.join(CLUSTER_FILE);
+    match town::read_id(&file)? {
+        Some(before) if before == cluster => return Ok(()),
+        Some(before) => {
+            log("the town was restored from a backup; the archive goes on");
+            let folder = dir.join(format!("cluster-{before}"));
+            if archive.set_aside(firsts, &folder)? {
+                log(format_args!("files that are ahead of the restored feed are now in {}", folder.display()));
+            }
+        }
+        None => {}
+    }
+    town::write_id(&file, cluster)
 }
 
-/// Passes on messages of the feed until the feed or the writer fails.
-async fn pass_on(feed: &mut Subscription, told: &mpsc::Sender<Told>) -> anyhow::Error {
+/// Passes on messages of the feed until it fails, or comes from another cluster.
+async fn pass_on(feed: &mut Subscription, is_restored: impl Fn() -> bool, told: &mpsc::Sender<Told>) -> End {
     let mut ticks = interval(LOOK_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         let next = tokio::select! {
             message = feed.next() => match message {
                 Ok(message) => Told::Message(Box::new(message)),
-                Err(error) => return error.into(),
+                Err(error) => return End::Failed(error),
             },
             _ = ticks.tick() => Told::Tick,
         };
+        if is_restored() {
+            return End::Restored;
+        }
         if told.send(next).await.is_err() {
             // The writer reports its own error.
             std::future::pending::<()>().await;

@@ -11,7 +11,7 @@ use kvarter_api::v1::{FeedFilter, FeedMessage, Position};
 use prost_types::Timestamp;
 
 use super::segment::Segment;
-use super::{Account, HistoryError, HistoryFile, files, read};
+use super::{Account, HistoryError, HistoryFile, files, place, read};
 
 const LOCK: &str = "lock";
 
@@ -110,6 +110,21 @@ impl Archive {
             open.or_else(|| self.nexts.get(&shard).copied()).unwrap_or(Position { shard, index: 0, ordinal: 0 })
         };
         shards.into_iter().map(cursor).collect()
+    }
+
+    /// Moves the files of each shard that reach beyond its position in `firsts` to `folder`, so that the shard begins
+    /// anew. Returns whether there were any. After a crash, it can be repeated.
+    pub(crate) fn set_aside(&mut self, firsts: &[Position], folder: &Path) -> Result<bool, HistoryError> {
+        let is_ahead = |first: &&Position| place(self.cursors([first.shard])[0]) > place(**first);
+        let shards: Vec<u32> = firsts.iter().filter(is_ahead).map(|first| first.shard).collect();
+        self.open.retain(|shard, _| !shards.contains(shard));
+        self.nexts.retain(|shard, _| !shards.contains(shard));
+        for file in files(&self.dir)?.iter().filter(|file| shards.contains(&file.shard)) {
+            let moved = folder.join(file.path.file_name().expect("it was listed"));
+            let done = std::fs::create_dir_all(folder).and_then(|()| std::fs::rename(&file.path, moved));
+            done.map_err(|reason| HistoryError::io(&file.path, reason))?;
+        }
+        Ok(!shards.is_empty())
     }
 
     /// Writes the next message of the feed. Returns the file if this sealed it.

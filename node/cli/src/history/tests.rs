@@ -294,3 +294,21 @@ fn the_format_of_files_does_not_change_unnoticed() {
     assert!(file.path.ends_with("shard-00003-00000000000000000000-0000000000.history"), "{}", file.path.display());
     assert_eq!(contents(dir.path()), (vec![fact_at(7, 0), reading], vec![gap]));
 }
+
+#[test]
+fn only_files_that_are_ahead_of_a_restored_feed_are_set_aside() {
+    let dir = TempDir::new().expect("a directory");
+    let folder = dir.path().join("cluster-wrong");
+    let message = |index| FeedMessage {
+        shard: SHARD,
+        facts: vec![fact_at(index, 0)],
+        next: Some(at(index, 0)),
+        ..Default::default()
+    };
+    let mut archive = archive(dir.path(), 1);
+    archive.take(message(20), time(1_000)).expect("written");
+    assert!(!archive.set_aside(&[at(30, u32::MAX)], &folder).expect("checked"), "a gap will do");
+    assert!(archive.set_aside(&[at(10, u32::MAX)], &folder).expect("moved"));
+    archive.take(message(11), time(1_000)).expect("written");
+    assert_eq!([contents(&folder).0, contents(dir.path()).0], [[fact_at(20, 0)], [fact_at(11, 0)]]);
+}

@@ -1,15 +1,18 @@
 //! The one boundary of the API. Every call passes it, whether it comes over gRPC or from the node's page.
 //!
 //! It finds out who the caller is, checks its limits and what the method needs, and gives the handler a [`Caller`].
-//! Changes and denials go to the audit log.
+//! Changes and denials go to the audit log. A call that is meant for another town gets no further.
 
 use std::sync::Arc;
 
 use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
+use http::HeaderValue;
 use kvarter_access::Identity;
 use kvarter_actors::{CallContext, City};
+use kvarter_api::{CLUSTER_KEY, TOWN_KEY};
+use kvarter_cluster::Cluster;
 use tonic::Status;
 
 use super::allowance::Allowances;
@@ -20,6 +23,7 @@ use super::methods::Method;
 use super::{Lifetime, call_context, status};
 use crate::access::Access;
 use crate::audit::Audit;
+use crate::backup::town;
 use crate::history::History;
 
 #[derive(Clone)]
@@ -27,6 +31,8 @@ pub(super) struct Boundary {
     access: Access,
     allowances: Arc<Allowances>,
     auditor: Arc<Auditor>,
+    cluster: Arc<Cluster>,
+    cluster_id: HeaderValue,
     node: Arc<Node>,
 }
 
@@ -39,7 +45,11 @@ impl Boundary {
         allowances: Allowances,
         lifetime: Lifetime,
     ) -> Self {
+        let cluster = Arc::clone(city.cluster());
+        let cluster_id = format!("{:032x}", cluster.meta().cluster.map_or(0, |id| id.0));
         Self {
+            cluster,
+            cluster_id: cluster_id.try_into().expect("hexadecimal digits"),
             auditor: Arc::new(Auditor { audit, access: access.clone(), catalog: city.catalog() }),
             node: Arc::new(Node::new(city, history, access.clone(), lifetime)),
             allowances: Arc::new(allowances),
@@ -48,6 +58,10 @@ impl Boundary {
     }
 
     pub(super) async fn admit(self, request: Request, next: Next) -> Response {
+        // Before the token is checked: another town does not know it, and the client would give up for good.
+        if request.headers().get(TOWN_KEY).is_some_and(|meant| *meant != town::id(&self.cluster.meta())) {
+            return status::other_town().into_http();
+        }
         let call = AuditedCall::begin(&self.auditor, &request);
         // A body cannot be borrowed across an `await`.
         let (head, body) = request.into_parts();
@@ -56,7 +70,9 @@ impl Boundary {
             Ok(caller) => {
                 let mut request = head.map(|()| body);
                 request.extensions_mut().insert(caller);
-                call.run(request, next).await
+                let mut response = call.run(request, next).await;
+                response.headers_mut().insert(CLUSTER_KEY, self.cluster_id);
+                response
             }
             Err(status) => call.refuse(body, status).await,
         }

@@ -1,14 +1,16 @@
 //! Copies finished files of history to a directory or an object store. The leader of a shard does it, so the store has
 //! each range of the log once, and not once for each replica.
 //!
-//! The names of the files in the store say where to continue, so nothing else has to be remembered.
+//! The names of the files in the store say where to continue, so nothing else has to be remembered. An empty file in
+//! `towns` says whose the store is.
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use anyhow::Context as _;
-use kvarter_actors::City;
+use anyhow::{Context as _, ensure};
+use kvarter_actors::{City, alarm_text};
 use kvarter_cluster::{ShardId, Term};
 use kvarter_history::range;
 use tokio::task::spawn_blocking;
@@ -16,12 +18,14 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::{History, folder, peers};
-use crate::backup::Vault;
+use crate::backup::{Vault, town};
 
 /// Pause between two looks for new files, and after a failure.
 const LOOK_PAUSE: Duration = Duration::from_secs(5);
 /// Nobody has to know of shorter failures: what is missing is copied later.
 const FAILING_MAX: Duration = Duration::from_secs(10 * 60);
+
+const TOWNS: &str = "towns";
 
 /// The last entry of a shard that is in the store, as this node knows it since it leads the shard in a term.
 type Copied = BTreeMap<ShardId, (Term, u64)>;
@@ -30,6 +34,11 @@ impl History {
     /// Whether copies have failed for so long that somebody should look.
     pub(crate) fn is_copying_late(&self) -> bool {
         self.0.failing_since.lock().is_some_and(|since| since.elapsed() > FAILING_MAX)
+    }
+
+    /// The complaint of a node that copies nothing, since the place is another town's.
+    pub(crate) fn refusal_to_copy(&self) -> Option<String> {
+        self.0.is_place_foreign.load(Ordering::Relaxed).then(|| alarm_text::HISTORY_OF_OTHER_TOWN.to_owned())
     }
 
     /// Copies new files until `stop`, if the settings name a place for them.
@@ -58,15 +67,21 @@ impl History {
 
     /// Copies what the store lacks of the shards that this node leads. Returns the first error, after it has tried all.
     async fn upload_new(&self, city: &City, store: &mut Option<Vault>, copied: &mut Copied) -> anyhow::Result<()> {
+        let cluster = city.cluster();
+        let id = cluster.meta().cluster.context("the cluster is not formed yet")?;
+        let id = format!("{:032x}", id.0);
         let store = match store {
             Some(store) => store,
             None => {
                 let place = self.0.settings.copy_to.clone();
-                store.insert(spawn_blocking(move || Vault::open_plain(&place)).await??)
+                let opened = spawn_blocking(move || Vault::open_plain(&place)).await??;
+                let town = town::id(&cluster.meta());
+                let is_own = claim(&opened, &town, &id).await?;
+                self.0.is_place_foreign.store(!is_own, Ordering::Relaxed);
+                ensure!(is_own, "it belongs to another town than {town}: its folder `{TOWNS}` has that id");
+                store.insert(opened)
             }
         };
-        let cluster = city.cluster();
-        let id = cluster.meta().cluster.context("the cluster is not formed yet")?;
         let shards: Vec<ShardId> = self.0.replicas.lock().keys().copied().collect();
         let mut outcome = Ok(());
         for shard in shards {
@@ -74,7 +89,7 @@ impl History {
                 continue;
             };
             // Another cluster, such as one that began with a backup of this one, has another folder.
-            let folder = format!("{:032x}/{}", id.0, folder(shard));
+            let folder = format!("{id}/{}", folder(shard));
             let uploaded = async {
                 let mut last = match copied.get(&shard) {
                     Some((known_in, last)) if *known_in == term => *last,
@@ -133,6 +148,21 @@ impl History {
     }
 }
 
+/// Marks the store as that of `town`, unless it is another's. Earlier releases marked none, and could share one, so a
+/// town that has files there may always go on.
+async fn claim(store: &Vault, town: &str, cluster: &str) -> anyhow::Result<bool> {
+    let mark = format!("{TOWNS}/{town}");
+    let marks = store.list(TOWNS).await?;
+    if marks.contains(&mark) {
+        return Ok(true);
+    }
+    if !marks.is_empty() && store.list(town).await?.is_empty() && store.list(cluster).await?.is_empty() {
+        return Ok(false);
+    }
+    store.put(&mark, Vec::new()).await?;
+    Ok(true)
+}
+
 /// The file that continues a history.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Next {
@@ -159,6 +189,17 @@ fn last_of(names: &[String]) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_store_takes_only_its_town_and_those_that_an_earlier_release_copied_there() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Vault::open_plain(dir.path().to_str().unwrap()).unwrap();
+        store.put("released/shard-1/1-10.parquet", vec![1]).await.unwrap();
+        assert!(claim(&store, "first", "first").await.unwrap());
+        assert!(claim(&store, "first", "restored").await.unwrap());
+        assert!(!claim(&store, "empty", "empty").await.unwrap());
+        assert!(claim(&store, "released", "restored-from-release").await.unwrap());
+    }
 
     #[test]
     fn stored_history_goes_on_with_the_file_that_fits_best() {

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use kvarter_api::{Client, ProfileError};
+use kvarter_api::{ApiError, Client, ProfileError};
 use kvarter_connectors::ConnectionArguments;
 use serde_json::json;
 use tokio::sync::watch;
@@ -21,6 +22,7 @@ use super::work_orders::{self, WorkOrders};
 use super::{host_name, log_error};
 use crate::alarm::record::{Alarm, Severity};
 use crate::output::Output;
+use crate::town;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Longer than an election or the restart of a node.
@@ -110,9 +112,9 @@ impl<'a> Watcher<'a> {
         Self { notifier, outcomes, view, output, client: None, answered: Instant::now(), logged: None }
     }
 
-    /// Ends only if the client profile is unusable, or the output cannot be written.
-    pub(super) async fn run(&mut self, connection: &ConnectionArguments) -> anyhow::Result<Infallible> {
-        let client = self.connect(connection).await?;
+    /// Ends only if the client profile is unusable, or the output or `dir` cannot be written.
+    pub(super) async fn run(&mut self, connection: &ConnectionArguments, dir: &Path) -> anyhow::Result<Infallible> {
+        let client = self.connect(connection, dir).await?;
         self.client = Some(client.clone());
         let orders = watch::Sender::default();
         let wants_orders = self.outcomes.iter().any(|(receiver, _)| receiver.topic != Topic::Alarms);
@@ -132,10 +134,13 @@ impl<'a> Watcher<'a> {
     }
 
     /// A cluster that is down at the start is an outage like any other.
-    async fn connect(&mut self, connection: &ConnectionArguments) -> anyhow::Result<Client> {
+    async fn connect(&mut self, connection: &ConnectionArguments, dir: &Path) -> anyhow::Result<Client> {
         loop {
             let error = match connection.connect().await {
-                Ok(client) => return Ok(client),
+                Ok(client) => match town::keep(&client, dir).await {
+                    Ok(()) => return Ok(client),
+                    Err(error) => error,
+                },
                 Err(error) => error,
             };
             match error.downcast_ref() {
@@ -143,6 +148,7 @@ impl<'a> Watcher<'a> {
                     self.on_failure(&format!("no node answers at {endpoints}"))?
                 }
                 Some(ProfileError::Untrusted { .. }) => self.on_failure(&error.to_string())?,
+                None if error.is::<ApiError>() => self.on_failure(&error.to_string())?,
                 _ => return Err(error),
             }
             sleep(POLL_INTERVAL).await;
