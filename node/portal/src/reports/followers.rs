@@ -101,7 +101,7 @@ pub(crate) fn address(visit: &Visit, typed: &str) -> Result<Address, Problem> {
 
 /// The mailer then asks the address to confirm, or ends the record if the address follows already. A portal without a
 /// mail server stores no address.
-pub(super) async fn subscribe(visit: &Visit, report: &str, email: &Address) -> Result<(), Problem> {
+pub(super) async fn subscribe(visit: &Visit, report: &str, email: &Address, is_author: bool) -> Result<(), Problem> {
     if visit.portal.mail.is_none() {
         return Ok(());
     }
@@ -112,7 +112,8 @@ pub(super) async fn subscribe(visit: &Visit, report: &str, email: &Address) -> R
         ("language", visit.language.code()),
         ("secret", &secret::random()),
     ];
-    visit.city().register(record::with_texts(&name_of(&secret::random())?, Follower::KIND, &texts)).await
+    let follower = record::with_texts(&name_of(&secret::random())?, Follower::KIND, &texts);
+    visit.city().register(record::with_authorship(follower, is_author)).await
 }
 
 /// Erases the address.

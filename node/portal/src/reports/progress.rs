@@ -63,7 +63,7 @@ pub(super) async fn act(visit: Visit, Path(id): Path<String>, form: Form) -> Ans
         "follow" => {
             let email = followers::address(&visit, form.text("email"))?;
             intake::admit(&visit, false).await?;
-            followers::subscribe(&visit, &report.id, &email).await?;
+            followers::subscribe(&visit, &report.id, &email, own_key(&visit, &report).is_some()).await?;
             mail = "asked";
         }
         _ if own_key(&visit, &report).is_none() => {

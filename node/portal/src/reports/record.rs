@@ -164,6 +164,12 @@ pub(crate) fn with_texts(name: &DeviceName, kind: &str, texts: &[(&str, &str)]) 
     Device { name: name.to_string(), kind: kind.to_owned(), properties, ..Device::default() }
 }
 
+/// Says of a follower or a comment whether it is from the report's author, so that `kvarter erase` finds what a person wrote.
+pub(super) fn with_authorship(mut record: Device, is_author: bool) -> Device {
+    record.labels.insert(kvarter_conventions::AUTHOR_LABEL.to_owned(), is_author.to_string());
+    record
+}
+
 /// A report is open from the moment of its reopening, although the service takes seconds to notice.
 fn status(twin: &Twin) -> &str {
     let is_reopened = twin.time("closedAt").is_some_and(|closed| twin.time("reopenedAt") > Some(closed));
