@@ -50,6 +50,7 @@ struct AttributeReport {
     /// The symbol, in which `range` is.
     unit: String,
     converted_from: Option<String>,
+    unit_assumed: bool,
     range: Option<(f64, f64)>,
     out_of_range: usize,
 }
@@ -113,6 +114,9 @@ impl fmt::Display for Report {
         self.counters.iter().take(REASONS_MAX).try_for_each(|counter| writeln!(f, "  {counter}"))?;
         if self.counters.len() > REASONS_MAX {
             writeln!(f, "  and {} more counters, which --json lists", self.counters.len() - REASONS_MAX)?;
+        }
+        if let Some(zone) = self.zone.iana_name() {
+            writeln!(f, "times without a zone of their own are read in {zone}")?;
         }
         self.notes.iter().try_for_each(|note| writeln!(f, "{note}"))?;
         if self.in_repeated_hour > 0 {
@@ -185,6 +189,7 @@ impl AttributeReport {
             values: values.statistics.count,
             unit: unit_symbol(&values.attribute.unit).to_owned(),
             converted_from: (!converted_from.is_empty()).then(|| converted_from.join(", ")),
+            unit_assumed: values.statistics.is_unit_assumed && !values.attribute.unit.is_empty(),
             range: values.statistics.range,
             out_of_range: values.statistics.out_of_range,
         }
@@ -204,6 +209,9 @@ impl fmt::Display for AttributeReport {
         }
         if let Some((low, high)) = self.range {
             write!(f, ", {}", format!("{low} to {high} {}", self.unit).trim_end())?;
+        }
+        if self.unit_assumed {
+            write!(f, "; the file states no unit, so set --unit unless it is {}", self.unit)?;
         }
         if self.out_of_range > 0 {
             write!(f, "; {} are out of range, and no service or summary uses them", self.out_of_range)?;

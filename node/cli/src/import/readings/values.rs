@@ -55,6 +55,8 @@ pub(super) struct Statistics {
     zeros: usize,
     /// The units of the file that differ from the attribute's.
     pub(super) converted_from: BTreeSet<String>,
+    /// Neither the file nor `--unit` gave the unit of some number.
+    pub(super) is_unit_assumed: bool,
 }
 
 impl Values {
@@ -175,6 +177,7 @@ impl Values {
             (own, _) => Some(own),
         };
         let Some(from) = from else {
+            self.statistics.is_unit_assumed = true;
             return value::read(&self.unbounded, &number.digits, zone);
         };
         let factor = self.factor(from).ok_or_else(|| {
