@@ -197,8 +197,8 @@ impl CommonArguments {
         directory.attach_known(&naming).await?;
         for other in naming.stopped_connectors(client, &description.source).await? {
             log(format_args!(
-                "warning: the connector `{other}` has served this source. If this one replaces it, start it with \
-                 `--name {other}`: otherwise its devices get no releases before their next message"
+                "warning: the connector `{other}` has served this source. If it had devices, start this one with \
+                 `--name {other}`, or they get no releases before their next message. Otherwise retire its twin"
             ));
         }
         log(format_args!("{}: {}; see `kvarter twin get {}`", twin.short(), description.source, twin.short()));

@@ -120,12 +120,15 @@ pub(super) async fn warning_before(
 
 /// Why the device may not have learnt of a release.
 pub(super) fn warning(twin: &Twin, release: &PendingRelease) -> String {
+    let route = twin.device.as_ref().and_then(|device| device.route.as_ref());
     let cause = if is_impossible(twin) {
-        ": its gateway cannot hand it back. Set the value that it should have, or give its mapping a `release`"
+        ": its gateway cannot hand it back. Set the value that it should have, or give its mapping a `release`".into()
     } else if is_connected(twin) {
-        " for now: its gateway has not confirmed the release. Over MQTT, check that the device subscribes to it"
+        " for now: its gateway has not confirmed the release. Over MQTT, check that the device subscribes to it".into()
+    } else if let Some(connector) = route.map(|route| &route.gateway) {
+        format!(" until it reports, or a connector runs with `--name {connector}` again")
     } else {
-        " until its gateway is connected again"
+        " until its gateway is connected again".to_owned()
     };
     format!("the device keeps {}={}{cause}", release.attribute, value::display(release.value.as_ref()))
 }

@@ -149,9 +149,11 @@ async fn a_service_leaves_automatic(case: &Case, fleet: &Fleet) {
 async fn holds_end_while_the_connector_is_dead(case: &Case, fleet: &Fleet) {
     let held = |purpose| Box::pin(Plant::held(case, purpose, fleet));
     let (released, expired, kept, retired) = tokio::join!(held("lost"), held("late"), held("kept"), held("retired"));
-    let untouched = Plant::new(case, "untouched", fleet).await;
     let imported = Box::pin(Plant::imported(case, fleet)).await;
     let [first, second] = kept.steering.values;
+    imported.plants.report_as(&imported.id.replace('-', "_")).await;
+    // Its first message follows that one.
+    let untouched = Plant::new(case, "untouched", fleet).await;
     case.kill_connector().await;
     expired.set(first, Some(1), fleet).await;
     released.release(fleet).await;

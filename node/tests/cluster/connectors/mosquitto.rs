@@ -228,6 +228,10 @@ impl Plants for Mosquitto {
         assert!(self.publish_uplink(&Uplink::now(id, json!({ "flow": 0 }))).await);
     }
 
+    async fn report_as(&self, id: &str) {
+        self.add(id).await;
+    }
+
     async fn report(&self, id: &str, value: f64) {
         assert!(self.publish_uplink(&Uplink::now(id, json!({ "speed": value }))).await);
     }

@@ -31,6 +31,9 @@ pub(super) trait Plants {
     /// Lets the device report this value of the steered attribute. The default is for one whose connector reports for it.
     async fn report(&self, _id: &str, _value: f64) {}
 
+    /// Sends one message under an id on which no device listens, as somebody does who tries the broker.
+    async fn report_as(&self, _id: &str) {}
+
     /// The value that the device obeys now. `None`: it is under its local control, or in its safe state.
     async fn order(&self, id: &str) -> Option<f64>;
 
