@@ -8,7 +8,6 @@ mod aliases;
 mod attachments;
 mod connection;
 mod driver;
-mod epochs;
 mod event;
 mod frame;
 mod outbox;
@@ -172,7 +171,6 @@ impl GatewayStream {
             client: client.clone(),
             stream: connection.opened.stream.clone(),
             connections: FIRST_CONNECTION,
-            epochs: epochs::Epochs::new(connection.cluster.clone()),
             hand_back,
             requests,
             outbox: EventOutbox::new(events_tx),

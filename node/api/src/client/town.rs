@@ -50,13 +50,11 @@ impl Client {
         }
     }
 
-    /// Returns the id of the cluster that has sent `response`, if it says so.
-    pub(crate) fn note_cluster<'a>(&self, response: &'a MetadataMap) -> Option<&'a str> {
-        let cluster = response.get(CLUSTER_KEY)?.to_str().ok()?;
+    pub(crate) fn note_cluster(&self, response: &MetadataMap) {
+        let Some(cluster) = response.get(CLUSTER_KEY).and_then(|id| id.to_str().ok()) else { return };
         if *self.shared.town.cluster.borrow() != cluster {
             self.shared.town.cluster.send_replace(cluster.to_owned());
         }
-        Some(cluster)
     }
 
     pub(super) fn note_refusal(&self, error: &ApiError) {

@@ -33,8 +33,6 @@ pub(super) struct Connection {
     pub(super) from_node: Streaming<ConnectResponse>,
     pub(super) opened: StreamOpened,
     pub(super) opened_at: Instant,
-    /// `None`: the node is of an earlier release.
-    pub(super) cluster: Option<String>,
     /// Its place on the shared connection.
     _joined: Arc<Dialing>,
 }
@@ -84,12 +82,12 @@ impl Connection {
         let mut request = client.endpoints().request(ReceiverStream::new(frames));
         client.name_town(request.metadata_mut());
         let response = grpc.streaming(request, PathAndQuery::from_static(CONNECT), FrameCodec).await?;
-        let cluster = client.note_cluster(response.metadata()).map(str::to_owned);
+        client.note_cluster(response.metadata());
         let mut from_node = response.into_inner();
         match from_node.message().await?.and_then(|response| response.message) {
             Some(Message::Opened(opened)) => {
                 let opened_at = Instant::now();
-                Ok(Self { id, to_node: Some(to_node), from_node, opened, opened_at, cluster, _joined: joined })
+                Ok(Self { id, to_node: Some(to_node), from_node, opened, opened_at, _joined: joined })
             }
             _ => Err(ApiError::broken_contract(&address, "the first response is not `opened`")),
         }

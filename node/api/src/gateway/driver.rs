@@ -17,7 +17,6 @@ use tokio::time::{Instant, sleep};
 use super::BatchSequence;
 use super::attachments::{AttachReply, Attachments};
 use super::connection::Connection;
-use super::epochs::Epochs;
 use super::event::GatewayEvent;
 use super::frame::Frame;
 use super::outbox::EventOutbox;
@@ -61,7 +60,6 @@ pub(super) struct Driver {
     pub(super) stream: String,
     /// Connections of the stream so far, including failed ones.
     pub(super) connections: u64,
-    pub(super) epochs: Epochs,
     pub(super) hand_back: HandBack,
     pub(super) requests: mpsc::Receiver<Request>,
     pub(super) outbox: EventOutbox,
@@ -165,7 +163,6 @@ impl Driver {
             self.urgent.push_back(Frame::acknowledgements(recent));
         }
         self.window.rewind();
-        self.epochs.resume(connection.cluster.as_deref());
         let endpoint = self.client.endpoints().address(connection.id).to_string();
         self.outbox.push(GatewayEvent::Resumed { endpoint });
     }

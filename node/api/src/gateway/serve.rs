@@ -140,14 +140,8 @@ impl Driver {
                     self.outbox.push(GatewayEvent::Detached { alias: device.alias, error: device.error });
                 }
             }
-            Some(Message::Command(mut command)) => {
-                command.epoch = self.epochs.continued(command.epoch);
-                self.outbox.push(GatewayEvent::Command(command));
-            }
-            Some(Message::Desired(mut desired)) => {
-                desired.epoch = self.epochs.continued(desired.epoch);
-                self.outbox.push(GatewayEvent::Desired(desired));
-            }
+            Some(Message::Command(command)) => self.outbox.push(GatewayEvent::Command(command)),
+            Some(Message::Desired(desired)) => self.outbox.push(GatewayEvent::Desired(desired)),
             Some(Message::Moving(_)) => return Ok(Some(End::Drained)),
             Some(Message::LeaderElsewhere(hint)) => return Ok(self.client.fit_leader(&hint.endpoint).map(End::Nearer)),
             Some(Message::Opened(_)) => return Err(BrokenContract::OpenedTwice),

@@ -33,6 +33,7 @@ use crate::api::audit::AuditedCall;
 use crate::api::caller::Caller;
 use crate::api::{Lifetime, ask, name, route, status};
 use crate::audit::Outcome;
+use crate::backup::town::Town;
 
 /// Deadline of one attempt; a request is repeated until the stream ends.
 const TRY_DEADLINE: Duration = Duration::from_secs(2);
@@ -210,7 +211,10 @@ impl Connection {
                 Some((call, answer)) = self.calls.next() => self.stream.answered(call, answer),
                 delivery = receive(self.mailbox.as_mut()), if has_room && self.mailbox.is_some() => {
                     match delivery {
-                        Some(delivery) => self.stream.deliver(delivery),
+                        Some(mut delivery) => {
+                            delivery.epoch += Town::of(&self.meta.borrow().documents).first_epoch();
+                            self.stream.deliver(delivery);
+                        }
                         None => self.mailbox = None,
                     }
                     Ok(())
