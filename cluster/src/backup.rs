@@ -5,7 +5,7 @@
 //! later parts to earlier ones. A new cluster starts from a directory with one file for each shard:
 //! `ClusterConfig::restore_from`, `node/docs/decisions/backup.md`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use futures::stream::{self, BoxStream};
 use openraft::EntryPayload;
 use openraft::storage::RaftLogStorage as _;
 use prost::Message as _;
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::log::GroupLog;
 use crate::peer::snapshot::{self, Snapshot};
@@ -27,7 +28,7 @@ use crate::{DamagedBytes, LogIndex, NodeId, PageId, ShardHandle, ShardId, Storag
 
 /// A restored shard skips this many log indexes. A reader that was further ahead before then finds a gap, and cannot
 /// mistake a new entry for one that it has already read.
-const LEFT_OUT: u64 = 1 << 32;
+pub const LEFT_OUT: u64 = 1 << 32;
 
 /// An id that no node has.
 const NOBODY: u64 = 0;
@@ -105,6 +106,47 @@ pub fn cut_backup(backup: &Bytes, mut keep: impl FnMut(&Bytes) -> bool) -> Resul
         }
     }
     Ok(backup.len())
+}
+
+/// Checks the whole backup of a shard, and returns its last entry. A restored log continues [`LEFT_OUT`] after it.
+pub fn backup_end(backup: &Bytes, shard: ShardId) -> Result<LogIndex, DamagedBytes> {
+    let Contents { header, entries, .. } = Contents::decode(backup.clone(), shard)?;
+    let last = entries.last().map(|entry| entry.log_id.index());
+    Ok(LogIndex(last.or(header.last.map(|last| last.index)).unwrap_or_default()))
+}
+
+/// The backup of the meta group, whose documents can be changed before a cluster starts from it.
+pub struct MetaBackup {
+    pub documents: BTreeMap<String, Bytes>,
+    header: wire::SnapshotHeader,
+    page: PageId,
+    state: wire::MetaState,
+}
+
+impl MetaBackup {
+    pub fn decode(backup: Bytes) -> Result<Self, DamagedBytes> {
+        let Contents { header, pages, .. } = Contents::decode(backup, ShardId::META)?;
+        let [(page, content)] = <[_; 1]>::try_from(pages)
+            .map_err(|pages| DamagedBytes { reason: format!("the meta group has {} pages", pages.len()) })?;
+        let mut state = wire::MetaState::decode(content).map_err(|error| DamagedBytes { reason: error.to_string() })?;
+        let documents = state.documents.drain(..).filter_map(|document| Some((document.key, document.content?)));
+        Ok(Self { documents: documents.collect(), header, page, state })
+    }
+
+    pub fn encode(self) -> Vec<u8> {
+        let Self { documents, header, page, mut state } = self;
+        let documents = documents.into_iter().map(|(key, content)| wire::Document { key, content: Some(content) });
+        state.documents = documents.collect();
+        let content = state.encode_to_vec().into();
+        let page = wire::SnapshotPage { table: page.table.into(), number: page.number, content };
+        [Part::Header(header), Part::Page(page)].map(|part| framed(&wire::SnapshotPart { part: Some(part) })).concat()
+    }
+}
+
+/// Tells the backups in two nodes' directories apart; 0 if there is none. Blocks.
+pub(crate) fn digest(storage: &dyn Storage, directory: &Path) -> u64 {
+    let meta = storage.open(&directory.join(backup_file(ShardId::META))).and_then(|file| read_to_end(&*file));
+    meta.map_or(0, |meta| xxh3_64(&meta))
 }
 
 fn next_part(rest: &mut Bytes) -> Result<Part, DamagedBytes> {

@@ -90,6 +90,8 @@ pub(crate) struct Own {
     pub(crate) zone: String,
     pub(crate) peer_address: String,
     pub(crate) api_address: String,
+    /// As in [`wire::Identity`].
+    pub(crate) restored: u64,
 }
 
 impl Own {
@@ -314,6 +316,7 @@ impl Peers {
             version: VERSION_MAX,
             name: self.own.name.clone(),
             many_calls: true,
+            restored: self.own.restored,
             ..wire::Identity::default()
         }
     }
@@ -380,7 +383,7 @@ mod tests {
         let text = || "127.0.0.1:1".to_owned();
         let (disk, zone, peer_address, api_address) = (DiskId(7), "z".to_owned(), text(), text());
         let (id, name, incarnation) = (OnceLock::from(NodeId(1)), String::new(), Incarnation { start: 1, draw: 9 });
-        let own = Own { id, name, disk, incarnation, zone, peer_address, api_address };
+        let own = Own { id, name, disk, incarnation, zone, peer_address, api_address, restored: 0 };
         Peers::new(own, tls, None, &Ports::system())
     }
 

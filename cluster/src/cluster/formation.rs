@@ -140,7 +140,7 @@ async fn name_cluster(core: &Core, meta: ShardHandle) {
     while core.meta_view.borrow().cluster.is_none() {
         if leadership.borrow_and_update().is_ready {
             let nodes = identities(core).await;
-            let restored = match restored(core).await {
+            let restored = match restored(core, &nodes).await {
                 Ok(restored) => restored,
                 Err(error) => {
                     tracing::error!(%error, "the cluster cannot start from the backup; retrying");
@@ -162,7 +162,13 @@ async fn name_cluster(core: &Core, meta: ShardHandle) {
 }
 
 /// The meta group's page in the backup from which the cluster starts; empty without a backup.
-async fn restored(core: &Core) -> Result<Bytes, io::Error> {
+async fn restored(core: &Core, nodes: &[wire::Identity]) -> Result<Bytes, io::Error> {
+    // Their replicas would begin with different states.
+    if let Some(other) = nodes.iter().find(|node| node.restored != core.peers.own.restored) {
+        let (own, other) = (core.node(), NodeId(other.node));
+        let text = format!("{own} and {other} were not given the same backup and time: restore all nodes alike");
+        return Err(io::Error::other(text));
+    }
     match &core.config.restore_from {
         Some(directory) => backup::read_meta(&core.ports.storage, directory).await,
         None => Ok(Bytes::new()),

@@ -8,7 +8,7 @@ use super::{ClusterConfig, Who};
 use crate::peer::Own;
 use crate::peer::incarnation::Incarnation;
 use crate::ports::storage::read_to_end;
-use crate::{ClusterId, DiskId, NodeId, Ports, Storage};
+use crate::{ClusterId, DiskId, NodeId, Ports, Storage, backup};
 
 const FILE: &str = "identity.json";
 
@@ -71,6 +71,7 @@ impl DirectoryIdentity {
             zone: config.zone.clone(),
             peer_address: config.peer_address.clone(),
             api_address: config.api_address.clone(),
+            restored: config.restore_from.as_deref().map_or(0, |directory| backup::digest(&*ports.storage, directory)),
         }
     }
 }
