@@ -27,6 +27,8 @@ pub struct Catalog {
     documents_version: u64,
     /// Version of the cluster; `None`: there is none.
     cluster_version: Option<u32>,
+    /// The cluster was restored, and sends devices nothing until somebody confirms that.
+    pub(crate) holds_orders: bool,
 }
 
 impl Catalog {

@@ -129,7 +129,7 @@ impl ShardState {
     }
 
     /// Those of [`Self::devices`] that are of a kind. Pages without any cost next to nothing.
-    pub(crate) fn of_kind(&self, kind: &str, from: DeviceNumber) -> impl Iterator<Item = TwinRef<'_>> + use<'_> {
+    pub fn of_kind(&self, kind: &str, from: DeviceNumber) -> impl Iterator<Item = TwinRef<'_>> + use<'_> {
         let kind = self.header().and_then(|header| header.kind_index(kind));
         kind.into_iter().flat_map(move |kind| {
             let twins = self.devices_on_pages(from, move |page| page.may_have(kind));

@@ -113,6 +113,8 @@ alarm_titles:
   not_handed_back: {en: Device was not handed back, da: Enheden har ikke fået styringen tilbage}
   node_gone: {en: Node does not answer, da: Noden svarer ikke}
   cluster: {en: Problem on a node, da: Problem på en node}
+  restore_waits: {en: A restore waits for confirmation, da: En gendannelse venter på bekræftelse}
+  backup: {en: Problem with backups, da: Problem med sikkerhedskopier}
   shard_unchecked: {en: Shard is not monitored, da: En shard overvåges ikke}
   quarantined: {en: Device is quarantined, da: Enheden er i karantæne}
   service_problem: {en: Service has a problem, da: Tjenesten har et problem}

@@ -16,7 +16,7 @@ use crate::city::call::needs_upgrade;
 use crate::city::{CallContext, Inner};
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::request::{ACCESS_VERSION, GUARDS_VERSION, RETIREMENT_VERSION, WISHES_VERSION};
-use crate::{Catalog, DocumentError, Kind, KindError};
+use crate::{Catalog, DocumentError, Kind, KindError, recovery};
 
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(5) };
 
@@ -78,7 +78,8 @@ pub(crate) fn compile(meta: &MetaView) -> Option<Arc<Catalog>> {
     let documents = meta.documents.iter().map(|(key, bytes)| (key.as_str(), bytes.as_ref()));
     match Catalog::from_documents(documents) {
         Ok(catalog) => {
-            let catalog = if meta.version() < WISHES_VERSION { catalog.without_holds() } else { catalog };
+            let mut catalog = if meta.version() < WISHES_VERSION { catalog.without_holds() } else { catalog };
+            catalog.holds_orders = meta.documents.contains_key(recovery::ORDERS_HELD);
             Some(Arc::new(catalog.at(meta.version(), meta.documents_version)))
         }
         Err(error) => {

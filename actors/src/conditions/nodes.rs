@@ -1,4 +1,4 @@
-//! What is wrong with the nodes of the cluster, as this node sees it.
+//! What is wrong with the nodes of the cluster and with its backups, as this node sees it.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,13 @@ use kvarter_cluster::Cluster;
 use kvarter_control::kinds::alarm::text;
 
 use crate::message::Condition;
+use crate::recovery::{BACKUP_FAILED, BACKUP_LACKS, ORDERS_HELD, RESTORE_WAITS};
 
 const GONE: &str = "node_gone";
 const COMPLAINT: &str = "cluster";
-pub(super) const RULES: [&str; 2] = [GONE, COMPLAINT];
+const RESTORE: &str = "restore_waits";
+const BACKUP: &str = "backup";
+pub(super) const RULES: [&str; 4] = [GONE, COMPLAINT, RESTORE, BACKUP];
 
 /// A node may take this long to start again.
 const NODE_GONE_S: u32 = 15;
@@ -31,7 +34,21 @@ pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
         let condition = Condition::new(COMPLAINT, "high", cause, &text::complaint(&nodes, &complaint));
         Condition { text_pattern: format!("{nodes}:"), ..condition }
     }));
+    conditions.extend(of_recovery(cluster));
     conditions
+}
+
+fn of_recovery(cluster: &Cluster) -> impl Iterator<Item = Condition> {
+    let meta = cluster.meta();
+    let waiting =
+        if meta.documents.contains_key(ORDERS_HELD) { text::RESTORE_HOLDS_ORDERS } else { text::RESTORE_WAITS };
+    let all = [
+        (RESTORE_WAITS, RESTORE, "restore", waiting),
+        (BACKUP_FAILED, BACKUP, "last attempt", text::BACKUP_FAILS),
+        (BACKUP_LACKS, BACKUP, "latest backup", text::BACKUP_PARTIAL),
+    ];
+    let present = all.into_iter().filter(move |(document, ..)| meta.documents.contains_key(*document));
+    present.map(|(_, rule, cause, text)| Condition::new(rule, "high", cause, text))
 }
 
 /// Whether an alarm is about a complaint of a node that does not answer. After a restart, this node does not know what

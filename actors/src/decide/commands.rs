@@ -91,6 +91,10 @@ impl Decider<'_> {
         if device.command(order.id.as_str()).is_some() {
             return Ok(());
         }
+        if self.catalog.holds_orders {
+            let text = "the cluster was restored, and sends no orders before `kvarter restore confirm`";
+            return Err(Failure::new(FailureReason::Conflict, text));
+        }
         let is_emergency = order.priority == Priority::Emergency;
         let open_max = OPEN_COMMANDS_MAX + if is_emergency { EMERGENCY_COMMANDS_MAX } else { 0 };
         if device.open_commands().count() >= open_max {

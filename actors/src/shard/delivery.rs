@@ -30,7 +30,11 @@ impl ShardContext {
             deliveries.deliveries.push(delivery);
             addressees.push((device, subject));
         }
-        let outcomes = if node == self.cluster.node() {
+        let is_held = self.catalog.borrow().holds_orders;
+        let outcomes = if is_held {
+            // The devices' actors try again, and so deliver soon after the confirmation.
+            Vec::new()
+        } else if node == self.cluster.node() {
             self.mailboxes.deliver(deliveries, self.cluster.ports().clock.now())
         } else {
             self.call(node, deliveries).await

@@ -103,6 +103,9 @@ impl Change {
         };
         let mut warnings = references::warnings(&self.device, &kind, values, client).await?;
         warnings.extend(release::warning_before(&self.device, &kind, &set, client).await);
+        if kind.class() == kvarter_api::v1::KindClass::Device && !set.iter().all(is_property) {
+            warnings.extend(warning_of_restore(client).await);
+        }
         let request = PatchDesiredRequest {
             name: self.device.to_string(),
             clear: self.clear,
@@ -178,6 +181,13 @@ fn read_rows(list: &Attribute, file: &Path, zone: &TimeZone) -> anyhow::Result<V
     let value = list.list(&rows)?;
     value::check_length(list, &value).map_err(|error| anyhow::anyhow!("{} rows are too many: {error}", rows.len()))?;
     Ok(value)
+}
+
+/// The order matters more than this warning, so a failure gives none.
+async fn warning_of_restore(client: &Client) -> Option<String> {
+    let status = client.cluster_status().await.ok()?;
+    let is_held = status.unconfirmed_restore()?.holds_orders;
+    is_held.then(|| "the cluster was restored, and sends no orders before `kvarter restore confirm`".to_owned())
 }
 
 /// Sends `request`, and only if the cluster takes it, the description.
