@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
 
-use crate::{dev, packaging, server};
+use crate::{dev, packaging, restore, server};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -40,6 +40,8 @@ enum Subject {
     Portal(Box<kvarter_portal::PortalArguments>),
     #[command(flatten)]
     Other(kvarter_cli::Command),
+    /// Bring a town back from its backup, or rehearse that
+    Restore(Box<restore::RestoreArguments>),
     /// Print a script for completing these commands in a shell
     Completions(packaging::CompletionsArguments),
     /// Write manual pages of all commands
@@ -80,6 +82,7 @@ fn dispatch(subject: Subject) -> anyhow::Result<ExitCode> {
         Subject::Dev(arguments) => runtime()?.block_on(dev::run(arguments)),
         Subject::Portal(arguments) => arguments.run(),
         Subject::Other(command) => command.run(),
+        Subject::Restore(arguments) => arguments.run(),
         Subject::Completions(arguments) => arguments.run(),
         Subject::ManPages(arguments) => arguments.run(),
     }

@@ -26,6 +26,7 @@ use kvarter_cluster::Ports;
 use kvarter_simulator::{LoadedStreets, ReplaySpan, Speed};
 use tokio::task::JoinSet;
 
+pub(crate) use home::NODES_MAX;
 pub use home::{Authority, Home, HomeOptions, Map, NodeAddresses};
 use interrupt::Interrupts;
 use kvarter_cli::duration;
@@ -66,7 +67,7 @@ When a replay is over, the cluster runs on until Ctrl-C. With --json or --for, t
 #[command(after_help = EXAMPLES)]
 pub struct DevArguments {
     /// Directory of the cluster: stores, certificates, logs, and client.toml for other commands
-    #[arg(long, value_name = "DIR", default_value = ".kvarter/dev")]
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_DIR)]
     data: PathBuf,
     /// Delete the data of earlier runs first
     #[arg(long)]
@@ -102,7 +103,7 @@ pub struct DevArguments {
     #[arg(long, value_name = "FILE")]
     streets: Option<PathBuf>,
     /// Nodes of a new cluster; an existing one keeps its number
-    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=home::NODES_MAX))]
+    #[arg(long, value_name = "N", default_value_t = DEFAULT_NODES, value_parser = clap::value_parser!(u64).range(1..=NODES_MAX))]
     nodes: u64,
     /// Shards of a new cluster; an existing one keeps its number
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=256))]
@@ -113,6 +114,17 @@ pub struct DevArguments {
     launcher: Option<PathBuf>,
 }
 
+impl DevArguments {
+    /// As `--idle --data DIR`.
+    pub(crate) fn idle(data: PathBuf) -> Self {
+        let command = <Self as clap::Args>::augment_args(clap::Command::new("dev"));
+        let defaults = <Self as clap::FromArgMatches>::from_arg_matches(&command.get_matches_from(["dev", "--idle"]));
+        Self { data, ..defaults.expect("all other arguments have defaults") }
+    }
+}
+
+pub(crate) const DEFAULT_DIR: &str = ".kvarter/dev";
+pub(crate) const DEFAULT_NODES: u64 = 3;
 /// What a debug build on two cores plays within a minute of its start.
 const PAST: Duration = Duration::from_hours(24);
 /// With the weeks before it, this is within the 90 days of a node's history.

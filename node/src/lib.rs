@@ -5,6 +5,7 @@
 mod arguments;
 pub mod dev;
 mod packaging;
+mod restore;
 mod server;
 
 pub use arguments::{command, run};

@@ -57,10 +57,7 @@ pub(crate) fn run(arguments: &NodeArguments) -> anyhow::Result<ExitCode> {
         std::io::stdout().write_all(SAMPLE.as_bytes())?;
         return Ok(ExitCode::SUCCESS);
     }
-    // Variables that are not text cannot be settings.
-    let environment =
-        std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    let config = match Config::load(arguments.config.as_deref(), environment) {
+    let config = match Config::load(arguments.config.as_deref(), environment()) {
         Ok(config) => config,
         Err(error) => {
             writeln!(std::io::stderr(), "error: {error}")?;
@@ -82,6 +79,11 @@ pub(crate) fn run(arguments: &NodeArguments) -> anyhow::Result<ExitCode> {
         writeln!(std::io::stderr(), "error: {error:#}")?;
     }
     Ok(code)
+}
+
+/// Variables that are not text cannot be settings.
+pub(crate) fn environment() -> impl Iterator<Item = (String, String)> {
+    std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
 }
 
 /// The exit code of a node that should not be restarted; `None` for others.

@@ -1,19 +1,23 @@
-//! `kvarter backup` and `kvarter check-backup`: stores a cluster's state in a safe place, and checks what is stored.
+//! `kvarter backup`, `kvarter check-backup` and `kvarter restore confirm`: stores a town's data in a safe place, checks
+//! what is stored, and lets a restored cluster go on.
 
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use kvarter_api::Client;
+use kvarter_api::v1::NoteBackupRequest;
 use kvarter_cluster::Ports;
-use serde_json::json;
+use kvarter_connectors::ConnectionArguments;
+use kvarter_server::backup::{
+    Contents, Progress, Recovery, Retention, TakeOptions, Taken, Vault, Wanted, moment, take, time,
+};
+use kvarter_server::timestamp;
+use serde_json::{Value as Json, json};
 
 use super::call::{self, Call};
-use super::json::fields;
+use super::json;
 use super::output::Output;
-use kvarter_connectors::ConnectionArguments;
-use kvarter_server::backup::{Vault, fetch_all, moment, take, time};
-use kvarter_server::timestamp;
+use super::progress::note;
 
 /// Where backups are, and how they are sealed.
 #[derive(Debug, clap::Args)]
@@ -28,84 +32,132 @@ struct Place {
     key_file: Option<PathBuf>,
 }
 
-impl Place {
-    fn open(&self) -> anyhow::Result<Vault> {
-        Vault::open(&self.place, self.key_file.as_deref())
-    }
+/// Reads the backups in a place that must exist, and shows progress on standard error.
+pub async fn open_recovery(place: &str, key_file: Option<&Path>, wanted: Wanted) -> anyhow::Result<Recovery> {
+    anyhow::ensure!(place.contains("://") || Path::new(place).is_dir(), "there is no directory {place}");
+    Recovery::open(Vault::open(place, key_file)?, wanted, Progress::new(|line| note(line))).await
+}
+
+/// An object, to which callers add their own fields.
+pub fn contents_json(contents: &Contents) -> Json {
+    json!({
+        "town": contents.town,
+        "time": time(contents.time_us),
+        "oldest_time": time(contents.oldest_us),
+        "encrypted": contents.is_encrypted,
+        "complete": contents.missing_parts().is_empty(),
+        "parts": contents.parts,
+        "bytes": contents.bytes,
+    })
 }
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
-  kvarter backup /var/backups/kvarter
   head -c 32 /dev/urandom | base64 > backup.key
-  kvarter backup s3://city/kvarter --key-file backup.key --keep 48
+  kvarter backup /mnt/backups --key-file backup.key --portal-store /var/lib/kvarter/photos
+  kvarter backup s3://city/kvarter --key-file backup.key --include /etc/kvarter
   AZURE_STORAGE_ACCOUNT_NAME=city AZURE_STORAGE_ACCOUNT_KEY=… kvarter backup az://kvarter/backups
-  kvarter check-backup /var/backups/kvarter                check that it is complete
+  kvarter check-backup /mnt/backups --key-file backup.key    read and verify all of it
 
-Each backup adds only what is new since the previous one, so you can run it every few minutes. You can restore any \
-moment between two backups.")]
+A backup has the state, history and the audit log, and with --portal-store the photos and votes. Each one adds only \
+what is new since the previous one, so you can run it every few minutes. One that is partial or fails raises an alarm. \
+The exit code is 1 if a part that you asked for could not be copied.")]
 pub(super) struct BackupArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
     #[command(flatten)]
-    place: Place,
-    /// Remove all but the newest N backups
-    #[arg(long, value_name = "N", default_value_t = 336, value_parser = clap::value_parser!(u32).range(1..))]
-    keep: u32,
-    /// Copy the whole state again, instead of reusing data of the previous backup
-    #[arg(long)]
-    full: bool,
+    backup: Backup,
     /// Print JSON
     #[arg(long)]
     json: bool,
 }
 
-impl BackupArguments {
-    pub(super) fn run(self) -> anyhow::Result<ExitCode> {
-        let Self { connection, place, keep, full, json } = self;
-        call::run(&connection, json, Backup { place, keep, full })
-    }
+#[derive(Debug, clap::Args)]
+struct Backup {
+    #[command(flatten)]
+    place: Place,
+    /// Also copy photos, results of votes and sealed keys from here: the --photos of `kvarter portal`
+    #[arg(long, value_name = "PLACE")]
+    portal_store: Option<String>,
+    /// Also copy this file or directory of settings and certificates; needs a key. Can be repeated
+    #[arg(long, value_name = "PATH")]
+    include: Vec<PathBuf>,
+    /// How far the town can go back: all backups of the last two days are kept, and before them one a day
+    #[arg(long, value_name = "DAYS", default_value_t = 30)]
+    keep_days: u32,
+    /// Instead, keep only the newest N backups of this cluster
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    keep: Option<u32>,
+    /// Copy everything again, and at once delete all that no kept backup needs
+    #[arg(long)]
+    full: bool,
 }
 
-struct Backup {
-    place: Place,
-    keep: u32,
-    full: bool,
+impl BackupArguments {
+    pub(super) fn run(self) -> anyhow::Result<ExitCode> {
+        call::run(&self.connection, self.json, self.backup)
+    }
 }
 
 impl Call for Backup {
     async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
-        let vault = self.place.open()?;
+        kvarter_connectors::warn_of_admin(client, "a backup", "backup").await;
+        let place = self.place.place.clone();
         let now_us = Ports::system().clock.now().0;
-        let (manifest, added) = take(client, &vault, now_us, self.keep as usize, self.full).await?;
-        let (time, bytes) = (time(manifest.began_us), manifest.bytes());
-        let text = format!(
-            "backup of {time} in {vault}: {bytes} bytes, {} of them new (states copied in full: {})",
-            added.bytes, added.states
-        );
-        output.say(&fields!(added: pieces, states; "time": time, "bytes": bytes, "new_bytes": added.bytes), text)?;
-        if let Err(error) = client.note_backup(timestamp(manifest.began_us)).await {
-            writeln!(
-                std::io::stderr(),
-                "warning: the backup is complete, but the cluster could not record it: {error:#}"
-            )?;
+        let taken = Box::pin(self.take(client, now_us)).await;
+        let missing_parts = taken.iter().flat_map(|taken| taken.contents.missing_parts()).map(str::to_owned).collect();
+        // A node of an earlier release would take any time for that of a backup.
+        let begin_time = taken.is_ok().then(|| timestamp(now_us));
+        let outcome = NoteBackupRequest { begin_time, missing_parts, failed: taken.is_err() };
+        let noted = client.note_backup_outcome(outcome).await;
+        let Taken { contents, added, has_failed_part } = taken?;
+        if let Err(error) = noted {
+            note(format_args!("warning: the cluster could not record the backup: {error:#}"));
         }
-        Ok(ExitCode::SUCCESS)
+        let text = format!(
+            "backup of {} in {place}: {} bytes, {} of them new (states copied in full: {})\n{contents}",
+            time(now_us),
+            contents.bytes,
+            added.bytes,
+            added.states
+        );
+        let mut json = contents_json(&contents);
+        json["pieces"] = added.pieces.into();
+        json["states"] = added.states.into();
+        json["new_bytes"] = added.bytes.into();
+        output.say(&json, text)?;
+        Ok(if has_failed_part { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    }
+}
+
+impl Backup {
+    async fn take(self, client: &Client, now_us: i64) -> anyhow::Result<Taken> {
+        let vault = Vault::open(&self.place.place, self.place.key_file.as_deref())?;
+        let retention = Retention { days: self.keep_days, count: self.keep.map(|count| count as usize) };
+        let options =
+            TakeOptions { retention, is_whole: self.full, portal_store: self.portal_store, included: self.include };
+        take(client, &vault, now_us, &options, &Progress::new(|line| note(line))).await
     }
 }
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
-To restore a backup, form a new cluster, of any number of nodes, with `cluster.restore_from` set to PLACE. To try one \
-on this machine while the old cluster runs:
-  KVARTER_NODE__CLUSTER__RESTORE_FROM=/var/backups/kvarter kvarter dev --idle --data /tmp/look")]
+It reads all that a restore to that time would read, and needs no cluster. The exit code is 1 if something is damaged or could not be \
+copied. To see the town as a restore would bring it back:
+  kvarter restore /mnt/backups --key-file backup.key --rehearse")]
 pub(super) struct CheckBackupArguments {
     #[command(flatten)]
     place: Place,
     /// Check the state at this time, RFC 3339; without it, the latest state
     #[arg(long, value_name = "TIME", value_parser = moment)]
     at: Option<i64>,
+    /// The town, if the place has backups of several
+    #[arg(long, value_name = "ID")]
+    town: Option<String>,
+    /// Also fail if the backup is sound but partial
+    #[arg(long)]
+    complete: bool,
     /// Print JSON
     #[arg(long)]
     json: bool,
@@ -113,19 +165,54 @@ pub(super) struct CheckBackupArguments {
 
 impl CheckBackupArguments {
     pub(super) fn run(self) -> anyhow::Result<ExitCode> {
-        let Place { place, .. } = &self.place;
-        anyhow::ensure!(place.contains("://") || Path::new(place).is_dir(), "there is no directory {place}");
-        let vault = self.place.open()?;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let shards = runtime.block_on(fetch_all(&vault, self.at, |_shard, _bytes| Ok(())))?;
-        let bytes: u64 = shards.iter().map(|shard| shard.bytes).sum();
-        let began = shards.iter().map(|shard| shard.began_us).max().unwrap_or_default();
-        let text = format!(
-            "{} shards with the meta group, {bytes} bytes, backup of {}: complete, a new cluster can be restored from it",
-            shards.len(),
-            time(began)
-        );
-        Output::new(self.json).say(&json!({ "shards": shards, "bytes": bytes }), text)?;
+        tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(self.check())
+    }
+
+    async fn check(self) -> anyhow::Result<ExitCode> {
+        let wanted = Wanted { until_us: self.at, town: self.town, ..Wanted::default() };
+        let mut recovery = open_recovery(&self.place.place, self.place.key_file.as_deref(), wanted).await?;
+        recovery.verify().await?;
+        let contents = recovery.contents();
+        let mut notes = recovery.notes();
+        let mut json = contents_json(&contents);
+        json["shards"] = json!(recovery.shards());
+        json["notes"] = json!(notes);
+        notes.push(contents.to_string());
+        Output::new(self.json).say(&json, notes.join("\n"))?;
+        let fails = recovery.has_failures() || (self.complete && !contents.missing_parts().is_empty());
+        Ok(if fails { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    }
+}
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+First check that this is the right time, and see what devices will be told:
+  kvarter cluster status
+  kvarter twin holds
+
+Afterwards devices get their desired values within ten seconds, and portals send their mail, count closed votes and \
+delete expired photos. That cannot be undone by another restore. It is safe to repeat.")]
+pub struct ConfirmRestoreArguments {
+    #[command(flatten)]
+    connection: ConnectionArguments,
+    /// Print JSON
+    #[arg(long)]
+    json: bool,
+}
+
+struct ConfirmRestore;
+
+impl ConfirmRestoreArguments {
+    pub fn run(self) -> anyhow::Result<ExitCode> {
+        call::run(&self.connection, self.json, ConfirmRestore)
+    }
+}
+
+impl Call for ConfirmRestore {
+    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+        let restore = client.confirm_restore().await?;
+        let text = format!("the restore to {} is confirmed", restore.state_time.unwrap_or_default());
+        output.say(&json::restore(&restore), text)?;
         Ok(ExitCode::SUCCESS)
     }
 }

@@ -49,7 +49,11 @@ pub(super) fn position(position: Option<&Position>) -> Json {
 pub(super) fn device(device: &Device) -> Json {
     let location = device.location.map(|point| fields!(point: latitude, longitude));
     let properties: Map<_, _> = device.properties.iter().map(|(name, one)| (name.clone(), value(Some(one)))).collect();
-    fields!(device: name, kind, labels, title; "location": location, "properties": properties)
+    let mut json = fields!(device: name, kind, labels, title; "location": location, "properties": properties);
+    if let Some(route) = &device.route {
+        json["route"] = fields!(route: gateway, address);
+    }
+    json
 }
 
 pub(super) fn twin(twin: &Twin) -> Json {
@@ -76,6 +80,10 @@ pub(super) fn twin(twin: &Twin) -> Json {
         "running": twin.activity.map(|activity| activity.running),
         "step_time": time(twin.activity.as_ref().and_then(|activity| activity.step_time.as_ref())),
     )
+}
+
+pub(crate) fn restore(one: &kvarter_api::v1::Restore) -> Json {
+    fields!(one: holds_orders; "state_time": time(one.state_time.as_ref()), "confirm_time": time(one.confirm_time.as_ref()))
 }
 
 fn release(one: &PendingRelease) -> Json {

@@ -46,6 +46,7 @@ mod table;
 mod time;
 mod timetable;
 mod tour;
+mod town;
 mod twin;
 mod value;
 mod vote;
@@ -56,6 +57,7 @@ use std::process::ExitCode;
 use clap::{ArgMatches, FromArgMatches, Subcommand};
 use kvarter_connectors::language;
 
+pub use backup::{ConfirmRestoreArguments, contents_json, open_recovery};
 use call::ClientCommand;
 pub use data::publish_examples;
 pub use incident::apply_example_playbooks;
@@ -74,7 +76,6 @@ enum Subject {
     /// Back up the cluster to a directory or an object store
     Backup(backup::BackupArguments),
     /// Check that a new cluster can be restored from a backup
-    #[command(alias = "restore")]
     CheckBackup(backup::CheckBackupArguments),
     /// Read and control devices through their digital twins, and register devices
     Twin(ClientCommand<twin::TwinCommand>),

@@ -5,6 +5,7 @@
 //! last file. A file is written once and never changes, so after a crash the draft is filled again from the log, and each
 //! row is there once. A [`Search`] reads both. Deliberately not here: the log, the cluster, and kinds.
 
+mod backup;
 mod draft;
 mod duplicates;
 mod file;
@@ -14,9 +15,10 @@ mod search;
 mod shelf;
 mod summary;
 
+pub use backup::file_until;
 pub use draft::Draft;
 pub use file::is_sound;
-pub use ranges::range;
+pub use ranges::{name as file_name, range};
 pub use row::{Event, Row, Series, Value};
 pub use search::{Search, SearchError};
 pub use shelf::{Bounds, Gap, HistoryError, Shelf};

@@ -7,7 +7,8 @@ pub(crate) type Entries = (u64, u64);
 
 const SUFFIX: &str = ".parquet";
 
-pub(crate) fn name((first, last): Entries) -> String {
+/// The name of the file with these entries.
+pub fn name((first, last): (u64, u64)) -> String {
     format!("{first:020}-{last:020}{SUFFIX}")
 }
 

@@ -137,6 +137,11 @@ impl Shelf {
         self.segments.iter().map(|segment| name(segment.entries)).collect()
     }
 
+    /// The same, each with its length.
+    pub fn files(&self) -> Vec<(String, u64)> {
+        self.segments.iter().map(|segment| (name(segment.entries), segment.bytes)).collect()
+    }
+
     /// The path of a sound file. `None`: there is none of this name.
     pub fn path(&self, name: &str) -> Option<Arc<Path>> {
         Some(Arc::clone(&self.segments[self.index(name)?].path))

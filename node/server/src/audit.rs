@@ -12,7 +12,7 @@ mod search;
 #[cfg(test)]
 mod tests;
 
-use std::io;
+use std::io::{self, Read as _};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -66,6 +66,38 @@ impl Audit {
         cursor: Option<AuditCursor>,
         entries_max: usize,
     ) -> io::Result<AuditPage> {
+        let mut warnings = self.gather().await;
+        if filter.begin_us.is_some_and(|begin_us| files::day_of(begin_us) < self.log.first_day()) {
+            warnings.push(format!("entries from before {} are no longer kept: see `audit.days`", self.log.first_day()));
+        }
+        let search = move |log: &AuditLog| search::page(log.files(), &filter, cursor, entries_max);
+        let mut page = self.log.blocking(search).await?;
+        page.warnings.append(&mut warnings);
+        Ok(page)
+    }
+
+    /// The names and lengths of all nodes' files, with their newest entries.
+    pub(crate) async fn files(&self) -> Vec<(String, u64)> {
+        // What a silent node wrote in its last second reaches a later backup.
+        self.gather().await;
+        self.log.files().index(|index| index.lengths.clone()).into_iter().collect()
+    }
+
+    /// A part of one of [`Self::files`]. `None`: it is no longer kept.
+    pub(crate) async fn read(&self, name: String, offset: u64, bytes_max: u64) -> io::Result<Option<Vec<u8>>> {
+        if !self.log.files().index(|index| index.lengths.contains_key(&name)) {
+            return Ok(None);
+        }
+        let read = move |log: &AuditLog| {
+            let mut content = Vec::new();
+            log.files().read(&name, offset)?.take(bytes_max).read_to_end(&mut content)?;
+            Ok(Some(content))
+        };
+        self.log.blocking(read).await
+    }
+
+    /// Writes this node's newest entries, and fetches those of the others. Returns a sentence for each failure.
+    async fn gather(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         if let Err(error) = self.log.blocking(AuditLog::write_with_counts).await {
             warnings.push(format!("{} cannot write its newest entries: {error}", self.cluster.node()));
@@ -79,13 +111,7 @@ impl Audit {
             Some(format!("entries of {node} may be missing: {problem}"))
         });
         warnings.extend(join_all(copies).await.into_iter().flatten());
-        if filter.begin_us.is_some_and(|begin_us| files::day_of(begin_us) < self.log.first_day()) {
-            warnings.push(format!("entries from before {} are no longer kept: see `audit.days`", self.log.first_day()));
-        }
-        let search = move |log: &AuditLog| search::page(log.files(), &filter, cursor, entries_max);
-        let mut page = self.log.blocking(search).await?;
-        page.warnings.append(&mut warnings);
-        Ok(page)
+        warnings
     }
 
     /// Writes, copies and deletes files until `stop`, and then writes what is left.

@@ -47,13 +47,14 @@ pub(crate) async fn watch(
             is_memory_short,
             is_clock_wrong: cluster.is_clock_wrong(),
             certificate_end: *certificate_end.borrow(),
-            latest_backup: backup::latest_us(&cluster.meta()).map(|latest_us| latest_us / 1_000_000),
+            latest_backup: backup::latest::latest_us(&cluster.meta()).map(|latest_us| latest_us / 1_000_000),
             is_copying_late: history.is_copying_late(),
             is_history_damaged: history.has_damaged_files(),
             is_scrub_put_off: cluster.is_scrub_put_off(),
         };
         let mut complaints = found.complaints(cluster.ports().clock.now().0 / 1_000_000);
         complaints.extend(audit.complaints());
+        complaints.extend(history.refusal_to_copy());
         if complaints != told {
             tracing::warn!(?complaints, "the problems of this node have changed");
             cluster.complain(complaints.clone());

@@ -141,6 +141,7 @@ pub struct Cluster {
     pub restore_from: String,
     /// Empty: the newest.
     pub restore_at: String,
+    pub restore_holds_orders: bool,
     /// 0: never.
     pub replace_silent_minutes: u64,
     pub shards: u32,

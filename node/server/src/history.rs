@@ -1,9 +1,11 @@
 //! Keeps the history of the shards that have a replica on this node, and answers queries.
 //!
 //! `kvarter_history` has the files. For each [`Replica`], `recorder` follows the log and `repair` verifies and replaces
-//! files. `query` searches, `peers` calls other nodes, and `uploads` copies files to an object store.
+//! files. `query` searches, `peers` calls other nodes, `uploads` copies files to an object store, and `backup`
+//! gives them to `kvarter backup`.
 
 mod answer;
+mod backup;
 mod peers;
 mod query;
 mod recorder;
@@ -47,12 +49,21 @@ struct Inner {
     searches: Arc<Semaphore>,
     /// The first of the latest copies to an object store, if all have failed since.
     failing_since: Mutex<Option<Instant>>,
+    /// The place for those copies belongs to another town.
+    is_place_foreign: std::sync::atomic::AtomicBool,
 }
 
 impl History {
     pub(crate) fn new(dir: PathBuf, settings: Settings) -> Self {
         let searches = Arc::new(Semaphore::new(query::SEARCHES_MAX));
-        Self(Arc::new(Inner { dir, settings, replicas: Mutex::default(), searches, failing_since: Mutex::default() }))
+        Self(Arc::new(Inner {
+            dir,
+            settings,
+            replicas: Mutex::default(),
+            searches,
+            failing_since: Mutex::default(),
+            is_place_foreign: false.into(),
+        }))
     }
 
     /// Follows the shards that have a replica here, until `stop`.
@@ -117,6 +128,6 @@ impl History {
 }
 
 /// The directory with the files of a shard, here and in an object store.
-fn folder(shard: ShardId) -> String {
+pub(crate) fn folder(shard: ShardId) -> String {
     format!("shard-{:05}", shard.0)
 }

@@ -32,10 +32,10 @@ pub(crate) fn observe(
     let description = "When the node's certificate expires, as seconds since 1970";
     #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 seconds")]
     show.seconds("kvarter.certificate.end", description, move |_| one(*certificate_end.borrow() as f64));
-    let description = "When the latest complete backup began, as seconds since 1970; 0 if none is recorded";
+    let description = "When the latest backup began, as seconds since 1970; 0 if none is recorded";
     #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 seconds")]
     show.seconds("kvarter.backup.latest", description, |city| {
-        one(backup::latest_us(&city.cluster().meta()).map_or(0.0, |latest_us| (latest_us / 1_000_000) as f64))
+        one(backup::latest::latest_us(&city.cluster().meta()).map_or(0.0, |latest_us| (latest_us / 1_000_000) as f64))
     });
     proposals::observe(&show);
     observe_requests(&show);

@@ -46,7 +46,7 @@ pub enum NodeError {
     Listen { key: &'static str, address: SocketAddr, reason: io::Error },
     #[error("the node does not start")]
     Cluster(#[source] StartError),
-    #[error("the backup in `cluster.restore_from` cannot be fetched: {reason:#}")]
+    #[error("the node cannot start from a backup: {reason:#}")]
     Restore { reason: anyhow::Error },
     #[error("the audit log in `data_dir` cannot be read: {reason}")]
     Audit { reason: io::Error },
@@ -111,7 +111,7 @@ impl Node {
         background.spawn(admin.serve(stop_background.clone()));
         tracing::info!(node = %config.who(), zone = config.zone, data = %config.data_dir.display(), "starting");
 
-        let restored = backup::keep(&config).await.map_err(|reason| NodeError::Restore { reason })?;
+        let restored = backup::staging::prepare(&config).await.map_err(|reason| NodeError::Restore { reason })?;
         let history = History::new(config.data_dir.join("history"), config.history.clone());
         let uses = Uses::open(config.data_dir.join(USES_FILE));
         let audit = AuditLog::open(config.data_dir.join("audit"), config.audit, Ports::system());
@@ -121,8 +121,8 @@ impl Node {
         let doors =
             Door { city: door.clone(), history: history.clone(), uses: uses.clone(), audit: Arc::clone(&audit) };
         let cluster = Cluster::start::<ShardState>(settings, Ports::system(), Arc::new(doors)).await?;
-        if let Some(Err(error)) = restored.as_deref().map(backup::discard) {
-            tracing::error!(%error, "the copy of the restored backup stays in the data directory until the next start");
+        if restored.is_some() {
+            backup::staging::finish(&config.data_dir, &cluster).map_err(|reason| NodeError::Restore { reason })?;
         }
         let node = cluster.node();
         let audit = Audit::new(audit, Arc::clone(&cluster));
@@ -162,6 +162,7 @@ impl Node {
         let access = Access::new(Arc::clone(&cluster), configured, uses.clone());
         background.spawn(access.clone().follow(stop_background.clone()));
         background.spawn(access.clone().store_end_of_initial_binding(stop_background.clone()));
+        background.spawn(access.clone().repeat_erasures(city.clone(), stop_background.clone()));
         background.spawn(uses.keep(stop_background.clone()));
         let page = PagePort::open(&config, &identity, &cluster, &access, &audit).await?;
         let links = page.as_ref().map(PagePort::links);

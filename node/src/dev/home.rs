@@ -20,7 +20,7 @@ pub use addresses::NodeAddresses;
 use addresses::Reservation;
 pub use authority::Authority;
 
-pub(super) const NODES_MAX: u64 = 7;
+pub(crate) const NODES_MAX: u64 = 7;
 
 /// Further nodes with a certificate, which may join later, when the authority no longer exists.
 const SPARES: usize = 2;
@@ -84,6 +84,9 @@ impl Home {
             choose_portal_address(&dir, options.random, &mut reservation).context("cannot choose the portal's port")?;
         let map_file = options.map.map(|map| map.file_in(&dir)).transpose().context("cannot prepare the map")?;
         let home = Self { fleet, addresses, portal_address, map_file, _reservation: reservation, _lock: lock };
+        if std::env::var_os(RESTORE_VARIABLE).is_some_and(|place| !place.is_empty()) && !home.needs_grant() {
+            home.prepare_restore(true)?;
+        }
         settings::write(&home, options).context("cannot write the nodes' settings")?;
         Ok(home)
     }
@@ -135,6 +138,21 @@ impl Home {
         self.dir().join(format!("node{}", node.0))
     }
 
+    /// The --photos of the portal.
+    pub fn portal_store(&self) -> PathBuf {
+        self.dir().join(PORTAL).join("photos")
+    }
+
+    /// Prepares for the roles and tokens of a backup, which know neither this directory's portal nor perhaps its client.
+    pub(crate) fn prepare_restore(&self, needs_grant: bool) -> io::Result<()> {
+        remove(&self.dir().join(PORTAL).join("client.toml"))?;
+        if needs_grant { std::fs::write(self.dir().join(GRANT), "") } else { remove(&self.dir().join(GRANT)) }
+    }
+
+    fn needs_grant(&self) -> bool {
+        self.dir().join(GRANT).exists()
+    }
+
     /// The file with the simulated time of the built-in town.
     pub fn clock_file(&self) -> PathBuf {
         self.dir().join("clock.json")
@@ -147,6 +165,9 @@ const MAP: &str = "generated-map.geojson";
 /// The directory with the portal's profile, photos and log.
 pub(super) const PORTAL: &str = "dev-portal";
 const PORTAL_URL: &str = "portal.url";
+/// A file of this name says that the nodes' settings are to make [`CLIENT_NAME`] an admin.
+const GRANT: &str = "grant-admin";
+const RESTORE_VARIABLE: &str = "KVARTER_NODE__CLUSTER__RESTORE_FROM";
 
 fn lock(dir: &Path) -> anyhow::Result<File> {
     let file = dir.join(LOCK);
@@ -164,16 +185,17 @@ fn lock(dir: &Path) -> anyhow::Result<File> {
 fn clean(dir: &Path) -> io::Result<()> {
     let of_nodes = (1..=NODES_MAX).flat_map(|id| ["", ".toml", ".log"].map(|end| format!("node{id}{end}")));
     let of_cluster =
-        ["tls", ADDRESSES, MAP, PORTAL, PORTAL_URL, "client.toml", Fleet::FILE, "clock.json"].map(str::to_owned);
-    for name in of_nodes.chain(of_cluster) {
-        let path = dir.join(name);
-        let removed = if path.is_dir() { std::fs::remove_dir_all(&path) } else { std::fs::remove_file(&path) };
-        match removed {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            Ok(()) | Err(_) => {}
-        }
+        ["tls", ADDRESSES, MAP, PORTAL, PORTAL_URL, GRANT, "client.toml", Fleet::FILE, "clock.json"].map(str::to_owned);
+    of_nodes.chain(of_cluster).try_for_each(|name| remove(&dir.join(name)))
+}
+
+/// A file or a directory, if it exists.
+fn remove(path: &Path) -> io::Result<()> {
+    let removed = if path.is_dir() { std::fs::remove_dir_all(path) } else { std::fs::remove_file(path) };
+    match removed {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
     }
-    Ok(())
 }
 
 fn load_addresses(dir: &Path, options: &HomeOptions<'_>) -> anyhow::Result<(Vec<NodeAddresses>, Reservation)> {

@@ -28,7 +28,12 @@ pub(super) fn start(
     let address = home.portal_address();
     let mut serve = Command::new(program);
     serve.args(["portal", "--stop-with-stdin", "--listen", &address.to_string(), "--profile"]).arg(&profile);
-    serve.arg("--photos").arg(dir.join("photos")).stdin(Stdio::piped()).process_group(0).env_remove("KVARTER_ENDPOINT");
+    serve
+        .arg("--photos")
+        .arg(home.portal_store())
+        .stdin(Stdio::piped())
+        .process_group(0)
+        .env_remove("KVARTER_ENDPOINT");
     if let Some(map) = home.map_file() {
         serve.arg("--map").arg(map);
     }
@@ -51,7 +56,10 @@ pub(super) fn start(
 /// Grants the role, and writes `profile` on the first start.
 async fn admit(mut program: Command, client: Client, admin_profile: PathBuf, profile: PathBuf) -> anyhow::Result<()> {
     if !profile.exists() {
-        program.args(["client", "add", SUBJECT, "--out"]).arg(profile).arg("--profile").arg(admin_profile);
+        // A restored cluster knows the client, but its token is gone.
+        let is_known = client.credentials("").await?.credentials.iter().any(|known| known.subject == SUBJECT);
+        let verb = if is_known { "rotate" } else { "add" };
+        program.args(["client", verb, SUBJECT, "--out"]).arg(profile).arg("--profile").arg(admin_profile);
         let added = program.env_remove("KVARTER_ENDPOINT").kill_on_drop(true).output().await?;
         ensure!(added.status.success(), "{}", String::from_utf8_lossy(&added.stderr).trim());
     }

@@ -1,26 +1,70 @@
-//! A city that continues in another cluster from its backup.
-use crate::fleet::Fleet;
+//! A town that continues in another cluster from its backup.
+use std::time::Duration;
+
+use futures::FutureExt as _;
+use kvarter_api::{Delivery, DeviceName, Gateway};
+use serde_json::Value as Json;
+use tokio::time::timeout;
+
+use crate::fleet::{Fleet, PATIENCE, kvarter};
 use crate::sensors::Sensors;
 
+async fn run(fleet: &Fleet, command: &str) -> String {
+    fleet.command(&command.split(' ').collect::<Vec<_>>()).await
+}
+
+/// The readings of the first sensor, and the warnings about gaps.
+async fn history(fleet: &Fleet, sensors: &Sensors) -> (Json, Json) {
+    let history = run(fleet, &format!("twin history {} value --since 3h --json", sensors.devices()[0].short())).await;
+    let history: Json = serde_json::from_str(&history).unwrap();
+    (history["points"].clone(), history["warnings"].clone())
+}
+
 #[tokio::test(flavor = "multi_thread")]
-async fn a_new_cluster_begins_with_all_that_was_backed_up() {
+async fn a_restored_town_has_its_state_history_and_audit_log_and_steers_once_it_is_confirmed() {
     let place = tempfile::tempdir().unwrap();
     let to = place.path().to_str().unwrap();
     let fleet = Fleet::start().await;
     let mut sensors = Sensors::connect(fleet.client()).await;
     sensors.report().await;
-    fleet.command(&["backup", to]).await;
+    run(&fleet, "twin register quay/pump --kind pump").await;
+    run(&fleet, "twin set quay/pump speed=30").await;
+    run(&fleet, &format!("backup {to}")).await;
     sensors.report().await;
+    let second: Json = serde_json::from_str(&run(&fleet, &format!("backup {to} --json")).await).unwrap();
+    assert_eq!((&second["states"], &second["complete"]), (&1.into(), &true.into()), "only the meta group: {second}");
     // The node that answers may learn of the backup later.
-    let latest = async || {
-        let latest = fleet.client().cluster_status().await.unwrap().latest_backup?;
-        Some((latest.seconds, latest.nanos))
-    };
-    let first = fleet.eventually("the backup is known", &latest).await;
-    // This backup only adds what is new.
-    fleet.command(&["backup", to]).await;
-    fleet.eventually("the later one is known", async || latest().await.filter(|latest| *latest > first)).await;
+    let latest = async || Some(fleet.client().cluster_status().await.unwrap().latest_backup?.to_string());
+    fleet.eventually("the backup is known", async || latest().await.filter(|latest| second["time"] == *latest)).await;
+    let before = fleet.client().cluster_status().await.unwrap();
+    let readings = history(&fleet, &sensors).await;
+    assert_eq!(readings.0.as_array().map(Vec::len), Some(2));
     drop(fleet);
-    let elsewhere = Fleet::start_from_backup(to).await;
-    sensors.check_twins(elsewhere.client()).await;
+    assert!(kvarter().args(["check-backup", to, "--complete"]).output().await.unwrap().status.success());
+
+    let fleet = Fleet::start_with(|settings| {
+        let cluster = settings["cluster"].as_table_mut().unwrap();
+        cluster.insert("restore_from".to_owned(), to.into());
+        cluster.insert("restore_holds_orders".to_owned(), true.into());
+    })
+    .await;
+    let pump = DeviceName::new("quay", "pump").unwrap();
+    let (gateway, mut deliveries) = Gateway::open(fleet.client()).await.unwrap();
+    gateway.add_one(&pump).await.unwrap();
+    sensors.check_twins(fleet.client()).await;
+    let after = fleet.client().cluster_status().await.unwrap();
+    assert!(after.town == before.town && after.cluster != before.cluster && after.unconfirmed_restore().is_some());
+    fleet.eventually("history is back", async || (history(&fleet, &sensors).await == readings).then_some(())).await;
+    assert!(run(&fleet, "audit --twin quay/pump").await.contains("speed=30"));
+    let alarm = async || run(&fleet, "alarm list").await.contains("steers no device").then_some(());
+    fleet.eventually("an alarm says that it waits", alarm).await;
+    assert!(deliveries.next().now_or_never().is_none(), "a device is steered before the confirmation");
+    assert_eq!(fleet.client().twin(&pump, Duration::ZERO).await.unwrap().twin.unwrap().desired.len(), 1);
+
+    run(&fleet, "restore confirm").await;
+    let delivery = timeout(PATIENCE, deliveries.next()).await.unwrap().unwrap();
+    assert!(
+        matches!(&delivery, Delivery::Desired { settings, .. } if settings[0].value == 30.0.into()),
+        "{delivery:?}"
+    );
 }

@@ -47,10 +47,11 @@ impl Fleet {
         .await
     }
 
-    /// Like [`Fleet::start`], with nodes that begin with the newest backup in `place`.
-    pub(crate) async fn start_from_backup(place: &str) -> Self {
+    /// Like [`Fleet::start`], with nodes that begin with the backups in `place`, at `time`.
+    pub(crate) async fn start_from_backup(place: &str, time: &str) -> Self {
         let change = |settings: &mut toml::Table| {
             settings["cluster"].as_table_mut().unwrap().insert("restore_from".to_owned(), place.into());
+            settings["cluster"].as_table_mut().unwrap().insert("restore_at".to_owned(), time.into());
         };
         Self::start_with(change).await
     }

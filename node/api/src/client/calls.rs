@@ -133,7 +133,7 @@ calls! {
         list_credentials(ListCredentialsRequest) -> ListCredentialsResponse: Read,
         add_credential(AddCredentialRequest) -> Credential: IdempotentWrite,
         revoke_credentials(RevokeCredentialsRequest) -> RevokeCredentialsResponse: IdempotentWrite,
-        erase_personal_data(ErasePersonalDataRequest) -> Erasure: IdempotentWrite,
+        erase_personal_data(ErasePersonalDataRequest) -> Erasure: LongWrite,
     }
     AuditServiceClient {
         list_audit_entries(crate::v1::ListAuditEntriesRequest) -> crate::v1::ListAuditEntriesResponse: Search,
@@ -144,6 +144,9 @@ calls! {
         list_local_actors(ListLocalActorsRequest) -> ListLocalActorsResponse: Read,
         get_node_report(GetNodeReportRequest) -> NodeReport: Read,
         back_up_shard(BackUpShardRequest) -> Streaming<BackUpShardResponse>: Read,
+        list_backup_files(crate::v1::ListBackupFilesRequest) -> crate::v1::ListBackupFilesResponse: Search,
+        read_backup_file(crate::v1::ReadBackupFileRequest) -> Streaming<crate::v1::ReadBackupFileResponse>: Search,
+        confirm_restore(crate::v1::ConfirmRestoreRequest) -> crate::v1::Restore: IdempotentWrite,
         note_backup(NoteBackupRequest) -> NoteBackupResponse: IdempotentWrite,
         remove_node(RemoveNodeRequest) -> RemoveNodeResponse: IdempotentWrite,
         declare_node_lost(DeclareNodeLostRequest) -> DeclareNodeLostResponse: IdempotentWrite,

@@ -8,11 +8,24 @@ use tonic::Streaming;
 use super::Client;
 use crate::error::ApiError;
 use crate::v1::{
-    BackUpShardRequest, BackUpShardResponse, ClusterStatus, CreatePersonalLinkRequest, DeclareNodeLostRequest,
-    DrainNodeRequest, GetClusterStatusRequest, GetNodeReportRequest, ListLocalActorsRequest, ListLocalActorsResponse,
-    ListLocalReplicasRequest, ListLocalReplicasResponse, LogOutRequest, MapUpdate, NodeReport, NoteBackupRequest,
-    OpenPageRequest, PersonalLink, RemoveNodeRequest, WatchMapRequest,
+    BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmRestoreRequest, CreatePersonalLinkRequest,
+    DeclareNodeLostRequest, DrainNodeRequest, GetClusterStatusRequest, GetNodeReportRequest, ListBackupFilesRequest,
+    ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse, ListLocalReplicasRequest,
+    ListLocalReplicasResponse, LogOutRequest, MapUpdate, NodeReport, NoteBackupRequest, OpenPageRequest, PersonalLink,
+    ReadBackupFileRequest, ReadBackupFileResponse, RemoveNodeRequest, Restore, WatchMapRequest,
 };
+
+impl ClusterStatus {
+    /// The id of the town. For nodes of earlier releases, that of their cluster.
+    pub fn town_id(&self) -> &str {
+        if self.town.is_empty() { &self.cluster } else { &self.town }
+    }
+
+    /// The restore that waits for [`Client::confirm_restore`].
+    pub fn unconfirmed_restore(&self) -> Option<&Restore> {
+        self.restores.last().filter(|restore| restore.confirm_time.is_none())
+    }
+}
 
 impl Client {
     /// Gets the status of the cluster, as the answering node sees it.
@@ -47,7 +60,30 @@ impl Client {
 
     /// Records that a backup of all shards, begun at `begin_time`, is complete.
     pub async fn note_backup(&self, begin_time: Timestamp) -> Result<(), ApiError> {
-        self.call(None, NoteBackupRequest { begin_time: Some(begin_time) }).await.map(|_noted| ())
+        self.note_backup_outcome(NoteBackupRequest { begin_time: Some(begin_time), ..Default::default() }).await
+    }
+
+    /// The same for one that may be partial, or have failed.
+    pub async fn note_backup_outcome(&self, outcome: NoteBackupRequest) -> Result<(), ApiError> {
+        self.call(None, outcome).await.map(|_noted| ())
+    }
+
+    /// The answering node's files of a shard's history, or without `shard` those of the audit log.
+    pub async fn backup_files(&self, shard: Option<u32>) -> Result<ListBackupFilesResponse, ApiError> {
+        self.call(None, ListBackupFilesRequest { shard }).await
+    }
+
+    /// Streams a file that the same node has listed in [`Client::backup_files`].
+    pub async fn read_backup_file(
+        &self,
+        request: ReadBackupFileRequest,
+    ) -> Result<Streaming<ReadBackupFileResponse>, ApiError> {
+        self.open(None, request).await.map(|(_node, parts)| parts)
+    }
+
+    /// Says that the restore with which this cluster began is the right one.
+    pub async fn confirm_restore(&self) -> Result<Restore, ApiError> {
+        self.call(None, ConfirmRestoreRequest {}).await
     }
 
     /// Makes a link that opens the answering node's page in one browser, within `valid_for`. With `control`, its user may

@@ -52,9 +52,27 @@ pub(crate) fn status_text(status: &ClusterStatus) -> String {
     let mut paragraphs = vec![summary];
     paragraphs.extend(troubles);
     paragraphs.extend([nodes.to_string(), shards.to_string()]);
-    paragraphs.extend(status.latest_backup.map(|begun| format!("latest backup: {begun}")));
+    paragraphs.push(recovery_text(status));
     paragraphs.extend(status.open_to_certificates.then(|| OPEN_TO_CERTIFICATES.to_owned()));
     paragraphs.join("\n\n")
+}
+
+fn recovery_text(status: &ClusterStatus) -> String {
+    let mut lines = vec![format!("town: {}", status.town_id())];
+    lines.extend(status.latest_backup.map(|begun| format!("latest backup: {begun}")));
+    if !status.latest_backup_lacks.is_empty() {
+        lines.push(format!("it is PARTIAL, and lacks: {}", status.latest_backup_lacks.join(", ")));
+    }
+    lines.extend(status.failed_backup.map(|failed| format!("a backup has FAILED at {failed}")));
+    lines.extend(status.restores.last().map(|restore| {
+        let state = match restore.confirm_time {
+            Some(confirmed) => format!("confirmed at {confirmed}"),
+            None if restore.holds_orders => "devices get NO ORDERS before `kvarter restore confirm`".to_owned(),
+            None => "no vote is counted before `kvarter restore confirm`".to_owned(),
+        };
+        format!("restored to {}; {state}", restore.state_time.unwrap_or_default())
+    }));
+    lines.join("\n")
 }
 
 fn state_text(node: &NodeStatus) -> String {
@@ -102,7 +120,10 @@ pub(super) fn status_json(status: &ClusterStatus) -> Json {
             "stopped_since": time(shard.stopped_since.as_ref()))
     });
     let districts = status.districts.iter().map(|district| fields!(district: name, shard));
-    fields!(status: cluster, answered_by, removed_nodes, replication_factor;
+    fields!(status: cluster, answered_by, removed_nodes, replication_factor, latest_backup_lacks;
+        "town": status.town_id(),
+        "restores": status.restores.iter().map(crate::json::restore).collect::<Vec<_>>(),
+        "failed_backup": time(status.failed_backup.as_ref()),
         "healthy": is_healthy(status),
         "open_to_certificates": status.open_to_certificates,
         "latest_backup": time(status.latest_backup.as_ref()),

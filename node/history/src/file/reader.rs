@@ -92,7 +92,7 @@ impl Reader<File> {
 
 impl<F: ChunkReader + 'static> Reader<F> {
     /// Takes two handles of the same file, since the Parquet library keeps one.
-    fn new(file: F, for_parquet: F) -> Result<Self, ParquetError> {
+    pub(crate) fn new(file: F, for_parquet: F) -> Result<Self, ParquetError> {
         let checksums = Checksums::read(&file)?;
         let parquet = without_panic(|| SerializedFileReader::new(for_parquet))?;
         if checksums.is_none() && Checksums::are_declared(parquet.metadata()) {

@@ -10,28 +10,36 @@ use kvarter_access::Permission::{BackUp, ManageNodes, Read};
 use kvarter_actors::{ActorState, City, ShardState};
 use kvarter_api::v1::cluster_admin_server::ClusterAdmin;
 use kvarter_api::v1::{
-    ActorStatus, BackUpShardRequest, BackUpShardResponse, ClusterStatus, DeclareNodeLostRequest,
+    ActorStatus, BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmRestoreRequest, DeclareNodeLostRequest,
     DeclareNodeLostResponse, DrainNodeRequest, DrainNodeResponse, GetClusterStatusRequest, GetNodeReportRequest,
-    ListLocalActorsRequest, ListLocalActorsResponse, ListLocalReplicasRequest, ListLocalReplicasResponse, NodeReport,
-    NoteBackupRequest, NoteBackupResponse, RemoveNodeRequest, RemoveNodeResponse, ReplicaStatus, actor_status,
+    ListBackupFilesRequest, ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse,
+    ListLocalReplicasRequest, ListLocalReplicasResponse, NodeReport, NoteBackupRequest, NoteBackupResponse,
+    ReadBackupFileRequest, ReadBackupFileResponse, RemoveNodeRequest, RemoveNodeResponse, ReplicaStatus, Restore,
+    actor_status,
 };
 use kvarter_cluster::{Backup, Cluster, LogIndex, NodeId, ShardHandle, ShardId};
 use kvarter_conventions::DeviceName;
 use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
-use crate::api::conversion::microseconds;
-use crate::api::{Reporter, status};
+use crate::api::{Reporter, backup_files, status};
+use crate::audit::Audit;
 use crate::backup;
+use crate::history::History;
 use crate::metrics::LeaderChanges;
 
 const QUARANTINED_SHOWN_MAX: usize = 100;
 
 const BACKUP_MESSAGE_BYTES: usize = 256 << 10;
+const MISSING_PARTS_MAX: usize = 16;
+const PART_NAME_BYTES_MAX: usize = 64;
 
 type BackUpParts = BoxStream<'static, Result<BackUpShardResponse, Status>>;
+type FileParts = BoxStream<'static, Result<ReadBackupFileResponse, Status>>;
 
 pub(crate) struct Admin {
+    pub(crate) history: History,
+    pub(crate) audit: Audit,
     pub(crate) reporter: Reporter,
     pub(crate) leader_changes: LeaderChanges,
 }
@@ -43,6 +51,7 @@ fn node_id(node: u64) -> Result<NodeId, Status> {
 #[tonic::async_trait]
 impl ClusterAdmin for Admin {
     type BackUpShardStream = BackUpParts;
+    type ReadBackupFileStream = FileParts;
 
     async fn get_cluster_status(
         &self,
@@ -100,20 +109,62 @@ impl ClusterAdmin for Admin {
         let backup = cluster.back_up(shard, after.map(LogIndex)).await;
         let Backup { last, parts } = backup.ok_or_else(|| status::gone("the log does not reach back to `after`"))?;
         let first = BackUpShardResponse { last_index: last.0, ..BackUpShardResponse::default() };
-        let parts = parts.flat_map(|part| match part {
-            Ok(bytes) => stream::iter(messages(bytes)).left_stream(),
+        let message = |content| Ok(BackUpShardResponse { content, last_index: 0 });
+        let parts = parts.flat_map(move |part| match part {
+            Ok(bytes) => stream::iter(split(bytes).map(message)).left_stream(),
             Err(error) => stream::iter([Err(status::gone(error.to_string()))]).right_stream(),
         });
         Ok(Response::new(caller.while_allowed(stream::iter([Ok(first)]).chain(parts).boxed())))
     }
 
+    async fn list_backup_files(
+        &self,
+        request: Request<ListBackupFilesRequest>,
+    ) -> Result<Response<ListBackupFilesResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        let city = caller.whole_city(&[BackUp])?;
+        Ok(Response::new(match request.shard {
+            Some(shard) => backup_files::of_shard(city, &self.history, ShardId(shard))?,
+            None => backup_files::of_audit(&self.audit).await,
+        }))
+    }
+
+    async fn read_backup_file(&self, request: Request<ReadBackupFileRequest>) -> Result<Response<FileParts>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        caller.whole_city(&[BackUp])?;
+        let (history, audit) = (self.history.clone(), self.audit.clone());
+        // Within the stream, since it may take longer than a client waits for one to open.
+        let read = stream::once(async move { backup_files::read(&history, &audit, request).await });
+        let parts = read.flat_map(|read| match read {
+            Ok((name, content)) => {
+                let first = ReadBackupFileResponse { name, content: Bytes::new() };
+                let rest = split(content.into()).map(|content| ReadBackupFileResponse { name: String::new(), content });
+                stream::iter(iter::once(first).chain(rest).map(Ok)).left_stream()
+            }
+            Err(status) => stream::iter([Err(status)]).right_stream(),
+        });
+        Ok(Response::new(caller.while_allowed(parts.boxed())))
+    }
+
     async fn note_backup(&self, request: Request<NoteBackupRequest>) -> Result<Response<NoteBackupResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
         let city = caller.whole_city(&[BackUp])?;
-        let begin_time = request.begin_time;
-        let begin_time = begin_time.ok_or_else(|| status::invalid("begin_time", "is required"))?;
-        backup::note(city.cluster(), microseconds(begin_time)).await.map_err(|error| status::of_meta_error(&error))?;
+        if request.begin_time.is_none() && !request.failed {
+            return Err(status::invalid("begin_time", "is required"));
+        }
+        let parts = &request.missing_parts;
+        if parts.len() > MISSING_PARTS_MAX || parts.iter().any(|part| part.len() > PART_NAME_BYTES_MAX) {
+            return Err(status::invalid("missing_parts", "has too many names, or one that is too long"));
+        }
+        backup::latest::note(city.cluster(), &request).await.map_err(|error| status::of_meta_error(&error))?;
         Ok(Response::new(NoteBackupResponse {}))
+    }
+
+    async fn confirm_restore(&self, request: Request<ConfirmRestoreRequest>) -> Result<Response<Restore>, Status> {
+        let (caller, _) = Caller::of(request)?;
+        let city = caller.whole_city(&[ManageNodes])?;
+        let confirmed = backup::town::confirm(city.cluster()).await.map_err(|error| status::of_meta_error(&error))?;
+        confirmed.map(Response::new).ok_or_else(|| status::not_found("this cluster was not restored from a backup"))
     }
 
     async fn get_node_report(&self, request: Request<GetNodeReportRequest>) -> Result<Response<NodeReport>, Status> {
@@ -175,11 +226,8 @@ fn actor_to_public(actor: kvarter_actors::ActorStatus) -> ActorStatus {
 }
 
 /// `bytes`, split into messages that every client accepts.
-fn messages(mut bytes: Bytes) -> impl Iterator<Item = Result<BackUpShardResponse, Status>> {
-    iter::from_fn(move || {
-        let content = bytes.split_to(bytes.len().min(BACKUP_MESSAGE_BYTES));
-        (!content.is_empty()).then(|| Ok(BackUpShardResponse { content, ..BackUpShardResponse::default() }))
-    })
+fn split(mut bytes: Bytes) -> impl Iterator<Item = Bytes> {
+    iter::from_fn(move || Some(bytes.split_to(bytes.len().min(BACKUP_MESSAGE_BYTES))).filter(|part| !part.is_empty()))
 }
 
 /// The meta group holds no devices, so only index and hash are reported.

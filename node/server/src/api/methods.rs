@@ -46,13 +46,13 @@ impl Method {
         };
         let is_batch = method.starts_with("Batch")
             || matches!(method, "PreviewOrder" | "StartOrder" | "ListPublishedTwins")
-            || matches!(method, "ExtendImport" | "ListImports" | "UndoImport")
+            || matches!(method, "ExtendImport" | "ListImports" | "UndoImport" | "ListBackupFiles")
             || matches!(
                 method,
                 "ListTwins" | "ListServices" | "ImportReadings" | "PreviewList" | "DeleteKind" | "ErasePersonalData"
             );
-        let is_stream =
-            method.starts_with("Watch") || matches!(method, "Subscribe" | "Connect" | "IssueCommands" | "BackUpShard");
+        let is_stream = method.starts_with("Watch")
+            || matches!(method, "Subscribe" | "Connect" | "IssueCommands" | "BackUpShard" | "ReadBackupFile");
         Some(Self {
             need,
             deadline: if is_batch { DEADLINE_BATCH } else { DEADLINE_DEFAULT },
@@ -92,10 +92,10 @@ fn need(service: &str, method: &str) -> Option<Need> {
 
         ("ClusterAdmin", "GetClusterStatus") => AnyRole,
         ("ClusterAdmin", "ListLocalReplicas" | "ListLocalActors") => Everywhere(&[Read, ManageNodes]),
-        ("ClusterAdmin", "DrainNode" | "RemoveNode" | "DeclareNodeLost" | "GetNodeReport") => {
+        ("ClusterAdmin", "DrainNode" | "RemoveNode" | "DeclareNodeLost" | "GetNodeReport" | "ConfirmRestore") => {
             Everywhere(&[ManageNodes])
         }
-        ("ClusterAdmin", "BackUpShard" | "NoteBackup") => Everywhere(&[BackUp]),
+        ("ClusterAdmin", "BackUpShard" | "ListBackupFiles" | "ReadBackupFile" | "NoteBackup") => Everywhere(&[BackUp]),
 
         ("CommandService", "GetCommand" | "WatchCommand") => Somewhere(&[Read]),
         ("CommandService", "IssueCommand" | "IssueCommands" | "CancelCommand") => Somewhere(&[Steer]),

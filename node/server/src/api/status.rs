@@ -186,6 +186,12 @@ pub(crate) fn no_replica(shard: ShardId) -> Status {
     answer(Code::Unavailable, message, details(ErrorReason::NoReplica))
 }
 
+pub(crate) fn other_town() -> Status {
+    let message = "the node belongs to another town than the one that this client has worked for. If the nodes were \
+        started empty by mistake, restore the town with `kvarter restore`";
+    answer(Code::Unavailable, message, details(ErrorReason::OtherTown))
+}
+
 /// A shard or peer violated its contract. This is a defect, reported with what was seen.
 pub(crate) fn broken_contract(message: impl Into<String>) -> Status {
     answer(Code::Internal, message, details(ErrorReason::BrokenContract))

@@ -1,28 +1,56 @@
-//! When the cluster was last backed up. A client takes backups and reports them to the cluster, so that operators
-//! notice when they stop.
+//! The outcome of the latest backups. A client takes backups and reports them to the cluster, so that operators notice
+//! when they stop, fail or lack parts.
 
+use bytes::Bytes;
+use kvarter_actors::recovery::{BACKUP_FAILED, BACKUP_LACKS};
+use kvarter_api::v1::NoteBackupRequest;
 use kvarter_cluster::{Cluster, MetaError, MetaView};
 use prost::Message as _;
 use prost_types::Timestamp;
 
 use crate::api::{microseconds, timestamp};
 
-/// Name among the meta group's documents. The content is a `google.protobuf.Timestamp`.
-const DOCUMENT: &str = "backup/latest";
+/// Name among the meta group's documents. It and [`BACKUP_FAILED`] have a `google.protobuf.Timestamp`, and
+/// [`BACKUP_LACKS`] has a line for each part.
+const LATEST: &str = "backup/latest";
 
 /// When the latest known backup began, microseconds since 1970.
 pub(crate) fn latest_us(meta: &MetaView) -> Option<i64> {
-    let noted = Timestamp::decode(meta.documents.get(DOCUMENT)?.as_ref());
-    noted.inspect_err(|error| tracing::warn!(%error, "the time of the latest backup is damaged")).ok().map(microseconds)
+    time_us(meta, LATEST)
 }
 
-/// Records that a backup that began at `began_us` is complete. Older ones change nothing, and a time in the future
-/// counts as now.
-pub(crate) async fn note(cluster: &Cluster, began_us: i64) -> Result<(), MetaError> {
-    let began_us = began_us.min(cluster.ports().clock.now().0);
+/// When a later backup has failed.
+pub(crate) fn failed_us(meta: &MetaView) -> Option<i64> {
+    time_us(meta, BACKUP_FAILED)
+}
+
+pub(crate) fn missing_parts(meta: &MetaView) -> Vec<String> {
+    let lines = meta.documents.get(BACKUP_LACKS).map(|lines| String::from_utf8_lossy(lines)).unwrap_or_default();
+    lines.lines().map(str::to_owned).collect()
+}
+
+fn time_us(meta: &MetaView, document: &str) -> Option<i64> {
+    let noted = Timestamp::decode(meta.documents.get(document)?.as_ref());
+    noted
+        .inspect_err(|error| tracing::warn!(%error, document, "the time of a backup is damaged"))
+        .ok()
+        .map(microseconds)
+}
+
+/// Records the outcome of a backup. One that began before the latest changes nothing, and a time in the future counts as
+/// now.
+pub(crate) async fn note(cluster: &Cluster, outcome: &NoteBackupRequest) -> Result<(), MetaError> {
+    let began_us = outcome.begin_time.map_or(i64::MAX, microseconds).min(cluster.ports().clock.now().0);
     if latest_us(&cluster.meta()).is_some_and(|latest_us| latest_us >= began_us) {
         return Ok(());
     }
-    let document = (DOCUMENT.to_owned(), Some(timestamp(began_us).encode_to_vec().into()));
-    cluster.put_documents(vec![document], None).await.map(|_version| ())
+    let began = Some(Bytes::from(timestamp(began_us).encode_to_vec()));
+    let lacks = Some(Bytes::from(outcome.missing_parts.join("\n"))).filter(|lines| !lines.is_empty());
+    let documents = if outcome.failed {
+        vec![(BACKUP_FAILED, began)]
+    } else {
+        vec![(LATEST, began), (BACKUP_LACKS, lacks), (BACKUP_FAILED, None)]
+    };
+    let documents = documents.into_iter().map(|(key, content)| (key.to_owned(), content)).collect();
+    cluster.put_documents(documents, None).await.map(|_version| ())
 }

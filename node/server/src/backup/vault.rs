@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures::TryStreamExt;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path as Name;
-use object_store::{ObjectStore, ObjectStoreExt};
+use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::digest::{SHA256, digest};
 use ring::rand::{SecureRandom, SystemRandom};
@@ -31,6 +31,13 @@ pub struct Vault {
     store: Box<dyn ObjectStore>,
     directory: Name,
     key: Option<LessSafeKey>,
+}
+
+/// An object, as a listing shows it.
+pub(super) struct Object {
+    pub(super) name: String,
+    pub(super) bytes: u64,
+    pub(super) modified_us: i64,
 }
 
 impl Vault {
@@ -75,23 +82,40 @@ impl Vault {
         Ok(Self { place: place.to_owned(), store, directory, key: None })
     }
 
+    pub(super) fn is_encrypted(&self) -> bool {
+        self.key.is_some()
+    }
+
+    /// Whether the store itself has failed, rather than that one object is missing or damaged.
+    pub(super) fn is_out_of_order(error: &anyhow::Error) -> bool {
+        error.downcast_ref().is_some_and(|error| !matches!(error, &object_store::Error::NotFound { .. }))
+    }
+
     /// What to try when something in it cannot be read.
     pub(super) fn hint(&self) -> &'static str {
         if self.key.is_some() { "" } else { ": if the backup is encrypted, name its key with --key-file" }
     }
 
     fn name(&self, name: &str) -> Name {
-        name.split('/').fold(self.directory.clone(), |path, part| path.join(part))
+        name.split('/').filter(|part| !part.is_empty()).fold(self.directory.clone(), |path, part| path.join(part))
     }
 
     /// Names below `folder`, sorted.
     pub async fn list(&self, folder: &str) -> anyhow::Result<Vec<String>> {
-        let listed = self.store.list(Some(&self.name(folder))).try_collect::<Vec<_>>().await;
-        let listed = listed.with_context(|| self.place.clone())?.into_iter();
-        let mut names: Vec<_> =
-            listed.filter_map(|one| Some(format!("{folder}/{}", one.location.filename()?))).collect();
-        names.sort();
-        Ok(names)
+        Ok(self.objects(folder).await?.into_iter().map(|object| object.name).collect())
+    }
+
+    /// All objects below `folder`, sorted by name.
+    pub(super) async fn objects(&self, folder: &str) -> anyhow::Result<Vec<Object>> {
+        let object = |listed: ObjectMeta| {
+            let parts = listed.location.prefix_match(&self.directory).into_iter().flatten();
+            let name = parts.collect::<Name>().to_string();
+            Object { name, bytes: listed.size, modified_us: listed.last_modified.timestamp_micros() }
+        };
+        let objects = self.store.list(Some(&self.name(folder))).map_ok(object).try_collect::<Vec<_>>().await;
+        let mut objects = objects.with_context(|| self.place.clone())?;
+        objects.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(objects)
     }
 
     pub async fn put(&self, name: &str, mut bytes: Vec<u8>) -> anyhow::Result<()> {
@@ -145,15 +169,26 @@ impl Vault {
             let opened = Nonce::try_assume_unique_for_key(&nonce)
                 .and_then(|nonce| key.open_in_place(nonce, Aad::from(name), &mut bytes).map(|plain| plain.len()));
             let length = opened.ok().with_context(|| {
-                format!("{name} in {self} is damaged, not encrypted, or encrypted with another key")
+                format!("the key does not open {name} in {self}: it has another key or none, or is damaged")
             })?;
             bytes.truncate(length);
         }
         Ok(bytes)
     }
 
+    pub(super) async fn get_if_present(&self, name: &str) -> anyhow::Result<Option<Vec<u8>>> {
+        match self.get(name).await {
+            Err(error) if matches!(error.downcast_ref(), Some(object_store::Error::NotFound { .. })) => Ok(None),
+            outcome => outcome.map(Some),
+        }
+    }
+
+    /// Also succeeds if it is already gone.
     pub async fn delete(&self, name: &str) -> anyhow::Result<()> {
-        self.store.delete(&self.name(name)).await.with_context(|| format!("{name} in {self}"))
+        match self.store.delete(&self.name(name)).await {
+            Err(object_store::Error::NotFound { .. }) => Ok(()),
+            outcome => outcome.with_context(|| format!("{name} in {self}")),
+        }
     }
 }
 

@@ -127,7 +127,7 @@ fn quality(answer: &Answer) -> (bool, bool) {
 
 /// Waits until history has what this node has applied, so that a client finds what it has just reported. Returns whether
 /// it has; `None` if the replica is gone or still empty.
-async fn catch_up(replica: &Replica) -> Option<bool> {
+pub(super) async fn catch_up(replica: &Replica) -> Option<bool> {
     let view = replica.city.view(replica.shard).filter(|view| view.applied.0 > 0)?;
     // The last entries may have no facts; the recorder never sees those.
     let is_current = |progress: &Progress| progress.index >= view.applied.0 || progress.time_us >= view.state.time().0;

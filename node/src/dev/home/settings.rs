@@ -6,7 +6,7 @@ use kvarter_cluster::NodeId;
 use kvarter_local::replace_file;
 use serde::Serialize;
 
-use super::{Home, HomeOptions};
+use super::{CLIENT_NAME, Home, HomeOptions};
 use kvarter_server::config::{Admin, Endpoint, Initial, TlsFiles};
 
 /// The settings of a development node that differ from the defaults.
@@ -21,6 +21,13 @@ struct NodeSettings {
     page: OpenPage,
     tls: TlsFiles,
     cluster: Formation,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    access: Option<Grants>,
+}
+
+#[derive(Serialize)]
+struct Grants {
+    grants: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -78,6 +85,7 @@ fn node_settings(home: &Home, node: NodeId, shards: u32, map: &Path) -> NodeSett
             replication_factor: REPLICATION_FACTOR.min(home.node_count()),
             initial: home.nodes().map(initial).collect(),
         },
+        access: home.needs_grant().then(|| Grants { grants: vec![format!("admin=client:{CLIENT_NAME}")] }),
     }
 }
 

@@ -84,6 +84,11 @@ fn rules_of_the_cluster() -> Vec<Rule> {
         rule("ClusterAdmin/GetNodeReport", "admin maintainer", "{}").for_whole_city(),
         rule("ClusterAdmin/BackUpShard", "admin backup", r#"{"shard": 1}"#).for_whole_city(),
         rule("ClusterAdmin/NoteBackup", "admin backup", r#"{"beginTime": "2026-01-01T00:00:00Z"}"#).for_whole_city(),
+        rule("ClusterAdmin/ListBackupFiles", "admin backup", "{}").for_whole_city(),
+        rule("ClusterAdmin/ReadBackupFile", "admin backup", r#"{"shard": 1}"#).for_whole_city(),
+        rule("ClusterAdmin/ConfirmRestore", "admin maintainer", "{}")
+            .for_whole_city()
+            .answers(Code::NotFound, "not restored"),
         no_node("ClusterAdmin/DrainNode"),
         no_node("ClusterAdmin/RemoveNode"),
         no_node("ClusterAdmin/DeclareNodeLost"),

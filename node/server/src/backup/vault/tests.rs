@@ -33,7 +33,7 @@ async fn what_is_sealed_opens_with_its_key_and_under_its_name_alone() {
     std::fs::copy(backups.join("a"), backups.join("b")).unwrap();
     assert!(!std::fs::read(backups.join("a")).unwrap().windows(4).any(|part| part == b"lamp"));
     let error = vault.get("shard-1/b").await.unwrap_err().to_string();
-    assert!(error.contains("or encrypted with another key"), "{error}");
+    assert!(error.contains("the key does not open"), "{error}");
     assert!(open(2).get("shard-1/a").await.is_err());
 }
 

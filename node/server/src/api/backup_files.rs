@@ -1,0 +1,78 @@
+//! The files that a backup takes from this node, and those that it has to find in the portal's store.
+
+use kvarter_actors::{Catalog, City, DeviceNumber, ShardState, TwinRef};
+use kvarter_api::v1::list_backup_files_response::File;
+use kvarter_api::v1::{ListBackupFilesResponse, ReadBackupFileRequest};
+use kvarter_cluster::ShardId;
+use kvarter_conventions::last_part;
+use kvarter_conventions::portal_store::{self, VOTE_BALLOTS, VOTE_OUTCOME, VOTE_SEALED_KEY};
+use tonic::Status;
+
+use crate::api::status;
+use crate::audit::Audit;
+use crate::history::History;
+
+const AUDIT_READ_BYTES_MAX: u64 = 1 << 20;
+
+pub(super) async fn of_audit(audit: &Audit) -> ListBackupFilesResponse {
+    ListBackupFilesResponse { files: listed(audit.files().await), ..ListBackupFilesResponse::default() }
+}
+
+pub(super) fn of_shard(city: &City, history: &History, shard: ShardId) -> Result<ListBackupFilesResponse, Status> {
+    let (view, files) = city.view(shard).zip(history.files(shard)).ok_or_else(|| status::no_replica(shard))?;
+    let catalog = city.catalog().borrow().clone();
+    let portal_files = portal_files(&view.state, &catalog);
+    Ok(ListBackupFilesResponse { files: listed(files), portal_files, devices: view.state.counters().devices })
+}
+
+/// The name and the content.
+pub(super) async fn read(
+    history: &History,
+    audit: &Audit,
+    request: ReadBackupFileRequest,
+) -> Result<(String, Vec<u8>), Status> {
+    let ReadBackupFileRequest { shard, name, offset, bytes_max } = request;
+    let content = match shard.map(ShardId) {
+        Some(shard) if name.is_empty() => {
+            let unwritten = history.unwritten(shard).await.map_err(|error| status::limit(format!("{error:#}")))?;
+            return Ok(unwritten.unwrap_or_default());
+        }
+        Some(shard) => history.file(shard, &name).await,
+        None => audit.read(name.clone(), offset, bytes_max.min(AUDIT_READ_BYTES_MAX)).await.map_err(Into::into),
+    };
+    let content = content.map_err(|error| status::limit(format!("the file cannot be read: {error:#}")))?;
+    Ok((name, content.ok_or_else(|| status::gone("the file is no longer kept"))?))
+}
+
+fn listed(files: Vec<(String, u64)>) -> Vec<File> {
+    files.into_iter().map(|(name, bytes)| File { name, bytes }).collect()
+}
+
+fn portal_files(state: &ShardState, catalog: &Catalog) -> Vec<String> {
+    let mut files = Vec::new();
+    for report in state.of_kind("report", DeviceNumber(0)) {
+        // The links are personal, and the photos end with them.
+        if !text(report, "photoLinks", catalog).is_empty() {
+            let ids = text(report, "photos", catalog).split_whitespace();
+            files.extend(ids.map(|id| portal_store::photo(last_part(report.name()), id)));
+        }
+    }
+    for round in state.of_kind("idea_round", DeviceNumber(0)) {
+        let fingerprint = text(round, "ballotKey", catalog);
+        let extensions: &[&str] = match text(round, "status", catalog) {
+            _ if fingerprint.is_empty() => &[],
+            "counted" => &[VOTE_BALLOTS, VOTE_OUTCOME],
+            // Earlier releases destroyed its key at once.
+            "cancelled" if text(round, "keyState", catalog).is_empty() => &[],
+            _ => &[VOTE_SEALED_KEY],
+        };
+        files.extend(extensions.iter().map(|extension| portal_store::vote(fingerprint, extension)));
+    }
+    files
+}
+
+/// Empty if it has none.
+fn text<'a>(record: TwinRef<'a>, attribute: &str, catalog: &Catalog) -> &'a str {
+    let attribute = catalog.kind(record.kind()).and_then(|kind| kind.attribute_named(attribute));
+    attribute.and_then(|attribute| record.value(attribute)?.text()).unwrap_or_default()
+}

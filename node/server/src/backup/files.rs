@@ -1,0 +1,244 @@
+//! The files of a backup: a list for each part, and the objects with their content.
+//!
+//! An object's name follows from what the list says of its file. So a backup stores only what the vault lacks, also after
+//! it was interrupted. Each object ends with a digest, which finds damage where there is no key.
+
+use std::collections::BTreeMap;
+use std::fmt::{Display, Write as _};
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, ensure};
+use futures::{Stream, StreamExt as _, TryStreamExt as _, stream};
+use parking_lot::Mutex;
+use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
+use serde::{Deserialize, Serialize};
+
+use super::Vault;
+
+/// Files that are copied at the same time. With the largest file, this bounds the memory.
+const FILES_AT_ONCE: usize = 4;
+/// Files of the audit log grow, and each backup stores the last chunk of such a file again.
+const AUDIT_CHUNK_BYTES: u64 = 256 << 10;
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Part {
+    History,
+    Audit,
+    Portal,
+    Settings,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct FileList {
+    pub(super) files: Vec<File>,
+    /// The files of the portal's store that the state names.
+    #[serde(default)]
+    pub(super) named: Vec<String>,
+    /// Why the part could not be read. The files are then those of the backup before.
+    pub(super) failure: Option<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct File {
+    /// Relative, with `/` between its parts.
+    pub(super) path: String,
+    pub(super) bytes: u64,
+    /// Tells contents apart that may have the same path and length.
+    pub(super) version: String,
+}
+
+/// Shows a line about long work from time to time.
+pub struct Progress {
+    show: fn(&str),
+    shown: Mutex<Instant>,
+}
+
+/// The objects of one town in a vault.
+#[derive(Clone, Copy)]
+pub(super) struct Objects<'a> {
+    pub(super) vault: &'a Vault,
+    pub(super) town: &'a str,
+    pub(super) progress: &'a Progress,
+}
+
+impl Part {
+    pub(super) fn title(self) -> &'static str {
+        match self {
+            Self::History => "history",
+            Self::Audit => "audit log",
+            Self::Portal => "portal's store",
+            Self::Settings => "settings",
+        }
+    }
+
+    /// Stored objects depend on these names.
+    fn key(self) -> &'static str {
+        match self {
+            Self::History => "h",
+            Self::Audit => "a",
+            Self::Portal => "p",
+            Self::Settings => "s",
+        }
+    }
+}
+
+impl Progress {
+    pub fn new(show: fn(&str)) -> Self {
+        Self { show, shown: Mutex::new(Instant::now()) }
+    }
+
+    fn show(&self, line: impl Display) {
+        let mut shown = self.shown.lock();
+        if shown.elapsed() >= PROGRESS_INTERVAL {
+            *shown = Instant::now();
+            (self.show)(&line.to_string());
+        }
+    }
+}
+
+/// 128 bits, in hexadecimal.
+pub(super) fn short_digest(bytes: impl AsRef<[u8]>) -> String {
+    digest(&SHA256, bytes.as_ref()).as_ref()[..16].iter().fold(String::new(), |mut text, byte| {
+        write!(text, "{byte:02x}").expect("a text grows");
+        text
+    })
+}
+
+impl<'a> Objects<'a> {
+    pub(super) fn folder(self) -> String {
+        format!("files/{}", self.town)
+    }
+
+    /// The beginning of the names of all objects that a path ever had.
+    pub(super) fn prefix(self, part: Part, path: &str) -> String {
+        format!("{}/{}{}-", self.folder(), part.key(), short_digest(path))
+    }
+
+    /// The objects of a file, each with its bytes in it. An empty file has none.
+    pub(super) fn of_file(self, part: Part, file: &File) -> Vec<(String, Range<u64>)> {
+        let prefix = self.prefix(part, &file.path);
+        let chunk_bytes = if part == Part::Audit { AUDIT_CHUNK_BYTES } else { file.bytes.max(1) };
+        let chunk = |number: u64| {
+            let range = number * chunk_bytes..file.bytes.min((number + 1) * chunk_bytes);
+            let name = short_digest(format!("{} {} {}", file.version, range.start, range.end));
+            (format!("{prefix}{name}"), range)
+        };
+        (0..file.bytes.div_ceil(chunk_bytes)).map(chunk).collect()
+    }
+
+    /// Stores the objects of `files` for which `is_stored` is false. `read` gets `None` for a file that has vanished.
+    /// Returns the other files, and the number of bytes that were added.
+    pub(super) async fn store(
+        self,
+        part: Part,
+        files: Vec<File>,
+        is_stored: impl Fn(&str) -> bool,
+        read: impl AsyncFn(&File, Range<u64>) -> anyhow::Result<Option<Vec<u8>>>,
+    ) -> anyhow::Result<(Vec<File>, u64)> {
+        let count = files.len();
+        let store = async |(number, file): (usize, File)| {
+            let mut added = 0;
+            for (name, range) in self.of_file(part, &file).into_iter().filter(|(name, _)| !is_stored(name)) {
+                self.progress.show(format_args!("{}: {number} of {count} files", part.title()));
+                let content = read(&file, range).await.with_context(|| file.path.clone())?;
+                let Some(content) = content else { return anyhow::Ok(None) };
+                added += content.len() as u64;
+                self.put(&name, content).await?;
+            }
+            Ok(Some((file, added)))
+        };
+        let stored = stream::iter(files.into_iter().enumerate()).map(store).buffered(FILES_AT_ONCE);
+        let stored: Vec<_> = stored.try_collect().await?;
+        let (files, added): (Vec<File>, Vec<u64>) = stored.into_iter().flatten().unzip();
+        Ok((files, added.iter().sum()))
+    }
+
+    /// Each file with its content, or with `None` if that is missing or damaged. An error: the vault does not work.
+    pub(super) fn read(
+        self,
+        part: Part,
+        files: Vec<File>,
+    ) -> impl Stream<Item = anyhow::Result<(File, Option<Vec<u8>>)>> + 'a {
+        let count = files.len();
+        let read = move |(number, file): (usize, File)| async move {
+            self.progress.show(format_args!("{}: {number} of {count} files", part.title()));
+            let mut content = Vec::new();
+            for (name, _) in self.of_file(part, &file) {
+                match self.get(&name).await {
+                    Ok(mut chunk) => content.append(&mut chunk),
+                    Err(error) if Vault::is_out_of_order(&error) => return Err(error),
+                    Err(_damaged) => return Ok((file, None)),
+                }
+            }
+            Ok((file, Some(content)))
+        };
+        stream::iter(files.into_iter().enumerate()).map(read).buffered(FILES_AT_ONCE)
+    }
+
+    /// Returns its name, which follows from its content.
+    pub(super) async fn put_list(self, list: &FileList, is_stored: impl Fn(&str) -> bool) -> anyhow::Result<String> {
+        let content = serde_json::to_vec(list)?;
+        let name = format!("{}/list-{}", self.folder(), short_digest(&content));
+        if !is_stored(&name) {
+            self.put(&name, content).await?;
+        }
+        Ok(name)
+    }
+
+    /// The lists of a manifest. One that is missing or damaged has no files, and says so.
+    pub(super) async fn lists(self, names: &BTreeMap<Part, String>) -> anyhow::Result<BTreeMap<Part, FileList>> {
+        let mut lists = BTreeMap::new();
+        for (part, name) in names {
+            let list = match self.get(name).await.and_then(|content| Ok(serde_json::from_slice(&content)?)) {
+                Ok(list) => list,
+                Err(error) if Vault::is_out_of_order(&error) => return Err(error),
+                Err(error) => FileList { failure: Some(format!("{error:#}")), ..FileList::default() },
+            };
+            lists.insert(*part, list);
+        }
+        Ok(lists)
+    }
+
+    async fn put(self, name: &str, mut content: Vec<u8>) -> anyhow::Result<()> {
+        let sum = digest(&SHA256, &content);
+        content.extend_from_slice(sum.as_ref());
+        self.vault.put(name, content).await
+    }
+
+    async fn get(self, name: &str) -> anyhow::Result<Vec<u8>> {
+        let mut content = self.vault.get(name).await?;
+        let sum = content.split_off(content.len().saturating_sub(SHA256_OUTPUT_LEN));
+        ensure!(digest(&SHA256, &content).as_ref() == sum, "{name} in {} is damaged", self.vault);
+        Ok(content)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_growing_file_costs_its_last_chunk_and_damage_is_found_without_a_key() {
+        let directory = tempfile::tempdir().unwrap();
+        let vault = Vault::open_plain(directory.path().to_str().unwrap()).unwrap();
+        let objects = Objects { vault: &vault, town: "t", progress: &Progress::new(|_| {}) };
+        let file = |bytes| File { path: "day.jsonl".to_owned(), bytes, version: String::new() };
+        let read = async |_: &File, range: Range<u64>| Ok(Some(range.map(|offset| offset.to_le_bytes()[0]).collect()));
+        for (bytes, expected) in [(AUDIT_CHUNK_BYTES + 5, AUDIT_CHUNK_BYTES + 5), (AUDIT_CHUNK_BYTES + 9, 9)] {
+            let stored = vault.list(&objects.folder()).await.unwrap();
+            let is_stored = |name: &str| stored.iter().any(|known| known == name);
+            let (_, added) = objects.store(Part::Audit, vec![file(bytes)], is_stored, read).await.unwrap();
+            assert_eq!(added, expected);
+        }
+
+        let file = file(AUDIT_CHUNK_BYTES + 9);
+        let content = async || Box::pin(objects.read(Part::Audit, vec![file.clone()])).next().await.unwrap().unwrap().1;
+        assert_eq!(content().await, read(&file, 0..file.bytes).await.unwrap());
+        let (last, _) = objects.of_file(Part::Audit, &file).pop().unwrap();
+        std::fs::write(directory.path().join(last), [0; 41]).unwrap();
+        assert_eq!(content().await, None);
+    }
+}

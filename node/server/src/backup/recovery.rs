@@ -1,0 +1,390 @@
+//! One restore: what it will bring back, and the filling of nodes, of the portal's store and of a directory for settings.
+//!
+//! Each node makes its own, so all that reaches its replicas follows from the backups and from [`Wanted`] alone.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::DirBuilder;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Component, Path};
+
+use anyhow::{Context as _, bail, ensure};
+use futures::TryStreamExt as _;
+use kvarter_api::v1::Restore;
+use kvarter_cluster::{LEFT_OUT, MetaBackup, ShardId, backup_file};
+use kvarter_conventions::portal_store::{self, TOWN, VOTE_SEALED_KEY, VOTES};
+use kvarter_history::{file_name, file_until, range};
+use serde::Serialize;
+
+use super::choice::{self, Choice};
+use super::contents::{self, Contents, OF_EARLIER_RELEASE};
+use super::files::{File, FileList, Objects, Part, Progress, short_digest};
+use super::later::{self, OtherBackup};
+use super::manifest::Manifest;
+use super::sources::town_of;
+use super::staging::{self, AUDIT, HISTORY, Staging};
+use super::state::{self, State};
+use super::town::Town;
+use super::{Vault, time};
+use crate::api::timestamp;
+use crate::{access, history};
+
+#[derive(Clone, Debug, Default)]
+pub struct Wanted {
+    /// `None`: the latest state.
+    pub until_us: Option<i64>,
+    /// The beginning of a town's id. `None`: the town of the last backup before that time.
+    pub town: Option<String>,
+    pub holds_orders: bool,
+    /// The id for a copy that nothing of the real town is to accept.
+    pub new_town: Option<String>,
+}
+
+pub struct Recovery {
+    vault: Vault,
+    progress: Progress,
+    wanted: Wanted,
+    manifests: Vec<Manifest>,
+    choice: Choice,
+    lists: BTreeMap<Part, FileList>,
+    town: Town,
+    /// The backup of the meta group, as the new cluster gets it.
+    meta: Vec<u8>,
+    notes: Vec<String>,
+    /// Every client with a certificate will be an admin.
+    pub is_open_to_certificates: bool,
+}
+
+/// The backup of a shard that a restore reads.
+#[derive(Clone, Debug, Serialize)]
+pub struct RestoredShard {
+    pub shard: u32,
+    pub bytes: u64,
+    /// When the backup used for this shard began. It also contains entries applied since, as far as they were
+    /// requested.
+    pub began_us: i64,
+}
+
+impl Recovery {
+    /// Chooses the backups, and reads their lists and the meta group.
+    pub async fn open(vault: Vault, wanted: Wanted, progress: Progress) -> anyhow::Result<Self> {
+        let (mut manifests, mut damage) = Manifest::readable(&vault).await?;
+        // The latest state must not silently be an older one.
+        if let Some(error) = damage.pop_if(|_| manifests.is_empty() || wanted.until_us.is_none()) {
+            return Err(error);
+        }
+        let (choice, earlier, later) = loop {
+            let choice = Choice::of(&manifests, wanted.town.as_deref(), wanted.until_us);
+            let choice = choice.with_context(|| vault.to_string())?;
+            match read_others(&vault, &choice).await {
+                Ok((earlier, later)) => break (choice, earlier, later),
+                Err((_, error)) if Vault::is_out_of_order(&error) => return Err(error),
+                Err((began_us, error)) => {
+                    manifests.retain(|manifest| manifest.began_us != began_us);
+                    damage.push(error);
+                }
+            }
+        };
+        let lists =
+            read_lists(Objects { vault: &vault, town: choice.main().town(), progress: &progress }, &choice).await?;
+        let mut meta = read_meta(&vault, choice.main()).await?;
+        let mut notes = later::carry_over(&mut meta.documents, wanted.until_us, earlier.as_ref(), &later)?;
+        notes.extend(damage.last().map(|error| {
+            format!("warning: damaged backups ({}) are left out, with their revocations: {error:#}", damage.len())
+        }));
+
+        let state_time = Some(timestamp(state_us(&choice, wanted.until_us)));
+        let mut town = Town::of(&meta.documents);
+        town.id = wanted.new_town.clone().unwrap_or_else(|| choice.main().town().to_owned());
+        town.restores.push(Restore { state_time, holds_orders: wanted.holds_orders, confirm_time: None });
+        let used = choice.shards.values().chain(&choice.later).map(|manifest| manifest.began_us);
+        town.origin = short_digest(format!("{town:?} {:?} {:?}", used.collect::<Vec<_>>(), wanted.until_us));
+        town.store_in(&mut meta.documents);
+        let is_open_to_certificates = access::stored_policy(&meta.documents)?.is_open_to_certificates();
+        let meta = meta.encode();
+        Ok(Self { vault, progress, wanted, manifests, choice, lists, town, meta, notes, is_open_to_certificates })
+    }
+
+    /// Damaged files count only once they were read.
+    pub fn contents(&self) -> Contents {
+        let contents = contents::of(&self.vault, &self.manifests, self.choice.main(), &self.lists);
+        Contents { time_us: state_us(&self.choice, self.wanted.until_us), ..contents }
+    }
+
+    /// The towns of the place, if it has backups of several.
+    pub fn several_towns(&self) -> Option<String> {
+        (choice::last_of_each_town(&self.manifests).len() > 1).then(|| choice::towns(&self.manifests))
+    }
+
+    /// What else somebody should know before the restore, in sentences.
+    pub fn notes(&self) -> Vec<String> {
+        let main = self.choice.main();
+        let state_us = state_us(&self.choice, self.wanted.until_us);
+        let mut notes = Vec::new();
+        if let Some(until_us) = self.wanted.until_us.filter(|until_us| *until_us > state_us) {
+            notes.push(format!("No backup has the state at {}; the last one before it is used.", time(until_us)));
+        }
+        if let Some(restored_us) = main.restored_to_us.last() {
+            notes.push(format!("This is the state of a cluster that was itself restored to {}.", time(*restored_us)));
+        }
+        for later in self.choice.later.iter().filter(|later| later.holds_orders) {
+            notes.push(format!("The backup of {} is of a restore that nobody confirmed.", time(later.began_us)));
+        }
+        if self.wanted.until_us.is_some() {
+            notes.push("Links of drivers and crews that somebody revoked after that time work again.".to_owned());
+        }
+        notes.extend(self.notes.iter().cloned());
+        notes
+    }
+
+    /// Whether files were found to be missing or damaged, or could not be read when the backup was taken.
+    pub fn has_failures(&self) -> bool {
+        self.lists.values().any(|list| list.failure.is_some())
+    }
+
+    /// Whether the portal's store had more than the name of its town.
+    pub fn has_portal_files(&self) -> bool {
+        self.portal_files().iter().any(|file| file.path != TOWN)
+    }
+
+    pub fn has_sealed_keys(&self) -> bool {
+        self.portal_files().iter().any(|file| portal_store::vote_extension(&file.path) == Some(VOTE_SEALED_KEY))
+    }
+
+    pub fn shards(&self) -> Vec<RestoredShard> {
+        let restored = |(shard, manifest): (&u32, &Manifest)| {
+            let bytes = manifest.shards[shard].iter().map(|piece| piece.bytes).sum();
+            RestoredShard { shard: *shard, bytes, began_us: manifest.began_us }
+        };
+        self.choice.shards.iter().map(restored).collect()
+    }
+
+    /// Reads and checks everything.
+    pub async fn verify(&mut self) -> anyhow::Result<()> {
+        for shard in self.choice.shards.keys() {
+            self.state(*shard).await?;
+        }
+        for part in [Part::History, Part::Audit, Part::Portal, Part::Settings] {
+            let files = if part == Part::Portal { self.portal_files() } else { self.files(part) };
+            self.each_file(part, files, |_file, _content| Ok(())).await?;
+        }
+        Ok(())
+    }
+
+    /// Refuses a data directory that is in use, and one with data unless that is to be moved aside.
+    pub fn check_node(data_dir: &Path, replaces: bool) -> anyhow::Result<()> {
+        staging::check(data_dir, replaces)
+    }
+
+    /// Lets the node of `data_dir` start from this state. It can be repeated, also after it was interrupted.
+    pub(super) async fn stage(&mut self, data_dir: &Path) -> anyhow::Result<Staging> {
+        let staging = Staging::begin(data_dir, &self.town.origin)?;
+        staging.write(&backup_file(ShardId::META), &self.meta)?;
+        let shards: Vec<u32> = self.choice.shards.keys().copied().filter(|shard| *shard != ShardId::META.0).collect();
+        for shard in shards {
+            let state = self.state(shard).await?;
+            staging.write(&backup_file(ShardId(shard)), &state.bytes)?;
+            self.stage_history(&staging, shard, &state).await?;
+        }
+        let path = |file: &File| format!("{AUDIT}/{}", file.path);
+        let mut files = self.files(Part::Audit);
+        files.retain(|file| !staging.has(&path(file)));
+        self.each_file(Part::Audit, files, |file, content| staging.write(&path(file), &content)).await?;
+        Ok(staging)
+    }
+
+    /// [`Self::stage`] for a stopped node. Returns where its earlier data is now, if it had any.
+    pub async fn fill_node(&mut self, data_dir: &Path, now_us: i64) -> anyhow::Result<Option<std::path::PathBuf>> {
+        let staging = self.stage(data_dir).await?;
+        let replaced = staging::move_aside(data_dir, now_us)?;
+        staging.commit()?;
+        Ok(replaced)
+    }
+
+    /// The files up to the end of the state. The last one is made to reach the entry at which the restored log begins.
+    async fn stage_history(&mut self, staging: &Staging, shard: u32, state: &State) -> anyhow::Result<()> {
+        let manifest = &self.choice.shards[&shard];
+        let cut_us = self.wanted.until_us.filter(|until_us| *until_us <= manifest.began_us);
+        let is_whole = self.lists.get(&Part::History).is_some_and(|list| list.failure.is_none());
+        let folder = history::folder(ShardId(shard));
+        let entries = |file: &File| range(Path::new(&file.path)).unwrap_or_default();
+        let mut files = self.files(Part::History);
+        files.retain(|file| is_of_shard(file, shard) && entries(file).0 <= state.end.0);
+        // After a failure the list is an older one, and what follows it is a gap.
+        let last = files.pop_if(|last| is_whole || entries(last).1 >= state.end.0);
+        let path = |file: &File| format!("{HISTORY}/{}", file.path);
+        files.retain(|file| !staging.has(&path(file)));
+        self.each_file(Part::History, files, |file, content| staging.write(&path(file), &content)).await?;
+        self.each_file(Part::History, Vec::from_iter(last), |file, content| {
+            let (first, last) = entries(file);
+            let content = match cut_us {
+                Some(cut_us) if last > state.end.0 => file_until(content.into(), cut_us, &state.later_imports)?,
+                _ => content,
+            };
+            staging.write(&format!("{HISTORY}/{folder}/{}", file_name((first, state.end.0 + LEFT_OUT))), &content)
+        })
+        .await
+    }
+
+    /// Refuses the store of another town, unless it is empty or `replaces`.
+    pub async fn check_portal_store(&self, place: &str, replaces: bool) -> anyhow::Result<()> {
+        if replaces || !(place.contains("://") || Path::new(place).exists()) {
+            return Ok(());
+        }
+        let store = Vault::open_plain(place)?;
+        if let Some(town) = town_of(&store).await?.filter(|town| *town != self.town.id)
+            && store.objects("").await?.len() > 1
+        {
+            bail!("{place} has files of the town {town}: name another store, or give it to this town with --replace");
+        }
+        Ok(())
+    }
+
+    /// Adds the files that the store lacks, unless they were deleted on purpose. It deletes nothing.
+    pub async fn fill_portal_store(&mut self, place: &str) -> anyhow::Result<()> {
+        if !place.contains("://") {
+            std::fs::create_dir_all(place).with_context(|| place.to_owned())?;
+            // It will have the keys of votes.
+            DirBuilder::new().recursive(true).mode(0o700).create(Path::new(place).join(VOTES))?;
+        }
+        let store = Vault::open_plain(place)?;
+        store.put(TOWN, self.town.id.clone().into_bytes()).await?;
+        let present: BTreeSet<_> = store.objects("").await?.into_iter().map(|object| object.name).collect();
+        let mut files = self.portal_files();
+        files.retain(|file| !present.contains(&file.path) && !present.contains(&portal_store::tombstone(&file.path)));
+        let mut damaged = Vec::new();
+        let mut contents = Box::pin(self.objects().read(Part::Portal, files));
+        while let Some((file, content)) = contents.try_next().await? {
+            match content {
+                Some(content) => store.put(&file.path, content).await?,
+                None => damaged.push(file),
+            }
+        }
+        drop(contents);
+        self.note_damage(Part::Portal, &damaged);
+        Ok(())
+    }
+
+    /// Writes each file below `directory`, under the path that it had. Only the owner can read them.
+    pub async fn fill_settings(&mut self, directory: &Path) -> anyhow::Result<()> {
+        ensure!(self.lists.contains_key(&Part::Settings), "the backup has no settings");
+        let write = |file: &File, content: Vec<u8>| staging::write_file(&directory.join(&file.path), &content);
+        self.each_file(Part::Settings, self.files(Part::Settings), write).await
+    }
+
+    fn objects(&self) -> Objects<'_> {
+        Objects { vault: &self.vault, town: self.choice.main().town(), progress: &self.progress }
+    }
+
+    async fn state(&self, shard: u32) -> anyhow::Result<State> {
+        state::read(&self.vault, shard, &self.choice.shards[&shard].shards[&shard], self.wanted.until_us).await
+    }
+
+    fn files(&self, part: Part) -> Vec<File> {
+        self.lists.get(&part).map(|list| list.files.clone()).unwrap_or_default()
+    }
+
+    /// Without those that have a tombstone.
+    fn portal_files(&self) -> Vec<File> {
+        let mut files = self.files(Part::Portal);
+        let erased: BTreeSet<_> =
+            files.iter().filter_map(|file| portal_store::erased_by(&file.path)).map(str::to_owned).collect();
+        files.retain(|file| !erased.contains(&file.path));
+        files
+    }
+
+    /// A damaged file is noted, and stops no other.
+    async fn each_file(
+        &mut self,
+        part: Part,
+        files: Vec<File>,
+        mut each: impl FnMut(&File, Vec<u8>) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        let mut damaged = Vec::new();
+        let mut contents = Box::pin(self.objects().read(part, files));
+        while let Some((file, content)) = contents.try_next().await? {
+            let stays_inside = Path::new(&file.path).components().all(|part| matches!(part, Component::Normal(_)));
+            match content {
+                Some(content) if stays_inside => each(&file, content).with_context(|| file.path.clone())?,
+                _ => damaged.push(file),
+            }
+        }
+        drop(contents);
+        self.note_damage(part, &damaged);
+        Ok(())
+    }
+
+    fn note_damage(&mut self, part: Part, damaged: &[File]) {
+        let Some((first, list)) = damaged.first().zip(self.lists.get_mut(&part)) else { return };
+        let paths: BTreeSet<_> = damaged.iter().map(|file| &file.path).collect();
+        list.files.retain(|file| !paths.contains(&file.path));
+        list.failure = Some(format!(
+            "files are damaged or gone, such as {}; `kvarter backup --full` copies them again",
+            first.path
+        ));
+    }
+}
+
+/// The time up to which all shards are restored.
+fn state_us(choice: &Choice, until_us: Option<i64>) -> i64 {
+    choice.shards.values().map(|manifest| manifest.began_us).chain(until_us).min().unwrap_or_default()
+}
+
+async fn read_meta(vault: &Vault, manifest: &Manifest) -> anyhow::Result<MetaBackup> {
+    let pieces = manifest.shards.get(&ShardId::META.0).context("a backup lacks the meta group")?;
+    Ok(MetaBackup::decode(state::read(vault, ShardId::META.0, pieces, None).await?.bytes)?)
+}
+
+/// The backups before and after the chosen one. The error has the time of one that cannot be read.
+async fn read_others(
+    vault: &Vault,
+    choice: &Choice,
+) -> Result<(Option<OtherBackup>, Vec<OtherBackup>), (i64, anyhow::Error)> {
+    let mut others = Vec::new();
+    for manifest in choice.earlier.iter().chain(&choice.later) {
+        let began_us = manifest.began_us;
+        let documents = read_meta(vault, manifest).await.map_err(|error| (began_us, error))?.documents;
+        others.push(OtherBackup { began_us, restored_to_us: choice.parted_us(manifest), documents });
+    }
+    let later = others.split_off(usize::from(choice.earlier.is_some()));
+    Ok((others.pop(), later))
+}
+
+/// The history of each shard is that of the backup with its state.
+async fn read_lists(objects: Objects<'_>, choice: &Choice) -> anyhow::Result<BTreeMap<Part, FileList>> {
+    let mut lists = objects.lists(&choice.main().lists).await?;
+    for (shard, manifest) in choice.shards.iter().filter(|(_, manifest)| manifest.began_us != choice.main().began_us) {
+        let own = objects.lists(&manifest.lists).await?.remove(&Part::History);
+        let Some(history) = lists.get_mut(&Part::History) else { break };
+        let own = own.unwrap_or(FileList { failure: Some(OF_EARLIER_RELEASE.to_owned()), ..FileList::default() });
+        history.files.retain(|file| !is_of_shard(file, *shard));
+        history.files.extend(own.files.into_iter().filter(|file| is_of_shard(file, *shard)));
+        history.failure = history.failure.take().or(own.failure);
+    }
+    for manifest in &choice.later {
+        add_later(&mut lists, objects.lists(&manifest.lists).await?);
+    }
+    Ok(lists)
+}
+
+fn is_of_shard(file: &File, shard: u32) -> bool {
+    Path::new(&file.path).starts_with(history::folder(ShardId(shard)))
+}
+
+/// The audit log, the portal's store and settings do not go back in time. So a later copy makes up for one that failed.
+fn add_later(lists: &mut BTreeMap<Part, FileList>, mut later: BTreeMap<Part, FileList>) {
+    lists.extend(later.remove_entry(&Part::Settings).filter(|(_, settings)| settings.failure.is_none()));
+    for part in [Part::Audit, Part::Portal] {
+        let Some((list, later)) = lists.get_mut(&part).zip(later.remove(&part)) else { continue };
+        if later.failure.is_none() && list.failure.take().is_some() && list.named.is_empty() {
+            list.named = later.named;
+        }
+        let mut files: BTreeMap<_, _> = list.files.drain(..).map(|file| (file.path.clone(), file)).collect();
+        for file in later.files {
+            let is_shorter_log = part == Part::Audit && files.get(&file.path).is_some_and(|it| it.bytes > file.bytes);
+            if !is_shorter_log {
+                files.insert(file.path.clone(), file);
+            }
+        }
+        list.files = files.into_values().collect();
+    }
+}

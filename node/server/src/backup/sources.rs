@@ -1,0 +1,227 @@
+//! Copies the files of each part of a backup from where they are: nodes, the portal's store, and this machine.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, bail, ensure};
+use kvarter_api::v1::{ListBackupFilesResponse, ReadBackupFileRequest};
+use kvarter_api::{ApiError, Client};
+use kvarter_cluster::ShardId;
+use kvarter_conventions::portal_store::{TOWN, VOTE_KEY, VOTES};
+use kvarter_history::range;
+
+use super::Vault;
+use super::files::{File, Objects, Part, short_digest};
+use super::state::is_gone;
+use crate::history;
+
+/// Settings are small. A larger file shows that a wrong directory was named.
+const SETTINGS_FILE_BYTES_MAX: u64 = 256 << 20;
+
+pub(super) struct Copier<'a> {
+    pub(super) objects: Objects<'a>,
+    /// The objects that need not be stored again.
+    pub(super) stored: BTreeSet<String>,
+    pub(super) added_bytes: u64,
+}
+
+/// What a replica has of a shard.
+pub(super) struct Listing {
+    pub(super) shard: u32,
+    /// The one that has most of the history comes first.
+    replicas: Vec<Client>,
+    pub(super) listed: ListBackupFilesResponse,
+}
+
+impl Listing {
+    pub(super) async fn of(shard: u32, mut replicas: Vec<Client>) -> anyhow::Result<Self> {
+        let mut answers = Vec::new();
+        let mut failure = None;
+        for (index, replica) in replicas.iter().enumerate() {
+            match replica.backup_files(Some(shard)).await {
+                Ok(listed) => answers.push((index, listed)),
+                Err(error) => failure = Some(error),
+            }
+        }
+        let entries = |listed: &ListBackupFilesResponse| -> u64 {
+            listed
+                .files
+                .iter()
+                .filter_map(|file| range(Path::new(&file.name)))
+                .map(|(first, last)| last - first + 1)
+                .sum()
+        };
+        // Of equals, the leader counts, whose records are the newest.
+        let Some((index, listed)) = answers.into_iter().rev().max_by_key(|(_, listed)| entries(listed)) else {
+            let cause = failure.map(|error| error.to_string()).unwrap_or_default();
+            bail!("no node lists the files of {}; one of an earlier release cannot: {cause}", ShardId(shard));
+        };
+        replicas.swap(0, index);
+        Ok(Self { shard, replicas, listed })
+    }
+}
+
+impl Copier<'_> {
+    pub(super) async fn history(&mut self, listings: &[Listing], cluster: &str) -> anyhow::Result<Vec<File>> {
+        let mut all = Vec::new();
+        for Listing { shard, replicas, .. } in listings {
+            let request = |name: &str| ReadBackupFileRequest {
+                shard: Some(*shard),
+                name: name.to_owned(),
+                ..ReadBackupFileRequest::default()
+            };
+            // In this order, the files reach up to the unwritten rows, also if the hour ends meanwhile.
+            let (unwritten, rows) = read(&replicas[0], request("")).await?;
+            let listed = replicas[0].backup_files(Some(*shard)).await?;
+            let end = range(Path::new(&unwritten)).map_or(u64::MAX, |(first, _)| first);
+            let mut files: Vec<_> = listed.files.into_iter().map(|file| (file.name, file.bytes)).collect();
+            files.retain(|(name, _)| range(Path::new(name)).is_some_and(|(_, last)| last < end));
+            files.extend((!unwritten.is_empty()).then(|| (unwritten.clone(), rows.len() as u64)));
+
+            let folder = format!("{}/", history::folder(ShardId(*shard)));
+            let file = |(name, bytes)| File { path: format!("{folder}{name}"), bytes, version: cluster.to_owned() };
+            let content = async |file: &File, _whole| match file.path.trim_start_matches(&folder) {
+                name if name == unwritten => Ok(Some(rows.clone())),
+                name => read_of_any(replicas, request(name)).await,
+            };
+            all.extend(self.copy(Part::History, files.into_iter().map(file).collect(), content).await?);
+        }
+        Ok(all)
+    }
+
+    /// Each node has the files of all.
+    pub(super) async fn audit(&mut self, node: &Client) -> anyhow::Result<Vec<File>> {
+        let listed = node.backup_files(None).await?.files.into_iter();
+        let files = listed.map(|file| File { path: file.name, bytes: file.bytes, version: String::new() }).collect();
+        let content = async |file: &File, range: Range<u64>| {
+            let bytes_max = range.end - range.start;
+            let request =
+                ReadBackupFileRequest { shard: None, name: file.path.clone(), offset: range.start, bytes_max };
+            read_of_any(std::slice::from_ref(node), request).await
+        };
+        self.copy(Part::Audit, files, content).await
+    }
+
+    /// All of the store but the keys of open votes, with which the holder of a backup could read ballots.
+    pub(super) async fn portal_store(&mut self, place: &str) -> anyhow::Result<Vec<File>> {
+        ensure!(place.contains("://") || Path::new(place).is_dir(), "there is no directory {place}");
+        let store = Vault::open_plain(place)?;
+        if let Some(town) = town_of(&store).await?.filter(|town| town != self.objects.town) {
+            bail!("{place} belongs to the town {town}, and the cluster to the town {}", self.objects.town);
+        }
+        let mut files = Vec::new();
+        for object in store.objects("").await? {
+            if let Some(below) = object.name.strip_suffix(TOWN).filter(|folder| folder.ends_with('/')) {
+                bail!("the portal's store is not {place}, but {below} in it");
+            }
+            if !is_key_of_vote(Path::new(&object.name)) {
+                // The times of empty files are no content, and could tell when somebody voted.
+                let version = if object.bytes == 0 { String::new() } else { object.modified_us.to_string() };
+                files.push(File { path: object.name, bytes: object.bytes, version });
+            }
+        }
+        self.copy(Part::Portal, files, async |file: &File, _whole| store.get_if_present(&file.path).await).await
+    }
+
+    /// Files, and all files below directories, by their absolute paths.
+    pub(super) async fn settings(&mut self, paths: &[PathBuf]) -> anyhow::Result<Vec<File>> {
+        let mut files = Vec::new();
+        for path in paths {
+            find_settings(&std::path::absolute(path)?, &mut Vec::new(), &mut files)?;
+        }
+        let content = async |file: &File, _whole| Ok(Some(std::fs::read(Path::new("/").join(&file.path))?));
+        self.copy(Part::Settings, files, content).await
+    }
+
+    async fn copy(
+        &mut self,
+        part: Part,
+        files: Vec<File>,
+        read: impl AsyncFn(&File, Range<u64>) -> anyhow::Result<Option<Vec<u8>>>,
+    ) -> anyhow::Result<Vec<File>> {
+        let (files, added) = self.objects.store(part, files, |name| self.stored.contains(name), read).await?;
+        self.added_bytes += added;
+        Ok(files)
+    }
+}
+
+/// The town to which a portal's store belongs. `None`: it does not say.
+pub(super) async fn town_of(store: &Vault) -> anyhow::Result<Option<String>> {
+    Ok(store.get_if_present(TOWN).await?.map(|town| String::from_utf8_lossy(&town).trim().to_owned()))
+}
+
+/// `above` are the directories that have led here, since a link may lead back to one of them.
+fn find_settings(path: &Path, above: &mut Vec<PathBuf>, files: &mut Vec<File>) -> anyhow::Result<()> {
+    let named = || path.display().to_string();
+    let metadata = std::fs::metadata(path).with_context(named)?;
+    let real = path.canonicalize()?;
+    if metadata.is_dir() && !above.contains(&real) {
+        let mut entries = std::fs::read_dir(path).with_context(named)?.collect::<Result<Vec<_>, _>>()?;
+        // A link may lead nowhere.
+        entries.retain(|entry| !matches!(entry.path().try_exists(), Ok(false)));
+        entries.sort_by_key(std::fs::DirEntry::file_name);
+        above.push(real);
+        entries.iter().try_for_each(|entry| find_settings(&entry.path(), above, files))?;
+        above.pop();
+    } else if metadata.is_file() && !is_key_of_vote(&real) {
+        let megabytes = SETTINGS_FILE_BYTES_MAX >> 20;
+        ensure!(metadata.len() <= SETTINGS_FILE_BYTES_MAX, "{} is above {megabytes} MiB, and so no setting", named());
+        let directory = path.parent().unwrap_or(path).canonicalize()?;
+        let relative = directory.join(path.file_name().unwrap_or_default());
+        let relative = relative.strip_prefix("/")?.to_str().with_context(|| format!("{} is not UTF-8", named()))?;
+        let content = std::fs::read(path).with_context(named)?;
+        files.push(File { path: relative.to_owned(), bytes: content.len() as u64, version: short_digest(content) });
+    }
+    Ok(())
+}
+
+fn is_key_of_vote(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == VOTE_KEY)
+        && path.parent().is_some_and(|it| it.ends_with(VOTES))
+}
+
+/// `None`: each of the nodes says that it no longer has the file.
+async fn read_of_any(nodes: &[Client], request: ReadBackupFileRequest) -> anyhow::Result<Option<Vec<u8>>> {
+    let mut outcome = Ok(None);
+    for node in nodes {
+        match read(node, request.clone()).await {
+            Ok((_, content)) => return Ok(Some(content)),
+            Err(error) if is_gone(&error) => {}
+            Err(error) => outcome = Err(error),
+        }
+    }
+    outcome
+}
+
+/// The name and the content.
+async fn read(node: &Client, request: ReadBackupFileRequest) -> anyhow::Result<(String, Vec<u8>)> {
+    let mut parts = node.read_backup_file(request).await?;
+    let (mut name, mut content) = (String::new(), Vec::new());
+    while let Some(part) = parts.message().await.map_err(ApiError::from)? {
+        name.push_str(&part.name);
+        content.extend_from_slice(&part.content);
+    }
+    Ok((name, content))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn settings_are_found_through_links_but_never_the_key_of_a_vote() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path().canonicalize().unwrap();
+        std::fs::create_dir(root.join("votes")).unwrap();
+        for name in ["node.key", "votes/1f.key"] {
+            std::fs::write(root.join(name), "secret").unwrap();
+        }
+        std::os::unix::fs::symlink(&root, root.join("again")).unwrap();
+        std::os::unix::fs::symlink(root.join("node.key"), root.join("tls.key")).unwrap();
+        let mut files = Vec::new();
+        find_settings(&root, &mut Vec::new(), &mut files).unwrap();
+        let paths: Vec<_> = files.iter().map(|file| Path::new("/").join(&file.path)).collect();
+        assert_eq!(paths, [root.join("node.key"), root.join("tls.key")]);
+    }
+}

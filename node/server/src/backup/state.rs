@@ -1,0 +1,135 @@
+//! The state of a shard in a backup: takes its pieces from the cluster, and reads them up to a time.
+//! `kvarter_cluster::Backup` defines their content.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, anyhow};
+use bytes::Bytes;
+use kvarter_actors::ShardState;
+use kvarter_actors::message::fact::Fact;
+use kvarter_api::v1::{ClusterStatus, ErrorReason, ShardStatus};
+use kvarter_api::{ApiError, Client};
+use kvarter_cluster::{LogIndex, ShardId, StateMachine as _, backup_end, cut_backup};
+
+use super::Vault;
+use super::manifest::Piece;
+
+/// A state is reused for a day, so that later backups do not have what was erased since.
+const REUSED_MAX_US: i64 = 24 * 3_600 * 1_000_000;
+/// Entries up to this size never cause a new state, however short the old one is.
+const BEHIND_BYTES: u64 = 64 << 20;
+
+/// A shard's state at some time, as a node restores it.
+pub(super) struct State {
+    pub(super) bytes: Bytes,
+    pub(super) end: LogIndex,
+    /// The imports of readings that began in the entries that were cut off.
+    pub(super) later_imports: BTreeSet<String>,
+}
+
+pub(super) fn folder(shard: u32) -> String {
+    format!("shard-{shard}")
+}
+
+/// Clients for the reachable nodes with a replica of the shard, the leader first.
+pub(super) fn replicas(client: &Client, status: &ClusterStatus, shard: &ShardStatus) -> anyhow::Result<Vec<Client>> {
+    let mut nodes: Vec<_> = status.nodes.iter().filter(|node| node.reachable).collect();
+    nodes.retain(|node| shard.leader == Some(node.id) || shard.replicas.contains(&node.id));
+    nodes.sort_by_key(|node| shard.leader != Some(node.id));
+    anyhow::ensure!(!nodes.is_empty(), "no replica of {} can be reached", ShardId(shard.shard));
+    Ok(nodes.into_iter().map(|node| client.only(&node.api_address)).collect::<Result<_, _>>()?)
+}
+
+/// Stores what is new since the `earlier` pieces, or else the whole state. Returns the pieces of the new backup.
+pub(super) async fn take(
+    vault: &Vault,
+    replicas: &[Client],
+    shard: u32,
+    earlier: &[Piece],
+    now_us: i64,
+) -> anyhow::Result<Vec<Piece>> {
+    let stored = vault.list(&folder(shard)).await?;
+    let is_reused = goes_on(shard, earlier, now_us) && earlier.iter().all(|piece| stored.contains(&piece.name));
+    let mut pieces = if is_reused { earlier.to_vec() } else { Vec::new() };
+    let after = pieces.last().map(|piece| piece.last);
+    let (last, bytes) = match fetch(replicas, shard, after).await {
+        Err(error) if after.is_some() && is_gone(&error) => {
+            pieces.clear();
+            fetch(replicas, shard, None).await?
+        }
+        fetched => fetched?,
+    };
+    if !bytes.is_empty() {
+        let name = format!("{}/{now_us:020}-{last}", folder(shard));
+        pieces.push(Piece { bytes: bytes.len() as u64, last, began_us: now_us, name: name.clone() });
+        vault.put(&name, bytes).await?;
+    }
+    Ok(pieces)
+}
+
+/// Whether the next backup only adds to these pieces: until the entries after a state are as long as the state, or
+/// the state is old.
+fn goes_on(shard: u32, pieces: &[Piece], now_us: i64) -> bool {
+    let behind: u64 = pieces.iter().skip(1).map(|piece| piece.bytes).sum();
+    let is_reused = |state: &Piece| behind <= state.bytes.max(BEHIND_BYTES) && now_us - state.began_us < REUSED_MAX_US;
+    shard != ShardId::META.0 && pieces.first().is_some_and(is_reused)
+}
+
+/// The first answer of a replica, or else the first error.
+async fn fetch(replicas: &[Client], shard: u32, after: Option<u64>) -> anyhow::Result<(u64, Vec<u8>)> {
+    let mut failed = None;
+    for replica in replicas {
+        let fetched = async {
+            let mut parts = replica.back_up_shard(shard, after).await?;
+            let (mut last, mut bytes) = (0, Vec::new());
+            while let Some(part) = parts.message().await.map_err(ApiError::from)? {
+                last = last.max(part.last_index);
+                bytes.extend_from_slice(&part.content);
+            }
+            anyhow::Ok((last, bytes))
+        };
+        match fetched.await {
+            Ok(fetched) => return Ok(fetched),
+            Err(error) => drop(failed.get_or_insert(error)),
+        }
+    }
+    Err(failed.unwrap_or_else(|| anyhow!("{} has no replica", ShardId(shard))))
+}
+
+pub(super) fn is_gone(error: &anyhow::Error) -> bool {
+    error.downcast_ref::<ApiError>().and_then(ApiError::reason) == Some(ErrorReason::Gone)
+}
+
+/// Reads and checks a shard's state at `until_us`, or its latest one.
+pub(super) async fn read(vault: &Vault, shard: u32, pieces: &[Piece], until_us: Option<i64>) -> anyhow::Result<State> {
+    let mut bytes = Vec::new();
+    for piece in pieces {
+        bytes.extend_from_slice(&vault.get(&piece.name).await?);
+    }
+    cut(Bytes::from(bytes), ShardId(shard), until_us).with_context(|| format!("the backup of {}", ShardId(shard)))
+}
+
+fn cut(mut bytes: Bytes, shard: ShardId, until_us: Option<i64>) -> anyhow::Result<State> {
+    let mut damage = None;
+    let mut kept_entries = 0;
+    let mut is_later = false;
+    let (mut earlier_imports, mut later_imports) = (BTreeSet::new(), BTreeSet::new());
+    cut_backup(&bytes, |payload| {
+        let Ok(facts) = ShardState::decode(payload).map_err(|error| damage = Some(error)) else { return false };
+        is_later |= until_us.is_some_and(|until_us| facts.time_us > until_us);
+        kept_entries += usize::from(!is_later);
+        let imports = if is_later { &mut later_imports } else { &mut earlier_imports };
+        for fact in &facts.facts {
+            if let Some(Fact::ImportExtended(extended)) = &fact.fact {
+                imports.insert(extended.id.clone());
+            }
+        }
+        true
+    })?;
+    if let Some(damage) = damage {
+        return Err(damage.into());
+    }
+    let mut numbers = 0..kept_entries;
+    bytes.truncate(cut_backup(&bytes, |_payload| numbers.next().is_some())?);
+    Ok(State { end: backup_end(&bytes, shard)?, bytes, later_imports: &later_imports - &earlier_imports })
+}

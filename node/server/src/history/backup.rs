@@ -1,0 +1,61 @@
+//! What a backup reads of this node's history: its files, and the rows after them.
+
+use std::sync::Arc;
+
+use anyhow::Context as _;
+use kvarter_cluster::ShardId;
+use kvarter_history::{Draft, file_name};
+use tokio::task::spawn_blocking;
+use tokio::time::sleep;
+
+use super::query::catch_up;
+use super::replica::Replica;
+use super::{History, RETRY_PAUSE};
+
+/// Pauses for which a backup waits while a file is being written.
+const WRITE_PAUSES_MAX: usize = 30;
+
+impl History {
+    /// The names and lengths of a shard's files. `None`: its history is not here, or not yet.
+    pub(crate) fn files(&self, shard: ShardId) -> Option<Vec<(String, u64)>> {
+        if self.0.settings.days == 0 {
+            return Some(Vec::new());
+        }
+        Some(self.replica(shard)?.shelf().files())
+    }
+
+    /// The verified content of a file. `None`: it is no longer kept.
+    pub(crate) async fn file(&self, shard: ShardId, name: &str) -> anyhow::Result<Option<Vec<u8>>> {
+        let replica = self.replica(shard).context("its shard has left this node")?;
+        if replica.shelf().path(name).is_none() {
+            return Ok(None);
+        }
+        let path = replica.verified(name).await.context("it is damaged or unreadable")?;
+        Ok(Some(spawn_blocking(move || std::fs::read(path)).await??))
+    }
+
+    /// The name and content that a file would have with all entries after the last one. `None`: there are none.
+    pub(crate) async fn unwritten(&self, shard: ShardId) -> anyhow::Result<Option<(String, Vec<u8>)>> {
+        let Some(replica) = self.replica(shard) else { return Ok(None) };
+        let draft = current_draft(&replica).await.context("history is behind the log, or cannot be written")?;
+        if draft.last() < draft.first() {
+            return Ok(None);
+        }
+        let name = file_name((draft.first(), draft.last()));
+        Ok(Some((name, spawn_blocking(move || draft.to_file()).await??)))
+    }
+}
+
+/// A copy of the draft, once it has all that this node has applied, and files have all before it.
+async fn current_draft(replica: &Arc<Replica>) -> Option<Draft> {
+    for _ in 0..WRITE_PAUSES_MAX {
+        if catch_up(replica).await != Some(false) {
+            let contents = replica.contents.lock();
+            if contents.full.is_none() {
+                return Some(contents.draft.clone());
+            }
+        }
+        sleep(RETRY_PAUSE).await;
+    }
+    None
+}

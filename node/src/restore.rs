@@ -1,0 +1,224 @@
+//! `kvarter restore`: fills the data directories of stopped nodes and the portal's store from a backup, or rehearses that
+//! in a development cluster. `kvarter_server::backup` does the work.
+
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::{Context as _, bail};
+use kvarter_cli::{ConfirmRestoreArguments, contents_json, open_recovery};
+use kvarter_cluster::Ports;
+use kvarter_server::Config;
+use kvarter_server::backup::{Recovery, Wanted, moment, time};
+use serde_json::json;
+
+use crate::arguments::runtime;
+use crate::dev::{self, DevArguments, Home, HomeOptions};
+
+const EXAMPLES: &str = "\
+Examples:
+  kvarter restore /mnt/backups --dry-run                      what would come back, and what would not
+  kvarter restore /mnt/backups --rehearse                     run a copy on this machine; production is not touched
+  kvarter restore /mnt/backups --config /etc/kvarter/node.toml            on each server, with its node stopped
+  kvarter restore /mnt/backups --at 2026-12-18T21:30:00Z --replace        an earlier state, instead of the present one
+  kvarter restore /mnt/backups --portal-store /var/lib/kvarter/photos     where the portal runs
+  kvarter restore confirm                                     once the nodes run, and you have checked the state
+
+Stop the backup job first, and give each node the same --at. The restored cluster takes readings and raises alarms, but \
+steers no device, mails no citizen and counts no vote until you confirm it. Until then you can restore again to another \
+time. If a restore is interrupted, run it again.
+
+Without a destination, it fills the node of /etc/kvarter/node.toml if that exists, and otherwise the cluster of \
+`kvarter dev` in this directory.";
+
+const INSTALLED_SETTINGS: &str = "/etc/kvarter/node.toml";
+/// The time may come from another machine's clock.
+const CLOCKS_APART_MAX_US: i64 = 5 * 60 * 1_000_000;
+const REHEARSAL_DIR: &str = ".kvarter/rehearsal";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES, args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+pub(crate) struct RestoreArguments {
+    #[command(subcommand)]
+    step: Option<Step>,
+    /// Where `kvarter backup` has put the backups
+    #[arg(value_name = "PLACE", required = true)]
+    place: Option<String>,
+    /// File with the secret of the backups; it can also be in `KVARTER_BACKUP_KEY`
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+    /// Restore the state at this time, RFC 3339; without it, the latest state
+    #[arg(long, value_name = "TIME", value_parser = moment)]
+    at: Option<i64>,
+    /// The town, if the place has backups of several
+    #[arg(long, value_name = "ID")]
+    town: Option<String>,
+    /// Fill the data directory of the node with these settings. Can be repeated
+    #[arg(long, value_name = "FILE")]
+    config: Vec<PathBuf>,
+    /// Fill the nodes and the portal's store of the `kvarter dev` in this directory
+    #[arg(long, value_name = "DIR", conflicts_with = "config")]
+    data: Option<PathBuf>,
+    /// Nodes of that cluster, if it is new [default: 3; 1 in a rehearsal]
+    #[arg(long, value_name = "N", conflicts_with = "config", value_parser = clap::value_parser!(u64).range(1..=dev::NODES_MAX))]
+    nodes: Option<u64>,
+    /// Add the photos and the files of votes to this store: the --photos of `kvarter portal`
+    #[arg(long, value_name = "PLACE")]
+    portal_store: Option<String>,
+    /// Write the settings and certificates of `kvarter backup --include` below this directory
+    #[arg(long, value_name = "DIR")]
+    settings_to: Option<PathBuf>,
+    /// Move the data of a node aside if it has any. Nothing is deleted
+    #[arg(long)]
+    replace: bool,
+    /// Run a copy of the town on this machine until Ctrl-C, under another id, which the real town's programs refuse
+    #[arg(long, conflicts_with_all = ["config", "portal_store", "dry_run", "json"])]
+    rehearse: bool,
+    /// Only say what would come back
+    #[arg(long)]
+    dry_run: bool,
+    /// Print JSON
+    #[arg(long)]
+    json: bool,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Step {
+    /// Say that the restored state is the right one, so that the cluster steers devices again
+    Confirm(ConfirmRestoreArguments),
+}
+
+impl RestoreArguments {
+    pub(crate) fn run(mut self) -> anyhow::Result<ExitCode> {
+        if let Some(Step::Confirm(arguments)) = self.step {
+            return arguments.run();
+        }
+        let is_default_rehearsal = self.rehearse && self.data.is_none();
+        if is_default_rehearsal {
+            self.data = Some(REHEARSAL_DIR.into());
+        } else if self.config.is_empty()
+            && self.data.is_none()
+            && self.portal_store.is_none()
+            && self.settings_to.is_none()
+        {
+            if Path::new(INSTALLED_SETTINGS).exists() {
+                self.config.push(INSTALLED_SETTINGS.into());
+            } else {
+                self.data = Some(dev::DEFAULT_DIR.into());
+            }
+        }
+        runtime()?.block_on(async {
+            let code = Box::pin(self.restore(is_default_rehearsal)).await?;
+            match self.data.filter(|_| self.rehearse) {
+                Some(data) => Box::pin(dev::run(DevArguments::idle(data))).await,
+                None => Ok(code),
+            }
+        })
+    }
+
+    /// `cleans`: the directory of `--data` has at most an earlier rehearsal.
+    async fn restore(&self, cleans: bool) -> anyhow::Result<ExitCode> {
+        let ports = Ports::system();
+        let now_us = ports.clock.now().0;
+        if self.at.is_some_and(|at_us| at_us > now_us + CLOCKS_APART_MAX_US) {
+            bail!("--at is in the future: it is {} now. `Z` means UTC; a local time ends as in +01:00", time(now_us));
+        }
+        let new_town = self.rehearse.then(|| format!("{:032x}", ports.random.next_u128()));
+        let wanted = Wanted { until_us: self.at, town: self.town.clone(), holds_orders: true, new_town };
+        let place = self.place.as_deref().unwrap_or_default();
+        let mut recovery = open_recovery(place, self.key_file.as_deref(), wanted).await?;
+        if let Some(towns) = recovery.several_towns().filter(|_| self.town.is_none()) {
+            bail!("{place} has backups of several towns; choose one with --town: {towns}");
+        }
+        let planned = recovery.contents();
+        self.say(&planned)?;
+        self.say(format_args!("Lost: what happened after {}, and the feed.", time(planned.time_us)))?;
+        recovery.notes().iter().try_for_each(|note| self.say(note))?;
+        let filled = if self.dry_run { Vec::new() } else { self.fill(&mut recovery, cleans, &ports).await? };
+
+        let contents = recovery.contents();
+        if contents.missing_parts() != planned.missing_parts() {
+            self.say(format_args!("\nSome files could not be restored:\n{contents}"))?;
+        }
+        if self.json {
+            let mut json = contents_json(&contents);
+            json["notes"] = json!(recovery.notes());
+            json["shards"] = json!(recovery.shards());
+            json["filled"] = json!(filled);
+            writeln!(std::io::stdout(), "{json}")?;
+        }
+        Ok(if recovery.has_failures() { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    }
+
+    /// Checks all destinations before it changes one. Returns them.
+    async fn fill(&self, recovery: &mut Recovery, cleans: bool, ports: &Ports) -> anyhow::Result<Vec<String>> {
+        let nodes = self.nodes.unwrap_or(if self.rehearse { 1 } else { dev::DEFAULT_NODES });
+        let options = HomeOptions { clean: cleans, nodes, shards: 1, random: &*ports.random, map: None };
+        let home = self.data.as_deref().map(|data| Home::open(data, &options)).transpose()?;
+        let mut data_dirs: Vec<_> =
+            home.iter().flat_map(|home| home.nodes().map(|node| home.node_data(node))).collect();
+        for file in &self.config {
+            let config = Config::load(Some(file), crate::server::environment());
+            data_dirs.push(config.with_context(|| file.display().to_string())?.data_dir);
+        }
+        let store = self.portal_store.clone().or(home.as_ref().map(|home| home.portal_store().display().to_string()));
+        data_dirs.iter().try_for_each(|data_dir| Recovery::check_node(data_dir, self.replace))?;
+        if let Some(store) = &store {
+            recovery.check_portal_store(store, self.replace).await?;
+        }
+
+        self.say("")?;
+        let mut filled = Vec::new();
+        if let Some(directory) = &self.settings_to {
+            recovery.fill_settings(directory).await?;
+            self.say(format_args!("wrote the settings below {}, with their whole paths", directory.display()))?;
+            filled.push(directory.display().to_string());
+        }
+        if let Some(home) = &home {
+            home.prepare_restore(!recovery.is_open_to_certificates)?;
+        }
+        for data_dir in &data_dirs {
+            let replaced = recovery.fill_node(data_dir, ports.clock.now().0).await?;
+            let replaced = replaced.map(|aside| format!("; its earlier data is in {}", aside.display()));
+            self.say(format_args!("filled {}{}", data_dir.display(), replaced.unwrap_or_default()))?;
+            filled.push(data_dir.display().to_string());
+        }
+        if let Some(store) = &store {
+            recovery.fill_portal_store(store).await?;
+            self.say(format_args!("filled the portal's store {store}"))?;
+            filled.push(store.clone());
+        }
+        self.say_next_steps(recovery, store.is_some())?;
+        Ok(filled)
+    }
+
+    fn say_next_steps(&self, recovery: &Recovery, has_store: bool) -> std::io::Result<()> {
+        let mut steps = Vec::new();
+        if !has_store && recovery.has_portal_files() {
+            steps.push("Where the portal runs, restore its store with --portal-store.".to_owned());
+        }
+        if has_store && recovery.has_sealed_keys() {
+            steps
+                .push("Open the keys of votes with `kvarter vote unseal`, if the store does not have them.".to_owned());
+        }
+        match &self.data {
+            Some(data) if self.rehearse => {
+                let data = data.display();
+                steps.push(format!("Look at the copy with `kvarter twin list --profile {data}/client.toml`."));
+                steps.push(format!("Delete {data} afterwards, since it has personal data."));
+            }
+            Some(data) => steps.push(format!("Start the cluster: kvarter dev --idle --data {}", data.display())),
+            None if self.config.is_empty() => {}
+            None => steps.push("Restore the other nodes with the same --at, and then start all of them.".to_owned()),
+        }
+        if !self.rehearse && (self.data.is_some() || !self.config.is_empty()) {
+            steps.push("Check the state. No device is steered until you run `kvarter restore confirm`.".to_owned());
+        }
+        steps.iter().try_for_each(|step| self.say(format_args!("next: {step}")))
+    }
+
+    /// Beside JSON, on standard error.
+    fn say(&self, line: impl std::fmt::Display) -> std::io::Result<()> {
+        if self.json { writeln!(std::io::stderr(), "{line}") } else { writeln!(std::io::stdout(), "{line}") }
+    }
+}
