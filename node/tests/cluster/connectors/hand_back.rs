@@ -106,8 +106,10 @@ async fn an_operator_sets_what_is_reported_and_releases_it(case: &Case, fleet: &
     plant.plants.report(&plant.id, plant.steering.values[1]).await;
     let reported = async || plant.twin(fleet).await?.value(plant.steering.attribute)?.number();
     let reported = fleet.eventually("it reports the steered attribute", reported).await;
-    // The second time, it also equals an earlier message.
-    for _ in 0..2 {
+    // The second time, it also equals an earlier message. A charger reports its safe state, so its release cannot be
+    // awaited, and its connector may rightly see the same hold again.
+    let rounds = if reported.total_cmp(&plant.steering.values[1]).is_eq() { 2 } else { 1 };
+    for _ in 0..rounds {
         let before = plant.messages().await;
         plant.set(reported, None, fleet).await;
         plant.eventually("gets the value that it reports", async || plant.messages().await > before).await;
