@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Measures time, size and peak memory of two backups and a restore, with much history.
 
-    chaos/backup_cost.py target/dist 1 10      the directory with `kvarter` and `kvarter-sim`, and GiB of history for each run
+    chaos/backup_cost.py target/dist 1 10      the directory with the programs, and GiB of history for each run
 
-Readings would take hours to fill that much. So a load fills one file, and the history of a stopped node gets hard links to it, under
-consecutive ranges of the log. Backups and restores copy each link as a file of its own, but the node reads them from the page cache.
+Readings would take hours to fill that much. So a load fills one file, and the history of a stopped node gets hard
+links to it, under consecutive ranges of the log. Backups and restores copy each link as a file of its own, but the
+node reads them from the page cache.
 Needs GNU time, and twice the largest size in the temporary directory.
 """
 
@@ -38,7 +39,9 @@ def cluster(data: str) -> Iterator[None]:
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as dev:
         try:
             give_up = time.monotonic() + START_MAX_S
-            while subprocess.run(["kvarter", "twin", "list", "--limit", "1"], capture_output=True, check=False).returncode:
+            while subprocess.run(
+                ["kvarter", "twin", "list", "--limit", "1"], capture_output=True, check=False
+            ).returncode:
                 if dev.poll() is not None or time.monotonic() > give_up:
                     sys.exit(f"the cluster in {data} does not start: {Path(data, 'node1.log').read_text()}")
                 time.sleep(0.5)
@@ -82,7 +85,8 @@ def measure(title: str, directory: str, *arguments: str) -> None:
     processor_s = float(usage["User time (seconds)"]) + float(usage["System time (seconds)"])
     peak_mib = int(usage["Maximum resident set size (kbytes)"]) / 1024
     written_mib = (bytes_in(directory) - before) / (1 << 20)
-    print(f"  {title}: {elapsed} elapsed, {processor_s:.1f} processor s, {written_mib:.1f} MiB written, peak {peak_mib:.0f} MiB", flush=True)
+    times = f"{elapsed} elapsed, {processor_s:.1f} processor s"
+    print(f"  {title}: {times}, {written_mib:.1f} MiB written, peak {peak_mib:.0f} MiB", flush=True)
 
 
 def measure_first_backup() -> None:
@@ -94,7 +98,11 @@ def measure_first_backup() -> None:
         except subprocess.CalledProcessError as failure:
             if time.monotonic() > give_up:
                 sys.exit(failure.stdout)
-            print("the backup is repeated:", *(line for line in failure.stdout.splitlines() if line.startswith("history")), flush=True)
+            print(
+                "the backup is repeated:",
+                *(line for line in failure.stdout.splitlines() if line.startswith("history")),
+                flush=True,
+            )
             shutil.rmtree("backups")
             time.sleep(2)
 

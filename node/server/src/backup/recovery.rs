@@ -192,7 +192,7 @@ impl Recovery {
         Ok(staging)
     }
 
-    /// [`Self::stage`] for a stopped node. Returns where its earlier data is now, if it had any.
+    /// Lets a stopped node start from this state. Returns where its earlier data is now, if it had any.
     pub async fn fill_node(&mut self, data_dir: &Path, now_us: i64) -> anyhow::Result<Option<std::path::PathBuf>> {
         let staging = self.stage(data_dir).await?;
         let replaced = staging::move_aside(data_dir, now_us)?;

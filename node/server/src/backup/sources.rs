@@ -55,7 +55,10 @@ impl Listing {
         // Of equals, the leader counts, whose records are the newest.
         let Some((index, listed)) = answers.into_iter().rev().max_by_key(|(_, listed)| entries(listed)) else {
             let cause = failure.map(|error| error.to_string()).unwrap_or_default();
-            bail!("no node lists the files of {}; one of an earlier release cannot: {cause}", ShardId(shard));
+            bail!(
+                "no node lists the files of {}, as while nodes start, or run an earlier release: {cause}",
+                ShardId(shard)
+            );
         };
         replicas.swap(0, index);
         Ok(Self { shard, replicas, listed })
