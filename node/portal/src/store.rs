@@ -77,11 +77,14 @@ impl Store {
     /// Works without a claim.
     pub(crate) async fn ownership(&self) -> Result<Ownership, Problem> {
         let files = self.unclaimed()?;
-        if let Some(marker) = self.read_in(files, TOWN).await? {
-            return Ok(Ownership::Marked(String::from_utf8_lossy(&marker).trim().to_owned()));
-        }
         let votes = self.list_in(files, VOTES).await?.into_iter().map(|name| format!("{VOTES}/{name}"));
-        Ok(Ownership::Unmarked(self.list_in(files, "").await?.into_iter().chain(votes).collect()))
+        let mut names: Vec<_> = self.list_in(files, "").await?.into_iter().chain(votes).collect();
+        names.retain(|name| name != TOWN);
+        // A store without photos and votes has nothing to lose, such as the default one after `kvarter dev --clean`.
+        Ok(match self.read_in(files, TOWN).await? {
+            Some(marker) if !names.is_empty() => Ownership::Marked(String::from_utf8_lossy(&marker).trim().to_owned()),
+            _ => Ownership::Unmarked(names),
+        })
     }
 
     /// Works without a claim.
@@ -179,5 +182,8 @@ pub(crate) mod tests {
         assert_eq!(store.ownership().await, Ok(Ownership::Unmarked(vec!["votes/1f.key".into()])));
         store.mark("ours").await.unwrap();
         assert_eq!(store.ownership().await, Ok(Ownership::Marked("ours".into())));
+        store.set_claimed(true);
+        store.delete("votes/1f.key").await.unwrap();
+        assert_eq!(store.ownership().await, Ok(Ownership::Unmarked(Vec::new())));
     }
 }
