@@ -12,6 +12,8 @@ attributes:
     minimum: -50
     maximum: 100
     interval_s: 600
+    # A gauge that fails to 0 must not clear the alarms. A well that runs dry passes lower levels first.
+    plausible: {step_to_zero_max: 0.3}
     description: Water level above the zero of the station.
   - number: 2
     name: measuredDistance

@@ -66,7 +66,7 @@ macro_rules! same_fields {
             alternative, without, without_in)
     };
     (Plausibility: $then:ident!($($arguments:tt)*)) => {
-        $then!($($arguments)* unchanged_max_s, may_rest_at, change_max, never)
+        $then!($($arguments)* unchanged_max_s, may_rest_at, change_max, never, step_to_zero_max)
     };
 }
 

@@ -559,8 +559,13 @@ fn uncertain_readings_have_the_bytes_that_they_always_had() {
 #[test]
 fn rules_for_uncertain_readings_and_inputs_have_the_bytes_that_they_always_had() {
     let mut device = kind();
-    device.attributes[1].plausible =
-        Plausibility { unchanged_max_s: 600, may_rest_at: vec![0.0], change_max: 5.5, never: vec![99.0] };
+    device.attributes[1].plausible = Plausibility {
+        unchanged_max_s: 600,
+        may_rest_at: vec![0.0],
+        change_max: 5.5,
+        never: vec![99.0],
+        ..Plausibility::default()
+    };
     check_kind(&device, "plausible-kind.hex");
     let service = "{name: s, class: service, description: d, source: s, attributes: [], inputs: [{kind: lamp,
         attribute: power, required: true, age_max_s: 60, releases: [lamp], follows_within_s: 90, without: Off.}]}";

@@ -20,6 +20,9 @@ pub struct Plausibility {
     /// Values that only a faulty sensor reports.
     #[serde(default)]
     pub never: Vec<f64>,
+    /// Largest step to exactly 0, which many sensors report when they fail. Zero: any.
+    #[serde(default)]
+    pub step_to_zero_max: f64,
 }
 
 /// The reading before the one that is checked.
@@ -42,8 +45,12 @@ impl Plausibility {
         if value == previous.value {
             return previous.is_uncertain || self.is_frozen(value, observed.since(previous.unchanged_since).as_secs());
         }
+        let step = (value - previous.value).abs();
+        if value == 0.0 && self.step_to_zero_max > 0.0 && step > self.step_to_zero_max {
+            return true;
+        }
         let minutes = (observed.since(previous.observed).as_secs_f64() / 60.0).max(1.0);
-        self.change_max > 0.0 && (value - previous.value).abs() > self.change_max * minutes
+        self.change_max > 0.0 && step > self.change_max * minutes
     }
 
     fn is_frozen(&self, value: f64, unchanged_s: u64) -> bool {

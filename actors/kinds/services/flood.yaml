@@ -82,6 +82,9 @@ reasons:
   no_station:
     en: Follows its own control, since it has no station with a level, a warning level and a danger level.
     da: Følger sin egen styring, da den ikke har en måler med vandstand, varslingsniveau og kritisk niveau.
+  failed_station:
+    en: Follows its own control, since the level at {station:name} is missing, old or implausible.
+    da: Følger sin egen styring, da vandstanden ved {station:name} mangler, er for gammel eller er usandsynlig.
 texts:
   no_warning:
     en: gets no warning, since {cause:text}
@@ -120,8 +123,8 @@ texts:
     en: lacks `alertLevel` or `dangerLevel`
     da: mangler `alertLevel` eller `dangerLevel`
   no_level:
-    en: has no `currentLevel`
-    da: ikke melder nogen vandstand
+    en: has no recent and plausible `currentLevel`
+    da: ikke melder en aktuel og sandsynlig vandstand
   implausible_level:
     en: reads an implausible `currentLevel` of {level} m
     da: viser en usandsynlig vandstand på {level} m

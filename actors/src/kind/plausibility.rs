@@ -10,9 +10,7 @@ const VALUES_MAX: usize = 16;
 impl Attribute {
     /// `None`: every reading within the range is good.
     pub fn plausibility(&self) -> Option<&Plausibility> {
-        let Plausibility { unchanged_max_s, may_rest_at, change_max, never } = &self.plausible;
-        let is_empty = *unchanged_max_s == 0 && *change_max == 0.0 && may_rest_at.is_empty() && never.is_empty();
-        (!is_empty).then_some(&self.plausible)
+        (self.plausible != Plausibility::default()).then_some(&self.plausible)
     }
 }
 
@@ -38,6 +36,8 @@ impl Kind {
 fn rule_fault(rule: &Plausibility) -> Option<&'static str> {
     if !(0.0..f64::MAX).contains(&rule.change_max) {
         Some("needs a change_max that is finite and at least 0")
+    } else if !(0.0..f64::MAX).contains(&rule.step_to_zero_max) {
+        Some("needs a step_to_zero_max that is finite and at least 0")
     } else if rule.may_rest_at.len() > VALUES_MAX || rule.never.len() > VALUES_MAX {
         Some("has at most 16 values in may_rest_at, and 16 in never")
     } else if !rule.may_rest_at.iter().chain(&rule.never).all(|value| value.is_finite()) {
@@ -61,6 +61,7 @@ mod tests {
             ("type: number, property: true, plausible: {never: [0]}", "that devices measure"),
             ("type: list, columns: [{name: b, type: number, plausible: {never: [0]}}]", "that devices measure"),
             ("type: number, plausible: {change_max: -1}", "finite and at least 0"),
+            ("type: number, plausible: {step_to_zero_max: -1}", "finite and at least 0"),
             ("type: number, plausible: {may_rest_at: [0]}", "only together with unchanged_max_s"),
         ] {
             let yaml =

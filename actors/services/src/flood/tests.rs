@@ -148,6 +148,20 @@ fn a_level_that_reads_zero_stops_no_pump_and_a_dry_well_is_no_fault() {
 }
 
 #[test]
+fn a_gauge_that_fails_to_zero_in_a_flood_gives_no_all_clear() {
+    let mut brook = brook();
+    assert_eq!(speed_after(&mut brook, 2.5, 100.0), Some(100.0));
+    for _ in 0..2 {
+        assert_eq!(speed_after(&mut brook, 0.0, 0.0), None);
+        assert_eq!(brook.reported("brook", flood_level::MINUTES_LEFT), Some(0.0));
+    }
+    assert_eq!(
+        brook.reason("pump"),
+        "Follows its own control, since the level at brook is missing, old or implausible."
+    );
+}
+
+#[test]
 fn a_pump_that_rounds_its_speed_follows_its_order_and_one_that_stands_still_does_not() {
     for (speed, order) in [(99.6, Some(100.0)), (0.0, None)] {
         let mut brook = brook();
