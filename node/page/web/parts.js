@@ -247,6 +247,11 @@ export function withCode(text) {
   return text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? html`<code>${part}</code>` : part));
 }
 
+/** Whether a reported value shows a fault of its sensor. @param {{quality?: string} | undefined} reported */
+export function isDoubted(reported) {
+  return reported?.quality === "QUALITY_UNCERTAIN" || reported?.quality === "QUALITY_OUT_OF_RANGE";
+}
+
 /** Marks a reported value that services do not use. @param {{quality?: string}} props */
 export function Quality({ quality }) {
   if (quality === "QUALITY_OUT_OF_RANGE") return html` <${Badge} state="warning">${t().outOfRange}<//>`;

@@ -72,11 +72,17 @@ export function shown(value, attribute) {
   // Older kinds of operators do not mark their times.
   if (attribute?.unit === "SEC" && plain > 1e9) return moment(plain * 1000);
   if (attribute?.unit === "SEC" && Math.abs(plain) >= 60) return (plain < 0 ? "-" : "") + exactDuration(Math.abs(plain) * 1000);
+  if (isCapped(plain, attribute)) return `> ${duration(Math.floor(plain / 60) * 3_600_000)}`;
   const symbol = unitOf(attribute);
   // Such integers are mostly ids.
   if (attribute?.type === "VALUE_TYPE_INTEGER" && !attribute.unit) return String(plain);
   // Degrees may be a latitude or a longitude.
   return number(plain, attribute?.unit === "DD" ? 5 : 2) + (symbol ? ` ${symbol}` : "");
+}
+
+/** Whether a predicted time is at its maximum, which stands for later or never. @param {number} amount @param {Attribute} [attribute] */
+export function isCapped(amount, attribute) {
+  return Boolean(attribute?.derived) && attribute?.unit === "MIN" && amount === attribute.maximum;
 }
 
 /** Whether it is a reading from 0 to 1, which people know as a percentage. @param {Attribute} attribute */

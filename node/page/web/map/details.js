@@ -1,7 +1,7 @@
 // The twins whose values the map needs beyond their place, state and level. Only a bounded number of them is read.
 import { NORMAL, city, twinCounts } from "../city.js";
 import { tableOf } from "../list.js";
-import { attributeOf, getTwins, usePolled } from "../parts.js";
+import { attributeOf, getTwins, isDoubted, usePolled } from "../parts.js";
 import { namesOf } from "../town.js";
 import { useMemo, useRef } from "../vendor/preact.js";
 import { full, plainValue, short } from "../words.js";
@@ -14,8 +14,7 @@ const RECENT = { stalenessMaxMs: 2000 };
 /** @param {Twin | undefined} twin @param {string} name */
 function rawValue(twin, name) {
   const reported = twin?.reported?.find((one) => one.attribute === name);
-  const isDoubted = reported?.quality === "QUALITY_UNCERTAIN" || reported?.quality === "QUALITY_OUT_OF_RANGE";
-  if (isDoubted) return undefined;
+  if (isDoubted(reported)) return undefined;
   return twin?.device.properties?.[name] ?? reported?.value ?? twin?.desired?.find((one) => one.attribute === name)?.value;
 }
 

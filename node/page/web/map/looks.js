@@ -80,8 +80,8 @@ const LOOKS = {
   waste_container: {
     max: 1000,
     isInSparseOverview: true,
-    silent: ["silentBin"],
-    symbol: ({ level }) => (level > 100 ? ["bin", 0, "edge"] : ["bin", inSteps(level), level >= FULL_PERCENT ? "alarm" : "quiet"]),
+    silent: ["unknownBin"],
+    symbol: ({ level }) => (level > 100 ? ["unknownBin"] : ["bin", inSteps(level), level >= FULL_PERCENT ? "alarm" : "quiet"]),
     legend: () => [[["bin", 50, "quiet"], t().map.legend.bins]],
   },
   traffic_signal: {

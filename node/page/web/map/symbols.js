@@ -154,15 +154,8 @@ const DRAWINGS = {
     },
   }),
 
-  /** A bin without contact. @returns {Drawing} */
-  silentBin: () => ({
-    width: 14,
-    height: 18,
-    draw(context) {
-      context.setLineDash([3, 2]);
-      box(context, 12, 16, 3, palette().land, palette().ink);
-    },
-  }),
+  /** A bin whose level is unknown. @returns {Drawing} */
+  unknownBin: () => ({ width: 18, draw: (context) => icon(context, "trash-2", 18, palette().quiet) }),
 
   /** @param {number} phase that has green; 0: none @returns {Drawing} */
   signal: (phase) => ({

@@ -1,12 +1,12 @@
 // What a twin does now: its main values, why, who controls it, and the buttons that take it over and give it back.
 import { isCharted } from "../../chart.js";
-import { Act, Badge, Quality, isService, patch } from "../../parts.js";
+import { Act, Badge, Quality, isDoubted, isService, patch } from "../../parts.js";
 import { Figure } from "../../parts/figures.js";
 import { Icon } from "../../parts/icon.js";
 import { Reason } from "../../reason.js";
 import { OWN_FROM } from "../../services.js";
 import { html, useState } from "../../vendor/preact.js";
-import { duration, isShare, plainValue, quantity, reasonOf, shown as written, t, titleOf } from "../../words.js";
+import { duration, isCapped, isShare, plainValue, quantity, reasonOf, shown as written, t, titleOf } from "../../words.js";
 import { SetForm, heldText } from "./set.js";
 import { OPERATOR, ageOf, allowedPriorities, isControl, valuesOf } from "./twin.js";
 
@@ -18,7 +18,9 @@ const FIGURES_MAX = 3;
 function mainAttributes({ twin, kind }) {
   const readings = (kind.attributes ?? []).filter((one) => isCharted(one) && !one.property && one.summary !== "direction" && valuesOf(twin, one).reported);
   const own = isService(kind.name) ? readings.filter((one) => (one.number ?? 0) >= OWN_FROM && !one.writable) : readings;
-  return own.slice(0, FIGURES_MAX);
+  // A service no longer updates what it derives from a failed sensor.
+  const hasFailed = own.some((one) => !one.derived && isDoubted(valuesOf(twin, one).reported));
+  return own.filter((one) => !(one.derived && hasFailed)).slice(0, FIGURES_MAX);
 }
 
 /** @param {Props} props */
@@ -27,7 +29,7 @@ function MainValue({ shown, attribute }) {
   const age = ageOf(shown, attribute);
   const amount = plainValue(reported?.value);
   const isPercent = isShare(attribute);
-  const isQuantity = typeof amount === "number" && (isPercent || (attribute.unit && attribute.unit !== "SEC"));
+  const isQuantity = typeof amount === "number" && (isPercent || (attribute.unit && attribute.unit !== "SEC")) && !isCapped(amount, attribute);
   const figure = isQuantity ? quantity(isPercent ? amount * 100 : amount, isPercent ? "P1" : attribute.unit) : { value: written(reported?.value, attribute) };
   const note = html`${titleOf(attribute)}<${Quality} quality=${reported?.quality} />
     ${age.isOld && html` <${Badge} state="noContact">${t().ago(duration(age.ms))}<//>`}`;
