@@ -7,8 +7,6 @@
 {{- $store = list (printf "--portal-store=%s" (include "kvarter.portalStore" .)) }}
 {{- if not $portal.photos }}
 {{- $_ := set $pod "claim" (printf "%s-portal" $name) }}
-{{- /* Only one machine at a time can mount the volume. */}}
-{{- $_ := set $pod "beside" (dict "app.kubernetes.io/name" "kvarter-portal" "app.kubernetes.io/instance" .Release.Name) }}
 {{- end }}
 {{- end }}
 {{- if .Values.backup.to }}
