@@ -4,8 +4,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
-use kvarter_api::Client;
-use kvarter_api::v1::RoleBinding;
+use kvarter_api::v1::{ErrorReason, RoleBinding};
+use kvarter_api::{Client, Profile};
 use kvarter_local::start_logged;
 use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
@@ -53,8 +53,11 @@ pub(super) fn start(
     async { timeout(START_TIMEOUT, start).await.context("it takes too long")? }
 }
 
-/// Grants the role, and writes `profile` on the first start.
+/// Grants the role, and writes `profile` unless it has a token that the cluster accepts.
 async fn admit(mut program: Command, client: Client, admin_profile: PathBuf, profile: PathBuf) -> anyhow::Result<()> {
+    if profile.exists() && is_refused(&profile).await? {
+        std::fs::remove_file(&profile)?;
+    }
     if !profile.exists() {
         // A restored cluster knows the client, but its token is gone.
         let is_known = client.credentials("").await?.credentials.iter().any(|known| known.subject == SUBJECT);
@@ -66,4 +69,10 @@ async fn admit(mut program: Command, client: Client, admin_profile: PathBuf, pro
     let binding = RoleBinding { subject: SUBJECT.to_owned(), role: "portal".to_owned(), ..RoleBinding::default() };
     client.grant_role(binding).await?;
     Ok(())
+}
+
+/// Its token may be that of a cluster whose data was deleted.
+async fn is_refused(profile: &Path) -> anyhow::Result<bool> {
+    let answer = Profile::load(profile)?.connect().await?.kinds().await;
+    Ok(answer.is_err_and(|error| error.reason() == Some(ErrorReason::Unauthenticated)))
 }
