@@ -73,13 +73,12 @@ struct Reopened {
 impl Reopened {
     async fn start(release: &Path, options: &[&str]) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let profile = dir.path().join(Profile::DEFAULT_FILE);
-        let data = profile.parent().unwrap();
-        std::fs::create_dir_all(data).unwrap();
-        let mut unpack = Command::new("tar");
-        unpack.arg("-xzf").arg(release.join("data.tar.gz")).arg("-C").arg(data);
-        assert!(unpack.status().await.unwrap().success());
+        unpack(&release.join("data.tar.gz"), dir.path().join(Profile::DEFAULT_FILE).parent().unwrap()).await;
+        Self::start_in(dir, options).await
+    }
 
+    async fn start_in(dir: TempDir, options: &[&str]) -> Self {
+        let profile = dir.path().join(Profile::DEFAULT_FILE);
         let opened = timestamp(Ports::system().clock.now().0);
         let mut dev = kvarter();
         dev.args(["dev", "--nodes", "1"]).args(options).current_dir(dir.path());
@@ -116,6 +115,11 @@ impl Reopened {
         assert!(output.status.success(), "{}", output.status);
         objects(&output.stdout)
     }
+}
+
+async fn unpack(archive: &Path, to: &Path) {
+    std::fs::create_dir_all(to).unwrap();
+    assert!(Command::new("tar").arg("-xzf").arg(archive).arg("-C").arg(to).status().await.unwrap().success());
 }
 
 fn objects(output: &[u8]) -> Vec<Value> {

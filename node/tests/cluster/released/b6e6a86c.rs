@@ -3,9 +3,9 @@
 
 use serde_json::json;
 
-use super::{Reopened, releases};
+use super::{Reopened, releases, unpack};
 use crate::dev::eventually;
-use crate::fleet::use_ring;
+use crate::fleet::{kvarter, use_ring};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn released_roles_properties_and_imports_are_kept_and_a_held_pump_can_be_handed_back() {
@@ -26,5 +26,22 @@ async fn released_roles_properties_and_imports_are_kept_and_a_held_pump_can_be_h
     assert_eq!(city.run("twin get w/pump").await[0]["desired"]["speed"], 80.0);
     city.run("twin release w/pump speed").await;
     assert_eq!(city.run("twin get w/pump").await[0]["releases"][0]["value"], 80.0);
+    city.stop().await;
+}
+
+/// `backup.tar.gz` has two backups that the release took of its data, with a lamp set to 57 between them.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_released_backup_restores_whole() {
+    use_ring();
+    let dir = tempfile::tempdir().unwrap();
+    unpack(&releases().join("b6e6a86c/backup.tar.gz"), &dir.path().join("saved")).await;
+    let restore = kvarter().args("restore saved --data .kvarter/dev --nodes 1".split(' ')).current_dir(&dir).output();
+    let restored = restore.await.unwrap();
+    assert!(restored.status.success(), "{restored:?}");
+    let city = Reopened::start_in(dir, &["--idle"]).await;
+    assert_eq!(city.run("twin list --kind luminaire").await.len(), 480);
+    assert_eq!(city.run("twin get village-0/luminaire-1").await[0]["desired"]["dimmingLevel"], 93.0);
+    assert_eq!(city.run("twin get village-0/luminaire-2").await[0]["desired"]["dimmingLevel"], 57.0);
+    assert!(city.run("role list").await.iter().any(|binding| binding["subject"] == "client:lamp-vendor"));
     city.stop().await;
 }
