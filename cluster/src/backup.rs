@@ -24,7 +24,7 @@ use crate::ports::storage::{off_threads, read_to_end};
 use crate::raft::{self, LeaderId, LogId, Membership, SnapshotMeta, StoredMembership, Vote};
 use crate::replica::Replica;
 use crate::wire::snapshot_part::Part;
-use crate::{DamagedBytes, LogIndex, NodeId, PageId, ShardHandle, ShardId, Storage, wire};
+use crate::{DamagedBytes, LogIndex, NodeId, PageId, ShardHandle, ShardId, StateMachine, Storage, wire};
 
 /// A restored shard skips this many log indexes. A reader that was further ahead before then finds a gap, and cannot
 /// mistake a new entry for one that it has already read.
@@ -113,6 +113,23 @@ pub fn backup_end(backup: &Bytes, shard: ShardId) -> Result<LogIndex, DamagedByt
     let Contents { header, entries, .. } = Contents::decode(backup.clone(), shard)?;
     let last = entries.last().map(|entry| entry.log_id.index());
     Ok(LogIndex(last.or(header.last.map(|last| last.index)).unwrap_or_default()))
+}
+
+/// The state after all entries of a shard's backup.
+pub fn backup_state<S: StateMachine>(backup: &Bytes, shard: ShardId) -> Result<S, DamagedBytes> {
+    let Contents { pages, entries, .. } = Contents::decode(backup.clone(), shard)?;
+    let mut state = S::restore(&mut pages.into_iter())?;
+    for (index, payload) in payloads(entries) {
+        state.apply(index, &S::decode(&payload)?);
+    }
+    Ok(state)
+}
+
+fn payloads(entries: Vec<raft::Entry>) -> impl Iterator<Item = (LogIndex, Bytes)> {
+    entries.into_iter().filter_map(|entry| match entry.payload {
+        EntryPayload::Normal(payload) => Some((LogIndex(entry.log_id.index()), payload.0)),
+        EntryPayload::Blank | EntryPayload::Membership(_) => None,
+    })
 }
 
 /// The backup of the meta group, whose documents can be changed before a cluster starts from it.
@@ -222,11 +239,7 @@ pub(crate) async fn restore(
     let read = move || {
         let Contents { header, pages, entries } = Contents::read(of_type.storage(), &directory, shard)?;
         let last = entries.last().map(|entry| entry.log_id).or(header.last.map(raft::log_id_from_wire));
-        let payloads = entries.into_iter().filter_map(|entry| match entry.payload {
-            EntryPayload::Normal(payload) => Some((LogIndex(entry.log_id.index()), payload.0)),
-            EntryPayload::Blank | EntryPayload::Membership(_) => None,
-        });
-        let state = of_type.restore(&mut pages.into_iter(), &mut { payloads });
+        let state = of_type.restore(&mut pages.into_iter(), &mut payloads(entries));
         Ok::<_, io::Error>((last, state.map_err(io::Error::other)?))
     };
     let (last, state) = off_threads(replica.storage(), read).await??;

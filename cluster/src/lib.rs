@@ -28,7 +28,7 @@ mod wire {
     tonic::include_proto!("kvarter.cluster.v1");
 }
 
-pub use backup::{Backup, LEFT_OUT, MetaBackup, backup_end, backup_file, cut_backup};
+pub use backup::{Backup, LEFT_OUT, MetaBackup, backup_end, backup_file, backup_state, cut_backup};
 pub use checkpoint::CheckpointError;
 pub use cluster::{CallError, Cluster, ClusterConfig, DiskState, InitialNode, StartError, Who};
 pub use feed::{FeedEntry, FeedError, FeedReader};

@@ -15,7 +15,7 @@ mod search;
 mod shelf;
 mod summary;
 
-pub use backup::file_until;
+pub use backup::Cut;
 pub use draft::Draft;
 pub use file::is_sound;
 pub use ranges::{name as file_name, range};

@@ -4,14 +4,15 @@
 //! A backup is a `manifest` that names pieces of each shard's `state`, and lists of `files`: history, the audit log, the
 //! portal's store and settings, from their `sources`. It reuses what earlier backups have stored in the `vault`, and
 //! `retention` removes what none needs. `contents` says what it has and lacks. A restore makes its `choice` among
-//! backups, takes over what `later` ones have revoked, and fills a node's directory for `staging`. `town` and `latest`
-//! are what the cluster knows of all this.
+//! backups, takes over what `later` ones have revoked, also `links`, and fills a node's directory for `staging`.
+//! `town` and `latest` are what the cluster knows of all this.
 
 mod choice;
 mod contents;
 mod files;
 mod later;
 pub(crate) mod latest;
+pub(crate) mod links;
 mod manifest;
 mod recovery;
 mod retention;

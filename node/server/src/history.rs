@@ -11,7 +11,7 @@ mod query;
 mod recorder;
 mod repair;
 mod replica;
-mod rows;
+pub(crate) mod rows;
 mod uploads;
 
 use std::collections::BTreeMap;

@@ -1,8 +1,10 @@
 //! A town that continues in another cluster from its backup.
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use futures::FutureExt as _;
 use kvarter_api::{Delivery, DeviceName, Gateway};
+use kvarter_cluster::Ports;
+use kvarter_server::timestamp;
 use serde_json::Value as Json;
 use tokio::time::timeout;
 
@@ -29,6 +31,7 @@ async fn a_restored_town_has_its_state_history_and_audit_log_and_steers_once_it_
     sensors.report().await;
     run(&fleet, "twin register quay/pump --kind pump").await;
     run(&fleet, "twin set quay/pump speed=30").await;
+    let link = run(&fleet, "link create --crew roads --portal https://town.example").await;
     run(&fleet, &format!("backup {to}")).await;
     sensors.report().await;
     let second: Json = serde_json::from_str(&run(&fleet, &format!("backup {to} --json")).await).unwrap();
@@ -39,12 +42,23 @@ async fn a_restored_town_has_its_state_history_and_audit_log_and_steers_once_it_
     let before = fleet.client().cluster_status().await.unwrap();
     let readings = history(&fleet, &sensors).await;
     assert_eq!(readings.0.as_array().map(Vec::len), Some(2));
-    drop(fleet);
+    let chosen = timestamp(Ports::system().clock.now().0);
+    let observed = SystemTime::try_from(chosen).unwrap() - Duration::from_mins(10);
+    // It was observed before the chosen time, and arrives after it.
+    let late = vec![("value".to_owned(), 99.0.into())];
+    let (gateway, _deliveries) = Gateway::open(fleet.client()).await.unwrap();
+    gateway.add_one(&sensors.devices()[0]).await.unwrap();
+    gateway.report(&sensors.devices()[0], observed, late).await.unwrap();
+    fleet.eventually("it has arrived", async || (history(&fleet, &sensors).await != readings).then_some(())).await;
+    run(&fleet, &format!("link revoke {}", link.trim())).await;
+    run(&fleet, &format!("backup {to}")).await;
+    drop((gateway, fleet));
     assert!(kvarter().args(["check-backup", to, "--complete"]).output().await.unwrap().status.success());
 
     let fleet = Fleet::start_with(|settings| {
         let cluster = settings["cluster"].as_table_mut().unwrap();
         cluster.insert("restore_from".to_owned(), to.into());
+        cluster.insert("restore_at".to_owned(), chosen.to_string().into());
         cluster.insert("restore_holds_orders".to_owned(), true.into());
     })
     .await;
@@ -56,6 +70,8 @@ async fn a_restored_town_has_its_state_history_and_audit_log_and_steers_once_it_
     assert!(after.town == before.town && after.cluster != before.cluster && after.unconfirmed_restore().is_some());
     fleet.eventually("history is back", async || (history(&fleet, &sensors).await == readings).then_some(())).await;
     assert!(run(&fleet, "audit --twin quay/pump").await.contains("speed=30"));
+    let is_revoked = async || run(&fleet, "twin list --kind link --json").await.contains("revoked").then_some(());
+    fleet.eventually("the link is revoked again", is_revoked).await;
     let alarm = async || run(&fleet, "alarm list").await.contains("steers no device").then_some(());
     fleet.eventually("an alarm says that it waits", alarm).await;
     assert!(deliveries.next().now_or_never().is_none(), "a device is steered before the confirmation");

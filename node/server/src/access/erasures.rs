@@ -17,7 +17,7 @@ use crate::api::{ask, route};
 
 /// Name among the meta group's documents.
 pub(crate) const DOCUMENT: &str = "access/erasures";
-/// Three times as long as backups reach back by default. A digest confirms a guessed address, so it is not kept for ever.
+/// Three times as long as backups reach back by default. A digest confirms a guessed address, so it expires.
 const KEPT_US: i64 = 90 * 24 * 3_600 * 1_000_000;
 /// Every erasure writes the whole list. Each sort has its own limit, so that visitors of the portal cannot displace digests.
 const DIGESTS_MAX: usize = 1_000;

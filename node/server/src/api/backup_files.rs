@@ -21,8 +21,14 @@ pub(super) async fn of_audit(audit: &Audit) -> ListBackupFilesResponse {
 pub(super) fn of_shard(city: &City, history: &History, shard: ShardId) -> Result<ListBackupFilesResponse, Status> {
     let (view, files) = city.view(shard).zip(history.files(shard)).ok_or_else(|| status::no_replica(shard))?;
     let catalog = city.catalog().borrow().clone();
-    let portal_files = portal_files(&view.state, &catalog);
-    Ok(ListBackupFilesResponse { files: listed(files), portal_files, devices: view.state.counters().devices })
+    let links = view.state.of_kind("link", DeviceNumber(0));
+    let revoked = links.filter(|link| text(*link, "status", &catalog) == "revoked");
+    Ok(ListBackupFilesResponse {
+        files: listed(files),
+        portal_files: portal_files(&view.state, &catalog),
+        devices: view.state.counters().devices,
+        revoked_links: revoked.map(|link| link.name().to_owned()).collect(),
+    })
 }
 
 /// The name and the content.

@@ -1,5 +1,5 @@
 //! Ties links for drivers and crews to their authors: writes the author into a registration, and revokes a link when
-//! its author could no longer make it. Links of earlier releases have no author, and are left alone.
+//! its author could no longer make it, or a restore has undone its revocation. Links of earlier releases have no author.
 //!
 //! Deliberately not here: what an author needs (`kvarter-access`), and that nobody changes a link (the shard).
 
@@ -19,6 +19,7 @@ use super::call_context::DEADLINE_DEFAULT;
 use super::caller::Caller;
 use super::{ask, status};
 use crate::access::Access;
+use crate::backup;
 
 const KIND: &str = "link";
 const AUTHOR: &str = "author";
@@ -76,17 +77,23 @@ impl Revoker {
         }
     }
 
-    /// Returns the links whose authors lack something. It revokes only those that the previous poll returned, since this
+    /// Returns the links that must end. It revokes only those that the previous poll returned, since this
     /// node may learn of a new role later than of the link.
     async fn poll(&self, suspects: &BTreeSet<String>) -> Result<BTreeSet<String>, Status> {
         let mut found = BTreeSet::new();
         let kind = self.city.catalog().borrow().kind(KIND).cloned();
         let Some((shard, kind)) = self.led_shard().zip(kind) else { return Ok(found) };
+        let meta = self.city.cluster().meta();
+        let revoked = backup::links::revoked(&meta.documents);
         for link in self.active(shard).await? {
-            let Some(lack) = self.lack_of_author(&kind, &link) else { continue };
+            let cause = match self.lack_of_author(&kind, &link) {
+                Some(lack) => lack.to_string(),
+                None if revoked.contains(&*link.name) => "it was revoked before the restore".to_owned(),
+                None => continue,
+            };
             if suspects.contains(&link.name) {
                 ask::ask(&self.city, shard, revocation(&link.name), context()).await?;
-                tracing::info!(link = link.name, cause = %lack, "revoked a link");
+                tracing::info!(link = link.name, cause, "revoked a link");
             }
             found.insert(link.name);
         }

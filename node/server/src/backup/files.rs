@@ -90,7 +90,7 @@ impl Progress {
         Self { show, shown: Mutex::new(Instant::now()) }
     }
 
-    fn show(&self, line: impl Display) {
+    pub(super) fn show(&self, line: impl Display) {
         let mut shown = self.shown.lock();
         if shown.elapsed() >= PROGRESS_INTERVAL {
             *shown = Instant::now();

@@ -18,7 +18,7 @@ const LISTED_MAX: usize = 16;
 /// An erasure is listed before the shards have done it. This is more than that takes, with the error of the clocks.
 const ERASURE_MAX_US: i64 = 10 * 60 * 1_000_000;
 
-pub(super) type Documents = BTreeMap<String, Bytes>;
+pub(crate) type Documents = BTreeMap<String, Bytes>;
 
 /// The meta group's documents in another backup of the same town.
 pub(super) struct OtherBackup {

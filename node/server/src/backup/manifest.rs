@@ -31,10 +31,13 @@ pub(super) struct Manifest {
     /// Nobody had confirmed the last of them.
     #[serde(default)]
     pub(super) is_unconfirmed: bool,
-    /// And so the cluster did not run the town yet.
+    /// The cluster waited for that confirmation, and did not run the town yet.
     #[serde(default)]
     pub(super) holds_orders: bool,
     pub(super) devices: Option<u64>,
+    /// They stay revoked in a restore to any time.
+    #[serde(default)]
+    pub(super) revoked_links: Vec<String>,
     /// The names of the objects with the lists of files.
     #[serde(default)]
     pub(super) lists: BTreeMap<Part, String>,
@@ -109,7 +112,7 @@ impl Manifest {
 
 #[cfg(test)]
 impl Manifest {
-    /// Of the town `t`, with one shard whose state it has copied in full.
+    /// A backup of the town `t`, with one shard whose state it has copied in full.
     pub(super) fn sample(cluster: &str, began_us: i64) -> Self {
         let shards = [(1, vec![Piece { began_us, ..Piece::default() }])].into();
         Self { cluster: cluster.to_owned(), town: Some("t".to_owned()), began_us, shards, ..Self::default() }

@@ -9,10 +9,11 @@ use std::path::{Component, Path};
 
 use anyhow::{Context as _, bail, ensure};
 use futures::TryStreamExt as _;
+use kvarter_actors::Catalog;
 use kvarter_api::v1::Restore;
 use kvarter_cluster::{LEFT_OUT, MetaBackup, ShardId, backup_file};
 use kvarter_conventions::portal_store::{self, TOWN, VOTE_SEALED_KEY, VOTES};
-use kvarter_history::{file_name, file_until, range};
+use kvarter_history::{file_name, range};
 use serde::Serialize;
 
 use super::choice::{self, Choice};
@@ -24,7 +25,7 @@ use super::sources::town_of;
 use super::staging::{self, AUDIT, HISTORY, Staging};
 use super::state::{self, State};
 use super::town::Town;
-use super::{Vault, time};
+use super::{Vault, links, time};
 use crate::api::timestamp;
 use crate::{access, history};
 
@@ -49,6 +50,7 @@ pub struct Recovery {
     town: Town,
     /// The backup of the meta group, as the new cluster gets it.
     meta: Vec<u8>,
+    catalog: Catalog,
     notes: Vec<String>,
     /// Every client with a certificate will be an admin.
     pub is_open_to_certificates: bool,
@@ -88,6 +90,9 @@ impl Recovery {
             read_lists(Objects { vault: &vault, town: choice.main().town(), progress: &progress }, &choice).await?;
         let mut meta = read_meta(&vault, choice.main()).await?;
         let mut notes = later::carry_over(&mut meta.documents, wanted.until_us, earlier.as_ref(), &later)?;
+        if links::store_revoked(&manifests, choice.main().town(), &mut meta.documents) && wanted.until_us.is_some() {
+            notes.push("links of drivers and crews that were revoked later stay revoked".to_owned());
+        }
         notes.extend(damage.last().map(|error| {
             format!("warning: damaged backups ({}) are left out, with their revocations: {error:#}", damage.len())
         }));
@@ -100,8 +105,21 @@ impl Recovery {
         town.origin = short_digest(format!("{town:?} {:?} {:?}", used.collect::<Vec<_>>(), wanted.until_us));
         town.store_in(&mut meta.documents);
         let is_open_to_certificates = access::stored_policy(&meta.documents)?.is_open_to_certificates();
+        let catalog = Catalog::from_documents(meta.documents.iter().map(|(key, bytes)| (&**key, &**bytes)))?;
         let meta = meta.encode();
-        Ok(Self { vault, progress, wanted, manifests, choice, lists, town, meta, notes, is_open_to_certificates })
+        Ok(Self {
+            vault,
+            progress,
+            wanted,
+            manifests,
+            choice,
+            lists,
+            town,
+            meta,
+            catalog,
+            notes,
+            is_open_to_certificates,
+        })
     }
 
     /// Damaged files count only once they were read.
@@ -128,9 +146,6 @@ impl Recovery {
         }
         for later in self.choice.later.iter().filter(|later| later.holds_orders) {
             notes.push(format!("The backup of {} is of a restore that nobody confirmed.", time(later.began_us)));
-        }
-        if self.wanted.until_us.is_some() {
-            notes.push("Links of drivers and crews that somebody revoked after that time work again.".to_owned());
         }
         notes.extend(self.notes.iter().cloned());
         notes
@@ -211,13 +226,14 @@ impl Recovery {
         files.retain(|file| is_of_shard(file, shard) && entries(file).0 <= state.end.0);
         // After a failure the list is an older one, and what follows it is a gap.
         let last = files.pop_if(|last| is_whole || entries(last).1 >= state.end.0);
+        let cut = cut_us.map(|cut_us| state.cut_of_history(cut_us, &self.catalog)).transpose()?;
         let path = |file: &File| format!("{HISTORY}/{}", file.path);
         files.retain(|file| !staging.has(&path(file)));
         self.each_file(Part::History, files, |file, content| staging.write(&path(file), &content)).await?;
         self.each_file(Part::History, Vec::from_iter(last), |file, content| {
             let (first, last) = entries(file);
-            let content = match cut_us {
-                Some(cut_us) if last > state.end.0 => file_until(content.into(), cut_us, &state.later_imports)?,
+            let content = match &cut {
+                Some(cut) if last > state.end.0 => cut.apply(content.into())?,
                 _ => content,
             };
             staging.write(&format!("{HISTORY}/{folder}/{}", file_name((first, state.end.0 + LEFT_OUT))), &content)

@@ -3,21 +3,27 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
-use kvarter_api::v1::{ListBackupFilesResponse, ReadBackupFileRequest};
+use futures::future::join_all;
+use kvarter_api::v1::{ErrorReason, ListBackupFilesResponse, ReadBackupFileRequest};
 use kvarter_api::{ApiError, Client};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::portal_store::{TOWN, VOTE_KEY, VOTES};
 use kvarter_history::range;
+use tokio::time::{Instant, sleep};
 
 use super::Vault;
-use super::files::{File, Objects, Part, short_digest};
+use super::files::{File, Objects, Part, Progress, short_digest};
 use super::state::is_gone;
 use crate::history;
 
 /// Settings are small. A larger file shows that a wrong directory was named.
 const SETTINGS_FILE_BYTES_MAX: u64 = 256 << 20;
+/// A node reads the footer of each file of history when it starts.
+const OPENING_MAX: Duration = Duration::from_mins(5);
+const OPENING_PAUSE: Duration = Duration::from_millis(500);
 
 pub(super) struct Copier<'a> {
     pub(super) objects: Objects<'a>,
@@ -35,15 +41,21 @@ pub(super) struct Listing {
 }
 
 impl Listing {
-    pub(super) async fn of(shard: u32, mut replicas: Vec<Client>) -> anyhow::Result<Self> {
-        let mut answers = Vec::new();
-        let mut failure = None;
-        for (index, replica) in replicas.iter().enumerate() {
-            match replica.backup_files(Some(shard)).await {
-                Ok(listed) => answers.push((index, listed)),
-                Err(error) => failure = Some(error),
+    /// Waits while all replicas are still opening their files, as they are after a start.
+    pub(super) async fn of(shard: u32, mut replicas: Vec<Client>, progress: &Progress) -> anyhow::Result<Self> {
+        let deadline = Instant::now() + OPENING_MAX;
+        let (answers, failure) = loop {
+            let answers = join_all(replicas.iter().map(|replica| replica.backup_files(Some(shard)))).await;
+            let failure = answers.iter().find_map(|answer| Some(answer.as_ref().err()?.to_string()));
+            let mut reasons = answers.iter().filter_map(|answer| answer.as_ref().err()?.reason());
+            let is_opening = answers.iter().all(Result::is_err) && reasons.any(|it| it == ErrorReason::NoReplica);
+            if !is_opening || Instant::now() > deadline {
+                break (answers, failure);
             }
-        }
+            progress.show(format_args!("history: waiting for the nodes to open the files of {}", ShardId(shard)));
+            sleep(OPENING_PAUSE).await;
+        };
+        let answers = answers.into_iter().enumerate().filter_map(|(index, answer)| Some((index, answer.ok()?)));
         let entries = |listed: &ListBackupFilesResponse| -> u64 {
             listed
                 .files
@@ -53,12 +65,9 @@ impl Listing {
                 .sum()
         };
         // Of equals, the leader counts, whose records are the newest.
-        let Some((index, listed)) = answers.into_iter().rev().max_by_key(|(_, listed)| entries(listed)) else {
-            let cause = failure.map(|error| error.to_string()).unwrap_or_default();
-            bail!(
-                "no node lists the files of {}, as while nodes start, or run an earlier release: {cause}",
-                ShardId(shard)
-            );
+        let Some((index, listed)) = answers.rev().max_by_key(|(_, listed)| entries(listed)) else {
+            let cause = failure.unwrap_or_default();
+            bail!("no node lists the files of {}, which earlier releases cannot: {cause}", ShardId(shard));
         };
         replicas.swap(0, index);
         Ok(Self { shard, replicas, listed })

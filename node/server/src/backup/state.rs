@@ -5,14 +5,17 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context as _, anyhow};
 use bytes::Bytes;
-use kvarter_actors::ShardState;
+use kvarter_actors::message::Facts;
 use kvarter_actors::message::fact::Fact;
+use kvarter_actors::{Catalog, ShardState};
 use kvarter_api::v1::{ClusterStatus, ErrorReason, ShardStatus};
 use kvarter_api::{ApiError, Client};
-use kvarter_cluster::{LogIndex, ShardId, StateMachine as _, backup_end, cut_backup};
+use kvarter_cluster::{LogIndex, ShardId, StateMachine as _, backup_end, backup_state, cut_backup};
+use kvarter_history::{Cut, Draft};
 
 use super::Vault;
 use super::manifest::Piece;
+use crate::history::rows;
 
 /// A state is reused for a day, so that later backups do not have what was erased since.
 const REUSED_MAX_US: i64 = 24 * 3_600 * 1_000_000;
@@ -23,8 +26,9 @@ const BEHIND_BYTES: u64 = 64 << 20;
 pub(super) struct State {
     pub(super) bytes: Bytes,
     pub(super) end: LogIndex,
-    /// The imports of readings that began in the entries that were cut off.
-    pub(super) later_imports: BTreeSet<String>,
+    shard: ShardId,
+    /// With the entries that were cut off.
+    whole: Bytes,
 }
 
 pub(super) fn folder(shard: u32) -> String {
@@ -106,30 +110,43 @@ pub(super) async fn read(vault: &Vault, shard: u32, pieces: &[Piece], until_us: 
     for piece in pieces {
         bytes.extend_from_slice(&vault.get(&piece.name).await?);
     }
-    cut(Bytes::from(bytes), ShardId(shard), until_us).with_context(|| format!("the backup of {}", ShardId(shard)))
+    State::cut(bytes.into(), ShardId(shard), until_us).with_context(|| format!("the backup of {}", ShardId(shard)))
 }
 
-fn cut(mut bytes: Bytes, shard: ShardId, until_us: Option<i64>) -> anyhow::Result<State> {
-    let mut damage = None;
-    let mut kept_entries = 0;
-    let mut is_later = false;
-    let (mut earlier_imports, mut later_imports) = (BTreeSet::new(), BTreeSet::new());
-    cut_backup(&bytes, |payload| {
-        let Ok(facts) = ShardState::decode(payload).map_err(|error| damage = Some(error)) else { return false };
-        is_later |= until_us.is_some_and(|until_us| facts.time_us > until_us);
-        kept_entries += usize::from(!is_later);
-        let imports = if is_later { &mut later_imports } else { &mut earlier_imports };
-        for fact in &facts.facts {
-            if let Some(Fact::ImportExtended(extended)) = &fact.fact {
-                imports.insert(extended.id.clone());
-            }
-        }
-        true
-    })?;
-    if let Some(damage) = damage {
-        return Err(damage.into());
+impl State {
+    fn cut(whole: Bytes, shard: ShardId, until_us: Option<i64>) -> anyhow::Result<Self> {
+        let length = each_entry(&whole, |facts| until_us.is_none_or(|until_us| facts.time_us <= until_us))?;
+        let bytes = whole.slice(..length);
+        Ok(Self { end: backup_end(&bytes, shard)?, bytes, shard, whole })
     }
-    let mut numbers = 0..kept_entries;
-    bytes.truncate(cut_backup(&bytes, |_payload| numbers.next().is_some())?);
-    Ok(State { end: backup_end(&bytes, shard)?, bytes, later_imports: &later_imports - &earlier_imports })
+
+    /// What takes the rows of the entries after `until_us` out of history.
+    pub(super) fn cut_of_history(&self, until_us: i64, catalog: &Catalog) -> anyhow::Result<Cut> {
+        // It also has the names of devices that were registered later.
+        let latest: ShardState = backup_state(&self.whole, self.shard)?;
+        let (mut earlier, mut later) = (Draft::after(0), Draft::after(0));
+        let (mut earlier_imports, mut later_imports) = (BTreeSet::new(), BTreeSet::new());
+        let mut is_later = false;
+        each_entry(&self.whole, |facts| {
+            is_later |= facts.time_us > until_us;
+            rows::add(if is_later { &mut later } else { &mut earlier }, facts, &latest, catalog);
+            let imports = if is_later { &mut later_imports } else { &mut earlier_imports };
+            for fact in &facts.facts {
+                if let Some(Fact::ImportExtended(extended)) = &fact.fact {
+                    imports.insert(extended.id.clone());
+                }
+            }
+            true
+        })?;
+        Ok(Cut::new(until_us, &earlier, &later, &later_imports - &earlier_imports))
+    }
+}
+
+/// Visits entries while `goes_on`, and returns the length of the backup before the one at which it stopped.
+fn each_entry(backup: &Bytes, mut goes_on: impl FnMut(&Facts) -> bool) -> anyhow::Result<usize> {
+    let mut damage = None;
+    let length = cut_backup(backup, |payload| {
+        ShardState::decode(payload).map_err(|error| damage = Some(error)).is_ok_and(|facts| goes_on(&facts))
+    })?;
+    damage.map_or(Ok(length), |damage| Err(damage.into()))
 }

@@ -123,10 +123,11 @@ async fn copy_files(
     options: &TakeOptions,
 ) -> BTreeMap<Part, FileList> {
     let nodes = shards.remove(&ShardId::META.0).unwrap_or_default();
-    let listings = shards.into_iter().map(|(shard, replicas)| Listing::of(shard, replicas));
+    let listings = shards.into_iter().map(|(shard, replicas)| Listing::of(shard, replicas, copier.objects.progress));
     let listings = futures::future::try_join_all(listings).await.map_err(|error| format!("{error:#}"));
     let listed = || listings.iter().flatten().map(|listing| &listing.listed);
     manifest.devices = listings.is_ok().then(|| listed().map(|listed| listed.devices).sum());
+    manifest.revoked_links = listed().flat_map(|listed| listed.revoked_links.clone()).collect();
     let named: Vec<String> = listed().flat_map(|listed| listed.portal_files.clone()).collect();
 
     let mut copied = BTreeMap::new();

@@ -7,7 +7,7 @@ use kvarter_actors::{AttributeNumber, Catalog, DeviceNumber, ReadingMark, ShardS
 use kvarter_history::{Draft, Event, Value};
 
 /// Adds the rows of an entry.
-pub(super) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState, catalog: &Catalog) {
+pub(crate) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState, catalog: &Catalog) {
     // The import of the next fact's readings.
     let mut next_import = None;
     for message::Fact { fact, caller } in &facts.facts {
