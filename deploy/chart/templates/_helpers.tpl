@@ -160,17 +160,17 @@ connectors add their own. */}}
 
 {{- /* A pod that runs `command` as `program`. Optional: further `labels` and `annotations`, another `restart` policy, further
 fields of the `container`, a Secret with `files` and a ConfigMap with `settings` for /etc/kvarter, `secrets` for /secrets/NAME, the
-`claim` of a volume for /data with `isClaimReadOnly`, and an empty `cache` for /cache. */}}
+`claim` of a volume for /data with `isClaimReadOnly`, `sharesClaim` to run beside its owner, and an empty `cache` for /cache. */}}
 {{- define "kvarter.caller" -}}
 metadata: {labels: {app.kubernetes.io/component: caller{{ with .claim }}, kvarter/claim: {{ . }}{{ end }}{{ range $label, $value := .labels }}, {{ $label }}: {{ $value }}{{ end }}}{{ with .annotations }}, annotations: {{ toJson . }}{{ end }}}
 spec:
   {{- include "kvarter.pod" .context | nindent 2 }}
   automountServiceAccountToken: false
-  {{- with .claim }}
+  {{- if .sharesClaim }}
   # Only one machine at a time can mount the volume. A pod that matches its own term may run anywhere while it is the only one.
   affinity:
     podAffinity:
-      requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {kvarter/claim: {{ . }}}}}]
+      requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {kvarter/claim: {{ .claim }}}}}]
   {{- end }}
   restartPolicy: {{ .restart | default "Never" }}
   containers:

@@ -7,6 +7,7 @@
 {{- $store = list (printf "--portal-store=%s" (include "kvarter.portalStore" .)) }}
 {{- if not $portal.photos }}
 {{- $_ := set $pod "claim" (printf "%s-portal" $name) }}
+{{- $_ := set $pod "sharesClaim" true }}
 {{- end }}
 {{- end }}
 {{- if .Values.backup.to }}
