@@ -105,7 +105,6 @@ attributes:
     minimum: 0
     maximum: 1000
     interval_s: 60
-    plausible: {step_to_zero_max: 0.3}
     description: Water level above its bottom. With volumeCurve, it replaces volume.
   - number: 200
     name: reason

@@ -20,7 +20,7 @@ pub struct Plausibility {
     /// Values that only a faulty sensor reports.
     #[serde(default)]
     pub never: Vec<f64>,
-    /// Largest step to exactly 0, which many sensors report when they fail. Zero: any.
+    /// Largest step to about 0, which many sensors report when they fail. Zero: any.
     #[serde(default)]
     pub step_to_zero_max: f64,
 }
@@ -46,11 +46,17 @@ impl Plausibility {
             return previous.is_uncertain || self.is_frozen(value, observed.since(previous.unchanged_since).as_secs());
         }
         let step = (value - previous.value).abs();
-        if value == 0.0 && self.step_to_zero_max > 0.0 && step > self.step_to_zero_max {
+        let has_failed = step > self.step_to_zero_max || previous.is_uncertain && self.is_about_zero(previous.value);
+        if self.is_about_zero(value) && has_failed {
             return true;
         }
         let minutes = (observed.since(previous.observed).as_secs_f64() / 60.0).max(1.0);
         self.change_max > 0.0 && step > self.change_max * minutes
+    }
+
+    /// A failed sensor may add noise or an offset to its 0.
+    fn is_about_zero(&self, value: f64) -> bool {
+        value.abs() < self.step_to_zero_max / 10.0
     }
 
     fn is_frozen(&self, value: f64, unchanged_s: u64) -> bool {

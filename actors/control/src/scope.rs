@@ -32,6 +32,8 @@ pub struct Scope<'a, S: Service> {
     view: &'a View<'a>,
     items: &'a BTreeMap<TwinId, Memory<S::Item>>,
     pub(crate) released: BTreeSet<TwinId>,
+    /// Those of them for which the service has given the reason.
+    explained_releases: BTreeSet<TwinId>,
     pub(crate) decisions: Decisions,
     pub(crate) stored: Vec<(TwinId, S::Item)>,
     pub(crate) fallbacks: Vec<String>,
@@ -58,6 +60,7 @@ impl<'a, S: Service> Scope<'a, S> {
             stored: Vec::new(),
             fallbacks: Vec::new(),
             left_out: Vec::new(),
+            explained_releases: BTreeSet::new(),
         }
     }
 
@@ -304,7 +307,13 @@ impl<S: Service> Scope<'_, S> {
         self.derive_value(twin.id, REASON, ValueRef::Text(&stored));
     }
 
-    /// Replaces its reasons for the released twins.
+    /// Says why it leaves out a twin, which otherwise gets a general reason.
+    pub fn explain_release<K: Explained>(&mut self, twin: Twin<'_, K>, reason: Reason<S::Kind>) {
+        self.explained_releases.insert(twin.id);
+        self.explain(twin, reason);
+    }
+
+    /// Replaces its other reasons for the released twins.
     pub(crate) fn explain_releases(&mut self) {
         let twins = self.view.twins;
         let released = Reason::<S::Kind>::released().stored(false);
@@ -312,7 +321,7 @@ impl<S: Service> Scope<'_, S> {
             ValueRef::Text(text) => StoredReason::parse(text).is_some_and(|reason| reason.service == S::Kind::NAME),
             _ => false,
         };
-        for id in self.released.clone() {
+        for id in &self.released - &self.explained_releases {
             let pending = self.decisions.derived.get(twins.identity(id).name);
             let has_new = pending.is_some_and(|values| values.iter().any(|(name, _)| *name == REASON));
             if has_new || twins.reported(id, REASON).is_some_and(|known| is_own(known.value)) {

@@ -59,8 +59,8 @@ reasons:
     en: The gate is open, since the volume or the outflow is unknown or implausible.
     da: Spjældet er åbent, da vandmængden eller udløbet er ukendt eller usandsynligt.
   no_warning:
-    en: There is no warning, since a reading or a property is missing or implausible.
-    da: Der varsles ikke, da en måling eller en egenskab mangler eller er usandsynlig.
+    en: No overflow can be predicted, since a reading or a property is missing or implausible.
+    da: Overløb kan ikke forudsiges, da en måling eller en egenskab mangler eller er usandsynlig.
   rising:
     en: At its present rise, the water reaches its limit at about {full:time}.
     da: Med den nuværende stigning når vandet sin grænse cirka kl. {full:time}.

@@ -211,7 +211,7 @@ fn run_pump(scope: &mut Scope<'_, Flood>, pump: Twin<'_, Pump>) {
         return scope.fall_back(pump, &left_alone(text::NO_LIMITS));
     };
     let Some(trend) = level_trend(scope, station) else {
-        scope.explain(pump, reason::failed_station(station.name()));
+        scope.explain_release(pump, reason::failed_station(station.name()));
         return scope.leave_out(pump, &left_alone(text::NO_LEVEL));
     };
     let soon_m = trend.value + trend.smoothed_rise.max(0.0) * PUMP_AHEAD_H;

@@ -59,7 +59,7 @@ impl<'a> Shown<'a> {
 }
 
 impl Level<'_> {
-    /// 0 to 100.
+    /// 0 to 100. `None`: it is out of range.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share of 100")]
     fn of(&self, value: ValueRef<'_>) -> Option<u32> {
         let share = match self {
@@ -69,7 +69,7 @@ impl Level<'_> {
                 values.iter().position(|value| value == text)? as f64 / (values.len() - 1).max(1) as f64
             }
         };
-        Some((share.clamp(0.0, 1.0) * 100.0).round() as u32)
+        (0.0..=1.0).contains(&share).then(|| (share * 100.0).round() as u32)
     }
 }
 

@@ -227,7 +227,7 @@ fn doubts(attribute: &str, rule: &Plausibility) -> String {
         cases.push(format!("changed by more than {} in a minute", rule.change_max));
     }
     if rule.step_to_zero_max > 0.0 {
-        cases.push(format!("at 0 after a step of more than {}", rule.step_to_zero_max));
+        cases.push(format!("at about 0 after a step of more than {}", rule.step_to_zero_max));
     }
     if !rule.never.is_empty() {
         cases.push(format!("at {}", either(&rule.never)));

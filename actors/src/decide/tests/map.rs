@@ -28,6 +28,8 @@ fn lamps_have_a_level_and_lose_their_good_state_with_their_gateway() {
     let map = read(&shard, message::ReadMap { described_from: 1, ..Default::default() });
     assert_eq!((map.devices, map.levels, map.next), (vec![0, 1, 2], vec![40, 255, 255], None));
     assert_eq!(map.states, [NORMAL, NEVER_REPORTED, NEVER_REPORTED]);
+    shard.submit(&[(0, 1, 1, ValueRef::Number(6_200.0))]);
+    assert_eq!(read(&shard, message::ReadMap::default()).levels[0], 255, "a value out of range is no level");
     let described: Vec<_> = map.described.iter().map(|it| (&*it.name, &*it.kind)).collect();
     assert_eq!(described, [("a/lamp-1", "luminaire"), ("a/flow", "traffic_flow_sensor")]);
     shard.ask(Request::CloseStream(message::CloseStream {

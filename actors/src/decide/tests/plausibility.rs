@@ -62,7 +62,7 @@ fn frozen_jumping_and_impossible_values_are_uncertain_until_they_change() {
 #[test]
 fn a_step_to_zero_is_uncertain_however_long_it_takes_and_a_slow_fall_is_not() {
     let kind = TANK.replace("change_max: 10", "step_to_zero_max: 5");
-    assert_eq!(report(&mut shard_with(&kind), &[(0, 90.0), (60, 0.0), (61, 0.0), (62, 85.0)]), [1, 2, 2, 1]);
+    assert_eq!(report(&mut shard_with(&kind), &[(0, 90.0), (60, 0.0), (61, 0.1), (62, 85.0)]), [1, 2, 2, 1]);
     assert_eq!(report(&mut shard_with(&kind), &each_minute(&[90.0, 4.0, 0.0, 0.0])), [1, 1, 1, 1]);
 }
 

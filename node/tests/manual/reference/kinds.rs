@@ -212,6 +212,9 @@ pub(super) fn meaning(attribute: &Attribute) -> String {
     if rule.change_max > 0.0 {
         faults.push(format!("a change of more than {} a minute", amount(rule.change_max)));
     }
+    if rule.step_to_zero_max > 0.0 {
+        faults.push(format!("a step of more than {} to about 0", amount(rule.step_to_zero_max)));
+    }
     if !rule.never.is_empty() {
         faults.push(format!("exactly {}", any_of(&rule.never)));
     }
