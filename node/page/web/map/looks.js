@@ -82,7 +82,7 @@ const LOOKS = {
     isInSparseOverview: true,
     silent: ["unknownBin"],
     symbol: ({ level }) => (level > 100 ? ["unknownBin"] : ["bin", inSteps(level), level >= FULL_PERCENT ? "alarm" : "quiet"]),
-    legend: () => [[["bin", 50, "quiet"], t().map.legend.bins]],
+    legend: () => [[["unknownBin"], t().map.legend.unknownBins], [["bin", 50, "quiet"], t().map.legend.bins]],
   },
   traffic_signal: {
     max: 80,

@@ -83,6 +83,10 @@ export const device = {
     (/** @type {number} */ count) => `${countEn(count, "value is", "values are")} uncertain: frozen or implausible.`,
     (count) => `${countDa(count, "værdi er usikker", "værdier er usikre")}: fastlåst eller usandsynlig.`,
   ),
+  valuesOutOfRange: both(
+    (/** @type {number} */ count) => `${countEn(count, "point is", "points are")} out of range, and not drawn.`,
+    (count) => `${countDa(count, "punkt", "punkter")} ligger uden for måleområdet og er ikke tegnet.`,
+  ),
   onlyNewest: both((/** @type {number} */ count) => `Only the newest ${count} are shown.`, (count) => `Kun de nyeste ${count} vises.`),
   events: both("What people and services did", "Det gjorde mennesker og tjenester"),
   retiredBefore: both("An earlier device with this name was retired", "En tidligere enhed med dette navn blev taget ud af drift"),

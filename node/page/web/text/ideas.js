@@ -68,6 +68,7 @@ export const ideas = {
       "Stemmerne tælles ikke, medmindre du beder om det inden 30 dage. Forslagene kan komme med i en anden runde.",
     ),
   },
+  countableUntil: both((/** @type {string} */ time) => `Its votes can still be counted until ${time}.`, (time) => `Stemmerne kan stadig tælles op indtil ${time}.`),
   countCancelled: {
     action: both("Count it after all", "Tæl den op alligevel"),
     question: both("Count the cancelled round?", "Vil du tælle den aflyste runde op?"),

@@ -10,7 +10,7 @@ import { Card } from "../../parts/layout.js";
 import { place, refine } from "../../place.js";
 import { Sentences } from "../../sentences.js";
 import { districtOf } from "../../town.js";
-import { html, useEffect, useState } from "../../vendor/preact.js";
+import { html, useEffect, useMemo, useState } from "../../vendor/preact.js";
 import { moment, shown as written, t, titleOf, translated } from "../../words.js";
 import { downloadHistory } from "./download.js";
 import { POINTS_MAX, periodOf, timesOf } from "./period.js";
@@ -47,6 +47,11 @@ function Lines({ items, text, nowMs, label }) {
   </div>`;
 }
 
+/** @param {Point} point @param {Attribute} attribute */
+function isInRange({ mean }, { minimum = -Infinity, maximum = Infinity }) {
+  return mean === undefined || (mean >= minimum && mean <= maximum);
+}
+
 /** @param {{shown: Shown, attribute: Attribute, period: Period}} props */
 function Course({ shown, attribute, period }) {
   const { twin, device } = shown;
@@ -60,7 +65,10 @@ function Course({ shown, attribute, period }) {
   useEffect(() => {
     if (data) keep({ data, period });
   }, [data]);
-  const points = /** @type {Point[]} */ (kept.data?.points ?? []);
+  const allPoints = /** @type {Point[]} */ (kept.data?.points ?? []);
+  // One value such as -999 would flatten the line.
+  const points = useMemo(() => allPoints.filter((point) => isInRange(point, attribute)), [kept.data]);
+  const outOfRange = allPoints.length - points.length;
   const events = /** @type {Event[]} */ ((wallPeriod ? wall.data : kept.data)?.events ?? []);
   const label = `${titleOf(attribute)}, ${moment(period.beginMs)} – ${moment(period.endMs)}`;
   const isSaid = isService(shown.kind.name) && attribute.type === "VALUE_TYPE_TEXT";
@@ -71,11 +79,12 @@ function Course({ shown, attribute, period }) {
   return html`
     ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
     ${kept.data?.warnings && html`<p class="error" role="status">${t().device.historyIncomplete} <${Detail} text=${kept.data.warnings.join("; ")} /></p>`}
-    ${points.length === 0 && html`<p class="no-history quiet">${kept.data ? t().device.noHistory : !error && `${t().loading}…`}</p>`}
+    ${allPoints.length === 0 && html`<p class="no-history quiet">${kept.data ? t().device.noHistory : !error && `${t().loading}…`}</p>`}
     ${points.length > 0 && (isCharted(attribute)
       ? html`<${Chart} points=${points} attribute=${kept.data.attribute ?? attribute} from=${kept.period.beginMs / 1000} to=${kept.period.endMs / 1000} label=${label} />`
       : html`<${Lines} items=${points} text=${pointText} nowMs=${deviceNow(device)} label=${label} />`)}
     ${kept.data?.uncertainCount && html`<p><${Badge} state="warning">${t().device.uncertainValues(Number(kept.data.uncertainCount))}<//></p>`}
+    ${outOfRange > 0 && html`<p><${Badge} state="warning">${t().device.valuesOutOfRange(outOfRange)}<//></p>`}
     ${events.length > 0 && html`<details><summary>${t().device.events}</summary>
       <${Lines} items=${events} text=${(/** @type {Event} */ event) => eventText(event, shown, attribute)} label=${t().device.events} />
     </details>`}`;

@@ -18,8 +18,8 @@ const FIGURES_MAX = 3;
 function mainAttributes({ twin, kind }) {
   const readings = (kind.attributes ?? []).filter((one) => isCharted(one) && !one.property && one.summary !== "direction" && valuesOf(twin, one).reported);
   const own = isService(kind.name) ? readings.filter((one) => (one.number ?? 0) >= OWN_FROM && !one.writable) : readings;
-  // A service no longer updates what it derives from a failed sensor.
-  const hasFailed = own.some((one) => !one.derived && isDoubted(valuesOf(twin, one).reported));
+  // A service no longer updates what it derives from a failed main sensor.
+  const hasFailed = own.length > 0 && isDoubted(valuesOf(twin, own[0]).reported);
   return own.filter((one) => !(one.derived && hasFailed)).slice(0, FIGURES_MAX);
 }
 

@@ -111,7 +111,8 @@ export function RoundDetails({ round, town }) {
   const isFixed = round.ballot.length > 0;
   const isActive = ["planned", "open"].includes(status);
   const isEditable = isActive && may("edit-records", round.record);
-  const isCountable = status === "cancelled" && isFixed && (!texts.cancelledAt || Date.now() < Number(texts.cancelledAt) * 1000 + CANCELLED_KEPT_MS);
+  const countableUntilMs = (texts.cancelledAt ? Number(texts.cancelledAt) * 1000 : Date.now()) + CANCELLED_KEPT_MS;
+  const isCountable = status === "cancelled" && isFixed && Date.now() < countableUntilMs;
   const count = () => setValues(round, { status: { text: "closed" } }).then(town.again);
   const portal = session.value?.portal;
   const keyWarning = ["open", "closed"].includes(status) && Object.entries(words.keyState).find(([state]) => state === texts.keyState)?.[1];
@@ -127,6 +128,7 @@ export function RoundDetails({ round, town }) {
     <dl>${facts.filter(([, value]) => value).map(([name, value]) => html`<dt class="quiet">${labelOf(ROUND, name)}</dt><dd>${value}</dd>`)}</dl>
     ${portal && isFixed && status !== "cancelled" && html`<a href=${`${portal}/vote/${round.id}`} target="_blank" rel="noreferrer">${words.onPortal}</a>`}
     ${isEditable && html`<${Actions} round=${round} town=${town} />`}
+    ${isCountable && html`<p class="quiet">${words.countableUntil(shortMoment(countableUntilMs))}</p>`}
     ${isCountable && may("edit-records", round.record) && html`<div class="report-actions"><${Confirmed} ...${words.countCancelled} work=${count} /></div>`}
     <h2>${labelOf(ROUND, "ballot")}</h2>
     ${isActive && !isFixed ? html`<${Draft} round=${round} town=${town} />` : html`<${Ballot} round=${round} />`}
