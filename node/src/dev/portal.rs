@@ -1,4 +1,6 @@
 //! The portal of a development cluster: a process of its own, with a token that has only the role `portal`.
+use std::io;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
@@ -7,6 +9,7 @@ use anyhow::{Context as _, bail, ensure};
 use kvarter_api::v1::{ErrorReason, RoleBinding};
 use kvarter_api::{Client, Profile};
 use kvarter_local::start_logged;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
@@ -17,7 +20,7 @@ const SUBJECT: &str = "client:dev-portal";
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_PAUSE: Duration = Duration::from_millis(50);
 
-/// Resolves when the portal listens. It ends with this program, or when the child is dropped.
+/// Resolves when the portal answers. It ends with this program, or when the child is dropped.
 pub(super) fn start(
     home: &Home,
     program: &Path,
@@ -43,14 +46,22 @@ pub(super) fn start(
         let log = dir.join("portal.log");
         let mut child = start_logged(&mut serve, &log)?;
         while child.try_wait()?.is_none() {
-            if TcpStream::connect(address).await.is_ok() {
+            if ask(address).await.is_ok() {
                 return Ok(child);
             }
             sleep(POLL_PAUSE).await;
         }
-        bail!("see {}", log.display())
+        let said = std::fs::read_to_string(&log)?;
+        bail!("{} (from {})", said.lines().last().unwrap_or_default(), log.display())
     };
     async { timeout(START_TIMEOUT, start).await.context("it takes too long")? }
+}
+
+/// The portal binds its port before it checks the cluster and its store, so a connection proves nothing.
+async fn ask(address: SocketAddr) -> io::Result<()> {
+    let mut stream = TcpStream::connect(address).await?;
+    stream.write_all(b"HEAD / HTTP/1.0\r\n\r\n").await?;
+    stream.read_u8().await.map(drop)
 }
 
 /// Grants the role, and writes `profile` unless it has a token that the cluster accepts.
