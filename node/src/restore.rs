@@ -179,7 +179,9 @@ impl RestoreArguments {
         }
         for data_dir in &data_dirs {
             let replaced = recovery.fill_node(data_dir, ports.clock.now().0).await?;
-            let replaced = replaced.map(|aside| format!("; its earlier data is in {}", aside.display()));
+            let replaced = replaced.map(|aside| {
+                format!("; what it had, such as reports that citizens sent to it, is only in {}", aside.display())
+            });
             self.say(format_args!("filled {}{}", data_dir.display(), replaced.unwrap_or_default()))?;
             filled.push(data_dir.display().to_string());
         }
@@ -188,18 +190,17 @@ impl RestoreArguments {
             self.say(format_args!("filled the portal's store {store}"))?;
             filled.push(store.clone());
         }
-        self.say_next_steps(recovery, store.is_some())?;
+        self.say_next_steps(recovery, store.as_deref())?;
         Ok(filled)
     }
 
-    fn say_next_steps(&self, recovery: &Recovery, has_store: bool) -> std::io::Result<()> {
+    fn say_next_steps(&self, recovery: &Recovery, store: Option<&str>) -> std::io::Result<()> {
         let mut steps = Vec::new();
-        if !has_store && recovery.has_portal_files() {
+        if store.is_none() && recovery.has_portal_files() {
             steps.push("Where the portal runs, restore its store with --portal-store.".to_owned());
         }
-        if has_store && recovery.has_sealed_keys() {
-            steps
-                .push("Open the keys of votes with `kvarter vote unseal`, if the store does not have them.".to_owned());
+        if let Some(store) = store.filter(|_| recovery.has_sealed_keys()) {
+            steps.push(format!("Open the keys of votes: kvarter vote unseal --portal-store {store} --escrow-key FILE"));
         }
         match &self.data {
             Some(data) if self.rehearse => {

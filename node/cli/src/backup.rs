@@ -116,7 +116,8 @@ impl Call for Backup {
             note(format_args!("warning: the cluster could not record the backup: {error:#}"));
         }
         let text = format!(
-            "backup of {} in {place}: {} bytes, {} of them new (states copied in full: {})\n{contents}",
+            "backup of {} in {place}: {} bytes, {} of them new (states copied in full: {})\n\
+             The files of earlier backups are not read again; `kvarter check-backup` verifies them.\n{contents}",
             time(now_us),
             contents.bytes,
             added.bytes,

@@ -38,6 +38,7 @@ fn advice(error: &ApiError) -> Option<&'static str> {
             list_of_what_is_missing(message).or_else(|| is_about_kind(violations).then_some(KIND_HELP))
         }
         (_, Some(ErrorReason::KindInUse)) => Some("list its devices with `kvarter twin list --kind KIND`"),
+        (ApiError::Rejected { message, .. }, _) if message.contains("`kvarter restore confirm`") => None,
         (_, Some(ErrorReason::VersionConflict)) => {
             Some("it was changed in the meantime: check it with `kvarter twin get`, then try again")
         }

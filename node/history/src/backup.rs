@@ -30,16 +30,22 @@ pub struct Cut {
 type Reading = String;
 
 impl Cut {
-    /// `earlier` and `later` have the rows of the known entries before and after `until_us`.
-    pub fn new(until_us: i64, earlier: &Draft, later: &Draft, later_imports: BTreeSet<String>) -> Self {
-        let mut late: BTreeSet<_> = readings_until(later, until_us).collect();
-        if !late.is_empty() {
-            // A file has a repeated reading only once.
-            for reading in readings_until(earlier, until_us) {
-                late.remove(&reading);
+    /// `earlier` and `later` have the rows of the entries before and after `until_us`. A file has a repeated reading only
+    /// once, so a later one stays if `earlier` has it too, or if that is not known and it may be a repetition.
+    pub fn new(until_us: i64, earlier: Option<&Draft>, later: &Draft, later_imports: BTreeSet<String>) -> Self {
+        let mut cut = Self { until_us, late: BTreeSet::new(), later_imports };
+        for row in later.sorted().into_iter().filter(|row| earlier.is_some() || !row.is_late) {
+            let (names, row) = (later.names(row.series), later.row(row));
+            if row.event == Event::Reported && !cut.is_later(names, &row) {
+                cut.late.insert(reading(names, &row));
             }
         }
-        Self { until_us, late, later_imports }
+        if let Some(earlier) = earlier.filter(|_| !cut.late.is_empty()) {
+            for row in earlier.sorted().into_iter().filter(|row| row.event == Event::Reported) {
+                cut.late.remove(&reading(earlier.names(row.series), &earlier.row(row)));
+            }
+        }
+        cut
     }
 
     /// The content of the shorter file.
@@ -65,11 +71,6 @@ impl Cut {
     }
 }
 
-fn readings_until(draft: &Draft, until_us: i64) -> impl Iterator<Item = Reading> {
-    let rows = draft.sorted().into_iter().filter(move |row| row.event == Event::Reported && row.time_us <= until_us);
-    rows.map(|row| reading(draft.names(row.series), &draft.row(row)))
-}
-
 fn reading(names: (&str, &str), row: &Row) -> Reading {
     format!("{:?}", (names, row.time_us, &row.value, row.import()))
 }
@@ -93,11 +94,17 @@ fn push(draft: &mut Draft, names: (&str, &str), row: &Row) {
 mod tests {
     use super::*;
 
-    fn draft(readings: &[(&str, i64, &str)]) -> Draft {
+    type Sent = (&'static str, i64, &'static str);
+
+    const EARLIER: [Sent; 2] = [("a/x", 10, ""), ("a/y", 1, "kept")];
+    const LATER: [Sent; 4] = [("a/x", 30, ""), ("a/x", 10, ""), ("a/x", 5, ""), ("a/z", 10, "")];
+    const AFTER_THE_LOG: [Sent; 1] = [("a/y", 2, "later")];
+
+    fn draft(readings: &[Sent]) -> Draft {
         let mut draft = Draft::after(0);
         for (device, time_us, import) in readings {
             let series = draft.named_series(device, "level");
-            draft.push_reading(series, *time_us, &Value::Number(0.5), false);
+            draft.push_reading(series, *time_us, &Value::Number(0.5), *device == "a/x" && *time_us < 30);
             if !import.is_empty() {
                 draft.assign_last_reading(import);
             }
@@ -106,18 +113,25 @@ mod tests {
         draft
     }
 
-    #[test]
-    fn a_cut_file_has_what_had_arrived_whatever_its_time_and_keeps_what_was_sent_again() {
-        let earlier = [("a/x", 10, ""), ("a/y", 1, "kept")];
-        let later = [("a/x", 30, ""), ("a/x", 10, ""), ("a/x", 5, ""), ("a/z", 10, "")];
-        let after_the_log = [("a/y", 2, "later")];
-        let file = draft(&[&earlier[..], &later, &after_the_log].concat()).to_file().unwrap();
-        let cut = Cut::new(20, &draft(&earlier), &draft(&later), ["later".to_owned()].into());
+    /// The devices and times of the rows that remain at the time 20.
+    fn remaining(earlier: Option<&Draft>) -> Vec<String> {
+        let file = draft(&[&EARLIER[..], &LATER, &AFTER_THE_LOG].concat()).to_file().unwrap();
+        let cut = Cut::new(20, earlier, &draft(&LATER), ["later".to_owned()].into());
         let file = Bytes::from(cut.apply(file.into()).unwrap());
         let reader = Reader::new(file.clone(), file).unwrap();
         let mut rows = Vec::new();
-        let note = |device: &[u8], _: &[u8], row: Row| rows.push((device.to_vec(), row.time_us, row.who.to_string()));
+        let note = |device: &[u8], _: &[u8], row: Row| rows.push(format!("{} {}", device.escape_ascii(), row.time_us));
         reader.read(&reader.groups()[0], None, note).unwrap();
-        assert_eq!(rows, [(b"a/x".to_vec(), 10, String::new()), (b"a/y".to_vec(), 1, "import:kept".to_owned())]);
+        rows
+    }
+
+    #[test]
+    fn a_cut_file_has_what_had_arrived_whatever_its_time_and_keeps_what_was_sent_again() {
+        assert_eq!(remaining(Some(&draft(&EARLIER))), ["a/x 10", "a/y 1"]);
+    }
+
+    #[test]
+    fn a_cut_keeps_what_may_have_been_sent_again() {
+        assert_eq!(remaining(None), ["a/x 5", "a/x 10", "a/y 1"]);
     }
 }

@@ -24,7 +24,7 @@ use crate::{Portal, Problem};
 const POLL_PAUSE: Duration = Duration::from_secs(3);
 
 pub(crate) struct Town {
-    /// Of the cluster at the portal's start.
+    /// The town of the cluster when the portal started.
     id: String,
     log: SparseLog,
 }

@@ -39,8 +39,8 @@ pub(super) async fn submit(visit: Visit, Path(id): Path<String>, form: Form) -> 
         Ok(standing) => answer(&visit, &round, code, &standing),
         Err(problem) => {
             let text = visit.pick(
-                "We could not confirm your vote. Send it again in a minute: it counts only once.",
-                "Vi kunne ikke bekræfte din stemme. Send den igen om et minut: Den tæller kun én gang.",
+                "We could not confirm your vote. Send it again in a minute, or later if that fails too: it counts only once.",
+                "Vi kunne ikke bekræfte din stemme. Send den igen om et minut, eller senere, hvis det heller ikke lykkes: Den tæller kun én gang.",
             );
             (problem.status(), paper(&visit, &round, code, &ballot, Some(text))).into_response()
         }

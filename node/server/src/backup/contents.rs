@@ -21,7 +21,7 @@ pub struct Contents {
     /// Those whose backups are in the same place, each with its last one. Nothing removes them.
     pub other_towns: Vec<(String, i64)>,
     pub is_encrypted: bool,
-    /// Of all parts.
+    /// The size of all parts together.
     pub bytes: u64,
     pub parts: Vec<PartContents>,
 }
@@ -105,6 +105,9 @@ impl Named {
         let Some(store) = store else {
             return PartContents { name: self.name, is_complete: false, text: OF_EARLIER_RELEASE.to_owned() };
         };
+        if store.failure.is_some() && store.named.is_empty() {
+            return PartContents { name: self.name, is_complete: false, text: "unknown".to_owned() };
+        }
         // A file that was deleted on purpose is not missed.
         let paths = store.files.iter().map(|file| portal_store::erased_by(&file.path).unwrap_or(&file.path));
         let paths: BTreeSet<&str> = paths.collect();

@@ -8,14 +8,12 @@ use super::manifest::Manifest;
 
 const DOCUMENT: &str = "revoked-links";
 
-/// Lists the links that any backup of the `town` knows as revoked, and says whether there are some.
-pub(super) fn store_revoked(manifests: &[Manifest], town: &str, documents: &mut Documents) -> bool {
+/// Lists the links that any backup of the `town` knows as revoked.
+pub(super) fn store_revoked(manifests: &[Manifest], town: &str, documents: &mut Documents) {
     // A restore to the wrong time revokes the links whose authors had no role yet.
-    let trusted = manifests.iter().filter(|manifest| manifest.town() == town && !manifest.holds_orders);
+    let trusted = manifests.iter().filter(|manifest| manifest.town() == town && !manifest.is_unconfirmed);
     let names: BTreeSet<&str> = trusted.flat_map(|manifest| &manifest.revoked_links).map(String::as_str).collect();
-    let has_some = !names.is_empty();
     documents.insert(DOCUMENT.to_owned(), Vec::from_iter(names).join("\n").into());
-    has_some
 }
 
 pub(crate) fn revoked(documents: &Documents) -> BTreeSet<&str> {
@@ -30,9 +28,9 @@ mod tests {
     #[test]
     fn a_link_stays_revoked_after_it_was_retired_but_not_because_of_a_wrong_restore() {
         let with = |link: &str| Manifest { revoked_links: vec![link.to_owned()], ..Manifest::sample("a", 1) };
-        let wrong = Manifest { holds_orders: true, ..with("city/sound") };
+        let wrong = Manifest { is_unconfirmed: true, ..with("city/sound") };
         let mut documents = Documents::new();
-        assert!(store_revoked(&[with("city/lost"), with("city/stolen"), wrong], "t", &mut documents));
+        store_revoked(&[with("city/lost"), with("city/stolen"), wrong], "t", &mut documents);
         assert_eq!(revoked(&documents), ["city/lost", "city/stolen"].into());
     }
 }

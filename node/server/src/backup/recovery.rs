@@ -11,7 +11,7 @@ use anyhow::{Context as _, bail, ensure};
 use futures::TryStreamExt as _;
 use kvarter_actors::Catalog;
 use kvarter_api::v1::Restore;
-use kvarter_cluster::{LEFT_OUT, MetaBackup, ShardId, backup_file};
+use kvarter_cluster::{LEFT_OUT, LogIndex, MetaBackup, ShardId, backup_file};
 use kvarter_conventions::portal_store::{self, TOWN, VOTE_SEALED_KEY, VOTES};
 use kvarter_history::{file_name, range};
 use serde::Serialize;
@@ -90,9 +90,7 @@ impl Recovery {
             read_lists(Objects { vault: &vault, town: choice.main().town(), progress: &progress }, &choice).await?;
         let mut meta = read_meta(&vault, choice.main()).await?;
         let mut notes = later::carry_over(&mut meta.documents, wanted.until_us, earlier.as_ref(), &later)?;
-        if links::store_revoked(&manifests, choice.main().town(), &mut meta.documents) && wanted.until_us.is_some() {
-            notes.push("links of drivers and crews that were revoked later stay revoked".to_owned());
-        }
+        links::store_revoked(&manifests, choice.main().town(), &mut meta.documents);
         notes.extend(damage.last().map(|error| {
             format!("warning: damaged backups ({}) are left out, with their revocations: {error:#}", damage.len())
         }));
@@ -146,6 +144,9 @@ impl Recovery {
         }
         for later in self.choice.later.iter().filter(|later| later.holds_orders) {
             notes.push(format!("The backup of {} is of a restore that nobody confirmed.", time(later.began_us)));
+        }
+        if self.wanted.until_us.is_some() && self.choice.later.last().unwrap_or(main).devices.is_none() {
+            notes.push("The last backup lists no revoked links of drivers and crews: revoke them again.".to_owned());
         }
         notes.extend(self.notes.iter().cloned());
         notes
@@ -226,15 +227,20 @@ impl Recovery {
         files.retain(|file| is_of_shard(file, shard) && entries(file).0 <= state.end.0);
         // After a failure the list is an older one, and what follows it is a gap.
         let last = files.pop_if(|last| is_whole || entries(last).1 >= state.end.0);
-        let cut = cut_us.map(|cut_us| state.cut_of_history(cut_us, &self.catalog)).transpose()?;
+        let cut = match (cut_us, last.as_ref().map(entries)) {
+            (Some(cut_us), Some((first, last))) if last > state.end.0 => {
+                Some(state.cut_of_history(cut_us, LogIndex(first), &self.catalog)?)
+            }
+            _ => None,
+        };
         let path = |file: &File| format!("{HISTORY}/{}", file.path);
         files.retain(|file| !staging.has(&path(file)));
         self.each_file(Part::History, files, |file, content| staging.write(&path(file), &content)).await?;
         self.each_file(Part::History, Vec::from_iter(last), |file, content| {
-            let (first, last) = entries(file);
+            let (first, _) = entries(file);
             let content = match &cut {
-                Some(cut) if last > state.end.0 => cut.apply(content.into())?,
-                _ => content,
+                Some(cut) => cut.apply(content.into())?,
+                None => content,
             };
             staging.write(&format!("{HISTORY}/{folder}/{}", file_name((first, state.end.0 + LEFT_OUT))), &content)
         })

@@ -21,12 +21,16 @@ use crate::history::rows;
 const REUSED_MAX_US: i64 = 24 * 3_600 * 1_000_000;
 /// Entries up to this size never cause a new state, however short the old one is.
 const BEHIND_BYTES: u64 = 64 << 20;
+/// The entries of a file of history are of one hour.
+const FILE_SPAN_MAX_US: i64 = 3_600 * 1_000_000;
 
 /// A shard's state at some time, as a node restores it.
 pub(super) struct State {
     pub(super) bytes: Bytes,
     pub(super) end: LogIndex,
     shard: ShardId,
+    /// The entry at which the state was copied in full. Only the entries after it are known.
+    copied: LogIndex,
     /// With the entries that were cut off.
     whole: Bytes,
 }
@@ -108,28 +112,33 @@ pub(super) fn is_gone(error: &anyhow::Error) -> bool {
 pub(super) async fn read(vault: &Vault, shard: u32, pieces: &[Piece], until_us: Option<i64>) -> anyhow::Result<State> {
     let mut bytes = Vec::new();
     for piece in pieces {
-        bytes.extend_from_slice(&vault.get(&piece.name).await?);
+        let remedy = "the state cannot be read. Take a backup with --full, or restore an earlier one with --at";
+        bytes.extend_from_slice(&vault.get(&piece.name).await.context(remedy)?);
     }
-    State::cut(bytes.into(), ShardId(shard), until_us).with_context(|| format!("the backup of {}", ShardId(shard)))
+    let copied = LogIndex(pieces.first().map_or(0, |state| state.last));
+    State::cut(bytes.into(), ShardId(shard), copied, until_us)
+        .with_context(|| format!("the backup of {}", ShardId(shard)))
 }
 
 impl State {
-    fn cut(whole: Bytes, shard: ShardId, until_us: Option<i64>) -> anyhow::Result<Self> {
+    fn cut(whole: Bytes, shard: ShardId, copied: LogIndex, until_us: Option<i64>) -> anyhow::Result<Self> {
         let length = each_entry(&whole, |facts| until_us.is_none_or(|until_us| facts.time_us <= until_us))?;
         let bytes = whole.slice(..length);
-        Ok(Self { end: backup_end(&bytes, shard)?, bytes, shard, whole })
+        Ok(Self { end: backup_end(&bytes, shard)?, bytes, shard, copied, whole })
     }
 
-    /// What takes the rows of the entries after `until_us` out of history.
-    pub(super) fn cut_of_history(&self, until_us: i64, catalog: &Catalog) -> anyhow::Result<Cut> {
-        // It also has the names of devices that were registered later.
-        let latest: ShardState = backup_state(&self.whole, self.shard)?;
+    /// What takes the rows of the entries after `until_us` out of the file of history that begins at `first`.
+    pub(super) fn cut_of_history(&self, until_us: i64, first: LogIndex, catalog: &Catalog) -> anyhow::Result<Cut> {
+        // The later entries are not applied, since one of them may be the cause of the restore.
+        let state: ShardState = backup_state(&self.bytes, self.shard)?;
         let (mut earlier, mut later) = (Draft::after(0), Draft::after(0));
         let (mut earlier_imports, mut later_imports) = (BTreeSet::new(), BTreeSet::new());
         let mut is_later = false;
         each_entry(&self.whole, |facts| {
             is_later |= facts.time_us > until_us;
-            rows::add(if is_later { &mut later } else { &mut earlier }, facts, &latest, catalog);
+            if (facts.time_us - until_us).abs() <= FILE_SPAN_MAX_US {
+                rows::add(if is_later { &mut later } else { &mut earlier }, facts, &state, catalog);
+            }
             let imports = if is_later { &mut later_imports } else { &mut earlier_imports };
             for fact in &facts.facts {
                 if let Some(Fact::ImportExtended(extended)) = &fact.fact {
@@ -138,7 +147,8 @@ impl State {
             }
             true
         })?;
-        Ok(Cut::new(until_us, &earlier, &later, &later_imports - &earlier_imports))
+        let earlier = (self.copied < first).then_some(&earlier);
+        Ok(Cut::new(until_us, earlier, &later, &later_imports - &earlier_imports))
     }
 }
 
