@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The other crates that each crate may depend on (see node/docs/architecture.md), and the libraries that it must not.
-const CRATES: [Crate; 24] = [
+const CRATES: [Crate; 25] = [
     Crate { dir: ".cargo/features", name: "kvarter-features", knows: &[], never: &["ractor", "openraft", "tonic"] },
     Crate { dir: "cluster", name: "kvarter-cluster", knows: &["kvarter-features"], never: &["ractor"] },
     Crate {
@@ -58,9 +58,15 @@ const CRATES: [Crate; 24] = [
         never: &["ractor", "openraft", "raft-engine", "sled", "tonic"],
     },
     Crate {
+        dir: "node/kit",
+        name: "kvarter-kit",
+        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features"],
+        never: &["ractor", "openraft", "raft-engine", "sled"],
+    },
+    Crate {
         dir: "node/connectors",
         name: "kvarter-connectors",
-        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features", "kvarter-routing"],
+        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features", "kvarter-kit", "kvarter-routing"],
         never: &["ractor", "openraft", "raft-engine", "sled"],
     },
     Crate {
@@ -68,13 +74,13 @@ const CRATES: [Crate; 24] = [
         name: "kvarter-portal",
         knows: &[
             "kvarter-api",
-            "kvarter-connectors",
             "kvarter-control",
             "kvarter-conventions",
             "kvarter-features",
+            "kvarter-kit",
+            "kvarter-page",
             "kvarter-routing",
             "kvarter-tours",
-            "kvarter-page",
             "kvarter-voting",
         ],
         never: &["ractor", "openraft", "raft-engine", "sled"],
@@ -88,7 +94,14 @@ const CRATES: [Crate; 24] = [
     Crate {
         dir: "simulator/bench",
         name: "kvarter-bench",
-        knows: &["kvarter-api", "kvarter-connectors", "kvarter-local", "kvarter-routing", "kvarter-simulator"],
+        knows: &[
+            "kvarter-api",
+            "kvarter-connectors",
+            "kvarter-kit",
+            "kvarter-local",
+            "kvarter-routing",
+            "kvarter-simulator",
+        ],
         never: &["ractor", "openraft", "raft-engine", "sled"],
     },
     Crate {
@@ -118,6 +131,7 @@ const CRATES: [Crate; 24] = [
             "kvarter-control",
             "kvarter-conventions",
             "kvarter-geo",
+            "kvarter-kit",
             "kvarter-local",
             "kvarter-page",
             "kvarter-server",

@@ -8,8 +8,8 @@ use anyhow::{Context as _, ensure};
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{AuditEntry, AuditOutcome, ListAuditEntriesRequest};
 use kvarter_api::{Client, DeviceName};
-use kvarter_connectors::ConnectionArguments;
 use kvarter_conventions::{district_of, short};
+use kvarter_kit::ConnectionArguments;
 
 use super::call::{self, Call};
 use super::failure::explained;

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use kvarter_api::Client;
 use kvarter_api::v1::NoteBackupRequest;
 use kvarter_cluster::Ports;
-use kvarter_connectors::ConnectionArguments;
+use kvarter_kit::ConnectionArguments;
 use kvarter_server::backup::{
     Contents, Progress, Recovery, Retention, TakeOptions, Taken, Vault, Wanted, moment, take, time,
 };
@@ -102,7 +102,7 @@ impl BackupArguments {
 
 impl Call for Backup {
     async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
-        kvarter_connectors::warn_of_admin(client, "a backup", "backup").await;
+        kvarter_kit::warn_of_admin(client, "a backup", "backup").await;
         let place = self.place.place.clone();
         let now_us = Ports::system().clock.now().0;
         let taken = Box::pin(self.take(client, now_us)).await;

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use kvarter_api::Client;
-use kvarter_connectors::ConnectionArguments;
+use kvarter_kit::ConnectionArguments;
 
 use super::failure::explained_if_of_a_call;
 use super::output::Output;

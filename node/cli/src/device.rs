@@ -13,7 +13,7 @@ use kvarter_api::{
     Client, Commit, CommittedReading, Confirmation, Deliveries, Delivery, DesiredSetting, DeviceCommand, DeviceName,
     Gateway, HandBackOptions,
 };
-use kvarter_connectors::ConnectionArguments;
+use kvarter_kit::ConnectionArguments;
 use serde_json::json;
 use tokio::sync::mpsc;
 

@@ -4,8 +4,8 @@ use std::process::ExitCode;
 
 use kvarter_api::Client;
 use kvarter_api::v1::{ErasePersonalDataRequest, ErasedValue};
-use kvarter_connectors::ConnectionArguments;
 use kvarter_conventions::DeviceName;
+use kvarter_kit::ConnectionArguments;
 use serde_json::json;
 
 use super::call::{self, Call};

@@ -55,7 +55,7 @@ mod whoami;
 use std::process::ExitCode;
 
 use clap::{ArgMatches, FromArgMatches, Subcommand};
-use kvarter_connectors::language;
+use kvarter_kit::language;
 
 pub use backup::{ConfirmRestoreArguments, contents_json, open_recovery};
 use call::ClientCommand;

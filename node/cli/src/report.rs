@@ -25,7 +25,7 @@ use futures::{StreamExt as _, stream};
 use jiff::civil::Date;
 use kvarter_api::Client;
 use kvarter_api::v1::{KindClass, Twin};
-use kvarter_connectors::ConnectionArguments;
+use kvarter_kit::ConnectionArguments;
 
 use crate::call::{self, Call};
 use crate::language::Language;

@@ -14,7 +14,7 @@ pub(crate) async fn keep(client: &Client, dir: &Path) -> anyhow::Result<()> {
     let file = dir.join(TOWN_FILE);
     match read_id(&file)? {
         Some(town) => client.keep_to_town(&town),
-        None => write_id(&file, &kvarter_connectors::town::adopt(client).await?)?,
+        None => write_id(&file, &kvarter_kit::town::adopt(client).await?)?,
     }
     Ok(())
 }

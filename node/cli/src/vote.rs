@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
-use kvarter_connectors::{ConnectionArguments, printable, text_file};
+use kvarter_kit::{ConnectionArguments, printable, text_file};
 use kvarter_voting::{Outcome, Project, Tally, Verdict, pabulib};
 use serde_json::json;
 

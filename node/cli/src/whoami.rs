@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use kvarter_api::Client;
-use kvarter_connectors::ConnectionArguments;
+use kvarter_kit::ConnectionArguments;
 use serde_json::json;
 
 use crate::call::{self, Call};

@@ -13,19 +13,17 @@ use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Kind, Point};
 use kvarter_api::{ApiError, Client, Confirmation, Deliveries, Delivery, DeviceName, Gateway, HandBackOptions};
 use kvarter_conventions::name_part;
+use kvarter_kit::{ConnectionArguments, OUTAGE_MAX, log, stop_signal, town, warn_of_admin};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::connection::ConnectionArguments;
 use crate::directory::Directory;
+use crate::dry_run;
 use crate::health::Health;
 use crate::intake::{self, Intake};
-use crate::log::log;
 use crate::naming::{CONNECTOR_LABEL, Naming, Template, is_for_sources};
 use crate::observation::{Address, Message, similar};
-use crate::retry::OUTAGE_MAX;
-use crate::{dry_run, stop_signal, town, warn_of_admin};
 
 /// Time for committing and acknowledging what has arrived, and again for the last report of the connector's twin.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);

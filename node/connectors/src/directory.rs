@@ -9,13 +9,13 @@ use jiff::Timestamp;
 use kvarter_api::v1::{Device, Kind, Twin, Value};
 use kvarter_api::{ApiError, Client, DeviceName, Gateway};
 use kvarter_conventions::{NAME_PART_BYTES_MAX, short};
+use kvarter_kit::through_outages;
 use tokio::time::Instant;
 
 use crate::health::Health;
 use crate::last_readings::LastReadings;
 use crate::naming::{CONNECTOR_LABEL, Naming};
 use crate::observation::{Address, OFFLINE, Observation, Refusal, quoted};
-use crate::retry::through_outages;
 
 /// Devices of one connector.
 const CONNECTOR_DEVICES_MAX: usize = 200_000;

@@ -8,12 +8,12 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use kvarter_api::Client;
 use kvarter_conventions::unit_symbol;
+use kvarter_kit::{printable, value_to_json as to_json};
 
 use crate::connector::{Connector, kind_named};
-use crate::log::printable;
 use crate::naming::Naming;
 use crate::observation::{FittedValue, Observation, Refusal, listed};
-use crate::values::{out_of_range, to_json};
+use crate::values::out_of_range;
 
 const RECORDING_BYTES_MAX: usize = 16 << 20;
 

@@ -1,7 +1,7 @@
 //! `kvarter connect gtfs-realtime`: polls an operator's vehicle positions, and reports them as buses.
 //!
 //! This file calls the server and the cluster. `fleet` decides what is new in an answer and which twin gets it, and
-//! `matching` finds a position's stop and delay on one of the `trips`. The portal writes its feeds with [`wire`].
+//! `matching` finds a position's stop and delay on one of the `trips`. The messages are in `node/kit`.
 
 mod fleet;
 mod matching;
@@ -9,7 +9,6 @@ mod source;
 #[cfg(test)]
 mod tests;
 mod trips;
-pub mod wire;
 
 use std::time::Duration;
 
@@ -18,20 +17,18 @@ use futures::future::try_join_all;
 use jiff::Timestamp;
 use kvarter_api::{Client, DistrictName};
 use kvarter_conventions::Backoff;
+use kvarter_kit::gtfs_realtime::FeedMessage;
+use kvarter_kit::{random, through_outages};
 use tokio::time::{Instant, sleep};
 
 use self::fleet::Fleet;
 use self::source::{FeedServer, SourceArguments, decode};
 use self::trips::Trips;
-use self::wire::FeedMessage;
 use crate::connector::{Connector, Description, Kinds, Kit, kind_named};
 use crate::naming::Naming;
 use crate::observation::Message;
 use crate::provider::fetch::Failure;
-use crate::retry::{random, through_outages};
 
-/// The label of a bus with the operator's `vehicle.id`.
-pub const VEHICLE_LABEL: &str = "vehicle";
 const KIND: &str = "bus";
 
 /// A new import is noticed after this time.

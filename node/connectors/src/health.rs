@@ -10,11 +10,9 @@ use anyhow::{Context as _, bail, ensure};
 use jiff::Timestamp;
 use kvarter_api::v1::{Device, ReadingRejectionReason, Value};
 use kvarter_api::{AddError, Client, DeviceName, Gateway};
+use kvarter_kit::{log, printable, through_outages};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
-
-use crate::log::{log, printable};
-use crate::retry::through_outages;
 
 /// The kind of connectors' twins.
 pub(crate) const KIND: &str = "connector";

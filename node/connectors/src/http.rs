@@ -10,6 +10,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
+use kvarter_kit::guard::{RateLimit, Tokens};
+use kvarter_kit::tls::KeyPair;
+use kvarter_kit::{http_server, log, text_file, tls};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
@@ -18,13 +21,8 @@ use tokio_util::sync::CancellationToken;
 use self::ngsi::Entities;
 use self::request::Endpoint;
 use crate::connector::{Connector, Description, Kinds, Kit};
-use crate::guard::{RateLimit, Tokens};
-use crate::http_server;
-use crate::log::log;
 use crate::mapping::{Mapping, MappingArguments, Transport};
 use crate::observation::Message;
-use crate::text_file;
-use crate::tls::{self, KeyPair};
 
 /// Open connections. Further ones wait until one is closed.
 const HTTP_CONNECTIONS_MAX: usize = 512;

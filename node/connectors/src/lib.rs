@@ -1,7 +1,7 @@
-//! `kvarter connect`: programs outside of the nodes that speak foreign protocols, and the kit that they share.
+//! `kvarter connect`: programs outside of the nodes that speak foreign protocols.
 //!
-//! A connector is a pure converter and a transport, behind the trait in `connector.rs`; start there. The kit does the
-//! rest once:
+//! A connector is a pure converter and a transport, behind the trait in `connector.rs`; start there. The other
+//! modules do the rest once:
 //!
 //! ```text
 //!   transport ─ Message ─► intake ─► directory ─► Gateway ─► cluster
@@ -9,51 +9,31 @@
 //!       └────── Order ◄──────────────────────────────────┘      health: the connector's own twin
 //! ```
 //!
-//! It depends on the public API alone. The notifier and the portal use its public modules, too.
+//! It knows the cluster by its public API alone. What other clients need, too, is in `node/kit`.
 
 mod clock;
-mod connection;
 mod connector;
-pub mod data_model;
 mod directory;
 mod dry_run;
-pub mod gtfs_realtime;
-pub mod guard;
+mod gtfs_realtime;
 mod health;
 mod http;
-pub mod http_server;
 mod intake;
-pub mod language;
 mod last_readings;
-mod log;
-pub mod mail;
 mod mapping;
 mod mqtt;
 mod naming;
 mod observation;
 mod ocpp;
 mod provider;
-mod retry;
-mod rights;
-mod signal;
 #[cfg(test)]
 mod test_harness;
-pub mod text_file;
-pub mod tls;
-pub mod town;
-pub mod unit;
 mod values;
 
 use std::io::Write as _;
 use std::process::ExitCode;
 
-pub use connection::ConnectionArguments;
-pub use log::{log, printable};
 pub use mqtt::{MqttClient, MqttMessage};
-pub use retry::through_outages;
-pub use rights::warn_of_admin;
-pub use signal::stop_signal;
-pub use values::to_json as value_to_json;
 
 const EXAMPLES: &str = "\
 Examples:

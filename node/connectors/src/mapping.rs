@@ -19,6 +19,7 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail, ensure};
 use clap::ValueEnum as _;
 use jiff::Timestamp;
+use kvarter_kit::text_file;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -30,7 +31,6 @@ pub(crate) use self::time::read_time;
 use self::topic::TopicPattern;
 pub(crate) use self::up::{Converted, MESSAGE_ELEMENTS_MAX};
 use crate::observation::Message;
-use crate::text_file;
 
 /// The part of an address, and the label, with the {device} of the topic if the key `device` gives another id.
 const TOPIC_DEVICE: &str = "topic_device";

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use kvarter_api::{Confirmation, DeviceName, HandBackOptions};
 use kvarter_conventions::Backoff;
+use kvarter_kit::{log, random};
 use tokio::time::{Instant, sleep};
 
 use self::broker::{Broker, BrokerArguments};
@@ -23,10 +24,8 @@ use self::orders::Publisher;
 use self::outbox::Outbox;
 use self::session::Session;
 use crate::connector::{Connector, Description, Kinds, Kit};
-use crate::log::log;
 use crate::mapping::{Mapping, MappingArguments, Transport};
 use crate::observation::Message;
-use crate::retry::random;
 
 const BACKOFF: Backoff = Backoff { first: Duration::from_millis(250), max: Duration::from_secs(15) };
 
@@ -96,7 +95,7 @@ impl Connector for Mqtt {
     }
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
-        let recording = &crate::text_file::decoded(recording);
+        let recording = &kvarter_kit::text_file::decoded(recording);
         let mut messages = self.mapping.recorded(recording)?;
         for message in &mut messages {
             if message.origin.contains('/') && !self.mapping.matches(&message.origin) {

@@ -8,14 +8,13 @@ use std::time::Duration;
 use kvarter_api::v1::{AttributeCondition, Comparison, Device, Kind, KindClass, Point, Route, Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::{ID_LABEL, NAME_PART_BYTES_MAX, last_part, name_part, short};
+use kvarter_kit::{printable, through_outages};
 use tokio::time::Instant;
 
 use crate::connector::{Kinds, kind_named};
 use crate::health;
 use crate::last_readings::LastReadings;
-use crate::log::printable;
 use crate::observation::{Address, Observation, Refusal, is_same_name, quoted};
-use crate::retry::through_outages;
 
 /// The label with the name of the connector that registered a device.
 pub(crate) const CONNECTOR_LABEL: &str = "connector";

@@ -3,10 +3,10 @@
 use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, Kind, Point, Value};
 use kvarter_conventions::unit_symbol;
+use kvarter_kit::{printable, unit};
 use serde_json::Value as Json;
 
-use crate::log::printable;
-use crate::{unit, values};
+use crate::values;
 
 /// Names that a refusal lists.
 const NAMES_SHOWN: usize = 8;

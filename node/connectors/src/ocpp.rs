@@ -40,6 +40,8 @@ use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
 use kvarter_api::v1::Value;
 use kvarter_api::{ApiError, Confirmation, Delivery, DesiredSetting, DeviceCommand, Gateway, HandBackOptions};
+use kvarter_kit::tls::KeyPair;
+use kvarter_kit::{http_server, log, text_file, tls};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::mpsc;
@@ -56,10 +58,7 @@ use self::station::Stations;
 use crate::connector::{Connector, Description, Kinds, Kit, Order, kind_named};
 use crate::health::Health;
 use crate::intake::Intake;
-use crate::log::log;
 use crate::observation::{Message, Refusal};
-use crate::tls::{self, KeyPair};
-use crate::{http_server, text_file};
 
 const CHARGER_KIND: &str = "ev_charger";
 /// Open connections. Further ones wait until one is closed.
@@ -181,7 +180,7 @@ impl Connector for Ocpp {
     }
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
-        let recording = crate::text_file::decoded(recording);
+        let recording = kvarter_kit::text_file::decoded(recording);
         let lines = recording.lines().map(str::trim).filter(|line| !line.is_empty());
         let mut outlets = BTreeMap::new();
         let convert = |line: &str| {

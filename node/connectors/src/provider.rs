@@ -22,6 +22,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
+use kvarter_kit::{log, random};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use url::Url;
@@ -33,9 +34,7 @@ pub(crate) use self::prices::PricesArguments;
 use self::series::timestamp;
 pub(crate) use self::weather::WeatherArguments;
 use crate::connector::{Connector, Description, Kinds, Kit, kind_named};
-use crate::log::log;
 use crate::observation::{Address, Field, Message, Observation, Refusal};
-use crate::retry::random;
 
 /// What to ask a provider, and what its answers mean. Pure.
 pub(crate) trait Provider {
@@ -163,7 +162,7 @@ impl<P: Provider> Connector for Polling<P> {
     }
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
-        let recording = &crate::text_file::decoded(recording);
+        let recording = &kvarter_kit::text_file::decoded(recording);
         let (known, first_s) = self.provider.recorded(recording).map_err(anyhow::Error::msg)?;
         let origin = format!("the answer as of its first time, {}", timestamp(first_s));
         let fields = self.provider.fields(&known, first_s);

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use kvarter_api::v1::{Attribute, CommandKind, Kind, ValueType};
+use kvarter_kit::value_to_json as to_json;
 use serde_json::Value as Json;
 
 use crate::connector::Kinds;
 use crate::observation::Observation;
-use crate::values::to_json;
 
 pub(crate) fn attribute(name: &str, of: ValueType) -> Attribute {
     Attribute { name: name.to_owned(), r#type: of.into(), ..Attribute::default() }

@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, Point, Value, ValueType, value};
+use kvarter_kit::{json_number, whole};
 use serde_json::{Value as Json, json};
 
 use crate::observation::{Refusal, is_same_name, listed, quoted};
@@ -10,8 +11,6 @@ const TRUE: [&str; 4] = ["true", "on", "yes", "1"];
 const FALSE: [&str; 4] = ["false", "off", "no", "0"];
 /// `Attribute.bytes_max` 0 means this.
 const TEXT_BYTES_DEFAULT: usize = 256;
-/// Above this, an `f64` no longer holds every whole number.
-const EXACT_MAX: f64 = 9e15;
 
 pub(crate) fn from_json(json: &Json, attribute: &Attribute) -> Result<Value, Refusal> {
     let (value, expected) = match attribute.r#type() {
@@ -32,22 +31,6 @@ pub(crate) fn from_json(json: &Json, attribute: &Attribute) -> Result<Value, Ref
         bytes if bytes > bytes_max => Err(format!("it has {bytes} bytes, and the limit is {bytes_max}")),
         _ => Ok(value),
     }
-}
-
-pub fn to_json(value: &Value) -> Json {
-    match &value.kind {
-        Some(value::Kind::Number(number)) => json_number(*number),
-        Some(value::Kind::Integer(integer)) => json!(integer),
-        Some(value::Kind::Boolean(boolean)) => json!(boolean),
-        Some(value::Kind::Text(text)) => json!(text),
-        Some(value::Kind::Point(point)) => json!({ "latitude": point.latitude, "longitude": point.longitude }),
-        None => Json::Null,
-    }
-}
-
-/// Without a fraction if it has none, since devices often take only integers.
-pub(crate) fn json_number(number: f64) -> Json {
-    whole(number).map_or_else(|| json!(number), Json::from)
 }
 
 /// A computed number with nine decimals, so that 57 × 0.01 is 0.57; `None` if it is too large.
@@ -110,11 +93,6 @@ pub(crate) fn boolean(json: &Json) -> Option<bool> {
     let text = text(json)?;
     let is_one_of = |words: [&str; 4]| words.iter().any(|word| word.eq_ignore_ascii_case(text.trim()));
     (is_one_of(TRUE) || is_one_of(FALSE)).then(|| is_one_of(TRUE))
-}
-
-#[expect(clippy::cast_possible_truncation, reason = "it is whole, and small enough")]
-pub(crate) fn whole(number: f64) -> Option<i64> {
-    (number.fract() == 0.0 && number.abs() < EXACT_MAX).then_some(number as i64)
 }
 
 fn seconds(json: &Json) -> Option<i64> {

@@ -26,7 +26,7 @@ impl ConnectionArguments {
     }
 
     /// Connects a client whose streams wait for up to `outage_max` while no node can be reached.
-    pub(crate) async fn connect_for_outages(&self, outage_max: Duration) -> anyhow::Result<Client> {
+    pub async fn connect_for_outages(&self, outage_max: Duration) -> anyhow::Result<Client> {
         let config = self.connect().await?.config().clone();
         Ok(Client::connect(ClientConfig { resume_deadline: outage_max, ..config }).await?)
     }

@@ -182,3 +182,6 @@ pub struct Translation {
     #[prost(string, optional, tag = "2")]
     pub language: Option<String>,
 }
+
+/// The label of a bus with the operator's `vehicle.id`.
+pub const VEHICLE_LABEL: &str = "vehicle";

@@ -7,7 +7,7 @@ use ring::digest::{SHA256, digest};
 use tokio::time::Instant;
 
 /// Shorter tokens could be guessed.
-pub(crate) const TOKEN_BYTES_MIN: usize = 16;
+pub const TOKEN_BYTES_MIN: usize = 16;
 
 /// The digests of the tokens, so that the time of a comparison says nothing about a token.
 pub struct Tokens(Vec<Vec<u8>>);
@@ -38,7 +38,7 @@ impl Tokens {
     }
 }
 
-pub(crate) fn hashed(token: &[u8]) -> Vec<u8> {
+pub fn hashed(token: &[u8]) -> Vec<u8> {
     digest(&SHA256, token).as_ref().to_vec()
 }
 

@@ -23,7 +23,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 /// After a connection could not be accepted, for example for lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// The buffer of a connection. A request with a longer head gets status 431.
-pub(crate) const HEAD_BYTES_MAX: usize = 32 << 10;
+pub const HEAD_BYTES_MAX: usize = 32 << 10;
 
 /// The next connection, and the address of its peer.
 pub async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {

@@ -1,4 +1,4 @@
-//! What a connector tells its operator, on standard error.
+//! What a client tells its operator, on standard error.
 
 use std::fmt::Display;
 use std::io::Write as _;

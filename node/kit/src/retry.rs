@@ -8,12 +8,12 @@ use kvarter_conventions::Backoff;
 use tokio::time::{Instant, sleep};
 
 /// A connector ends after the cluster has been unavailable for this long. Streams are forgotten after a week.
-pub(crate) const OUTAGE_MAX: Duration = Duration::from_secs(24 * 3_600);
+pub const OUTAGE_MAX: Duration = Duration::from_secs(24 * 3_600);
 
 const CLUSTER_BACKOFF: Backoff = Backoff { first: Duration::from_millis(200), max: Duration::from_secs(5) };
 
 /// For jitter.
-pub(crate) fn random() -> u64 {
+pub fn random() -> u64 {
     RandomState::new().hash_one(())
 }
 

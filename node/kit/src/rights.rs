@@ -2,7 +2,7 @@
 
 use kvarter_api::Client;
 
-use crate::log::log;
+use crate::log;
 
 /// Logs a warning if `client` is an admin. `program` is such as `a connector`, and `role` is the one that it needs.
 pub async fn warn_of_admin(client: &Client, program: &str, role: &str) {

@@ -1,4 +1,4 @@
-//! Reads the text files that people give a connector, however their editor or shell has saved them.
+//! Reads the text files that people give a client, however their editor or shell has saved them.
 
 use std::path::Path;
 
@@ -17,7 +17,7 @@ pub fn read(file: &Path) -> anyhow::Result<String> {
 }
 
 /// A password or token, without the line break after it.
-pub(crate) fn read_secret(file: &Path) -> anyhow::Result<String> {
+pub fn read_secret(file: &Path) -> anyhow::Result<String> {
     let secret = read(file)?.trim_end_matches(['\r', '\n']).to_owned();
     ensure!(!secret.is_empty(), "{} is empty", file.display());
     Ok(secret)

@@ -13,19 +13,19 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 /// A connection with or without TLS.
-pub(crate) trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
+pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
 
 /// The files of a certificate and its private key, PEM.
 #[derive(Clone, Copy)]
 pub struct KeyPair<'a> {
-    pub(crate) certificate: &'a Path,
-    pub(crate) key: &'a Path,
+    pub certificate: &'a Path,
+    pub key: &'a Path,
 }
 
 /// Trusts the authorities in `ca`, or else those of the system.
-pub(crate) fn connector(ca: Option<&Path>, identity: Option<KeyPair<'_>>) -> anyhow::Result<TlsConnector> {
+pub fn connector(ca: Option<&Path>, identity: Option<KeyPair<'_>>) -> anyhow::Result<TlsConnector> {
     let builder = match ca {
         Some(file) => ClientConfig::builder().with_root_certificates(roots(file)?),
         None => ClientConfig::builder().with_platform_verifier()?,
@@ -44,7 +44,7 @@ pub fn acceptor(pair: KeyPair<'_>) -> anyhow::Result<TlsAcceptor> {
 }
 
 /// Also asks clients for a certificate of an authority in `ca`. They may connect without one.
-pub(crate) fn acceptor_for_clients_of(ca: Option<&Path>, pair: KeyPair<'_>) -> anyhow::Result<TlsAcceptor> {
+pub fn acceptor_for_clients_of(ca: Option<&Path>, pair: KeyPair<'_>) -> anyhow::Result<TlsAcceptor> {
     let verifier = match ca {
         Some(file) => WebPkiClientVerifier::builder(roots(file)?.into()).allow_unauthenticated().build()?,
         None => WebPkiClientVerifier::no_client_auth(),

@@ -8,7 +8,7 @@ use std::time::Duration;
 use kvarter_api::{ApiError, Client};
 use tokio::time::sleep;
 
-use crate::log::log;
+use crate::log;
 
 /// Between two lines about the same refusal.
 const LOG_PAUSE: Duration = Duration::from_secs(60);

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use ipnet::IpNet;
-use kvarter_connectors::{ConnectionArguments, text_file};
+use kvarter_kit::{ConnectionArguments, text_file};
 use kvarter_voting::Escrow;
 use url::Url;
 

@@ -13,7 +13,7 @@ use kvarter_api::v1::{
     Caller, ClusterStatus, DesiredValue, Device, ErrorReason, Kind, PatchDesiredRequest, Priority, Twin, Value,
 };
 use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
-use kvarter_connectors::guard::RateLimit;
+use kvarter_kit::guard::RateLimit;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures::StreamExt as _;
 use http::header::CONTENT_TYPE;
 use hyper::body::Body as _;
-use kvarter_connectors::text_file::decoded;
+use kvarter_kit::text_file::decoded;
 use tokio::time::timeout;
 use url::form_urlencoded;
 

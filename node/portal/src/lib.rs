@@ -38,13 +38,12 @@ mod voting;
 mod warnings;
 mod xml;
 
-use kvarter_connectors::language::{Language, say};
-
 pub use arguments::PortalArguments;
 use assets::{download, icon};
 use city::{Listed, Snapshot};
 use content::{Content, in_words};
 use form::Form;
+use kvarter_kit::language::{Language, say};
 use map::{Map, Mark, Tone};
 use page::Page;
 use portal::Portal;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use http::HeaderMap;
 use ipnet::IpNet;
-use kvarter_connectors::guard::RateLimit;
-use kvarter_connectors::log;
+use kvarter_kit::guard::RateLimit;
+use kvarter_kit::log;
 use parking_lot::Mutex;
 use prometheus::IntCounter;
 use tokio::time::Instant;

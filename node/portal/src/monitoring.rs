@@ -5,7 +5,7 @@ use std::future::{pending, ready};
 
 use axum::response::{IntoResponse as _, Response};
 use http::StatusCode;
-use kvarter_connectors::http_server;
+use kvarter_kit::http_server;
 use prometheus::{IntCounterVec, IntGauge, Opts, Registry, TextEncoder};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;

@@ -18,7 +18,7 @@ use axum::routing::{any, get};
 use http::header::{ACCESS_CONTROL_EXPOSE_HEADERS, LINK, VARY};
 use http::{HeaderMap, HeaderValue};
 use kvarter_api::v1::Twin;
-use kvarter_connectors::data_model::term;
+use kvarter_kit::data_model::term;
 use serde_json::{Value as Json, json};
 
 use crate::data::{self, DataSet};

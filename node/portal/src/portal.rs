@@ -7,10 +7,10 @@ use anyhow::Context as _;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::Criticality;
 use kvarter_api::{Client, ClientConfig};
-use kvarter_connectors::guard::Tokens;
-use kvarter_connectors::mail::MailServer;
-use kvarter_connectors::tls::{self, KeyPair};
-use kvarter_connectors::{log, stop_signal, text_file};
+use kvarter_kit::guard::Tokens;
+use kvarter_kit::mail::MailServer;
+use kvarter_kit::tls::KeyPair;
+use kvarter_kit::{log, stop_signal, text_file, tls};
 use tokio::net::TcpListener;
 
 use crate::arguments::DEFAULT_PHOTOS;

@@ -15,7 +15,7 @@ use http::{HeaderValue, Request};
 use hyper::body::Incoming;
 use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
-use kvarter_connectors::http_server;
+use kvarter_kit::http_server;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::timeout;

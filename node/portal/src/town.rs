@@ -10,8 +10,8 @@ use std::time::Duration;
 use anyhow::bail;
 use kvarter_api::Client;
 use kvarter_api::v1::{AccessScope, Caller, ClusterStatus};
-use kvarter_connectors::log;
 use kvarter_conventions::portal_store::{self, TOWN, VOTES};
+use kvarter_kit::log;
 use tokio::time::sleep;
 
 use crate::limits::SparseLog;

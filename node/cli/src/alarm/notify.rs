@@ -24,8 +24,8 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use futures::future::{join_all, try_join_all};
-use kvarter_connectors::mail::host_name;
-use kvarter_connectors::{ConnectionArguments, stop_signal};
+use kvarter_kit::mail::host_name;
+use kvarter_kit::{ConnectionArguments, stop_signal};
 use serde_json::json;
 use tokio::sync::watch;
 

@@ -8,7 +8,7 @@ use futures::{StreamExt as _, stream};
 use jiff::Timestamp;
 use kvarter_api::Client;
 use kvarter_api::v1::{DesiredValue, PatchDesiredRequest, Priority, Twin, Value};
-use kvarter_connectors::printable;
+use kvarter_kit::printable;
 use serde_json::json;
 
 use crate::alarm::record::{Content, records};

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, bail};
 use kvarter_api::Client;
-use kvarter_connectors::text_file;
 use kvarter_control::playbook::Playbook;
 use kvarter_conventions::last_part;
+use kvarter_kit::text_file;
 use kvarter_services::EXAMPLE_PLAYBOOKS;
 
 use super::record::{Record, new_record, register};

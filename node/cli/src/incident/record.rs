@@ -8,9 +8,9 @@ use kvarter_api::v1::{
     DesiredValue, Device, PatchDesiredRequest, Priority, RegistrationOutcome, Twin, TwinFilter, Value,
 };
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
-use kvarter_connectors::value_to_json;
 use kvarter_control::playbook::Step;
 use kvarter_conventions::last_part;
+use kvarter_kit::value_to_json;
 use serde::de::DeserializeOwned;
 
 pub(super) struct Record(pub(super) Twin);

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
-use kvarter_connectors::text_file;
 use kvarter_conventions::portal_store::{self, VOTE_KEY, VOTE_SEALED_KEY, VOTES};
+use kvarter_kit::text_file;
 use kvarter_voting::EscrowSecret;
 use object_store::local::LocalFileSystem;
 use object_store::prefix::PrefixStore;

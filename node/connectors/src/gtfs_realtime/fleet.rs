@@ -6,15 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use kvarter_api::v1::{self, Twin, Value, value};
 use kvarter_conventions::Point;
+use kvarter_kit::gtfs_realtime::{
+    ADDED, CANCELED, DELETED, DUPLICATED, FeedMessage, KMH_PER_MPS, Position, STOPPED_AT, TripDescriptor,
+    VEHICLE_LABEL, VehiclePosition,
+};
 use serde_json::json;
 
+use super::KIND;
 use super::matching::{Match, Sighting, locate};
 use super::trips::{Run, Trips};
-use super::wire::{
-    ADDED, CANCELED, DELETED, DUPLICATED, FeedMessage, KMH_PER_MPS, Position, STOPPED_AT, TripDescriptor,
-    VehiclePosition,
-};
-use super::{KIND, VEHICLE_LABEL};
 use crate::observation::{Address, Field, Message, Observation, listed};
 
 /// An older position is of no use to `public_transport`.

@@ -6,13 +6,13 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail};
 use http::header::ACCEPT;
 use http::{HeaderMap, HeaderName, HeaderValue};
+use kvarter_kit::gtfs_realtime::FeedMessage;
+use kvarter_kit::log;
+use kvarter_kit::text_file::read_secret;
 use prost::Message as _;
 use url::Url;
 
-use super::wire::FeedMessage;
-use crate::log::log;
 use crate::provider::fetch::{Failure, Fetcher, decompress, is_loopback};
-use crate::text_file::read_secret;
 
 /// Before and after decompression.
 const FEED_BYTES_MAX: usize = 16 << 20;

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use kvarter_conventions::Point;
+use kvarter_kit::gtfs_realtime::{
+    FeedEntity, FeedHeader, FeedMessage, Position, STOPPED_AT, TripDescriptor, VehicleDescriptor, VehiclePosition,
+};
 use kvarter_routing::Pattern;
 use serde_json::json;
 
 use super::fleet::{Changes, Fleet};
 use super::source::headers;
 use super::trips::{Route, Stop, Trips};
-use super::wire::{
-    FeedEntity, FeedHeader, FeedMessage, Position, STOPPED_AT, TripDescriptor, VehicleDescriptor, VehiclePosition,
-};
 
 /// 6 January 2026 at 08:00 in Copenhagen. Other times are seconds after it.
 const EIGHT_S: i64 = 1_767_682_800;

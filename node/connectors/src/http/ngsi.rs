@@ -4,10 +4,10 @@
 //! for the Smart Data Models, from which the built-in kinds have their names.
 
 use jiff::Timestamp;
+use kvarter_kit::data_model::{model_of, term};
 use serde_json::{Map, Value as Json};
 
 use crate::connector::Kinds;
-use crate::data_model::{model_of, term};
 use crate::mapping::{MESSAGE_ELEMENTS_MAX, read_time};
 use crate::observation::{Address, Field, Message, Observation, Refusal, is_same_name};
 use crate::values::{point, shown, text};

@@ -9,13 +9,13 @@ use http::{HeaderValue, Method, Request, StatusCode};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 use hyper::body::{Body as _, Incoming};
 use jiff::Timestamp;
+use kvarter_kit::guard::{RateLimit, Tokens};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value as Json, json};
 use tokio::time::{Instant, timeout};
 
 use super::ngsi::{self, Entities};
 use crate::clock;
-use crate::guard::{RateLimit, Tokens};
 use crate::health::Health;
 use crate::intake::{Intake, Outcome};
 use crate::mapping::{Converted, Mapping};

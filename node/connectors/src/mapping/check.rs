@@ -3,6 +3,7 @@
 use anyhow::{Context as _, bail, ensure};
 use kvarter_api::v1::{Attribute, Kind, ValueType};
 use kvarter_conventions::unit_symbol;
+use kvarter_kit::unit;
 use serde_json::Value as Json;
 
 use super::Mapping;
@@ -10,7 +11,6 @@ use super::down::{END_NAMES, names_in};
 use super::rule::Rule;
 use crate::connector::{Kinds, kind_named};
 use crate::observation::similar;
-use crate::unit;
 use crate::values::from_json;
 
 /// Messages a second.

@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kvarter_api::v1::{Kind, Value};
+use kvarter_kit::value_to_json as to_json;
 use serde_json::{Map, Value as Json};
 
 use super::file::{Pointer, Release, merge};
 use super::{Mapping, TOPIC_DEVICE};
 use crate::observation::{Address, Refusal, quoted};
-use crate::values::{shown, text, to_json};
+use crate::values::{shown, text};
 
 /// Without `down.repeat_after_s`.
 const REPEAT_AFTER_DEFAULT: Duration = Duration::from_secs(30);

@@ -6,10 +6,11 @@ use jiff::civil::DateTime;
 use jiff::fmt::strtime;
 use jiff::fmt::temporal::DateTimeParser;
 use jiff::tz::TimeZone;
+use kvarter_kit::whole;
 use serde_json::Value as Json;
 
 use crate::observation::Refusal;
-use crate::values::{number, shown, text, whole};
+use crate::values::{number, shown, text};
 
 /// In seconds this is the year 5138, and in milliseconds 1973. So the size of a number tells its unit.
 const SECONDS_MAX: f64 = 1e11;

@@ -7,6 +7,9 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use kvarter_api::DeviceName;
+use kvarter_kit::text_file::read_secret;
+use kvarter_kit::tls;
+use kvarter_kit::tls::{KeyPair, Socket};
 use rustls_pki_types::ServerName;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
@@ -14,8 +17,6 @@ use tokio::time::timeout;
 use url::Url;
 
 use super::packet::{self, Connect, FAILURE, Incoming, Outgoing, UNSUPPORTED_VERSION, Version};
-use crate::text_file::read_secret;
-use crate::tls::{self, KeyPair, Socket};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const KEEP_ALIVE_S: u16 = 30;

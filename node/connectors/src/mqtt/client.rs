@@ -6,6 +6,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
+use kvarter_kit::random;
 use tokio::io::{AsyncRead, BufReader};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
@@ -13,7 +14,6 @@ use tokio::time::timeout;
 use super::broker::{Broker, Link, described};
 use super::packet::{self, FAILURE, Incoming, Outgoing, Publish, SUBSCRIPTION_ID, Version};
 use super::{orders, session};
-use crate::retry::random;
 
 /// For how long the broker keeps a message for a subscriber that is away: a day.
 const MESSAGE_EXPIRY_S: u32 = 24 * 3_600;

@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use kvarter_api::v1::Priority;
 use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
 use kvarter_conventions::Backoff;
+use kvarter_kit::random;
 use tokio::time::Instant;
 
 use super::holds::{Draft, Hold, Holds, Subject};
@@ -18,7 +19,6 @@ use crate::connector::ORDERS_MAX;
 use crate::directory::{Contact, Directory};
 use crate::mapping::{Downlink, Mapping, Timing};
 use crate::observation::Refusal;
-use crate::retry::random;
 
 /// After a message that was refused, or had no subscriber.
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(30) };

@@ -14,6 +14,9 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
+use kvarter_kit::guard::{TOKEN_BYTES_MIN, hashed};
+use kvarter_kit::http_server::HEAD_BYTES_MAX;
+use kvarter_kit::tls::Socket;
 use percent_encoding::percent_decode_str;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use tokio::net::TcpStream;
@@ -21,10 +24,7 @@ use tokio_rustls::TlsAcceptor;
 use url::Url;
 
 use super::frame::OcppVersion;
-use crate::guard::{TOKEN_BYTES_MIN, hashed};
 use crate::health::Health;
-use crate::http_server::HEAD_BYTES_MAX;
-use crate::tls::Socket;
 
 /// As in OCPP 2.0.1.
 const STATION_ID_BYTES_MAX: usize = 48;

@@ -1,8 +1,8 @@
 //! The errors that a station reports for an outlet, and for itself. Pure.
 
+use kvarter_kit::printable;
 use serde_json::Value as Json;
 
-use crate::log::printable;
 use crate::values;
 
 pub(super) const FAULTED: &str = "Faulted";

@@ -1,8 +1,8 @@
 //! The calls, results and errors of OCPP-J. Pure.
 
+use kvarter_kit::printable;
 use serde_json::{Value as Json, json};
 
-use crate::log::printable;
 use crate::observation::{Refusal, quoted};
 use crate::values;
 

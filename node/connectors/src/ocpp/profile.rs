@@ -4,13 +4,13 @@
 //! then does the right thing without the connector, in the running transaction and in the next one.
 
 use jiff::{SignedDuration, Timestamp};
+use kvarter_kit::json_number;
 use serde_json::{Value as Json, json};
 
 use super::allowance::{Allowance, LOWEST_A, VOLTS};
 use super::call::{CentralCall, time};
 use super::clock;
 use super::frame::OcppVersion;
-use crate::values::json_number;
 
 /// Above the ids of all `TxDefaultProfile`s.
 const TRANSACTION_IDS: u32 = 1_000;

@@ -9,13 +9,13 @@ use jiff::Timestamp;
 use kvarter_api::v1::{AttributeCondition, Comparison, Device, KindClass, Twin, TwinFilter, Value};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::name_part;
+use kvarter_kit::through_outages;
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
 use super::session::{ChargingSession, Stage, Transaction, record_name};
 use crate::connector::CITY;
 use crate::health::Health;
-use crate::retry::through_outages;
 
 const SESSION_KIND: &str = "charging_session";
 const TOKEN_KIND: &str = "charging_token";

@@ -2,6 +2,7 @@
 //!
 //! It does not check them against the schemas, which many stations break: it asks only for the fields that it uses.
 
+use kvarter_kit::printable;
 use serde_json::{Value as Json, json};
 
 use super::clock::{self, Arrival};
@@ -10,7 +11,6 @@ use super::frame::CallError;
 use super::meter::{self, MeterSample, SampleContext};
 use super::outlet::{ChargingNeeds, IDLE, OutletReport};
 use super::session::{Stage, Transaction};
-use crate::log::printable;
 use crate::values;
 
 /// The highest number of a station's outlet.

@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 use jiff::Timestamp;
 use kvarter_api::v1::Twin;
 use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
+use kvarter_kit::random;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -17,7 +18,6 @@ use super::fault::OutletErrors;
 use super::outlet::Outlet;
 use crate::connector::Order;
 use crate::observation::Address;
-use crate::retry::random;
 
 /// Time for plugging in after the command `start_charging`.
 const START_TIMEOUT: Duration = Duration::from_mins(15);

@@ -11,6 +11,7 @@ use anyhow::Context as _;
 use jiff::Timestamp;
 use kvarter_api::DeviceCommand;
 use kvarter_api::v1::Value;
+use kvarter_kit::random;
 use serde_json::Value as Json;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -21,7 +22,6 @@ use super::call::{self, CentralCall, StationSetting};
 use super::link::{CallReply, StationLink};
 use super::{Completion, frame, meter};
 use crate::observation::Refusal;
-use crate::retry::random;
 
 /// A station that has sent nothing for this long has reconnected without a boot.
 const BOOT_TIMEOUT: Duration = Duration::from_secs(3);

@@ -9,10 +9,9 @@ use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, EXPIRES, IF_MODIFIED_SINCE
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
+use kvarter_kit::printable;
 use reqwest::redirect::{Attempt, Policy};
 use url::{Host, Url};
-
-use crate::log::printable;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// Before and after decompression.

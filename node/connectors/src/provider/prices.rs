@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, bail, ensure};
 use jiff::ToSpan as _;
+use kvarter_kit::text_file::read_secret;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use url::Url;
@@ -16,7 +17,6 @@ use super::series::{
 use super::tariff::{Tariff, TariffPeriod};
 use super::{Polling, PollingArguments, Provider, energinet, entsoe, tariff};
 use crate::observation::{Field, Refusal};
-use crate::text_file::read_secret;
 
 /// The hour of the market's day from which the next day's prices are published.
 const PUBLICATION_HOUR: i8 = 13;

@@ -7,13 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::civil::Date;
 use kvarter_api::Warning;
 use kvarter_api::v1::{Quality, Twin, value};
-use kvarter_connectors::gtfs_realtime::VEHICLE_LABEL;
-use kvarter_connectors::gtfs_realtime::wire::{
-    Alert, EntitySelector, FeedEntity, KMH_PER_MPS, Position, SCHEDULED, STOP_STATUSES, STOPPED_AT, StopTimeEvent,
-    StopTimeUpdate, TimeRange, TranslatedString, Translation, TripDescriptor, TripUpdate, VehicleDescriptor,
-    VehiclePosition,
-};
 use kvarter_conventions::{ID_LABEL, last_part};
+use kvarter_kit::gtfs_realtime::{
+    Alert, EntitySelector, FeedEntity, KMH_PER_MPS, Position, SCHEDULED, STOP_STATUSES, STOPPED_AT, StopTimeEvent,
+    StopTimeUpdate, TimeRange, TranslatedString, Translation, TripDescriptor, TripUpdate, VEHICLE_LABEL,
+    VehicleDescriptor, VehiclePosition,
+};
 use kvarter_routing::{Pattern, repeated_trip};
 
 use super::Stop;

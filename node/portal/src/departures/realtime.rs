@@ -10,7 +10,7 @@ use bytes::Bytes;
 use http::header::ACCESS_CONTROL_ALLOW_ORIGIN;
 use jiff::Timestamp;
 use kvarter_api::Warning;
-use kvarter_connectors::gtfs_realtime::wire::{FULL_DATASET, FeedEntity, FeedHeader, FeedMessage};
+use kvarter_kit::gtfs_realtime::{FULL_DATASET, FeedEntity, FeedHeader, FeedMessage};
 use parking_lot::Mutex;
 use prost::Message as _;
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::Twin;
-use kvarter_connectors::text_file;
 use kvarter_conventions::{Point, name_part};
+use kvarter_kit::text_file;
 use serde::Deserialize;
 use serde_json::Value as Json;
 

@@ -2,8 +2,8 @@
 
 use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, Device, Kind, Point, ReportedAttribute, Twin, Value, ValueType, value};
-use kvarter_connectors::data_model::{is_fraction_in_model, model_of};
-use kvarter_connectors::value_to_json;
+use kvarter_kit::data_model::{is_fraction_in_model, model_of};
+use kvarter_kit::value_to_json;
 use serde_json::{Value as Json, json};
 
 use super::request::Request;

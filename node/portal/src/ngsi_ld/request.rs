@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use http::HeaderMap;
 use http::header::{ACCEPT, LINK};
-use kvarter_connectors::data_model::term;
+use kvarter_kit::data_model::term;
 use serde_json::{Value as Json, json};
 
 use super::area::Relation;

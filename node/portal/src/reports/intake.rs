@@ -6,9 +6,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{self, Device, Twin, Value};
-use kvarter_connectors::printable;
 use kvarter_conventions::Point;
 use kvarter_conventions::citizens::{REPORT_RECORDS_MAX, is_discarded};
+use kvarter_kit::printable;
 
 use super::catalog::Catalog;
 use super::followers::{self, Consent, Follower};

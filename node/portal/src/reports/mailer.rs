@@ -11,9 +11,9 @@ use std::time::Duration;
 use anyhow::Context as _;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Twin, Value};
-use kvarter_connectors::mail::{Mail, MailServer, MailSettings};
-use kvarter_connectors::{log, text_file};
 use kvarter_conventions::Backoff;
+use kvarter_kit::mail::{Mail, MailServer, MailSettings};
+use kvarter_kit::{log, text_file};
 use tokio::time::sleep;
 
 use super::catalog::Catalog;

@@ -11,8 +11,8 @@ use futures::future::try_join_all;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{ClusterStatus, Twin, Value};
-use kvarter_connectors::log;
 use kvarter_conventions::portal_store::{VOTE_BALLOTS, VOTE_KEY, VOTE_OUTCOME, VOTE_SEALED_KEY};
+use kvarter_kit::log;
 use kvarter_voting::{BOX_KIND, Election, Outcome, pabulib};
 use tokio::time::sleep;
 

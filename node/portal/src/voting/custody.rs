@@ -5,8 +5,8 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use kvarter_connectors::log;
 use kvarter_conventions::portal_store::{self, VOTE_KEY};
+use kvarter_kit::log;
 use tokio::time::{Instant, sleep};
 
 use super::round::{Round, Stage};

@@ -56,7 +56,7 @@ impl VoterLoginArguments {
             return Ok(None);
         };
         if let Some(file) = &self.oidc_client_secret_file {
-            kvarter_connectors::text_file::read(file)?;
+            kvarter_kit::text_file::read(file)?;
         }
         let claim = &self.oidc_claim;
         let pointer = if claim.starts_with('/') {

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
-use kvarter_connectors::mail::{MailServer, MailSettings};
-use kvarter_connectors::text_file::secret_toml;
+use kvarter_kit::mail::{MailServer, MailSettings};
+use kvarter_kit::text_file::secret_toml;
 use lettre::message::Mailbox;
 use serde::Deserialize;
 

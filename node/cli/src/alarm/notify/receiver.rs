@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use kvarter_connectors::mail::{Mail, MailServer};
+use kvarter_kit::mail::{Mail, MailServer};
 use lettre::message::Mailbox;
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_64;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use kvarter_api::{ApiError, Client, ProfileError};
-use kvarter_connectors::ConnectionArguments;
+use kvarter_kit::ConnectionArguments;
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};

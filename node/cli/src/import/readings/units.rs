@@ -1,6 +1,6 @@
 //! Finds the units that a file states in its headings, its title rows, and its columns of units. Pure.
 
-use kvarter_connectors::unit;
+use kvarter_kit::unit;
 
 use crate::twin::{Heading, plain};
 

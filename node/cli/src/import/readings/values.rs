@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use jiff::tz::TimeZone;
 use kvarter_actors::Summary;
 use kvarter_api::v1::{Attribute, Kind, Value, ValueType};
-use kvarter_connectors::unit;
 use kvarter_conventions::unit_symbol;
+use kvarter_kit::unit;
 
 use super::ReadingsArguments;
 use super::units::{self, TitleUnit};

@@ -5,10 +5,10 @@ use std::str::FromStr;
 
 use anyhow::{Context as _, ensure};
 use csv::StringRecord;
+use kvarter_kit::unit;
 
 use super::heading::{Heading, Role, plain};
 use super::place::is_missing;
-use kvarter_connectors::unit;
 
 /// The heading of the `id` member of GeoJSON features, which is used if no property has an id.
 pub(super) const FEATURE_ID: &str = "feature id";

@@ -2,8 +2,8 @@
 
 use kvarter_actors::LABELS_MAX;
 use kvarter_api::v1::{Attribute, Kind, KindClass, ValueType};
-use kvarter_connectors::unit;
 use kvarter_conventions::unit_symbol;
+use kvarter_kit::unit;
 
 use super::columns::{Columns, FEATURE_ID, Field, Target, Wanted, column_named, is_street};
 use super::heading::{Heading, Role, plain};

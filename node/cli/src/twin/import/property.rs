@@ -3,9 +3,9 @@
 use jiff::tz::TimeZone;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Attribute, Value, ValueType};
-use kvarter_connectors::unit;
 use kvarter_conventions::name_part;
 use kvarter_conventions::{last_part, unit_symbol};
+use kvarter_kit::unit;
 use serde_json::Value as Json;
 
 use super::geometry::Geometry;
