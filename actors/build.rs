@@ -3,7 +3,7 @@
 use std::error::Error;
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let protos = ["catalog", "facts", "requests", "state", "twin"].map(|name| format!("kvarter/city/v1/{name}.proto"));
+    let protos = ["facts", "requests", "state", "twin"].map(|name| format!("kvarter/city/v1/{name}.proto"));
     let descriptors = protox::compile(protos, ["proto", "access/proto", "control/proto"])?;
     tonic_prost_build::configure()
         .build_client(false)

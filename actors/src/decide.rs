@@ -11,6 +11,7 @@ use std::time::Duration;
 use fnv::FnvHashMap;
 use kvarter_access::Rights;
 use kvarter_cluster::{LogIndex, NodeId, Timestamp};
+use kvarter_model::DISTRICT_DEVICES_DEFAULT;
 use prost::Message;
 
 use crate::apply::{FACTS_FORMAT, ordinals};
@@ -48,10 +49,11 @@ mod sweep;
 mod vendors;
 
 pub(crate) use commands::sets;
-pub use commands::{COMMAND_TIMEOUT_DEFAULT, COMMAND_TIMEOUT_MAX, COMMAND_TIMEOUT_MIN};
+pub use commands::{COMMAND_TIMEOUT_DEFAULT, COMMAND_TIMEOUT_MAX, COMMAND_TIMEOUT_MIN, check_command, check_hold};
 pub(crate) use desired::accept_wish;
 pub use guard::is_panic_told;
 pub(crate) use guard::{PanicIsolation, guarded, panic_text};
+pub(crate) use limits::bounded;
 pub(crate) use personal::has_unlimited_personal;
 pub(crate) use readings::defective_devices;
 pub(crate) use releases::has_abandoned;
@@ -81,7 +83,12 @@ pub struct Limits {
 impl Default for Limits {
     fn default() -> Self {
         let day = Duration::from_secs(24 * 3600);
-        Self { district_devices_max: 20_000, streams_max: 4_096, stream_age_max: day, facts_age_max: day }
+        Self {
+            district_devices_max: DISTRICT_DEVICES_DEFAULT,
+            streams_max: 4_096,
+            stream_age_max: day,
+            facts_age_max: day,
+        }
     }
 }
 

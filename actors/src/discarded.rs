@@ -6,7 +6,7 @@ use kvarter_control::kinds::{WorkOrder, work_order};
 use kvarter_conventions::citizens::DISCARDED;
 use kvarter_conventions::last_part;
 
-use crate::{Catalog, DeviceNumber, ShardState, TwinRef};
+use crate::{Catalog, DeviceNumber, ShardState, TwinRef, setting};
 
 /// Begins the names of the work orders that the service `reports` makes.
 const REPORT_WORK_PREFIX: &str = "work-report-";
@@ -31,7 +31,7 @@ pub(crate) fn with_status<'a>(
 ) -> Vec<TwinRef<'a>> {
     let Some(kind) = catalog.kind(kind).filter(|_| !catalog.shadows_built_in(kind)) else { return Vec::new() };
     let has_status = |record: &TwinRef<'_>| {
-        let status = kind.setting(Some(*record), work_order::STATUS.key.name).and_then(Value::text);
+        let status = setting::value(kind, Some(*record), work_order::STATUS.key.name).and_then(Value::text);
         status.is_some_and(|status| statuses.contains(&status))
     };
     state.of_kind_in(&kind.name, district, DeviceNumber(0)).filter(has_status).collect()

@@ -12,16 +12,13 @@ use std::collections::BTreeMap;
 use jiff::tz::TimeZone;
 use kvarter_control::{Currency, REASON, StoredReason, Time};
 use kvarter_conventions::{district_of_short, last_part};
+use kvarter_model::{INACTIVE, REPLACED};
 
 use self::holding::{Holding, Source};
 use crate::decide::SERVICE_GONE_US;
 use crate::kind::{Class, Kind, Mode, Title};
 use crate::state::wishes::{Bound, Wish};
-use crate::{Catalog, Priority, ShardState, TwinRef, message};
-
-/// The codes that the API gives in place of a stored reason: another value is in force, or the service is off or gone.
-const REPLACED: &str = "replaced";
-const INACTIVE: &str = "inactive";
+use crate::{Catalog, Priority, ShardState, TwinRef, message, setting};
 
 /// What a node knows about the town, some seconds old.
 #[derive(Clone, Debug)]
@@ -42,9 +39,6 @@ pub struct Explained {
 }
 
 impl Explainer {
-    /// The codes of the reasons that no service gives.
-    pub const CODES: [&str; 2] = [REPLACED, INACTIVE];
-
     /// For a town that counts in euros.
     pub fn new(time_zone: TimeZone) -> Self {
         Self { time_zone, currency: Currency::default(), is_inactive: BTreeMap::new() }
@@ -141,7 +135,7 @@ pub(crate) fn lacks_service(twin: TwinRef<'_>, state: &ShardState, catalog: &Cat
     let is_active = |name: &str| {
         let Some((record, service)) = state.service(name).zip(state.device_named(name)) else { return false };
         let is_running = record.stepped_us.max(record.steered_us) > now_us.saturating_sub(SERVICE_GONE_US);
-        is_running && service.kind() == kind.name && kind.mode(Some(service)) != Mode::Off
+        is_running && service.kind() == kind.name && setting::mode(kind, Some(service)) != Mode::Off
     };
     if is_active(&format!("{}/{}", district_of_short(twin.name()), kind.name.replace('_', "-"))) {
         return false;

@@ -1,7 +1,7 @@
-//! The city: kinds and their catalog, twins, commands, pure decide and apply, and the actors that run devices and services.
+//! The city: twins, commands, pure decide and apply, and the actors that run devices and services.
 //!
 //! Start at [`City::start`] for the running city. The pure core consists of [`Decider`] (requests to facts),
-//! [`ShardState`] (facts to twins) and [`Reader`] (reads of twins). Deliberately not here: Raft, disks, sockets, the
+//! [`ShardState`] (facts to twins) and [`Reader`] (reads of twins). Deliberately not here: kinds, Raft, disks, sockets, the
 //! public API, and the control logic of services.
 
 // The test harness in `tests/city` refers to this crate by name, and is also used by unit tests.
@@ -12,7 +12,6 @@ mod alarms;
 mod apply;
 mod authorization;
 mod blocking;
-mod catalog;
 mod city;
 mod conditions;
 mod criticality;
@@ -24,7 +23,6 @@ mod explainer;
 mod external_inputs;
 mod failure;
 mod id;
-mod kind;
 mod operations;
 mod priority;
 mod read;
@@ -32,6 +30,7 @@ mod reading;
 pub mod recovery;
 mod request;
 mod service;
+mod setting;
 mod shard;
 mod state;
 mod steady_clock;
@@ -39,7 +38,6 @@ mod supervision;
 
 pub use apply::ordinals;
 pub use authorization::check_may_register;
-pub use catalog::Catalog;
 pub use city::{
     CallContext, City, CityConfig, CityFeed, DeviceActorCounters, FeedBounds, FeedEntry, Forwarding, PeerService,
     StreamDelivery, StreamMailbox,
@@ -47,35 +45,33 @@ pub use city::{
 pub use criticality::Criticality;
 pub use decide::{
     COMMAND_TIMEOUT_DEFAULT, COMMAND_TIMEOUT_MAX, COMMAND_TIMEOUT_MIN, Decider, Decision, Effect, Limits,
-    STEP_PARTS_MAX, check_vendor_command, is_panic_told,
+    STEP_PARTS_MAX, check_command, check_hold, check_vendor_command, is_panic_told,
 };
-pub use description::{
-    Description, LABEL_KEY_BYTES_MAX, LABEL_VALUE_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX, check_labels,
-};
+pub use description::Description;
 pub use explainer::{Explained, Explainer};
-pub use id::{AttributeNumber, ConnectionNumber, DeviceNumber, Epoch, StreamId};
+pub use id::{ConnectionNumber, DeviceNumber, Epoch, StreamId};
 pub use jiff::tz::TimeZone;
-pub use kind::{
-    Attribute, CheckedValue, CommandKind, DocumentError, Kind, KindError, Summary, TEXTS_BYTES_MAX, Title, ValueError,
-    ValueType, YamlError,
-};
 pub use kvarter_control::kinds::alarm::text as alarm_text;
 pub use kvarter_control::{
     Class, Definition, Input, Mode, Plausibility, TEXT_BYTES_MAX, Value, ValueRef, completeness_of,
 };
-pub use operations::parse_playbook;
+pub use kvarter_model::{
+    Attribute, AttributeNumber, CITY, Catalog, CheckedValue, CommandKind, DocumentError, Kind, KindError,
+    LABEL_KEY_BYTES_MAX, LABEL_VALUE_BYTES_MAX, LABELS_MAX, Summary, TEXTS_BYTES_MAX, TITLE_BYTES_MAX, Title,
+    ValueError, ValueType, YamlError, check_labels,
+};
+use kvarter_model::{catalog, kind};
 pub use priority::Priority;
 pub use read::Reader;
 pub use reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark};
 pub use request::{ACCESS_VERSION, ORDERS_VERSION, VENDORS_VERSION};
-pub use service::CITY;
 pub use shard::{ProposalEnd, ProposalOutcome};
 pub use state::{
     CommandState, ReportedRef, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState, Stream, TwinRef, Wish,
 };
 pub use supervision::{ActorState, ActorStatus};
 
-/// Generated types of `kvarter.city.v1`: facts, requests, pages and catalog documents.
+/// Generated types of `kvarter.city.v1`: facts, requests and pages.
 #[allow(unreachable_pub, clippy::all, reason = "generated code")]
 pub mod message {
     pub use kvarter_control::message::{Point, Value, value};

@@ -13,8 +13,8 @@ use kvarter_access::{Permission, Rights};
 use kvarter_control::kinds::{self, incident, incident_entry, incident_step};
 use kvarter_control::playbook::Playbook;
 use kvarter_control::{AttributeKey, Value, ValueRef};
+use kvarter_model::parse_playbook;
 
-pub use self::playbook::parse_playbook;
 pub(crate) use self::playbook::read_playbook;
 use crate::{Catalog, Kind, Priority, TwinRef, message};
 

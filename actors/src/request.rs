@@ -11,18 +11,14 @@ use kvarter_cluster::ShardId;
 use crate::message::{self, Consistency, shard_request::Request};
 use crate::{Criticality, DeviceNumber, Priority, StreamId};
 
+pub(crate) use kvarter_model::version::{GUARDS_VERSION, RECORDS_VERSION};
+
 /// The first cluster version in which every program refuses devices of a retired kind, and counts devices. Older
 /// programs ignore the retirement.
 pub(crate) const RETIREMENT_VERSION: u32 = 4;
 
 /// The first cluster version with priority arrays.
 pub(crate) const WISHES_VERSION: u32 = 5;
-
-/// The first cluster version with records, lists and geometries, and in which names of retired twins are deleted.
-pub(crate) const RECORDS_VERSION: u32 = 6;
-
-/// The first cluster version in which every program keeps the `summary` of attributes when it stores a kind.
-pub(crate) const SUMMARIES_VERSION: u32 = 9;
 
 /// The first cluster version with properties and titles of twins, and in which lists can be searched.
 pub(crate) const PROPERTIES_VERSION: u32 = 9;
@@ -45,10 +41,6 @@ pub(crate) const DELIVERIES_VERSION: u32 = 9;
 pub(crate) const CALLER_VERSION: u32 = 8;
 /// The first cluster version with alarms.
 pub(crate) const ALARMS_VERSION: u32 = 8;
-/// The first cluster version in which alarm rules may have `clear_after`.
-pub(crate) const CLEAR_DELAY_VERSION: u32 = 9;
-/// Readings can be uncertain, alarm rules can name that, and the inputs of external services are guarded.
-pub(crate) const GUARDS_VERSION: u32 = 9;
 /// The first cluster version in which shards tell what a map shows.
 pub(crate) const MAP_VERSION: u32 = 8;
 /// Limits for changes of desired values, and bounds.

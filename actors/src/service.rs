@@ -31,8 +31,7 @@ mod test_harness;
 mod warnings;
 
 use jiff::tz::TimeZone;
-use kvarter_control::kinds::SOURCES;
-use kvarter_control::{Class, Forecast, Quality, Role};
+use kvarter_control::{Forecast, Quality, Role};
 
 use crate::request::SERVICE_TIMES_VERSION;
 use crate::shard::ShardContext;
@@ -45,14 +44,6 @@ pub(crate) use district_twins::DistrictTwins;
 pub(crate) use listed_twins::ListedTwins;
 pub(crate) use problems::{conditions, shortened};
 pub(crate) use reader_actor::{ReaderActor, ReaderMessage};
-
-/// The district of twins that belong to the whole city.
-pub const CITY: &str = "city";
-
-/// By its name alone; [`Catalog::runs_inside`] also knows a town's own kinds.
-pub(crate) fn is_built_in_service(kind: &str) -> bool {
-    SOURCES.iter().any(|(name, class, _)| *name == kind && *class == Class::Service)
-}
 
 /// The data that services of a district can read.
 #[derive(Clone, Copy)]

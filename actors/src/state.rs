@@ -20,6 +20,7 @@ pub(crate) mod page;
 pub(crate) mod recent;
 pub(crate) mod releases;
 mod restore;
+mod safe_state;
 pub(crate) mod services;
 pub(crate) mod streams;
 mod twin_ref;

@@ -6,13 +6,20 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The other crates that each crate may depend on (see node/docs/architecture.md), and the libraries that it must not.
-const CRATES: [Crate; 25] = [
+const CRATES: [Crate; 26] = [
     Crate { dir: ".cargo/features", name: "kvarter-features", knows: &[], never: &["ractor", "openraft", "tonic"] },
     Crate { dir: "cluster", name: "kvarter-cluster", knows: &["kvarter-features"], never: &["ractor"] },
     Crate {
         dir: "actors",
         name: "kvarter-actors",
-        knows: &["kvarter-access", "kvarter-cluster", "kvarter-control", "kvarter-conventions", "kvarter-services"],
+        knows: &[
+            "kvarter-access",
+            "kvarter-cluster",
+            "kvarter-control",
+            "kvarter-conventions",
+            "kvarter-model",
+            "kvarter-services",
+        ],
         never: &["openraft", "raft-engine", "sled", "tonic", "hyper"],
     },
     Crate {
@@ -25,6 +32,12 @@ const CRATES: [Crate; 25] = [
         dir: "actors/control",
         name: "kvarter-control",
         knows: &["kvarter-conventions"],
+        never: &["ractor", "tokio", "tonic"],
+    },
+    Crate {
+        dir: "actors/model",
+        name: "kvarter-model",
+        knows: &["kvarter-control", "kvarter-conventions"],
         never: &["ractor", "tokio", "tonic"],
     },
     Crate {
@@ -46,9 +59,9 @@ const CRATES: [Crate; 25] = [
     Crate { dir: "node/history", name: "kvarter-history", knows: &[], never: &["tokio", "prost", "tonic", "openraft"] },
     Crate { dir: "node/page", name: "kvarter-page", knows: &[], never: &["ractor", "openraft", "raft-engine", "sled"] },
     Crate {
-        dir: "node/tours",
-        name: "kvarter-tours",
-        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features"],
+        dir: "node/records",
+        name: "kvarter-records",
+        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features", "kvarter-model"],
         never: &["ractor", "openraft", "raft-engine", "sled"],
     },
     Crate {
@@ -78,9 +91,10 @@ const CRATES: [Crate; 25] = [
             "kvarter-conventions",
             "kvarter-features",
             "kvarter-kit",
+            "kvarter-model",
             "kvarter-page",
+            "kvarter-records",
             "kvarter-routing",
-            "kvarter-tours",
             "kvarter-voting",
         ],
         never: &["ractor", "openraft", "raft-engine", "sled"],
@@ -115,6 +129,7 @@ const CRATES: [Crate; 25] = [
             "kvarter-conventions",
             "kvarter-history",
             "kvarter-page",
+            "kvarter-records",
             "kvarter-services",
         ],
         never: &["openraft", "raft-engine", "sled"],
@@ -124,7 +139,6 @@ const CRATES: [Crate; 25] = [
         name: "kvarter-cli",
         knows: &[
             "kvarter-access",
-            "kvarter-actors",
             "kvarter-api",
             "kvarter-cluster",
             "kvarter-connectors",
@@ -133,10 +147,11 @@ const CRATES: [Crate; 25] = [
             "kvarter-geo",
             "kvarter-kit",
             "kvarter-local",
+            "kvarter-model",
             "kvarter-page",
+            "kvarter-records",
             "kvarter-server",
             "kvarter-services",
-            "kvarter-tours",
             "kvarter-voting",
         ],
         never: &["openraft", "raft-engine", "sled"],
@@ -154,6 +169,7 @@ const CRATES: [Crate; 25] = [
             "kvarter-conventions",
             "kvarter-local",
             "kvarter-portal",
+            "kvarter-records",
             "kvarter-server",
             "kvarter-services",
             "kvarter-simulator",

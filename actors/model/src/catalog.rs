@@ -11,8 +11,7 @@ use std::sync::{Arc, LazyLock};
 use kvarter_control::kinds::SOURCES;
 
 use crate::kind::{Class, DocumentError, Kind};
-use crate::service::is_built_in_service;
-pub(crate) use renewal::Renewal;
+pub use renewal::Renewal;
 
 /// A built-in kind is recognised by its description, or else by its class and its attributes up to this number.
 const IDENTIFYING_NUMBER: u16 = 3;
@@ -28,7 +27,7 @@ pub struct Catalog {
     /// Version of the cluster; `None`: there is none.
     cluster_version: Option<u32>,
     /// The cluster was restored, and sends devices nothing until somebody confirms that.
-    pub(crate) holds_orders: bool,
+    pub holds_orders: bool,
 }
 
 impl Catalog {
@@ -50,21 +49,21 @@ impl Catalog {
     }
 
     /// [`Kind::without_holds`] for all.
-    pub(crate) fn without_holds(&self) -> Self {
+    pub fn without_holds(&self) -> Self {
         self.kinds().map(|kind| kind.without_holds()).collect()
     }
 
     /// The same catalog for a cluster of this version, and for this version of its documents.
-    pub(crate) fn at(self, cluster_version: u32, documents_version: u64) -> Self {
+    pub fn at(self, cluster_version: u32, documents_version: u64) -> Self {
         Self { documents_version, cluster_version: Some(cluster_version), ..self }
     }
 
     /// Whether every program of the cluster supports the features of cluster version `needed`.
-    pub(crate) fn knows(&self, needed: u32) -> bool {
+    pub fn knows(&self, needed: u32) -> bool {
         self.cluster_version.is_none_or(|version| version >= needed)
     }
 
-    pub(crate) fn documents_version(&self) -> u64 {
+    pub fn documents_version(&self) -> u64 {
         self.documents_version
     }
 
@@ -79,7 +78,7 @@ impl Catalog {
     }
 
     /// Whether the town made a kind `name` of its own before a built-in kind got that name. Its twins start no service.
-    pub(crate) fn shadows_built_in(&self, name: &str) -> bool {
+    pub fn shadows_built_in(&self, name: &str) -> bool {
         let program = Self::built_in();
         let Some((stored, built_in)) = self.kind(name).zip(program.kind(name)) else { return false };
         let mut first = built_in.attributes.iter().filter(|it| match built_in.class {
@@ -106,6 +105,11 @@ impl FromIterator<Kind> for Catalog {
         let kinds = kinds.into_iter().map(|kind| (kind.name.clone(), Arc::new(kind)));
         Self { kinds: Arc::new(kinds.collect()), ..Self::default() }
     }
+}
+
+/// By its name alone; [`Catalog::runs_inside`] also knows a town's own kinds.
+pub fn is_built_in_service(kind: &str) -> bool {
+    SOURCES.iter().any(|(name, class, _)| *name == kind && *class == Class::Service)
 }
 
 #[cfg(test)]

@@ -1,14 +1,14 @@
 //! A kind: the type of a device, service or record in the catalog, with its attributes, commands and safe state.
 //!
 //! [`Kind::check`] checks the rules for a kind, [`Kind::check_extension`] a new version of it against the old one.
-//! [`document`] has the stored format, [`yaml`] the format for people.
+//! `document` has the stored format, `yaml` the format for people.
 
 use std::collections::BTreeMap;
 
 use kvarter_control::{Input, Plausibility};
 use serde::Deserialize;
 
-use crate::request::RECORDS_VERSION;
+use crate::version::RECORDS_VERSION;
 use crate::{AttributeNumber, message};
 use kvarter_control::{TEXT_BYTES_MAX, Value, ValueRef};
 
@@ -25,18 +25,17 @@ mod personal;
 mod plausibility;
 mod publication;
 mod reason;
-mod safe_state;
 mod shape;
 mod summary;
 mod yaml;
 
-pub(crate) use alarm::{AlarmRule, Limit, Trigger, is_named, severity_rank};
+pub use alarm::{AlarmRule, Limit, Trigger, is_named, severity_rank};
 pub use check::{KindError, TEXTS_BYTES_MAX};
-pub(crate) use class::{ADVICE_NUMBER, MODE_NUMBER, PROBLEM_BYTES_MAX, READINGS_HEARD};
+pub use class::{ADVICE_NUMBER, MODE_NUMBER, PROBLEM_BYTES_MAX, READINGS_HEARD, STATUS};
 pub use document::DocumentError;
 pub(crate) use document::FORMAT;
-pub(crate) use interlock::Interlock;
-pub(crate) use kvarter_control::{Class, Mode};
+pub use interlock::Interlock;
+pub use kvarter_control::{Class, Mode};
 pub use meaning::Title;
 pub use summary::Summary;
 pub use yaml::YamlError;
@@ -192,7 +191,7 @@ pub struct Attribute {
     /// The name of a [`Summary`]; empty: the default for its type and unit. Read it with [`Attribute::summary`].
     #[serde(default)]
     pub summary: String,
-    /// A fact about the asset that people set. Read it with [`crate::TwinRef::value`].
+    /// A fact about the asset that people set. Read it with `TwinRef::value` of the shard.
     #[serde(default)]
     pub property: bool,
     /// For a text that names a twin: the kinds that the twin may have, or `any`.
@@ -329,14 +328,14 @@ impl Attribute {
     }
 
     /// Whether a value of its type is within its range.
-    pub(crate) fn allows(&self, value: ValueRef<'_>) -> bool {
+    pub fn allows(&self, value: ValueRef<'_>) -> bool {
         match value {
             ValueRef::Point(point) => point.is_on_earth(),
             _ => value.number().is_none_or(|number| self.is_in_range(number)),
         }
     }
 
-    pub(crate) fn text_bytes_max(&self) -> usize {
+    pub fn text_bytes_max(&self) -> usize {
         if self.bytes_max == 0 { TEXT_BYTES_MAX } else { self.bytes_max as usize }
     }
 
@@ -357,7 +356,7 @@ impl Attribute {
     }
 
     /// The value of a message, if it is valid and in range; the error is for the caller who sent it.
-    pub(crate) fn accept(&self, value: Option<&message::Value>) -> Result<Value, String> {
+    pub fn accept(&self, value: Option<&message::Value>) -> Result<Value, String> {
         let value = value.and_then(ValueRef::from_message).ok_or_else(|| format!("`{}` has no value", self.name))?;
         self.accept_value(value)
     }
@@ -379,11 +378,15 @@ impl Attribute {
             (None, None) => String::new(),
         }
     }
+
+    pub fn is_limited(&self) -> bool {
+        self.change_interval_s > 0 || self.change_max > 0.0
+    }
 }
 
 impl Kind {
     /// The first cluster version in which all programs can read the kind.
-    pub(crate) fn since(&self) -> u32 {
+    pub fn since(&self) -> u32 {
         if let Some(version) = self.alarms_since() {
             return version;
         }
@@ -396,7 +399,7 @@ impl Kind {
     }
 
     /// The kind without priority arrays, for clusters with older programs, whose state would differ.
-    pub(crate) fn without_holds(&self) -> Self {
+    pub fn without_holds(&self) -> Self {
         let mut kind = self.clone();
         kind.safe_after_s = 0;
         kind.attributes.iter_mut().for_each(|attribute| attribute.tolerance = 0.0);
@@ -420,5 +423,22 @@ impl Kind {
 
     pub fn command(&self, name: &str) -> Option<&CommandKind> {
         self.commands.iter().find(|command| command.name == name)
+    }
+
+    /// Checks an entry of the `properties` with which the twin `{district}/{device}` is registered. Returns its
+    /// attribute, and the value to store; `None` removes it.
+    pub fn accept_registered(
+        &self,
+        name: &str,
+        given: &message::Value,
+        twin: &str,
+    ) -> Result<(&Attribute, Option<Value>), String> {
+        let attribute =
+            self.attribute_named(name).ok_or_else(|| format!("a {} has no attribute `{name}`", self.name))?;
+        if !attribute.property && self.class != Class::Record {
+            return Err(format!("`{name}` of a {} is not a property", self.name));
+        }
+        let value = given.kind.is_some().then(|| attribute.accept_for(Some(given), twin));
+        Ok((attribute, value.transpose()?))
     }
 }

@@ -7,8 +7,9 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use super::{CallContext, Inner};
+use crate::CITY;
 use crate::message::{self, FailureReason, shard_reply::Reply, shard_request::Request};
-use crate::service::{CITY, ListedTwins};
+use crate::service::ListedTwins;
 use kvarter_control::kinds::forecast::{
     CO2_INTENSITIES, CURRENCY, EXCHANGE_RATE, EXPORT_PRICE, EXPORT_SHARE, FIXED_CO2_INTENSITY, FIXED_PRICE,
     PRECIPITATION, PRICES, SOLAR_RADIATION, STATUS, Status, TARIFFS,

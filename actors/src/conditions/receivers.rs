@@ -5,6 +5,7 @@ use kvarter_control::kinds::alarm::text;
 
 use crate::kind::Kind;
 use crate::message::Condition;
+use crate::setting;
 use crate::state::TwinRef;
 use kvarter_control::ValueRef;
 
@@ -17,10 +18,10 @@ const RENEWAL_DELAY_S: u32 = 30;
 
 /// `None` for a receiver that gets its alarms, and for records of other kinds.
 pub(super) fn undelivered(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
-    if kind.name != RECEIVER || kind.is_closed(record) {
+    if kind.name != RECEIVER || setting::is_closed(kind, record) {
         return None;
     }
-    let value = |name| kind.setting(Some(record), name).map(|value| value.as_ref());
+    let value = |name| setting::value(kind, Some(record), name).map(|value| value.as_ref());
     let text = |name| match value(name) {
         Some(ValueRef::Text(text)) => text,
         _ => "",

@@ -104,9 +104,9 @@ impl Decider<'_> {
         let kind = device.twin.identity.kind;
         let kind = self.kind(kind)?;
         self.check_is_no_order(&kind.name)?;
-        let arguments = kind.check_command(order.action, order.arguments)?;
+        let arguments = check_command(&kind, order.action, order.arguments)?;
         let hold_ms = order.hold_ms.filter(|_| self.catalog.knows(HOLD_TIMES_VERSION));
-        let hold_ms = kind.check_hold(order.action, hold_ms)?;
+        let hold_ms = check_hold(&kind, order.action, hold_ms)?;
         if let Some(device) = self.scratch.device(order.device) {
             check_held(&kind, device, order)?;
             check_limits(&kind, device, &self.tripped(&kind, order.device), order)?;
@@ -358,7 +358,8 @@ fn check_limits(kind: &Kind, device: TwinRef<'_>, tripped: &[Interlock<'_>], ord
             return Err(Failure::invalid("arguments", format!("an interlock applies now: `{}`", broken.text)));
         }
         let before = device.reported_attribute(attribute.number).map(|reported| reported.value);
-        let limited = before.zip(wanted.as_ref()).and_then(|(before, wanted)| attribute.limit(before, wanted));
+        let limited =
+            before.zip(wanted.as_ref()).and_then(|(before, wanted)| super::limits::limited(attribute, before, wanted));
         if limited.is_some_and(|(value, _)| value.as_ref().number() != number) {
             let text = format!(
                 "`{}` may change by {} in a minute: set the desired value",
@@ -370,36 +371,34 @@ fn check_limits(kind: &Kind, device: TwinRef<'_>, tripped: &[Interlock<'_>], ord
     Ok(())
 }
 
-impl Kind {
-    /// The arguments of a command of this kind, in the order and with the types that it declares. `INVALID`: it has no
-    /// such command, or they do not fit.
-    pub fn check_command(
-        &self,
-        action: &str,
-        arguments: &[message::Argument],
-    ) -> Result<Vec<message::Argument>, Failure> {
-        let command = self.command(action).ok_or_else(|| {
-            let known: Vec<_> = self.commands.iter().map(|command| command.name.as_str()).collect();
-            let text = format!("a {} has no command `{action}`, only: {}", self.name, known.join(", "));
-            Failure::invalid("action", text)
-        })?;
-        check_arguments(command, arguments).map_err(|text| Failure::invalid("arguments", text))
-    }
+/// The arguments of a command of `kind`, in the order and with the types that it declares. `INVALID`: it has no
+/// such command, or they do not fit.
+pub fn check_command(
+    kind: &Kind,
+    action: &str,
+    arguments: &[message::Argument],
+) -> Result<Vec<message::Argument>, Failure> {
+    let command = kind.command(action).ok_or_else(|| {
+        let known: Vec<_> = kind.commands.iter().map(|command| command.name.as_str()).collect();
+        let text = format!("a {} has no command `{action}`, only: {}", kind.name, known.join(", "));
+        Failure::invalid("action", text)
+    })?;
+    check_arguments(command, arguments).map_err(|text| Failure::invalid("arguments", text))
+}
 
-    /// How long the values set by `action` are held, milliseconds, given the requested time; 0: until released.
-    /// `INVALID`: it sets nothing.
-    pub fn check_hold(&self, action: &str, asked_ms: Option<u64>) -> Result<u64, Failure> {
-        let command = self.command(action).filter(|command| !command.sets.is_empty());
-        match (asked_ms, command) {
-            (None, _) | (Some(0), None) => Ok(0),
-            (Some(0), Some(command)) => {
-                let hold_s = if command.hold_s == 0 { HOLD_DEFAULT_S } else { command.hold_s };
-                Ok(u64::from(hold_s) * 1_000)
-            }
-            (Some(asked_ms), Some(_)) => Ok(asked_ms),
-            (Some(_), None) => {
-                Err(Failure::invalid("hold_time", format!("`{action}` sets no attribute, so it takes no hold time")))
-            }
+/// How long the values set by `action` are held, milliseconds, given the requested time; 0: until released.
+/// `INVALID`: it sets nothing.
+pub fn check_hold(kind: &Kind, action: &str, asked_ms: Option<u64>) -> Result<u64, Failure> {
+    let command = kind.command(action).filter(|command| !command.sets.is_empty());
+    match (asked_ms, command) {
+        (None, _) | (Some(0), None) => Ok(0),
+        (Some(0), Some(command)) => {
+            let hold_s = if command.hold_s == 0 { HOLD_DEFAULT_S } else { command.hold_s };
+            Ok(u64::from(hold_s) * 1_000)
+        }
+        (Some(asked_ms), Some(_)) => Ok(asked_ms),
+        (Some(_), None) => {
+            Err(Failure::invalid("hold_time", format!("`{action}` sets no attribute, so it takes no hold time")))
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::operations::RecordWrite;
 use crate::reading::Reading;
 use crate::request::HAND_BACK_VERSION;
 use crate::state::wishes::{Bound, Place, Wish};
-use crate::{DeviceNumber, Priority, TwinRef};
+use crate::{DeviceNumber, Priority, TwinRef, setting};
 use kvarter_control::{Time, Value, playbook};
 
 /// Longest name of a holder, bytes: twins are stored in pages of bounded size.
@@ -165,7 +165,7 @@ impl Decider<'_> {
 
     /// What replaces `ended` now, if it is the last desired value for its attribute.
     pub(super) fn heir(&self, device: DeviceNumber, kind: &Kind, ended: &Wish) -> Option<Wish> {
-        self.is_last(device, ended).then(|| kind.heir(ended, self.now.0)).flatten()
+        self.is_last(device, ended).then(|| ended.heir(kind, self.now.0)).flatten()
     }
 
     /// Whether `wish` is an exact value, and its attribute has no other one and no property. Limits do not count.
@@ -214,7 +214,8 @@ impl Decider<'_> {
     /// Whether the twin is that of a service in the mode `automatic`.
     fn is_automatic(&self, number: DeviceNumber) -> bool {
         let twin = self.scratch.device(number).filter(|twin| twin.twin.identity.class == Class::Service);
-        twin.and_then(|twin| self.catalog.kind(twin.kind())).is_some_and(|kind| kind.mode(twin) == Mode::Automatic)
+        twin.and_then(|twin| self.catalog.kind(twin.kind()))
+            .is_some_and(|kind| setting::mode(kind, twin) == Mode::Automatic)
     }
 
     /// Activates devices that had their desired values before the request of these readings, and no longer do.

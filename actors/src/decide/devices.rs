@@ -4,7 +4,6 @@ use kvarter_access::{ORDER_KIND, Rights};
 use kvarter_control::Time;
 use kvarter_conventions::DeviceName;
 
-use crate::DeviceNumber;
 use crate::decide::record_change::RecordChange;
 use crate::decide::{Decider, Effect, links};
 use crate::kind::Class;
@@ -12,6 +11,7 @@ use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::operations::RecordWrite;
 use crate::request::{ACCESS_VERSION, RECORDS_VERSION, SESSIONS_VERSION};
 use crate::state::CommandState;
+use crate::{DeviceNumber, setting};
 
 /// Devices in one request.
 const DEVICES_MAX: usize = 1_000;
@@ -183,7 +183,7 @@ impl Decider<'_> {
         };
         let (index, was_closed) = (record.twin.identity.kind, record.twin.until_us.is_some());
         let Ok(kind) = self.kind(index) else { return };
-        let is_closed = self.scratch.device(number).is_some_and(|record| kind.is_closed(record));
+        let is_closed = self.scratch.device(number).is_some_and(|record| setting::is_closed(&kind, record));
         if is_closed != was_closed {
             let until_us = self.now.0.saturating_add(i64::from(kind.kept_days) * DAY_US);
             let until_us = if is_closed { until_us } else { 0 };

@@ -102,7 +102,7 @@ fn limit(
     // Without a wanted value the device follows its own plan, and only a bound that it violates matters.
     let goal = wanted.map(|wish| &wish.value).or(reported)?;
     let priority = wanted.map_or(Priority::Default, |wish| wish.priority);
-    let mut bounded = attribute.bounded(goal, wishes, priority);
+    let mut bounded = bounded(attribute, goal, wishes, priority);
     for Interlock { bound, .. } in tripped.iter().filter(|it| it.bound.attribute == number) {
         let sent = bounded.as_ref().map(|(value, _)| value).or(wanted.map(|wish| &wish.value));
         if sent.and_then(|value| value.as_ref().number()).is_some_and(|number| !bound.is_met_by(number)) {
@@ -110,7 +110,8 @@ fn limit(
         }
     }
     let (goal, holder) = bounded.as_ref().map_or((goal, None), |(value, holder)| (value, Some(Arc::clone(holder))));
-    let step = before.filter(|_| wanted.is_some() || holder.is_some()).and_then(|before| attribute.limit(before, goal));
+    let step =
+        before.filter(|_| wanted.is_some() || holder.is_some()).and_then(|before| limited(attribute, before, goal));
     let (value, until_us) = match step {
         Some((value, pause_us)) => (value, Some(now_us.saturating_add(pause_us))),
         None => (goal.clone(), None),
@@ -130,46 +131,44 @@ impl Wish {
     }
 }
 
-impl Attribute {
-    /// The value within the bounds of `priority` and above, if it violates one, and the holder of the last that applies.
-    pub(crate) fn bounded(&self, value: &Value, wishes: &Wishes, priority: Priority) -> Option<(Value, Arc<str>)> {
-        let is_bound = |wish: &&Wish| wish.attribute == self.number && wish.bound != Bound::Exact;
-        let mut bounds: Vec<_> =
-            wishes.all().iter().filter(is_bound).filter(|wish| wish.priority <= priority).collect();
-        // The most important one comes last, so it decides where they contradict each other.
-        bounds.sort_by_key(|wish| (Reverse(wish.priority), Reverse(wish.bound)));
-        let (mut number, mut holder) = (value.as_ref().number()?, None);
-        for bound in bounds {
-            let limit = bound.value.as_ref().number()?;
-            let is_met = if bound.bound == Bound::AtMost { number <= limit } else { number >= limit };
-            if !is_met {
-                (number, holder) = (limit, Some(Arc::clone(&bound.holder)));
-            }
+/// The value within the bounds of `priority` and above, if it violates one, and the holder of the last that applies.
+pub(crate) fn bounded(
+    attribute: &Attribute,
+    value: &Value,
+    wishes: &Wishes,
+    priority: Priority,
+) -> Option<(Value, Arc<str>)> {
+    let is_bound = |wish: &&Wish| wish.attribute == attribute.number && wish.bound != Bound::Exact;
+    let mut bounds: Vec<_> = wishes.all().iter().filter(is_bound).filter(|wish| wish.priority <= priority).collect();
+    // The most important one comes last, so it decides where they contradict each other.
+    bounds.sort_by_key(|wish| (Reverse(wish.priority), Reverse(wish.bound)));
+    let (mut number, mut holder) = (value.as_ref().number()?, None);
+    for bound in bounds {
+        let limit = bound.value.as_ref().number()?;
+        let is_met = if bound.bound == Bound::AtMost { number <= limit } else { number >= limit };
+        if !is_met {
+            (number, holder) = (limit, Some(Arc::clone(&bound.holder)));
         }
-        let value = self.check(ValueRef::Number(number)).ok()?.value.to_value();
-        holder.map(|holder| (value, holder))
     }
+    let value = attribute.check(ValueRef::Number(number)).ok()?.value.to_value();
+    holder.map(|holder| (value, holder))
+}
 
-    pub(crate) fn is_limited(&self) -> bool {
-        self.change_interval_s > 0 || self.change_max > 0.0
+/// How far the value may go from `before` towards `wanted` now, and the microseconds until the next change. `None`:
+/// nothing changes, or nothing limits it.
+pub(crate) fn limited(attribute: &Attribute, before: &Value, wanted: &Value) -> Option<(Value, i64)> {
+    if before == wanted || !attribute.is_limited() {
+        return None;
     }
-
-    /// How far the value may go from `before` towards `wanted` now, and the microseconds until the next change. `None`:
-    /// nothing changes, or nothing limits it.
-    pub(crate) fn limit(&self, before: &Value, wanted: &Value) -> Option<(Value, i64)> {
-        if before == wanted || !self.is_limited() {
-            return None;
-        }
-        let interval_us = i64::from(self.change_interval_s) * 1_000_000;
-        let numbers = before.as_ref().number().zip(wanted.as_ref().number());
-        let Some((from, to)) = numbers.filter(|_| self.change_max > 0.0) else {
-            return (interval_us > 0).then(|| (wanted.clone(), interval_us));
-        };
-        let change = (to - from).clamp(-self.change_max, self.change_max);
-        let reached =
-            self.check(ValueRef::Number(from + change)).map_or_else(|_| wanted.clone(), |it| it.value.to_value());
-        #[expect(clippy::cast_possible_truncation, reason = "at most a minute")]
-        let pause_us = (MINUTE_US * change.abs() / self.change_max) as i64;
-        Some((if change == to - from { wanted.clone() } else { reached }, pause_us.max(interval_us)))
-    }
+    let interval_us = i64::from(attribute.change_interval_s) * 1_000_000;
+    let numbers = before.as_ref().number().zip(wanted.as_ref().number());
+    let Some((from, to)) = numbers.filter(|_| attribute.change_max > 0.0) else {
+        return (interval_us > 0).then(|| (wanted.clone(), interval_us));
+    };
+    let change = (to - from).clamp(-attribute.change_max, attribute.change_max);
+    let reached =
+        attribute.check(ValueRef::Number(from + change)).map_or_else(|_| wanted.clone(), |it| it.value.to_value());
+    #[expect(clippy::cast_possible_truncation, reason = "at most a minute")]
+    let pause_us = (MINUTE_US * change.abs() / attribute.change_max) as i64;
+    Some((if change == to - from { wanted.clone() } else { reached }, pause_us.max(interval_us)))
 }

@@ -81,7 +81,7 @@ impl Decider<'_> {
         let Some(reported) = earlier.and_then(|earlier| earlier.reported.as_ref()).and_then(Value::from_message) else {
             return self.heir(number, kind, wish);
         };
-        let has_safe_state = kind.safe_value(wish).is_some();
+        let has_safe_state = wish.safe_value(kind).is_some();
         let for_us = if has_safe_state { i64::from(kind.safe_after_s) * 1_000_000 } else { RETURN_US };
         Some(Wish {
             until_us: Some(self.now.0.saturating_add(for_us)),

@@ -70,22 +70,3 @@ impl Decider<'_> {
         Ok(changes)
     }
 }
-
-impl Kind {
-    /// Checks an entry of the `properties` with which the twin `{district}/{device}` is registered. Returns its
-    /// attribute, and the value to store; `None` removes it.
-    pub fn accept_registered(
-        &self,
-        name: &str,
-        given: &message::Value,
-        twin: &str,
-    ) -> Result<(&Attribute, Option<Value>), String> {
-        let attribute =
-            self.attribute_named(name).ok_or_else(|| format!("a {} has no attribute `{name}`", self.name))?;
-        if !attribute.property && self.class != Class::Record {
-            return Err(format!("`{name}` of a {} is not a property", self.name));
-        }
-        let value = given.kind.is_some().then(|| attribute.accept_for(Some(given), twin));
-        Ok((attribute, value.transpose()?))
-    }
-}

@@ -49,7 +49,7 @@ impl Decider<'_> {
         self.cancel_orders_of(&service);
         let has_local_control = |(twin, wish): &(TwinRef<'_>, &Wish)| {
             let kind = self.catalog.kind(twin.kind());
-            kind.is_some_and(|kind| kind.class == Class::Device && kind.safe_value(wish).is_none())
+            kind.is_some_and(|kind| kind.class == Class::Device && wish.safe_value(kind).is_none())
         };
         // More would exceed one entry; the rest ends as abandoned.
         let held = held_by(&self.scratch, &service).filter(has_local_control).take(RELEASED_MAX);
@@ -76,7 +76,7 @@ impl Decider<'_> {
     pub(super) fn release_now(&mut self, device: DeviceNumber, wish: &Wish) {
         let kind = self.scratch.device(device).map(|device| device.twin.identity.kind);
         let kind = kind.and_then(|kind| self.kind(kind).ok());
-        let heir = kind.filter(|_| self.is_last(device, wish)).and_then(|kind| kind.safe_value(wish));
+        let heir = kind.filter(|_| self.is_last(device, wish)).and_then(|kind| wish.safe_value(&kind));
         self.change_wishes(device, heir.as_slice(), &[wish.place()]);
     }
 
@@ -166,7 +166,7 @@ fn abandoned<'a>(
     let devices = state.devices(DeviceNumber(0)).take_while(move |_| is_any_gone);
     devices.flat_map(move |twin: TwinRef<'a>| {
         let is_abandoned = move |wish: &&Wish| {
-            let allowed_s = catalog.kind(twin.kind()).and_then(|kind| kind.abandoned_after_s(wish));
+            let allowed_s = catalog.kind(twin.kind()).and_then(|kind| wish.abandoned_after_s(kind));
             let allowed = allowed_s.zip(state.service(&wish.holder));
             allowed.is_some_and(|(allowed_s, service)| silent_us(service) >= i64::from(allowed_s) * 1_000_000)
         };

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use kvarter_conventions::{CommandId, DeviceName, district_of_short, last_part};
 
+use crate::catalog::is_built_in_service;
 use crate::decide::commands::{Order, priority_of};
 use crate::decide::desired::accept_wish;
 use crate::decide::{Decider, links};
@@ -12,12 +13,11 @@ use crate::external_inputs::Guard;
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::request::{GUARDS_VERSION, PROBLEMS_VERSION, SERVICE_TIMES_VERSION};
-use crate::service::is_built_in_service;
 use crate::state::items::SERVICE_ITEM_BYTES_MAX;
 use crate::state::services::OLD_MODE_ACTIVE;
 use crate::state::wishes::Wish;
 use crate::state::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
-use crate::{AttributeNumber, DeviceNumber, Priority};
+use crate::{AttributeNumber, DeviceNumber, Priority, setting};
 use kvarter_control::{STATE_BYTES_MAX, Value, listed};
 
 /// Desired values and commands of one step. Bounds the entry.
@@ -48,7 +48,7 @@ impl Decider<'_> {
         let mut figures = values_of(&kind, &step.figures, "figures", |_| true)?;
         let (mut said, unknown) = self.derived(step)?;
         let number = self.service_twin(step, &kind)?;
-        let mode = kind.mode(self.scratch.device(number));
+        let mode = setting::mode(&kind, self.scratch.device(number));
         let is_guarded =
             !kind.inputs.is_empty() && self.catalog.knows(GUARDS_VERSION) && !self.catalog.runs_inside(&kind.name);
         let guard =
@@ -124,7 +124,7 @@ impl Decider<'_> {
             let service = step.name.clone();
             self.push(fact::Fact::ServiceStepped(message::ServiceStepped { service, ..Default::default() }));
         }
-        let mode = kind.mode(self.scratch.device(number));
+        let mode = setting::mode(kind, self.scratch.device(number));
         let mut said = vec![(number, crate::kind::MODE_NUMBER, Value::Text(mode.name().into()))];
         said.extend(self.problem(step, kind).map(|(attribute, value)| (number, attribute, value)));
         self.record_derived(&said, self.now.0);

@@ -9,8 +9,8 @@ use kvarter_access::{Permission, Rights, Target};
 use kvarter_conventions::duration_text;
 
 use crate::authorization::{denial, permission_to_patch};
-use crate::decide::Decider;
 use crate::decide::commands::{holder_of, priority_of, sets};
+use crate::decide::{Decider, check_hold};
 use crate::kind::{Attribute, Kind};
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
 use crate::request::VENDORS_VERSION;
@@ -82,7 +82,7 @@ pub fn check_vendor_command(
     if sets(kind, &command.action).next().is_none() {
         return Ok(());
     }
-    check_hold_time(kind.check_hold(&command.action, command.hold_ms)?, hold_max)
+    check_hold_time(check_hold(kind, &command.action, command.hold_ms)?, hold_max)
 }
 
 impl Steering<'_> {

@@ -1,6 +1,6 @@
 //! What a twin says that its device has to be sent. Pure.
 
-use crate::decide::sets;
+use crate::decide::{bounded, sets};
 use crate::device::Session;
 use crate::kind::Kind;
 use crate::message::{self, DeliveredValue};
@@ -76,18 +76,18 @@ fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &Wish) -> Vec<Wish> {
         return following;
     }
     let last = all().max_by_key(|wish| wish.until_us.unwrap_or(i64::MAX));
-    let heir = last.and_then(|last| kind.heir(last, last.until_us?));
+    let heir = last.and_then(|last| last.heir(kind, last.until_us?));
     following.extend(heir.filter(|heir| heir.until_us.is_some()));
-    following.extend(kind.safe_value(wanted));
+    following.extend(wanted.safe_value(kind));
     following
 }
 
 /// A value of the priority array, within the bounds that apply to it.
 fn held(twin: TwinRef<'_>, kind: &Kind, wish: &Wish) -> DeliveredValue {
     let attribute = kind.attribute(wish.attribute);
-    let bounded = attribute.and_then(|attribute| attribute.bounded(&wish.value, &twin.twin.wishes, wish.priority));
+    let bounded = attribute.and_then(|attribute| bounded(attribute, &wish.value, &twin.twin.wishes, wish.priority));
     let is_endless_of_service = wish.until_us.is_none() && twin.state.service(&wish.holder).is_some();
-    let outage_max_s = if is_endless_of_service { kind.abandoned_after_s(wish) } else { None };
+    let outage_max_s = if is_endless_of_service { wish.abandoned_after_s(kind) } else { None };
     DeliveredValue {
         attribute: wish.attribute.to_message(),
         value: Some(bounded.as_ref().map_or(&wish.value, |(value, _)| value).to_message()),

@@ -5,35 +5,16 @@ use std::ops::RangeInclusive;
 
 use kvarter_control::kinds::{self, SOURCES, incident, incident_step, warning};
 use kvarter_control::playbook::{ANY_ALARM, DraftWarning, Playbook, Setting, Sign, Step, Words};
-use kvarter_control::{AttributeKey, Class, Kind as _, ValueRef, record_name};
+use kvarter_control::{AttributeKey, Class, Kind as _, ValueRef};
+use kvarter_model::parse_playbook;
 
-use crate::kind::yaml_fault;
 use crate::{Attribute, Catalog, Kind};
 
-/// As in the kind.
-const DOCUMENT_BYTES_MAX: usize = 15_000;
 const STEPS_MAX: usize = 30;
-const NAME_BYTES_MAX: usize = 40;
 const MESSAGE_BYTES_MAX: usize = 800;
 
 /// The built-in kinds that a playbook may set without a person. The others affect people directly.
 const UNATTENDED: [&str; 3] = [kinds::Basin::NAME, kinds::Battery::NAME, kinds::Pump::NAME];
-
-/// The part of the check that needs no catalog: size, syntax and name.
-pub fn parse_playbook(document: &str) -> Result<Playbook, String> {
-    if document.len() > DOCUMENT_BYTES_MAX {
-        return Err(format!("a playbook has at most {DOCUMENT_BYTES_MAX} bytes"));
-    }
-    if document.trim().is_empty() {
-        return Err("the playbook is empty".to_owned());
-    }
-    let playbook =
-        Playbook::parse(document).map_err(|error| yaml_fault("playbook", document, error.without_snippet()))?;
-    if !(1..=NAME_BYTES_MAX).contains(&playbook.name.len()) || record_name(&playbook.name) != playbook.name {
-        return Err(format!("`name` has up to {NAME_BYTES_MAX} of a-z, 0-9 and hyphens, such as power-cut"));
-    }
-    Ok(playbook)
-}
 
 /// Reads and checks a playbook. The error names the line, or the sign or step.
 pub(crate) fn read_playbook(document: &str, catalog: &Catalog) -> Result<Playbook, String> {

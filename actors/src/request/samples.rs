@@ -1,7 +1,7 @@
 //! Requests for the tests of this crate, also for those in `tests/city`.
 
-use crate::message::shard_request::Request;
-use crate::{AttributeNumber, DeviceNumber, StreamId, ValueRef, message};
+use kvarter_actors::message::{self, shard_request::Request};
+use kvarter_actors::{AttributeNumber, DeviceNumber, StreamId, ValueRef};
 
 /// 2026-01-01 UTC.
 pub(crate) const NOW_US: i64 = 1_767_225_600 * 1_000_000;

@@ -19,7 +19,6 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::Catalog;
 use crate::alarms::Alarms;
 use crate::blocking::blocking;
 use crate::city::Inner;
@@ -32,9 +31,10 @@ use crate::service::city_router::{Sources, sources};
 use crate::service::computation::compute;
 use crate::service::problems::{failure_cause, failure_report, is_lasting, panic_cause};
 use crate::service::warnings::{Topic, Warnings};
-use crate::service::{CITY, ListedTwins, SendBatch, settings_hash, step};
+use crate::service::{ListedTwins, SendBatch, settings_hash, step};
 use crate::shard::ShardContext;
 use crate::state::wishes::Wish;
+use crate::{CITY, Catalog};
 
 /// The first run is earlier, so that a new cluster soon shows results.
 const FIRST_INTERVAL: Duration = Duration::from_secs(5);

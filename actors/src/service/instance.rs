@@ -12,7 +12,6 @@ use kvarter_control::{
 use kvarter_conventions::last_part;
 use prost::Message;
 
-use crate::DeviceNumber;
 use crate::decide::STEP_PARTS_MAX;
 use crate::kind::READINGS_HEARD;
 use crate::message::{self, LogPosition, shard_request::Request};
@@ -21,6 +20,7 @@ use crate::service::event_time::EventTime;
 use crate::service::problems::Problems;
 use crate::service::router::{Batch, Event, runs_with};
 use crate::service::{ServiceContext, settings_hash, step};
+use crate::{DeviceNumber, setting};
 
 /// A changed state without new desired values is stored this long after the last step.
 const CHANGE_INTERVAL: Duration = Duration::from_secs(2);
@@ -373,7 +373,7 @@ impl Instance {
 
     fn mode(&self, ctx: ServiceContext<'_>) -> Mode {
         let twin = ctx.state.device_named(&self.name);
-        ctx.catalog.kind(self.definition.kind).map_or(Mode::Off, |kind| kind.mode(twin))
+        ctx.catalog.kind(self.definition.kind).map_or(Mode::Off, |kind| setting::mode(kind, twin))
     }
 
     fn latest_time(&self) -> Option<Time> {

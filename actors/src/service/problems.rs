@@ -11,9 +11,9 @@ use kvarter_control::kinds::alarm::text;
 use prost::{DecodeError, Message};
 
 use crate::TwinRef;
+use crate::catalog::is_built_in_service;
 use crate::kind::{Attribute, Kind, PROBLEM_BYTES_MAX};
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
-use crate::service::is_built_in_service;
 
 /// A loss is over at once, but is reported for a day, so that somebody sees it.
 const LOSS_SHOWN_US: i64 = 24 * 3_600 * 1_000_000;

@@ -8,8 +8,9 @@ use kvarter_control::{Definition, Reach};
 use ractor::{ActorCell, ActorId, ActorRef, ActorRuntime, SpawnErr};
 use tokio::sync::{oneshot, watch};
 
+use crate::CITY;
 use crate::request::WISHES_VERSION;
-use crate::service::{CITY, CityActor, CityReader, ReaderActor, ReaderMessage, SendBatch};
+use crate::service::{CityActor, CityReader, ReaderActor, ReaderMessage, SendBatch};
 use crate::shard::{ShardContext, ShardMessage};
 use crate::supervision::{ActorStatus, Restarts};
 

@@ -11,13 +11,13 @@ const ABANDONED_AFTER_S: u32 = 600;
 #[expect(clippy::cast_possible_truncation, reason = "a minute")]
 const SERVICE_GONE_S: u32 = (SERVICE_GONE_US / 1_000_000) as u32;
 
-impl Kind {
-    /// The safe state in place of `ended`. `None`: the device returns to its local control.
-    pub(crate) fn safe_value(&self, ended: &Wish) -> Option<Wish> {
-        if self.safe_after_s == 0 {
+impl Wish {
+    /// The safe state in place of this value. `None`: the device returns to its local control.
+    pub(crate) fn safe_value(&self, kind: &Kind) -> Option<Wish> {
+        if kind.safe_after_s == 0 {
             return None;
         }
-        let value = self.safe_state.get(&self.attribute(ended.attribute)?.name)?.clone();
+        let value = kind.safe_state.get(&kind.attribute(self.attribute)?.name)?.clone();
         Some(Wish {
             value,
             priority: Priority::Default,
@@ -25,26 +25,26 @@ impl Kind {
             caller: None,
             until_us: None,
             earlier: None,
-            ..ended.clone()
+            ..self.clone()
         })
     }
 
     /// What replaces the last value of an attribute when it ends at `end_us`: the same value, for as long as a device
     /// may continue without a controller; then the safe state.
-    pub(crate) fn heir(&self, ended: &Wish, end_us: i64) -> Option<Wish> {
-        let safe = self.safe_value(ended)?;
-        if ended.priority == Priority::Default {
+    pub(crate) fn heir(&self, kind: &Kind, end_us: i64) -> Option<Wish> {
+        let safe = self.safe_value(kind)?;
+        if self.priority == Priority::Default {
             return Some(safe);
         }
-        let until_us = Some(end_us.saturating_add(i64::from(self.safe_after_s) * 1_000_000));
-        Some(Wish { value: ended.value.clone(), holder: "".into(), until_us, ..safe })
+        let until_us = Some(end_us.saturating_add(i64::from(kind.safe_after_s) * 1_000_000));
+        Some(Wish { value: self.value.clone(), holder: "".into(), until_us, ..safe })
     }
 
     /// For how many seconds a service's value stays after the service's last step. `None`: until its own end, if any.
-    pub(crate) fn abandoned_after_s(&self, wish: &Wish) -> Option<u32> {
-        if self.safe_after_s > 0 {
-            return Some(self.safe_after_s.max(SERVICE_GONE_S));
+    pub(crate) fn abandoned_after_s(&self, kind: &Kind) -> Option<u32> {
+        if kind.safe_after_s > 0 {
+            return Some(kind.safe_after_s.max(SERVICE_GONE_S));
         }
-        (self.class == Class::Device && wish.until_us.is_none()).then_some(ABANDONED_AFTER_S)
+        (kind.class == Class::Device && self.until_us.is_none()).then_some(ABANDONED_AFTER_S)
     }
 }

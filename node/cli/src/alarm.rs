@@ -10,11 +10,12 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{DesiredValue, PatchDesiredRequest, Priority, Value, value::Kind};
 use kvarter_api::{Client, DeviceName};
+use kvarter_model::CITY;
 use prost_types::Timestamp;
 use serde_json::json;
 
 use self::notify::NotifyArguments;
-use self::record::{Alarm, CITY, Severity, State, alarms};
+use self::record::{Alarm, Severity, State, alarms};
 use super::call::{self, Call, ClientCommand};
 use super::output::Output;
 use super::table::Table;

@@ -8,10 +8,10 @@ use kvarter_api::Client;
 use kvarter_api::v1::NoteBackupRequest;
 use kvarter_cluster::Ports;
 use kvarter_kit::ConnectionArguments;
+use kvarter_records::conversion::timestamp;
 use kvarter_server::backup::{
     Contents, Progress, Recovery, Retention, TakeOptions, Taken, Vault, Wanted, moment, take, time,
 };
-use kvarter_server::timestamp;
 use serde_json::{Value as Json, json};
 
 use super::call::{self, Call};

@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use anyhow::Context;
 use kvarter_access::{CERTIFICATES, Role};
-use kvarter_actors::Catalog;
 use kvarter_api::v1::{self, DesiredValue, PatchDesiredRequest, Priority, RoleBinding, Twin};
 use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_conventions::short;
-use kvarter_server::kind_to_public;
+use kvarter_model::Catalog;
+use kvarter_records::conversion::kind_to_public;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
@@ -161,7 +161,7 @@ fn parse(text: &str) -> anyhow::Result<(Settings, Vec<v1::Kind>)> {
         )
     })?;
     let kinds = parts.enumerate().map(|(place, text)| {
-        let kind = kvarter_actors::Kind::from_yaml(text).with_context(|| format!("kind {} of the file", place + 1))?;
+        let kind = kvarter_model::Kind::from_yaml(text).with_context(|| format!("kind {} of the file", place + 1))?;
         Ok(kind_to_public(&kind))
     });
     for (index, role) in settings.roles.iter().enumerate() {
@@ -241,7 +241,7 @@ mod tests {
     #[test]
     fn what_is_exported_reads_back() {
         let fountain = "name: fountain\ndescription: \"a\\n---\\nb\"\nsource: ours\nattributes: []";
-        let kinds = [kind_to_public(&kvarter_actors::Kind::from_yaml(fountain).unwrap())];
+        let kinds = [kind_to_public(&kvarter_model::Kind::from_yaml(fountain).unwrap())];
         let lighting =
             BTreeMap::from([("mode".to_owned(), json!("automatic")), ("minimumLevel".to_owned(), json!(40.0))]);
         for services in [BTreeMap::new(), BTreeMap::from([("harbour/lighting".to_owned(), lighting)])] {

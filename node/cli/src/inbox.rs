@@ -12,11 +12,12 @@ use anyhow::ensure;
 use clap::builder::NonEmptyStringValueParser;
 use kvarter_api::v1::{DesiredValue, PatchDesiredRequest, Priority, Value};
 use kvarter_api::{Client, DeviceName};
+use kvarter_model::CITY;
 use serde_json::json;
 
 use self::categories::Categories;
 use self::record::{CitizenReport, KIND};
-use crate::alarm::record::{CITY, records};
+use crate::alarm::record::records;
 use crate::call::Call;
 use crate::output::Output;
 use crate::time;

@@ -4,11 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_actors::same_fields;
 use kvarter_api::v1::{
     Argument, Attribute, Bound, Command, CommandKind, CommandState, DesiredValue, Device, Input, Kind, PendingRelease,
     Position, Priority, Quality, Title, Twin, Value, ValueType, value,
 };
+use kvarter_model::same_fields;
 use prost_types::Timestamp;
 use serde_json::{Map, Value as Json, json};
 

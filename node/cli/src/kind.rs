@@ -13,6 +13,7 @@ use anyhow::Context;
 use kvarter_api::Client;
 use kvarter_api::v1::{Attribute, Input, Kind, Plausibility};
 use kvarter_conventions::unit_symbol;
+use kvarter_records::conversion::kind_to_public as to_public;
 use serde_json::json;
 
 use super::call::Call;
@@ -20,7 +21,6 @@ use super::duration::HoldTime;
 use super::output::Output;
 use super::table::Table;
 use super::{json, value};
-use kvarter_server::kind_to_public as to_public;
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum KindCommand {
@@ -115,7 +115,7 @@ impl Call for KindCommand {
             KindCommand::Put { file } => {
                 let text =
                     std::fs::read_to_string(&file).with_context(|| format!("{} cannot be read", file.display()))?;
-                let kind = kvarter_actors::Kind::from_yaml(&text).with_context(|| file.display().to_string())?;
+                let kind = kvarter_model::Kind::from_yaml(&text).with_context(|| file.display().to_string())?;
                 let kind = client.put_kind(to_public(&kind)).await?;
                 let text = format!("kind {} is in the catalog, with {} attributes", kind.name, kind.attributes.len());
                 output.say(&json::kind(&kind), text)?;

@@ -8,7 +8,8 @@ use anyhow::{Context as _, anyhow, ensure};
 use kvarter_api::v1::{DesiredValue, Device, PatchDesiredRequest, Priority, Twin, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::last_part;
-use kvarter_tours::link::{Assignment, CITY, KIND, Link, digest};
+use kvarter_model::CITY;
+use kvarter_records::link::{Assignment, KIND, Link, digest};
 use serde_json::json;
 
 use crate::call::Call;

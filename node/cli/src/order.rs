@@ -6,10 +6,10 @@ mod start;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use kvarter_actors::CITY;
 use kvarter_api::v1::{ListOrdersRequest, Order, OrderState};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::MalformedName;
+use kvarter_model::CITY;
 
 use self::start::Start;
 use super::call::Call;

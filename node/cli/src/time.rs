@@ -16,7 +16,7 @@ pub(crate) fn now() -> Timestamp {
 }
 
 pub(crate) fn to_message(time: Timestamp) -> prost_types::Timestamp {
-    kvarter_server::timestamp(time.as_microsecond())
+    kvarter_records::conversion::timestamp(time.as_microsecond())
 }
 
 /// A time beyond the year 9999 becomes the last possible one.

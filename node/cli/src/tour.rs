@@ -17,7 +17,8 @@ use kvarter_api::v1::{Attribute, Kind, Twin};
 use kvarter_api::{Client, DeviceName, TwinSelection};
 use kvarter_control::kinds::{FleetVehicle, Waste, WasteContainer, fleet_vehicle, waste, waste_container};
 use kvarter_control::{AttributeKey, Kind as _};
-use kvarter_tours::plan::{self, Tour};
+use kvarter_records::plan;
+use kvarter_records::plan::Tour;
 
 use crate::call::Call;
 use crate::language::Language;

@@ -8,7 +8,7 @@ use axum::routing::get;
 use jiff::Timestamp;
 use kvarter_api::v1::{Twin, Value};
 use kvarter_conventions::{Point, district_of_short, name_part};
-use kvarter_tours::plan::ADDRESS_LABELS;
+use kvarter_records::plan::ADDRESS_LABELS;
 use maud::{Markup, html};
 
 use crate::search::Search;

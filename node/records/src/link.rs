@@ -3,10 +3,9 @@
 use jiff::Timestamp;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Twin, Value};
+use kvarter_model::CITY;
 
 pub const KIND: &str = "link";
-/// The district of links, tours and logbooks.
-pub const CITY: &str = "city";
 
 /// What a link shows, and all that it can change.
 #[derive(Clone, Debug, PartialEq, Eq)]

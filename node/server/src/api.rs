@@ -41,12 +41,9 @@ mod services;
 pub(crate) mod status;
 mod twins;
 
-pub use conversion::kind::{from_public as kind_from_public, to_public as kind_to_public};
-pub(crate) use conversion::{kind::attribute_to_public, microseconds};
-pub use conversion::{timestamp, twin::registration_from_public};
+pub(crate) use conversion::{kind::attribute_to_public, microseconds, timestamp};
 #[cfg(fuzzing)]
 pub use gateway::fuzz::requests as fuzz_gateway;
-pub use list_preview::{ListJob, ListProgress};
 
 use std::io;
 use std::sync::Arc;

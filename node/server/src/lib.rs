@@ -25,6 +25,5 @@ mod whole_path;
 
 #[cfg(fuzzing)]
 pub use api::fuzz_gateway;
-pub use api::{ListJob, ListProgress, kind_from_public, kind_to_public, registration_from_public, timestamp};
 pub use config::Config;
 pub use node::{Node, NodeError, StopSignals};

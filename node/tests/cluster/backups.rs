@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 use futures::FutureExt as _;
 use kvarter_api::{Delivery, DeviceName, Gateway};
 use kvarter_cluster::Ports;
-use kvarter_server::timestamp;
+use kvarter_records::conversion::timestamp;
 use serde_json::Value as Json;
 use tokio::time::timeout;
 

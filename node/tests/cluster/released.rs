@@ -18,7 +18,7 @@ use kvarter_api::v1::{ListServicesRequest, Position, ServiceMode, SubscribeReque
 use kvarter_api::{Client, ClientConfig, DeviceName, Profile, ServiceName, TwinSelection};
 use kvarter_cluster::Ports;
 use kvarter_local::{Signal, connected, signal};
-use kvarter_server::timestamp;
+use kvarter_records::conversion::timestamp;
 use prost_types::Timestamp;
 use serde_json::Value;
 use tempfile::TempDir;

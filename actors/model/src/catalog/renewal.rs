@@ -15,26 +15,26 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::catalog::Catalog;
 use crate::kind::{Attribute, DocumentError, FORMAT, Kind, KindError};
 use crate::message::BuiltInKinds;
-use crate::request::SUMMARIES_VERSION;
+use crate::version::SUMMARIES_VERSION;
 
 /// Key of the [`BuiltInKinds`] in the meta group.
 const KEY: &str = "built-in-kinds";
 
 /// A change of the meta group's documents.
 #[derive(Debug)]
-pub(crate) struct Renewal {
-    pub(crate) documents: Vec<(String, Option<Bytes>)>,
+pub struct Renewal {
+    pub documents: Vec<(String, Option<Bytes>)>,
     /// Why some additions were refused.
-    pub(crate) refused: Vec<DocumentError>,
+    pub refused: Vec<DocumentError>,
     /// No addition has to wait for a higher cluster version.
-    pub(crate) is_complete: bool,
+    pub is_complete: bool,
 }
 
 impl Catalog {
     /// The additions of these built-in kinds to a cluster of this version with `documents`.
     ///
     /// A program's kinds extend the stored ones once: while several programs run, none reverts another's changes.
-    pub(crate) fn renewal(&self, documents: &BTreeMap<String, Bytes>, version: u32) -> Renewal {
+    pub fn renewal(&self, documents: &BTreeMap<String, Bytes>, version: u32) -> Renewal {
         let is_allowed = |kind: &&Arc<Kind>| kind.since() <= version;
         let missing = self.kinds().filter(|kind| !documents.contains_key(&kind.document_key()));
         let mut renewal = Renewal {

@@ -13,32 +13,32 @@ use std::time::Duration;
 
 use crate::AttributeNumber;
 use crate::kind::{Attribute, Kind, ValueType};
-use crate::request::{CLEAR_DELAY_VERSION, GUARDS_VERSION};
+use crate::version::{CLEAR_DELAY_VERSION, GUARDS_VERSION};
 use kvarter_control::ValueRef;
 
 /// From the least important; as in Smart Data Models Alert.
 const SEVERITIES: [&str; 5] = ["informational", "low", "medium", "high", "critical"];
 
 /// Higher for a more important severity.
-pub(crate) fn severity_rank(severity: &str) -> usize {
+pub fn severity_rank(severity: &str) -> usize {
     SEVERITIES.iter().position(|known| *known == severity).unwrap_or(0)
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct AlarmRule {
+pub struct AlarmRule {
     /// Unique in the kind.
-    pub(crate) name: String,
-    /// One of [`SEVERITIES`].
-    pub(crate) severity: String,
-    pub(crate) trigger: Trigger,
+    pub name: String,
+    /// One of `SEVERITIES`.
+    pub severity: String,
+    pub trigger: Trigger,
     /// The condition must last this long.
-    pub(crate) lasting: Duration,
+    pub lasting: Duration,
     /// The condition must be over for this long before its alarm is cleared. `None`: the service's default.
-    pub(crate) clear_after: Option<Duration>,
+    pub clear_after: Option<Duration>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Trigger {
+pub enum Trigger {
     /// The reported number is beyond a limit. An alarm lasts until the number is back by the hysteresis.
     Beyond { attribute: AttributeNumber, side: Side, limit: Limit, hysteresis: f64 },
     /// The reported value is this one.
@@ -52,13 +52,13 @@ pub(crate) enum Trigger {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Side {
+pub enum Side {
     Above,
     Below,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Limit {
+pub enum Limit {
     Number(f64),
     /// The desired value there, or else what the device reports.
     Attribute(AttributeNumber),
@@ -70,7 +70,7 @@ const FORM: &str = "must be `NAME SEVERITY: ATTRIBUTE > LIMIT`, `… < LIMIT`, `
 
 impl AlarmRule {
     /// Reads a rule for devices of `kind`.
-    pub(crate) fn parse(text: &str, kind: &Kind) -> Result<Self, String> {
+    pub fn parse(text: &str, kind: &Kind) -> Result<Self, String> {
         let (head, condition) = text.split_once(':').ok_or(FORM)?;
         let [name, severity] = words(head)[..] else { return Err(FORM.to_owned()) };
         if !Kind::is_name(name) {
@@ -129,7 +129,7 @@ impl AlarmRule {
         Ok(Self { name: name.to_owned(), severity: severity.to_owned(), trigger, lasting, clear_after })
     }
 
-    pub(crate) fn lasting_us(&self) -> i64 {
+    pub fn lasting_us(&self) -> i64 {
         i64::try_from(self.lasting.as_micros()).unwrap_or(i64::MAX)
     }
 }
@@ -146,7 +146,7 @@ impl Kind {
 
     /// Whether a value of `attribute` shows that a device works. Properties and what services derive do not, unless
     /// the kind has nothing else.
-    pub(crate) fn is_sign_of_life(&self, attribute: &Attribute) -> bool {
+    pub fn is_sign_of_life(&self, attribute: &Attribute) -> bool {
         let is_measured = |attribute: &Attribute| !attribute.derived && !attribute.property;
         is_measured(attribute) || !self.attributes.iter().any(is_measured)
     }
@@ -154,7 +154,7 @@ impl Kind {
 
 impl Side {
     /// Whether `number` is on this side of `limit` by more than `margin`.
-    pub(crate) fn has(self, number: f64, limit: f64, margin: f64) -> bool {
+    pub fn has(self, number: f64, limit: f64, margin: f64) -> bool {
         match self {
             Self::Above => number > limit + margin,
             Self::Below => number < limit - margin,
@@ -163,7 +163,7 @@ impl Side {
 }
 
 /// Whether a rule means this value with its text.
-pub(crate) fn is_named(value: ValueRef<'_>, text: &str) -> bool {
+pub fn is_named(value: ValueRef<'_>, text: &str) -> bool {
     match value {
         ValueRef::Text(value) => value == text,
         ValueRef::Boolean(value) => text.parse() == Ok(value),

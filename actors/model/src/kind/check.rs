@@ -62,7 +62,7 @@ impl Kind {
     }
 
     /// Refuses units that are no codes, except those in `old`, since earlier programs accepted any three letters.
-    pub(crate) fn check_units(&self, old: Option<&Kind>) -> Result<(), KindError> {
+    pub fn check_units(&self, old: Option<&Kind>) -> Result<(), KindError> {
         let is_code = |unit: &str| !unit.contains(|letter: char| letter.is_ascii_lowercase());
         let is_old = |unit: &str| old.is_some_and(|old| old.attributes_and_arguments().any(|was| was.unit == unit));
         match self.attributes_and_arguments().find(|one| !is_code(&one.unit) && !is_old(&one.unit)) {
@@ -114,7 +114,7 @@ impl Kind {
     }
 
     /// Whether the kind stays valid with this further attribute.
-    pub(super) fn has_room_for(&self, new: &Attribute) -> bool {
+    pub fn has_room_for(&self, new: &Attribute) -> bool {
         self.attributes.len() < ITEMS_MAX
             && self.texts_bytes().saturating_add(new.bytes_max as usize) <= TEXTS_BYTES_MAX
             && self.attributes.iter().all(|attribute| attribute.number != new.number && attribute.name != new.name)
@@ -125,7 +125,7 @@ impl Kind {
     }
 
     /// Whether `name` is valid for a kind.
-    pub(crate) fn is_name(name: &str) -> bool {
+    pub fn is_name(name: &str) -> bool {
         (1..=NAME_BYTES_MAX).contains(&name.len())
             && name.starts_with(|first: char| first.is_ascii_lowercase())
             && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_')

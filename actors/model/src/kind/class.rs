@@ -1,13 +1,12 @@
 //! The classes of kinds: physical devices, services that control them, and records for people and services.
 
-use kvarter_control::{Class, Mode};
+use kvarter_control::{Class, Mode, Value};
 
+use crate::AttributeNumber;
 use crate::kind::{Attribute, Kind, Summary, Title, ValueType};
-use crate::{AttributeNumber, TwinRef};
-use kvarter_control::{Value, ValueRef};
 
 /// The attribute `mode`, which every service has.
-pub(crate) const MODE_NUMBER: AttributeNumber = AttributeNumber(1);
+pub const MODE_NUMBER: AttributeNumber = AttributeNumber(1);
 
 fn mode_title(mode: Mode) -> Title {
     match mode {
@@ -22,17 +21,17 @@ pub(super) fn title(english: &str, danish: &str) -> Title {
 }
 
 /// The attribute that every record has.
-pub(super) const STATUS: &str = "status";
+pub const STATUS: &str = "status";
 
 /// Days until a closed record is retired, if its kind does not specify it.
 const KEPT_DAYS: u32 = 30;
 
 /// What a service would do in automatic mode.
 const ADVICE: &str = "advice";
-pub(crate) const ADVICE_NUMBER: AttributeNumber = AttributeNumber(2);
+pub const ADVICE_NUMBER: AttributeNumber = AttributeNumber(2);
 
 /// Counts the readings of a district's service.
-pub(crate) const READINGS_HEARD: &str = "readingsHeard";
+pub const READINGS_HEARD: &str = "readingsHeard";
 const READINGS_HEARD_NUMBER: AttributeNumber = AttributeNumber(3);
 
 /// Requests of a service that were refused.
@@ -42,7 +41,7 @@ const REFUSED_NUMBER: AttributeNumber = AttributeNumber(4);
 /// Limits that a service has reached, data that it has lost, or why its steps fail.
 const PROBLEM: &str = "problem";
 const PROBLEM_NUMBER: AttributeNumber = AttributeNumber(5);
-pub(crate) const PROBLEM_BYTES_MAX: usize = 1_000;
+pub const PROBLEM_BYTES_MAX: usize = 1_000;
 
 /// The inputs that a service lacks.
 const FALLBACK: &str = "fallback";
@@ -54,34 +53,23 @@ const INPUT_TEXTS: [(u16, &str, &str, &str, &str); 2] = [
 ];
 
 impl Kind {
-    /// The value of a setting: the desired value in force, or the kind's safe state.
-    pub(crate) fn setting<'a>(&'a self, twin: Option<TwinRef<'a>>, name: &str) -> Option<&'a Value> {
-        let attribute = self.attribute_named(name)?;
-        twin.and_then(|twin| twin.in_force(attribute.number)).or_else(|| self.safe_state.get(name))
-    }
-
     /// Whether this is the built-in kind with that attribute, and not one that a town has given its name before.
-    pub(crate) fn has(&self, key: kvarter_control::AttributeKey) -> bool {
+    pub fn has(&self, key: kvarter_control::AttributeKey) -> bool {
         self.name == key.kind && self.attribute_named(key.name).is_some()
     }
 
-    /// The mode of a service's twin.
-    pub(crate) fn mode(&self, twin: Option<TwinRef<'_>>) -> Mode {
-        Mode::named(self.setting(twin, Mode::ATTRIBUTE).map(Value::as_ref))
-    }
-
     /// The attribute in which services of this kind report refused requests.
-    pub(crate) fn refused_attribute(&self) -> Option<&Attribute> {
+    pub fn refused_attribute(&self) -> Option<&Attribute> {
         self.attribute(REFUSED_NUMBER).filter(|attribute| attribute.name == REFUSED)
     }
 
     /// The attribute in which services of this kind report their problems.
-    pub(crate) fn problem_attribute(&self) -> Option<&Attribute> {
+    pub fn problem_attribute(&self) -> Option<&Attribute> {
         self.attribute(PROBLEM_NUMBER).filter(|attribute| self.class == Class::Service && attribute.name == PROBLEM)
     }
 
     /// The attribute in which services of this kind say which inputs they lack.
-    pub(crate) fn fallback_attribute(&self) -> Option<&Attribute> {
+    pub fn fallback_attribute(&self) -> Option<&Attribute> {
         self.attribute_named(FALLBACK).filter(|attribute| self.is_input_text(attribute))
     }
 
@@ -93,7 +81,7 @@ impl Kind {
     }
 
     /// Keeps the attributes that `old` got with its inputs. A new form without inputs leaves them out.
-    pub(crate) fn keep_input_texts(&mut self, old: &Self) {
+    pub fn keep_input_texts(&mut self, old: &Self) {
         for text in old.attributes.iter().filter(|attribute| old.is_input_text(attribute)) {
             if self.has_room_for(text) {
                 self.attributes.push(text.clone());
@@ -111,12 +99,6 @@ impl Kind {
                 self.kept_days = if self.kept_days == 0 { KEPT_DAYS } else { self.kept_days };
             }
         }
-    }
-
-    /// Whether the record's status is one of the closed ones.
-    pub(crate) fn is_closed(&self, record: TwinRef<'_>) -> bool {
-        let status = self.setting(Some(record), STATUS).map(Value::as_ref);
-        self.closed.iter().any(|closed| status == Some(ValueRef::Text(closed)))
     }
 
     fn complete_service(&mut self) {

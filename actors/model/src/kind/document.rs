@@ -32,7 +32,7 @@ impl Kind {
         Self::document_key_of(&self.name)
     }
 
-    pub(crate) fn document_key_of(name: &str) -> String {
+    pub fn document_key_of(name: &str) -> String {
         format!("{}{name}", Self::DOCUMENT_PREFIX)
     }
 

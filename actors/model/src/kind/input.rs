@@ -33,7 +33,7 @@ impl Kind {
     }
 
     /// Checks that the kinds and attributes that the inputs name exist, in `catalog` or in this kind.
-    pub(crate) fn check_inputs(&self, catalog: &Catalog) -> Result<(), KindError> {
+    pub fn check_inputs(&self, catalog: &Catalog) -> Result<(), KindError> {
         self.inputs.iter().try_for_each(|input| {
             let invalid = |reason| KindError::Invalid { kind: self.name.clone(), item: item(input), reason };
             self.check_names(input, catalog).map_err(invalid)

@@ -10,27 +10,27 @@ use crate::kind::{Kind, ValueType};
 const FORM: &str = "must be `WRITABLE <= NUMBER while ATTRIBUTE <= NUMBER`, each with `<=` or `>=`";
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Interlock<'a> {
-    pub(crate) text: &'a str,
-    pub(crate) bound: Comparison,
-    pub(crate) condition: Comparison,
+pub struct Interlock<'a> {
+    pub text: &'a str,
+    pub bound: Comparison,
+    pub condition: Comparison,
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Comparison {
-    pub(crate) attribute: AttributeNumber,
-    pub(crate) limit: f64,
+pub struct Comparison {
+    pub attribute: AttributeNumber,
+    pub limit: f64,
     is_upper: bool,
 }
 
 impl Kind {
-    pub(crate) fn parsed_interlocks(&self) -> impl Iterator<Item = Interlock<'_>> {
+    pub fn parsed_interlocks(&self) -> impl Iterator<Item = Interlock<'_>> {
         self.interlocks.iter().filter_map(|text| Interlock::parse(text, self).ok())
     }
 }
 
 impl<'a> Interlock<'a> {
-    pub(super) fn parse(text: &'a str, kind: &Kind) -> Result<Self, String> {
+    pub fn parse(text: &'a str, kind: &Kind) -> Result<Self, String> {
         let (bound, condition) = text.split_once(" while ").ok_or(FORM)?;
         let (bound, condition) = (Comparison::parse(bound, kind)?, Comparison::parse(condition, kind)?);
         match kind.attribute(bound.attribute).filter(|attribute| !attribute.writable) {
@@ -52,7 +52,7 @@ impl Comparison {
         Ok(Self { attribute: attribute.number, limit, is_upper: side == "<=" })
     }
 
-    pub(crate) fn is_met_by(self, number: f64) -> bool {
+    pub fn is_met_by(self, number: f64) -> bool {
         if self.is_upper { number <= self.limit } else { number >= self.limit }
     }
 }

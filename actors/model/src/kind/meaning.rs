@@ -36,17 +36,17 @@ pub(super) fn is_translated(texts: &Title, bytes_max: usize) -> bool {
 }
 
 impl Attribute {
-    pub(crate) fn is_reference(&self) -> bool {
+    pub fn is_reference(&self) -> bool {
         !self.refers_to.is_empty()
     }
 
-    pub(crate) fn may_refer_to(&self, kind: &str) -> bool {
+    pub fn may_refer_to(&self, kind: &str) -> bool {
         self.refers_to.iter().any(|allowed| allowed == kind || allowed == ANY_KIND)
     }
 
     /// Checks a value for the twin `{district}/{device}`. Properties are checked for their meaning too, and a reference
     /// among them is stored without its own district. Other attributes take what released versions took.
-    pub(crate) fn accept_for(&self, value: Option<&message::Value>, twin: &str) -> Result<Value, String> {
+    pub fn accept_for(&self, value: Option<&message::Value>, twin: &str) -> Result<Value, String> {
         let value = self.accept(value)?;
         let Some(text) = value.text().filter(|_| self.property) else { return Ok(value) };
         if self.is_reference() {
@@ -161,7 +161,7 @@ impl Attribute {
 impl Kind {
     /// This new form of `old`, with the meanings, properties and inputs that it leaves out. Files and programs
     /// that were written before there were any leave them all out.
-    pub(crate) fn inheriting(&self, old: &Self) -> Self {
+    pub fn inheriting(&self, old: &Self) -> Self {
         let mut kind = self.clone();
         inherit_entries(&mut kind.title, &old.title);
         inherit_entries(&mut kind.alarm_titles, &old.alarm_titles);

@@ -25,7 +25,7 @@ impl Kind {
     }
 
     /// The latest end of a value that is set at `now_us`. `None`: the attribute is not personal.
-    pub(crate) fn personal_until_us(&self, attribute: AttributeNumber, now_us: i64) -> Option<i64> {
+    pub fn personal_until_us(&self, attribute: AttributeNumber, now_us: i64) -> Option<i64> {
         let attribute = self.attribute(attribute).filter(|attribute| attribute.is_personal())?;
         Some(now_us.saturating_add(i64::from(attribute.personal_days).saturating_mul(DAY_US)))
     }

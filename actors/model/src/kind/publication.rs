@@ -14,7 +14,7 @@ impl Kind {
     }
 
     /// The only form in which it can be published.
-    pub(crate) fn open_content(&self) -> Result<Content, String> {
+    pub fn open_content(&self) -> Result<Content, String> {
         match self.about.as_str() {
             THINGS => Ok(Content::Values),
             PEOPLE if self.class == Class::Record => Ok(Content::DailyCounts),

@@ -2,8 +2,8 @@
 
 use super::commands::{step, taken};
 use super::*;
-use crate::Priority;
 use crate::message::PatchDesired;
+use crate::{Priority, setting};
 
 const ROUND: &str = "city/round-parks";
 const BOX: &str = "city/box-1";
@@ -165,7 +165,7 @@ fn a_cancelled_round_can_be_counted_for_thirty_days() {
     let cancel = |shard: &mut Shard| {
         assert_eq!(shard.error_of_patch(ROUND, "status=cancelled"), "");
         let kind = shard.catalog.kind("idea_round").unwrap();
-        assert_eq!(kind.setting(shard.state.device_named(ROUND), "cancelledAt"), None);
+        assert_eq!(setting::value(kind, shard.state.device_named(ROUND), "cancelledAt"), None);
         assert_eq!(shard.error_of_portal(ROUND, &format!("cancelledAt={}", shard.now.0 / 1_000_000)), "");
     };
     cancel(&mut shard);

@@ -3,10 +3,9 @@
 use kvarter_api::v1::{Twin, value::Kind};
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
 use kvarter_conventions::last_part;
+use kvarter_model::CITY;
 use serde::{Deserialize, Serialize};
 
-/// Where alarms are.
-pub(crate) const CITY: &str = "city";
 const ALARM: &str = "alarm";
 /// Members that the summary of an alarm names.
 const NAMED_MEMBERS_MAX: usize = 3;

@@ -14,6 +14,7 @@ use kvarter_api::{ApiError, Client, Subscription};
 use kvarter_cluster::Ports;
 use kvarter_kit::town::log_refusals;
 use kvarter_kit::{log, stop_signal, through_outages};
+use kvarter_records::conversion::timestamp;
 use prost_types::Timestamp;
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
@@ -23,7 +24,6 @@ use crate::history::{Archive, SealedFile, SegmentBounds};
 use crate::json::fields;
 use crate::output::Output;
 use crate::{duration, json, town};
-use kvarter_server::timestamp;
 
 /// Messages that wait for the disk; each has a few thousand facts at most.
 const MESSAGES_MAX: usize = 32;

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, HashMap};
 
 use anyhow::Context as _;
-use kvarter_actors::LABEL_VALUE_BYTES_MAX;
 use kvarter_api::v1::{self, Device, Point, Value, value};
 use kvarter_api::{DeviceName, DistrictName};
 use kvarter_conventions::{ID_LABEL, name_part};
 use kvarter_geo::Crs;
+use kvarter_model::LABEL_VALUE_BYTES_MAX;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The label with the model's format, by which a later import finds the twins of an earlier one.

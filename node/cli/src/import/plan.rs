@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use anyhow::{Context as _, bail, ensure};
-use kvarter_actors::{Class, Kind, message};
 use kvarter_api::v1::{Device, RegistrationOutcome, Twin};
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::short;
-use kvarter_server::{kind_from_public, registration_from_public};
+use kvarter_model::{Class, Kind, check_description, message};
+use kvarter_records::conversion::{Registration, kind_from_public};
 use prost::Message as _;
 use serde::Serialize;
 
@@ -192,25 +192,27 @@ pub(crate) fn keep_place_and_labels(device: &mut Device, before: &Device) {
 }
 
 /// What a shard would store of `device`, or why it would refuse it.
-pub(crate) fn stored_form(device: Device, kind: &Kind) -> anyhow::Result<message::DeviceRegistration> {
-    let converted = registration_from_public(device, "device");
-    let (_, mut registration) = converted.map_err(|status| anyhow::anyhow!("{}", status.message()))?;
-    registration.description().check().map_err(anyhow::Error::msg)?;
+fn stored_form(device: Device, kind: &Kind) -> anyhow::Result<Registration> {
+    let mut registration = Registration::from_public(device, "device")?;
+    let route = registration.route.as_ref().map(|route| (route.gateway.as_str(), route.address.as_str()));
+    check_description(registration.location, registration.title.as_deref(), route, &registration.labels)
+        .map_err(anyhow::Error::msg)?;
+    let twin = registration.name.short();
     for (name, given) in &mut registration.properties {
-        let (_, value) = kind.accept_registered(name, given, &registration.name).map_err(anyhow::Error::msg)?;
+        let (_, value) = kind.accept_registered(name, given, &twin).map_err(anyhow::Error::msg)?;
         *given = value.map(|value| value.to_message()).unwrap_or_default();
     }
     Ok(registration)
 }
 
 /// Whether a registered device has all that is wanted.
-fn has(before: Device, wanted: &message::DeviceRegistration) -> bool {
-    let Ok((_, before)) = registration_from_public(before, "device") else { return false };
+fn has(before: Device, wanted: &Registration) -> bool {
+    let Ok(before) = Registration::from_public(before, "device") else { return false };
     let has_property = |(name, value): (&String, &message::Value)| {
         before.properties.get(name).map_or(value.kind.is_none(), |known| known == value)
     };
     before.location == wanted.location
         && before.labels == wanted.labels
-        && (wanted.title.is_none() || wanted.title() == before.title())
+        && wanted.title.as_ref().is_none_or(|title| *title == before.title.unwrap_or_default())
         && wanted.properties.iter().all(has_property)
 }

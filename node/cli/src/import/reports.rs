@@ -13,11 +13,12 @@ use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Device, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::name_part;
+use kvarter_model::CITY;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
 use self::file::{FileOptions, PastReport};
-use crate::alarm::record::{CITY, records};
+use crate::alarm::record::records;
 use crate::inbox::categories::Categories;
 use crate::output::Output;
 use crate::progress::Progress;

@@ -7,11 +7,12 @@ use kvarter_api::{Client, DeviceName};
 use kvarter_control::kinds::report_category;
 use kvarter_control::{TEXT_BYTES_MAX, truncate};
 use kvarter_conventions::{NAME_PART_BYTES_MAX, name_part};
+use kvarter_model::CITY;
 use serde::Serialize;
 use serde_json::json;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::alarm::record::{CITY, Content, records};
+use crate::alarm::record::{Content, records};
 use crate::output::Output;
 use crate::table::Table;
 

@@ -138,7 +138,7 @@ pub(super) async fn all_in_use(client: &Client) -> anyhow::Result<Vec<Record>> {
 
 /// Returns the playbook's name, and whether it has changed.
 async fn apply(client: &Client, document: &str) -> anyhow::Result<(String, bool)> {
-    let playbook = kvarter_actors::parse_playbook(document).map_err(anyhow::Error::msg)?;
+    let playbook = kvarter_model::parse_playbook(document).map_err(anyhow::Error::msg)?;
     check_categories(client, &playbook).await?;
     let content = [("status", "active".into()), ("document", document.into())];
     let is_changed =

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use kvarter_actors::CITY;
 use kvarter_api::v1::{
     DesiredValue, Device, PatchDesiredRequest, Priority, RegistrationOutcome, Twin, TwinFilter, Value,
 };
@@ -11,6 +10,7 @@ use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_control::playbook::Step;
 use kvarter_conventions::last_part;
 use kvarter_kit::value_to_json;
+use kvarter_model::CITY;
 use serde::de::DeserializeOwned;
 
 pub(super) struct Record(pub(super) Twin);

@@ -153,7 +153,7 @@ async fn prepared(client: &Client, incident: &Record, draft: &DraftWarning) -> a
     let sender = sender(client).await?.context(NO_SENDER)?;
     let mut districts: Vec<String> = incident.cells("districts");
     if districts.is_empty() {
-        districts.push(kvarter_actors::CITY.to_owned());
+        districts.push(kvarter_model::CITY.to_owned());
     }
     let titles = Titles::read(client, &districts, []).await?;
     let area: Vec<&str> = districts.iter().map(|district| titles.of_district(district)).collect();

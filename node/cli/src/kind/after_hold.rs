@@ -46,7 +46,7 @@ pub(super) fn warnings(kind: &Kind) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_server::kind_to_public;
+    use kvarter_records::conversion::kind_to_public;
 
     use super::*;
 
@@ -54,7 +54,7 @@ mod tests {
         let attributes =
             "[{number: 1, name: jet, type: number, writable: true}, {number: 2, name: level, type: number}]";
         let text = format!("{{name: fountain, description: d, source: s, attributes: {attributes}, {rest}}}");
-        kind_to_public(&kvarter_actors::Kind::from_yaml(&text).unwrap())
+        kind_to_public(&kvarter_model::Kind::from_yaml(&text).unwrap())
     }
 
     #[test]
@@ -68,7 +68,7 @@ mod tests {
 
     #[test]
     fn no_built_in_kind_has_a_safe_state_that_is_never_sent() {
-        for kind in kvarter_actors::Catalog::built_in().kinds() {
+        for kind in kvarter_model::Catalog::built_in().kinds() {
             assert_eq!(warnings(&kind_to_public(kind)), [""; 0], "{}", kind.name);
         }
     }

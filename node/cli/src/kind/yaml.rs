@@ -1,7 +1,7 @@
 //! A kind as YAML for `kvarter kind put`: a line for each attribute, with values as JSON, which is valid YAML.
 
-use kvarter_actors::same_fields;
 use kvarter_api::v1::{Attribute, CommandKind, Kind};
+use kvarter_model::same_fields;
 
 use crate::json;
 
@@ -75,20 +75,20 @@ fn attribute(attribute: &Attribute) -> String {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_actors::Catalog;
+    use kvarter_model::Catalog;
 
     use super::*;
-    use kvarter_server::kind_to_public as to_public;
+    use kvarter_records::conversion::kind_to_public as to_public;
 
     #[test]
     fn every_built_in_kind_reads_back_as_it_was() {
-        let mut kinds: Vec<_> = Catalog::built_in().kinds().map(|kind| kvarter_actors::Kind::clone(kind)).collect();
+        let mut kinds: Vec<_> = Catalog::built_in().kinds().map(|kind| kvarter_model::Kind::clone(kind)).collect();
         // Texts that YAML could misinterpret.
         kinds[0].description = "a: \"b\"\n # c\\ ü".to_owned();
         kinds[0].attributes[0].name = "null".to_owned();
         for kind in kinds {
             let text = text(&to_public(&kind));
-            assert_eq!(kvarter_actors::Kind::from_yaml(&text).expect(&text), kind, "{text}");
+            assert_eq!(kvarter_model::Kind::from_yaml(&text).expect(&text), kind, "{text}");
         }
     }
 }

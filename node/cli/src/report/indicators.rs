@@ -3,10 +3,10 @@
 use anyhow::Context as _;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use jiff::Timestamp;
-use kvarter_actors::CITY;
 use kvarter_api::v1::{Attribute, HistoryPoint, Kind, Title, Twin, TwinHistory, ValueType};
 use kvarter_api::{Client, DeviceName};
 use kvarter_control::{completeness_of, mean};
+use kvarter_model::CITY;
 use serde_json::json;
 
 use super::counters::may_have_changed;

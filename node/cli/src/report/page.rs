@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use kvarter_actors::CITY;
+use kvarter_model::CITY;
 
 use super::gains::{Account, Gain, Report, Service};
 use super::indicators::{Indicator, is_total};

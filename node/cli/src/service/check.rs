@@ -11,6 +11,7 @@ use kvarter_api::v1::{KindClass, Twin};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_control::{Reach, Time};
 use kvarter_conventions::{district_of_short, last_part};
+use kvarter_model::CITY;
 
 use super::evaluation::{Evaluation, Service, is_needed};
 use super::explanation::{Detail, Explanation};
@@ -20,9 +21,6 @@ use super::{NONE_VISIBLE, ONLY_VISIBLE};
 use crate::output::Output;
 use crate::query::matches;
 use crate::{kind, subjects, time};
-
-/// The district of the services of the whole city.
-const CITY: &str = "city";
 
 /// What a check reads first.
 struct Overview {

@@ -9,6 +9,7 @@ use kvarter_api::v1::{Attribute, DesiredValue, Kind, KindClass, Priority, Report
 use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
 use kvarter_control::{Mode, PLAN, REASON, StoredReason};
 use kvarter_conventions::district_of_short;
+use kvarter_model::{INACTIVE, REPLACED};
 use serde_json::{Value as Json, json};
 
 use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM};
@@ -52,7 +53,7 @@ fn reason_of(twin: &Twin) -> Option<&ReportedAttribute> {
 /// Whether it is the service's own decision, and so has that decision's time.
 fn is_of_service(reason: &ReportedAttribute) -> bool {
     let stored = reason.value.as_ref().and_then(|value| StoredReason::parse(value.text()?));
-    stored.is_none_or(|stored| !kvarter_actors::Explainer::CODES.contains(&stored.code))
+    stored.is_none_or(|stored| ![REPLACED, INACTIVE].contains(&stored.code))
 }
 
 /// The service that gave the twin's reason. Without one, all of its district and of the city that use its kind.
@@ -60,7 +61,7 @@ async fn services(name: &DeviceName, twin: &Twin, kinds: &Kinds, client: &Client
     let author = reason_of(twin).and_then(|reason| StoredReason::parse(reason.value.as_ref()?.text()?));
     let is_concerned = |service: &Twin| {
         let mut inputs = kinds.named(kind_of(service)).into_iter().flat_map(|kind| &kind.inputs);
-        let is_near = [name.district(), kvarter_actors::CITY].contains(&district_of_short(&name_of(service)));
+        let is_near = [name.district(), kvarter_model::CITY].contains(&district_of_short(&name_of(service)));
         match &author {
             Some(reason) => is_near && reason.service == kind_of(service),
             None => is_near && inputs.any(|input| input.kind == kind_of(twin)),

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use kvarter_actors::{copy_fields, same_fields};
 use kvarter_api::v1::{self, Kind, KindClass, ValueType};
 use kvarter_control::kinds::{Grid, Transformer};
 use kvarter_control::{Fault, Finding, Input, Inspection, Kind as _, Reach, Role, Time, Twins as _, ValueRef, resolve};
 use kvarter_conventions::{district_of_short, unit_symbol};
+use kvarter_model::{copy_fields, same_fields};
 use serde_json::{Value as Json, json};
 
 use super::hand_back;
@@ -236,7 +236,7 @@ pub(super) fn registration(service: &Service, name: Option<&str>, kind: &str) ->
 }
 
 fn time_text(time: Time) -> String {
-    kvarter_server::timestamp(time.0 / 1_000_000 * 1_000_000).to_string()
+    kvarter_records::conversion::timestamp(time.0 / 1_000_000 * 1_000_000).to_string()
 }
 
 fn fault_code(fault: Fault) -> &'static str {

@@ -216,7 +216,7 @@ impl Explanation<'_> {
         }
         let replay_time = self.evaluations.iter().filter_map(|evaluation| evaluation.replay_time).max();
         if let Some(time) = replay_time.filter(|_| self.detail == Detail::All) {
-            let time = time::show_message(kvarter_server::timestamp(time.0), self.zone);
+            let time = time::show_message(kvarter_records::conversion::timestamp(time.0), self.zone);
             lines.push(format!("replay: ages count from the newest reading, of {time}"));
         }
         lines

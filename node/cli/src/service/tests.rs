@@ -35,8 +35,8 @@ fn filling() -> Kind {
 }
 
 fn built_in() -> Vec<Kind> {
-    let catalog = kvarter_actors::Catalog::built_in();
-    catalog.kinds().map(|kind| kvarter_server::kind_to_public(kind)).collect()
+    let catalog = kvarter_model::Catalog::built_in();
+    catalog.kinds().map(|kind| kvarter_records::conversion::kind_to_public(kind)).collect()
 }
 
 pub(super) fn kinds() -> Kinds {

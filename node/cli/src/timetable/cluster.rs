@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use anyhow::Context as _;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
-use kvarter_actors::Limits;
 use kvarter_api::v1::{
     DesiredValue, Device, KindClass, PatchDesiredRequest, Priority, RegistrationOutcome, Twin, Value, value,
 };
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
+use kvarter_model::DISTRICT_DEVICES_DEFAULT;
 
 use super::plan::{District, Plan, Stored};
 use super::record::{self, Content};
@@ -40,7 +40,7 @@ pub(super) async fn fit_to_kinds(client: &Client, twins: &mut Twins) -> anyhow::
 pub(super) async fn read_district(client: &Client, name: &DistrictName) -> Result<District, ApiError> {
     let twins_max = match client.cluster_status().await?.district_devices_max {
         // The node is of an earlier release.
-        0 => Limits::default().district_devices_max,
+        0 => DISTRICT_DEVICES_DEFAULT,
         twins_max => twins_max,
     };
     let mut district = District { twins_max: twins_max as usize, ..District::default() };

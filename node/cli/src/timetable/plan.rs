@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
-use kvarter_actors::check_labels;
 use kvarter_api::v1::Device;
+use kvarter_model::check_labels;
 
 use super::calendar::Period;
 use super::record::{self, Content};

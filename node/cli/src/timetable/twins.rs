@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
-use kvarter_actors::{LABEL_VALUE_BYTES_MAX, TEXT_BYTES_MAX, TITLE_BYTES_MAX};
 use kvarter_api::v1::Device;
 use kvarter_api::{DeviceName, DistrictName};
 use kvarter_conventions::name_part;
+use kvarter_model::{LABEL_VALUE_BYTES_MAX, TEXT_BYTES_MAX, TITLE_BYTES_MAX};
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
 

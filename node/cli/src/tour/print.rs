@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use jiff::{SignedDuration, Zoned};
 use kvarter_api::v1::Attribute;
 use kvarter_conventions::short;
-use kvarter_tours::plan::{Stop, Tour, address};
+use kvarter_records::plan::{Stop, Tour, address};
 use serde_json::{Value as Json, json};
 
 use crate::language::{Language, say};

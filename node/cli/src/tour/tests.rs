@@ -1,8 +1,8 @@
 //! Sheets from twins, and the choice of the day.
 
 use jiff::civil::date;
-use kvarter_actors::Catalog;
 use kvarter_api::v1::{Device, Point, ReportedAttribute};
+use kvarter_model::Catalog;
 
 use super::*;
 
@@ -16,7 +16,7 @@ fn zone() -> TimeZone {
 }
 
 fn described(key: AttributeKey) -> Attribute {
-    let kind = kvarter_server::kind_to_public(Catalog::built_in().kind(key.kind).unwrap());
+    let kind = kvarter_records::conversion::kind_to_public(Catalog::built_in().kind(key.kind).unwrap());
     attribute(&[kind], key).unwrap().clone()
 }
 

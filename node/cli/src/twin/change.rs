@@ -84,7 +84,7 @@ impl Change {
         let zone = time::zone_for(&kind.attributes, client).await?;
         let title = self.set.extract_if(.., |(name, _)| is_title(&kind, name)).last().map(|(_, title)| title);
         if let Some(title) = &title {
-            let bytes_max = kvarter_actors::TITLE_BYTES_MAX;
+            let bytes_max = kvarter_model::TITLE_BYTES_MAX;
             ensure!(title.len() <= bytes_max, "the title has {} bytes, and may have {bytes_max}", title.len());
         }
         let description = Description { title, place: self.at, labels: self.labels.into_iter().collect() };

@@ -159,7 +159,8 @@ mod tests {
 
     #[test]
     fn what_still_holds_is_named_with_its_holder_or_with_the_safe_state() {
-        let lamp = kvarter_server::kind_to_public(kvarter_actors::Catalog::built_in().kind("luminaire").unwrap());
+        let lamp =
+            kvarter_records::conversion::kind_to_public(kvarter_model::Catalog::built_in().kind("luminaire").unwrap());
         let text = |priority: Priority, holder: &str, until_time| {
             let (attribute, value) = ("dimmingLevel".to_owned(), Some(0.0.into()));
             let held = DesiredValue {

@@ -304,7 +304,7 @@ mod tests {
     use super::*;
 
     fn kind(name: &str) -> Kind {
-        kvarter_server::kind_to_public(kvarter_actors::Catalog::built_in().kind(name).unwrap())
+        kvarter_records::conversion::kind_to_public(kvarter_model::Catalog::built_in().kind(name).unwrap())
     }
 
     fn text(twin: &Twin, of_kind: &str) -> String {

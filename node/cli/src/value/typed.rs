@@ -2,10 +2,10 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use kvarter_actors::TEXT_BYTES_MAX;
 use kvarter_api::Row;
 use kvarter_api::v1::{Attribute, Value, ValueType, value};
 use kvarter_conventions::unit_symbol;
+use kvarter_model::TEXT_BYTES_MAX;
 
 use super::{display, parse_number, parse_point};
 use crate::time;
@@ -147,13 +147,13 @@ pub(crate) fn show(attribute: &Attribute, value: &Value, zone: &TimeZone) -> Str
 
 #[cfg(test)]
 mod tests {
-    use kvarter_actors::Catalog;
+    use kvarter_model::Catalog;
 
     use super::*;
 
     /// What is shown of a text that was read.
     fn again(kind: &str, attribute: &str, text: &str) -> Result<String, String> {
-        let kind = kvarter_server::kind_to_public(Catalog::built_in().kind(kind).unwrap());
+        let kind = kvarter_records::conversion::kind_to_public(Catalog::built_in().kind(kind).unwrap());
         let attribute = kind.attributes.iter().find(|known| known.name == attribute).unwrap();
         let zone = TimeZone::get("Europe/Copenhagen").unwrap();
         let value = read(attribute, text, &zone)?;

@@ -9,7 +9,7 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use kvarter_api::v1::{DesiredValue, Device, PatchDesiredRequest, Priority, Twin, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::last_part;
-use kvarter_tours::link::CITY;
+use kvarter_model::CITY;
 use kvarter_voting::{BOX_KIND, CodeKey, Roll, VOTERS_MAX, Voter};
 use serde_json::json;
 

@@ -6,8 +6,8 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Twin, Value};
 use kvarter_conventions::Point;
+use kvarter_records::link::is_same_crew;
 use kvarter_routing::StopId;
-use kvarter_tours::link::is_same_crew;
 
 use super::round::{Refusal, Round, State, Tap, Task, dotted};
 use super::sentences::{Description, Templates};

@@ -6,8 +6,8 @@ use jiff::Timestamp;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{self, Device, Twin, Value, value};
 use kvarter_conventions::Point;
+use kvarter_model::CITY;
 use kvarter_routing::{Logbook, UNDO_S, vehicle_record};
-use kvarter_tours::link::CITY;
 
 use super::round::{Refusal, Round, State, Tap, Task};
 use crate::{Content as _, Problem, Visit, say};

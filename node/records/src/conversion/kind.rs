@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_actors::{
+use kvarter_api::v1;
+use kvarter_model::{
     Attribute, AttributeNumber, Class, CommandKind, Input, Kind, Plausibility, Title, Value, ValueType, copy_fields,
     same_fields,
 };
-use kvarter_api::v1;
-use tonic::Status;
 
+use super::Invalid;
 use super::value;
-use crate::api::status;
 
 pub fn to_public(kind: &Kind) -> v1::Kind {
     let safe_state = kind.safe_state.iter();
@@ -31,7 +30,7 @@ pub fn to_public(kind: &Kind) -> v1::Kind {
     }))
 }
 
-pub(crate) fn attribute_to_public(attribute: &Attribute) -> v1::Attribute {
+pub fn attribute_to_public(attribute: &Attribute) -> v1::Attribute {
     same_fields!(Attribute: copy_fields!(attribute => v1::Attribute {
         number: attribute.number.to_message(),
         r#type: type_to_public(attribute.value_type).into(),
@@ -60,13 +59,13 @@ fn type_to_public(value_type: ValueType) -> v1::ValueType {
     }
 }
 
-/// The kind in a request. [`kvarter_actors::City::put_kind`] checks it against the catalog's rules.
-pub fn from_public(kind: &v1::Kind) -> Result<Kind, Status> {
+/// The kind in a request. The cluster checks it against the catalog's rules.
+pub fn from_public(kind: &v1::Kind) -> Result<Kind, Invalid> {
     let attribute = |(index, attribute): (usize, &v1::Attribute)| {
         let field = format!("kind.attributes[{index}]");
         let number = AttributeNumber::from_message(attribute.number).ok_or_else(|| {
             let problem = format!("{} is not between 1 and {}", attribute.number, AttributeNumber::MAX.0);
-            status::invalid(format!("{field}.number"), problem)
+            Invalid::new(format!("{field}.number"), problem)
         })?;
         Ok(Attribute { number, ..attribute_from_public(attribute, &field)? })
     };
@@ -74,7 +73,7 @@ pub fn from_public(kind: &v1::Kind) -> Result<Kind, Status> {
     let safe = |(name, safe): (&String, &v1::Value)| {
         let field = format!("kind.safe_state[{name}]");
         let safe = value::from_public(Some(safe.clone()), &field)?;
-        let safe = Value::from_message(&safe).ok_or_else(|| status::invalid(field, "no value"))?;
+        let safe = Value::from_message(&safe).ok_or_else(|| Invalid::new(field, "no value"))?;
         Ok((name.clone(), safe))
     };
     Ok(same_fields!(Kind: copy_fields!(kind => Kind {
@@ -84,9 +83,9 @@ pub fn from_public(kind: &v1::Kind) -> Result<Kind, Status> {
             v1::KindClass::Service => Class::Service,
             v1::KindClass::Record => Class::Record,
         },
-        attributes: kind.attributes.iter().enumerate().map(attribute).collect::<Result<_, Status>>()?,
-        commands: kind.commands.iter().enumerate().map(command).collect::<Result<_, Status>>()?,
-        safe_state: kind.safe_state.iter().map(safe).collect::<Result<_, Status>>()?,
+        attributes: kind.attributes.iter().enumerate().map(attribute).collect::<Result<_, Invalid>>()?,
+        commands: kind.commands.iter().enumerate().map(command).collect::<Result<_, Invalid>>()?,
+        safe_state: kind.safe_state.iter().map(safe).collect::<Result<_, Invalid>>()?,
         alarm_titles: titles_from_public(&kind.alarm_titles),
         reasons: titles_from_public(&kind.reasons),
         texts: titles_from_public(&kind.texts),
@@ -94,23 +93,23 @@ pub fn from_public(kind: &v1::Kind) -> Result<Kind, Status> {
     })))
 }
 
-fn command_from_public(command: &v1::CommandKind, field: &str) -> Result<CommandKind, Status> {
+fn command_from_public(command: &v1::CommandKind, field: &str) -> Result<CommandKind, Invalid> {
     let argument = |(index, argument)| attribute_from_public(argument, &format!("{field}.arguments[{index}]"));
     Ok(same_fields!(CommandKind: copy_fields!(command => CommandKind {
-        arguments: command.arguments.iter().enumerate().map(argument).collect::<Result<_, Status>>()?,
+        arguments: command.arguments.iter().enumerate().map(argument).collect::<Result<_, Invalid>>()?,
     })))
 }
 
 /// An attribute or argument without its number; arguments are known by name only.
-fn attribute_from_public(attribute: &v1::Attribute, field: &str) -> Result<Attribute, Status> {
+fn attribute_from_public(attribute: &v1::Attribute, field: &str) -> Result<Attribute, Invalid> {
     let value_type = type_from_public(attribute.r#type())
-        .ok_or_else(|| status::invalid(format!("{field}.type"), "not one of the value types"))?;
+        .ok_or_else(|| Invalid::new(format!("{field}.type"), "not one of the value types"))?;
     let column = |(index, column)| attribute_from_public(column, &format!("{field}.columns[{index}]"));
     Ok(same_fields!(Attribute: copy_fields!(attribute => Attribute {
         plausible: attribute.plausible.as_ref().map(plausibility_from_public).unwrap_or_default(),
         number: AttributeNumber::default(),
         value_type: value_type,
-        columns: attribute.columns.iter().enumerate().map(column).collect::<Result<_, Status>>()?,
+        columns: attribute.columns.iter().enumerate().map(column).collect::<Result<_, Invalid>>()?,
         value_titles: titles_from_public(&attribute.value_titles),
     })))
 }
@@ -155,7 +154,7 @@ fn type_from_public(value_type: v1::ValueType) -> Option<ValueType> {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_actors::Catalog;
+    use kvarter_model::Catalog;
 
     use super::*;
 
@@ -176,7 +175,7 @@ mod tests {
         ] {
             let kind = v1::Kind { attributes: vec![typed.clone(), attribute], ..Default::default() };
             let error = from_public(&kind).expect_err("a wrong attribute");
-            assert!(error.message().starts_with(field), "{error}");
+            assert!(error.to_string().starts_with(field), "{error}");
         }
     }
 }

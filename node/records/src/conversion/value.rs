@@ -1,13 +1,12 @@
 //! Values and places.
 
-use kvarter_actors::{TEXTS_BYTES_MAX, message};
 use kvarter_api::v1::{self, value};
 use kvarter_conventions::Point;
-use tonic::Status;
+use kvarter_model::{TEXTS_BYTES_MAX, message};
 
-use crate::api::status;
+use super::Invalid;
 
-pub(crate) fn to_public(value: message::Value) -> v1::Value {
+pub fn to_public(value: message::Value) -> v1::Value {
     let kind = value.kind.map(|kind| match kind {
         message::value::Kind::Number(number) => value::Kind::Number(number),
         message::value::Kind::Integer(integer) => value::Kind::Integer(integer),
@@ -19,18 +18,18 @@ pub(crate) fn to_public(value: message::Value) -> v1::Value {
 }
 
 /// The value under `field` of a request: finite, on Earth, and short enough for twins.
-pub(crate) fn from_public(value: Option<v1::Value>, field: &str) -> Result<message::Value, Status> {
-    let kind = value.and_then(|value| value.kind).ok_or_else(|| status::invalid(field, "no value"))?;
+pub fn from_public(value: Option<v1::Value>, field: &str) -> Result<message::Value, Invalid> {
+    let kind = value.and_then(|value| value.kind).ok_or_else(|| Invalid::new(field, "no value"))?;
     let kind = match kind {
         value::Kind::Number(number) if !number.is_finite() => {
-            return Err(status::invalid(field, format!("{number} is not a finite number")));
+            return Err(Invalid::new(field, format!("{number} is not a finite number")));
         }
         value::Kind::Number(number) => message::value::Kind::Number(number),
         value::Kind::Integer(integer) => message::value::Kind::Integer(integer),
         value::Kind::Boolean(boolean) => message::value::Kind::Boolean(boolean),
         value::Kind::Text(text) if text.len() > TEXTS_BYTES_MAX => {
             let problem = format!("{} bytes of text, at most {TEXTS_BYTES_MAX} are allowed", text.len());
-            return Err(status::invalid(field, problem));
+            return Err(Invalid::new(field, problem));
         }
         value::Kind::Text(text) => message::value::Kind::Text(text),
         value::Kind::Point(point) => message::value::Kind::Point(place_from_public(&point, field)?),
@@ -39,20 +38,21 @@ pub(crate) fn from_public(value: Option<v1::Value>, field: &str) -> Result<messa
 }
 
 /// The place under `field` of a request.
-pub(crate) fn place_from_public(point: &v1::Point, field: &str) -> Result<message::Point, Status> {
+pub fn place_from_public(point: &v1::Point, field: &str) -> Result<message::Point, Invalid> {
     let place = point_from_public(point).filter(|point| point.is_on_earth()).map(message::Point::from);
     place.ok_or_else(|| {
         let problem = format!("latitude {}, longitude {} is not a valid location", point.latitude, point.longitude);
-        status::invalid(field, problem)
+        Invalid::new(field, problem)
     })
 }
 
 /// `None` if a coordinate is not a number. Places that are not on Earth are passed on.
-pub(crate) fn point_from_public(point: &v1::Point) -> Option<Point> {
+#[inline]
+pub fn point_from_public(point: &v1::Point) -> Option<Point> {
     Point::from_degrees(point.latitude, point.longitude)
 }
 
-pub(crate) fn point_to_public(point: Point) -> v1::Point {
+pub fn point_to_public(point: Point) -> v1::Point {
     v1::Point { latitude: point.latitude(), longitude: point.longitude() }
 }
 

@@ -3,25 +3,18 @@
 
 pub(crate) mod command;
 pub(crate) mod filter;
-pub(crate) mod kind;
 pub(crate) mod twin;
-pub(crate) mod value;
 
 use kvarter_actors::message;
 use kvarter_api::v1::Position;
 use kvarter_cluster::ShardId;
+pub(crate) use kvarter_records::conversion::{kind, timestamp, value};
 use prost_types::Timestamp;
 
 const SECOND_US: i64 = 1_000_000;
 
 /// The ordinal of a position after all facts of its entry.
 pub(crate) const ORDINAL_LAST: u32 = u32::MAX;
-
-/// Microseconds since 1970.
-pub fn timestamp(time_us: i64) -> Timestamp {
-    let nanos = time_us.rem_euclid(SECOND_US) * 1_000;
-    Timestamp { seconds: time_us.div_euclid(SECOND_US), nanos: i32::try_from(nanos).expect("below a second") }
-}
 
 /// Microseconds since 1970 of any time that a caller may send.
 pub(crate) fn microseconds(time: Timestamp) -> i64 {

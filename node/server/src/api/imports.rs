@@ -148,7 +148,7 @@ fn from_public(
             device: format!("{district}/{device}"),
             attribute,
             observed_us: conversion::microseconds(observed),
-            value: Some(value::from_public(value, &format!("{field}[{index}].value"))?),
+            value: Some(value::from_public(value, &format!("{field}[{index}].value")).map_err(status::of_invalid)?),
         })
     };
     readings.into_iter().enumerate().map(convert).collect()

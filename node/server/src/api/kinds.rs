@@ -31,7 +31,7 @@ impl KindService for Kinds {
     async fn put_kind(&self, request: Request<PutKindRequest>) -> Result<Response<Kind>, Status> {
         let (caller, request) = Caller::of(request)?;
         let asked = request.kind.ok_or_else(|| status::invalid("kind", "absent"))?;
-        let stored = caller.put_kind(kind::from_public(&asked)?).await?;
+        let stored = caller.put_kind(kind::from_public(&asked).map_err(status::of_invalid)?).await?;
         Ok(Response::new(kind::to_public(&stored)))
     }
 

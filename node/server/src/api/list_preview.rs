@@ -8,7 +8,8 @@ use std::path::PathBuf;
 use std::process::{Output, Stdio};
 
 use kvarter_api::v1::list_row::Outcome;
-use kvarter_api::v1::{BatchGetTwinsRequest, Kind, ListRow, PreviewListRequest, PreviewListResponse};
+use kvarter_api::v1::{BatchGetTwinsRequest, ListRow, PreviewListRequest, PreviewListResponse};
+use kvarter_records::list_preview::{ListJob, ListProgress};
 use prost::Message;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
@@ -25,26 +26,6 @@ use super::{name, status};
 const CONTENT_BYTES_MAX: usize = 2 << 20;
 /// The largest message from the child.
 const PROGRESS_BYTES_MAX: u32 = 16 << 20;
-
-/// The first message to the child.
-#[derive(Clone, PartialEq, Message)]
-pub struct ListJob {
-    #[prost(message, optional, tag = "1")]
-    pub request: Option<PreviewListRequest>,
-    #[prost(message, repeated, tag = "2")]
-    pub kinds: Vec<Kind>,
-    #[prost(string, tag = "3")]
-    pub time_zone: String,
-}
-
-/// A message from the child. Unless it has the preview, the node answers with a `BatchGetTwinsResponse` for `names`.
-#[derive(Clone, PartialEq, Message)]
-pub struct ListProgress {
-    #[prost(string, repeated, tag = "1")]
-    pub names: Vec<String>,
-    #[prost(message, optional, tag = "2")]
-    pub preview: Option<PreviewListResponse>,
-}
 
 pub(super) struct ListPreviews {
     /// For the child's temporary files, which have no names. A node may have no other directory to write to.

@@ -132,7 +132,7 @@ fn position(position: Option<Position>, shard: ShardId, field: &str) -> Result<m
 
 fn values(values: BTreeMap<String, Value>, field: &str) -> Result<Vec<message::NamedValue>, Status> {
     let named = |(name, value)| {
-        let value = Some(value::from_public(Some(value), &format!("{field}.{name}"))?);
+        let value = Some(value::from_public(Some(value), &format!("{field}.{name}")).map_err(status::of_invalid)?);
         Ok(message::NamedValue { name, value, ..Default::default() })
     };
     values.into_iter().map(named).collect()

@@ -13,6 +13,7 @@ use kvarter_actors::message::{Failure, FailureReason};
 use kvarter_api::ERROR_DOMAIN;
 use kvarter_api::v1::ErrorReason;
 use kvarter_cluster::{MetaError, ShardId};
+use kvarter_records::conversion::{Invalid, shortened};
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
 
@@ -21,9 +22,6 @@ use crate::api::conversion::{timestamp_if_any, twin};
 
 /// For an overloaded shard that did not say when to try again.
 const RETRY_DELAY_DEFAULT: Duration = Duration::from_millis(100);
-
-/// Characters of an error's text.
-const TEXT_CHARS_MAX: usize = 512;
 
 pub(crate) fn of_failure(failure: &Failure) -> Status {
     let reason = failure.reason();
@@ -68,7 +66,7 @@ pub(crate) fn of_failure(failure: &Failure) -> Status {
         details.set_error_info(public.as_str_name(), ERROR_DOMAIN, facts);
     }
     if !failure.field.is_empty() {
-        details.add_bad_request_violation(short(&failure.field), short(&failure.message));
+        details.add_bad_request_violation(shortened(&failure.field), shortened(&failure.message));
     }
     let status = answer(code, text, details);
     if failure.is_denial { as_denial(status) } else { status }
@@ -110,8 +108,12 @@ pub(crate) fn invalid(field: impl Into<String>, problem: impl Into<String>) -> S
     let (field, problem) = (field.into(), problem.into());
     let message = format!("{field}: {problem}");
     let mut details = details(ErrorReason::Invalid);
-    details.add_bad_request_violation(short(&field), short(&problem));
+    details.add_bad_request_violation(shortened(&field), shortened(&problem));
     answer(Code::InvalidArgument, message, details)
+}
+
+pub(crate) fn of_invalid(Invalid { field, problem }: Invalid) -> Status {
+    invalid(field, problem)
 }
 
 pub(crate) fn not_found(message: impl Into<String>) -> Status {
@@ -199,14 +201,7 @@ pub(crate) fn broken_contract(message: impl Into<String>) -> Status {
 
 /// Shortens the text: a status is sent in headers, which clients limit, and the text may quote a whole request.
 fn answer(code: Code, message: impl Into<String>, details: ErrorDetails) -> Status {
-    Status::with_error_details(code, short(&message.into()), details)
-}
-
-fn short(text: &str) -> String {
-    match text.char_indices().nth(TEXT_CHARS_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
+    Status::with_error_details(code, shortened(&message.into()), details)
 }
 
 fn details(reason: ErrorReason) -> ErrorDetails {
@@ -215,6 +210,8 @@ fn details(reason: ErrorReason) -> ErrorDetails {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_records::conversion::TEXT_CHARS_MAX;
+
     use super::*;
 
     fn failure(reason: FailureReason) -> Failure {

@@ -3,7 +3,8 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use kvarter_tours::link::is_same_crew;
+use kvarter_model::CITY;
+use kvarter_records::link::is_same_crew;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
@@ -17,7 +18,7 @@ use super::store::Store;
 use super::watcher::{Snapshot, View};
 use super::webhook::Refused;
 use crate::alarm::now_s;
-use crate::alarm::record::{Alarm, CITY};
+use crate::alarm::record::Alarm;
 use crate::output::Output;
 
 const PAUSE_MIN: Duration = Duration::from_secs(2);

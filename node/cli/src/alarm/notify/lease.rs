@@ -7,11 +7,12 @@ use std::collections::BTreeMap;
 
 use kvarter_api::v1::{DesiredValue, Device, ErrorReason, PatchDesiredRequest, Twin, Value, value::Kind};
 use kvarter_api::{ApiError, Client, DeviceName};
+use kvarter_model::CITY;
 
 use super::channel::Outcome;
 use super::host_name;
 use super::receiver::Receiver;
-use crate::alarm::record::{CITY, Content, records};
+use crate::alarm::record::{Content, records};
 use crate::alarm::{now_s, word};
 
 const KIND: &str = "receiver";

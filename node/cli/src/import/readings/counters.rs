@@ -61,7 +61,7 @@ async fn surroundings(client: &Client, series: &Series) -> anyhow::Result<Surrou
         name: series.device.to_string(),
         attribute: series.attribute.clone(),
         begin_time: Some(time::to_message(start)),
-        end_time: Some(kvarter_server::timestamp(start.as_microsecond() + 1)),
+        end_time: Some(kvarter_records::conversion::timestamp(start.as_microsecond() + 1)),
         ..GetTwinHistoryRequest::default()
     };
     let before = client.twin_history(request).await?.initial.and_then(Stored::of);

@@ -4,15 +4,16 @@ mod intervals;
 mod statements;
 
 use jiff::Timestamp;
-use kvarter_actors::Catalog;
 use kvarter_api::v1::Device;
+use kvarter_model::Catalog;
 
 use super::*;
 use crate::value;
 
 fn devices() -> Devices {
-    let mut devices =
-        Devices::new(Catalog::built_in().kinds().map(|kind| kvarter_server::kind_to_public(kind)).collect());
+    let mut devices = Devices::new(
+        Catalog::built_in().kinds().map(|kind| kvarter_records::conversion::kind_to_public(kind)).collect(),
+    );
     for (district, name, kind, id) in [
         ("town", "bin-1", "waste_container", None),
         ("town", "moellevej-12-3", "waste_container", Some("Møllevej 12/3")),

@@ -181,7 +181,7 @@ fn by_time(all: &[Series]) -> impl Iterator<Item = (ImportedReading, bool)> {
         let reading = ImportedReading {
             device: last_part(device.as_str()).to_owned(),
             attribute: attribute.clone(),
-            observe_time: Some(kvarter_server::timestamp(time_us)),
+            observe_time: Some(kvarter_records::conversion::timestamp(time_us)),
             value: Some(readings[index].value.clone()),
         };
         Some((reading, readings[index].is_shared))

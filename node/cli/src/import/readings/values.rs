@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use jiff::tz::TimeZone;
-use kvarter_actors::Summary;
 use kvarter_api::v1::{Attribute, Kind, Value, ValueType};
 use kvarter_conventions::unit_symbol;
 use kvarter_kit::unit;
+use kvarter_model::Summary;
 
 use super::ReadingsArguments;
 use super::units::{self, TitleUnit};
@@ -78,7 +78,7 @@ impl Values {
             return Err(format!("`{text}` is a property: set it with `kvarter twin import`"));
         }
         let given = arguments.given_units().into_iter().find(|(name, _)| name.eq_ignore_ascii_case(&attribute.name));
-        let compiled = kvarter_server::kind_from_public(kind).map_err(|status| status.message().to_owned())?;
+        let compiled = kvarter_records::conversion::kind_from_public(kind).map_err(|invalid| invalid.to_string())?;
         let is_counter = compiled.attribute_named(&attribute.name).is_some_and(|it| it.summary() == Summary::Counter);
         let mut values = Self {
             heading: text.to_owned(),

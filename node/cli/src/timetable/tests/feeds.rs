@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Write as _;
 
-use kvarter_actors::Catalog;
+use kvarter_model::Catalog;
 
 use super::*;
 use crate::timetable::twins::{BYTES_MAX, TRIPS_BYTES_MAX};

@@ -6,9 +6,9 @@ use std::io::{self, Write};
 
 use jiff::Zoned;
 use jiff::tz::TimeZone;
-use kvarter_actors::Summary;
 use kvarter_api::v1::{Attribute, HistoryPoint};
 use kvarter_conventions::unit_symbol;
+use kvarter_model::Summary;
 
 use super::span::Resolution;
 use crate::sheet::Writer;

@@ -160,7 +160,9 @@ impl Export<'_> {
     /// Each has the `summary` that history uses.
     fn attributes_of(&self, kind: &Kind) -> anyhow::Result<Vec<Attribute>> {
         let mut attributes = kind.attributes.clone();
-        for (attribute, known) in attributes.iter_mut().zip(kvarter_server::kind_from_public(kind)?.attributes) {
+        for (attribute, known) in
+            attributes.iter_mut().zip(kvarter_records::conversion::kind_from_public(kind)?.attributes)
+        {
             known.summary().name().clone_into(&mut attribute.summary);
         }
         if self.attributes.is_empty() {

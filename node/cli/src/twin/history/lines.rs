@@ -1,9 +1,9 @@
 //! A history as lines for people. Pure.
 
 use jiff::tz::TimeZone;
-use kvarter_actors::Summary;
 use kvarter_api::v1::{Attribute, HistoryEvent, HistoryPoint, HistoryState, TwinHistory, Value};
 use kvarter_conventions::unit_symbol;
+use kvarter_model::Summary;
 use prost_types::Timestamp;
 
 use crate::{time, value};

@@ -1,7 +1,7 @@
 //! The parts of a column's heading, such as the name and the unit in `Rumfang [m³]`.
 
-use kvarter_actors::LABEL_KEY_BYTES_MAX;
 use kvarter_kit::unit;
+use kvarter_model::LABEL_KEY_BYTES_MAX;
 
 use kvarter_conventions::ascii_letters;
 

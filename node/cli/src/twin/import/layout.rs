@@ -1,9 +1,9 @@
 //! What the columns that are no fields mean for one kind: properties, labels, or nothing.
 
-use kvarter_actors::LABELS_MAX;
 use kvarter_api::v1::{Attribute, Kind, KindClass, ValueType};
 use kvarter_conventions::unit_symbol;
 use kvarter_kit::unit;
+use kvarter_model::LABELS_MAX;
 
 use super::columns::{Columns, FEATURE_ID, Field, Target, Wanted, column_named, is_street};
 use super::heading::{Heading, Role, plain};

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context as _, ensure};
 use csv::StringRecord;
 use jiff::tz::TimeZone;
-use kvarter_actors::{LABEL_VALUE_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX};
 use kvarter_api::v1::{Device, Kind, KindClass};
 use kvarter_conventions::ID_LABEL;
 use kvarter_geo::Crs;
+use kvarter_model::{LABEL_VALUE_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX};
 
 use super::columns::{Columns, Field, Mapping, Target, Wanted};
 use super::heading::plain;

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::stream::{FuturesOrdered, StreamExt as _};
-use kvarter_actors::{Kind, ValueType};
 use kvarter_api::v1::{Device, KindClass, RegistrationOutcome, Twin};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::ID_LABEL;
 use kvarter_conventions::{district_of, short};
+use kvarter_model::{Kind, ValueType};
 use prost::Message as _;
 use tokio::time::{Duration, timeout};
 

@@ -14,7 +14,8 @@ use kvarter_api::v1::{
     BatchGetTwinsResponse, Kind, ListColumn, ListRow, PreviewListRequest, PreviewListResponse, Twin,
 };
 use kvarter_api::{DeviceName, DistrictName};
-use kvarter_server::{ListJob, ListProgress, kind_from_public};
+use kvarter_records::conversion::kind_from_public;
+use kvarter_records::list_preview::{ListJob, ListProgress};
 use prost::Message;
 use rustix::process::{Resource, Rlimit, getrlimit, nice, setrlimit};
 

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use kvarter_actors::{LABEL_VALUE_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX};
 use kvarter_api::v1::Point;
 use kvarter_conventions::unit_symbol;
+use kvarter_model::{LABEL_VALUE_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX};
 use serde_json::{Value as Json, json};
 
 use super::layout::Layout;

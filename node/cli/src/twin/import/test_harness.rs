@@ -4,9 +4,9 @@ use std::sync::LazyLock;
 
 use clap::Parser;
 use jiff::tz::TimeZone;
-use kvarter_actors::Catalog;
 use kvarter_api::v1::{Device, Kind, Twin};
-use kvarter_server::kind_to_public;
+use kvarter_model::Catalog;
+use kvarter_records::conversion::kind_to_public;
 
 use super::ImportArguments;
 use super::list::List;

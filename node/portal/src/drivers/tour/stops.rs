@@ -7,8 +7,8 @@ use jiff::{Timestamp, Zoned};
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, Twin, Value, value};
 use kvarter_conventions::{Point, short};
+use kvarter_records::plan;
 use kvarter_routing::{Action, Stop, StopId};
-use kvarter_tours::plan;
 
 use super::{Plan, record_of};
 use crate::drivers::round::{NextTour, Round, State, Task, dotted};

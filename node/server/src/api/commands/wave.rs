@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kvarter_access::Target;
 use kvarter_actors::message::{self, Failure, FailureReason};
-use kvarter_actors::{Catalog, Kind, check_vendor_command};
+use kvarter_actors::{Catalog, Kind, check_command, check_hold, check_vendor_command};
 use kvarter_api::v1::{self, Command, CommandState, IssueCommandsTotals};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::{CommandId, DeviceName};
@@ -47,9 +47,9 @@ impl Template {
     /// The command for devices of `kind`, without a name and an id.
     pub(crate) fn checked(self, kind: &Kind) -> Result<message::IssueCommand, Status> {
         let arguments = command::arguments_from_public(self.arguments, "arguments")?;
-        kind.check_command(&self.action, &arguments).map_err(|failure| status::of_failure(&failure))?;
+        check_command(kind, &self.action, &arguments).map_err(|failure| status::of_failure(&failure))?;
         let hold_ms = command::hold_time_from_public(self.hold_time, "hold_time")?;
-        kind.check_hold(&self.action, hold_ms).map_err(|failure| status::of_failure(&failure))?;
+        check_hold(kind, &self.action, hold_ms).map_err(|failure| status::of_failure(&failure))?;
         Ok(message::IssueCommand {
             action: self.action,
             arguments,

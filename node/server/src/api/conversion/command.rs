@@ -90,7 +90,8 @@ pub(crate) fn arguments_from_public(
         return Err(status::invalid(field, problem));
     }
     let from_public = |(index, argument): (usize, v1::Argument)| {
-        let value = value::from_public(argument.value, &format!("{field}[{index}].value"))?;
+        let value =
+            value::from_public(argument.value, &format!("{field}[{index}].value")).map_err(status::of_invalid)?;
         Ok(message::Argument { name: argument.name, value: Some(value) })
     };
     arguments.into_iter().enumerate().map(from_public).collect()

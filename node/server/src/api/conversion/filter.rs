@@ -61,7 +61,7 @@ fn condition_from_public(
     if comparison == 0 {
         return Err(status::invalid(format!("{field}.comparison"), "none is given"));
     }
-    let value = value::from_public(condition.value, &format!("{field}.value"))?;
+    let value = value::from_public(condition.value, &format!("{field}.value")).map_err(status::of_invalid)?;
     let given = ValueRef::from_message(&value).ok_or_else(|| status::invalid(format!("{field}.value"), "no value"))?;
     let kinds = catalog.kinds().filter(|known| kind.is_empty() || known.name == kind);
     let attributes = kinds.filter_map(|known| known.attribute_named(&condition.attribute));
@@ -98,7 +98,7 @@ fn area_from_public(area: Area, field: &str) -> Result<message::twin_filter::Are
     let place = |point: Option<v1::Point>, corner: &str| {
         let field = format!("{field}.{corner}");
         let point = point.ok_or_else(|| status::invalid(field.as_str(), "is required"))?;
-        value::place_from_public(&point, &field)
+        value::place_from_public(&point, &field).map_err(status::of_invalid)
     };
     Ok(match area {
         Area::Box(v1::BoundingBox { south_west, north_east }) => {

@@ -8,6 +8,7 @@ use kvarter_actors::{
 };
 use kvarter_api::v1;
 use kvarter_conventions::DeviceName;
+use kvarter_records::conversion::Registration;
 use tonic::Status;
 
 use super::{named, timestamp, timestamp_if_any, value};
@@ -129,22 +130,12 @@ fn attribute(kind: Option<&Kind>, number: u32) -> Option<&Attribute> {
 }
 
 /// A device to register, under `field` of the request. Its shard checks kind, labels and properties.
-pub fn registration_from_public(
+pub(crate) fn registration_from_public(
     device: v1::Device,
     field: &str,
 ) -> Result<(DeviceName, message::DeviceRegistration), Status> {
-    let name = name::parse_device(&device.name, &format!("{field}.name"))?;
-    let place = |point: &v1::Point| value::place_from_public(point, &format!("{field}.location"));
-    let location = device.location.as_ref().map(place).transpose()?;
-    let mut properties = BTreeMap::new();
-    for (attribute, given) in device.properties {
-        let value = match given.kind {
-            Some(_) => value::from_public(Some(given), &format!("{field}.properties[{attribute}]"))?,
-            None => message::Value::default(),
-        };
-        properties.insert(attribute, value);
-    }
-    let v1::Device { kind, labels, title, route, .. } = device;
+    let Registration { name, kind, location, labels, title, properties, route } =
+        Registration::from_public(device, field).map_err(status::of_invalid)?;
     let route = route.map(|v1::Route { gateway, address }| Box::new(message::Route { gateway, address }));
     let registration =
         message::DeviceRegistration { name: name.short(), kind, location, labels, title, properties, route };
@@ -157,7 +148,8 @@ pub(crate) fn desired_from_public(
     field: &str,
 ) -> Result<Vec<message::NamedValue>, Status> {
     let from_public = |(index, desired): (usize, v1::DesiredValue)| {
-        let value = value::from_public(desired.value, &format!("{field}[{index}].value"))?;
+        let value =
+            value::from_public(desired.value, &format!("{field}[{index}].value")).map_err(status::of_invalid)?;
         let bound = v1::Bound::try_from(desired.bound)
             .map_err(|_unknown| status::invalid(format!("{field}[{index}].bound"), "is not known"))?;
         Ok(message::NamedValue { name: desired.attribute, value: Some(value), bound: bound as u32 })

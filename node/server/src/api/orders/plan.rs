@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kvarter_access::{Permission, Target};
-use kvarter_actors::{Catalog, LABEL_KEY_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX, message};
+use kvarter_actors::{Catalog, LABEL_KEY_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX, check_hold, message};
 use kvarter_api::v1::{OrderPlan, OrderPreview};
 use kvarter_conventions::district_of_short;
 use prost::Message as _;
@@ -94,7 +94,7 @@ fn completed(plan: OrderPlan, catalog: &Catalog) -> Result<OrderPlan, Status> {
     if plan.encoded_len() > PLAN_BYTES_MAX {
         return Err(status::invalid("filter", format!("it makes the plan longer than {PLAN_BYTES_MAX} bytes")));
     }
-    let hold_ms = wave::kind_named(catalog, &plan.kind)?.check_hold(&plan.action, issue.hold_ms);
+    let hold_ms = check_hold(wave::kind_named(catalog, &plan.kind)?, &plan.action, issue.hold_ms);
     let hold_ms = hold_ms.map_err(|failure| status::of_failure(&failure))?;
     Ok(OrderPlan {
         timeout: Some(command::duration(issue.timeout_ms.into())),

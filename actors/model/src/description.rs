@@ -1,0 +1,58 @@
+//! The limits of what a registration states about a device: place, title, route and labels.
+
+use std::collections::BTreeMap;
+
+use kvarter_conventions::Point;
+
+use crate::message;
+
+/// Devices of a district at most, unless the settings say otherwise.
+pub const DISTRICT_DEVICES_DEFAULT: u32 = 20_000;
+/// Labels per device.
+pub const LABELS_MAX: usize = 8;
+pub const LABEL_KEY_BYTES_MAX: usize = 31;
+pub const LABEL_VALUE_BYTES_MAX: usize = 64;
+pub const TITLE_BYTES_MAX: usize = 128;
+const ROUTE_ADDRESS_BYTES_MAX: usize = 1_024;
+
+/// `route` is a gateway and an address. The error names the invalid part.
+pub fn check_description(
+    location: Option<message::Point>,
+    title: Option<&str>,
+    route: Option<(&str, &str)>,
+    labels: &BTreeMap<String, String>,
+) -> Result<(), String> {
+    if location.is_some_and(|location| !Point::from(location).is_on_earth()) {
+        return Err("the location is not on Earth".to_owned());
+    }
+    if title.is_some_and(|title| title.len() > TITLE_BYTES_MAX) {
+        return Err(format!("the title is above {TITLE_BYTES_MAX} bytes"));
+    }
+    if let Some((gateway, address)) = route
+        && (gateway.len() > LABEL_VALUE_BYTES_MAX || address.len() > ROUTE_ADDRESS_BYTES_MAX)
+    {
+        return Err(format!(
+            "a route's gateway has at most {LABEL_VALUE_BYTES_MAX} bytes, and its address {ROUTE_ADDRESS_BYTES_MAX}"
+        ));
+    }
+    check_labels(labels)
+}
+
+/// Checks the labels of a device. The error names the invalid one.
+pub fn check_labels(labels: &BTreeMap<String, String>) -> Result<(), String> {
+    if labels.len() > LABELS_MAX {
+        return Err(format!("{} labels, at most {LABELS_MAX} are allowed", labels.len()));
+    }
+    for (key, value) in labels {
+        let is_key = (1..=LABEL_KEY_BYTES_MAX).contains(&key.len())
+            && key.starts_with(|first: char| first.is_ascii_lowercase())
+            && key.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_');
+        if !is_key {
+            return Err(format!("label `{key}` must match [a-z][a-z0-9_]{{0,30}}"));
+        }
+        if value.len() > LABEL_VALUE_BYTES_MAX {
+            return Err(format!("the value of label `{key}` is above {LABEL_VALUE_BYTES_MAX} bytes"));
+        }
+    }
+    Ok(())
+}
