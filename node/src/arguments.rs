@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
 
-use crate::{dev, packaging, restore, server};
+use crate::{backup, certs, dev, kubernetes, packaging, restore, server};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -39,7 +39,21 @@ enum Subject {
     Dev(dev::DevArguments),
     Portal(Box<kvarter_portal::PortalArguments>),
     #[command(flatten)]
+    Status(kvarter_cli::StatusCommand),
+    /// Back up the cluster to a directory or an object store
+    Backup(Box<backup::BackupArguments>),
+    /// Check that a new cluster can be restored from a backup
+    CheckBackup(backup::CheckBackupArguments),
+    #[command(flatten)]
     Other(kvarter_cli::Command),
+    /// Make certificates and settings for servers and clients
+    Certs(certs::CertsArguments),
+    /// Make certificates and look up zones, for the pods of the Helm chart
+    #[command(subcommand)]
+    Kubernetes(kubernetes::KubernetesCommand),
+    /// Read a list of devices for the node that has started this process
+    #[command(hide = true)]
+    ReadList,
     /// Bring a town back from its backup, or rehearse that
     Restore(Box<restore::RestoreArguments>),
     /// Print a script for completing these commands in a shell
@@ -64,7 +78,7 @@ pub fn run() -> ExitCode {
     };
     match dispatch(arguments.subject) {
         Ok(code) => code,
-        Err(error) if kvarter_cli::is_closed(&error) => ExitCode::SUCCESS,
+        Err(error) if kvarter_kit::output::is_closed(&error) => ExitCode::SUCCESS,
         Err(error) => {
             // If standard error is closed too, the error cannot be reported.
             drop(writeln!(std::io::stderr(), "error: {error:#}"));
@@ -81,7 +95,13 @@ fn dispatch(subject: Subject) -> anyhow::Result<ExitCode> {
         Subject::Node(arguments) => server::run(&arguments),
         Subject::Dev(arguments) => runtime()?.block_on(dev::run(arguments)),
         Subject::Portal(arguments) => arguments.run(),
+        Subject::Status(command) => command.run(),
+        Subject::Backup(arguments) => arguments.run(),
+        Subject::CheckBackup(arguments) => arguments.run(),
         Subject::Other(command) => command.run(),
+        Subject::Certs(arguments) => arguments.run(),
+        Subject::Kubernetes(command) => command.run(),
+        Subject::ReadList => kvarter_import::devices::read_list(),
         Subject::Restore(arguments) => arguments.run(),
         Subject::Completions(arguments) => arguments.run(),
         Subject::ManPages(arguments) => arguments.run(),

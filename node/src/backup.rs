@@ -1,5 +1,4 @@
-//! `kvarter backup`, `kvarter check-backup` and `kvarter restore confirm`: stores a town's data in a safe place, checks
-//! what is stored, and lets a restored cluster go on.
+//! `kvarter backup` and `kvarter check-backup`: stores a town's data in a safe place, and checks what is stored.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -8,16 +7,13 @@ use kvarter_api::Client;
 use kvarter_api::v1::NoteBackupRequest;
 use kvarter_cluster::Ports;
 use kvarter_kit::ConnectionArguments;
+use kvarter_kit::output::Output;
+use kvarter_kit::progress::note;
 use kvarter_records::conversion::timestamp;
 use kvarter_server::backup::{
     Contents, Progress, Recovery, Retention, TakeOptions, Taken, Vault, Wanted, moment, take, time,
 };
 use serde_json::{Value as Json, json};
-
-use super::call::{self, Call};
-use super::json;
-use super::output::Output;
-use super::progress::note;
 
 /// Where backups are, and how they are sealed.
 #[derive(Debug, clap::Args)]
@@ -33,13 +29,13 @@ struct Place {
 }
 
 /// Reads the backups in a place that must exist, and shows progress on standard error.
-pub async fn open_recovery(place: &str, key_file: Option<&Path>, wanted: Wanted) -> anyhow::Result<Recovery> {
+pub(crate) async fn open_recovery(place: &str, key_file: Option<&Path>, wanted: Wanted) -> anyhow::Result<Recovery> {
     anyhow::ensure!(place.contains("://") || Path::new(place).is_dir(), "there is no directory {place}");
     Recovery::open(Vault::open(place, key_file)?, wanted, Progress::new(|line| note(line))).await
 }
 
 /// An object, to which callers add their own fields.
-pub fn contents_json(contents: &Contents) -> Json {
+pub(crate) fn contents_json(contents: &Contents) -> Json {
     json!({
         "town": contents.town,
         "time": time(contents.time_us),
@@ -96,11 +92,13 @@ struct Backup {
 
 impl BackupArguments {
     pub(super) fn run(self) -> anyhow::Result<ExitCode> {
-        call::run(&self.connection, self.json, self.backup)
+        kvarter_cli::with_client(&self.connection, self.json, async |client, output| {
+            self.backup.run(client, output).await
+        })
     }
 }
 
-impl Call for Backup {
+impl Backup {
     async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
         kvarter_kit::warn_of_admin(client, "a backup", "backup").await;
         let place = self.place.place.clone();
@@ -130,9 +128,7 @@ impl Call for Backup {
         output.say(&json, text)?;
         Ok(if has_failed_part { ExitCode::FAILURE } else { ExitCode::SUCCESS })
     }
-}
 
-impl Backup {
     async fn take(self, client: &Client, now_us: i64) -> anyhow::Result<Taken> {
         let vault = Vault::open(&self.place.place, self.place.key_file.as_deref())?;
         let retention = Retention { days: self.keep_days, count: self.keep.map(|count| count as usize) };
@@ -182,38 +178,5 @@ impl CheckBackupArguments {
         Output::new(self.json).say(&json, notes.join("\n"))?;
         let fails = recovery.has_failures() || (self.complete && !contents.missing_parts().is_empty());
         Ok(if fails { ExitCode::FAILURE } else { ExitCode::SUCCESS })
-    }
-}
-
-#[derive(Debug, clap::Args)]
-#[command(after_help = "\
-First check that this is the right time, and see what devices will be told:
-  kvarter cluster status
-  kvarter twin holds
-
-Afterwards devices get their desired values within ten seconds, and portals send their mail, count closed votes and \
-delete expired photos. That cannot be undone by another restore. It is safe to repeat.")]
-pub struct ConfirmRestoreArguments {
-    #[command(flatten)]
-    connection: ConnectionArguments,
-    /// Print JSON
-    #[arg(long)]
-    json: bool,
-}
-
-struct ConfirmRestore;
-
-impl ConfirmRestoreArguments {
-    pub fn run(self) -> anyhow::Result<ExitCode> {
-        call::run(&self.connection, self.json, ConfirmRestore)
-    }
-}
-
-impl Call for ConfirmRestore {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
-        let restore = client.confirm_restore().await?;
-        let text = format!("the restore to {} is confirmed", restore.state_time.unwrap_or_default());
-        output.say(&json::restore(&restore), text)?;
-        Ok(ExitCode::SUCCESS)
     }
 }

@@ -1,9 +1,13 @@
-//! The program `kvarter`: one node of the cluster, the development cluster, and the command line.
+//! The program `kvarter`: one node of the cluster, the development cluster, backups, certificates, and the command line.
 //!
 //! [`run`] reads the arguments. The node is in `node/server`, commands that call a cluster in `node/cli`.
 
 mod arguments;
+mod backup;
+mod certificates;
+mod certs;
 pub mod dev;
+mod kubernetes;
 mod packaging;
 mod restore;
 mod server;

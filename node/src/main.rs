@@ -1,4 +1,4 @@
-//! The program `kvarter`. All code is in the library, starting at [`crate::run`].
+//! The program `kvarter`. All code is in the library, starting at [`kvarter_node::run`].
 
 use std::process::ExitCode;
 
@@ -7,5 +7,5 @@ use std::process::ExitCode;
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> ExitCode {
-    crate::run()
+    kvarter_node::run()
 }

@@ -6,13 +6,14 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
-use kvarter_cli::{ConfirmRestoreArguments, contents_json, open_recovery};
+use kvarter_cli::ConfirmRestoreArguments;
 use kvarter_cluster::Ports;
 use kvarter_server::Config;
 use kvarter_server::backup::{Recovery, Wanted, moment, time};
 use serde_json::json;
 
 use crate::arguments::runtime;
+use crate::backup::{contents_json, open_recovery};
 use crate::dev::{self, DevArguments, Home, HomeOptions};
 
 const EXAMPLES: &str = "\

@@ -5,8 +5,8 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The other crates that each crate may depend on (see node/docs/architecture.md), and the libraries that it must not.
-const CRATES: [Crate; 26] = [
+/// The other crates that each crate may depend on (see node/docs/architecture.md), and the crates that it must not.
+const CRATES: [Crate; 28] = [
     Crate { dir: ".cargo/features", name: "kvarter-features", knows: &[], never: &["ractor", "openraft", "tonic"] },
     Crate { dir: "cluster", name: "kvarter-cluster", knows: &["kvarter-features"], never: &["ractor"] },
     Crate {
@@ -83,6 +83,34 @@ const CRATES: [Crate; 26] = [
         never: &["ractor", "openraft", "raft-engine", "sled"],
     },
     Crate {
+        dir: "node/import",
+        name: "kvarter-import",
+        knows: &[
+            "kvarter-api",
+            "kvarter-conventions",
+            "kvarter-geo",
+            "kvarter-kit",
+            "kvarter-model",
+            "kvarter-records",
+        ],
+        never: &["ractor", "openraft", "raft-engine", "sled"],
+    },
+    Crate {
+        dir: "node/edge",
+        name: "kvarter-edge",
+        knows: &[
+            "kvarter-api",
+            "kvarter-control",
+            "kvarter-conventions",
+            "kvarter-kit",
+            "kvarter-local",
+            "kvarter-model",
+            "kvarter-records",
+            "kvarter-services",
+        ],
+        never: &["ractor", "openraft", "raft-engine", "sled"],
+    },
+    Crate {
         dir: "node/portal",
         name: "kvarter-portal",
         knows: &[
@@ -140,21 +168,21 @@ const CRATES: [Crate; 26] = [
         knows: &[
             "kvarter-access",
             "kvarter-api",
-            "kvarter-cluster",
             "kvarter-connectors",
             "kvarter-control",
             "kvarter-conventions",
+            "kvarter-edge",
             "kvarter-geo",
+            "kvarter-import",
             "kvarter-kit",
             "kvarter-local",
             "kvarter-model",
             "kvarter-page",
             "kvarter-records",
-            "kvarter-server",
             "kvarter-services",
             "kvarter-voting",
         ],
-        never: &["openraft", "raft-engine", "sled"],
+        never: &["kvarter-actors", "kvarter-cluster", "kvarter-server", "ractor", "openraft", "raft-engine", "sled"],
     },
     Crate {
         dir: "node",
@@ -167,6 +195,8 @@ const CRATES: [Crate; 26] = [
             "kvarter-cluster",
             "kvarter-control",
             "kvarter-conventions",
+            "kvarter-import",
+            "kvarter-kit",
             "kvarter-local",
             "kvarter-portal",
             "kvarter-records",

@@ -1,7 +1,6 @@
 //! `kvarter alarm`: what is wrong in the city, and who is notified.
 
 mod notify;
-pub(crate) mod record;
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -10,16 +9,17 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{DesiredValue, PatchDesiredRequest, Priority, Value, value::Kind};
 use kvarter_api::{Client, DeviceName};
+use kvarter_edge::record::{Alarm, Severity, State, alarms, now_s, word};
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use kvarter_model::CITY;
 use prost_types::Timestamp;
 use serde_json::json;
 
-use self::notify::NotifyArguments;
-use self::record::{Alarm, Severity, State, alarms};
 use super::call::{self, Call, ClientCommand};
-use super::output::Output;
 use super::table::Table;
-use super::{duration, subjects, time};
+use super::{duration, subjects};
+use notify::NotifyArguments;
 
 /// Alarms in a list for people; more would not help them.
 const SHOWN_MAX: usize = 50;
@@ -211,15 +211,6 @@ async fn watch(client: &Client, output: &mut Output, selection: &Selection) -> a
     }
 }
 
-/// The name of a variant, as in JSON.
-fn word(variant: &impl serde::Serialize) -> String {
-    json!(variant).as_str().unwrap_or_default().to_owned()
-}
-
 fn raised(alarm: &Alarm, zone: &TimeZone) -> String {
     time::show_message(Timestamp { seconds: alarm.raised_s, nanos: 0 }, zone)
-}
-
-fn now_s() -> i64 {
-    kvarter_cluster::Ports::system().clock.now().0.div_euclid(1_000_000)
 }

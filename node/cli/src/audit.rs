@@ -9,16 +9,15 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::{AuditEntry, AuditOutcome, ListAuditEntriesRequest};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::{district_of, short};
-use kvarter_kit::ConnectionArguments;
+use kvarter_import::sheet::{Dialect, Writer};
+use kvarter_kit::failure::explained;
+use kvarter_kit::output::Output;
+use kvarter_kit::{ConnectionArguments, time};
 
 use super::call::{self, Call};
-use super::failure::explained;
 use super::json::{self, fields};
-use super::output::Output;
 use super::query::{Query, matches};
-use super::sheet::{Dialect, Writer};
 use super::table::Table;
-use super::time;
 use super::twin::read_time;
 
 /// Objects that a row of the table names. CSV and JSON have all.

@@ -5,9 +5,8 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use kvarter_api::Client;
 use kvarter_kit::ConnectionArguments;
-
-use super::failure::explained_if_of_a_call;
-use super::output::Output;
+use kvarter_kit::failure::explained_if_of_a_call;
+use kvarter_kit::output::Output;
 
 pub(super) trait Call {
     async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode>;
@@ -31,12 +30,21 @@ impl<C: Subcommand + Call> ClientCommand<C> {
 }
 
 pub(super) fn run(connection: &ConnectionArguments, json: bool, call: impl Call) -> anyhow::Result<ExitCode> {
+    with_client(connection, json, async |client, output| call.run(client, output).await)
+}
+
+/// Connects, makes the call on a runtime of its own, and explains its failure.
+pub fn with_client(
+    connection: &ConnectionArguments,
+    json: bool,
+    call: impl AsyncFnOnce(&Client, &mut Output) -> anyhow::Result<ExitCode>,
+) -> anyhow::Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let client = connection.connect().await?;
         let mut output = Output::new(json);
         let ended = tokio::select! {
-            ended = call.run(&client, &mut output) => ended,
+            ended = call(&client, &mut output) => ended,
             never = connection.follow_certificate(&client) => match never {},
         };
         ended.map_err(explained_if_of_a_call)

@@ -12,16 +12,17 @@ use kvarter_access::{Subject, SubjectError};
 use kvarter_api::v1::add_credential_request::Credential as Given;
 use kvarter_api::v1::{AddCredentialRequest, Credential, CredentialState, CredentialType};
 use kvarter_api::{ApiError, Client};
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use prost_types::Timestamp;
 use serde_json::{Value as Json, json};
 
 use self::token_profile::TokenProfile;
 use crate::call::Call;
-use crate::output::Output;
 use crate::role::binding::who;
 use crate::subjects::{self, Subjects};
 use crate::table::Table;
-use crate::{duration, json, time};
+use crate::{duration, json};
 
 const NONE_REVOKED: &str = "no known credential was revoked";
 const NEEDS_LOGIN: &str = "needs login: the nodes have other keys than when this session began, so browsers and links \

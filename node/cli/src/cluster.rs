@@ -8,13 +8,13 @@ mod trouble;
 use std::process::ExitCode;
 
 use kvarter_api::Client;
+use kvarter_kit::output::Output;
 use serde_json::json;
 
 use self::nodes::{NodeWord, scale};
 use self::status::{is_healthy, replicas_table, status_json};
 pub(super) use self::status::{replicas_json, status_text};
 use super::call::Call;
-use super::output::Output;
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum ClusterCommand {

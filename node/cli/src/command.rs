@@ -10,12 +10,14 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::{Argument, Command, CommandState, IssueCommandRequest, Kind, Priority};
 use kvarter_api::{Client, CommandName, DeviceName};
 use kvarter_conventions::short;
+use kvarter_import::value;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 
 use self::all::SendAll;
 use super::call::Call;
 use super::duration::HoldTime;
-use super::output::Output;
-use super::{duration, json, subjects, time, twin, value};
+use super::{duration, json, subjects, twin};
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum CommandCommand {

@@ -13,15 +13,17 @@ use kvarter_access::{CERTIFICATES, Role};
 use kvarter_api::v1::{self, DesiredValue, PatchDesiredRequest, Priority, RoleBinding, Twin};
 use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_conventions::short;
+use kvarter_import::value;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use kvarter_model::Catalog;
 use kvarter_records::conversion::kind_to_public;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use crate::call::Call;
-use crate::output::Output;
 use crate::role::binding::{self, Portable};
-use crate::{json, kind, time, value};
+use crate::{json, kind};
 
 const OPENING: &str = "# To copy this to another cluster: kvarter config apply FILE\n";
 /// Separates the services and each kind.

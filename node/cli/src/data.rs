@@ -10,14 +10,14 @@ use jiff::Timestamp;
 use kvarter_api::Client;
 use kvarter_api::v1::{Device, Twin, Value};
 use kvarter_conventions::last_part;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::json;
 
 pub use self::examples::publish_examples;
 use self::publish::PublishArguments;
 use crate::call::Call;
-use crate::output::Output;
 use crate::table::Table;
-use crate::time;
 use crate::tour::twins_of;
 
 const KIND: &str = "data_set";

@@ -9,15 +9,14 @@ use std::time::Duration;
 use anyhow::Context;
 use kvarter_api::Client;
 use kvarter_api::v1::ClusterStatus;
-use kvarter_cluster::Ports;
+use kvarter_kit::output::Output;
+use kvarter_records::conversion::timestamp;
 use serde_json::{Value as Json, json};
 use tar::{Builder, Header};
 use tokio::time::timeout;
 
 use super::call::Call;
 use super::cluster::{replicas_json, status_text};
-use super::output::Output;
-use kvarter_server::backup::time;
 
 /// A node that takes longer is left out, which the archive records.
 const NODE_MAX: Duration = Duration::from_secs(15);
@@ -43,7 +42,7 @@ left out.")]
 impl Call for DebugCommand {
     async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
         let Self::Bundle { file } = self;
-        let now_us = Ports::system().clock.now().0;
+        let now_us = jiff::Timestamp::now().as_microsecond();
         let files = collect(client).await?;
         if file.as_os_str() == "-" {
             pack(io::stdout().lock(), &files, now_us)?;
@@ -51,7 +50,7 @@ impl Call for DebugCommand {
         }
         let create = || pack(File::create_new(&file)?, &files, now_us);
         create().with_context(|| file.display().to_string())?;
-        let text = format!("{}: {} files, as of {}", file.display(), files.len(), time(now_us));
+        let text = format!("{}: {} files, as of {}", file.display(), files.len(), timestamp(now_us));
         output.say(&json!({ "file": file, "files": files.len() }), text)?;
         Ok(ExitCode::SUCCESS)
     }

@@ -13,13 +13,14 @@ use kvarter_api::{
     Client, Commit, CommittedReading, Confirmation, Deliveries, Delivery, DesiredSetting, DeviceCommand, DeviceName,
     Gateway, HandBackOptions,
 };
-use kvarter_kit::ConnectionArguments;
+use kvarter_import::value;
+use kvarter_kit::output::Output;
+use kvarter_kit::{ConnectionArguments, time};
 use serde_json::json;
 use tokio::sync::mpsc;
 
 use super::call::{self, Call};
-use super::output::Output;
-use super::{json, time, twin, value};
+use super::{json, twin};
 
 /// Lines that wait to be reported.
 const LINES_MAX: usize = 1_000;
@@ -91,7 +92,7 @@ struct Device<'o> {
 impl Call for PlayedDevice {
     async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
         let kind = twin::kind_of(&self.name, client).await?;
-        let zone = crate::time::zone_for(&kind.attributes, client).await?;
+        let zone = kvarter_kit::time::zone_for(&kind.attributes, client).await?;
         let hand_back = HandBackOptions { confirmation: Confirmation::Explicit, ..HandBackOptions::default() };
         let (gateway, deliveries) = Gateway::open_with(client, hand_back).await?;
         gateway.add_one(&self.name).await?;

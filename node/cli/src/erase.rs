@@ -5,12 +5,12 @@ use std::process::ExitCode;
 use kvarter_api::Client;
 use kvarter_api::v1::{ErasePersonalDataRequest, ErasedValue};
 use kvarter_conventions::DeviceName;
-use kvarter_kit::ConnectionArguments;
+use kvarter_kit::output::Output;
+use kvarter_kit::{ConnectionArguments, time};
 use serde_json::json;
 
 use super::call::{self, Call};
-use super::output::Output;
-use super::{json, time};
+use super::json;
 
 const LEFT_ADVICE: &str = "read those with `kvarter twin get`; `--mentions` erases the ones that contain the text, and \
     `kvarter twin set` changes single ones";

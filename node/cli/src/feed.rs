@@ -9,11 +9,13 @@ use std::process::ExitCode;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Fact, FeedFilter, FeedMessage, Gap, Position, SubscribeRequest};
 use kvarter_api::{Client, DistrictName};
+use kvarter_import::value::parse_kind_name;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::json;
 
 use super::call::Call;
-use super::output::Output;
-use super::{json, kind, query, time};
+use super::{json, query};
 use last_values::LastValues;
 
 #[derive(Debug, clap::Subcommand)]
@@ -59,7 +61,7 @@ pub(super) struct Devices {
     #[arg(long = "district", value_name = "DISTRICT", value_parser = DistrictName::from_typed)]
     districts: Vec<DistrictName>,
     /// Only devices of these kinds
-    #[arg(long = "kind", value_name = "KIND", value_parser = kind::parse_name)]
+    #[arg(long = "kind", value_name = "KIND", value_parser = parse_kind_name)]
     kinds: Vec<String>,
     /// Only devices with this label, e.g. street=Algade; repeat it for more labels, which must all match
     #[arg(long = "label", value_name = "NAME=VALUE", value_parser = query::label)]
@@ -133,7 +135,7 @@ pub(super) fn print_fact(fact: &Fact, zone: &TimeZone, output: &mut Output) -> s
 }
 
 /// `shard:index:ordinal`
-pub(super) use crate::history::show as cursor;
+pub(super) use kvarter_edge::history::show as cursor;
 
 fn parse_cursor(text: &str) -> Result<Position, String> {
     let mut parts = text.splitn(3, ':');

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use kvarter_api::v1::{Position, history_record::Record};
+use kvarter_edge::history::{HistoryError, HistoryFile, files, read};
+use kvarter_kit::output::Output;
 use serde_json::{Value as Json, json};
 
-use super::{HistoryError, HistoryFile, files, read};
 use crate::json::fields;
-use crate::output::Output;
 use crate::table::Table;
 use crate::{feed, json};
 

@@ -1,25 +1,20 @@
 //! `kvarter import`: brings a town's files into the cluster. Lists of devices are `twin import`'s.
 //!
-//! Each format has a module that reads and checks the whole file. [`plan`] compares its twins with the cluster, and only
-//! then changes anything.
+//! The readers of the formats are in `node/import`.
 
-mod assets;
 mod epanet;
 mod hydraulic;
-mod inp;
-pub(crate) mod plan;
-mod readings;
 mod reports;
-mod streets;
 mod swmm;
 mod undo;
 
 use std::process::ExitCode;
 
 use kvarter_api::Client;
+use kvarter_import::{readings, streets};
+use kvarter_kit::output::Output;
 
 use crate::call::Call;
-use crate::output::Output;
 use crate::timetable;
 
 #[derive(Debug, clap::Subcommand)]

@@ -12,15 +12,15 @@ use anyhow::ensure;
 use clap::builder::NonEmptyStringValueParser;
 use kvarter_api::v1::{DesiredValue, PatchDesiredRequest, Priority, Value};
 use kvarter_api::{Client, DeviceName};
+use kvarter_edge::record::records;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use kvarter_model::CITY;
 use serde_json::json;
 
 use self::categories::Categories;
 use self::record::{CitizenReport, KIND};
-use crate::alarm::record::records;
 use crate::call::Call;
-use crate::output::Output;
-use crate::time;
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum InboxCommand {

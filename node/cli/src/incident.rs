@@ -16,6 +16,9 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Device, Point, Value};
 use kvarter_api::{Client, DistrictName, TwinSelection};
+use kvarter_import::value;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::json;
 
 use self::dossier::Dossier;
@@ -23,8 +26,6 @@ pub use self::playbook::apply_example_playbooks;
 use self::record::{Record, new_record, register};
 use crate::call::Call;
 use crate::language::Language;
-use crate::output::Output;
-use crate::{time, value};
 
 /// Together as long as a change of the leader and some runs of the service.
 const END_POLLS: u32 = 60;

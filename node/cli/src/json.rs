@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 
 use kvarter_api::v1::{
     Argument, Attribute, Bound, Command, CommandKind, CommandState, DesiredValue, Device, Input, Kind, PendingRelease,
-    Position, Priority, Quality, Title, Twin, Value, ValueType, value,
+    Position, Priority, Quality, Title, Twin, ValueType,
 };
+pub(super) use kvarter_import::value::to_json as value;
 use kvarter_model::same_fields;
 use prost_types::Timestamp;
 use serde_json::{Map, Value as Json, json};
@@ -29,17 +30,6 @@ macro_rules! with_fields {
 
 pub(super) fn time(time: Option<&Timestamp>) -> Json {
     time.map_or(Json::Null, |time| Json::String(time.to_string()))
-}
-
-pub(super) fn value(value: Option<&Value>) -> Json {
-    match value.and_then(|value| value.kind.as_ref()) {
-        Some(value::Kind::Number(number)) => json!(number),
-        Some(value::Kind::Integer(integer)) => json!(integer),
-        Some(value::Kind::Boolean(boolean)) => json!(boolean),
-        Some(value::Kind::Text(text)) => json!(text),
-        Some(value::Kind::Point(point)) => fields!(point: latitude, longitude),
-        None => Json::Null,
-    }
 }
 
 pub(super) fn position(position: Option<&Position>) -> Json {
@@ -201,7 +191,7 @@ fn without(name: &'static str, prefix: &str) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_api::v1::ReportedAttribute;
+    use kvarter_api::v1::{ReportedAttribute, Value, value};
 
     use super::*;
 

@@ -4,7 +4,6 @@ pub(super) mod after_hold;
 pub(super) mod yaml;
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -13,14 +12,15 @@ use anyhow::Context;
 use kvarter_api::Client;
 use kvarter_api::v1::{Attribute, Input, Kind, Plausibility};
 use kvarter_conventions::unit_symbol;
+use kvarter_import::value::{self, parse_kind_name};
+use kvarter_kit::output::Output;
 use kvarter_records::conversion::kind_to_public as to_public;
 use serde_json::json;
 
 use super::call::Call;
 use super::duration::HoldTime;
-use super::output::Output;
+use super::json;
 use super::table::Table;
-use super::{json, value};
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum KindCommand {
@@ -34,7 +34,7 @@ Examples:
   kvarter kind get luminaire --yaml > luminaire.yaml      to edit it for `kind put`")]
     Get {
         /// Name of the kind
-        #[arg(value_parser = parse_name)]
+        #[arg(value_parser = parse_kind_name)]
         kind: String,
         /// Print YAML for `kvarter kind put`
         #[arg(long)]
@@ -89,19 +89,9 @@ Refused while the kind has devices; the error says how many. During the check, n
 registered.")]
     Delete {
         /// Name of the kind
-        #[arg(value_parser = parse_name)]
+        #[arg(value_parser = parse_kind_name)]
         kind: String,
     },
-}
-
-/// The name of the kind: users also write `Hot spots` or `hot-spots` for `hot_spots`.
-pub(super) fn name(typed: &str) -> String {
-    typed.to_lowercase().replace([' ', '-'], "_")
-}
-
-/// Like [`name`], as a parser of arguments.
-pub(super) fn parse_name(typed: &str) -> Result<String, Infallible> {
-    Ok(name(typed))
 }
 
 impl Call for KindCommand {

@@ -1,14 +1,12 @@
 //! The commands of `kvarter` that call a cluster, or read data saved from one.
 //!
 //! Each is a module. Those that call a cluster are `call::Call`s and share
-//! `value`, `table`, `json` and `output`.
+//! `table` and `json`. Deliberately not here: the readers of files (`node/import`), the notifier and the archive
+//! (`node/edge`), and commands that need the server (`node`).
 
 mod alarm;
 mod audit;
-mod backup;
 mod call;
-mod certificates;
-mod certs;
 mod client;
 mod cluster;
 mod command;
@@ -18,7 +16,6 @@ mod debug;
 mod device;
 pub mod duration;
 mod erase;
-mod failure;
 mod feed;
 mod health;
 mod history;
@@ -27,56 +24,46 @@ mod inbox;
 mod incident;
 mod json;
 mod kind;
-mod kubernetes;
 mod link;
 mod login;
 mod order;
-mod output;
 mod page;
 mod permissions;
-mod progress;
 mod query;
 mod report;
+mod restore;
 mod role;
 mod service;
-mod sheet;
 mod similar;
 mod subjects;
 mod table;
-mod time;
 mod timetable;
 mod tour;
-mod town;
 mod twin;
-mod value;
 mod vote;
 mod whoami;
 
 use std::process::ExitCode;
 
 use clap::{ArgMatches, FromArgMatches, Subcommand};
-use kvarter_kit::language;
+use kvarter_kit::{failure, language};
 
-pub use backup::{ConfirmRestoreArguments, contents_json, open_recovery};
 use call::ClientCommand;
+pub use call::with_client;
 pub use data::publish_examples;
 pub use incident::apply_example_playbooks;
-pub use output::is_closed;
-
-/// One of these commands, with its arguments.
-#[derive(Debug)]
-pub struct Command(Box<Subject>);
+pub use restore::ConfirmRestoreArguments;
 
 #[derive(Debug, Subcommand)]
-enum Subject {
+enum StatusSubject {
     /// Check whether the node on this machine is alive
     Health(health::HealthArguments),
     /// Show the state of the cluster, drain and remove nodes
     Cluster(ClientCommand<cluster::ClusterCommand>),
-    /// Back up the cluster to a directory or an object store
-    Backup(backup::BackupArguments),
-    /// Check that a new cluster can be restored from a backup
-    CheckBackup(backup::CheckBackupArguments),
+}
+
+#[derive(Debug, Subcommand)]
+enum Subject {
     /// Read and control devices through their digital twins, and register devices
     Twin(ClientCommand<twin::TwinCommand>),
     /// Send commands to devices and follow their progress
@@ -131,24 +118,22 @@ enum Subject {
     Whoami(whoami::WhoamiArguments),
     /// Collect diagnostics for support
     Debug(ClientCommand<debug::DebugCommand>),
-    /// Make certificates and settings for servers and clients
-    Certs(certs::CertsArguments),
-    /// Make certificates and look up zones, for the pods of the Helm chart
-    #[command(subcommand)]
-    Kubernetes(kubernetes::KubernetesCommand),
-    /// Read a list of devices for the node that has started this process
-    #[command(hide = true)]
-    ReadList,
+}
+
+impl StatusCommand {
+    /// Runs the command. Needs the process's cryptography provider.
+    pub fn run(self) -> anyhow::Result<ExitCode> {
+        match *self.0 {
+            StatusSubject::Health(arguments) => arguments.run(),
+            StatusSubject::Cluster(command) => command.run(),
+        }
+    }
 }
 
 impl Command {
     /// Runs the command. Needs the process's cryptography provider.
     pub fn run(self) -> anyhow::Result<ExitCode> {
         match *self.0 {
-            Subject::Health(arguments) => arguments.run(),
-            Subject::Cluster(command) => command.run(),
-            Subject::Backup(arguments) => arguments.run(),
-            Subject::CheckBackup(arguments) => arguments.run(),
             Subject::Twin(command) => command.run(),
             Subject::Command(command) => command.run(),
             Subject::Order(command) => command.run(),
@@ -178,34 +163,49 @@ impl Command {
             Subject::Client(command) => command.run(),
             Subject::Whoami(arguments) => arguments.run(),
             Subject::Debug(command) => command.run(),
-            Subject::Certs(arguments) => arguments.run(),
-            Subject::Kubernetes(command) => command.run(),
-            Subject::ReadList => twin::read_list(),
         }
     }
 }
 
-// Written by hand, so that the arguments of the commands stay private.
-impl FromArgMatches for Command {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        Subject::from_arg_matches(matches).map(Box::new).map(Self)
-    }
+/// Wraps an enum of commands, so that their arguments stay private.
+macro_rules! opaque {
+    ($(#[$doc:meta])* $Command:ident($Subject:ident)) => {
+        $(#[$doc])*
+        #[derive(Debug)]
+        pub struct $Command(Box<$Subject>);
 
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        self.0.update_from_arg_matches(matches)
-    }
+        impl FromArgMatches for $Command {
+            fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+                $Subject::from_arg_matches(matches).map(Box::new).map(Self)
+            }
+
+            fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+                self.0.update_from_arg_matches(matches)
+            }
+        }
+
+        impl Subcommand for $Command {
+            fn augment_subcommands(command: clap::Command) -> clap::Command {
+                $Subject::augment_subcommands(command)
+            }
+
+            fn augment_subcommands_for_update(command: clap::Command) -> clap::Command {
+                $Subject::augment_subcommands_for_update(command)
+            }
+
+            fn has_subcommand(name: &str) -> bool {
+                $Subject::has_subcommand(name)
+            }
+        }
+    };
 }
 
-impl Subcommand for Command {
-    fn augment_subcommands(command: clap::Command) -> clap::Command {
-        Subject::augment_subcommands(command)
-    }
+opaque! {
+    /// One of the commands that the help lists before the backups, with its arguments.
+    StatusCommand(StatusSubject)
+}
 
-    fn augment_subcommands_for_update(command: clap::Command) -> clap::Command {
-        Subject::augment_subcommands_for_update(command)
-    }
-
-    fn has_subcommand(name: &str) -> bool {
-        Subject::has_subcommand(name)
-    }
+opaque! {
+    /// One of the other commands, with its arguments.
+    Command(Subject)
 }

@@ -8,16 +8,17 @@ use anyhow::{Context as _, anyhow, ensure};
 use kvarter_api::v1::{DesiredValue, Device, PatchDesiredRequest, Priority, Twin, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::last_part;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use kvarter_model::CITY;
 use kvarter_records::link::{Assignment, KIND, Link, digest};
 use serde_json::json;
 
 use crate::call::Call;
-use crate::output::Output;
 use crate::service::instance::Instance;
 use crate::table::Table;
 use crate::tour::twins_of;
-use crate::{duration, subjects, time};
+use crate::{duration, subjects};
 
 /// The name of a crew is personal data, and is kept no longer.
 const VALID_DAYS_MAX: u64 = 90;

@@ -18,14 +18,14 @@ use http::header::CONTENT_TYPE;
 use jiff::Timestamp;
 use kvarter_api::v1::ErrorReason;
 use kvarter_api::{Client, Profile};
+use kvarter_kit::failure::explained;
+use kvarter_kit::output::Output;
 use kvarter_page::{TokenProof, TokenRequest, TokenResponse, challenge_of, is_safe_address};
 use reqwest::{Certificate, Url, redirect};
 use ring::rand::{SystemRandom, generate};
 use serde_json::json;
 
 use self::files::SessionFiles;
-use super::failure::explained;
-use super::output::Output;
 
 /// A node may wait for other nodes before it answers.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -98,10 +98,10 @@ impl LoginArguments {
         let mut output = Output::new(self.json);
         let connected = Profile::load(&self.profile)?.connect().await;
         let zone = match &connected {
-            Ok(client) => crate::time::shown_zone(client, output).await,
+            Ok(client) => kvarter_kit::time::shown_zone(client, output).await,
             Err(_) => jiff::tz::TimeZone::UTC,
         };
-        output.say(&json, format!("logged in as {} until {}", session.name, crate::time::show(end, &zone)))?;
+        output.say(&json, format!("logged in as {} until {}", session.name, kvarter_kit::time::show(end, &zone)))?;
         if let Err(error) = connected {
             writeln!(io::stderr(), "warning: {error}\n  check `endpoints` in {}", self.profile.display())?;
         }

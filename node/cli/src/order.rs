@@ -9,11 +9,11 @@ use std::time::Duration;
 use kvarter_api::v1::{ListOrdersRequest, Order, OrderState};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::MalformedName;
+use kvarter_kit::output::Output;
 use kvarter_model::CITY;
 
 use self::start::Start;
 use super::call::Call;
-use super::output::Output;
 
 /// Between two reads of an order that is waited for.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);

@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use kvarter_access::Subject;
 use kvarter_api::Client;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::json;
 
 use super::call::Call;
-use super::output::Output;
+use super::duration;
 use super::subjects::Subjects;
-use super::{duration, time};
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum PageCommand {

@@ -8,8 +8,8 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::twin_filter::Area;
 use kvarter_api::v1::{Attribute, AttributeCondition, BoundingBox, Circle, Comparison, Point, TwinFilter};
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
-
-use super::{kind, time, value};
+use kvarter_import::value::{self, parse_kind_name};
+use kvarter_kit::time;
 
 /// Longest operator first, so that `<=` is not read as `<`.
 const COMPARISONS: [(&str, Comparison); 6] = [
@@ -27,7 +27,7 @@ pub(super) struct Query {
     #[arg(long, value_parser = DistrictName::from_typed)]
     pub(super) district: Option<DistrictName>,
     /// Only devices of this kind
-    #[arg(long, value_parser = kind::parse_name)]
+    #[arg(long, value_parser = parse_kind_name)]
     pub(super) kind: Option<String>,
     /// Only devices with these words in their name, title, street or another label, e.g. Bøgevej
     #[arg(long, value_name = "TEXT", value_parser = search)]

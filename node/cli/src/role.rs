@@ -10,13 +10,15 @@ use anyhow::bail;
 use kvarter_access::{Permission, Role, Subject, SubjectError, VENDOR_HOLD_DEFAULT};
 use kvarter_api::v1::{AccessScope, ExplainAccessRequest, RevokeRoleRequest, RoleBinding};
 use kvarter_api::{Client, DeviceName, DistrictName};
+use kvarter_import::value::parse_kind_name;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::json;
 
 use crate::call::Call;
-use crate::output::Output;
 use crate::subjects::{self, Subjects};
 use crate::table::Table;
-use crate::{duration, kind, query, time};
+use crate::{duration, query};
 
 /// For `cluster status`, and wherever a role would otherwise seem to limit a client.
 pub(crate) const OPEN_TO_CERTIFICATES: &str = "warning: every client with a certificate may do everything
@@ -105,7 +107,7 @@ pub(super) struct BindingArguments {
     #[arg(long = "district", value_name = "DISTRICT", value_parser = DistrictName::from_typed, value_delimiter = ',')]
     districts: Vec<DistrictName>,
     /// Only for twins of this kind; repeat it for more
-    #[arg(long = "kind", value_name = "KIND", value_parser = kind::parse_name, value_delimiter = ',')]
+    #[arg(long = "kind", value_name = "KIND", value_parser = parse_kind_name, value_delimiter = ',')]
     kinds: Vec<String>,
     /// Only for twins with this label; repeat it for more labels, which must all match
     #[arg(long = "label", value_name = "NAME=VALUE", value_parser = query::label)]

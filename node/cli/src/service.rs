@@ -21,14 +21,16 @@ use kvarter_api::v1::{DesiredValue, FeedFilter, Kind, PatchDesiredRequest, Prior
 use kvarter_api::{Client, DeviceName, DistrictName};
 use kvarter_control::Mode;
 use kvarter_conventions::{last_part, short};
+use kvarter_import::value::{self, kind_name, parse_kind_name};
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use self::snapshot::Kinds;
 use super::call::Call;
-use super::output::Output;
 use super::permissions::Permissions;
-use super::{feed, json, kind, subjects, time, twin, value};
+use super::{feed, json, subjects, twin};
 
 /// For callers with a scope, who cannot tell a hidden twin from a missing one.
 const NONE_VISIBLE: &str = "there is no service that you may read: `kvarter whoami` shows your scope";
@@ -123,7 +125,7 @@ Examples:
   kvarter service watch lighting --district harbour --json")]
     Watch {
         /// Name of the service, e.g. lighting
-        #[arg(value_parser = kind::parse_name)]
+        #[arg(value_parser = parse_kind_name)]
         kind: String,
         /// Only services of these districts
         #[arg(long = "district", value_name = "DISTRICT", value_parser = DistrictName::from_typed)]
@@ -198,7 +200,7 @@ async fn find(service: &str, client: &Client) -> anyhow::Result<Option<(Vec<Stri
             kind => Ok(Some((vec![name.to_string()], kind?))),
         };
     }
-    let kind = kind::name(service);
+    let kind = kind_name(service);
     let of_kind = client.services(None, Duration::ZERO).await?.into_iter().filter_map(|twin| twin.device);
     let names: Vec<_> = of_kind.filter(|device| device.kind == kind).map(|device| device.name).collect();
     Ok(if names.is_empty() { None } else { Some((names, client.kind(&kind).await?)) })
@@ -233,7 +235,7 @@ async fn is_hidden(service: &str, client: &Client) -> anyhow::Result<bool> {
         return Ok(subjects::has_scope(client).await?);
     }
     let name = DeviceName::from_typed(service)?.short();
-    let kind = kind::name(last_part(service));
+    let kind = kind_name(last_part(service));
     Ok(!Permissions::read(client).await?.allows(Permission::Read, Target::without_labels(&name, &kind)))
 }
 

@@ -17,14 +17,13 @@ use kvarter_api::v1::{Attribute, Kind, Twin};
 use kvarter_api::{Client, DeviceName, TwinSelection};
 use kvarter_control::kinds::{FleetVehicle, Waste, WasteContainer, fleet_vehicle, waste, waste_container};
 use kvarter_control::{AttributeKey, Kind as _};
-use kvarter_records::plan;
-use kvarter_records::plan::Tour;
+use kvarter_import::sheet::Dialect;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
+use kvarter_records::plan::{self, Tour};
 
 use crate::call::Call;
 use crate::language::Language;
-use crate::output::Output;
-use crate::sheet::Dialect;
-use crate::time;
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum TourCommand {

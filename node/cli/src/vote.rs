@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
+use kvarter_kit::output::Output;
 use kvarter_kit::{ConnectionArguments, printable, text_file};
 use kvarter_voting::{Outcome, Project, Tally, Verdict, pabulib};
 use serde_json::json;
 
 use crate::call;
-use crate::output::Output;
 use crate::table::Table;
 
 const NAME_BYTES_SHOWN: usize = 60;

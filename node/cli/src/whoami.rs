@@ -4,10 +4,10 @@ use std::process::ExitCode;
 
 use kvarter_api::Client;
 use kvarter_kit::ConnectionArguments;
+use kvarter_kit::output::Output;
 use serde_json::json;
 
 use crate::call::{self, Call};
-use crate::output::Output;
 use crate::role::binding;
 
 #[derive(Debug, clap::Args)]
@@ -45,7 +45,7 @@ impl Call for Whoami {
         lines.push(if caller.bindings.is_empty() {
             format!("no role: an admin can run `kvarter role grant ROLE {}`", caller.subject)
         } else {
-            binding::table(&caller.bindings, &crate::time::city_zone(client).await?).to_string()
+            binding::table(&caller.bindings, &kvarter_kit::time::city_zone(client).await?).to_string()
         });
         output.say(&json, lines.join("\n"))?;
         Ok(ExitCode::SUCCESS)

@@ -1,29 +1,24 @@
-//! `kvarter feed archive`: a subscriber that writes the feed to sealed files.
+//! The archive: a subscriber that writes the feed to sealed files.
 //!
 //! One task reads the feed and one thread writes. The queue between them is bounded, so a slow disk slows the reading.
 //! The directory belongs to one town, and the positions in its files to one cluster of that town.
 
+use std::io;
 use std::path::{Path, PathBuf};
 use std::pin::{Pin, pin};
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context;
 use kvarter_api::v1::{FeedFilter, FeedMessage, Position, SubscribeRequest};
 use kvarter_api::{ApiError, Client, Subscription};
-use kvarter_cluster::Ports;
 use kvarter_kit::town::log_refusals;
-use kvarter_kit::{log, stop_signal, through_outages};
-use kvarter_records::conversion::timestamp;
+use kvarter_kit::{log, through_outages, time};
 use prost_types::Timestamp;
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
 
-use super::{Devices, cursor};
 use crate::history::{Archive, SealedFile, SegmentBounds};
-use crate::json::fields;
-use crate::output::Output;
-use crate::{duration, json, town};
+use crate::town;
 
 /// Messages that wait for the disk; each has a few thousand facts at most.
 const MESSAGES_MAX: usize = 32;
@@ -31,31 +26,6 @@ const MESSAGES_MAX: usize = 32;
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// Has the id of the cluster whose feed the files continue.
 const CLUSTER_FILE: &str = "cluster";
-
-#[derive(Debug, clap::Args)]
-#[command(after_help = "\
-Examples:
-  kvarter feed archive --dir /var/lib/kvarter/history
-  kvarter feed archive --dir harbour --district harbour --segment-age 24h
-  kvarter history verify /var/lib/kvarter/history       nothing missing, nothing changed
-  kvarter history cat harbour --json                    the facts, as `feed watch` prints them
-
-Begins with the oldest fact that the cluster keeps. After a stop or a crash, start it again: it continues where the \
-files end, and nothing is missing or repeated. If the cluster no longer keeps some of the facts by then, the files \
-have a gap. The files are length-delimited protobuf: see kvarter/v1/history.proto.")]
-pub(crate) struct ArchiveArguments {
-    /// Directory for the files; created if missing
-    #[arg(long, value_name = "DIR")]
-    dir: PathBuf,
-    #[command(flatten)]
-    devices: Devices,
-    /// Begin a new file when one reaches this size ...
-    #[arg(long, value_name = "BYTES", default_value_t = 64 << 20, value_parser = clap::value_parser!(u64).range(1..=1 << 40))]
-    segment_bytes: u64,
-    /// ... or at this age
-    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = duration::parse)]
-    segment_age: Duration,
-}
 
 /// A message to the writing thread.
 enum Told {
@@ -72,33 +42,36 @@ enum End {
 }
 
 /// What stays the same when the town is restored.
-struct Archiver<'a> {
+struct Archiver<'a, F> {
     client: &'a Client,
     dir: PathBuf,
     filter: FeedFilter,
     bounds: SegmentBounds,
-    is_json: bool,
+    on_sealed: F,
 }
 
-impl ArchiveArguments {
-    pub(super) async fn run(self, client: &Client, output: &Output) -> anyhow::Result<ExitCode> {
-        let stop = stop_signal().context("cannot install signal handlers")?;
-        let mut filter = self.devices.filter()?;
-        filter.districts.sort();
-        filter.kinds.sort();
-        let bounds = SegmentBounds { bytes: self.segment_bytes, age: self.segment_age };
-        let archiver = Archiver { client, dir: self.dir, filter, bounds, is_json: output.is_json() };
-        std::fs::create_dir_all(&archiver.dir).with_context(|| archiver.dir.display().to_string())?;
-        town::keep(client, &archiver.dir).await?;
-        let cluster = client.cluster_status().await?.cluster;
-        tokio::select! {
-            ended = archiver.run(cluster, stop) => ended.map(|()| ExitCode::SUCCESS),
-            never = log_refusals(client) => match never {},
-        }
+/// Writes the feed to `dir` until `stop` ends. An error of `on_sealed` ends it, too.
+pub async fn run(
+    client: &Client,
+    dir: PathBuf,
+    mut filter: FeedFilter,
+    bounds: SegmentBounds,
+    on_sealed: impl Fn(&SealedFile) -> io::Result<()> + Clone + Send + 'static,
+    stop: impl Future<Output = ()>,
+) -> anyhow::Result<()> {
+    filter.districts.sort();
+    filter.kinds.sort();
+    std::fs::create_dir_all(&dir).with_context(|| dir.display().to_string())?;
+    town::keep(client, &dir).await?;
+    let cluster = client.cluster_status().await?.cluster;
+    let archiver = Archiver { client, dir, filter, bounds, on_sealed };
+    tokio::select! {
+        ended = archiver.run(cluster, stop) => ended,
+        never = log_refusals(client) => match never {},
     }
 }
 
-impl Archiver<'_> {
+impl<F: Fn(&SealedFile) -> io::Result<()> + Clone + Send + 'static> Archiver<'_, F> {
     /// Outlasts outages and restores.
     async fn run(&self, mut cluster: String, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
         let mut stop = pin!(stop);
@@ -127,13 +100,12 @@ impl Archiver<'_> {
     /// Writes the feed of `cluster`, and seals the files at the end.
     async fn archive(&self, cluster: &str, stop: Pin<&mut impl Future<Output = ()>>) -> anyhow::Result<End> {
         let (dir, filter, bounds) = (self.dir.clone(), self.filter.clone(), self.bounds);
-        let mut archive =
-            tokio::task::spawn_blocking(move || Archive::open(&dir, filter, bounds, now(&Ports::system()))).await??;
+        let mut archive = tokio::task::spawn_blocking(move || Archive::open(&dir, filter, bounds, now())).await??;
         let mut feed = self.subscribe(cluster, &mut archive).await?;
 
         let (told_tx, told) = mpsc::channel(MESSAGES_MAX);
-        let mut lines = Output::new(self.is_json);
-        let mut writing = tokio::task::spawn_blocking(move || write(archive, told, &mut lines));
+        let on_sealed = self.on_sealed.clone();
+        let mut writing = tokio::task::spawn_blocking(move || write(archive, told, on_sealed));
         let is_restored = || ![cluster, ""].contains(&&*self.client.cluster_id());
         let end = tokio::select! {
             end = pass_on(&mut feed, is_restored, &told_tx) => end,
@@ -204,36 +176,31 @@ async fn pass_on(feed: &mut Subscription, is_restored: impl Fn() -> bool, told: 
 }
 
 /// Writes until the queue is closed, then seals the open files.
-fn write(mut archive: Archive, mut told: mpsc::Receiver<Told>, output: &mut Output) -> anyhow::Result<()> {
-    let ports = Ports::system();
+fn write(
+    mut archive: Archive,
+    mut told: mpsc::Receiver<Told>,
+    on_sealed: impl Fn(&SealedFile) -> io::Result<()>,
+) -> anyhow::Result<()> {
     while let Some(next) = told.blocking_recv() {
         match next {
             Told::Message(message) => {
-                if let Some(sealed) = archive.take(*message, now(&ports))? {
-                    print(&sealed, output)?;
+                if let Some(sealed) = archive.take(*message, now())? {
+                    on_sealed(&sealed)?;
                 }
             }
             Told::Tick => {
-                for sealed in archive.seal_old(now(&ports))? {
-                    print(&sealed, output)?;
+                for sealed in archive.seal_old(now())? {
+                    on_sealed(&sealed)?;
                 }
             }
         }
     }
-    for sealed in archive.seal_all(now(&ports))? {
-        print(&sealed, output)?;
+    for sealed in archive.seal_all(now())? {
+        on_sealed(&sealed)?;
     }
     Ok(())
 }
 
-fn print(sealed: &SealedFile, output: &mut Output) -> std::io::Result<()> {
-    let (path, account) = (sealed.file.path.display().to_string(), &sealed.account);
-    let text =
-        format!("sealed {path}: {} facts, {} gaps, up to {}", account.facts, account.gaps, cursor(&account.next));
-    let next = json::position(Some(&account.next));
-    output.say(&fields!(account: facts, gaps; "sealed": path, "next": next), text)
-}
-
-fn now(ports: &Ports) -> Timestamp {
-    timestamp(ports.clock.now().0)
+fn now() -> Timestamp {
+    time::to_message(time::now())
 }

@@ -1,13 +1,12 @@
 //! History: the city's facts in files, which are kept longer than in the cluster.
 //!
-//! A directory has, for each shard, a sequence of sealed files and at most one open file. [`Archive`] writes them as a
+//! A directory has, for each shard, a sequence of sealed files and at most one open file. `Archive` writes them as a
 //! reader of the public feed, and keeps no record of its progress except the files. [`files`] and [`read`] read them.
 //! `record` is the framing, `account` the totals that the records of a file must match, `segment` the open file. The
 //! format is in `node/api/proto/kvarter/v1/history.proto`, the reasons in `node/docs/decisions/archive.md`.
 
 mod account;
 mod archive;
-mod command;
 mod record;
 mod segment;
 #[cfg(test)]
@@ -19,9 +18,9 @@ use std::path::{Path, PathBuf};
 
 use kvarter_api::v1::{HistoryHeader, Position, history_record::Record};
 
-pub(crate) use account::{Account, Misplaced};
-pub(crate) use archive::{Archive, SealedFile, SegmentBounds};
-pub(crate) use command::HistoryArguments;
+pub use account::{Account, Misplaced};
+pub(crate) use archive::Archive;
+pub use archive::{SealedFile, SegmentBounds};
 use record::{ReadError, RecordReader};
 
 const FORMAT: u32 = 1;
@@ -30,7 +29,7 @@ const OPEN: &str = "open";
 
 /// Why history cannot be read or written. The text names the file.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum HistoryError {
+pub enum HistoryError {
     #[error("{path}: {reason}", path = path.display())]
     Io { path: PathBuf, reason: io::Error },
     #[error("{path} is damaged at byte {offset}: {reason}", path = path.display())]
@@ -54,12 +53,12 @@ impl HistoryError {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct HistoryFile {
-    pub(crate) shard: u32,
+pub struct HistoryFile {
+    pub shard: u32,
     /// Index and ordinal of the position after which it begins.
     first: (u64, u32),
     pub(crate) is_open: bool,
-    pub(crate) path: PathBuf,
+    pub path: PathBuf,
 }
 
 impl HistoryFile {
@@ -89,7 +88,7 @@ impl HistoryFile {
 }
 
 /// The files of `dir`, by shard and then by position.
-pub(crate) fn files(dir: &Path) -> Result<Vec<HistoryFile>, HistoryError> {
+pub fn files(dir: &Path) -> Result<Vec<HistoryFile>, HistoryError> {
     let failed = |reason| HistoryError::io(dir, reason);
     let mut files = Vec::new();
     for entry in std::fs::read_dir(dir).map_err(failed)? {
@@ -100,18 +99,18 @@ pub(crate) fn files(dir: &Path) -> Result<Vec<HistoryFile>, HistoryError> {
 }
 
 /// The result of [`read`].
-pub(crate) struct Reading {
-    pub(crate) account: Account,
+pub struct Reading {
+    pub account: Account,
     /// Where the last complete record ends, and its checksum.
     whole_bytes: u64,
     sum: u64,
     /// Bytes after the last complete record: of an open file, whose writer may be in the middle of one.
-    pub(crate) torn_bytes: u64,
+    pub torn_bytes: u64,
 }
 
 /// Reads a file, and passes each record to `each` once it is checked. `previous` is where the shard's previous file
 /// ended. `None` for an open file without a complete header.
-pub(crate) fn read<E: From<HistoryError>>(
+pub fn read<E: From<HistoryError>>(
     file: &HistoryFile,
     previous: Option<Position>,
     mut each: impl FnMut(&Record) -> Result<(), E>,
@@ -175,6 +174,6 @@ fn place(position: Position) -> (u64, u32) {
 }
 
 /// `shard:index:ordinal`
-pub(crate) fn show(position: &Position) -> String {
+pub fn show(position: &Position) -> String {
     format!("{}:{}:{}", position.shard, position.index, position.ordinal)
 }

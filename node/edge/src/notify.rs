@@ -1,4 +1,4 @@
-//! `kvarter alarm notify`: delivers changes of alarms to receivers. The manual is `node/docs/guide/notifications.md`.
+//! The notifier: delivers changes of alarms to receivers. The manual is `node/docs/guide/notifications.md`.
 //!
 //! One `watcher` polls the cluster. Each webhook and each mail address is a `channel`, which compares the alarms with
 //! its `ledger` and sends the difference. Notifiers with the same receivers agree by a `lease` on which of them sends.
@@ -20,23 +20,23 @@ mod watcher;
 mod webhook;
 mod work_orders;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::ExitCode;
 
 use futures::future::{join_all, try_join_all};
 use kvarter_kit::mail::host_name;
+use kvarter_kit::output::Output;
 use kvarter_kit::{ConnectionArguments, stop_signal};
 use serde_json::json;
 use tokio::sync::watch;
 
 use self::channel::{Channel, Outcome};
-use self::config::Config;
+pub use self::config::Config;
 use self::store::Store;
 use self::watcher::{View, Watcher};
-use crate::output::Output;
 
-#[derive(Debug, clap::Args)]
-#[command(after_help = "\
+/// Describes the configuration, for `--help`.
+pub const HELP: &str = "\
 Example of a configuration:
   [[receiver]]
   name = \"control-room\"
@@ -74,32 +74,10 @@ Receivers are notified when an alarm is raised, escalates, changes or is cleared
 answer. A failed delivery is retried, and is itself an alarm. A retry has the same `Idempotency-Key` or `Message-ID`.
 
 Run a notifier with the same configuration on each of several servers: one delivers, and another takes over when it \
-fails.")]
-pub(crate) struct NotifyArguments {
-    /// Receivers, in TOML
-    #[arg(long, value_name = "FILE")]
-    config: PathBuf,
-    /// Directory that records what was delivered to each receiver; created if missing
-    #[arg(long, value_name = "DIR", required_unless_present = "test")]
-    dir: Option<PathBuf>,
-    /// Send a sample alarm to each receiver, and exit; the exit code is 1 if a delivery failed. Needs no cluster
-    #[arg(long)]
-    test: bool,
-}
-
-impl NotifyArguments {
-    pub(super) fn run(self, connection: &ConnectionArguments, output: Output) -> anyhow::Result<ExitCode> {
-        let config = Config::read(&self.config)?;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        match self.dir {
-            Some(dir) if !self.test => runtime.block_on(serve(&config, &dir, connection, output)),
-            _ => runtime.block_on(send_samples(&config, output)),
-        }
-    }
-}
+fails.";
 
 /// Runs until a signal stops it, or until any part fails for good.
-async fn serve(
+pub async fn serve(
     config: &Config,
     dir: &Path,
     connection: &ConnectionArguments,
@@ -127,7 +105,8 @@ async fn serve(
     ended.map(|()| ExitCode::SUCCESS)
 }
 
-async fn send_samples(config: &Config, mut output: Output) -> anyhow::Result<ExitCode> {
+/// Sends a sample alarm to each receiver. Needs no cluster.
+pub async fn send_samples(config: &Config, mut output: Output) -> anyhow::Result<ExitCode> {
     let results = join_all(config.receivers.iter().map(receiver::Receiver::send_sample)).await;
     let mut is_delivered = results.iter().all(Result::is_ok);
     for (receiver, result) in config.receivers.iter().zip(results) {
@@ -160,9 +139,7 @@ mod tests {
 
     #[test]
     fn the_example_in_the_help_is_a_configuration() {
-        let help = <NotifyArguments as clap::Args>::augment_args(clap::Command::new("notify"));
-        let help = help.get_after_help().expect("a help").to_string();
-        let example = help.split_once(":\n").expect("an example").1.split_once("\n\nReceivers").expect("a text").0;
+        let example = HELP.split_once(":\n").expect("an example").1.split_once("\n\nReceivers").expect("a text").0;
         let password = tempfile::NamedTempFile::new().unwrap();
         let config =
             test_harness::config(&example.replace("/etc/kvarter/mail-password", password.path().to_str().unwrap()));

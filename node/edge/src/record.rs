@@ -13,7 +13,7 @@ const NAMED_MEMBERS_MAX: usize = 3;
 /// From the least important.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Severity {
+pub enum Severity {
     Informational,
     Low,
     Medium,
@@ -23,7 +23,7 @@ pub(super) enum Severity {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum State {
+pub enum State {
     /// Nobody has acknowledged it in time.
     Escalated,
     Active,
@@ -33,18 +33,18 @@ pub(super) enum State {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Alarm {
+pub struct Alarm {
     /// Last part of its record's name.
-    pub(super) name: String,
+    pub name: String,
     /// Name of the rule that raised it.
     pub(super) rule: String,
-    pub(super) severity: Severity,
-    pub(super) state: State,
+    pub severity: Severity,
+    pub state: State,
     /// The device, gateway or node that is the cause.
-    pub(super) source: String,
-    pub(super) description: String,
+    pub source: String,
+    pub description: String,
     /// Seconds since 1970, like all times here.
-    pub(super) raised_s: i64,
+    pub raised_s: i64,
     /// 0 while it stands.
     pub(super) cleared_s: i64,
     /// Devices with the same cause, and the names of the first of them.
@@ -58,29 +58,29 @@ pub(super) struct Alarm {
     pub(super) routing: Routing,
     /// Of its record.
     #[serde(skip)]
-    pub(super) version: u64,
+    pub version: u64,
     /// The notifier sends work orders in the form of alarms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) work_order: Option<WorkDetails>,
+    pub(crate) work_order: Option<WorkDetails>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct WorkDetails {
-    pub(super) status: String,
+    pub(crate) status: String,
     /// 0 without a date.
     pub(super) due_s: i64,
     /// `LATITUDE,LONGITUDE`
-    pub(super) location: Option<String>,
+    pub(crate) location: Option<String>,
     /// Personal data, which are neither sent nor stored.
     #[serde(skip)]
-    pub(super) crew: String,
+    pub(crate) crew: String,
 }
 
 /// How incidents affect the delivery of an alarm.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Routing {
     /// The one that it has joined, if any.
-    pub(super) incident: String,
+    pub(crate) incident: String,
     /// It belongs to an open incident, or may yet.
     pub(super) is_muted: bool,
     /// The only receiver that gets it.
@@ -88,17 +88,17 @@ pub(super) struct Routing {
 }
 
 /// The values in force of a record.
-pub(crate) struct Content<'a> {
+pub struct Content<'a> {
     twin: &'a Twin,
 }
 
 impl<'a> Content<'a> {
-    pub(crate) fn of(twin: &'a Twin) -> Self {
+    pub fn of(twin: &'a Twin) -> Self {
         Self { twin }
     }
 
     /// Last part of the record's name.
-    pub(crate) fn name(&self) -> Option<&'a str> {
+    pub fn name(&self) -> Option<&'a str> {
         Some(last_part(&self.twin.device.as_ref()?.name))
     }
 
@@ -107,7 +107,7 @@ impl<'a> Content<'a> {
     }
 
     /// Empty if it is not set.
-    pub(crate) fn text(&self, attribute: &str) -> String {
+    pub fn text(&self, attribute: &str) -> String {
         match self.value(attribute) {
             Some(Kind::Text(text)) => text.clone(),
             _ => String::new(),
@@ -116,7 +116,7 @@ impl<'a> Content<'a> {
 
     /// 0 if it is not set.
     #[expect(clippy::cast_possible_truncation, reason = "seconds and counts")]
-    pub(crate) fn number(&self, attribute: &str) -> i64 {
+    pub fn number(&self, attribute: &str) -> i64 {
         match self.value(attribute) {
             Some(Kind::Number(number)) => *number as i64,
             Some(Kind::Integer(integer)) => *integer,
@@ -131,7 +131,7 @@ impl Alarm {
     pub(super) const SAMPLE: &'static str = "notifier_test";
 
     /// An alarm that is raised now, outside of the cluster.
-    pub(super) fn local(name: &str, severity: Severity, source: &str, description: String) -> Self {
+    pub(crate) fn local(name: &str, severity: Severity, source: &str, description: String) -> Self {
         Self {
             name: name.to_owned(),
             rule: name.to_owned(),
@@ -139,7 +139,7 @@ impl Alarm {
             state: State::Active,
             source: source.to_owned(),
             description,
-            raised_s: super::now_s(),
+            raised_s: now_s(),
             cleared_s: 0,
             member_count: 0,
             members: Vec::new(),
@@ -152,7 +152,7 @@ impl Alarm {
     }
 
     /// `None` if the record is no complete alarm.
-    pub(super) fn of(twin: &Twin, now_s: i64) -> Option<Self> {
+    pub fn of(twin: &Twin, now_s: i64) -> Option<Self> {
         let content = Content::of(twin);
         let text = |attribute| content.text(attribute);
         let number = |attribute| content.number(attribute);
@@ -193,7 +193,7 @@ impl Alarm {
     }
 
     /// One line, such as `harbour/cabinet-3 and 1 device behind it (harbour/lamp-9): reports nothing`.
-    pub(super) fn summary(&self) -> String {
+    pub fn summary(&self) -> String {
         let who = match self.member_count {
             0 => self.source.clone(),
             1 => format!("{} and 1 device behind it", self.source),
@@ -207,16 +207,16 @@ impl Alarm {
 }
 
 /// All alarms, cleared ones of the last weeks included: those first that need somebody most.
-pub(super) async fn alarms(client: &Client) -> Result<Vec<Alarm>, ApiError> {
+pub async fn alarms(client: &Client) -> Result<Vec<Alarm>, ApiError> {
     let twins = records(client, ALARM).await?;
-    let now_s = super::now_s();
+    let now_s = now_s();
     let mut alarms: Vec<_> = twins.iter().filter_map(|twin| Alarm::of(twin, now_s)).collect();
     alarms.sort_by_key(|alarm| (alarm.state, std::cmp::Reverse((alarm.severity, alarm.raised_s))));
     Ok(alarms)
 }
 
 /// The city's records of a kind.
-pub(crate) async fn records(client: &Client, kind: &str) -> Result<Vec<Twin>, ApiError> {
+pub async fn records(client: &Client, kind: &str) -> Result<Vec<Twin>, ApiError> {
     let selection = TwinSelection {
         district: DistrictName::from_typed(CITY).ok(),
         kind: Some(kind.to_owned()),
@@ -227,4 +227,13 @@ pub(crate) async fn records(client: &Client, kind: &str) -> Result<Vec<Twin>, Ap
         Err(error) if error.is_not_found() => Ok(Vec::new()),
         twins => twins,
     }
+}
+
+/// The name of a variant, as in JSON.
+pub fn word(variant: &impl serde::Serialize) -> String {
+    serde_json::json!(variant).as_str().unwrap_or_default().to_owned()
+}
+
+pub fn now_s() -> i64 {
+    jiff::Timestamp::now().as_second()
 }

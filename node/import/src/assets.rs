@@ -11,44 +11,44 @@ use kvarter_model::LABEL_VALUE_BYTES_MAX;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The label with the model's format, by which a later import finds the twins of an earlier one.
-pub(super) const SOURCE_LABEL: &str = "source";
+pub const SOURCE_LABEL: &str = "source";
 /// A name keeps so much of an id when it gets a hash.
 const STEM_BYTES_MAX: usize = 50;
 const EXAMPLES_MAX: usize = 5;
 /// So many fit into the list of a kind.
 const CURVE_POINTS_MAX: usize = 60;
 
-pub(super) struct Assets {
-    pub(super) format: &'static str,
-    pub(super) district: DistrictName,
-    pub(super) crs: Option<Crs>,
-    pub(super) devices: Vec<Device>,
+pub struct Assets {
+    pub format: &'static str,
+    pub district: DistrictName,
+    pub crs: Option<Crs>,
+    pub devices: Vec<Device>,
     /// What the file has, as sentences.
-    pub(super) summary: Vec<String>,
+    pub summary: Vec<String>,
     /// What is left out, changed or doubtful: the ids by the sentence that explains it.
-    pub(super) notes: BTreeMap<String, Vec<String>>,
+    pub notes: BTreeMap<String, Vec<String>>,
 }
 
 pub(super) struct Asset<'a> {
-    pub(super) name: &'a str,
-    pub(super) kind: &'static str,
-    pub(super) id: &'a str,
+    pub(crate) name: &'a str,
+    pub(crate) kind: &'static str,
+    pub(crate) id: &'a str,
     pub(super) coordinates: Option<(f64, f64)>,
     /// An empty value removes the property.
-    pub(super) properties: Vec<(&'static str, Value)>,
+    pub(crate) properties: Vec<(&'static str, Value)>,
 }
 
 impl Assets {
-    pub(super) fn new(format: &'static str, district: DistrictName, crs: Option<Crs>) -> Self {
+    pub fn new(format: &'static str, district: DistrictName, crs: Option<Crs>) -> Self {
         Self { format, district, crs, devices: Vec::new(), summary: Vec::new(), notes: BTreeMap::new() }
     }
 
-    pub(super) fn note(&mut self, sentence: &str, id: &str) {
+    pub fn note(&mut self, sentence: &str, id: &str) {
         self.notes.entry(sentence.to_owned()).or_default().push(id.to_owned());
     }
 
     /// Adds an object of the model, with its id as title.
-    pub(super) fn add(&mut self, asset: Asset<'_>) -> anyhow::Result<()> {
+    pub(crate) fn add(&mut self, asset: Asset<'_>) -> anyhow::Result<()> {
         let id = &asset.id[..asset.id.floor_char_boundary(LABEL_VALUE_BYTES_MAX)];
         if id != asset.id {
             self.note("cut to fit title and label", asset.id);
@@ -60,7 +60,7 @@ impl Assets {
     }
 
     /// Without title and labels.
-    pub(super) fn device(&mut self, asset: Asset<'_>) -> anyhow::Result<Device> {
+    pub(crate) fn device(&mut self, asset: Asset<'_>) -> anyhow::Result<Device> {
         Ok(Device {
             name: DeviceName::new(self.district.district(), asset.name)?.into(),
             kind: asset.kind.to_owned(),
@@ -93,7 +93,7 @@ impl Assets {
     }
 
     /// Moves numbers into the ranges of their attributes. Models have pipes of no or of enormous size, as placeholders.
-    pub(super) fn fit_to(&mut self, kinds: &[v1::Kind]) {
+    pub fn fit_to(&mut self, kinds: &[v1::Kind]) {
         for device in &mut self.devices {
             let Some(kind) = kinds.iter().find(|kind| kind.name == device.kind) else { continue };
             for attribute in &kind.attributes {
@@ -113,7 +113,7 @@ impl Assets {
 }
 
 /// A name for each pair of a prefix and an id. Ids that would get the same name, or none, get a hash too.
-pub(super) fn names<'a>(ids: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<String> {
+pub(crate) fn names<'a>(ids: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<String> {
     let plain: Vec<_> = ids.map(|(prefix, id)| (name_part(&format!("{prefix}-{id}")), prefix, id)).collect();
     let mut uses = HashMap::<&str, usize>::new();
     plain.iter().for_each(|(name, ..)| *uses.entry(name).or_default() += 1);
@@ -128,7 +128,7 @@ pub(super) fn names<'a>(ids: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<St
 }
 
 /// `a, b, c, d, e and 7 more`
-pub(super) fn examples(ids: &[String]) -> String {
+pub fn examples(ids: &[String]) -> String {
     match ids.split_at_checked(EXAMPLES_MAX) {
         Some((first, others)) if !others.is_empty() => format!("{} and {} more", first.join(", "), others.len()),
         _ => ids.join(", "),
@@ -136,13 +136,13 @@ pub(super) fn examples(ids: &[String]) -> String {
 }
 
 /// `2 pipes, 1 tank`
-pub(super) fn counted(counts: &[(usize, &str)]) -> String {
+pub(crate) fn counted(counts: &[(usize, &str)]) -> String {
     let counted = counts.iter().map(|(count, noun)| format!("{count} {noun}{}", if *count == 1 { "" } else { "s" }));
     counted.collect::<Vec<_>>().join(", ")
 }
 
 /// Rounded to three decimals.
-pub(super) fn number(number: f64) -> Value {
+pub(crate) fn number(number: f64) -> Value {
     rounded(number).into()
 }
 

@@ -1,9 +1,10 @@
 //! `kvarter twin import`: registers the devices of a list, in the formats that people and programs save.
 //!
 //! The list is read twice, so that memory does not depend on its length: the first pass checks all rows, the second
-//! registers them (`import/pass.rs`). Start at `import/list.rs`, which reads the device of a row.
+//! registers them (`devices/pass.rs`). Start at `devices/list.rs`, which reads the device of a row.
 
 mod columns;
+mod export;
 mod geojson;
 mod geometry;
 mod hashes;
@@ -13,14 +14,14 @@ mod list;
 mod name;
 mod pass;
 mod place;
-pub(super) mod preview;
+mod preview;
 mod property;
 mod references;
 mod refusal;
 mod summary;
 mod survey;
 #[cfg(test)]
-pub(super) mod test_harness;
+mod test_harness;
 #[cfg(test)]
 mod tests;
 
@@ -30,20 +31,19 @@ use std::process::ExitCode;
 use anyhow::{Context as _, bail};
 use kvarter_api::{Client, DistrictName};
 use kvarter_geo::Crs;
+use kvarter_kit::output::Output;
+use kvarter_kit::{failure, time};
 use serde_json::json;
 
-use crate::import::plan::Counts;
-use crate::output::Output;
+use crate::plan::Counts;
 use crate::sheet::DecimalMark;
-use crate::{failure, kind, time};
+use crate::value;
 use columns::Mapping;
-pub(super) use columns::is_field;
-pub(super) use heading::Role;
+pub use export::Export;
 pub(crate) use heading::{Heading, plain};
-pub(super) use layout::{geometry_attribute, settable};
 use list::List;
 use pass::{Cluster, Outcome, Purpose};
-pub(super) use property::{is_equivalent, is_quantity};
+pub use preview::run as read_list;
 use summary::Summary;
 use survey::Survey;
 
@@ -63,11 +63,11 @@ one, and kept as the label `id`. You can import a changed file again: what it le
 All rows are checked before the first is registered. Nothing changes if the file is wrong as a whole: it cannot be \
 read to its end, a unit does not fit, most values of a column are refused, or a district has no room. Otherwise single \
 bad rows are refused, the others are registered, and the exit code is 1. With --strict, one bad row refuses the file.")]
-pub(crate) struct ImportArguments {
+pub struct ImportArguments {
     /// CSV, a workbook (.xlsx, .xls, .ods) or GeoJSON
     file: PathBuf,
     /// Kind of the devices for which the file has none
-    #[arg(long, value_parser = kind::parse_name)]
+    #[arg(long, value_parser = value::parse_kind_name)]
     kind: Option<String>,
     /// District of the devices for which the file has none
     #[arg(long, value_parser = DistrictName::from_typed)]
@@ -101,7 +101,7 @@ pub(crate) struct ImportArguments {
 }
 
 impl ImportArguments {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    pub async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
         let cluster = Cluster::read(client).await?;
         let list = List::open(&self, client.kinds().await?, time::city_zone(client).await?)?;
         let summary = check(&list, &cluster).await?;

@@ -1,4 +1,4 @@
-//! `kvarter import epanet`: the pipes, valves, pumps and tanks of a water network.
+//! Reads an EPANET model: the pipes, valves, pumps and tanks of a water network.
 //!
 //! `read` turns the file into a `model`. `simulation` finds the usual flows that the service `leaks` needs, with one
 //! `balance` of the network for each step. `twins` describes the result. Water quality and energy are not read.
@@ -17,16 +17,10 @@ mod supply;
 mod tests;
 mod twins;
 
-use std::process::ExitCode;
-
-use kvarter_api::Client;
-
 use super::assets::{Assets, counted};
-use super::hydraulic::ModelArguments;
 use super::inp::Inp;
-use crate::output::Output;
-use crate::progress::Progress;
-use gauges::Gauges;
+pub use gauges::Gauges;
+use kvarter_kit::progress::Progress;
 use model::{HOUR_S, Model};
 use simulation::Simulation;
 
@@ -34,35 +28,8 @@ use simulation::Simulation;
 const KNOWN_SECTIONS: &str = "JUNCTIONS RESERVOIRS TANKS PIPES PUMPS VALVES DEMANDS EMITTERS LEAKAGE STATUS PATTERNS \
     CURVES CONTROLS RULES OPTIONS TIMES COORDINATES TITLE REPORT LABELS BACKDROP";
 
-#[derive(Debug, clap::Args)]
-#[command(after_help = "\
-Examples:
-  kvarter import epanet network.inp --district water --dry-run
-  kvarter import epanet network.inp --district water --crs EPSG:25832 --gauges n1,n4,n31 --meters n54
-  kvarter import epanet network.inp --district water --gauges logger-7=J-102
-
-Each pipe, valve and pump becomes a water_pipe with its mean flow, for which the model is simulated. Pumps and tanks \
-become twins too. Their titles are the model's ids. It is safe to repeat an import, and a file with an error changes \
-nothing.")]
-pub(crate) struct EpanetArguments {
-    #[command(flatten)]
-    model: ModelArguments,
-    #[command(flatten)]
-    gauges: Gauges,
-}
-
-impl EpanetArguments {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
-        let assets = self.model.read("epanet", |inp, assets| describe(inp, &self.gauges, assets))?;
-        let next_step = format!(
-            "`leaks` starts within 30 s and says what it has accepted: kvarter service get {}/leaks",
-            self.model.district.short()
-        );
-        self.model.import(assets, &next_step, client, output).await
-    }
-}
-
-fn describe(inp: &Inp<'_>, gauges: &Gauges, assets: &mut Assets) -> anyhow::Result<()> {
+/// Adds the twins of the model to `assets`.
+pub fn describe(inp: &Inp<'_>, gauges: &Gauges, assets: &mut Assets) -> anyhow::Result<()> {
     let model = read::read(inp)?;
     gauges.add(&model, assets)?;
     let mut progress = Progress::new();

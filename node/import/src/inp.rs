@@ -12,19 +12,19 @@ pub(super) const GALLON_M3: f64 = 3.785_411_784e-3;
 /// At least one point, in the order of x.
 pub(super) type Curve = Vec<(f64, f64)>;
 
-pub(super) struct Inp<'t> {
+pub struct Inp<'t> {
     /// By name in capitals: the lines that are not empty, with their numbers.
     sections: BTreeMap<String, Vec<(usize, &'t str)>>,
 }
 
 /// It has at least one cell.
-pub(super) struct Row<'t> {
+pub(crate) struct Row<'t> {
     line: usize,
-    pub(super) cells: Vec<&'t str>,
+    pub(crate) cells: Vec<&'t str>,
 }
 
 /// The text of a file in UTF-8, in UTF-16 with a byte order mark, or else in Windows-1252.
-pub(super) fn read_text(path: &Path) -> anyhow::Result<String> {
+pub fn read_text(path: &Path) -> anyhow::Result<String> {
     let bytes = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
     let encoding = if str::from_utf8(&bytes).is_ok() { encoding_rs::UTF_8 } else { encoding_rs::WINDOWS_1252 };
     let (text, ..) = encoding.decode(&bytes);
@@ -32,7 +32,7 @@ pub(super) fn read_text(path: &Path) -> anyhow::Result<String> {
 }
 
 impl<'t> Inp<'t> {
-    pub(super) fn new(text: &'t str) -> anyhow::Result<Self> {
+    pub fn new(text: &'t str) -> anyhow::Result<Self> {
         let mut sections = BTreeMap::<String, Vec<_>>::new();
         let mut current = None;
         for (number, line) in (1..).zip(text.lines()) {
@@ -55,11 +55,11 @@ impl<'t> Inp<'t> {
         Ok(Self { sections })
     }
 
-    pub(super) fn rows(&self, section: &str) -> impl Iterator<Item = Row<'t>> {
+    pub(crate) fn rows(&self, section: &str) -> impl Iterator<Item = Row<'t>> {
         self.sections.get(section).into_iter().flatten().map(|&(line, text)| Row { line, cells: cells(text) })
     }
 
-    pub(super) fn count(&self, section: &str) -> usize {
+    pub(crate) fn count(&self, section: &str) -> usize {
         self.sections.get(section).map_or(0, Vec::len)
     }
 
@@ -85,16 +85,16 @@ fn cells(mut text: &str) -> Vec<&str> {
 }
 
 impl<'t> Row<'t> {
-    pub(super) fn id(&self) -> &'t str {
+    pub(crate) fn id(&self) -> &'t str {
         self.cells[0]
     }
 
-    pub(super) fn error(&self, cause: impl Display) -> anyhow::Error {
+    pub(crate) fn error(&self, cause: impl Display) -> anyhow::Error {
         anyhow!("line {}: {cause}", self.line)
     }
 
     /// `what` names the cell for people, here and below.
-    pub(super) fn text(&self, index: usize, what: &str) -> anyhow::Result<&'t str> {
+    pub(crate) fn text(&self, index: usize, what: &str) -> anyhow::Result<&'t str> {
         let missing = || self.error(format!("`{}` has no {what}: add it as value {}", self.id(), index + 1));
         self.cells.get(index).copied().ok_or_else(missing)
     }
@@ -104,7 +104,7 @@ impl<'t> Row<'t> {
         self.cells.get(index).map(|cell| cell.to_ascii_uppercase()).unwrap_or_default()
     }
 
-    pub(super) fn number(&self, index: usize, what: &str) -> anyhow::Result<f64> {
+    pub(crate) fn number(&self, index: usize, what: &str) -> anyhow::Result<f64> {
         let text = self.text(index, what)?;
         let number = text.parse().ok().filter(|number: &f64| number.is_finite());
         number.ok_or_else(|| self.error(format!("the {what} `{text}` is not a number: write it like 12.5")))

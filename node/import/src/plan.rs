@@ -7,25 +7,24 @@ use anyhow::{Context as _, bail, ensure};
 use kvarter_api::v1::{Device, RegistrationOutcome, Twin};
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::short;
+use kvarter_kit::progress::Progress;
 use kvarter_model::{Class, Kind, check_description, message};
 use kvarter_records::conversion::{Registration, kind_from_public};
 use prost::Message as _;
 use serde::Serialize;
 
-use crate::progress::Progress;
-
 /// A request ends at this many twins or bytes.
 pub(crate) const BATCH_TWINS: usize = 1_000;
 pub(crate) const BATCH_BYTES: usize = 256 << 10;
 
-pub(crate) struct Plan {
+pub struct Plan {
     /// The new and the changed ones.
     devices: Vec<Device>,
     counts: Counts,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub(crate) struct Counts {
+pub struct Counts {
     pub(crate) new: usize,
     pub(crate) changed: usize,
     pub(crate) unchanged: usize,
@@ -57,7 +56,7 @@ impl fmt::Display for Counts {
 
 impl Plan {
     /// Changes nothing. Registered twins keep the place, labels, title and properties that `devices` leave out.
-    pub(crate) async fn new(client: &Client, devices: Vec<Device>) -> anyhow::Result<Self> {
+    pub async fn new(client: &Client, devices: Vec<Device>) -> anyhow::Result<Self> {
         let kinds = kinds(client).await?;
         let twins_max = client.cluster_status().await?.district_devices_max as usize;
         let mut by_district: BTreeMap<String, Vec<Device>> = BTreeMap::new();
@@ -101,12 +100,12 @@ impl Plan {
         Ok(())
     }
 
-    pub(crate) fn counts(&self) -> Counts {
+    pub fn counts(&self) -> Counts {
         self.counts
     }
 
     /// Registers the new and the changed twins, with progress on standard error.
-    pub(crate) async fn apply(&self, client: &Client) -> anyhow::Result<()> {
+    pub async fn apply(&self, client: &Client) -> anyhow::Result<()> {
         let mut done = 0;
         let mut progress = Progress::new();
         while done < self.devices.len() {

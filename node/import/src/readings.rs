@@ -1,7 +1,7 @@
 //! `kvarter import readings`: old readings for history, and for the services that learn from them.
 //!
-//! [`table`] reads and checks the whole file, with the help of [`columns`], [`devices`], [`times`], [`values`] and
-//! [`statements`]. [`intervals`] sums use into a counter, which [`counters`] joins to history. [`upload`] then sends the
+//! `table` reads and checks the whole file, with the help of `columns`, `devices`, `times`, `values` and
+//! `statements`. `intervals` sums use into a counter, which `counters` joins to history. `upload` then sends the
 //! values that history lacks.
 
 mod columns;
@@ -14,7 +14,7 @@ mod statements;
 mod table;
 #[cfg(test)]
 mod tests;
-pub(super) mod times;
+pub(crate) mod times;
 mod units;
 mod upload;
 mod values;
@@ -25,13 +25,16 @@ use std::process::ExitCode;
 
 use jiff::tz::TimeZone;
 use kvarter_api::{Client, DistrictName};
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 
-use crate::output::Output;
 use crate::sheet::{DecimalMark, Sheet};
-use crate::time;
 use devices::Devices;
 use report::Report;
 use table::Table;
+
+/// The parent of the imports of all districts.
+pub const ALL_DISTRICTS: &str = "districts/-";
 
 #[derive(Debug, Default, clap::Args)]
 #[command(after_help = "\
@@ -51,7 +54,7 @@ devices must be registered, and may have the ids that `kvarter twin import` read
 The values enter history, and services learn from them. Twins keep their values, so no device is controlled and no \
 alarm is raised. Values that history has already are left out, so a second run changes nothing. \
 `kvarter import undo` removes the values of an import.")]
-pub(crate) struct ReadingsArguments {
+pub struct ReadingsArguments {
     /// CSV file or workbook
     file: PathBuf,
     /// District of the devices [default: any, if only one has a device of that name]
@@ -106,7 +109,7 @@ pub(crate) struct ReadingsArguments {
 struct Pairs(Vec<(String, String)>);
 
 impl ReadingsArguments {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    pub async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
         let sheet = self.open()?;
         let now = time::now().to_zoned(time::city_zone(client).await?);
         let devices = Devices::list(client, self.district.clone()).await?;

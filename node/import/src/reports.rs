@@ -10,8 +10,7 @@ use jiff::civil::{DateTime, datetime};
 use kvarter_conventions::name_part;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::parse_pair;
-use crate::import::readings::times::Times;
+use crate::readings::times::Times;
 use crate::sheet::Sheet;
 
 const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
@@ -30,29 +29,29 @@ const FIELDS: [(&str, &[&str]); 5] = [
 
 /// Days and minutes count from 1970 in local time.
 #[derive(Debug)]
-pub(super) struct PastReport {
+pub struct PastReport {
     /// Without one in the file, the number of its row.
-    pub(super) id: String,
+    pub id: String,
     /// Tells the reports of one minute apart, in the same way in a later export.
-    pub(super) key: u64,
-    pub(super) category: String,
-    pub(super) opened_minute: i64,
-    pub(super) closed_day: Option<i64>,
+    pub key: u64,
+    pub category: String,
+    pub opened_minute: i64,
+    pub closed_day: Option<i64>,
 }
 
 impl PastReport {
-    pub(super) fn opened_day(&self) -> i64 {
+    pub fn opened_day(&self) -> i64 {
         self.opened_minute / DAY_MINUTES
     }
 
     /// The days that it took, if it was closed before `today`.
-    pub(super) fn days_known_on(&self, today: i64) -> Option<i64> {
+    pub fn days_known_on(&self, today: i64) -> Option<i64> {
         self.closed_day.filter(|day| *day < today).map(|day| day - self.opened_day())
     }
 }
 
 #[derive(Debug, Default, clap::Args)]
-pub(super) struct FileOptions {
+pub struct FileOptions {
     /// CSV file or workbook
     file: PathBuf,
     /// The heading of the column with id, category, opened, closed or staff
@@ -71,7 +70,7 @@ pub(super) struct FileOptions {
 
 impl FileOptions {
     /// The citizens' reports in the order of their opening, and remarks about the file.
-    pub(super) fn read(&self, now: Zoned) -> anyhow::Result<(Vec<PastReport>, Vec<String>)> {
+    pub fn read(&self, now: Zoned) -> anyhow::Result<(Vec<PastReport>, Vec<String>)> {
         let sheet = Sheet::open_named(&self.file, self.sheet.as_deref(), |header| self.columns_in(header).len())?;
         let mut reader = RowReader {
             columns: self.checked_columns(&sheet)?,
@@ -172,6 +171,11 @@ impl RowReader<'_> {
         };
         Ok(Some(PastReport { id, key: hash % KEYS, category, opened_minute, closed_day }))
     }
+}
+
+pub fn parse_pair(text: &str) -> Result<(String, String), &'static str> {
+    let (left, right) = text.rsplit_once('=').ok_or("it needs an = between its two parts")?;
+    Ok((left.trim().to_owned(), right.trim().to_owned()))
 }
 
 #[cfg(test)]

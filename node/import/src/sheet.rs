@@ -18,11 +18,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 
-pub(crate) use numbers::{DecimalMark, Numbers, is_scientific, rounded};
+pub(crate) use numbers::rounded;
+pub use numbers::{DecimalMark, Numbers, is_scientific};
+pub use source::Rows;
 use source::Source;
-pub(crate) use source::{Content, Rows, Spool};
+pub(crate) use source::{Content, Spool};
 use workbook::Workbook;
-pub(crate) use writer::{Dialect, Writer};
+pub use writer::{Dialect, Writer};
 
 /// The header is among the first rows that are not empty; titles may precede it.
 const TITLE_ROWS_MAX: usize = 20;
@@ -30,7 +32,7 @@ const TITLE_ROWS_MAX: usize = 20;
 const HEADINGS_SHOWN_MAX: usize = 12;
 
 /// A table with a header. It can be read any number of times, with little memory.
-pub(crate) struct Sheet {
+pub struct Sheet {
     path: PathBuf,
     source: Source,
     header: Vec<String>,
@@ -80,7 +82,7 @@ impl Sheet {
     ///
     /// `score` says how much a row looks like the header; 0: not at all. If no row does, the header is the first of the
     /// widest rows, so that the caller can say which column it lacks.
-    pub(crate) fn open(path: &Path, score: impl Fn(&[&str]) -> usize) -> anyhow::Result<Self> {
+    pub fn open(path: &Path, score: impl Fn(&[&str]) -> usize) -> anyhow::Result<Self> {
         Self::open_named(path, None, score)
     }
 
@@ -166,17 +168,17 @@ impl Sheet {
         Ok(best)
     }
 
-    pub(crate) fn header(&self) -> &[String] {
+    pub fn header(&self) -> &[String] {
         &self.header
     }
 
     /// For a file that the same spreadsheet will open.
-    pub(crate) fn dialect(&self) -> Dialect {
+    pub fn dialect(&self) -> Dialect {
         Dialect { decimal_comma: matches!(self.source.usual_mark(), Some(DecimalMark::Comma)) }
     }
 
     /// The first headings, for an error that says which column is missing.
-    pub(crate) fn quoted_header(&self) -> String {
+    pub fn quoted_header(&self) -> String {
         quoted(&self.header)
     }
 
@@ -194,7 +196,7 @@ impl Sheet {
 
     /// The rows below the header, without empty ones. Cells are trimmed, and rows may be shorter or longer than the
     /// header. A workbook's dates come as `2026-12-01 14:00:00`, its numbers as `1100.5`, its percentages as `80%`.
-    pub(crate) fn rows(&self) -> anyhow::Result<Rows> {
+    pub fn rows(&self) -> anyhow::Result<Rows> {
         let mut rows = self.source.rows();
         for _ in 0..self.rows_above {
             rows.next()?;
@@ -213,7 +215,7 @@ impl Sheet {
     }
 
     /// Reads all rows to find the decimal mark of the `columns` that hold numbers, unless it is `given`.
-    pub(crate) fn numbers(&self, columns: &BTreeSet<usize>, given: Option<DecimalMark>) -> anyhow::Result<Numbers> {
+    pub fn numbers(&self, columns: &BTreeSet<usize>, given: Option<DecimalMark>) -> anyhow::Result<Numbers> {
         Numbers::detect(self, columns, given)
     }
 }

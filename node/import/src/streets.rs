@@ -16,10 +16,10 @@ use futures::StreamExt as _;
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_geo::Crs;
 use kvarter_geo::streets::{StreetClass, StreetFile, StreetNetwork, StreetOptions, StreetSegment};
+use kvarter_kit::output::Output;
 use serde_json::json;
 
 use super::plan::{Counts, Plan};
-use crate::output::Output;
 use names::Assignment;
 use segment::{Registered, Source};
 
@@ -38,7 +38,7 @@ Examples:
 Streets are the lines with a class in `highway` or `fclass`, as QGIS, ogr2ogr, Overpass turbo, osmnx and Geofabrik \
 write them. Each part between two crossings becomes a twin of the kind road_segment. The map draws these, and tours \
 follow them and obey one-way streets. You can import a changed file again: only what differs is changed.")]
-pub(crate) struct StreetsArguments {
+pub struct StreetsArguments {
     /// GeoJSON file
     file: PathBuf,
     /// District of the road segments
@@ -72,7 +72,7 @@ fn class(text: &str) -> Result<StreetClass, &'static str> {
 }
 
 impl StreetsArguments {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    pub async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
         let file = self.read()?;
         let district = self.district.district();
         let (own, neighbours): (Vec<_>, Vec<_>) =

@@ -1,4 +1,4 @@
-//! `kvarter import swmm`: the basins and pumps of a drainage network.
+//! Reads a SWMM model: the basins and pumps of a drainage network.
 //!
 //! `model` reads the file, `storage` computes volumes, `crowns` the depths of junctions, and
 //! `drainage` finds what drains where. Nothing is simulated.
@@ -11,16 +11,12 @@ mod storage;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::process::ExitCode;
 
 use anyhow::ensure;
-use kvarter_api::Client;
 use kvarter_api::v1::Value;
 
 use super::assets::{Asset, Assets, counted, names, number};
-use super::hydraulic::ModelArguments;
 use super::inp::{Inp, midpoint};
-use crate::output::Output;
 use drainage::Drainage;
 use model::{LinkKind, Model, NodeKind};
 
@@ -28,29 +24,8 @@ use model::{LinkKind, Model, NodeKind};
 const KNOWN_SECTIONS: &str = "JUNCTIONS DIVIDERS OUTFALLS STORAGE CONDUITS PUMPS ORIFICES WEIRS OUTLETS SUBCATCHMENTS \
     CURVES XSECTIONS TRANSECTS STREETS OPTIONS COORDINATES TITLE REPORT MAP LABELS BACKDROP SYMBOLS PROFILES";
 
-#[derive(Debug, clap::Args)]
-#[command(after_help = "\
-Examples:
-  kvarter import swmm drainage.inp --district storm --dry-run
-  kvarter import swmm drainage.inp --district storm --crs EPSG:25832
-
-Each storage unit becomes a basin with its capacity, its curve from level to volume, its sealed catchment area and the \
-basin downstream. Each pump becomes a pump with a level station at its inlet. Their titles are the model's ids. It is \
-safe to repeat an import, and a file with an error changes nothing.")]
-pub(crate) struct SwmmArguments {
-    #[command(flatten)]
-    model: ModelArguments,
-}
-
-impl SwmmArguments {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
-        let assets = self.model.read("swmm", describe)?;
-        let next_step = format!("see them: kvarter twin list --district {}", self.model.district.short());
-        self.model.import(assets, &next_step, client, output).await
-    }
-}
-
-fn describe(inp: &Inp<'_>, assets: &mut Assets) -> anyhow::Result<()> {
+/// Adds the twins of the model to `assets`.
+pub fn describe(inp: &Inp<'_>, assets: &mut Assets) -> anyhow::Result<()> {
     let model = Model::read(inp)?;
     ensure!(
         inp.count("STORAGE") + inp.count("PUMPS") > 0,

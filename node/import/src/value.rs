@@ -3,15 +3,17 @@
 mod typed;
 
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Point, Value, ValueType, value};
 use kvarter_conventions::unit_symbol;
+use serde_json::{Value as Json, json};
 
-pub(crate) use typed::{check_length, read, read_row, show};
+pub use typed::{check_length, read, read_row, show};
 
 /// Reads `name=value`. The value is read by `parse_as` once the kind is known.
-pub(super) fn parse_assignment(text: &str) -> Result<(String, String), String> {
+pub fn parse_assignment(text: &str) -> Result<(String, String), String> {
     let (name, value) = text.split_once('=').ok_or("write name=value, e.g. dimmingLevel=40")?;
     if name.is_empty() {
         return Err("the name before `=` is empty".to_owned());
@@ -21,7 +23,7 @@ pub(super) fn parse_assignment(text: &str) -> Result<(String, String), String> {
 
 /// Reads the value `typed` for `name`, one of `attributes`. Ranges, lengths and enum values are left to the cluster, since
 /// readings and conditions may exceed them. If the name is not among them, the text determines the type.
-pub(super) fn parse_as(attributes: &[Attribute], name: &str, typed: &str, zone: &TimeZone) -> anyhow::Result<Value> {
+pub fn parse_as(attributes: &[Attribute], name: &str, typed: &str, zone: &TimeZone) -> anyhow::Result<Value> {
     let Some(attribute) = attributes.iter().find(|attribute| attribute.name == name) else { return Ok(parse(typed)) };
     let text = unquoted(typed).unwrap_or(typed);
     let error = match read(attribute, text, zone) {
@@ -44,7 +46,7 @@ fn unquoted(text: &str) -> Option<&str> {
 }
 
 /// The value that a text looks like: `true`, `40`, `2.5`, `56.16,10.2` (a place), or text. In quotes it is always text.
-pub(super) fn parse(text: &str) -> Value {
+pub fn parse(text: &str) -> Value {
     let kind = match text {
         "true" => value::Kind::Boolean(true),
         "false" => value::Kind::Boolean(false),
@@ -66,7 +68,7 @@ pub(super) fn parse(text: &str) -> Value {
 }
 
 /// Reads the option `--at`.
-pub(super) fn parse_place(text: &str) -> Result<Point, &'static str> {
+pub fn parse_place(text: &str) -> Result<Point, &'static str> {
     parse_point(text).ok_or("write latitude,longitude in degrees, e.g. 56.15,10.21")
 }
 
@@ -76,12 +78,12 @@ fn parse_point(text: &str) -> Option<Point> {
 }
 
 /// A finite decimal number; `inf` and `nan` are texts here.
-pub(super) fn parse_number(text: &str) -> Option<f64> {
+pub fn parse_number(text: &str) -> Option<f64> {
     text.parse().ok().filter(|number: &f64| number.is_finite())
 }
 
 /// Formats a value for people; empty for no value.
-pub(super) fn display(value: Option<&Value>) -> String {
+pub fn display(value: Option<&Value>) -> String {
     match value.and_then(|value| value.kind.as_ref()) {
         Some(value::Kind::Number(number)) => number.to_string(),
         Some(value::Kind::Integer(integer)) => integer.to_string(),
@@ -93,12 +95,33 @@ pub(super) fn display(value: Option<&Value>) -> String {
 }
 
 /// The sentence of a reason: in English, or else in any language. `None`: the value is no reason.
-pub(super) fn sentence(sentences: &BTreeMap<String, String>) -> Option<String> {
+pub fn sentence(sentences: &BTreeMap<String, String>) -> Option<String> {
     Some(sentences.get("en").or_else(|| sentences.values().next())?.replace(char::is_control, " "))
 }
 
-pub(super) fn place(point: &Point) -> String {
+pub fn place(point: &Point) -> String {
     format!("{:.6},{:.6}", point.latitude, point.longitude)
+}
+
+/// The name of the kind: users also write `Hot spots` or `hot-spots` for `hot_spots`.
+pub fn kind_name(typed: &str) -> String {
+    typed.to_lowercase().replace([' ', '-'], "_")
+}
+
+/// Like [`kind_name`], as a parser of arguments.
+pub fn parse_kind_name(typed: &str) -> Result<String, Infallible> {
+    Ok(kind_name(typed))
+}
+
+pub fn to_json(value: Option<&Value>) -> Json {
+    match value.and_then(|value| value.kind.as_ref()) {
+        Some(value::Kind::Number(number)) => json!(number),
+        Some(value::Kind::Integer(integer)) => json!(integer),
+        Some(value::Kind::Boolean(boolean)) => json!(boolean),
+        Some(value::Kind::Text(text)) => json!(text),
+        Some(value::Kind::Point(point)) => json!({ "latitude": point.latitude, "longitude": point.longitude }),
+        None => Json::Null,
+    }
 }
 
 #[cfg(test)]

@@ -9,12 +9,12 @@ use kvarter_api::{ApiError, FieldViolation};
 struct Failure(ApiError);
 
 /// The error of a command whose call failed.
-pub(super) fn explained(error: ApiError) -> anyhow::Error {
+pub fn explained(error: ApiError) -> anyhow::Error {
     Failure(error).into()
 }
 
 /// [`explained`] if `error` is that of a call; otherwise unchanged.
-pub(super) fn explained_if_of_a_call(error: anyhow::Error) -> anyhow::Error {
+pub fn explained_if_of_a_call(error: anyhow::Error) -> anyhow::Error {
     error.downcast().map_or_else(|other| other, explained)
 }
 

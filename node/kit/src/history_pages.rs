@@ -8,26 +8,20 @@ use kvarter_api::{Client, DeviceName};
 use crate::time;
 
 /// Searches that a command runs at once. A node runs four at a time, and other clients may need one.
-pub(crate) const SEARCHES_MAX: usize = 3;
+pub const HISTORY_SEARCHES_MAX: usize = 3;
 /// Periods in one request.
 const PERIODS_MAX: usize = 10_000;
 
-pub(crate) struct Pages<'a> {
+pub struct HistoryPages<'a> {
     client: &'a Client,
     request: GetTwinHistoryRequest,
     /// Of the periods that are not read yet.
     borders: &'a [Timestamp],
 }
 
-impl<'a> Pages<'a> {
+impl<'a> HistoryPages<'a> {
     /// Each value of a span; `until` is not included.
-    pub(crate) fn raw(
-        client: &'a Client,
-        device: &DeviceName,
-        attribute: &str,
-        from: Timestamp,
-        until: Timestamp,
-    ) -> Self {
+    pub fn raw(client: &'a Client, device: &DeviceName, attribute: &str, from: Timestamp, until: Timestamp) -> Self {
         let mut pages = Self::periods(client, device, attribute, &[]);
         pages.request.raw = true;
         pages.request.begin_time = Some(time::to_message(from));
@@ -36,14 +30,14 @@ impl<'a> Pages<'a> {
     }
 
     /// A summary of each period between two `borders`.
-    pub(crate) fn periods(client: &'a Client, device: &DeviceName, attribute: &str, borders: &'a [Timestamp]) -> Self {
+    pub fn periods(client: &'a Client, device: &DeviceName, attribute: &str, borders: &'a [Timestamp]) -> Self {
         let request =
             GetTwinHistoryRequest { name: device.to_string(), attribute: attribute.to_owned(), ..Default::default() };
         Self { client, request, borders }
     }
 
     /// `None` after the last page. A page may have no points.
-    pub(crate) async fn next(&mut self) -> anyhow::Result<Option<TwinHistory>> {
+    pub async fn next(&mut self) -> anyhow::Result<Option<TwinHistory>> {
         if self.request.begin_time.is_none() && self.borders.len() < 2 {
             return Ok(None);
         }

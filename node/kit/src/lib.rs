@@ -1,20 +1,25 @@
-//! What the clients of a cluster share: the connectors, the portal, the notifier and the command line.
+//! What the clients of a cluster share: the connectors, the portal, the notifier, the importers and the command line.
 //!
-//! Start at [`ConnectionArguments`]. Each module stands alone. Deliberately not here: kinds, the rules of records, and
+//! Start at [`ConnectionArguments`]. Deliberately not here: kinds, the rules of records, and
 //! anything from inside a node.
 
 mod connection;
 pub mod data_model;
+pub mod failure;
 pub mod gtfs_realtime;
 pub mod guard;
+pub mod history_pages;
 pub mod http_server;
 pub mod language;
 mod log;
 pub mod mail;
+pub mod output;
+pub mod progress;
 mod retry;
 mod rights;
 mod signal;
 pub mod text_file;
+pub mod time;
 pub mod tls;
 pub mod town;
 pub mod unit;
@@ -26,3 +31,6 @@ pub use retry::{OUTAGE_MAX, random, through_outages};
 pub use rights::warn_of_admin;
 pub use signal::stop_signal;
 pub use value_json::{json_number, value_to_json, whole};
+
+/// The number that the API gives the meta group among the shards.
+pub const META_SHARD: u32 = 0;

@@ -6,35 +6,35 @@ use std::io::{self, Write};
 use serde_json::Value;
 
 #[derive(Clone, Copy)]
-pub(super) struct Output {
+pub struct Output {
     is_json: bool,
 }
 
 impl Output {
-    pub(super) fn new(is_json: bool) -> Self {
+    pub fn new(is_json: bool) -> Self {
         Self { is_json }
     }
 
-    pub(super) fn is_json(&self) -> bool {
+    pub fn is_json(&self) -> bool {
         self.is_json
     }
 
     /// Prints one result: an object for programs, or a text for people.
-    pub(super) fn say(&mut self, json: &Value, text: impl Display) -> io::Result<()> {
+    pub fn say(&mut self, json: &Value, text: impl Display) -> io::Result<()> {
         if self.is_json { self.json(json) } else { self.line(text) }
     }
 
     /// Prints one line for programs and flushes it, so that a stream can be followed.
-    pub(super) fn json(&mut self, value: &Value) -> io::Result<()> {
+    pub fn json(&mut self, value: &Value) -> io::Result<()> {
         self.line(value)
     }
 
     /// Prints a remark for people. Beside JSON, it goes to standard error.
-    pub(super) fn note(&mut self, note: impl Display) -> io::Result<()> {
+    pub fn note(&mut self, note: impl Display) -> io::Result<()> {
         if self.is_json { writeln!(io::stderr(), "{note}") } else { self.line(note) }
     }
 
-    pub(super) fn line(&mut self, line: impl Display) -> io::Result<()> {
+    pub fn line(&mut self, line: impl Display) -> io::Result<()> {
         let mut stdout = io::stdout().lock();
         writeln!(stdout, "{line}")?;
         stdout.flush()

@@ -7,17 +7,18 @@ use tokio::time::Instant;
 
 const INTERVAL: Duration = Duration::from_secs(2);
 
-pub(crate) struct Progress {
+pub struct Progress {
     shown: Instant,
 }
 
 impl Progress {
-    pub(crate) fn new() -> Self {
+    #[expect(clippy::new_without_default, reason = "it reads the clock")]
+    pub fn new() -> Self {
         Self { shown: Instant::now() }
     }
 
     /// Prints a line, at most every two seconds. Short work prints none.
-    pub(crate) fn show(&mut self, line: impl Display) {
+    pub fn show(&mut self, line: impl Display) {
         if self.shown.elapsed() >= INTERVAL {
             self.shown = Instant::now();
             note(line);
@@ -26,6 +27,6 @@ impl Progress {
 }
 
 #[expect(clippy::print_stderr, reason = "it is no result")]
-pub(crate) fn note(line: impl Display) {
+pub fn note(line: impl Display) {
     eprintln!("{line}");
 }

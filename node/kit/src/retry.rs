@@ -12,7 +12,7 @@ pub const OUTAGE_MAX: Duration = Duration::from_secs(24 * 3_600);
 
 const CLUSTER_BACKOFF: Backoff = Backoff { first: Duration::from_millis(200), max: Duration::from_secs(5) };
 
-/// For jitter.
+/// For jitter and ids, not for secrets.
 pub fn random() -> u64 {
     RandomState::new().hash_one(())
 }

@@ -9,46 +9,47 @@ use kvarter_api::v1::Attribute;
 use crate::output::Output;
 
 /// The cluster has no older readings: 2000-01-01 UTC.
-pub(crate) const READING_MIN: Timestamp = Timestamp::constant(946_684_800, 0);
+pub const READING_MIN: Timestamp = Timestamp::constant(946_684_800, 0);
 
-pub(crate) fn now() -> Timestamp {
-    Timestamp::from_microsecond(kvarter_cluster::Ports::system().clock.now().0).expect("the clock shows a time")
+/// In whole microseconds, as the cluster counts.
+pub fn now() -> Timestamp {
+    Timestamp::from_microsecond(Timestamp::now().as_microsecond()).expect("the clock shows a time")
 }
 
-pub(crate) fn to_message(time: Timestamp) -> prost_types::Timestamp {
-    kvarter_records::conversion::timestamp(time.as_microsecond())
+pub fn to_message(time: Timestamp) -> prost_types::Timestamp {
+    prost_types::Timestamp { seconds: time.as_second(), nanos: time.subsec_microsecond() * 1_000 }.normalized()
 }
 
 /// A time beyond the year 9999 becomes the last possible one.
-pub(crate) fn from_message(time: prost_types::Timestamp) -> Timestamp {
+pub fn from_message(time: prost_types::Timestamp) -> Timestamp {
     Timestamp::new(time.seconds, time.nanos).unwrap_or(Timestamp::MAX)
 }
 
 /// Reads a name such as `Europe/Copenhagen` or `UTC`, or an offset such as `+01:00`.
-pub(crate) fn parse_zone(text: &str) -> Result<TimeZone, String> {
+pub fn parse_zone(text: &str) -> Result<TimeZone, String> {
     let zone = jiff::fmt::temporal::DateTimeParser::new().parse_time_zone(text);
     zone.map_err(|_unknown| format!("`{text}` is not a time zone: write Europe/Copenhagen, UTC or +01:00"))
 }
 
 /// The city's time zone; UTC if its nodes are too old to say.
-pub(crate) async fn city_zone(client: &Client) -> anyhow::Result<TimeZone> {
+pub async fn city_zone(client: &Client) -> anyhow::Result<TimeZone> {
     let name = client.cluster_status().await?.time_zone;
     Ok(if name.is_empty() { TimeZone::UTC } else { TimeZone::get(&name)? })
 }
 
 /// The zone of times that are only shown. They have their offset, so UTC serves if the cluster does not answer.
-pub(crate) async fn shown_zone(client: &Client, output: Output) -> TimeZone {
+pub async fn shown_zone(client: &Client, output: Output) -> TimeZone {
     if output.is_json() { TimeZone::UTC } else { city_zone(client).await.unwrap_or(TimeZone::UTC) }
 }
 
 /// The zone for reading and showing values of `attributes`. The cluster is asked only if they have times.
-pub(crate) async fn zone_for(attributes: &[Attribute], client: &Client) -> anyhow::Result<TimeZone> {
+pub async fn zone_for(attributes: &[Attribute], client: &Client) -> anyhow::Result<TimeZone> {
     let has_time = |attribute: &Attribute| attribute.time || attribute.columns.iter().any(|column| column.time);
     if attributes.iter().any(has_time) { city_zone(client).await } else { Ok(TimeZone::UTC) }
 }
 
 /// Reads RFC 3339, or what [`parse_local`] reads. Of an hour that occurs twice, it is the first.
-pub(crate) fn parse(text: &str, zone: &TimeZone) -> Result<Timestamp, String> {
+pub fn parse(text: &str, zone: &TimeZone) -> Result<Timestamp, String> {
     let local = || zone.to_timestamp(parse_local(text)?).ok();
     text.trim().parse().ok().or_else(local).ok_or_else(|| {
         format!("`{text}` is not a time: write 2026-12-20, `2026-12-20 18:00` or 2026-12-20T18:00:00+01:00")
@@ -56,21 +57,21 @@ pub(crate) fn parse(text: &str, zone: &TimeZone) -> Result<Timestamp, String> {
 }
 
 /// The later meaning of a time without an offset in an hour that occurs twice; `None` for all other texts.
-pub(crate) fn second_occurrence(text: &str, zone: &TimeZone) -> Option<Timestamp> {
+pub fn second_occurrence(text: &str, zone: &TimeZone) -> Option<Timestamp> {
     let time = zone.to_ambiguous_timestamp(parse_local(text)?);
     if matches!(time.offset(), AmbiguousOffset::Fold { .. }) { time.later().ok() } else { None }
 }
 
 /// Reads a date with an optional time: `2026-12-20 18:00:30`, or with the day first, `20-12-2026 18.00`. Dates with
 /// slashes and the year last are not read, since their order differs between countries.
-pub(crate) fn parse_local(text: &str) -> Option<DateTime> {
+pub fn parse_local(text: &str) -> Option<DateTime> {
     let text = text.trim();
     let (date, time) = text.split_once([' ', 'T']).unwrap_or((text, "0:00"));
     Some(parse_date(date)?.to_datetime(parse_clock(time.trim())?))
 }
 
 /// Whether the text begins with a date whose month lacks that day, such as 31 February.
-pub(crate) fn has_nonexistent_day(text: &str) -> bool {
+pub fn has_nonexistent_day(text: &str) -> bool {
     let parts = text.trim().split([' ', 'T']).next().and_then(date_parts);
     parts.is_some_and(|(year, month, day)| Date::new(year, month, 1).is_ok() && Date::new(year, month, day).is_err())
 }
@@ -102,17 +103,17 @@ fn parse_clock(text: &str) -> Option<Time> {
 }
 
 /// `2026-12-20 18:00:00+01:00`, which [`parse`] reads.
-pub(crate) fn show(time: Timestamp, zone: &TimeZone) -> String {
+pub fn show(time: Timestamp, zone: &TimeZone) -> String {
     time.to_zoned(zone.clone()).strftime("%Y-%m-%d %H:%M:%S%:z").to_string()
 }
 
 /// Like [`show`], for a time of the API.
-pub(crate) fn show_message(time: prost_types::Timestamp, zone: &TimeZone) -> String {
+pub fn show_message(time: prost_types::Timestamp, zone: &TimeZone) -> String {
     show(from_message(time), zone)
 }
 
 /// With milliseconds, for events that follow each other closely.
-pub(crate) fn show_precisely(time: prost_types::Timestamp, zone: &TimeZone) -> String {
+pub fn show_precisely(time: prost_types::Timestamp, zone: &TimeZone) -> String {
     from_message(time).to_zoned(zone.clone()).strftime("%Y-%m-%d %H:%M:%S%.3f%:z").to_string()
 }
 

@@ -1,4 +1,4 @@
-// CSV files for spreadsheets, in the dialect of the page's language. Texts stay texts, as in `node/cli/src/sheet/writer.rs`.
+// CSV files for spreadsheets, in the dialect of the page's language. Texts stay texts, as in `node/import/src/sheet/writer.rs`.
 import { localTime } from "./clock.js";
 import { t } from "./words.js";
 

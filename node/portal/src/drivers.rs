@@ -19,8 +19,7 @@ use axum::routing::get;
 use http::StatusCode;
 use http::header::CONTENT_DISPOSITION;
 use kvarter_api::v1::Twin;
-use kvarter_records::link;
-use kvarter_records::link::{Assignment, Link};
+use kvarter_records::link::{self, Assignment, Link};
 
 use self::round::{Round, Tap};
 use crate::{Answer, Form, Listed, Module, Problem, Visit, download, warnings};

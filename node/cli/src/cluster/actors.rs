@@ -7,11 +7,11 @@ use futures::future::join_all;
 use kvarter_api::Client;
 use kvarter_api::v1::actor_status::State;
 use kvarter_api::v1::{ActorStatus, NodeStatus};
-use kvarter_cluster::ShardId;
+use kvarter_kit::META_SHARD;
+use kvarter_kit::output::Output;
 use serde_json::{Value as Json, json};
 use tokio::time::timeout;
 
-use crate::output::Output;
 use crate::table::Table;
 
 /// A node that takes longer is reported as not answering.
@@ -30,7 +30,7 @@ pub(super) async fn run(all: bool, client: &Client, output: &mut Output) -> anyh
     let status = client.cluster_status().await?;
     let answer = async |node: &NodeStatus| (node.id, ask(client, node).await.map_err(|error| format!("{error:#}")));
     let answers = join_all(status.nodes.iter().map(answer)).await;
-    let shards: Vec<u32> = status.shards.iter().map(|it| it.shard).filter(|shard| *shard != ShardId::META.0).collect();
+    let shards: Vec<u32> = status.shards.iter().map(|it| it.shard).filter(|shard| *shard != META_SHARD).collect();
     output.say(&nodes_json(&answers), text(&answers, &shards, all))?;
     Ok(if answers.iter().all(|(_, answer)| answer.is_ok()) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -8,9 +8,8 @@ use anyhow::{Context as _, bail, ensure};
 use kvarter_api::Client;
 use kvarter_api::v1::node_status::State;
 use kvarter_api::v1::{ClusterStatus, NodeStatus};
+use kvarter_kit::output::Output;
 use serde_json::json;
-
-use crate::output::Output;
 
 const LOOK_PAUSE: Duration = Duration::from_secs(1);
 

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::node_status::State;
 use kvarter_api::v1::{ClusterStatus, NodeStatus, ShardStatus};
+use kvarter_kit::time;
 use prost_types::Timestamp;
 
 use super::nodes::{name, ordinal};
 use super::status::{first_of, shard_name};
-use crate::time;
 
 /// A paragraph for each problem, the worst first; none if all is well.
 pub(super) fn troubles(status: &ClusterStatus) -> Vec<String> {

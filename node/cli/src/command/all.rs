@@ -8,13 +8,15 @@ use kvarter_api::Client;
 use kvarter_api::v1::issue_commands_progress::State;
 use kvarter_api::v1::{IssueCommandsProgress, IssueCommandsRequest, IssuedCommand, Priority};
 use kvarter_conventions::short;
+use kvarter_import::value;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::json;
 
 use super::super::duration::HoldTime;
 use super::super::json::fields;
-use super::super::output::Output;
 use super::super::query::{Query, matches};
-use super::super::{duration, json, time, value};
+use super::super::{duration, json};
 use super::{HELD_FOREVER, held, hold_message, priority, read_arguments};
 
 #[derive(Debug, clap::Args)]

@@ -3,10 +3,12 @@
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{DesiredValue, Fact, fact};
 use kvarter_conventions::short;
+use kvarter_import::value;
+use kvarter_kit::time;
 use serde_json::{Value as Json, json};
 
+use super::super::json;
 use super::super::json::fields;
-use super::super::{json, time, value};
 use super::cursor;
 
 /// `time  position  device  what happened`

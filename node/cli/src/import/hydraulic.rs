@@ -9,12 +9,11 @@ use futures::stream::{StreamExt as _, TryStreamExt as _};
 use kvarter_api::v1::TwinFilter;
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_geo::Crs;
+use kvarter_import::assets::{Assets, SOURCE_LABEL, examples};
+use kvarter_import::inp::{Inp, read_text};
+use kvarter_import::plan::Plan;
+use kvarter_kit::output::Output;
 use serde_json::json;
-
-use super::assets::{Assets, SOURCE_LABEL, examples};
-use super::inp::{Inp, read_text};
-use super::plan::Plan;
-use crate::output::Output;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ModelArguments {

@@ -2,8 +2,6 @@
 //!
 //! The reports travel in records of the kind `past_reports`. The service answers each with what it would have promised.
 
-mod file;
-
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -13,17 +11,17 @@ use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Device, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::name_part;
+use kvarter_edge::record::records;
+use kvarter_import::reports::{FileOptions, PastReport, parse_pair};
+use kvarter_kit::output::Output;
+use kvarter_kit::progress::Progress;
+use kvarter_kit::time;
 use kvarter_model::CITY;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
-use self::file::{FileOptions, PastReport};
-use crate::alarm::record::records;
 use crate::inbox::categories::Categories;
-use crate::output::Output;
-use crate::progress::Progress;
 use crate::table::Table;
-use crate::time;
 
 /// The size of the list `reports` in its kind.
 const PART_BYTES: usize = 13_000;
@@ -55,11 +53,6 @@ pub(crate) struct ReportsArguments {
     /// Show how the file is read, and change nothing
     #[arg(long)]
     dry_run: bool,
-}
-
-fn parse_pair(text: &str) -> Result<(String, String), &'static str> {
-    let (left, right) = text.rsplit_once('=').ok_or("it needs an = between its two parts")?;
-    Ok((left.trim().to_owned(), right.trim().to_owned()))
 }
 
 impl ReportsArguments {

@@ -6,14 +6,13 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::{Import, ListImportsRequest, UndoImportRequest};
 use kvarter_api::{Client, DistrictName};
 use kvarter_conventions::last_part;
+use kvarter_import::readings::ALL_DISTRICTS;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::Value as Json;
 
 use crate::json::{self, fields};
-use crate::output::Output;
 use crate::table::Table;
-use crate::time;
-
-pub(super) const ALL_DISTRICTS: &str = "districts/-";
 
 #[derive(Debug, clap::Args)]
 #[command(

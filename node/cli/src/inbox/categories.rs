@@ -7,13 +7,13 @@ use kvarter_api::{Client, DeviceName};
 use kvarter_control::kinds::report_category;
 use kvarter_control::{TEXT_BYTES_MAX, truncate};
 use kvarter_conventions::{NAME_PART_BYTES_MAX, name_part};
+use kvarter_edge::record::{Content, records};
+use kvarter_kit::output::Output;
 use kvarter_model::CITY;
 use serde::Serialize;
 use serde_json::json;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::alarm::record::{Content, records};
-use crate::output::Output;
 use crate::table::Table;
 
 const KIND: &str = "report_category";

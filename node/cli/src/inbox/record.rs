@@ -8,14 +8,14 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::last_part;
+use kvarter_edge::record::{Content, records};
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use kvarter_model::CITY;
 use serde::Serialize;
 use serde_json::json;
 
-use crate::alarm::record::{Content, records};
-use crate::output::Output;
 use crate::table::Table;
-use crate::time;
 
 pub(super) const KIND: &str = "report";
 

@@ -8,13 +8,12 @@ use futures::{StreamExt as _, stream};
 use jiff::Timestamp;
 use kvarter_api::Client;
 use kvarter_api::v1::{DesiredValue, PatchDesiredRequest, Priority, Twin, Value};
-use kvarter_kit::printable;
+use kvarter_edge::record::{Content, records};
+use kvarter_kit::output::Output;
+use kvarter_kit::{printable, time};
 use serde_json::json;
 
-use crate::alarm::record::{Content, records};
-use crate::output::Output;
 use crate::table::Table;
-use crate::time;
 
 const CALLS_AT_ONCE: usize = 8;
 const TEXT_BYTES_SHOWN: usize = 70;

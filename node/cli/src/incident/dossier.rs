@@ -8,10 +8,10 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::Kind;
 use kvarter_api::{Client, DeviceName, Warning};
 use kvarter_control::playbook::{Setting, Step, Words};
+use kvarter_kit::time;
 
 use super::record::Record;
 use crate::language::{Language, say};
-use crate::time;
 
 pub(super) struct Dossier {
     pub(super) language: Language,

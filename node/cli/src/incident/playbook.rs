@@ -7,12 +7,12 @@ use anyhow::{Context as _, bail};
 use kvarter_api::Client;
 use kvarter_control::playbook::Playbook;
 use kvarter_conventions::last_part;
+use kvarter_kit::output::Output;
 use kvarter_kit::text_file;
 use kvarter_services::EXAMPLE_PLAYBOOKS;
 
 use super::record::{Record, new_record, register};
 use super::{confirm, warning};
-use crate::output::Output;
 use crate::table::Table;
 
 pub(super) const NONE: &str =

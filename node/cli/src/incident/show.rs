@@ -2,15 +2,16 @@
 
 use jiff::tz::TimeZone;
 use kvarter_api::{Client, Warning};
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use prost_types::Timestamp;
 use serde_json::Value;
 
 use super::dossier::{Dossier, People};
 use super::playbook;
 use super::record::Record;
-use crate::output::Output;
+use crate::subjects;
 use crate::table::Table;
-use crate::{subjects, time};
 
 pub(super) async fn list(client: &Client, output: &mut Output, with_closed: bool) -> anyhow::Result<()> {
     let mut incidents = Record::list(client, "incident", None).await?;

@@ -10,13 +10,14 @@ use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{Client, Warning};
 use kvarter_control::first_of;
 use kvarter_control::playbook::{DraftWarning, is_cap_token};
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::json;
 
 use super::dossier::Titles;
 use super::record::{Record, new_record, register};
 use super::{ChosenStep, confirm};
-use crate::output::Output;
-use crate::{duration, time};
+use crate::duration;
 
 /// Districts that the area names. So many of the longest titles fit.
 const NAMED_DISTRICTS: usize = 15;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use kvarter_api::v1::{Attribute, Kind, KindClass, Value};
+use kvarter_import::value;
 
 use crate::duration::HoldTime;
-use crate::value;
 
 /// The value that the attribute gets. `None`: it returns to the device's local control.
 pub(crate) fn safe_state<'k>(kind: &'k Kind, attribute: &str) -> Option<&'k Value> {

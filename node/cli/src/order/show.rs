@@ -6,13 +6,15 @@ use std::time::Duration;
 use kvarter_api::Client;
 use kvarter_api::v1::{CommandState, HaltCause, Order, OrderFailure, OrderPlan, OrderPreview, OrderState};
 use kvarter_conventions::{last_part, short};
+use kvarter_import::value;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::{Value as Json, json};
 
 use crate::duration::HoldTime;
 use crate::json::{self, fields};
-use crate::output::Output;
+use crate::subjects;
 use crate::table::Table;
-use crate::{subjects, time, value};
 
 pub(super) fn id(order: &Order) -> &str {
     last_part(&order.name)

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use kvarter_api::v1::{OrderPlan, Priority, StartOrderRequest};
 use kvarter_api::{Client, DeviceName};
+use kvarter_import::value;
+use kvarter_kit::output::Output;
 
 use super::{finish, show};
 use crate::command::{hold_message, priority, read_arguments};
 use crate::duration::{self, HoldTime};
-use crate::output::Output;
 use crate::query::{Query, matches};
-use crate::{twin, value};
+use crate::twin;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Start {

@@ -7,10 +7,9 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{GetTwinHistoryRequest, Twin, TwinHistory, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS};
-
-use crate::failure::explained_if_of_a_call;
-use crate::time;
-use crate::twin::HistoryPages;
+use kvarter_kit::failure::explained_if_of_a_call;
+use kvarter_kit::history_pages::HistoryPages;
+use kvarter_kit::time;
 
 /// It rises whenever a district's service gets readings, also on a day without any gain.
 const READINGS_HEARD: &str = "readingsHeard";

@@ -6,15 +6,15 @@ use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, HistoryPoint, Kind, Title, Twin, TwinHistory, ValueType};
 use kvarter_api::{Client, DeviceName};
 use kvarter_control::{completeness_of, mean};
+use kvarter_kit::failure::explained_if_of_a_call;
+use kvarter_kit::history_pages::{HISTORY_SEARCHES_MAX, HistoryPages};
+use kvarter_kit::time;
 use kvarter_model::CITY;
 use serde_json::json;
 
 use super::counters::may_have_changed;
 use super::currency::{Currency, EUR};
 use super::sheet::rounded;
-use crate::failure::explained_if_of_a_call;
-use crate::time;
-use crate::twin::{HISTORY_SEARCHES_MAX, HistoryPages};
 
 pub(super) struct Indicator {
     pub(super) attribute: Attribute,

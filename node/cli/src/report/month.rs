@@ -5,8 +5,7 @@ use std::fmt;
 use anyhow::ensure;
 use jiff::civil::Date;
 use jiff::{Timestamp, Zoned};
-
-use crate::time;
+use kvarter_kit::time;
 
 pub(super) struct Month {
     pub(super) first: Date,

@@ -4,11 +4,12 @@
 
 use std::io;
 
+use kvarter_import::sheet::{Dialect, Writer};
+
 use super::gains::{Account, Gain, Report};
 use super::indicators::is_total;
 use super::words::Words;
 use crate::language::{Language, say};
-use crate::sheet::{Dialect, Writer};
 
 pub(super) fn csv(report: &Report, language: Language, dialect: Dialect) -> io::Result<Vec<u8>> {
     let words = Words { report, language };

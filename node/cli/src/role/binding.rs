@@ -8,11 +8,12 @@ use kvarter_access::Binding;
 use kvarter_api::DistrictName;
 use kvarter_api::v1::{AccessScope, RoleBinding};
 use kvarter_conventions::{duration_text, parse_duration, short};
+use kvarter_kit::time;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use crate::json;
 use crate::table::Table;
-use crate::{json, time};
 
 /// A person by name, with the pseudonym that the audit log and the feed have.
 pub(crate) fn who(subject: &str, name: &str) -> String {

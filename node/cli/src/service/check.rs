@@ -11,6 +11,9 @@ use kvarter_api::v1::{KindClass, Twin};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_control::{Reach, Time};
 use kvarter_conventions::{district_of_short, last_part};
+use kvarter_import::value::kind_name;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use kvarter_model::CITY;
 
 use super::evaluation::{Evaluation, Service, is_needed};
@@ -18,9 +21,8 @@ use super::explanation::{Detail, Explanation};
 use super::instance::{Instance, service_name};
 use super::snapshot::{Kinds, Snapshot};
 use super::{NONE_VISIBLE, ONLY_VISIBLE};
-use crate::output::Output;
 use crate::query::matches;
-use crate::{kind, subjects, time};
+use crate::subjects;
 
 /// What a check reads first.
 struct Overview {
@@ -83,7 +85,7 @@ pub(super) async fn warning(name: &str, client: &Client, output: Output) -> anyh
 
 /// Whether `typed` names a built-in service, and there is a device that starts it.
 pub(super) async fn has_devices(typed: &str, client: &Client) -> anyhow::Result<bool> {
-    let kind = kind::name(last_part(typed));
+    let kind = kind_name(last_part(typed));
     let Some(service) = kvarter_services::all().into_iter().find(|it| it.kind == kind) else { return Ok(false) };
     let name = typed.contains('/').then(|| DeviceName::from_typed(typed)).transpose()?;
     let mut district = name.as_ref().map(DeviceName::district);
@@ -133,11 +135,11 @@ impl Overview {
             if let Some(instance) = self.instances().find(|instance| instance.name() == name) {
                 return Ok((self.service(instance.kind()).with_context(unknown)?, vec![name]));
             }
-            let service = self.service(&kind::name(last_part(&name))).with_context(unknown)?;
+            let service = self.service(&kind_name(last_part(&name))).with_context(unknown)?;
             let name = twin_name(&service, &name);
             return Ok((service, vec![name]));
         }
-        let service = self.service(&kind::name(typed)).with_context(unknown)?;
+        let service = self.service(&kind_name(typed)).with_context(unknown)?;
         let mut names: BTreeSet<String> = self.names_of(&service.kind).into_iter().collect();
         if names.is_empty() {
             // Its twin appears a moment after its first device.

@@ -9,14 +9,16 @@ use kvarter_api::v1::{Attribute, DesiredValue, Kind, KindClass, Priority, Report
 use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
 use kvarter_control::{Mode, PLAN, REASON, StoredReason};
 use kvarter_conventions::district_of_short;
+use kvarter_import::value;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use kvarter_model::{INACTIVE, REPLACED};
 use serde_json::{Value as Json, json};
 
 use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM};
 use super::snapshot::Kinds;
-use crate::output::Output;
 use crate::twin::show::{assignment, rows_json, rows_table};
-use crate::{json, subjects, time, twin, value};
+use crate::{json, subjects, twin};
 
 pub(super) async fn explain(name: &DeviceName, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     let mut twin = client.twin(name, Duration::ZERO).await?.twin.unwrap_or_default();

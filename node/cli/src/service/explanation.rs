@@ -7,12 +7,13 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use kvarter_control::{Fault, Input, first_of};
 use kvarter_conventions::district_of_short;
+use kvarter_kit::time;
 
 use super::evaluation::{Evaluation, InputState, Lack, Service, is_needed, is_source, registration, remedy};
 use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM, REFUSED, modes, service_name};
 use super::snapshot::Kinds;
 use crate::table::Table;
-use crate::{time, twin};
+use crate::twin;
 
 /// Devices or districts that a line names. It counts the others, and `--json` has all.
 const NAMES_MAX: usize = 3;

@@ -6,8 +6,7 @@ use std::time::Duration;
 use kvarter_api::v1::{self, Attribute, Device, Kind, Priority, Twin, value};
 use kvarter_control::{Desired, Identity, Quality, Reported, Role, Time, TwinId, Twins, ValueRef};
 use kvarter_conventions::{Point, short};
-
-use crate::time;
+use kvarter_kit::time;
 
 /// A live reading may be this much older than its device, because of a wrong clock or a gateway's buffer.
 const LIVE_DELAY_MAX: Duration = Duration::from_mins(30);

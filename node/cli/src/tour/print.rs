@@ -5,11 +5,11 @@ use std::io::{self, Write};
 use jiff::{SignedDuration, Zoned};
 use kvarter_api::v1::Attribute;
 use kvarter_conventions::short;
+use kvarter_import::sheet::{Dialect, Writer};
 use kvarter_records::plan::{Stop, Tour, address};
 use serde_json::{Value as Json, json};
 
 use crate::language::{Language, say};
-use crate::sheet::{Dialect, Writer};
 use crate::table::Table;
 
 pub(super) fn list(tours: &[Tour]) -> Table {

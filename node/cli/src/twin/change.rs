@@ -11,15 +11,17 @@ use kvarter_api::v1::{
 };
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::unit_symbol;
+use kvarter_import::sheet::Sheet;
+use kvarter_import::value;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::json;
 
 use super::{authors, kind_of, references, release, show, wished};
 use crate::command::priority;
 use crate::duration::{self, HoldTime};
-use crate::output::Output;
 use crate::query::label;
-use crate::sheet::Sheet;
-use crate::{json, subjects, time, value};
+use crate::{json, subjects};
 
 const TITLE: &str = "title";
 

@@ -5,21 +5,20 @@
 mod columns;
 mod export;
 mod lines;
-mod pages;
 mod span;
 
 use anyhow::{Context as _, bail, ensure};
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, GetTwinHistoryRequest, HistoryEvent, HistoryPoint, HistoryState, TwinHistory};
 use kvarter_api::{Client, DeviceName};
+use kvarter_import::sheet::Dialect;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::json;
 
-use crate::output::Output;
 use crate::query::Query;
-use crate::sheet::Dialect;
-use crate::{json, subjects, time};
+use crate::{json, subjects};
 use export::Export;
-pub(crate) use pages::{Pages, SEARCHES_MAX};
 pub(crate) use span::read_time;
 use span::{Resolution, Span};
 

@@ -8,14 +8,16 @@ use kvarter_access::Permission;
 use kvarter_api::v1::{DesiredValue, ErrorReason, HoldFilter, KindClass, PatchDesiredRequest, Priority, Twin};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinPages, TwinSelection};
 use kvarter_conventions::short;
+use kvarter_import::value;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::{Value as Json, json};
 
 use super::super::command::priority;
-use super::super::output::Output;
 use super::super::permissions::Permissions;
 use super::super::query::{Query, matches};
 use super::super::table::Table;
-use super::super::{json, subjects, time, value};
+use super::super::{json, subjects};
 use super::{authors, holder};
 
 /// Devices that are released concurrently.

@@ -4,12 +4,13 @@ use std::process::ExitCode;
 
 use kvarter_api::v1::{Device, Point};
 use kvarter_api::{Client, DeviceName};
+use kvarter_import::value::{self, parse_kind_name};
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::json;
 
 use super::{change, references, show};
-use crate::output::Output;
 use crate::query::label;
-use crate::{kind, time, value};
 
 /// A device to register.
 #[derive(Debug, clap::Args)]
@@ -18,7 +19,7 @@ pub(crate) struct Registration {
     #[arg(value_parser = DeviceName::from_typed)]
     device: DeviceName,
     /// Kind of the device: see `kvarter kind list`
-    #[arg(long, value_parser = kind::parse_name)]
+    #[arg(long, value_parser = parse_kind_name)]
     kind: String,
     /// Place of the device, e.g. 56.15,10.21
     #[arg(long, value_name = "LAT,LON", value_parser = value::parse_place, allow_hyphen_values = true)]

@@ -5,13 +5,15 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{DesiredValue, HandBack, Kind, PatchDesiredRequest, PendingRelease, Priority, Twin};
 use kvarter_api::{ApiError, Client, DeviceName};
+use kvarter_import::value;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::{authors, is_connected, show, wished};
 use crate::kind::after_hold;
-use crate::output::Output;
-use crate::{json, subjects, time, value};
+use crate::{json, subjects};
 
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

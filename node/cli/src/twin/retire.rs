@@ -7,10 +7,10 @@ use futures::stream::{self, StreamExt as _};
 use kvarter_access::Permission;
 use kvarter_api::v1::{Device, KindClass};
 use kvarter_api::{Client, DeviceName, TwinSelection};
+use kvarter_kit::output::Output;
 use serde_json::json;
 
 use super::super::json;
-use super::super::output::Output;
 use super::super::permissions::Permissions;
 use super::super::query::{Query, matches};
 

@@ -8,12 +8,14 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, DesiredValue, Kind, KindClass, Twin, Value, ValueType};
 use kvarter_api::{ApiError, Client, DeviceName, Row};
 use kvarter_conventions::{short, unit_symbol};
+use kvarter_import::value;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
 use serde_json::{Map, Value as Json};
 
 use super::{authors, holder, is_connected, labels, references, release, running, wished};
-use crate::output::Output;
 use crate::table::Table;
-use crate::{json, subjects, time, value};
+use crate::{json, subjects};
 
 /// The code of things that are counted.
 const PIECES: &str = "C62";

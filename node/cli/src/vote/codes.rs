@@ -9,13 +9,13 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use kvarter_api::v1::{DesiredValue, Device, PatchDesiredRequest, Priority, Twin, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::last_part;
+use kvarter_import::sheet::{Dialect, Sheet, Writer, is_scientific};
+use kvarter_kit::output::Output;
 use kvarter_model::CITY;
 use kvarter_voting::{BOX_KIND, CodeKey, Roll, VOTERS_MAX, Voter};
 use serde_json::json;
 
 use crate::call::Call;
-use crate::output::Output;
-use crate::sheet::{Dialect, Sheet, Writer, is_scientific};
 use crate::tour::twins_of;
 
 #[derive(Debug, clap::Args)]

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
 use kvarter_conventions::portal_store::{self, VOTE_KEY, VOTE_SEALED_KEY, VOTES};
+use kvarter_kit::output::Output;
 use kvarter_kit::text_file;
 use kvarter_voting::EscrowSecret;
 use object_store::local::LocalFileSystem;
@@ -15,8 +16,6 @@ use object_store::prefix::PrefixStore;
 use object_store::{ObjectStore, ObjectStoreExt as _};
 use reqwest::Url;
 use serde_json::json;
-
-use crate::output::Output;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\

@@ -7,7 +7,7 @@ use super::{FORMAT, place};
 
 /// Why a record is not allowed in its place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Misplaced {
+pub enum Misplaced {
     #[error("it does not begin with a header")]
     NoHeader,
     #[error("its header is for another shard or position than its name")]
@@ -28,17 +28,17 @@ pub(crate) enum Misplaced {
 
 /// A file up to its last accepted record.
 #[derive(Clone, Debug)]
-pub(crate) struct Account {
-    pub(super) header: HistoryHeader,
+pub struct Account {
+    pub header: HistoryHeader,
     /// The file covers everything up to here.
-    pub(crate) next: Position,
-    pub(crate) facts: u64,
-    pub(crate) gaps: u64,
+    pub next: Position,
+    pub facts: u64,
+    pub gaps: u64,
     pub(super) is_sealed: bool,
 }
 
 impl Account {
-    pub(super) fn begin(header: HistoryHeader) -> Result<Self, Misplaced> {
+    pub(crate) fn begin(header: HistoryHeader) -> Result<Self, Misplaced> {
         if header.format != FORMAT {
             return Err(Misplaced::OtherFormat { format: header.format });
         }
@@ -50,7 +50,7 @@ impl Account {
     }
 
     /// Accepts the next record, or changes nothing.
-    pub(super) fn take(&mut self, record: &Record) -> Result<(), Misplaced> {
+    pub(crate) fn take(&mut self, record: &Record) -> Result<(), Misplaced> {
         if self.is_sealed {
             return Err(Misplaced::BehindFooter);
         }
@@ -110,12 +110,12 @@ impl Account {
     }
 
     /// The footer that would seal the file now.
-    pub(super) fn footer(&self, now: Timestamp) -> HistoryFooter {
+    pub(crate) fn footer(&self, now: Timestamp) -> HistoryFooter {
         HistoryFooter { facts: self.facts, gaps: self.gaps, next: Some(self.next), seal_time: Some(now) }
     }
 
     /// The file covers everything after this position, up to `next`.
-    pub(crate) fn first(&self) -> Position {
+    pub fn first(&self) -> Position {
         self.header.first.unwrap_or_default()
     }
 }

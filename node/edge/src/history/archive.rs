@@ -17,17 +17,17 @@ const LOCK: &str = "lock";
 
 /// When a file is sealed: at the first bound that it reaches.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct SegmentBounds {
+pub struct SegmentBounds {
     /// A file is sealed at this size. The record that crosses it is still complete in the file.
-    pub(crate) bytes: u64,
-    pub(crate) age: Duration,
+    pub bytes: u64,
+    pub age: Duration,
 }
 
 /// A file that no longer changes.
 #[derive(Debug)]
-pub(crate) struct SealedFile {
-    pub(crate) file: HistoryFile,
-    pub(crate) account: Account,
+pub struct SealedFile {
+    pub file: HistoryFile,
+    pub account: Account,
 }
 
 /// A directory of history, locked for writing.

@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use kvarter_kit::output::Output;
 use kvarter_model::CITY;
 use kvarter_records::link::is_same_crew;
 use tokio::sync::watch;
@@ -17,9 +18,7 @@ use super::receiver::{Receiver, Topic};
 use super::store::Store;
 use super::watcher::{Snapshot, View};
 use super::webhook::Refused;
-use crate::alarm::now_s;
-use crate::alarm::record::Alarm;
-use crate::output::Output;
+use crate::record::{Alarm, now_s};
 
 const PAUSE_MIN: Duration = Duration::from_secs(2);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
@@ -233,7 +232,7 @@ fn is_too_large(error: &anyhow::Error) -> bool {
 
 /// Spreads the retries of channels that share a server.
 fn jitter() -> Duration {
-    Duration::from_millis(kvarter_cluster::Ports::system().random.next_u64() % 250)
+    Duration::from_millis(kvarter_kit::random() % 250)
 }
 
 #[cfg(test)]

@@ -13,9 +13,9 @@ use serde::Deserialize;
 use super::format::Format;
 use super::receiver::{Destination, Receiver, Topic};
 use super::webhook::Webhook;
-use crate::alarm::record::Severity;
+use crate::record::Severity;
 
-pub(super) struct Config {
+pub struct Config {
     /// One for each webhook and each mail address.
     pub(super) receivers: Vec<Receiver>,
     pub(super) heartbeat: Option<Webhook>,
@@ -54,7 +54,7 @@ struct HeartbeatSettings {
 }
 
 impl Config {
-    pub(super) fn read(path: &Path) -> anyhow::Result<Self> {
+    pub fn read(path: &Path) -> anyhow::Result<Self> {
         let text = std::fs::read_to_string(path).with_context(|| path.display().to_string())?;
         Self::parse(&text).with_context(|| path.display().to_string())
     }

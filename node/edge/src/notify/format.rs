@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::ledger::Ledger;
 use super::notice::{Change, Event, Notice, time};
-use crate::alarm::record::{Alarm, Severity, State};
+use crate::record::{Alarm, Severity, State};
 
 const PAGERDUTY_SUMMARY_BYTES_MAX: usize = 1_024;
 /// Alertmanager resolves an alert that is not repeated within this time. It outlasts a restart of all notifiers.

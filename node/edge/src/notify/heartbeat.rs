@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use kvarter_kit::output::Output;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -10,7 +11,6 @@ use super::channel::Outcome;
 use super::log_error;
 use super::watcher::{Outcomes, View};
 use super::webhook::Webhook;
-use crate::output::Output;
 
 const INTERVAL: Duration = Duration::from_secs(60);
 

@@ -15,8 +15,8 @@ use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_control::playbook::{SERVICE, Step};
 use kvarter_conventions::last_part;
 
-use crate::alarm::now_s;
-use crate::alarm::record::{self, Alarm, Content, Routing, Severity, State, records};
+use crate::record;
+use crate::record::{Alarm, Content, Routing, Severity, State, now_s, records};
 
 /// Their rules. No kind can have a rule with a hyphen.
 pub(super) const INCIDENT: &str = "open-incident";

@@ -12,8 +12,7 @@ use kvarter_model::CITY;
 use super::channel::Outcome;
 use super::host_name;
 use super::receiver::Receiver;
-use crate::alarm::record::{Content, records};
-use crate::alarm::{now_s, word};
+use crate::record::{Content, now_s, records, word};
 
 const KIND: &str = "receiver";
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::incidents::{INCIDENT, MESSAGE};
 use super::notice::{Change, Event, Notice};
-use crate::alarm::record::{Alarm, Severity, State};
+use crate::record::{Alarm, Severity, State};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Ledger {

@@ -4,8 +4,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::incidents::{INCIDENT, MESSAGE};
-use crate::alarm::record::{Alarm, State};
-use crate::alarm::word;
+use crate::record::{Alarm, State, word};
 
 /// Changes that a text describes; it counts the others.
 const DESCRIBED_MAX: usize = 30;

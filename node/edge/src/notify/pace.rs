@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use crate::alarm::record::Alarm;
+use crate::record::Alarm;
 
 const WINDOW_S: u64 = 600;
 /// So many alarms that have joined incidents within the window are a storm.

@@ -13,8 +13,7 @@ use super::host_name;
 use super::ledger::Ledger;
 use super::notice::{Change, Event, Notice};
 use super::webhook::Webhook;
-use crate::alarm::now_s;
-use crate::alarm::record::{Alarm, Severity};
+use crate::record::{Alarm, Severity, now_s};
 
 /// Characters of the receiver's name within the name of its record.
 const READABLE_CHARS_MAX: usize = 24;

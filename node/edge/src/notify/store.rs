@@ -44,7 +44,7 @@ impl Store {
         }
         let mut notifier = std::io::read_to_string(&file)?;
         if notifier.is_empty() {
-            notifier = format!("{:016x}", kvarter_cluster::Ports::system().random.next_u64());
+            notifier = format!("{:016x}", kvarter_kit::random());
             file.write_all(notifier.as_bytes())?;
         }
         Ok(Self { dir: dir.to_owned(), notifier, _lock: file })
@@ -104,7 +104,7 @@ mod tests {
     use super::super::notice::Event;
     use super::super::test_harness::{alarm, config};
     use super::*;
-    use crate::alarm::record::{Alarm, Severity, State};
+    use crate::record::{Alarm, Severity, State};
 
     const TEAM: &str = "[[receiver]]\nname = 'team'\nmail = ['a@example.org', 'b@example.org']
         [mail_server]\nserver = 'smtp://mail.example'\nfrom = 'city@example.org'";

@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 
 use super::config::Config;
 use super::notice::{Change, Event, Notice};
-use crate::alarm::record::{Alarm, Severity};
+use crate::record::{Alarm, Severity};
 
 pub(super) fn use_ring() {
     // Fails if another test of this process did it first.

@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use kvarter_api::{ApiError, Client, ProfileError};
 use kvarter_kit::ConnectionArguments;
+use kvarter_kit::output::Output;
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -20,8 +21,7 @@ use super::lease::{self, Lease, Role, Status, leases};
 use super::receiver::{Receiver, Topic};
 use super::work_orders::{self, WorkOrders};
 use super::{host_name, log_error};
-use crate::alarm::record::{Alarm, Severity};
-use crate::output::Output;
+use crate::record::{Alarm, Severity};
 use crate::town;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);

@@ -7,13 +7,13 @@ use std::time::Duration;
 use kvarter_api::v1::Twin;
 use kvarter_api::{Client, TwinSelection};
 use kvarter_conventions::short;
+use kvarter_kit::output::Output;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::log_error;
 use super::notice::time;
-use crate::alarm::record::{Alarm, Content, Severity, State, WorkDetails};
-use crate::output::Output;
+use crate::record::{Alarm, Content, Severity, State, WorkDetails};
 
 const KIND: &str = "work_order";
 /// A list of work orders looks at all twins of the city.

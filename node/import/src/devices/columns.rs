@@ -97,7 +97,7 @@ pub(super) fn is_street(heading: &Heading) -> bool {
 }
 
 /// Whether a column with this heading could be taken for a field or the street, in a list that has `device`.
-pub(in crate::twin) fn is_field(heading: &str) -> bool {
+pub(super) fn is_field(heading: &str) -> bool {
     let heading = Heading::new(heading);
     if is_street(&heading) {
         return true;

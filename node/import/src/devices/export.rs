@@ -1,71 +1,32 @@
-//! `kvarter twin list --csv` and `--geojson`: twins for spreadsheets and maps, in forms that `twin import` reads back.
+//! Writes twins as CSV or GeoJSON, in forms that an import reads back unchanged.
 
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::io::{self, BufReader, BufWriter, Read as _, Seek as _, Write};
+use std::io::{BufReader, BufWriter, Read as _, Seek as _, Write};
 
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Device, Kind, KindClass, Twin, Value};
-use kvarter_api::{Client, TwinSelection};
 use kvarter_conventions::{short, unit_symbol};
 use prost::Message as _;
 use serde_json::{Value as Json, json};
 
-use super::import::{Role, geometry_attribute, is_equivalent, is_field, is_quantity, settable};
-use crate::output::Output;
+use crate::devices::columns::is_field;
+use crate::devices::heading::Role;
+use crate::devices::layout::{geometry_attribute, settable};
+use crate::devices::property::{is_equivalent, is_quantity};
 use crate::sheet::{Dialect, Writer};
-use crate::{time, value};
-
-#[derive(Debug, clap::Args)]
-pub(crate) struct ExportArguments {
-    /// Print CSV for spreadsheets, which `twin import` reads back; records and services only if --kind names them
-    #[arg(long)]
-    csv: bool,
-    /// Print GeoJSON for maps, with the same content as --csv
-    #[arg(long, conflicts_with_all = ["csv", "decimal_comma"])]
-    geojson: bool,
-    #[command(flatten)]
-    dialect: Dialect,
-}
-
-impl ExportArguments {
-    pub(super) fn is_wanted(&self) -> bool {
-        self.csv || self.geojson
-    }
-
-    pub(super) async fn run(
-        self,
-        mut selection: TwinSelection,
-        limit: usize,
-        client: &Client,
-        output: &Output,
-    ) -> anyhow::Result<()> {
-        ensure!(!output.is_json(), "--json cannot be combined with --csv or --geojson: choose one");
-        if selection.kind.is_none() {
-            selection.class = KindClass::Device;
-        }
-        let mut export = Export::new(client.kinds().await?, time::city_zone(client).await?)?;
-        let mut pages = client.twins(selection);
-        while export.count < limit
-            && let Some(twins) = pages.next().await?
-        {
-            twins.iter().take(limit - export.count).try_for_each(|twin| export.add(twin))?;
-        }
-        let stdout = BufWriter::new(io::stdout().lock());
-        if self.csv { export.write_csv(stdout, self.dialect) } else { export.write_geojson(stdout) }
-    }
-}
+use crate::value;
 
 /// Keeps the twins in a temporary file until all are known, since they decide the columns. So a listing that fails
 /// prints nothing.
-struct Export {
+pub struct Export {
     cells: Cells,
     twins: BufWriter<File>,
-    count: usize,
+    pub count: usize,
     columns: BTreeSet<Column>,
 }
 
@@ -73,13 +34,13 @@ struct Export {
 type Column = (Role, String);
 
 impl Export {
-    fn new(kinds: Vec<Kind>, zone: TimeZone) -> anyhow::Result<Self> {
+    pub fn new(kinds: Vec<Kind>, zone: TimeZone) -> anyhow::Result<Self> {
         let file =
             tempfile::tempfile().context("a temporary file cannot be created: set TMPDIR to a writable folder")?;
         Ok(Self { cells: Cells::new(kinds, zone), twins: BufWriter::new(file), count: 0, columns: BTreeSet::new() })
     }
 
-    fn add(&mut self, twin: &Twin) -> anyhow::Result<()> {
+    pub fn add(&mut self, twin: &Twin) -> anyhow::Result<()> {
         self.columns.extend(self.cells.of(twin)?.into_keys());
         self.twins.write_all(&twin.encoded_len().to_le_bytes())?;
         self.twins.write_all(&twin.encode_to_vec())?;
@@ -106,7 +67,7 @@ impl Export {
         Ok(())
     }
 
-    fn write_csv(mut self, output: impl Write, dialect: Dialect) -> anyhow::Result<()> {
+    pub fn write_csv(mut self, output: impl Write, dialect: Dialect) -> anyhow::Result<()> {
         let columns = std::mem::take(&mut self.columns);
         let mut writer = Writer::new(output, dialect)?;
         let headings = columns.iter().map(|(_, heading)| heading.as_str());
@@ -129,7 +90,7 @@ impl Export {
         Ok(writer.finish()?)
     }
 
-    fn write_geojson(mut self, mut output: impl Write) -> anyhow::Result<()> {
+    pub fn write_geojson(mut self, mut output: impl Write) -> anyhow::Result<()> {
         write!(output, r#"{{"type":"FeatureCollection","features":["#)?;
         let mut separator = "";
         self.replay(|all, device, mut cells| {
@@ -214,7 +175,7 @@ impl Cells {
 
     /// Times and lists are written for people, unless that would lose something.
     fn cell(&self, attribute: &Attribute, value: &Value) -> Json {
-        let plain = crate::json::value(Some(value));
+        let plain = value::to_json(Some(value));
         if plain.is_object() {
             return json!(format!("{},{}", plain["latitude"], plain["longitude"]));
         }

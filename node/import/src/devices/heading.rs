@@ -7,7 +7,7 @@ use kvarter_conventions::ascii_letters;
 
 /// What a heading such as `label:street` says that its column is. `twin list --csv` writes these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::twin) enum Role {
+pub(super) enum Role {
     Property,
     Label,
     Reported,
@@ -17,7 +17,7 @@ pub(in crate::twin) enum Role {
 impl Role {
     const ALL: [Self; 4] = [Self::Property, Self::Label, Self::Reported, Self::Desired];
 
-    pub(in crate::twin) fn prefix(self) -> &'static str {
+    pub(super) fn prefix(self) -> &'static str {
         match self {
             Self::Property => "property:",
             Self::Label => "label:",

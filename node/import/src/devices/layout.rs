@@ -157,11 +157,11 @@ fn is_settable(kind: &Kind, attribute: &Attribute) -> bool {
 }
 
 /// The attributes that a registration may set.
-pub(in crate::twin) fn settable(kind: &Kind) -> impl Iterator<Item = &Attribute> + Clone {
+pub(super) fn settable(kind: &Kind) -> impl Iterator<Item = &Attribute> + Clone {
     kind.attributes.iter().filter(|attribute| is_settable(kind, attribute))
 }
 
-pub(in crate::twin) fn geometry_attribute(kind: &Kind) -> Option<&Attribute> {
+pub(super) fn geometry_attribute(kind: &Kind) -> Option<&Attribute> {
     settable(kind).find(|attribute| attribute.r#type() == ValueType::Geometry)
 }
 

@@ -18,8 +18,8 @@ use super::place::PlaceReader;
 use super::property::{PropertyReader, is_quantity};
 use super::refusal::Refusal;
 use super::{ImportArguments, geojson};
-use crate::kind;
 use crate::sheet::{Content, Numbers, Sheet};
+use crate::value;
 
 pub(super) struct List {
     pub(super) sheet: Sheet,
@@ -132,7 +132,7 @@ impl List {
 
     /// By the kind's name, or by its title if no other kind has that title.
     fn layout_named(&self, typed: &str) -> Option<&Layout> {
-        self.layouts.get(typed).or_else(|| self.layouts.get(&kind::name(typed))).or_else(|| {
+        self.layouts.get(typed).or_else(|| self.layouts.get(&value::kind_name(typed))).or_else(|| {
             let typed = plain(typed);
             let mut titled = self.layouts.values().filter(|layout| {
                 layout.kind.class() != KindClass::Service
@@ -154,7 +154,9 @@ impl List {
             typed => typed,
         };
         match self.layout_named(typed) {
-            None => Err(Refusal::row(format!("there is no kind `{}`: see `kvarter kind list`", kind::name(typed)))),
+            None => {
+                Err(Refusal::row(format!("there is no kind `{}`: see `kvarter kind list`", value::kind_name(typed))))
+            }
             Some(layout) if layout.kind.class() == KindClass::Service => {
                 Err(Refusal::row(format!("`{}` is a service: it registers itself", layout.kind.name)))
             }

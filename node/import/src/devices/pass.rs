@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::stream::{FuturesOrdered, StreamExt as _};
 use kvarter_api::v1::{Device, KindClass, RegistrationOutcome, Twin};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
-use kvarter_cluster::ShardId;
 use kvarter_conventions::ID_LABEL;
 use kvarter_conventions::{district_of, short};
+use kvarter_kit::META_SHARD;
+use kvarter_kit::progress::Progress;
 use kvarter_model::{Kind, ValueType};
 use prost::Message as _;
 use tokio::time::{Duration, timeout};
@@ -17,8 +18,8 @@ use super::hashes::Hashes;
 use super::list::{Entry, List};
 use super::property::is_equivalent;
 use super::refusal::Refusal;
-use crate::import::plan::{self, BATCH_BYTES, BATCH_TWINS, Change};
-use crate::progress::Progress;
+use crate::plan;
+use crate::plan::{BATCH_BYTES, BATCH_TWINS, Change};
 use crate::sheet::Rows;
 
 /// Concurrent batches.
@@ -53,7 +54,7 @@ impl<'c> Cluster<'c> {
     /// Asks the meta group's leader if it can be reached, because other nodes learn of a new district later.
     pub(super) async fn read(client: &'c Client) -> anyhow::Result<Self> {
         let mut status = client.cluster_status().await?;
-        let leader = status.shards.iter().find(|shard| shard.shard == ShardId::META.0).and_then(|shard| shard.leader);
+        let leader = status.shards.iter().find(|shard| shard.shard == META_SHARD).and_then(|shard| shard.leader);
         if let Some(leader) = status.nodes.iter().find(|node| Some(node.id) == leader)
             && let Ok(leader) = client.only(&leader.api_address)
             && let Ok(Ok(known)) = timeout(LEADER_WAIT, leader.cluster_status()).await

@@ -26,7 +26,7 @@ use super::refusal::Refusal;
 use super::summary::Summary;
 use super::survey::Survey;
 use super::{ImportArguments, geojson};
-use crate::import::plan::Change;
+use crate::plan::Change;
 use crate::sheet::{Content, DecimalMark, Sheet};
 
 const ROWS_MAX: usize = 10_000;
@@ -34,7 +34,7 @@ const ROWS_MAX: usize = 10_000;
 const LIMITS: [(Resource, u64); 4] =
     [(Resource::Data, 256 << 20), (Resource::Fsize, 64 << 20), (Resource::Cpu, 60), (Resource::Core, 0)];
 
-pub(crate) fn run() -> anyhow::Result<ExitCode> {
+pub fn run() -> anyhow::Result<ExitCode> {
     for (resource, most) in LIMITS {
         let limit = Some(getrlimit(resource).current.map_or(most, |current| current.min(most)));
         setrlimit(resource, Rlimit { current: limit, maximum: limit })?;

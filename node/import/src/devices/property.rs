@@ -72,7 +72,7 @@ impl PropertyReader<'_> {
 }
 
 /// Whether the attribute's cells are numbers, with a decimal mark and perhaps a unit.
-pub(in crate::twin) fn is_quantity(attribute: &Attribute) -> bool {
+pub(super) fn is_quantity(attribute: &Attribute) -> bool {
     matches!(attribute.r#type(), ValueType::Number | ValueType::Integer) && !attribute.time
 }
 
@@ -114,7 +114,7 @@ fn converted(property: &PropertyColumn, cell: &str, numbers: &Numbers) -> Result
 
 /// Whether two values differ only in how they are written, or by what a spreadsheet rounds off. `is_json`: they are
 /// lists or geometries.
-pub(in crate::twin) fn is_equivalent(one: &Value, other: &Value, is_json: bool) -> bool {
+pub(super) fn is_equivalent(one: &Value, other: &Value, is_json: bool) -> bool {
     let are_near = |one: Option<f64>, other: Option<f64>| {
         one.zip(other).is_some_and(|(one, other)| (one - other).abs() <= one.abs() * DIFFERENCE_MIN)
     };

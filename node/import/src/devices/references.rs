@@ -8,7 +8,7 @@ use kvarter_conventions::{district_of, short};
 
 use super::hashes::Hashes;
 use super::layout::Layout;
-use crate::import::plan::BATCH_TWINS;
+use crate::plan::BATCH_TWINS;
 
 const ANY_KIND: &str = "any";
 /// Further targets are only counted.

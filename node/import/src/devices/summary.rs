@@ -13,7 +13,7 @@ use super::list::List;
 use super::pass::Filled;
 use super::property::is_quantity;
 use super::survey::{Group, Survey};
-use crate::import::plan::Counts;
+use crate::plan::Counts;
 
 /// Devices further than this from most others count as far away, in degrees. No city is so large.
 const NEAR_DEGREES: i16 = 2;

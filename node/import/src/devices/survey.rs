@@ -13,7 +13,7 @@ use super::pass::{Filled, Outcome};
 use super::property::is_quantity;
 use super::references::References;
 use super::refusal::{Refusal, Scope};
-use crate::import::plan::{Change, Counts};
+use crate::plan::{Change, Counts};
 
 /// What the id in a row of sums becomes.
 const SUM_NAMES: [&str; 4] = ["total", "sum", "i-alt", "ialt"];

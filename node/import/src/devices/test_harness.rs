@@ -13,12 +13,12 @@ use super::list::List;
 use super::pass::{Batches, Outcome, compare};
 use super::summary::Summary;
 use super::survey::Survey;
-use crate::import::plan::Change;
+use crate::plan::Change;
 
 static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::built_in);
 
 /// The kinds that the tests use.
-pub(in crate::twin) static KINDS: LazyLock<Vec<Kind>> = LazyLock::new(|| {
+pub(super) static KINDS: LazyLock<Vec<Kind>> = LazyLock::new(|| {
     let names = "battery building charging_token job lighting luminaire road_segment waste_container water_pump \
         water_tank work_order";
     names.split(' ').map(|name| kind_to_public(CATALOG.kind(name).unwrap())).collect()
@@ -31,15 +31,15 @@ struct Line {
 }
 
 #[derive(Debug)]
-pub(in crate::twin) struct Imported {
-    pub(in crate::twin) devices: Vec<Device>,
+pub(super) struct Imported {
+    pub(super) devices: Vec<Device>,
     /// Each as `row 2: REASON`.
-    pub(in crate::twin) refused: Vec<String>,
-    pub(in crate::twin) summary: String,
+    pub(super) refused: Vec<String>,
+    pub(super) summary: String,
 }
 
 /// Imports a file with these bytes.
-pub(in crate::twin) fn import(bytes: &[u8], options: &str) -> anyhow::Result<Imported> {
+pub(super) fn import(bytes: &[u8], options: &str) -> anyhow::Result<Imported> {
     import_with(KINDS.clone(), bytes, options)
 }
 
@@ -70,7 +70,7 @@ pub(super) fn import_with(kinds: Vec<Kind>, bytes: &[u8], options: &str) -> anyh
 }
 
 /// Whether importing `device` leaves the registered `twin` as it is.
-pub(in crate::twin) fn is_unchanged(mut device: Device, twin: &Twin) -> bool {
+pub(super) fn is_unchanged(mut device: Device, twin: &Twin) -> bool {
     let kind = CATALOG.kind(&device.kind).unwrap();
     compare(&mut device, Some(twin), kind).unwrap() == Change::Unchanged
 }

@@ -4,10 +4,10 @@ use anyhow::{Context as _, ensure};
 use kvarter_api::DeviceName;
 
 use super::model::Model;
-use crate::import::assets::{Asset, Assets, names};
+use crate::assets::{Asset, Assets, names};
 
 #[derive(Debug, Default, clap::Args)]
-pub(super) struct Gauges {
+pub struct Gauges {
     /// Junctions with a pressure gauge, which is named gauge-NODE; NAME=NODE places a gauge of another name
     #[arg(long, value_name = "[NAME=]NODE,…", value_delimiter = ',')]
     pub(super) gauges: Vec<String>,

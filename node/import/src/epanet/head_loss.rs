@@ -2,7 +2,7 @@
 
 use super::model::{Link, LinkKind, PumpCurve, Setting, Valve};
 use super::options::{Formula, Options};
-use crate::import::inp::interpolate;
+use crate::inp::interpolate;
 
 pub(super) const GRAVITY_M_S2: f64 = 9.81;
 const HAZEN_WILLIAMS_EXPONENT: f64 = 1.852;

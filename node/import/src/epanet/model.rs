@@ -2,7 +2,7 @@
 
 use super::options::Options;
 use super::rules::Rule;
-use crate::import::inp::{Curve, interpolate};
+use crate::inp::{Curve, interpolate};
 
 pub(super) const HOUR_S: u32 = 3_600;
 pub(super) const DAY_S: u32 = 24 * HOUR_S;

@@ -1,7 +1,7 @@
 //! The sections `[OPTIONS]` and `[TIMES]`: units, the formula for head loss, and the clock.
 
 use super::model::{DAY_S, HOUR_S};
-use crate::import::inp::{FOOT_M, GALLON_M3, Inp, Row};
+use crate::inp::{FOOT_M, GALLON_M3, Inp, Row};
 
 const DAY: f64 = DAY_S as f64;
 const CUBIC_FOOT_M3: f64 = FOOT_M * FOOT_M * FOOT_M;

@@ -8,7 +8,7 @@ use super::head_loss::GRAVITY_M_S2;
 use super::model::{Demand, Link, LinkKind, Model, Node, NodeKind, PumpCurve, Setting, Tank, Valve, circle_area};
 use super::options::{Formula, Options, stem};
 use super::rules;
-use crate::import::inp::{Curve, Inp, Row};
+use crate::inp::{Curve, Inp, Row};
 
 /// Of pumps and emitters, which have none in the file.
 const NOMINAL_DIAMETER_M: f64 = 0.2;

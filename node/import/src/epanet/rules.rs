@@ -5,7 +5,7 @@ use anyhow::{bail, ensure};
 use super::model::{DAY_S, Setting};
 use super::options::seconds;
 use super::read::Reader;
-use crate::import::inp::{Inp, Row};
+use crate::inp::{Inp, Row};
 
 #[derive(Default)]
 pub(super) struct Rule {

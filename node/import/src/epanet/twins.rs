@@ -8,8 +8,8 @@ use super::head_loss::hazen_williams_coefficient;
 use super::model::{HOUR_S, Link, LinkKind, Model, PumpCurve, Valve};
 use super::simulation::{Simulation, Usual};
 use super::supply::supplies;
-use crate::import::assets::{Asset, Assets, names, number};
-use crate::import::inp::midpoint;
+use crate::assets::{Asset, Assets, names, number};
+use crate::inp::midpoint;
 
 const HOUR: f64 = HOUR_S as f64;
 

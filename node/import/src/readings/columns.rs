@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use anyhow::{bail, ensure};
 use csv::StringRecord;
+use kvarter_kit::time;
 
 use super::{ReadingsArguments, units, values, zones};
+use crate::devices::{Heading, plain};
 use crate::sheet::Sheet;
-use crate::time;
-use crate::twin::{Heading, plain};
 
 /// So many cells of a column show what it holds.
 const SAMPLE_CELLS: usize = 50;

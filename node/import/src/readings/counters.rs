@@ -6,12 +6,12 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_api::Client;
 use kvarter_api::v1::{GetTwinHistoryRequest, HistoryPoint};
+use kvarter_kit::history_pages::{HISTORY_SEARCHES_MAX, HistoryPages};
+use kvarter_kit::time;
 
 use super::series::{Reading, Series};
 use super::table::Table;
 use crate::sheet::rounded;
-use crate::time;
-use crate::twin::{HISTORY_SEARCHES_MAX, HistoryPages};
 
 /// A stored reading may be off by this share of the file's whole use, since exports round each value.
 const TOLERANCE: f64 = 0.005;

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, bail, ensure};
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, Zoned};
+use kvarter_kit::time;
 
 use super::series::{Reading, Series};
 use crate::sheet::rounded;
-use crate::time;
 use crate::timetable::counted;
 
 const HOUR_US: i64 = 3_600 * 1_000_000;

@@ -5,6 +5,7 @@ use std::fmt;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_conventions::unit_symbol;
+use kvarter_kit::time;
 use serde::Serialize;
 use serde_json::json;
 
@@ -13,7 +14,6 @@ use super::table::Table;
 use super::upload::Comparison;
 use super::values::Values;
 use crate::sheet::Sheet;
-use crate::time;
 use crate::timetable::counted;
 
 /// Reasons for leaving something out that people read. JSON has all.

@@ -12,8 +12,8 @@ use super::columns::{Columns, Field, UnitColumn};
 use super::units::{self, TitleUnit};
 use super::values::{self, Values};
 use super::zones::{self, Stated};
+use crate::devices::Heading;
 use crate::sheet::Sheet;
-use crate::twin::Heading;
 
 pub(super) struct Statements {
     /// In the city's zone.

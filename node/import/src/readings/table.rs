@@ -8,6 +8,7 @@ use anyhow::{anyhow, bail, ensure};
 use csv::StringRecord;
 use jiff::Zoned;
 use jiff::tz::TimeZone;
+use kvarter_kit::progress::Progress;
 
 use super::ReadingsArguments;
 use super::columns::{Columns, Field};
@@ -18,10 +19,9 @@ use super::statements::Statements;
 use super::times::Times;
 use super::units;
 use super::values::{self, Cell, Values};
-use crate::progress::Progress;
+use crate::devices::Heading;
 use crate::sheet::{Numbers, Sheet};
 use crate::timetable::counted;
-use crate::twin::Heading;
 
 /// Invalid rows and unknown devices that are named.
 const EXAMPLES_MAX: usize = 5;

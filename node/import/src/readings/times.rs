@@ -9,10 +9,10 @@ use jiff::civil::DateTime;
 use jiff::fmt::strtime;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 use jiff::{SignedDuration, Timestamp, Zoned};
+use kvarter_kit::time;
 
 use super::columns::{Columns, Field};
 use super::zones;
-use crate::time;
 
 const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 

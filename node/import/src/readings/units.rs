@@ -2,7 +2,7 @@
 
 use kvarter_kit::unit;
 
-use crate::twin::{Heading, plain};
+use crate::devices::{Heading, plain};
 
 /// As [`plain`] gives them. `enhed` is Danish for both unit and device.
 const LABELS: [&str; 8] =

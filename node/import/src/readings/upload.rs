@@ -9,15 +9,16 @@ use jiff::Timestamp;
 use kvarter_api::v1::{ExtendImportRequest, ImportedReading, ListImportsRequest, Value};
 use kvarter_api::{Client, DistrictName};
 use kvarter_conventions::last_part;
+use kvarter_kit::failure::explained;
+use kvarter_kit::history_pages::{HISTORY_SEARCHES_MAX, HistoryPages};
+use kvarter_kit::progress::Progress;
+use kvarter_kit::time;
 use prost::Message as _;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::series::Series;
-use crate::failure::explained;
-use crate::import::undo::ALL_DISTRICTS;
-use crate::progress::Progress;
-use crate::twin::{HISTORY_SEARCHES_MAX, HistoryPages};
-use crate::{time, value};
+use crate::readings::ALL_DISTRICTS;
+use crate::value;
 
 /// Small enough not to delay the live readings of the shard.
 const BATCH_READINGS_MAX: usize = 2_000;

@@ -10,8 +10,8 @@ use kvarter_model::Summary;
 
 use super::ReadingsArguments;
 use super::units::{self, TitleUnit};
+use crate::devices::Heading;
 use crate::sheet::{Numbers, rounded};
-use crate::twin::Heading;
 use crate::value;
 
 /// What programs write where they have no value, in lower case, between bars.

@@ -2,9 +2,9 @@
 
 use jiff::SignedDuration;
 use jiff::tz::{Offset, TimeZone};
+use kvarter_kit::time;
 
-use crate::time;
-use crate::twin::{Heading, plain};
+use crate::devices::{Heading, plain};
 
 /// That of Kiritimati.
 const OFFSET_HOURS_MAX: f64 = 14.0;

@@ -11,7 +11,7 @@ use super::Sheet;
 const GROUP_SEPARATORS: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '’'];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
-pub(crate) enum DecimalMark {
+pub enum DecimalMark {
     /// 1,100.5
     Point,
     /// 1.100,5
@@ -31,23 +31,23 @@ impl DecimalMark {
 /// The file does not show what a number such as `1.100` means.
 #[derive(Debug, thiserror::Error)]
 #[error("`{text}` is {point} with --decimal point, and {comma} with --decimal comma: choose one")]
-pub(crate) struct AmbiguousNumber {
+pub struct AmbiguousNumber {
     text: String,
     point: f64,
     comma: f64,
 }
 
 /// A number at the start of a cell, such as `1.100` in `1.100 l`.
-pub(crate) struct Number<'c> {
+pub struct Number<'c> {
     /// Without separators of thousands, and with a decimal point.
-    pub(crate) digits: String,
+    pub digits: String,
     /// What follows, such as a unit.
-    pub(crate) rest: &'c str,
+    pub rest: &'c str,
 }
 
 /// The decimal marks of a sheet's columns.
 #[derive(Default)]
-pub(crate) struct Numbers {
+pub struct Numbers {
     /// Those that the column's own numbers show, or that the user has given.
     marks: BTreeMap<usize, DecimalMark>,
     /// The one that all other numbers show, if it fits the file's separator.
@@ -85,7 +85,7 @@ impl Numbers {
     }
 
     /// The number with which `cell` begins; `None` if it begins with none.
-    pub(crate) fn read<'c>(&self, column: usize, cell: &'c str) -> Result<Option<Number<'c>>, AmbiguousNumber> {
+    pub fn read<'c>(&self, column: usize, cell: &'c str) -> Result<Option<Number<'c>>, AmbiguousNumber> {
         let (text, rest) = split(cell);
         let digits = match (digits(text, DecimalMark::Point), digits(text, DecimalMark::Comma)) {
             (Some(point), Some(comma)) if point != comma => {
@@ -150,7 +150,7 @@ fn digits(text: &str, mark: DecimalMark) -> Option<String> {
 }
 
 /// Such as `1,40580E+09`. `12e34` is not, since it may be a hexadecimal id.
-pub(crate) fn is_scientific(id: &str) -> bool {
+pub fn is_scientific(id: &str) -> bool {
     id.contains(['e', 'E']) && id.contains(['+', '.', ',']) && id.trim().replace(',', ".").parse::<f64>().is_ok()
 }
 

@@ -176,7 +176,7 @@ impl Source {
 }
 
 /// One pass over the rows.
-pub(crate) struct Rows {
+pub struct Rows {
     path: PathBuf,
     reader: csv::Reader<Box<dyn Read>>,
     /// The first cell of each record is the row's number in the original.
@@ -188,7 +188,8 @@ pub(crate) struct Rows {
 
 impl Rows {
     /// The next row that is not empty, with the line on which it begins.
-    pub(crate) fn next(&mut self) -> anyhow::Result<Option<(u64, &StringRecord)>> {
+    #[expect(clippy::should_implement_trait, reason = "a row borrows from the reader")]
+    pub fn next(&mut self) -> anyhow::Result<Option<(u64, &StringRecord)>> {
         while self.read_raw()? {
             self.row.clear();
             for cell in self.raw.iter().skip(usize::from(self.is_spool)) {

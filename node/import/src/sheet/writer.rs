@@ -15,19 +15,19 @@ const DIGITS_KEPT_MAX: usize = 11;
 
 /// The options of commands that write CSV. The command must have an argument `csv`.
 #[derive(Clone, Copy, Debug, Default, clap::Args)]
-pub(crate) struct Dialect {
+pub struct Dialect {
     /// Write CSV with semicolons and decimal commas, as spreadsheets in Danish and most European languages expect
     #[arg(long, requires = "csv")]
-    pub(crate) decimal_comma: bool,
+    pub decimal_comma: bool,
 }
 
-pub(crate) struct Writer<W: Write> {
+pub struct Writer<W: Write> {
     csv: csv::Writer<W>,
     dialect: Dialect,
 }
 
 impl<W: Write> Writer<W> {
-    pub(crate) fn new(mut output: W, dialect: Dialect) -> io::Result<Self> {
+    pub fn new(mut output: W, dialect: Dialect) -> io::Result<Self> {
         output.write_all(BYTE_ORDER_MARK.as_bytes())?;
         let separator = if dialect.decimal_comma { b';' } else { b',' };
         Ok(Self { csv: csv::WriterBuilder::new().delimiter(separator).from_writer(output), dialect })
@@ -35,28 +35,28 @@ impl<W: Write> Writer<W> {
 
     /// Writes a cell that stays text. Only plain whole numbers and times such as `2026-12-01 14:00:00` are left for the
     /// spreadsheet to convert.
-    pub(crate) fn text(&mut self, text: &str) -> io::Result<()> {
+    pub fn text(&mut self, text: &str) -> io::Result<()> {
         self.csv.write_field(protected(text).as_bytes()).map_err(into_io)
     }
 
     /// Writes a time, a day or a month, which the spreadsheet is meant to convert.
-    pub(crate) fn time(&mut self, time: impl std::fmt::Display) -> io::Result<()> {
+    pub fn time(&mut self, time: impl std::fmt::Display) -> io::Result<()> {
         self.csv.write_field(time.to_string()).map_err(into_io)
     }
 
-    pub(crate) fn number(&mut self, number: impl std::fmt::Display) -> io::Result<()> {
+    pub fn number(&mut self, number: impl std::fmt::Display) -> io::Result<()> {
         let text = number.to_string();
         let text = if self.dialect.decimal_comma { text.replace('.', ",") } else { text };
         self.csv.write_field(text).map_err(into_io)
     }
 
     /// Fails if the row has another number of cells than the first.
-    pub(crate) fn end_row(&mut self) -> io::Result<()> {
+    pub fn end_row(&mut self) -> io::Result<()> {
         self.csv.write_record(None::<&[u8]>).map_err(into_io)
     }
 
     /// Writes what is buffered. Dropping the writer would hide an error.
-    pub(crate) fn finish(mut self) -> io::Result<()> {
+    pub fn finish(mut self) -> io::Result<()> {
         self.csv.flush()
     }
 }

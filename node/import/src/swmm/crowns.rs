@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use crate::import::inp::{Inp, Row};
+use crate::inp::{Inp, Row};
 
 /// The sections of links: where the offset of the start is, and that of the end. SWMM ignores pumps here, and the ends of
 /// all links but conduits.

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use anyhow::ensure;
 
 use super::{crowns, storage};
-use crate::import::inp::{Curve, FOOT_M, GALLON_M3, Inp, Row};
+use crate::inp::{Curve, FOOT_M, GALLON_M3, Inp, Row};
 
 const ACRE_M2: f64 = 43_560.0 * FOOT_M * FOOT_M;
 const HECTARE_M2: f64 = 1e4;

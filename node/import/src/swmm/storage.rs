@@ -4,7 +4,7 @@ use std::f64::consts::PI;
 
 use anyhow::{bail, ensure};
 
-use crate::import::inp::{Curve, Row, interpolate};
+use crate::inp::{Curve, Row, interpolate};
 
 /// A curve has the volume at so many equal steps, and at the levels of the unit's own table.
 const STEPS: u32 = 10;

@@ -8,12 +8,12 @@ use kvarter_api::v1::{
     DesiredValue, Device, KindClass, PatchDesiredRequest, Priority, RegistrationOutcome, Twin, Value, value,
 };
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
+use kvarter_kit::failure::explained_if_of_a_call;
 use kvarter_model::DISTRICT_DEVICES_DEFAULT;
 
 use super::plan::{District, Plan, Stored};
 use super::record::{self, Content};
 use super::twins::{STOP, Twins};
-use crate::failure::explained_if_of_a_call;
 
 /// Concurrent requests.
 const REQUESTS_MAX: usize = 16;

@@ -15,7 +15,7 @@ use super::stop_times::{self, StopTime, TIME, Visit, time};
 
 /// Which routes of a feed are imported.
 #[derive(Debug, Default, clap::Args)]
-pub(super) struct Selection {
+pub struct Selection {
     /// Import only the lines of this agency, by its name or id
     #[arg(long)]
     pub(super) agency: Option<String>,

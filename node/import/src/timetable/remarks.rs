@@ -85,7 +85,7 @@ impl Remarks {
 }
 
 /// `1 trip`, `2 trips`
-pub(crate) fn counted(count: usize, noun: &str) -> String {
+pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 

@@ -5,17 +5,17 @@ use jiff::tz::TimeZone;
 use kvarter_api::Row;
 use kvarter_api::v1::{Attribute, Value, ValueType, value};
 use kvarter_conventions::unit_symbol;
+use kvarter_kit::time;
 use kvarter_model::TEXT_BYTES_MAX;
 
 use super::{display, parse_number, parse_point};
-use crate::time;
 
 const HOURS: &str = "HUR";
 
 /// Reads a value of `attribute`. The error says what is expected, and does not name the attribute.
 ///
 /// A list is JSON, or rows with `;` between them and `,` between their cells.
-pub(crate) fn read(attribute: &Attribute, text: &str, zone: &TimeZone) -> Result<Value, String> {
+pub fn read(attribute: &Attribute, text: &str, zone: &TimeZone) -> Result<Value, String> {
     let word = text.trim();
     let value = match attribute.r#type() {
         ValueType::Number | ValueType::Integer => return read_number(attribute, word, zone),
@@ -33,7 +33,7 @@ pub(crate) fn read(attribute: &Attribute, text: &str, zone: &TimeZone) -> Result
     Ok(value)
 }
 
-pub(crate) fn check_length(attribute: &Attribute, value: &Value) -> Result<(), String> {
+pub fn check_length(attribute: &Attribute, value: &Value) -> Result<(), String> {
     let bytes_max = if attribute.bytes_max == 0 { TEXT_BYTES_MAX } else { attribute.bytes_max as usize };
     match value.text() {
         Some(text) if text.len() > bytes_max => Err(format!("it has {} bytes, and may have {bytes_max}", text.len())),
@@ -106,12 +106,7 @@ fn read_rows(attribute: &Attribute, text: &str, zone: &TimeZone) -> Result<Value
 
 /// Reads the cells of a row, in the order of the list's columns. A time in an hour that occurs twice is in the second one
 /// if the `previous` row is not before it.
-pub(crate) fn read_row(
-    list: &Attribute,
-    cells: &[&str],
-    previous: Option<&Row>,
-    zone: &TimeZone,
-) -> Result<Row, String> {
+pub fn read_row(list: &Attribute, cells: &[&str], previous: Option<&Row>, zone: &TimeZone) -> Result<Row, String> {
     if cells.len() != list.columns.len() {
         let names: Vec<_> = list.columns.iter().map(|column| column.name.as_str()).collect();
         return Err(format!("it has {} cells; write {}", cells.len(), names.join(",")));
@@ -128,7 +123,7 @@ pub(crate) fn read_row(
 }
 
 /// A value as [`read`] reads it, without its unit. The time 0, which kinds use for none, is shown as 0.
-pub(crate) fn show(attribute: &Attribute, value: &Value, zone: &TimeZone) -> String {
+pub fn show(attribute: &Attribute, value: &Value, zone: &TimeZone) -> String {
     if attribute.time
         && let Some(time) = value.time().and_then(|time| Timestamp::try_from(time).ok())
     {

@@ -8,11 +8,12 @@ use jiff::Zoned;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, HistoryPoint};
 use kvarter_conventions::unit_symbol;
+use kvarter_import::sheet::Writer;
+use kvarter_import::value;
+use kvarter_kit::time;
 use kvarter_model::Summary;
 
 use super::span::Resolution;
-use crate::sheet::Writer;
-use crate::{time, value};
 
 const LOCAL_TIME: &str = "%Y-%m-%d %H:%M:%S";
 /// A value is stale after so many of its intervals.

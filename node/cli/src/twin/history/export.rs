@@ -10,15 +10,15 @@ use futures::future::try_join_all;
 use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, HistoryPoint, Kind, KindClass};
 use kvarter_api::{Client, DeviceName};
+use kvarter_import::sheet::{Dialect, Writer};
+use kvarter_import::timetable::counted;
+use kvarter_kit::history_pages::{HISTORY_SEARCHES_MAX, HistoryPages};
+use kvarter_kit::progress::{Progress, note};
+use kvarter_kit::time;
 
 use super::columns::Columns;
-use super::pages::{Pages, SEARCHES_MAX};
 use super::span::{Resolution, Span};
-use crate::progress::{Progress, note};
 use crate::query::{Query, matches};
-use crate::sheet::{Dialect, Writer};
-use crate::time;
-use crate::timetable::counted;
 
 /// Devices that a warning names.
 const NAMED_MAX: usize = 10;
@@ -43,7 +43,7 @@ struct Series<'a> {
     attribute: &'a Attribute,
     /// Its index in the [`Columns`].
     column: usize,
-    pages: Pages<'a>,
+    pages: HistoryPages<'a>,
     /// Empty only at the end.
     points: VecDeque<(Timestamp, HistoryPoint)>,
     totals: Totals,
@@ -75,8 +75,12 @@ impl Export<'_> {
         let mut totals = Totals::default();
         let mut silent = Vec::new();
         let mut progress = Progress::new();
-        for (index, devices) in selection.devices.chunks(SEARCHES_MAX).enumerate() {
-            progress.show(format_args!("{} of {} devices are written", index * SEARCHES_MAX, selection.devices.len()));
+        for (index, devices) in selection.devices.chunks(HISTORY_SEARCHES_MAX).enumerate() {
+            progress.show(format_args!(
+                "{} of {} devices are written",
+                index * HISTORY_SEARCHES_MAX,
+                selection.devices.len()
+            ));
             let opened = devices.iter().map(|(device, kind)| self.open(device, &indexed[&**kind], &borders, &columns));
             for ((device, _), series) in devices.iter().zip(try_join_all(opened).await?) {
                 let written = write_device(&mut writer, &columns, &device.short(), series).await?;
@@ -111,7 +115,7 @@ impl Export<'_> {
                 let mut kind = Kind::default();
                 for name in &self.attributes {
                     let until = self.span.from + jiff::SignedDuration::from_secs(1);
-                    let page = Pages::raw(self.client, &device, name, self.span.from, until).next().await?;
+                    let page = HistoryPages::raw(self.client, &device, name, self.span.from, until).next().await?;
                     kind.attributes.extend(page.and_then(|page| page.attribute));
                 }
                 if kind.attributes.is_empty() { return Err(error.into()) } else { kind }
@@ -186,8 +190,8 @@ impl Export<'_> {
         let mut all = Vec::new();
         for &(column, attribute) in attributes {
             let pages = match self.resolution {
-                Resolution::Raw => Pages::raw(self.client, device, &attribute.name, borders[0], borders[1]),
-                _ => Pages::periods(self.client, device, &attribute.name, borders),
+                Resolution::Raw => HistoryPages::raw(self.client, device, &attribute.name, borders[0], borders[1]),
+                _ => HistoryPages::periods(self.client, device, &attribute.name, borders),
             };
             let mut series = Series { attribute, column, pages, points: VecDeque::new(), totals: Totals::default() };
             series.fill(columns).await?;

@@ -3,10 +3,10 @@
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, HistoryEvent, HistoryPoint, HistoryState, TwinHistory, Value};
 use kvarter_conventions::unit_symbol;
+use kvarter_import::value;
+use kvarter_kit::time;
 use kvarter_model::Summary;
 use prost_types::Timestamp;
-
-use crate::{time, value};
 
 /// Characters of the longest bar.
 const BAR: f64 = 24.0;

@@ -3,8 +3,9 @@
 use anyhow::{anyhow, ensure};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, Zoned};
+use kvarter_kit::time;
 
-use crate::{duration, time};
+use crate::duration;
 
 /// The cluster accepts readings of a clock that is ahead by so much.
 const AHEAD_MAX: SignedDuration = SignedDuration::from_mins(10);

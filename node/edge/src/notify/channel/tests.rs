@@ -7,7 +7,7 @@ use tempfile::TempDir;
 use super::super::config::Config;
 use super::super::test_harness::{HttpServer, alarm, config};
 use super::*;
-use crate::alarm::record::State;
+use crate::record::State;
 
 struct Setup {
     server: HttpServer,

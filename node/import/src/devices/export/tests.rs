@@ -4,7 +4,7 @@ use kvarter_api::v1::{DesiredValue, Point, ReportedAttribute};
 use proptest::prelude::*;
 
 use super::*;
-use crate::twin::import::test_harness::{KINDS, import, is_unchanged};
+use crate::devices::test_harness::{KINDS, import, is_unchanged};
 
 #[derive(Clone, Copy, Debug)]
 enum Format {

@@ -1,0 +1,33 @@
+//! `kvarter alarm notify`: runs the notifier of `node/edge`, or tests its receivers.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use kvarter_edge::notify;
+use kvarter_kit::ConnectionArguments;
+use kvarter_kit::output::Output;
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = notify::HELP)]
+pub(crate) struct NotifyArguments {
+    /// Receivers, in TOML
+    #[arg(long, value_name = "FILE")]
+    config: PathBuf,
+    /// Directory that records what was delivered to each receiver; created if missing
+    #[arg(long, value_name = "DIR", required_unless_present = "test")]
+    dir: Option<PathBuf>,
+    /// Send a sample alarm to each receiver, and exit; the exit code is 1 if a delivery failed. Needs no cluster
+    #[arg(long)]
+    test: bool,
+}
+
+impl NotifyArguments {
+    pub(super) fn run(self, connection: &ConnectionArguments, output: Output) -> anyhow::Result<ExitCode> {
+        let config = notify::Config::read(&self.config)?;
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        match self.dir {
+            Some(dir) if !self.test => runtime.block_on(notify::serve(&config, &dir, connection, output)),
+            _ => runtime.block_on(notify::send_samples(&config, output)),
+        }
+    }
+}

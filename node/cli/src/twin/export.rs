@@ -1,0 +1,52 @@
+//! `kvarter twin list --csv` and `--geojson`: twins for spreadsheets and maps, in forms that `twin import` reads back.
+
+use std::io;
+use std::io::BufWriter;
+
+use anyhow::ensure;
+use kvarter_api::v1::KindClass;
+use kvarter_api::{Client, TwinSelection};
+use kvarter_import::devices::Export;
+use kvarter_import::sheet::Dialect;
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ExportArguments {
+    /// Print CSV for spreadsheets, which `twin import` reads back; records and services only if --kind names them
+    #[arg(long)]
+    csv: bool,
+    /// Print GeoJSON for maps, with the same content as --csv
+    #[arg(long, conflicts_with_all = ["csv", "decimal_comma"])]
+    geojson: bool,
+    #[command(flatten)]
+    dialect: Dialect,
+}
+
+impl ExportArguments {
+    pub(super) fn is_wanted(&self) -> bool {
+        self.csv || self.geojson
+    }
+
+    pub(super) async fn run(
+        self,
+        mut selection: TwinSelection,
+        limit: usize,
+        client: &Client,
+        output: &Output,
+    ) -> anyhow::Result<()> {
+        ensure!(!output.is_json(), "--json cannot be combined with --csv or --geojson: choose one");
+        if selection.kind.is_none() {
+            selection.class = KindClass::Device;
+        }
+        let mut export = Export::new(client.kinds().await?, time::city_zone(client).await?)?;
+        let mut pages = client.twins(selection);
+        while export.count < limit
+            && let Some(twins) = pages.next().await?
+        {
+            twins.iter().take(limit - export.count).try_for_each(|twin| export.add(twin))?;
+        }
+        let stdout = BufWriter::new(io::stdout().lock());
+        if self.csv { export.write_csv(stdout, self.dialect) } else { export.write_geojson(stdout) }
+    }
+}
