@@ -45,8 +45,11 @@ export function columns(points, intervalS) {
 /** @param {string} time */
 const seconds = (time) => Date.parse(time) / 1000;
 
-/** @param {string} symbol */
-const numberAxis = (symbol) => ({ values: (/** @type {any} */ _, /** @type {number[]} */ splits) => splits.map((split) => `${number(split)} ${symbol}`.trim()) });
+/** Ticks have as many decimals as tell them apart. @param {string} symbol */
+function numberAxis(symbol) {
+  const label = (/** @type {number} */ value, /** @type {number} */ decimals) => `${number(value, decimals)} ${symbol}`.trim();
+  return { values: (/** @type {any} */ _, /** @type {number[]} */ splits) => splits.map((split) => label(split, splits.length > 1 ? 6 : 2)) };
+}
 
 /** Columns without a band or gaps. @param {number[][]} rows time and value */
 const lineColumns = (rows) => [rows.map(([time]) => time), rows.map(() => null), rows.map(() => null), rows.map(([, value]) => value), rows.map(() => null)];

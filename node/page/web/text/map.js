@@ -15,7 +15,7 @@ export const map = {
     buses: both("Buses, with their line", "Busser, med linje"),
     lines: both("Routes", "Ruter"),
     bins: both("Bins, by fill", "Beholdere, efter fyldning"),
-    unknownBins: both("Bins without a level", "Beholdere uden måling"),
+    unknownBins: both("Bins without contact or a level", "Beholdere uden kontakt eller måling"),
     signals: both("Signals, with the green phase", "Signaler, med den grønne fase"),
     flowing: both("Flowing", "Glidende"),
     slow: both("Slow", "Langsom"),
