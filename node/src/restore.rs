@@ -131,6 +131,7 @@ impl RestoreArguments {
         if let Some(towns) = recovery.several_towns().filter(|_| self.town.is_none()) {
             bail!("{place} has backups of several towns; choose one with --town: {towns}");
         }
+        recovery.verify_state().await?;
         let planned = recovery.contents();
         self.say(&planned)?;
         self.say(format_args!("Lost: what happened after {}, and the feed.", time(planned.time_us)))?;
@@ -178,6 +179,7 @@ impl RestoreArguments {
         if let Some(home) = &home {
             home.prepare_restore(!recovery.is_open_to_certificates)?;
         }
+        data_dirs.iter().try_for_each(|data_dir| recovery.reserve_node(data_dir))?;
         for data_dir in &data_dirs {
             let replaced = recovery.fill_node(data_dir, ports.clock.now().0).await?;
             let replaced = replaced.map(|aside| {

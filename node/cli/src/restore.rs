@@ -36,7 +36,10 @@ impl ConfirmRestoreArguments {
 impl Call for ConfirmRestore {
     async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
         let restore = client.confirm_restore().await?;
-        let text = format!("the restore to {} is confirmed", restore.state_time.unwrap_or_default());
+        let text = format!(
+            "the restore to {} is confirmed; devices get orders within ten seconds",
+            restore.state_time.unwrap_or_default()
+        );
         output.say(&json::restore(&restore), text)?;
         Ok(ExitCode::SUCCESS)
     }

@@ -174,11 +174,17 @@ impl Recovery {
         self.choice.shards.iter().map(restored).collect()
     }
 
-    /// Reads and checks everything.
-    pub async fn verify(&mut self) -> anyhow::Result<()> {
+    /// Reads and checks the state, without which there is no restore.
+    pub async fn verify_state(&self) -> anyhow::Result<()> {
         for shard in self.choice.shards.keys() {
             self.state(*shard).await?;
         }
+        Ok(())
+    }
+
+    /// Reads and checks everything.
+    pub async fn verify(&mut self) -> anyhow::Result<()> {
+        self.verify_state().await?;
         for part in [Part::History, Part::Audit, Part::Portal, Part::Settings] {
             let files = if part == Part::Portal { self.portal_files() } else { self.files(part) };
             self.each_file(part, files, |_file, _content| Ok(())).await?;
@@ -189,6 +195,11 @@ impl Recovery {
     /// Refuses a data directory that is in use, and one with data unless that is to be moved aside.
     pub fn check_node(data_dir: &Path, replaces: bool) -> anyhow::Result<()> {
         staging::check(data_dir, replaces)
+    }
+
+    /// Keeps a node from starting before it is filled. With other empty nodes, it would form an empty cluster.
+    pub fn reserve_node(&self, data_dir: &Path) -> anyhow::Result<()> {
+        Staging::begin(data_dir, &self.town.origin).map(drop)
     }
 
     /// Lets the node of `data_dir` start from this state. It can be repeated, also after it was interrupted.

@@ -13,8 +13,8 @@ use kvarter_api::{ApiError, Client};
 use kvarter_cluster::{LogIndex, ShardId, StateMachine as _, backup_end, backup_state, cut_backup};
 use kvarter_history::{Cut, Draft};
 
-use super::Vault;
 use super::manifest::Piece;
+use super::{Vault, time};
 use crate::history::rows;
 
 /// A state is reused for a day, so that later backups do not have what was erased since.
@@ -111,9 +111,11 @@ pub(super) fn is_gone(error: &anyhow::Error) -> bool {
 /// Reads and checks a shard's state at `until_us`, or its latest one.
 pub(super) async fn read(vault: &Vault, shard: u32, pieces: &[Piece], until_us: Option<i64>) -> anyhow::Result<State> {
     let mut bytes = Vec::new();
+    let mut sound = "an earlier time".to_owned();
     for piece in pieces {
-        let remedy = "the state cannot be read. Take a backup with --full, or restore an earlier one with --at";
-        bytes.extend_from_slice(&vault.get(&piece.name).await.context(remedy)?);
+        let remedy = || format!("this state cannot be read. Use --at with {sound}, or take a new backup with --full");
+        bytes.extend_from_slice(&vault.get(&piece.name).await.with_context(remedy)?);
+        sound = time(piece.began_us);
     }
     let copied = LogIndex(pieces.first().map_or(0, |state| state.last));
     State::cut(bytes.into(), ShardId(shard), copied, until_us)
