@@ -61,7 +61,7 @@ const CRATES: [Crate; 28] = [
     Crate {
         dir: "node/records",
         name: "kvarter-records",
-        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features", "kvarter-model"],
+        knows: &["kvarter-api", "kvarter-control", "kvarter-conventions", "kvarter-features", "kvarter-model"],
         never: &["ractor", "openraft", "raft-engine", "sled"],
     },
     Crate {

@@ -1,9 +1,16 @@
-//! What nodes and clients both make of public messages: kinds and values of the model, the planned tours of trucks,
-//! and drivers' links.
+//! The city's records as clients read and write them, and the conversion between public messages and the model. Pure.
 //!
-//! Pure. The services that plan tours are in `actors/services`.
+//! Start at [`Record`] and [`set`]. Names, types and [`rows`] are generated from the [`kinds`]; each record's rules are
+//! in its module. The services that act on records are in `actors/services`.
 
 pub mod conversion;
 pub mod link;
 pub mod list_preview;
 pub mod plan;
+mod record;
+pub mod rows;
+mod write;
+
+pub use kvarter_control::kinds;
+pub use record::Record;
+pub use write::{Change, clear, new_record, patch, set, set_time};
