@@ -10,12 +10,14 @@ use std::process::ExitCode;
 
 use anyhow::ensure;
 use clap::builder::NonEmptyStringValueParser;
-use kvarter_api::v1::{DesiredValue, PatchDesiredRequest, Priority, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_edge::record::records;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_model::CITY;
+use kvarter_records::kinds::report::{self, Status};
+use kvarter_records::report::{rejection, reopening};
+use kvarter_records::{clear, patch, set};
 use serde_json::json;
 
 use self::categories::Categories;
@@ -96,8 +98,8 @@ pub(super) struct Answered {
 
 impl Call for InboxCommand {
     async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
-        let mut set: Vec<(&str, Value)> = Vec::new();
-        let mut clear = Vec::new();
+        let mut changes = Vec::new();
+        let is_reopened = matches!(self, Self::Reopen(_));
         let success = |()| ExitCode::SUCCESS;
         let named = match self {
             Self::List { all } => return list(all, client, output).await.map(success),
@@ -105,51 +107,39 @@ impl Call for InboxCommand {
             Self::Categories => return Ok(Categories::read(client).await?.print(output).map(success)?),
             Self::RejectAll(rejection) => return rejection.run(client, output).await,
             Self::Publish { report, text } => {
-                set.push(("published", true.into()));
-                set.extend(text.map(|text| ("description", text.into())));
+                changes.push(set(report::PUBLISHED, true));
+                changes.extend(text.map(|text| set(report::DESCRIPTION, &text)));
                 report
             }
             Self::Unpublish(report) => {
-                set.push(("published", false.into()));
+                changes.push(set(report::PUBLISHED, false));
                 report
             }
             Self::Answer(Answered { named, answer }) => {
-                set.push(("answer", answer.into()));
+                changes.push(set(report::ANSWER, &answer));
                 named
             }
             Self::Forward { report, to, answer } => {
-                set.extend([("status", "forwarded".into()), ("forwardedTo", to.into())]);
-                set.extend(answer.map(|answer| ("answer", answer.into())));
+                changes.extend([set(report::STATUS, Status::Forwarded), set(report::FORWARDED_TO, &to)]);
+                changes.extend(answer.map(|answer| set(report::ANSWER, &answer)));
                 report
             }
             Self::Reject(Answered { named, answer }) => {
-                set.extend([("status", "rejected".into()), ("answer", answer.into()), ("published", false.into())]);
+                changes.extend(rejection(&answer));
                 named
             }
             Self::Duplicate { report, of } => {
-                set.push(("duplicateOf", original(&report.find(client).await?, &of, client).await?.into()));
+                changes.push(set(report::DUPLICATE_OF, &original(&report.find(client).await?, &of, client).await?));
                 report
             }
             Self::Reopen(report) => {
-                set.push(("reopenedAt", time::now().as_second().into()));
-                clear.extend(["status", "duplicateOf", "forwardedTo", "answer"].map(str::to_owned));
+                changes.extend(reopening(time::now()));
+                changes.extend([report::DUPLICATE_OF, report::FORWARDED_TO, report::ANSWER].map(clear));
                 report
             }
         };
-        let is_reopened = !clear.is_empty();
-        let desired = |(attribute, value): (&str, Value)| DesiredValue {
-            attribute: attribute.to_owned(),
-            value: Some(value),
-            ..DesiredValue::default()
-        };
-        let request = PatchDesiredRequest {
-            name: DeviceName::new(CITY, &named.find(client).await?.name)?.to_string(),
-            set: set.into_iter().map(desired).collect(),
-            clear,
-            priority: Priority::Operator.into(),
-            ..PatchDesiredRequest::default()
-        };
-        client.patch_desired(request).await?;
+        let name = DeviceName::new(CITY, &named.find(client).await?.name)?;
+        client.patch_desired(patch(name.as_str(), changes)).await?;
         let report = named.find(client).await?;
         let state =
             if is_reopened && !report.is_open() { "opens again in a few seconds".into() } else { report.state() };
@@ -165,7 +155,9 @@ impl Named {
 }
 
 async fn list(all: bool, client: &Client, output: &mut Output) -> anyhow::Result<()> {
-    let mut reports: Vec<_> = records(client, KIND).await?.iter().rev().filter_map(CitizenReport::of).collect();
+    let twins = records(client, KIND).await?;
+    let kinds = client.kinds().await?;
+    let mut reports: Vec<_> = twins.iter().rev().filter_map(|twin| CitizenReport::of(twin, &kinds)).collect();
     reports.retain(|report| all || report.is_open());
     reports.sort_by_key(|report| Reverse((report.is_overdue, report.reported_s)));
     if output.is_json() {

@@ -9,11 +9,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvarter_api::v1::{
-    Caller, ClusterStatus, DesiredValue, Device, ErrorReason, Kind, PatchDesiredRequest, Priority, Twin, Value,
-};
+use kvarter_api::v1::{Caller, ClusterStatus, Device, ErrorReason, Kind, PatchDesiredRequest, Twin};
 use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
 use kvarter_kit::guard::RateLimit;
+use kvarter_records::{Change, patch};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
@@ -43,28 +42,35 @@ pub(crate) trait Listed: Sized + Send + Sync + 'static {
     const KIND: &'static str;
     /// The age at which the list is read again.
     const REFRESH: Duration;
+    /// Whether it has [`Self::with_rows`].
+    const HAS_ROWS: bool = false;
 
-    /// `None` leaves the twin out.
+    /// `None` leaves the twin out. Rows are empty: [`City::decode`] adds them.
     fn of(twin: &Twin) -> Option<Self>;
+
+    /// Adds the rows of the twin's lists, by the columns of the cluster's kind.
+    fn with_rows(self, _twin: &Twin, _kind: Option<&Kind>) -> Self {
+        self
+    }
 }
 
 type CachedTwin = Arc<Cached<Option<Twin>>>;
 
 pub(crate) struct City {
     calls: Arc<Calls>,
-    /// Only reads, which end with the process.
-    tasks: TaskTracker,
     /// A `Cached<Vec<T>>` for each `T` that was asked for.
     lists: Mutex<BTreeMap<TypeId, Arc<dyn Any + Send + Sync>>>,
     /// The one used last is first.
     twins: Mutex<VecDeque<(DeviceName, CachedTwin)>>,
-    kinds: Cached<BTreeMap<String, Kind>>,
     published: published::Copies,
     writes_by_kind: Mutex<BTreeMap<String, u64>>,
 }
 
 struct Calls {
     client: Client,
+    /// Only reads, which end with the process.
+    tasks: TaskTracker,
+    kinds: Cached<BTreeMap<String, Kind>>,
     reads: Mutex<RateLimit>,
     writes: Mutex<RateLimit>,
     refusals: Refusals,
@@ -76,6 +82,8 @@ impl City {
     pub(crate) fn new(client: Client, metrics: Metrics) -> Self {
         let calls = Calls {
             client,
+            tasks: TaskTracker::new(),
+            kinds: Cached::default(),
             reads: RateLimit::new(READS_MAX).into(),
             writes: RateLimit::new(WRITES_MAX).into(),
             refusals: Refusals::new("calls", &metrics),
@@ -84,10 +92,8 @@ impl City {
         };
         Self {
             calls: Arc::new(calls),
-            tasks: TaskTracker::new(),
             lists: Mutex::default(),
             twins: Mutex::default(),
-            kinds: Cached::default(),
             published: published::Copies::default(),
             writes_by_kind: Mutex::default(),
         }
@@ -107,7 +113,7 @@ impl City {
         let list =
             Arc::clone(self.lists.lock().entry(TypeId::of::<T>()).or_insert_with(|| Arc::<Cached<Vec<T>>>::default()));
         let list: &Cached<Vec<T>> = list.downcast_ref().expect("it is stored by its type");
-        list.get(&self.tasks, writes, Arc::clone(&self.calls).list()).await
+        list.get(&self.calls.tasks, writes, Arc::clone(&self.calls).list()).await
     }
 
     /// All visitors share the budget for these reads, so look for a name that a stranger gives in [`Self::all`] first.
@@ -118,7 +124,7 @@ impl City {
         let read = async move {
             Ok(Fetched { value: calls.twin(&name).await?, fresh_for: TWIN_REFRESH, pause: Duration::ZERO })
         };
-        cached.get(&self.tasks, 0, read).await
+        cached.get(&self.calls.tasks, 0, read).await
     }
 
     /// Never from the copy, for decisions that must not rest on old data.
@@ -151,13 +157,14 @@ impl City {
     }
 
     pub(crate) async fn kinds(&self) -> Result<Snapshot<BTreeMap<String, Kind>>, Problem> {
-        let calls = Arc::clone(&self.calls);
-        let read = async move {
-            let kinds = calls.observe(calls.client.kinds()).await?;
-            let value = kinds.into_iter().map(|kind| (kind.name.clone(), kind)).collect();
-            Ok(Fetched { value, fresh_for: KINDS_REFRESH, pause: LIST_PAUSE })
-        };
-        self.kinds.get(&self.tasks, 0, read).await
+        self.calls.kinds().await
+    }
+
+    /// A single twin as it would be listed.
+    pub(crate) async fn decode<T: Listed>(&self, twin: Option<&Twin>) -> Result<T, Problem> {
+        let twin = twin.ok_or(Problem::NotFound)?;
+        let one = T::of(twin).ok_or(Problem::NotFound)?;
+        Ok(one.with_rows(twin, self.kinds().await?.get(T::KIND)))
     }
 
     /// Creates a record, or sets the given values of the one with that name.
@@ -171,29 +178,26 @@ impl City {
         })
     }
 
-    /// Sets values with the priority of an operator. `Value::default()` clears one.
-    pub(crate) async fn patch<'a>(
-        &self,
-        twin: &Twin,
-        values: impl IntoIterator<Item = (&'a str, Value)>,
-    ) -> Result<(), Problem> {
-        self.write(twin, patch_request(values, 0)).await.map(drop)
+    /// Sets or clears values with the priority of an operator.
+    pub(crate) async fn patch(&self, twin: &Twin, changes: impl IntoIterator<Item = Change>) -> Result<(), Problem> {
+        self.write(twin, patch("", changes)).await.map(drop)
     }
 
     /// As [`Self::patch`], but changes nothing and returns false if the twin has changed since it was read.
-    pub(crate) async fn patch_unchanged<'a>(
+    pub(crate) async fn patch_unchanged(
         &self,
         twin: &Twin,
-        values: impl IntoIterator<Item = (&'a str, Value)>,
+        changes: impl IntoIterator<Item = Change>,
     ) -> Result<bool, Problem> {
-        self.write(twin, patch_request(values, twin.version)).await
+        self.write(twin, PatchDesiredRequest { if_version: twin.version, ..patch("", changes) }).await
     }
 
     async fn write(&self, twin: &Twin, request: PatchDesiredRequest) -> Result<bool, Problem> {
         let device = twin.device.as_ref().ok_or(Problem::NotFound)?;
+        let request = PatchDesiredRequest { name: device.name.clone(), as_portal: true, ..request };
         self.calls.spend(&self.calls.writes)?;
         let patch = async {
-            match self.calls.client.patch_desired(PatchDesiredRequest { name: device.name.clone(), ..request }).await {
+            match self.calls.client.patch_desired(request).await {
                 Err(error) if error.reason() == Some(ErrorReason::VersionConflict) => Ok(false),
                 outcome => outcome.map(|_| true),
             }
@@ -207,19 +211,6 @@ impl City {
         self.twins.lock().retain(|(name, _)| name.as_str() != written.name);
         *self.writes_by_kind.lock().entry(written.kind.clone()).or_default() += 1;
     }
-}
-
-fn patch_request<'a>(values: impl IntoIterator<Item = (&'a str, Value)>, if_version: u64) -> PatchDesiredRequest {
-    let priority = Priority::Operator.into();
-    let mut request = PatchDesiredRequest { if_version, priority, as_portal: true, ..Default::default() };
-    for (attribute, value) in values {
-        let attribute = attribute.to_owned();
-        match value.kind {
-            Some(_) => request.set.push(DesiredValue { attribute, value: Some(value), ..DesiredValue::default() }),
-            None => request.clear.push(attribute),
-        }
-    }
-    request
 }
 
 impl Calls {
@@ -247,13 +238,25 @@ impl Calls {
         .await
     }
 
+    async fn kinds(self: &Arc<Self>) -> Result<Snapshot<BTreeMap<String, Kind>>, Problem> {
+        let calls = Arc::clone(self);
+        let read = async move {
+            let kinds = calls.observe(calls.client.kinds()).await?;
+            let value = kinds.into_iter().map(|kind| (kind.name.clone(), kind)).collect();
+            Ok(Fetched { value, fresh_for: KINDS_REFRESH, pause: LIST_PAUSE })
+        };
+        self.kinds.get(&self.tasks, 0, read).await
+    }
+
     async fn list<T: Listed>(self: Arc<Self>) -> Result<Fetched<Vec<T>>, Problem> {
         let mut pages = self.client.twins(TwinSelection { kind: Some(T::KIND.to_owned()), ..TwinSelection::default() });
         let mut value = Vec::new();
         let mut pause = LIST_PAUSE;
         while let Some(page) = self.observe(pages.next()).await? {
+            let kinds = if T::HAS_ROWS && !page.is_empty() { Some(self.kinds().await?) } else { None };
+            let kind = kinds.as_ref().and_then(|kinds| kinds.get(T::KIND));
             for twin in &page {
-                value.extend(T::of(twin));
+                value.extend(T::of(twin).map(|one| one.with_rows(twin, kind)));
                 pause += LIST_PAUSE_PER_TWIN;
             }
             if value.len() > LISTED_MAX {

@@ -1,4 +1,4 @@
-//! Reads the values of a twin by their types.
+//! Names, places and readings of twins. To read attributes, prefer `kvarter_records::Record`, which checks their names.
 
 use jiff::Timestamp;
 use kvarter_api::v1::{Quality, Twin, Value};

@@ -8,6 +8,7 @@ pub mod link;
 pub mod list_preview;
 pub mod plan;
 mod record;
+pub mod report;
 pub mod rows;
 mod write;
 

@@ -8,7 +8,6 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use kvarter_api::v1::{Device, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::name_part;
 use kvarter_edge::record::records;
@@ -17,6 +16,9 @@ use kvarter_kit::output::Output;
 use kvarter_kit::progress::Progress;
 use kvarter_kit::time;
 use kvarter_model::CITY;
+use kvarter_records::kinds::{PastReports, past_reports};
+use kvarter_records::rows::past_reports::Promises;
+use kvarter_records::{Record, new_record, set};
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
@@ -159,17 +161,16 @@ impl Sender<'_> {
         let row_bytes = rows.iter().map(String::len).max().unwrap_or_default() + ",".len();
         let mut promises = Vec::new();
         for part in rows.chunks((PART_BYTES - "[]".len()) / row_bytes) {
-            promises.extend(self.send_part(format!("[{}]", part.join(",")), today).await?);
+            promises.extend(self.send_part(&format!("[{}]", part.join(",")), today).await?);
         }
         ensure!(promises.len() == reports.len(), "the service has not answered each report");
         Ok(promises)
     }
 
-    async fn send_part(&self, list: String, today: i64) -> anyhow::Result<Vec<i64>> {
+    async fn send_part(&self, list: &str, today: i64) -> anyhow::Result<Vec<i64>> {
         let name = DeviceName::new(CITY, &format!("past-reports-{}", time::now().as_microsecond()))?;
-        let properties = [("reports".to_owned(), list.into()), ("knownUntil".to_owned(), today.into())].into();
-        let part = Device { name: name.to_string(), kind: "past_reports".to_owned(), properties, ..Device::default() };
-        self.client.register_all(vec![part]).await??;
+        let content = [set(past_reports::REPORTS, list), set(past_reports::KNOWN_UNTIL, today)];
+        self.client.register_all(vec![new_record::<PastReports>(name.as_str(), content)]).await??;
         let answer = timeout(ANSWER_TIMEOUT, self.answer(&name)).await;
         self.client.retire(&name).await?;
         answer.context("the service does not answer; it must be `automatic`: see `kvarter service get city/reports`")?
@@ -178,9 +179,9 @@ impl Sender<'_> {
     async fn answer(&self, part: &DeviceName) -> anyhow::Result<Vec<i64>> {
         loop {
             sleep(POLL_INTERVAL).await;
-            let twin = self.client.twin(part, Duration::ZERO).await?.twin.unwrap_or_default();
-            if let Some(promises) = twin.value("promises").and_then(Value::text) {
-                return Ok(serde_json::from_str(promises)?);
+            let record = Record::owning(self.client.twin(part, Duration::ZERO).await?.twin.unwrap_or_default());
+            if record.has(past_reports::PROMISES) {
+                return Ok(record.rows::<Promises>(None).iter().map(|promise| promise.days).collect());
             }
         }
     }

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_api::v1::{Device, Value};
+use kvarter_api::v1::Device;
 use kvarter_api::{Client, DeviceName};
-use kvarter_control::kinds::report_category;
+use kvarter_control::kinds::{ReportCategory, report_category};
 use kvarter_control::{TEXT_BYTES_MAX, truncate};
 use kvarter_conventions::{NAME_PART_BYTES_MAX, name_part};
-use kvarter_edge::record::{Content, records};
+use kvarter_edge::record::records;
 use kvarter_kit::output::Output;
 use kvarter_model::CITY;
+use kvarter_records::{Record, new_record, set};
 use serde::Serialize;
 use serde_json::json;
 use xxhash_rust::xxh3::xxh3_64;
@@ -45,15 +46,15 @@ impl Categories {
             });
         }
         for twin in records(client, KIND).await? {
-            let content = Content::of(&twin);
-            let Some(code) = content.name().and_then(|name| name.strip_prefix(PREFIX)) else { continue };
+            let content = Record::<ReportCategory>::of(&twin);
+            let Some(code) = content.local_name().strip_prefix(PREFIX) else { continue };
             all.push(Category {
                 code: code.to_owned(),
-                title_en: content.text("titleEn"),
-                title_da: content.text("titleDa"),
-                device_kinds: content.text("deviceKinds"),
-                is_hidden: !["", "offered"].contains(&&*content.text("status")),
-                promise_days: twin.value("promiseDays").map(|_| content.number("promiseDays")),
+                title_en: content.text(report_category::TITLE_EN).to_owned(),
+                title_da: content.text(report_category::TITLE_DA).to_owned(),
+                device_kinds: content.text(report_category::DEVICE_KINDS).to_owned(),
+                is_hidden: !content.is_offered(),
+                promise_days: content.whole(report_category::PROMISE_DAYS),
             });
         }
         Ok(Self(all.into_iter().map(|category| (category.code.clone(), category)).collect()))
@@ -79,13 +80,9 @@ impl Categories {
     /// The record of a category that the portal does not offer.
     pub(crate) fn hidden(code: &str, title: &str) -> anyhow::Result<Device> {
         let title = truncate(title, TEXT_BYTES_MAX);
-        let content = [("status", "hidden"), ("titleEn", title), ("titleDa", title)];
-        Ok(Device {
-            name: DeviceName::new(CITY, &format!("{PREFIX}{code}"))?.to_string(),
-            kind: KIND.to_owned(),
-            properties: content.map(|(attribute, text)| (attribute.to_owned(), Value::from(text))).into(),
-            ..Device::default()
-        })
+        let titles = [report_category::TITLE_EN, report_category::TITLE_DA].map(|attribute| set(attribute, title));
+        let content = titles.into_iter().chain([set(report_category::STATUS, report_category::Status::Hidden)]);
+        Ok(new_record::<ReportCategory>(DeviceName::new(CITY, &format!("{PREFIX}{code}"))?.as_str(), content))
     }
 
     pub(super) fn print(&self, output: &mut Output) -> std::io::Result<()> {

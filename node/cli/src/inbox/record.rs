@@ -5,13 +5,16 @@ use std::time::Duration;
 use anyhow::Context as _;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use kvarter_api::v1::{Twin, Value};
+use kvarter_api::v1::{Kind, Twin};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::last_part;
-use kvarter_edge::record::{Content, records};
+use kvarter_edge::record::records;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_model::CITY;
+use kvarter_records::Record;
+use kvarter_records::kinds::{Report, report, report_comment};
+use kvarter_records::report::is_open;
 use serde::Serialize;
 use serde_json::json;
 
@@ -53,35 +56,30 @@ struct Update {
 
 impl CitizenReport {
     /// `None`: the twin is no report.
-    pub(super) fn of(twin: &Twin) -> Option<Self> {
+    pub(super) fn of(twin: &Twin, kinds: &[Kind]) -> Option<Self> {
         let record = twin.device.as_ref().filter(|record| record.kind == KIND)?;
-        let content = Content::of(twin);
-        let time = |attribute| Some(content.number(attribute)).filter(|seconds| *seconds > 0);
-        let flag = |attribute| twin.value(attribute).map(|value| *value == Value::from(true));
-        let update = |row: &[serde_json::Value]| {
-            let [_, time, event, _, answer] = row else { return None };
-            Some(Update { time_s: time.as_i64()?, event: event.as_str()?.into(), answer: answer.as_str()?.into() })
-        };
-        let cells: Vec<serde_json::Value> = serde_json::from_str(&content.text("updates")).unwrap_or_default();
-        let status = twin.value("status").and_then(Value::text).unwrap_or("open");
+        let content = Record::<Report>::of(twin);
+        let updates = content.updates(kinds).into_iter();
         Some(Self {
             name: last_part(&record.name).to_owned(),
-            status: status.to_owned(),
-            category: content.text("category"),
-            description: content.text("description"),
-            address: content.text("address"),
+            status: content.status().to_owned(),
+            category: content.text(report::CATEGORY).to_owned(),
+            description: content.text(report::DESCRIPTION).to_owned(),
+            address: content.text(report::ADDRESS).to_owned(),
             location: record.location.map(|place| [place.latitude, place.longitude]),
-            photo_links: content.text("photoLinks").split_whitespace().map(str::to_owned).collect(),
-            published: flag("published"),
-            is_overdue: is_open(status) && flag("promiseKept") == Some(false),
-            reported_s: time("reportedAt").unwrap_or(twin.register_time?.seconds),
-            expected_s: time("expectedBy"),
-            known_since_s: time("knownSince"),
-            device: content.text("device"),
-            work_order: content.text("workOrder"),
-            duplicate_of: content.text("duplicateOf"),
-            forwarded_to: content.text("forwardedTo"),
-            updates: cells.chunks(5).filter_map(update).collect(),
+            photo_links: content.text(report::PHOTO_LINKS).split_whitespace().map(str::to_owned).collect(),
+            published: content.get(report::PUBLISHED),
+            is_overdue: content.is_overdue(),
+            reported_s: content.reported_at().as_second(),
+            expected_s: content.time(report::EXPECTED_BY).map(Timestamp::as_second),
+            known_since_s: content.time(report::KNOWN_SINCE).map(Timestamp::as_second),
+            device: content.text(report::DEVICE).to_owned(),
+            work_order: content.text(report::WORK_ORDER).to_owned(),
+            duplicate_of: content.text(report::DUPLICATE_OF).to_owned(),
+            forwarded_to: content.text(report::FORWARDED_TO).to_owned(),
+            updates: updates
+                .map(|it| Update { time_s: it.time.as_second(), event: it.event, answer: it.answer })
+                .collect(),
         })
     }
 
@@ -90,7 +88,8 @@ impl CitizenReport {
         let id = last_part(typed).to_lowercase();
         let names = [DeviceName::new(CITY, &format!("report-{id}")), DeviceName::new(CITY, &id)];
         let twins = client.twins_named(&Vec::from_iter(names.into_iter().flatten()), Duration::ZERO).await?;
-        let found = twins.iter().find_map(Self::of);
+        let kinds = client.kinds().await?;
+        let found = twins.iter().find_map(|twin| Self::of(twin, &kinds));
         found.with_context(|| format!("there is no report `{typed}`: see `kvarter inbox list --all`"))
     }
 
@@ -146,10 +145,12 @@ impl CitizenReport {
         ];
         rows.extend(self.updates.iter().map(|it| (it.event.as_str(), format!("{} {}", moment(it.time_s), it.answer))));
         let mut comments = Vec::new();
-        for comment in records(client, "report_comment").await?.iter().map(Content::of) {
-            if last_part(&comment.text("report")) == self.name {
-                comments.push(json!({ "claim": comment.text("claim"), "description": comment.text("description") }));
-                rows.extend([("comment", comment.text("description")), ("said to be", comment.text("claim"))]);
+        for comment in records(client, "report_comment").await?.iter().map(Record::of) {
+            if last_part(comment.text(report_comment::REPORT)) == self.name {
+                let claim = comment.variant(report_comment::CLAIM);
+                let description = comment.text(report_comment::DESCRIPTION);
+                comments.push(json!({ "claim": claim, "description": description }));
+                rows.extend([("comment", description.to_owned()), ("said to be", claim.to_owned())]);
             }
         }
         let mut table = Table::new(&[&self.name, &self.state()]);
@@ -158,10 +159,6 @@ impl CitizenReport {
         all["comments"] = comments.into();
         Ok(output.say(&all, table)?)
     }
-}
-
-fn is_open(status: &str) -> bool {
-    matches!(status, "open" | "ordered" | "started")
 }
 
 fn timestamp(seconds: i64) -> Timestamp {

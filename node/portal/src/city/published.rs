@@ -176,7 +176,7 @@ impl City {
             }
             fetched(Ok(Arc::new(current)))
         });
-        let copy = copy.get(&self.tasks, 0, read).await?;
+        let copy = copy.get(&self.calls.tasks, 0, read).await?;
         Ok(Snapshot { value: Result::clone(&copy)?, read_at: copy.read_at })
     }
 
@@ -206,7 +206,7 @@ impl City {
             // One file keeps the cluster busy for at most a tenth of the time.
             Ok(Fetched { value, fresh_for: HISTORY_REFRESH, pause: 9 * began.elapsed() })
         });
-        copy.get(&self.tasks, 0, read).await
+        copy.get(&self.calls.tasks, 0, read).await
     }
 
     /// Fails until the copy of the kinds has all of them.

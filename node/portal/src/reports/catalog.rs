@@ -6,8 +6,12 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Kind, Title, Twin};
 use kvarter_conventions::name_part;
+use kvarter_records::Record;
+use kvarter_records::kinds::report_category::{DEVICE_KINDS, TITLE_DA, TITLE_EN};
+use kvarter_records::kinds::{ReportCategory, report};
+use kvarter_records::report::Update;
 
-use super::record::{Report, Update};
+use super::record::Report;
 use crate::city::City;
 use crate::{Content as _, Language, Listed, Problem, Snapshot, say};
 
@@ -29,7 +33,7 @@ const BUILT_IN: [(&str, &str, &str); 9] = [
 
 struct Category {
     code: String,
-    twin: Twin,
+    twin: Record<'static, ReportCategory>,
 }
 
 impl Listed for Category {
@@ -37,7 +41,7 @@ impl Listed for Category {
     const REFRESH: Duration = Duration::from_secs(10);
 
     fn of(twin: &Twin) -> Option<Self> {
-        Some(Self { code: twin.name().strip_prefix("city/category-")?.to_owned(), twin: twin.clone() })
+        Some(Self { code: twin.name().strip_prefix("city/category-")?.to_owned(), twin: Record::owning(twin.clone()) })
     }
 }
 
@@ -66,7 +70,7 @@ impl Catalog {
     pub(crate) fn offered(&self) -> Vec<&str> {
         let built_in = self.kinds.get(Category::KIND).into_iter().flat_map(|kind| kind.texts.keys());
         let mut codes: Vec<_> = built_in.chain(self.categories.iter().map(|it| &it.code)).map(String::as_str).collect();
-        codes.retain(|code| self.record(code).is_none_or(|twin| matches!(twin.text("status"), "" | "offered")));
+        codes.retain(|code| self.record(code).is_none_or(|category| category.is_offered()));
         let rank = |code| BUILT_IN.iter().position(|(own, ..)| *own == code).unwrap_or(BUILT_IN.len());
         codes.sort_by_key(|code| (*code == OTHER, rank(*code), self.title(code), *code));
         codes.dedup();
@@ -78,7 +82,7 @@ impl Catalog {
     }
 
     pub(crate) fn title<'a>(&'a self, code: &'a str) -> &'a str {
-        let [own, other] = self.language.pick(["titleEn", "titleDa"], ["titleDa", "titleEn"]);
+        let [own, other] = self.language.pick([TITLE_EN, TITLE_DA], [TITLE_DA, TITLE_EN]);
         let mut entered =
             self.record(code).into_iter().flat_map(|twin| [twin.text(own), twin.text(other), twin.title()]);
         let built_in = || self.translated(self.kinds.get(Category::KIND)?.texts.get(code)?);
@@ -87,7 +91,7 @@ impl Catalog {
 
     pub(super) fn has_devices_of(&self, code: &str, kind: &str) -> bool {
         match self.record(code) {
-            Some(twin) => twin.text("deviceKinds").split([' ', ',']).any(|own| own == kind),
+            Some(twin) => twin.text(DEVICE_KINDS).split([' ', ',']).any(|own| own == kind),
             None => BUILT_IN.iter().any(|(own_code, _, own_kind)| *own_code == code && *own_kind == kind),
         }
     }
@@ -103,13 +107,14 @@ impl Catalog {
 
     /// `Forwarded to the Road Directorate`
     pub(crate) fn status(&self, report: &Report) -> String {
-        self.outcome(report, self.attribute("status"), &report.status)
+        self.outcome(report, self.attribute(report::STATUS.key.name), &report.status)
     }
 
     /// `Delayed. Expected by 8 January 2027.`, and the staff's answer.
     pub(crate) fn update(&self, report: &Report, update: &Update, zone: &TimeZone) -> String {
-        let events =
-            self.attribute("updates").and_then(|list| list.columns.iter().find(|column| column.name == "event"));
+        let events = self
+            .attribute(report::UPDATES.key.name)
+            .and_then(|list| list.columns.iter().find(|column| column.name == "event"));
         let mut text = self.outcome(report, events, &update.event) + ".";
         if update.is_open
             && let Some(time) = update.expected_by
@@ -134,7 +139,7 @@ impl Catalog {
         self.kinds.get(Report::KIND)?.attributes.iter().find(|attribute| attribute.name == name)
     }
 
-    fn record(&self, code: &str) -> Option<&Twin> {
+    fn record(&self, code: &str) -> Option<&Record<'static, ReportCategory>> {
         self.categories.iter().find(|category| category.code == code).map(|category| &category.twin)
     }
 

@@ -6,7 +6,10 @@ use axum::extract::Path;
 use axum::response::{IntoResponse as _, Redirect};
 use jiff::Timestamp;
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{Twin, Value, value};
+use kvarter_api::v1::Twin;
+use kvarter_records::kinds::ReportFollower;
+use kvarter_records::kinds::report_follower::{self as follower, Status};
+use kvarter_records::{Record, clear, set};
 use lettre::Address;
 use maud::{Markup, html};
 
@@ -46,25 +49,22 @@ impl Listed for Follower {
     const REFRESH: Duration = Duration::from_secs(30);
 
     fn of(twin: &Twin) -> Option<Self> {
-        let integer = |attribute| match twin.value(attribute)?.kind {
-            Some(value::Kind::Integer(integer)) => Some(integer),
-            _ => None,
-        };
+        let record = Record::of(twin);
         Some(Self {
             id: twin.name().strip_prefix("city/follower-")?.to_owned(),
-            consent: match twin.text("status") {
-                "active" => Consent::Confirmed,
-                "ended" => Consent::Ended,
+            consent: match record.get(follower::STATUS) {
+                Some(Status::Active) => Consent::Confirmed,
+                Some(Status::Ended) => Consent::Ended,
                 _ => Consent::Unconfirmed,
             },
-            report: record::id_of(twin.text("report"))?,
-            email: twin.text("email").to_owned(),
-            secret: twin.text("secret").to_owned(),
-            language: language_of(twin.text("language")).unwrap_or(Language::En),
+            report: record::id_of(record.text(follower::REPORT))?,
+            email: record.text(follower::EMAIL).to_owned(),
+            secret: record.text(follower::SECRET).to_owned(),
+            language: language_of(record.text(follower::LANGUAGE)).unwrap_or(Language::En),
             since: twin.registered_at(),
-            mailed: integer("mailedUpdate"),
-            attempts: integer("attempts").unwrap_or(0),
-            retry_at: twin.time("retryAt"),
+            mailed: record.get(follower::MAILED_UPDATE),
+            attempts: record.get(follower::ATTEMPTS).unwrap_or(0),
+            retry_at: record.time(follower::RETRY_AT),
         })
     }
 }
@@ -105,20 +105,20 @@ pub(super) async fn subscribe(visit: &Visit, report: &str, email: &Address, is_a
     if visit.portal.mail.is_none() {
         return Ok(());
     }
-    let texts = [
-        ("status", "unconfirmed"),
-        ("report", &record::name_of(report)?.short()),
-        ("email", email.as_ref()),
-        ("language", visit.language.code()),
-        ("secret", &secret::random()),
+    let content = [
+        set(follower::STATUS, Status::Unconfirmed),
+        set(follower::REPORT, &record::name_of(report)?.short()),
+        set(follower::EMAIL, email.as_ref()),
+        set(follower::LANGUAGE, visit.language.code()),
+        set(follower::SECRET, &secret::random()),
     ];
-    let follower = record::with_texts(&name_of(&secret::random())?, Follower::KIND, &texts);
+    let follower = record::with_given::<ReportFollower>(&name_of(&secret::random())?, content);
     visit.city().register(record::with_authorship(follower, is_author)).await
 }
 
 /// Erases the address.
 pub(super) async fn end(city: &City, twin: &Twin) -> Result<(), Problem> {
-    city.patch(twin, [("status", "ended".into()), ("email", Value::default())]).await
+    city.patch(twin, [set(follower::STATUS, Status::Ended), clear(follower::EMAIL)]).await
 }
 
 async fn find(visit: &Visit, id: &str, given: &str) -> Result<(Twin, Follower), Problem> {
@@ -163,7 +163,7 @@ pub(super) async fn act(visit: Visit, Path((id, secret)): Path<(String, String)>
     let (twin, follower) = find(&visit, &id, &secret).await?;
     let is_one_click = form.get("List-Unsubscribe").is_some();
     if form.text("action") == "confirm" && follower.consent == Consent::Unconfirmed {
-        visit.city().patch(&twin, [("status", "active".into())]).await?;
+        visit.city().patch(&twin, [set(follower::STATUS, Status::Active)]).await?;
     } else if (form.text("action") == "end" || is_one_click) && follower.consent != Consent::Ended {
         end(visit.city(), &twin).await?;
     }

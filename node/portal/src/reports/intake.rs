@@ -5,14 +5,17 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{self, Device, Twin, Value};
+use kvarter_api::v1::{self, Device, Twin};
 use kvarter_conventions::Point;
 use kvarter_conventions::citizens::{REPORT_RECORDS_MAX, is_discarded};
 use kvarter_kit::printable;
+use kvarter_records::kinds::{self, report, report_comment};
+use kvarter_records::report::{KEY_LABEL, STREET_LABEL, reopening};
+use kvarter_records::{Record, clear, set};
 
 use super::catalog::Catalog;
 use super::followers::{self, Consent, Follower};
-use super::record::{self, KEY_LABEL, Report, STREET_LABEL};
+use super::record::{self, Report};
 use super::{photos, secret};
 use crate::{Content as _, Listed, Problem, Visit, say};
 
@@ -80,13 +83,13 @@ impl Submission<'_> {
         let own_links = secrets.iter().map(|secret| visit.portal.url(&photos::path(id, secret)));
         let links: Vec<_> = own_links.chain(self.photo_urls.iter().cloned()).collect();
         let texts = [
-            ("category", self.category),
-            ("description", &description(visit, self.description)?),
-            ("address", &plain(self.address).replace('\n', " ")),
-            ("photos", &photo_ids.join(" ")),
-            ("photoLinks", &links.join(" ")),
+            set(report::CATEGORY, self.category),
+            set(report::DESCRIPTION, &description(visit, self.description)?),
+            set(report::ADDRESS, &plain(self.address).replace('\n', " ")),
+            set(report::PHOTOS, &photo_ids.join(" ")),
+            set(report::PHOTO_LINKS, &links.join(" ")),
         ];
-        let mut record = record::with_texts(&record::name_of(id)?, Report::KIND, &texts);
+        let mut record = record::with_given::<kinds::Report>(&record::name_of(id)?, texts);
         if self.has_own_link {
             record.labels.insert(KEY_LABEL.to_owned(), secret::digest([self.key]));
         }
@@ -155,7 +158,7 @@ impl Listed for StoredComment {
     const REFRESH: Duration = Duration::from_secs(60);
 
     fn of(twin: &Twin) -> Option<Self> {
-        Some(Self { is_discarded: is_discarded(Self::KIND, twin.text("status")) })
+        Some(Self { is_discarded: is_discarded(Self::KIND, Record::of(twin).variant(report_comment::STATUS)) })
     }
 }
 
@@ -170,8 +173,8 @@ impl Comment<'_> {
     pub(super) async fn erase(visit: &Visit, report: &Report, key: &str) -> Result<(), Problem> {
         let (_, name) = Self::id_and_name(report, key)?;
         match &*visit.city().twin(&name).await? {
-            Some(twin) if twin.value("description").is_some() => {
-                visit.city().patch(twin, [("description", Value::default())]).await
+            Some(twin) if Record::of(twin).has(report_comment::DESCRIPTION) => {
+                visit.city().patch(twin, [clear(report_comment::DESCRIPTION)]).await
             }
             _ => Ok(()),
         }
@@ -187,19 +190,20 @@ impl Comment<'_> {
         // The text is stored first, since a report that is open again takes none from its author.
         let stored_at = city.current_twin(&name).await?.map(|earlier| earlier.registered_at());
         if stored_at.is_none() {
-            let texts = [("report", &*report.short()), ("description", &text), ("claim", self.claim)];
+            let claim = (report_comment::CLAIM.key.name, self.claim.into());
+            let texts = [set(report_comment::REPORT, &report.short()), set(report_comment::DESCRIPTION, &text), claim];
             // Without an API key, only the author can reopen a report.
             let is_author = self.reopens && !self.is_trusted;
-            let comment = record::with_texts(&name, StoredComment::KIND, &texts);
+            let comment = record::with_given::<kinds::ReportComment>(&name, texts);
             city.register(record::with_authorship(comment, is_author)).await?;
         }
         if self.reopens
             && let Some(twin) = city.current_twin(&report).await?
             && Report::of(&twin).is_some_and(|report| report.can_be_reopened())
             // A repeat completes the first attempt, but does not undo a later repair.
-            && (stored_at.is_none() || twin.time("closedAt") <= stored_at)
+            && (stored_at.is_none() || Record::of(&twin).time(report::CLOSED_AT) <= stored_at)
         {
-            city.patch(&twin, [("reopenedAt", visit.now.as_second().into()), ("status", Value::default())]).await?;
+            city.patch(&twin, reopening(visit.now)).await?;
         }
         Ok(id)
     }

@@ -10,10 +10,12 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::v1::{Twin, Value};
+use kvarter_api::v1::Twin;
 use kvarter_conventions::Backoff;
 use kvarter_kit::mail::{Mail, MailServer, MailSettings};
 use kvarter_kit::{log, text_file};
+use kvarter_records::kinds::report_follower::{ATTEMPTS, MAILED_UPDATE, RETRY_AT};
+use kvarter_records::{clear, set, set_time};
 use tokio::time::sleep;
 
 use super::catalog::Catalog;
@@ -132,11 +134,7 @@ async fn send(portal: &Portal, twin: &Twin, follower: &Follower, report: &Report
     let catalog = Catalog::read(&portal.city, follower.language).await?;
     let attempts = follower.attempts.saturating_add(1);
     let retry_at = Timestamp::now() + RETRY.longest(attempts.try_into().unwrap_or(u32::MAX));
-    if !portal
-        .city
-        .patch_unchanged(twin, [("attempts", attempts.into()), ("retryAt", retry_at.as_second().into())])
-        .await?
-    {
+    if !portal.city.patch_unchanged(twin, [set(ATTEMPTS, attempts), set_time(RETRY_AT, retry_at)]).await? {
         return Ok(());
     }
     let (mail, number) = compose(portal, &catalog, follower, report);
@@ -147,10 +145,7 @@ async fn send(portal: &Portal, twin: &Twin, follower: &Follower, report: &Report
         log(format_args!("warning: a mail about report {} is tried again at {retry_at:.0}: {error}", report.id));
         return Ok(());
     }
-    portal
-        .city
-        .patch(twin, [("mailedUpdate", number.into()), ("attempts", Value::default()), ("retryAt", Value::default())])
-        .await
+    portal.city.patch(twin, [set(MAILED_UPDATE, number), clear(ATTEMPTS), clear(RETRY_AT)]).await
 }
 
 /// The mail, and the number of the last update in it.
@@ -188,7 +183,8 @@ fn compose(portal: &Portal, catalog: &Catalog, follower: &Follower, report: &Rep
 
 #[cfg(test)]
 mod tests {
-    use super::super::record::Update;
+    use kvarter_records::report::Update;
+
     use super::*;
     use crate::Language;
 

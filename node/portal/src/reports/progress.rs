@@ -3,7 +3,8 @@
 use axum::extract::Path;
 use axum::response::{IntoResponse as _, Redirect};
 use jiff::Timestamp;
-use kvarter_api::v1::Value;
+use kvarter_records::kinds::report;
+use kvarter_records::{Record, clear};
 use maud::{Markup, html};
 
 use super::catalog::{Catalog, icon_of};
@@ -22,7 +23,7 @@ pub(super) async fn page(visit: Visit, Path(id): Path<String>) -> Answer {
         && let Ok(twin) = record::twin(&visit, &id).await
         && let Some(twin) = &*twin
     {
-        account = Account::of(twin, &id, &photos::secrets(key, report.photo_ids.len()));
+        account = Account::of(&Record::of(twin), &id, &photos::secrets(key, report.photo_ids.len()));
     }
     let map = match report.place {
         Some(place) => {
@@ -102,9 +103,9 @@ async fn erase(visit: &Visit, report: &Report) -> Result<(), Problem> {
     for update in &report.updates {
         Comment::erase(visit, report, &comment_key(report, update.time)).await?;
     }
-    let attributes = ["description", "address", "photos", "photoLinks"];
-    if attributes.iter().any(|attribute| twin.value(attribute).is_some()) {
-        visit.city().patch(twin, attributes.map(|attribute| (attribute, Value::default()))).await?;
+    let attributes = [report::DESCRIPTION, report::ADDRESS, report::PHOTOS, report::PHOTO_LINKS];
+    if attributes.iter().any(|attribute| Record::of(twin).has(*attribute)) {
+        visit.city().patch(twin, attributes.map(clear)).await?;
     }
     photos::delete(visit, report).await
 }

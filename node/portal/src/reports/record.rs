@@ -4,17 +4,13 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{Device, Twin, Value};
+use kvarter_api::v1::{Device, Kind, Twin};
 use kvarter_conventions::Point;
-use serde_json::Value as Json;
+use kvarter_records::kinds::{self, report};
+pub(crate) use kvarter_records::report::{KEY_LABEL, STREET_LABEL, Update, can_be_reopened, is_open};
+use kvarter_records::{Change, Record, new_record};
 
 use crate::{Content as _, Listed, Problem, Snapshot, Visit};
-
-/// The label with the digest of the key in the citizen's own link.
-pub(crate) const KEY_LABEL: &str = "key_digest";
-pub(crate) const STREET_LABEL: &str = "street";
-/// As statuses, and as events.
-const CLOSING: [&str; 4] = ["done", "dismissed", "forwarded", "rejected"];
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Report {
@@ -48,23 +44,12 @@ pub(crate) struct Account {
     pub(crate) photo_paths: Vec<String>,
 }
 
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Update {
-    pub(crate) number: i64,
-    pub(crate) time: Timestamp,
-    pub(crate) event: String,
-    pub(crate) expected_by: Option<Timestamp>,
-    pub(crate) answer: String,
-    /// Whether the report was open after it.
-    pub(crate) is_open: bool,
-}
-
 impl Account {
     /// `photos` are ids, or secrets.
-    pub(super) fn of(twin: &Twin, id: &str, photos: &[String]) -> Self {
+    pub(super) fn of(record: &Record<'_, kinds::Report>, id: &str, photos: &[String]) -> Self {
         Self {
-            description: twin.text("description").to_owned(),
-            address: twin.text("address").to_owned(),
+            description: record.text(report::DESCRIPTION).to_owned(),
+            address: record.text(report::ADDRESS).to_owned(),
             photo_paths: photos.iter().map(|photo| super::photos::path(id, photo)).collect(),
         }
     }
@@ -73,33 +58,38 @@ impl Account {
 impl Listed for Report {
     const KIND: &str = "report";
     const REFRESH: Duration = Duration::from_secs(3);
+    const HAS_ROWS: bool = true;
 
     fn of(twin: &Twin) -> Option<Self> {
         let id = id_of(&twin.name())?;
-        let label = |key| twin.device.as_ref().and_then(|device| device.labels.get(key)).cloned().unwrap_or_default();
+        let record = Record::<kinds::Report>::of(twin);
         // The links are personal data. Photos end with them.
-        let photos = if twin.text("photoLinks").is_empty() { "" } else { twin.text("photos") };
+        let photos = if record.text(report::PHOTO_LINKS).is_empty() { "" } else { record.text(report::PHOTOS) };
         let photo_ids: Vec<_> = photos.split_whitespace().map(str::to_owned).collect();
-        let is_published = twin.flag("published") && twin.text("status") != "rejected";
+        let is_published = record.is_public();
         Some(Self {
-            category: super::catalog::code(twin.text("category")),
-            status: status(twin).to_owned(),
+            category: super::catalog::code(record.text(report::CATEGORY)),
+            status: record.status().to_owned(),
             place: twin.place(),
-            street: label(STREET_LABEL),
-            reported_at: twin.time("reportedAt").unwrap_or_else(|| twin.registered_at()),
-            expected_by: twin.time("expectedBy"),
-            answer: twin.text("answer").to_owned(),
-            forwarded_to: twin.text("forwardedTo").to_owned(),
-            updates: updates(twin.text("updates")),
-            public: if is_published { Account::of(twin, &id, &photo_ids) } else { Account::default() },
+            street: record.label(STREET_LABEL).to_owned(),
+            reported_at: record.reported_at(),
+            expected_by: record.time(report::EXPECTED_BY),
+            answer: record.text(report::ANSWER).to_owned(),
+            forwarded_to: record.text(report::FORWARDED_TO).to_owned(),
+            updates: Vec::new(),
+            public: if is_published { Account::of(&record, &id, &photo_ids) } else { Account::default() },
             is_published,
-            is_duplicate: !twin.text("duplicateOf").is_empty(),
-            device: twin.text("device").to_owned(),
-            known_since: twin.time("knownSince"),
-            key_digest: label(KEY_LABEL),
+            is_duplicate: !record.text(report::DUPLICATE_OF).is_empty(),
+            device: record.text(report::DEVICE).to_owned(),
+            known_since: record.time(report::KNOWN_SINCE),
+            key_digest: record.label(KEY_LABEL).to_owned(),
             photo_ids,
             id,
         })
+    }
+
+    fn with_rows(self, twin: &Twin, kind: Option<&Kind>) -> Self {
+        Self { updates: Record::<kinds::Report>::of(twin).updates(kind), ..self }
     }
 }
 
@@ -108,7 +98,7 @@ impl Report {
     pub(crate) async fn find(visit: &Visit, id: &str) -> Result<Snapshot<Self>, Problem> {
         let problem = match twin(visit, id).await {
             Ok(twin) => {
-                let report = (*twin).as_ref().and_then(Self::of).ok_or(Problem::NotFound)?;
+                let report: Self = visit.city().decode((*twin).as_ref()).await?;
                 return Ok(Snapshot { value: report.into(), read_at: twin.read_at });
             }
             Err(problem) => problem,
@@ -119,11 +109,11 @@ impl Report {
     }
 
     pub(crate) fn is_open(&self) -> bool {
-        !CLOSING.contains(&&*self.status)
+        is_open(&self.status)
     }
 
     pub(crate) fn can_be_reopened(&self) -> bool {
-        matches!(&*self.status, "done" | "dismissed")
+        can_be_reopened(&self.status)
     }
 
     pub(crate) fn updated_at(&self) -> Timestamp {
@@ -157,6 +147,14 @@ pub(crate) fn in_city(name: &str) -> Result<DeviceName, Problem> {
     DeviceName::new("city", name).or(Err(Problem::NotFound))
 }
 
+/// A new record, without the texts that are empty.
+pub(crate) fn with_given<K: kvarter_control::Kind>(
+    name: &DeviceName,
+    content: impl IntoIterator<Item = Change>,
+) -> Device {
+    new_record::<K>(name.as_str(), content.into_iter().filter(|(_, value)| value.text() != Some("")))
+}
+
 /// A new record with those of `texts` that are not empty.
 pub(crate) fn with_texts(name: &DeviceName, kind: &str, texts: &[(&str, &str)]) -> Device {
     let given = texts.iter().filter(|(_, text)| !text.is_empty());
@@ -170,60 +168,22 @@ pub(super) fn with_authorship(mut record: Device, is_author: bool) -> Device {
     record
 }
 
-/// A report is open from the moment of its reopening, although the service takes seconds to notice.
-fn status(twin: &Twin) -> &str {
-    let is_reopened = twin.time("closedAt").is_some_and(|closed| twin.time("reopenedAt") > Some(closed));
-    match twin.text("status") {
-        "" => "open",
-        "done" | "dismissed" if is_reopened => "open",
-        status => status,
-    }
-}
-
-fn updates(list: &str) -> Vec<Update> {
-    let cells: Vec<Json> = serde_json::from_str(list).unwrap_or_default();
-    let timestamp = |cell: &Json| Timestamp::try_from(Value::from(cell.as_f64()?).time()?).ok();
-    let mut is_open = true;
-    let rows = cells.as_chunks().0.iter().filter_map(|[number, time, event, expected_by, answer]| {
-        let event = event.as_str()?;
-        // Staff may answer a closed report.
-        if event != "answered" {
-            is_open = !CLOSING.contains(&event);
-        }
-        Some(Update {
-            number: number.as_i64()?,
-            time: timestamp(time)?,
-            event: event.to_owned(),
-            expected_by: timestamp(expected_by),
-            answer: answer.as_str()?.to_owned(),
-            is_open,
-        })
-    });
-    rows.collect()
-}
-
 #[cfg(test)]
 mod tests {
+    use kvarter_records::set;
+
     use super::*;
 
     #[test]
     fn only_a_published_report_that_is_not_rejected_has_public_content() {
         let public = |is_published: bool, status| {
-            let texts = [("description", "Dark"), ("photos", "1f"), ("photoLinks", "x"), ("status", status)];
-            let mut record = with_texts(&name_of("7").unwrap(), Report::KIND, &texts);
-            record.properties.insert("published".to_owned(), is_published.into());
+            let texts = [set(report::DESCRIPTION, "Dark"), set(report::PHOTOS, "1f"), set(report::PHOTO_LINKS, "x")];
+            let review = [set(report::STATUS, status), set(report::PUBLISHED, is_published)];
+            let record = with_given::<kinds::Report>(&name_of("7").unwrap(), texts.into_iter().chain(review));
             Report::of(&Twin { device: Some(record), ..Twin::default() }).unwrap().public
         };
-        assert_eq!(public(true, "open").photo_paths, ["/photos/7/1f.jpg"]);
-        assert_eq!(public(false, "open"), Account::default());
-        assert_eq!(public(true, "rejected"), Account::default());
-    }
-
-    #[test]
-    fn an_answer_leaves_a_closed_report_closed() {
-        let rows =
-            updates(r#"[1,10,"received",99.0,"",2,20,"done",0,"",3,30,"answered",0,"Thanks",4,40,"reopened",0,""]"#);
-        assert_eq!(rows.iter().map(|row| row.is_open).collect::<Vec<_>>(), [true, false, false, true]);
-        assert_eq!([rows[0].expected_by, rows[1].expected_by], [Timestamp::from_second(99).ok(), None]);
+        assert_eq!(public(true, report::Status::Open).photo_paths, ["/photos/7/1f.jpg"]);
+        assert_eq!(public(false, report::Status::Open), Account::default());
+        assert_eq!(public(true, report::Status::Rejected), Account::default());
     }
 }

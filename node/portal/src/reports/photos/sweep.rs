@@ -9,12 +9,14 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kvarter_api::v1::Twin;
+use kvarter_records::Record;
+use kvarter_records::kinds::report;
 use tokio::time::sleep;
 
 use super::parts_of;
 use crate::reports::record::{self, Report};
 use crate::store::Store;
-use crate::{Content as _, Listed, Portal, Problem, town};
+use crate::{Listed, Portal, Problem, town};
 
 /// An erasure reaches its photo after this time.
 const SWEEP_PAUSE: Duration = Duration::from_secs(30);
@@ -44,11 +46,12 @@ impl Listed for Owner {
             return None;
         }
         let report = Report::of(twin)?;
+        let record = Record::of(twin);
         Some(Self {
-            photo_ids: twin.text("photos").split_whitespace().map(str::to_owned).collect(),
-            has_links: !twin.text("photoLinks").is_empty(),
+            photo_ids: record.text(report::PHOTOS).split_whitespace().map(str::to_owned).collect(),
+            has_links: !record.text(report::PHOTO_LINKS).is_empty(),
             is_closed: !report.is_open(),
-            closed_at_s: twin.time("closedAt").map(Timestamp::as_second),
+            closed_at_s: record.time(report::CLOSED_AT).map(Timestamp::as_second),
             id: report.id,
         })
     }
