@@ -10,15 +10,14 @@ use std::cmp::Reverse;
 
 use axum::Router;
 use axum::routing::{get, post};
+use kvarter_records::idea::{Idea, STAGES};
 use maud::{Markup, html};
 
-use self::record::{Idea, Ideas, Round};
+use self::record::{Ideas, Round};
 use crate::{Answer, Entry, Map, Mark, Module, Page, Problem, Tone, Visit, icon};
 
 const TITLE: (&str, &str) = ("Ideas for the town", "Forslag til byen");
 const PAGE_ROWS: usize = 25;
-/// The public stages, in the order of the list.
-const STAGES: [&str; 9] = ["voting", "support", "review", "ready", "funded", "done", "unfunded", "declined", "expired"];
 
 pub(crate) const MODULE: Module = Module {
     routes,
@@ -53,7 +52,7 @@ async fn list(visit: Visit) -> Answer {
     Ok(frame(&visit, visit.pick(TITLE.0, TITLE.1)).read_at(ideas.all.read_at).render(html! {
         (map)
         section {
-            @for round in ideas.rounds.iter().filter(|round| round.is_open(visit.now)) { (round_link(&visit, round)) }
+            @for round in ideas.rounds.iter().filter(|round| round.record.is_open(visit.now)) { (round_link(&visit, round)) }
             a.button href="/ideas/new" { (icon("plus")) (visit.pick("Propose an idea", "Stil et forslag")) }
             (filters(&visit, &ideas))
             @if shown.is_empty() { p { (visit.pick("There are no ideas here yet.", "Her er endnu ingen forslag.")) } }
@@ -105,7 +104,7 @@ fn filters(visit: &Visit, ideas: &Ideas<'_>) -> Markup {
 
 fn round_link(visit: &Visit, round: &Round) -> Markup {
     html! {
-        @if round.is_open(visit.now) {
+        @if round.record.is_open(visit.now) {
             a.button.primary href={ "/vote/" (round.id) } { (visit.pick("Vote: ", "Stem: ")) (round.title) }
         } @else {
             a.button href={ "/vote/" (round.id) "/result" } { (visit.pick("Result: ", "Resultat: ")) (round.title) }

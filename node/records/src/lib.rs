@@ -4,11 +4,13 @@
 //! in its module. The services that act on records are in `actors/services`.
 
 pub mod conversion;
+pub mod idea;
 pub mod link;
 pub mod list_preview;
 pub mod plan;
 mod record;
 pub mod report;
+pub mod round;
 pub mod rows;
 mod write;
 

@@ -7,18 +7,20 @@ use clap::builder::NonEmptyStringValueParser;
 use futures::{StreamExt as _, stream};
 use jiff::Timestamp;
 use kvarter_api::Client;
-use kvarter_api::v1::{DesiredValue, PatchDesiredRequest, Priority, Twin, Value};
-use kvarter_edge::record::{Content, records};
+use kvarter_api::v1::Twin;
+use kvarter_conventions::last_part;
+use kvarter_edge::record::records;
 use kvarter_kit::output::Output;
 use kvarter_kit::{printable, time};
+use kvarter_records::kinds::{Idea, Report, idea, report};
+use kvarter_records::report::rejection;
+use kvarter_records::{Record, patch, set};
 use serde_json::json;
 
 use crate::table::Table;
 
 const CALLS_AT_ONCE: usize = 8;
 const TEXT_BYTES_SHOWN: usize = 70;
-/// The attributes of reports and ideas that citizens write.
-const TEXTS: [&str; 4] = ["proposedTitle", "proposal", "description", "address"];
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
@@ -58,7 +60,7 @@ impl Rejection {
         let until = parse(self.until.as_deref()).map_err(anyhow::Error::msg).context("--until")?;
         let period = since.unwrap_or(Timestamp::MIN)..until.unwrap_or(Timestamp::MAX);
         let mut twins = records(client, kind).await?;
-        twins.retain(|twin| is_unreviewed(twin) && period.contains(&arrival(twin)) && self.has_text(twin));
+        twins.retain(|twin| self.is_unreviewed(twin) && period.contains(&arrival(twin)) && self.has_text(twin));
         if self.yes {
             self.reject(&twins, client).await?;
             output.say(&json!({ "rejected": twins.len() }), format!("{kind}s rejected: {}", twins.len()))?;
@@ -66,7 +68,7 @@ impl Rejection {
         }
         let mut table = Table::new(&["NAME", "ARRIVED", "TEXT"]);
         for twin in &twins {
-            let name = Content::of(twin).name().unwrap_or_default();
+            let name = twin.device.as_ref().map_or("", |record| last_part(&record.name));
             if output.is_json() {
                 output.json(&json!({ "name": name, "arrived_s": arrival(twin).as_second(), "text": text(twin) }))?;
             } else {
@@ -80,31 +82,23 @@ impl Rejection {
         Ok(ExitCode::SUCCESS)
     }
 
+    fn is_unreviewed(&self, twin: &Twin) -> bool {
+        if self.ideas { Record::<Idea>::of(twin).is_unreviewed() } else { Record::<Report>::of(twin).is_unreviewed() }
+    }
+
     fn has_text(&self, twin: &Twin) -> bool {
         self.containing.as_ref().is_none_or(|wanted| text(twin).to_lowercase().contains(&wanted.to_lowercase()))
     }
 
     /// Stops at the first failure.
     async fn reject(&self, twins: &[Twin], client: &Client) -> anyhow::Result<()> {
-        let mut values: Vec<(&str, Value)> =
-            vec![("status", "rejected".into()), ("answer", self.answer.as_str().into())];
-        if !self.ideas {
-            values.push(("published", false.into()));
-        }
-        let desired = |(attribute, value): (&str, Value)| DesiredValue {
-            attribute: attribute.to_owned(),
-            value: Some(value),
-            ..DesiredValue::default()
+        let changes = if self.ideas {
+            vec![set(idea::STATUS, idea::Status::Rejected), set(idea::ANSWER, &self.answer)]
+        } else {
+            rejection(&self.answer).into()
         };
-        let set: Vec<_> = values.into_iter().map(desired).collect();
-        let calls = twins.iter().filter_map(|twin| twin.device.as_ref()).map(|record| {
-            client.patch_desired(PatchDesiredRequest {
-                name: record.name.clone(),
-                set: set.clone(),
-                priority: Priority::Operator.into(),
-                ..PatchDesiredRequest::default()
-            })
-        });
+        let records = twins.iter().filter_map(|twin| twin.device.as_ref());
+        let calls = records.map(|record| client.patch_desired(patch(&record.name, changes.clone())));
         let mut answers = stream::iter(calls).buffered(CALLS_AT_ONCE).enumerate();
         while let Some((done, answer)) = answers.next().await {
             answer.with_context(|| format!("stopped after {done} of {}; a repeat rejects the rest", twins.len()))?;
@@ -113,19 +107,18 @@ impl Rejection {
     }
 }
 
-/// Whether it is an open report or a new idea on which staff have not decided.
-fn is_unreviewed(twin: &Twin) -> bool {
-    let status = Content::of(twin).text("status");
-    let is_decided = |attribute| twin.value(attribute).is_some_and(|value| value.text() != Some(""));
-    ["", "new", "open", "ordered", "started"].contains(&&*status)
-        && !["published", "duplicateOf", "title"].into_iter().any(is_decided)
-}
-
 fn arrival(twin: &Twin) -> Timestamp {
     time::from_message(twin.register_time.unwrap_or_default())
 }
 
+/// What the citizen has written.
 fn text(twin: &Twin) -> String {
-    let texts = TEXTS.map(|attribute| Content::of(twin).text(attribute)).join(" ");
+    let idea = Record::<Idea>::of(twin);
+    let report = Record::<Report>::of(twin);
+    let texts = if idea.has_its_kind() {
+        [idea::PROPOSED_TITLE, idea::PROPOSAL, idea::DESCRIPTION].map(|attribute| idea.text(attribute)).join(" ")
+    } else {
+        [report::DESCRIPTION, report::ADDRESS].map(|attribute| report.text(attribute)).join(" ")
+    };
     texts.split_whitespace().collect::<Vec<_>>().join(" ")
 }

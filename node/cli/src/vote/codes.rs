@@ -6,12 +6,14 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
-use kvarter_api::v1::{DesiredValue, Device, PatchDesiredRequest, Priority, Twin, Value};
+use kvarter_api::v1::PatchDesiredRequest;
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::last_part;
 use kvarter_import::sheet::{Dialect, Sheet, Writer, is_scientific};
 use kvarter_kit::output::Output;
 use kvarter_model::CITY;
+use kvarter_records::kinds::{BallotBox, IdeaRound, ballot_box, idea_round};
+use kvarter_records::{Record, new_record, patch, set};
 use kvarter_voting::{BOX_KIND, CodeKey, Roll, VOTERS_MAX, Voter};
 use serde_json::json;
 
@@ -111,37 +113,31 @@ impl Voters {
     }
 }
 
-fn name(twin: &Twin) -> &str {
-    twin.device.as_ref().map_or("", |device| last_part(&device.name))
-}
-
-fn text<'a>(twin: &'a Twin, attribute: &str) -> &'a str {
-    twin.value(attribute).and_then(Value::text).unwrap_or_default()
-}
-
-async fn find_round(client: &Client, typed: &str) -> anyhow::Result<Twin> {
-    let rounds = twins_of(client, "idea_round").await?;
-    let named = |wanted: &str| rounds.iter().find(|round| name(round) == wanted);
+async fn find_round(client: &Client, typed: &str) -> anyhow::Result<Record<'static, IdeaRound>> {
+    let rounds = Vec::from_iter(twins_of(client, "idea_round").await?.into_iter().map(Record::<IdeaRound>::owning));
+    let named = |wanted: &str| rounds.iter().find(|round| round.local_name() == wanted);
     let round = named(&format!("round-{typed}")).or_else(|| named(typed));
     let round =
         round.with_context(|| format!("there is no round `{typed}`: see `kvarter twin list --kind idea_round`"))?;
-    let takes_votes = ["", "planned", "open"].contains(&text(round, "status")) && round.value("sealedAt").is_none();
-    ensure!(takes_votes, "the round `{typed}` is over");
+    ensure!(round.takes_voters(), "the round `{typed}` is over");
     Ok(round.clone())
 }
 
 /// Returns the code of each row.
-async fn enrol(client: &Client, round: &Twin, voters: &Voters) -> anyhow::Result<Vec<String>> {
-    let round_name = DeviceName::new(CITY, name(round))?;
-    let id = name(round).strip_prefix("round-").context("the name of a round must begin with `round-`")?;
+async fn enrol(client: &Client, round: &Record<'_, IdeaRound>, voters: &Voters) -> anyhow::Result<Vec<String>> {
+    let round_name = DeviceName::new(CITY, round.local_name())?;
+    let id = round.local_name().strip_prefix("round-").context("the name of a round must begin with `round-`")?;
     let mut rolls = BTreeMap::<String, BTreeSet<String>>::new();
-    for twin in twins_of(client, BOX_KIND).await?.iter().filter(|twin| text(twin, "round") == round_name.short()) {
-        rolls.insert(name(twin).to_owned(), text(twin, "roll").split_whitespace().map(str::to_owned).collect());
+    for ballot_box in twins_of(client, BOX_KIND).await?.iter().map(Record::<BallotBox>::of) {
+        if ballot_box.text(ballot_box::ROUND) == round_name.short() {
+            let roll = ballot_box.text(ballot_box::ROLL).split_whitespace().map(str::to_owned).collect();
+            rolls.insert(ballot_box.local_name().to_owned(), roll);
+        }
     }
-    let stored = CodeKey::stored(text(round, "codeKey"));
+    let stored = CodeKey::stored(round.text(idea_round::CODE_KEY));
     let is_new = stored.is_none();
     ensure!(
-        !is_new || (rolls.is_empty() && round.value("ballotKey").is_none()),
+        !is_new || (rolls.is_empty() && !round.has(idea_round::BALLOT_KEY)),
         "people have already logged in to this round, and codes would give them a second ballot; \
          or it has codes, which only the roles operator and admin can read"
     );
@@ -161,23 +157,14 @@ async fn enrol(client: &Client, round: &Twin, voters: &Voters) -> anyhow::Result
     }
     ensure!(rolls.values().flatten().count() <= VOTERS_MAX, "a round can have at most {VOTERS_MAX} voters");
     if is_new {
-        let value =
-            DesiredValue { attribute: "codeKey".to_owned(), value: Some(key.to_string().into()), ..Default::default() };
-        let request = PatchDesiredRequest {
-            name: round_name.to_string(),
-            set: vec![value],
-            if_version: round.version,
-            priority: Priority::Operator.into(),
-            ..Default::default()
-        };
-        client.patch_desired(request).await?;
+        let request = patch(round_name.as_str(), [set(idea_round::CODE_KEY, &key.to_string())]);
+        client.patch_desired(PatchDesiredRequest { if_version: round.version, ..request }).await?;
     }
     let mut boxes = Vec::new();
     for (name, roll) in rolls {
-        let content = [("round", round_name.short()), ("roll", Vec::from_iter(roll).join(" "))];
-        let properties = content.into_iter().map(|(attribute, text)| (attribute.to_owned(), text.into())).collect();
-        let name = DeviceName::new(CITY, &name)?.to_string();
-        boxes.push(Device { name, kind: BOX_KIND.to_owned(), properties, ..Device::default() });
+        let roll = Vec::from_iter(roll).join(" ");
+        let content = [set(ballot_box::ROUND, &round_name.short()), set(ballot_box::ROLL, &roll)];
+        boxes.push(new_record::<BallotBox>(DeviceName::new(CITY, &name)?.as_str(), content));
     }
     client.register_all(boxes).await??;
     Ok(codes)

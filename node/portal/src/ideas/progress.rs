@@ -4,25 +4,28 @@
 use axum::extract::Path;
 use axum::response::{IntoResponse as _, Redirect};
 use http::HeaderMap;
-use kvarter_api::v1::{Twin, Value};
+use kvarter_records::idea::Idea;
+use kvarter_records::kinds;
+use kvarter_records::kinds::idea::{self, CONTACT, DESCRIPTION, PROPOSAL, PROPOSED_TITLE, SUPPORTER_KEYS, TITLE};
+use kvarter_records::{Record, clear, set};
 use maud::{Markup, html};
 
-use super::record::{self, Idea, Ideas};
+use super::record::{self, Ideas};
 use super::{frame, round_link, support};
 use crate::reports::joined;
-use crate::{Answer, Content as _, Form, Listed as _, Map, Mark, Problem, Tone, Visit, icon, say, secret};
+use crate::{Answer, Form, Listed as _, Map, Mark, Problem, Tone, Visit, icon, say, secret};
 
 const MAP_WIDTH_M: f64 = 500.0;
-const ERASED_AT_WITHDRAWAL: [&str; 6] =
-    ["proposedTitle", "proposal", "contact", "title", "description", "supporterKeys"];
 
 /// The idea as it is now, if the link is its author's.
-async fn own(visit: &Visit, id: &str) -> Result<Option<(Twin, Idea)>, Problem> {
+async fn own(visit: &Visit, id: &str) -> Result<Option<(Record<'static, kinds::Idea>, Idea)>, Problem> {
     let Some(key) = visit.query.get("key") else { return Ok(None) };
     visit.portal.limits.searches.admit(visit.client)?;
     let twin = visit.city().current_twin(&record::name_of(id)?).await?;
     let idea = twin.as_ref().and_then(Idea::of).filter(|idea| idea.key_digest == secret::digest([key]));
-    Ok(twin.zip(idea))
+    let Some((twin, idea)) = twin.zip(idea) else { return Ok(None) };
+    let idea = idea.with_steps(&twin, visit.city().kinds().await?.get(Idea::KIND));
+    Ok(Some((Record::owning(twin), idea)))
 }
 
 pub(super) async fn page(visit: Visit, Path(id): Path<String>, headers: HeaderMap) -> Answer {
@@ -33,7 +36,7 @@ pub(super) async fn page(visit: Visit, Path(id): Path<String>, headers: HeaderMa
         None => ideas.all.iter().find(|idea| idea.id == id && idea.is_public()).ok_or(Problem::NotFound)?,
     };
     let (title, text) = match &own {
-        Some((twin, _)) if !idea.is_public() => (twin.text("proposedTitle"), twin.text("proposal")),
+        Some((twin, _)) if !idea.is_public() => (twin.text(PROPOSED_TITLE), twin.text(PROPOSAL)),
         _ => (ideas.title(idea), idea.description.as_str()),
     };
     let map = idea.place.map_or_else(
@@ -106,7 +109,7 @@ fn steps(visit: &Visit, idea: &Idea) -> Markup {
     }
 }
 
-fn for_author(visit: &Visit, twin: &Twin, idea: &Idea) -> Markup {
+fn for_author(visit: &Visit, twin: &Record<'_, kinds::Idea>, idea: &Idea) -> Markup {
     let public = format!("/ideas/{}", idea.id);
     html! {
         form.card method="post" {
@@ -115,7 +118,7 @@ fn for_author(visit: &Visit, twin: &Twin, idea: &Idea) -> Markup {
                 "Gem denne sides adresse for at følge dit forslag, og hold den for dig selv. Vi kan ikke sende den igen.",
             )) }
             @if idea.is_public() { p { (visit.pick("To share: ", "Til deling: ")) a href=(public) { (visit.portal.url(&public)) } } }
-            @if !twin.text("contact").is_empty() {
+            @if !twin.text(CONTACT).is_empty() {
                 button name="action" value="erase" { (visit.pick("Erase my e-mail address", "Slet min e-mailadresse")) }
             }
             @if idea.can_be_withdrawn() {
@@ -131,11 +134,11 @@ fn for_author(visit: &Visit, twin: &Twin, idea: &Idea) -> Markup {
 pub(super) async fn act(visit: Visit, Path(id): Path<String>, form: Form) -> Answer {
     visit.portal.limits.ideas.admit(visit.client)?;
     let (twin, idea) = own(&visit, &id).await?.ok_or(Problem::NotFound)?;
-    let erased = |attribute| (attribute, Value::default());
     match form.text("action") {
-        "erase" => visit.city().patch(&twin, [erased("contact")]).await?,
+        "erase" => visit.city().patch(&twin, [clear(CONTACT)]).await?,
         "withdraw" if idea.can_be_withdrawn() || idea.status == "withdrawn" => {
-            let values = ERASED_AT_WITHDRAWAL.map(erased).into_iter().chain([("status", "withdrawn".into())]);
+            let erased = [PROPOSED_TITLE, PROPOSAL, CONTACT, TITLE, DESCRIPTION, SUPPORTER_KEYS];
+            let values = erased.map(clear).into_iter().chain([set(idea::STATUS, idea::Status::Withdrawn)]);
             if !visit.city().patch_unchanged(&twin, values).await? {
                 return Err(Problem::Busy);
             }

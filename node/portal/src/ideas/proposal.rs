@@ -3,13 +3,17 @@
 
 use axum::response::{IntoResponse as _, Redirect};
 use kvarter_conventions::citizens::{IDEAS_MAX, NEW_IDEAS_MAX, is_discarded};
+use kvarter_records::idea::Idea;
+use kvarter_records::kinds::{self, idea};
+use kvarter_records::report::KEY_LABEL;
+use kvarter_records::set;
 use maud::html;
 
-use super::record::{self, Idea};
+use super::record;
 use crate::form::Fields;
 use crate::reports::details::token;
 use crate::reports::intake::{check_in_town, locate, plain};
-use crate::reports::record::{KEY_LABEL, with_texts};
+use crate::reports::record::with_given;
 use crate::reports::{followers, joined, place};
 use crate::{Answer, Form, Listed as _, Page, Problem, Visit, icon, say, secret};
 
@@ -69,8 +73,8 @@ async fn store(visit: &Visit, form: &Fields, key: &str) -> Result<String, Proble
     check_in_town(visit, place).await.map_err(Problem::Invalid)?;
     let id = secret::number(key);
     let name = record::name_of(&id)?;
-    let texts = [("proposedTitle", &*title), ("proposal", &text), ("contact", form.text("email"))];
-    let mut idea = with_texts(&name, Idea::KIND, &texts);
+    let texts = [set(idea::PROPOSED_TITLE, &title), set(idea::PROPOSAL, &text), set(idea::CONTACT, form.text("email"))];
+    let mut idea = with_given::<kinds::Idea>(&name, texts);
     idea.labels.insert(KEY_LABEL.to_owned(), secret::digest([key]));
     locate(visit, &mut idea, place).await;
     admit(visit).await?;

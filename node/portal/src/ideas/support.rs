@@ -5,11 +5,14 @@ use axum::extract::Path;
 use axum::response::{IntoResponse as _, Redirect};
 use http::HeaderMap;
 use http::header::{COOKIE, SET_COOKIE};
+use kvarter_records::idea::Idea;
+use kvarter_records::kinds::idea::{SUPPORTER_KEYS, SUPPORTERS};
+use kvarter_records::set;
 use maud::{Markup, html};
 
-use super::record::{self, Idea};
+use super::record;
 use crate::reports::details::token;
-use crate::{Answer, Form, Listed as _, Problem, Visit, icon, say, secret};
+use crate::{Answer, Form, Problem, Visit, icon, say, secret};
 
 /// The kind has room for 500 keys of this length.
 const KEY_DIGITS: usize = 8;
@@ -74,7 +77,7 @@ async fn count(visit: &Visit, id: &str, token: &str) -> Result<(), Problem> {
             return Err(Problem::Invalid(text));
         }
         let keys = format!("{} {key}", idea.supporter_keys);
-        let values = [("supporters", (idea.supporters + 1.0).into()), ("supporterKeys", keys.trim().into())];
+        let values = [set(SUPPORTERS, idea.supporters + 1), set(SUPPORTER_KEYS, keys.trim())];
         if visit.city().patch_unchanged(&twin, values).await? {
             return Ok(());
         }

@@ -7,7 +7,7 @@ use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, Kind, Twin};
 use kvarter_conventions::Point;
 use kvarter_records::kinds::{self, report};
-pub(crate) use kvarter_records::report::{KEY_LABEL, STREET_LABEL, Update, can_be_reopened, is_open};
+use kvarter_records::report::{KEY_LABEL, STREET_LABEL, Update, can_be_reopened, is_open};
 use kvarter_records::{Change, Record, new_record};
 
 use crate::{Content as _, Listed, Problem, Snapshot, Visit};
@@ -153,13 +153,6 @@ pub(crate) fn with_given<K: kvarter_control::Kind>(
     content: impl IntoIterator<Item = Change>,
 ) -> Device {
     new_record::<K>(name.as_str(), content.into_iter().filter(|(_, value)| value.text() != Some("")))
-}
-
-/// A new record with those of `texts` that are not empty.
-pub(crate) fn with_texts(name: &DeviceName, kind: &str, texts: &[(&str, &str)]) -> Device {
-    let given = texts.iter().filter(|(_, text)| !text.is_empty());
-    let properties = given.map(|(attribute, text)| ((*attribute).to_owned(), (*text).into())).collect();
-    Device { name: name.to_string(), kind: kind.to_owned(), properties, ..Device::default() }
 }
 
 /// Says of a follower or a comment whether it is from the report's author, so that `kvarter erase` finds what a person wrote.

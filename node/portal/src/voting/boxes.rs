@@ -2,12 +2,15 @@
 
 use jiff::Timestamp;
 use kvarter_api::v1::Twin;
-use kvarter_voting::{BOX_KIND, Ballot, BallotKey, Envelopes, Voter};
+use kvarter_records::kinds::BallotBox;
+use kvarter_records::kinds::ballot_box::{self, BALLOTS, ENVELOPES, ROLL, ROUND};
+use kvarter_records::{Record, set};
+use kvarter_voting::{Ballot, BallotKey, Envelopes, Voter};
 use ring::rand::{SystemRandom, generate};
 
 use super::round::{Round, Stage};
 use super::{custody, losses};
-use crate::reports::record::{in_city, with_texts};
+use crate::reports::record::{in_city, with_given};
 use crate::{Content as _, Portal, Problem};
 
 /// Each conflict means that another ballot was stored in the box.
@@ -61,7 +64,7 @@ pub(super) async fn vote(
         }
         let key = vault.key(&round).await?;
         let Some(twin) = twin else {
-            city.register(with_texts(&name, BOX_KIND, &[("round", &round.twin.name())])).await?;
+            city.register(with_given::<BallotBox>(&name, [set(ROUND, &round.twin.name())])).await?;
             continue;
         };
         let received = async || {
@@ -86,7 +89,7 @@ pub(super) async fn vote(
         let count = envelopes.ballots().len() as i64;
         has_written = true;
         // The count finds boxes by `round`, and staff may have registered this one with another.
-        let values = [("envelopes", encrypted.into()), ("ballots", count.into()), ("round", round.twin.name().into())];
+        let values = [set(ENVELOPES, &encrypted), set(BALLOTS, count), set(ROUND, &round.twin.name())];
         if city.patch_unchanged(&twin, values).await? {
             return Ok(received().await);
         }
@@ -97,19 +100,20 @@ pub(super) async fn vote(
 async fn is_entitled(portal: &Portal, round: &Round, twin: Option<&Twin>, code: &str) -> Result<bool, Problem> {
     if round.code_key().is_some() {
         let id = Voter::of_code(code).id();
-        return Ok(twin.is_some_and(|twin| twin.text("roll").split(' ').any(|entry| entry == id)));
+        return Ok(twin.is_some_and(|twin| Record::of(twin).text(ROLL).split(' ').any(|entry| entry == id)));
     }
     Ok(!round.fingerprint().is_empty() && portal.vault.key(round).await?.has_issued(code))
 }
 
 pub(super) fn is_open(twin: &Twin) -> bool {
-    matches!(twin.text("status"), "" | "open")
+    matches!(Record::of(twin).variant(ballot_box::STATUS), "" | "open")
 }
 
 /// Fails if ballots were changed or removed.
 pub(super) fn open(portal: &Portal, key: &BallotKey, twin: &Twin) -> Result<Envelopes, Problem> {
     let name = twin.name();
-    let is_whole = |envelopes: &Envelopes| envelopes.ballots().len() as f64 == twin.number("ballots").unwrap_or(0.0);
-    let envelopes = key.decrypt(&name, twin.text("envelopes")).filter(is_whole);
+    let record = Record::of(twin);
+    let is_whole = |envelopes: &Envelopes| envelopes.ballots().len() as i64 == record.whole(BALLOTS).unwrap_or(0);
+    let envelopes = key.decrypt(&name, record.text(ENVELOPES)).filter(is_whole);
     envelopes.ok_or_else(|| portal.vault.failure(format_args!("the ballots in {name} were changed or erased")))
 }

@@ -10,9 +10,12 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use kvarter_api::v1::{ClusterStatus, Twin, Value};
+use kvarter_api::v1::{ClusterStatus, Twin};
 use kvarter_conventions::portal_store::{VOTE_BALLOTS, VOTE_KEY, VOTE_OUTCOME, VOTE_SEALED_KEY};
 use kvarter_kit::log;
+use kvarter_records::kinds::ballot_box::{ENVELOPES, ROLL, ROUND, STATUS, Status};
+use kvarter_records::kinds::idea_round;
+use kvarter_records::{Change, Record, clear, set, set_time};
 use kvarter_voting::{BOX_KIND, Election, Outcome, pabulib};
 use tokio::time::sleep;
 
@@ -51,7 +54,7 @@ pub(crate) async fn run(portal: &Portal) -> Infallible {
         for round in rounds.iter() {
             let now = Timestamp::now();
             // Versions repeat after a restore, which makes a new cluster.
-            let state = (status.cluster.clone(), round.twin.version, round.stage(now), round.is_abandoned(now));
+            let state = (status.cluster.clone(), round.twin.version, round.stage(now), round.twin.is_abandoned(now));
             if handled.get(&round.id) != Some(&state) && Box::pin(finish(portal, round)).await.is_ok() {
                 handled.insert(round.id.clone(), state);
             }
@@ -69,17 +72,17 @@ async fn finish(portal: &Portal, round: &Round) -> Result<(), Problem> {
         let changes = match round.stage(now) {
             Stage::Planned => return Ok(()),
             Stage::Open if !portal.vault.is_final(&round).await? => return Ok(()),
-            Stage::Cancelled if round.twin.value("cancelledAt").is_none() => {
-                vec![("cancelledAt", now.as_second().into())]
+            Stage::Cancelled if !round.twin.has(idea_round::CANCELLED_AT) => {
+                vec![set_time(idea_round::CANCELLED_AT, now)]
             }
-            Stage::Cancelled if round.is_abandoned(now) => return destroy_secrets(portal, &round).await,
+            Stage::Cancelled if round.twin.is_abandoned(now) => return destroy_secrets(portal, &round).await,
             Stage::Cancelled => return Ok(()),
             Stage::Counted => return end_counted(portal, &round, &status).await,
             Stage::Open | Stage::Counting if round.fingerprint().is_empty() => {
                 custody::with_key(portal, &round).await?;
                 continue;
             }
-            Stage::Open | Stage::Counting if !round.is_sealed() => vec![("sealedAt", now.as_second().into())],
+            Stage::Open | Stage::Counting if !round.twin.is_sealed() => vec![set_time(idea_round::SEALED_AT, now)],
             Stage::Open | Stage::Counting if portal.vault.is_final(&round).await? => {
                 result(&round, &keep_published(portal, &round, &status).await?)
             }
@@ -94,20 +97,20 @@ async fn may_go_on(portal: &Portal) -> Result<ClusterStatus, Problem> {
     town::may_destroy(portal, BOX_KIND).await
 }
 
-fn result(round: &Round, outcome: &Outcome) -> Vec<(&'static str, Value)> {
+fn result(round: &Round, outcome: &Outcome) -> Vec<Change> {
     let winners = outcome.winners.iter().filter_map(|index| round.projects.get(*index));
     let ids: Vec<_> = winners.map(|project| project.id.as_str()).collect();
     vec![
-        ("status", "counted".into()),
-        ("winners", ids.join(" ").into()),
-        ("voters", (outcome.voters as i64).into()),
-        ("satisfiedVoters", (outcome.satisfied_voters as i64).into()),
+        set(idea_round::STATUS, idea_round::Status::Counted),
+        set(idea_round::WINNERS, &ids.join(" ")),
+        set(idea_round::VOTERS, outcome.voters as i64),
+        set(idea_round::SATISFIED_VOTERS, outcome.satisfied_voters as i64),
     ]
 }
 
 async fn boxes_of(portal: &Portal, round: &Round) -> Result<Vec<Twin>, Problem> {
     let all = portal.city.current_all::<BallotBox>().await?.into_iter().map(|BallotBox(twin)| twin);
-    Ok(all.filter(|twin| twin.text("round") == round.twin.name()).collect())
+    Ok(all.filter(|twin| Record::of(twin).text(ROUND) == round.twin.name()).collect())
 }
 
 /// Returns the boxes once no ballot can enter them.
@@ -115,7 +118,7 @@ async fn seal_boxes(portal: &Portal, round: &Round) -> Result<Vec<Twin>, Problem
     let mut open = boxes_of(portal, round).await?;
     open.retain(boxes::is_open);
     for twins in open.chunks(WRITES_AT_ONCE) {
-        try_join_all(twins.iter().map(|twin| portal.city.patch_unchanged(twin, [("status", "sealed".into())]))).await?;
+        try_join_all(twins.iter().map(|twin| portal.city.patch_unchanged(twin, [set(STATUS, Status::Sealed)]))).await?;
         sleep(WRITE_PAUSE).await;
     }
     let twins = boxes_of(portal, round).await?;
@@ -134,15 +137,19 @@ async fn count(portal: &Portal, round: &Round, status: &ClusterStatus) -> Result
         election.ballots.extend(envelopes.ballots().cloned());
         receipts.extend(envelopes.receipts(&key));
     }
-    let filled: Vec<_> = twins.iter().filter(|twin| !twin.text("envelopes").is_empty()).map(Twin::name).collect();
+    let filled: Vec<_> =
+        twins.iter().filter(|twin| !Record::of(twin).text(ENVELOPES).is_empty()).map(Twin::name).collect();
     // The count goes on after a loss, since nothing would bring those ballots back.
     let losses = Losses::find(&portal.store, round, &receipts, &filled, &status.restores).await?;
     let comment = losses.in_words(Language::En, &TimeZone::UTC).join(" ");
     let own = round.clone();
     let counted = tokio::task::spawn_blocking(move || {
         let outcome = election.count();
-        let mut about =
-            vec![("description", &*own.title), ("instance", &own.id), ("currency", own.twin.text("currency"))];
+        let mut about = vec![
+            ("description", &*own.title),
+            ("instance", &own.id),
+            ("currency", own.twin.text(idea_round::CURRENCY)),
+        ];
         if !comment.is_empty() {
             about.push(("comment", &comment));
         }
@@ -194,8 +201,8 @@ async fn end_counted(portal: &Portal, round: &Round, status: &ClusterStatus) -> 
 
 async fn destroy_secrets(portal: &Portal, round: &Round) -> Result<(), Problem> {
     let mut filled = boxes_of(portal, round).await?;
-    filled.retain(|twin| twin.text("status") != "emptied");
-    let emptied = [("status", "emptied".into()), ("envelopes", Value::default()), ("roll", Value::default())];
+    filled.retain(|twin| !Record::of(twin).is(STATUS, Status::Emptied));
+    let emptied = [set(STATUS, Status::Emptied), clear(ENVELOPES), clear(ROLL)];
     for twins in filled.chunks(WRITES_AT_ONCE) {
         may_go_on(portal).await?;
         try_join_all(twins.iter().map(|twin| portal.city.patch(twin, emptied.clone()))).await?;
@@ -203,7 +210,7 @@ async fn destroy_secrets(portal: &Portal, round: &Round) -> Result<(), Problem> 
     }
     if round.code_key().is_some() {
         may_go_on(portal).await?;
-        portal.city.patch(&round.twin, [("codeKey", Value::default())]).await?;
+        portal.city.patch(&round.twin, [clear(idea_round::CODE_KEY)]).await?;
     }
     may_go_on(portal).await?;
     portal.vault.destroy_key(round).await

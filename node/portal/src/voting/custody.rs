@@ -7,32 +7,16 @@ use std::time::Duration;
 use jiff::Timestamp;
 use kvarter_conventions::portal_store::{self, VOTE_KEY};
 use kvarter_kit::log;
+use kvarter_records::kinds::idea_round::{BALLOT_KEY, KEY_STATE, KeyState};
+use kvarter_records::set;
 use tokio::time::{Instant, sleep};
 
 use super::round::{Round, Stage};
-use crate::{Content as _, Portal, Problem, town};
+use crate::{Portal, Problem, town};
 
 const POLL_PAUSE: Duration = Duration::from_secs(3);
 /// The store is read this often for a round whose key stays the same.
 const CHECK_PAUSE: Duration = Duration::from_secs(20);
-
-/// The values of a round's `keyState`.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum KeyState {
-    Escrowed,
-    Unescrowed,
-    Missing,
-}
-
-impl KeyState {
-    fn name(self) -> &'static str {
-        match self {
-            Self::Escrowed => "escrowed",
-            Self::Unescrowed => "unescrowed",
-            Self::Missing => "missing",
-        }
-    }
-}
 
 struct Check {
     fingerprint: String,
@@ -49,7 +33,7 @@ pub(super) async fn with_key(portal: &Portal, round: &Round) -> Result<Round, Pr
     let mut round = round.current(city).await?;
     while round.fingerprint().is_empty() {
         let fingerprint = vault.add_key(&round).await?;
-        let is_named = city.patch_unchanged(&round.twin, [("ballotKey", fingerprint.as_str().into())]).await?;
+        let is_named = city.patch_unchanged(&round.twin, [set(BALLOT_KEY, &fingerprint)]).await?;
         round = round.current(city).await?;
         // A write whose answer was lost conflicts with itself.
         if !is_named && round.fingerprint() != fingerprint {
@@ -84,7 +68,7 @@ fn needs_key(round: &Round) -> bool {
     let now = Timestamp::now();
     match round.stage(now) {
         Stage::Open | Stage::Counting => true,
-        Stage::Cancelled => !round.is_abandoned(now),
+        Stage::Cancelled => !round.twin.is_abandoned(now),
         Stage::Planned | Stage::Counted => false,
     }
 }
@@ -107,9 +91,9 @@ async fn check(portal: &Portal, round: &Round, last: Option<KeyState>) -> Result
         )),
         KeyState::Missing => log(format_args!("warning: {}", portal.vault.lack(&round, VOTE_KEY))),
     }
-    if round.twin.text("keyState") != state.name() {
+    if !round.twin.is(KEY_STATE, state) {
         // A cluster of an earlier release lacks the attribute. After a conflict, the next check writes it.
-        let _logged = portal.city.patch_unchanged(&round.twin, [("keyState", state.name().into())]).await;
+        let _logged = portal.city.patch_unchanged(&round.twin, [set(KEY_STATE, state)]).await;
     }
     Ok(state)
 }

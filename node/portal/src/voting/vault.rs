@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use kvarter_conventions::portal_store::{self, VOTE_KEY, VOTE_OUTCOME, VOTE_SEALED_KEY};
+use kvarter_records::kinds::idea_round;
 use kvarter_voting::{BallotKey, Escrow, Outcome};
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +14,7 @@ use super::losses::Losses;
 use super::round::Round;
 use crate::limits::SparseLog;
 use crate::store::Store;
-use crate::{Content as _, Problem, secret};
+use crate::{Problem, secret};
 
 /// Earlier releases kept the number of lost boxes in a file with this extension.
 const LOST_BOXES: &str = "lost";
@@ -142,7 +143,7 @@ impl Vault {
 }
 
 fn digest_of_code_key(round: &Round) -> String {
-    secret::digest([round.twin.text("codeKey")])
+    secret::digest([round.twin.text(idea_round::CODE_KEY)])
 }
 
 fn file(round: &Round, extension: &str) -> String {

@@ -1,0 +1,69 @@
+//! The rules of a round of voting: its ballot, which the service `ideas` fixes at the opening, and its stage.
+
+use jiff::{SignedDuration, Timestamp};
+use kvarter_api::v1::{Kind, Value};
+
+use crate::Record;
+use crate::kinds::IdeaRound;
+use crate::kinds::idea_round::{self, Status};
+use crate::rows::{self, idea_round::Ballot};
+
+/// The 30 days in which the cluster lets staff close a cancelled round, and an hour for clocks that differ.
+const CANCELLED_KEPT: SignedDuration = SignedDuration::from_hours(30 * 24 + 1);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Stage {
+    Planned,
+    Open,
+    Counting,
+    Counted,
+    Cancelled,
+}
+
+impl Record<'_, IdeaRound> {
+    /// Only the service's value counts.
+    fn derived(&self, attribute: &str) -> Option<&Value> {
+        self.reported.iter().find(|it| it.attribute == attribute)?.value.as_ref()
+    }
+
+    pub fn ballot(&self, kind: Option<&Kind>) -> Vec<Ballot> {
+        self.derived(idea_round::BALLOT.key.name).map(|list| rows::decode(list, kind)).unwrap_or_default()
+    }
+
+    pub fn ballot_budget(&self) -> f64 {
+        self.derived(idea_round::BALLOT_BUDGET.key.name).and_then(Value::number).unwrap_or_default()
+    }
+
+    pub fn is_sealed(&self) -> bool {
+        self.has(idea_round::SEALED_AT)
+    }
+
+    pub fn is_open(&self, now: Timestamp) -> bool {
+        self.is(idea_round::STATUS, Status::Open) && self.time(idea_round::CLOSES_AT).is_none_or(|end| now < end)
+    }
+
+    /// Whether voters can still be put on its roll.
+    pub fn takes_voters(&self) -> bool {
+        let is_ahead = matches!(self.get(idea_round::STATUS), Some(Status::Planned | Status::Open));
+        (is_ahead || !self.has(idea_round::STATUS)) && !self.is_sealed()
+    }
+
+    /// Whether it was cancelled so long ago that it can no longer be counted.
+    pub fn is_abandoned(&self, now: Timestamp) -> bool {
+        let is_old = |cancelled_at| now.duration_since(cancelled_at) > CANCELLED_KEPT;
+        self.is(idea_round::STATUS, Status::Cancelled) && self.time(idea_round::CANCELLED_AT).is_some_and(is_old)
+    }
+
+    /// A sealed round never opens again, whatever status it is given.
+    pub fn stage(&self, has_ballot: bool, now: Timestamp) -> Stage {
+        match self.get(idea_round::STATUS) {
+            Some(Status::Cancelled) => Stage::Cancelled,
+            _ if !has_ballot => Stage::Planned,
+            Some(Status::Counted) if self.is_sealed() && self.has(idea_round::VOTERS) => Stage::Counted,
+            _ if self.is_sealed() => Stage::Counting,
+            _ if self.is_open(now) => Stage::Open,
+            Some(Status::Open | Status::Closed | Status::Counted) => Stage::Counting,
+            Some(Status::Planned) | None => Stage::Planned,
+        }
+    }
+}
