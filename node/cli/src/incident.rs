@@ -14,16 +14,19 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use kvarter_api::v1::{Device, Point, Value};
+use kvarter_api::v1::{Device, Point};
 use kvarter_api::{Client, DistrictName, TwinSelection};
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_records::kinds::incident_step::{self, Decision};
+use kvarter_records::kinds::{self, Incident, IncidentStep, incident, incident_entry};
+use kvarter_records::{new_record, set, set_time};
 use serde_json::json;
 
 use self::dossier::Dossier;
 pub use self::playbook::apply_example_playbooks;
-use self::record::{Record, new_record, register};
+use self::record::{Record, register};
 use crate::call::Call;
 use crate::language::Language;
 
@@ -122,44 +125,46 @@ pub(super) struct ChosenStep {
 }
 
 impl Chosen {
-    async fn read(&self, client: &Client) -> anyhow::Result<Record> {
+    async fn read(&self, client: &Client) -> anyhow::Result<Record<Incident>> {
         let typed = self.incident.to_lowercase();
         let number = typed.trim_start_matches("city/").trim_start_matches("incident-");
-        let record = Record::read(client, "incident", &format!("incident-{number}")).await?;
+        let record = record::read::<Incident>(client, &format!("incident-{number}")).await?;
         record.with_context(|| format!("there is no incident `{typed}`: see `kvarter incident list --all`"))
     }
 
-    async fn read_unclosed(&self, client: &Client) -> anyhow::Result<Record> {
+    async fn read_unclosed(&self, client: &Client) -> anyhow::Result<Record<Incident>> {
         let incident = self.read(client).await?;
-        ensure!(incident.text("status") != "closed", "{} is closed", incident.name());
+        ensure!(!incident.is_closed(), "{} is closed", incident.local_name());
         Ok(incident)
     }
 }
 
 impl ChosenStep {
-    async fn read(&self, client: &Client, incident: &Record) -> anyhow::Result<Record> {
-        let name = incident.name();
-        let step = Record::read(client, "incident_step", &format!("{name}-step-{}", self.step)).await?;
+    async fn read(&self, client: &Client, incident: &Record<Incident>) -> anyhow::Result<Record<IncidentStep>> {
+        let name = incident.local_name();
+        let step = record::read::<IncidentStep>(client, &format!("{name}-step-{}", self.step)).await?;
         step.with_context(|| format!("{name} has no step {}: see `kvarter incident get {name}`", self.step))
     }
 
     async fn decide(&self, client: &Client, output: &mut Output, is_approved: bool) -> anyhow::Result<()> {
         let incident = self.chosen.read_unclosed(client).await?;
         let record = self.read(client, &incident).await?;
-        let step = record.step()?;
+        let step = record::action(&record)?;
         if is_approved {
             ensure!(
                 step.warn.is_none(),
                 "this step is a warning: kvarter incident warning release {} {}",
-                incident.name(),
+                incident.local_name(),
                 self.step
             );
         } else {
-            ensure!(record.text("status") != "done" || step.set.is_some(), "step {} is already done", self.step);
+            let is_done = record.is(incident_step::STATUS, incident_step::Status::Done);
+            ensure!(!is_done || step.set.is_some(), "step {} is already done", self.step);
         }
-        let (decision, outcome) = if is_approved { ("approve", "approved") } else { ("skip", "skipped") };
-        record.set(client, "decision", decision.into()).await?;
-        confirm(output, incident.name(), &format!("step {} {outcome}", self.step))
+        let (decision, outcome) =
+            if is_approved { (Decision::Approve, "approved") } else { (Decision::Skip, "skipped") };
+        record::write(client, &record, set(incident_step::DECISION, decision)).await?;
+        confirm(output, incident.local_name(), &format!("step {} {outcome}", self.step))
     }
 }
 
@@ -173,31 +178,31 @@ impl Call for IncidentCommand {
             Self::Open { playbook, district, at } => open(client, output, &playbook, &district, at).await?,
             Self::Take(chosen) => {
                 let incident = chosen.read_unclosed(client).await?;
-                incident.set(client, "takenAt", time::now().as_second().into()).await?;
-                confirm(output, incident.name(), "you have the lead")?;
+                record::write(client, &incident, set_time(incident::TAKEN_AT, time::now())).await?;
+                confirm(output, incident.local_name(), "you have the lead")?;
             }
             Self::Approve(step) => step.decide(client, output, true).await?,
             Self::Skip(step) => step.decide(client, output, false).await?,
             Self::Stage { chosen, stage } => {
                 let incident = chosen.read_unclosed(client).await?;
-                incident.set(client, "stage", stage.into()).await?;
-                confirm(output, incident.name(), &format!("stage {stage}"))?;
+                record::write(client, &incident, set(incident::STAGE, stage)).await?;
+                confirm(output, incident.local_name(), &format!("stage {stage}"))?;
             }
             Self::Note { chosen, text } => {
                 note(client, output, &chosen.read(client).await?, text.join(" ").trim()).await?
             }
             Self::Close(chosen) => {
                 let incident = chosen.read(client).await?;
-                if incident.text("status") != "closed" {
-                    incident.set(client, "status", "closed".into()).await?;
+                if !incident.is_closed() {
+                    record::write(client, &incident, set(incident::STATUS, incident::Status::Closed)).await?;
                 }
                 wait_for_end(client, output, &chosen).await?;
-                confirm(output, incident.name(), "closed")?;
+                confirm(output, incident.local_name(), "closed")?;
                 warning::remind(client, output, &incident).await?;
             }
             Self::Report { chosen, out, language } => {
                 let dossier = Dossier::read(client, chosen.read(client).await?, language).await?;
-                let file = out.unwrap_or_else(|| format!("{}.html", dossier.incident.name()).into());
+                let file = out.unwrap_or_else(|| format!("{}.html", dossier.incident.local_name()).into());
                 std::fs::write(&file, report::html(&dossier))
                     .with_context(|| format!("cannot write {}", file.display()))?;
                 output.say(&json!({ "file": file.display().to_string() }), format!("wrote {}", file.display()))?;
@@ -216,7 +221,7 @@ fn confirm(output: &mut Output, name: &str, outcome: &str) -> anyhow::Result<()>
 /// So that a report which is written next is complete.
 async fn wait_for_end(client: &Client, output: &mut Output, chosen: &Chosen) -> anyhow::Result<()> {
     for _ in 0..END_POLLS {
-        if chosen.read(client).await?.number("closedAt").is_some() {
+        if chosen.read(client).await?.has(incident::CLOSED_AT) {
             return Ok(());
         }
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -239,19 +244,23 @@ async fn open(
     // The service counts its own incidents, and could take the next number at the same moment.
     let name = format!("incident-{}", time::now().strftime("%y%m%d-%H%M%S"));
     ensure!(
-        Record::read(client, "incident", &name).await?.is_none(),
+        record::read::<Incident>(client, &name).await?.is_none(),
         "another incident was opened in this second: try again"
     );
-    let record = new_record("incident", &name, [("playbook", playbook.into())]);
+    let record = new_record::<Incident>(&record::full_name(&name), [set(incident::PLAYBOOK, playbook)]);
     register(client, Device { location: at, labels: [("district".to_owned(), short)].into(), ..record }).await?;
     confirm(output, &name, "opened")
 }
 
-async fn note(client: &Client, output: &mut Output, incident: &Record, text: &str) -> anyhow::Result<()> {
+async fn note(client: &Client, output: &mut Output, incident: &Record<Incident>, text: &str) -> anyhow::Result<()> {
     ensure!(!text.is_empty(), "the note is empty");
-    let content = [("status", "written"), ("incident", &incident.short_name()), ("event", "note"), ("detail", text)]
-        .map(|(attribute, text)| (attribute, Value::from(text)));
-    let name = format!("{}-note-{}", incident.name(), time::now().as_microsecond());
-    register(client, new_record("incident_entry", &name, content)).await?;
-    confirm(output, incident.name(), "noted")
+    let content = [
+        set(incident_entry::STATUS, incident_entry::Status::Written),
+        set(incident_entry::INCIDENT, &record::short_name(incident)),
+        set(incident_entry::EVENT, incident_entry::Event::Note),
+        set(incident_entry::DETAIL, text),
+    ];
+    let name = format!("{}-note-{}", incident.local_name(), time::now().as_microsecond());
+    register(client, new_record::<kinds::IncidentEntry>(&record::full_name(&name), content)).await?;
+    confirm(output, incident.local_name(), "noted")
 }

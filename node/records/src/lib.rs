@@ -5,6 +5,7 @@
 
 pub mod conversion;
 pub mod idea;
+pub mod incident;
 pub mod link;
 pub mod list_preview;
 pub mod plan;

@@ -5,21 +5,25 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use kvarter_api::v1::Kind;
+use kvarter_api::v1::{Kind, Twin};
 use kvarter_api::{Client, DeviceName, Warning};
 use kvarter_control::playbook::{Setting, Step, Words};
+use kvarter_control::{Attribute, Type};
 use kvarter_kit::time;
+use kvarter_records::kinds::{self, Incident, IncidentEntry, IncidentStep};
+use kvarter_records::kinds::{incident, incident_entry, incident_step, warning, work_order};
+use kvarter_records::rows::incident::Doubted;
 
-use super::record::Record;
+use super::record::{self, Record};
 use crate::language::{Language, say};
 
 pub(super) struct Dossier {
     pub(super) language: Language,
-    pub(super) incident: Record,
-    pub(super) steps: Vec<(Record, Step)>,
-    pub(super) warnings: Vec<Record>,
-    pub(super) log: Vec<Record>,
-    work_orders: Vec<Record>,
+    pub(super) incident: Record<Incident>,
+    pub(super) steps: Vec<(Record<IncidentStep>, Step)>,
+    pub(super) warnings: Vec<Record<kinds::Warning>>,
+    pub(super) log: Vec<Record<IncidentEntry>>,
+    work_orders: Vec<Record<kinds::WorkOrder>>,
     titles: Titles,
     people: People,
     kinds: Vec<Kind>,
@@ -59,24 +63,28 @@ impl Titles {
 }
 
 impl Dossier {
-    pub(super) async fn read(client: &Client, incident: Record, language: Language) -> anyhow::Result<Self> {
-        let log = Record::list(client, "incident_entry", Some(&incident)).await?;
-        let warnings = Record::list(client, "warning", Some(&incident)).await?;
-        let subjects: Vec<_> = log.iter().map(|entry| entry.text("subject").to_owned()).collect();
+    pub(super) async fn read(client: &Client, incident: Record<Incident>, language: Language) -> anyhow::Result<Self> {
+        let log = record::list::<IncidentEntry>(client, Some(&incident)).await?;
+        let warnings = record::list::<kinds::Warning>(client, Some(&incident)).await?;
+        let subjects: Vec<_> = log.iter().map(|entry| entry.text(incident_entry::SUBJECT).to_owned()).collect();
         let mut steps = Vec::new();
         let mut work_orders = Vec::new();
-        for record in Record::list(client, "incident_step", Some(&incident)).await? {
-            let step = record.step()?;
+        for record in record::list::<IncidentStep>(client, Some(&incident)).await? {
+            let step = record::action(&record)?;
             if step.work.is_some() {
-                work_orders.extend(Record::read(client, "work_order", &format!("{}-work", record.name())).await?);
+                work_orders
+                    .extend(record::read::<kinds::WorkOrder>(client, &format!("{}-work", record.local_name())).await?);
             }
             steps.push((record, step));
         }
+        let kinds = client.kinds().await?;
+        let mut written = vec![&*incident];
+        written.extend(log.iter().map(|entry| &**entry).chain(warnings.iter().map(|warning| &**warning)));
         Ok(Self {
-            titles: Titles::read(client, &incident.cells("districts"), subjects).await?,
-            people: People::read(client, log.iter().chain(&warnings).chain([&incident]).collect()).await?,
+            titles: Titles::read(client, &incident.districts(&kinds), subjects).await?,
+            people: People::read(client, written, &log).await?,
             warnings,
-            kinds: client.kinds().await?,
+            kinds,
             zone: time::city_zone(client).await?,
             language,
             incident,
@@ -91,13 +99,13 @@ impl Dossier {
     }
 
     pub(super) fn cause(&self) -> &str {
-        self.incident.text(self.pick("cause", "causeDa"))
+        self.incident.text(self.pick(incident::CAUSE, incident::CAUSE_DA))
     }
 
     /// Labels with their values. Those without a value are left out.
     pub(super) fn facts(&self) -> Vec<(&'static str, String)> {
         let incident = &self.incident;
-        let count = |attribute| incident.number(attribute).map(|count| count.to_string()).unwrap_or_default();
+        let count = |attribute| incident.whole::<i64>(attribute).map(|count| count.to_string()).unwrap_or_default();
         let opened_s = incident.registered_s();
         let after = |at_s: Option<i64>| {
             let Some(at_s) = at_s else { return String::new() };
@@ -105,12 +113,14 @@ impl Dossier {
             let minutes = ((at_s - opened_s).max(0) + 30) / 60;
             say!(self, "{time}, after {minutes} min", "{time}, efter {minutes} min.")
         };
-        let first = |event| self.log.iter().find(|entry| entry.text("event") == event).map(Record::registered_s);
-        let districts: Vec<String> = incident.cells("districts");
-        let doubted: Vec<String> = incident.cells("doubted");
+        let first = |event| {
+            self.log.iter().find(|entry| entry.variant(incident_entry::EVENT) == event).map(Record::registered_s)
+        };
+        let districts = incident.districts(&self.kinds);
+        let doubted = incident.rows::<Doubted>(&self.kinds);
         let mut facts = vec![
-            ("Status", self.value_title(incident, "status")),
-            (self.pick("Stage", "Trin"), count("stage")),
+            ("Status", self.value_title(incident, incident::STATUS)),
+            (self.pick("Stage", "Trin"), count(incident::STAGE)),
             (
                 self.pick("Districts", "Kvarterer"),
                 Vec::from_iter(districts.iter().map(|it| self.titles.of_district(it))).join(", "),
@@ -119,16 +129,16 @@ impl Dossier {
                 self.pick("Opened", "Oprettet"),
                 format!("{} ({})", self.time(opened_s), self.zone.iana_name().unwrap_or("UTC")),
             ),
-            (self.pick("Lead", "Leder"), self.people.name(incident.holder("takenAt")).to_owned()),
+            (self.pick("Lead", "Leder"), self.people.name(incident.holder(incident::TAKEN_AT)).to_owned()),
             (self.pick("Lead taken", "Ledelsen overtaget"), after(first("taken"))),
             (self.pick("Public warned", "Borgerne varslet"), after(self.warnings.first().map(Record::registered_s))),
-            (self.pick("Closed", "Afsluttet"), after(incident.number("closedAt"))),
-            (self.pick("Alarms", "Alarmer"), count("alarms")),
-            (self.pick("Citizens' reports", "Henvendelser"), count("reports")),
-            (self.pick("Escalations", "Eskaleringer"), count("escalations")),
+            (self.pick("Closed", "Afsluttet"), after(incident.whole(incident::CLOSED_AT))),
+            (self.pick("Alarms", "Alarmer"), count(incident::ALARMS)),
+            (self.pick("Citizens' reports", "Henvendelser"), count(incident::REPORTS)),
+            (self.pick("Escalations", "Eskaleringer"), count(incident::ESCALATIONS)),
             (
                 self.pick("Sensors in doubt", "Usikre målere"),
-                Vec::from_iter(doubted.iter().map(|it| self.titles.of_twin(it))).join("; "),
+                Vec::from_iter(doubted.iter().map(|it| self.titles.of_twin(&it.sensor))).join("; "),
             ),
         ];
         facts.retain(|(_, value)| !value.is_empty());
@@ -136,7 +146,7 @@ impl Dossier {
     }
 
     pub(super) fn sections(&self) -> Vec<Section> {
-        let warnings: Vec<_> = self.warnings.iter().filter_map(|record| Warning::of(&record.0)).collect();
+        let warnings: Vec<_> = self.warnings.iter().filter_map(|record| Warning::of(record)).collect();
         let in_force = Warning::in_force(&warnings, time::now().as_second());
         let mut sections = vec![
             Section {
@@ -162,21 +172,24 @@ impl Dossier {
         sections
     }
 
-    fn step_row(&self, record: &Record, step: &Step) -> Vec<String> {
+    fn step_row(&self, record: &Record<IncidentStep>, step: &Step) -> Vec<String> {
         let mut what = vec![self.words(&step.title).to_owned()];
-        if record.text("status") == "planned" {
+        if record.is(incident_step::STATUS, incident_step::Status::Planned) {
             what.push(format!("{} {}", self.pick("from stage", "fra trin"), step.stage));
         }
         what.extend(step.set.as_ref().map(|setting| self.setting(setting)));
-        what.extend(record.number("devices").map(|count| say!(self, "devices: {count}", "enheder: {count}")));
+        what.extend(
+            record.whole(incident_step::DEVICES).map(|count| say!(self, "devices: {count}", "enheder: {count}")),
+        );
         what.extend(step.notify.as_ref().map(|notification| notification.text.clone()));
         what.extend(step.warn.as_ref().map(|draft| self.words(&draft.headline).to_owned()));
-        let order = self.work_orders.iter().find(|order| order.name().strip_suffix("-work") == Some(record.name()));
+        let order =
+            self.work_orders.iter().find(|order| order.local_name().strip_suffix("-work") == Some(record.local_name()));
         what.extend(order.map(|order| {
-            format!("{}: {}", self.pick("work order", "arbejdsordre"), self.value_title(order, "status"))
+            format!("{}: {}", self.pick("work order", "arbejdsordre"), self.value_title(order, work_order::STATUS))
         }));
-        let number = record.name().rsplit('-').next().unwrap_or_default();
-        vec![number.to_owned(), self.value_title(record, "status"), what.join(" · ")]
+        let number = record.local_name().rsplit('-').next().unwrap_or_default();
+        vec![number.to_owned(), self.value_title(record, incident_step::STATUS), what.join(" · ")]
     }
 
     fn setting(&self, setting: &Setting) -> String {
@@ -193,27 +206,28 @@ impl Dossier {
         )
     }
 
-    fn warning_row(&self, record: &Record, in_force: &[&Warning]) -> Vec<String> {
-        let until =
-            in_force.iter().find(|warning| warning.name == record.name()).map(|warning| self.time(warning.expires_s));
-        let [headline, instruction] =
-            self.pick(["headline", "instruction"], ["headlineDa", "instructionDa"]).map(|it| record.text(it));
-        let exercise =
-            if record.0.value("exercise") == Some(&true.into()) { self.pick(" (exercise)", " (øvelse)") } else { "" };
-        let what = format!("{}{exercise}: {headline} · {instruction}", self.value_title(record, "messageType"));
+    fn warning_row(&self, record: &Record<kinds::Warning>, in_force: &[&Warning]) -> Vec<String> {
+        let until = in_force
+            .iter()
+            .find(|warning| warning.name == record.local_name())
+            .map(|warning| self.time(warning.expires_s));
+        let headline = record.text(self.pick(warning::HEADLINE, warning::HEADLINE_DA));
+        let instruction = record.text(self.pick(warning::INSTRUCTION, warning::INSTRUCTION_DA));
+        let exercise = if record.is(warning::EXERCISE, true) { self.pick(" (exercise)", " (øvelse)") } else { "" };
+        let what = format!("{}{exercise}: {headline} · {instruction}", self.value_title(record, warning::MESSAGE_TYPE));
         vec![
             self.time(record.registered_s()),
             what,
             until.unwrap_or_default(),
-            self.people.name(record.holder("messageType")).to_owned(),
+            self.people.name(record.holder(warning::MESSAGE_TYPE)).to_owned(),
         ]
     }
 
-    fn log_row(&self, entry: &Record) -> Vec<String> {
-        let subject = entry.text("subject");
-        let detail = entry.text("detail");
+    fn log_row(&self, entry: &Record<IncidentEntry>) -> Vec<String> {
+        let subject = entry.text(incident_entry::SUBJECT);
+        let detail = entry.text(incident_entry::DETAIL);
         let code = self.language.code();
-        let about = match entry.text("event") {
+        let about = match entry.variant(incident_entry::EVENT) {
             "alarm" => {
                 let rule = self.kinds.iter().find_map(|kind| kind.alarm_titles.get(detail)?.title.get(code));
                 format!("{} · {}", rule.map_or(detail, String::as_str), self.titles.of_twin(subject))
@@ -229,12 +243,13 @@ impl Dossier {
             _ => self
                 .steps
                 .iter()
-                .find(|(record, _)| record.short_name() == subject)
+                .find(|(record, _)| record::short_name(record) == subject)
                 .map_or(detail, |(_, step)| self.words(&step.title))
                 .to_owned(),
         };
-        let event = self.value_title(entry, "event");
-        let by = if entry.text("event") == "note" { entry.holder("detail") } else { entry.text("person") };
+        let event = self.value_title(entry, incident_entry::EVENT);
+        let is_note = entry.is(incident_entry::EVENT, incident_entry::Event::Note);
+        let by = if is_note { entry.holder(incident_entry::DETAIL) } else { entry.text(incident_entry::PERSON) };
         vec![
             self.time(entry.registered_s()),
             if about.is_empty() { event } else { format!("{event}: {about}") },
@@ -246,11 +261,11 @@ impl Dossier {
         self.kinds.iter().find(|kind| kind.name == name)
     }
 
-    fn value_title(&self, record: &Record, attribute: &str) -> String {
-        let value = record.text(attribute);
-        let kind = record.0.device.as_ref().and_then(|device| self.kind(&device.kind));
-        let titles =
-            kind.and_then(|kind| kind.attributes.iter().find(|it| it.name == attribute)?.value_titles.get(value));
+    fn value_title<K: kvarter_control::Kind, T: Type>(&self, record: &Record<K>, attribute: Attribute<K, T>) -> String {
+        let value = record.variant(attribute);
+        let kind = self.kind(K::NAME);
+        let titles = kind
+            .and_then(|kind| kind.attributes.iter().find(|it| it.name == attribute.key.name)?.value_titles.get(value));
         titles.and_then(|it| it.title.get(self.language.code())).map_or(value, String::as_str).to_owned()
     }
 
@@ -267,10 +282,14 @@ impl Dossier {
 pub(super) struct People(BTreeMap<String, String>);
 
 impl People {
-    /// Those who have written into `records`, or whom these name.
-    pub(super) async fn read(client: &Client, records: Vec<&Record>) -> anyhow::Result<Self> {
-        let holders = records.iter().flat_map(|record| &record.0.desired).map(|desired| desired.holder.as_str());
-        let all = holders.chain(records.iter().map(|record| record.text("person")));
+    /// Those who have written into `records`, or whom the `log` names.
+    pub(super) async fn read(
+        client: &Client,
+        records: Vec<&Twin>,
+        log: &[Record<IncidentEntry>],
+    ) -> anyhow::Result<Self> {
+        let holders = records.iter().flat_map(|record| &record.desired).map(|desired| desired.holder.as_str());
+        let all = holders.chain(log.iter().map(|entry| entry.text(incident_entry::PERSON)));
         let pseudonyms: BTreeSet<&str> = all.filter(|subject| subject.starts_with("person:")).collect();
         let mut names = BTreeMap::new();
         if !pseudonyms.is_empty()

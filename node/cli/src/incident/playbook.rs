@@ -9,9 +9,11 @@ use kvarter_control::playbook::Playbook;
 use kvarter_conventions::last_part;
 use kvarter_kit::output::Output;
 use kvarter_kit::text_file;
+use kvarter_records::kinds::playbook::{DOCUMENT, STATUS, Status};
+use kvarter_records::{kinds, new_record, set};
 use kvarter_services::EXAMPLE_PLAYBOOKS;
 
-use super::record::{Record, new_record, register};
+use super::record::{self, Record, register};
 use super::{confirm, warning};
 use crate::table::Table;
 
@@ -73,7 +75,7 @@ impl PlaybookCommand {
             Self::List => list(client, output).await,
             Self::Get { name } => {
                 let document = match (find(client, &name).await?, built_in().find(|example| example.0 == name)) {
-                    (Some(record), _) => record.text("document").to_owned(),
+                    (Some(record), _) => record.text(DOCUMENT).to_owned(),
                     (None, Some((_, document))) => document.to_owned(),
                     (None, None) => bail!(missing(&name)),
                 };
@@ -81,8 +83,8 @@ impl PlaybookCommand {
                 Ok(output.say(&serde_json::json!({ "name": name, "document": document }), printable.trim_end())?)
             }
             Self::Remove { name } => {
-                let record = Record::read(client, "playbook", last_part(&Playbook::record(&name))).await?;
-                record.with_context(|| missing(&name))?.set(client, "status", "removed".into()).await?;
+                let record = record::read::<kinds::Playbook>(client, last_part(&Playbook::record(&name))).await?;
+                record::write(client, &record.with_context(|| missing(&name))?, set(STATUS, Status::Removed)).await?;
                 confirm(output, &name, "removed")
             }
         }
@@ -91,7 +93,7 @@ impl PlaybookCommand {
 
 /// Does nothing in a cluster that has playbooks, in use or removed.
 pub async fn apply_example_playbooks(client: &Client) -> anyhow::Result<()> {
-    if Record::list(client, "playbook", None).await?.is_empty() {
+    if record::list::<kinds::Playbook>(client, None).await?.is_empty() {
         for document in EXAMPLE_PLAYBOOKS {
             apply(client, document).await?;
         }
@@ -100,7 +102,9 @@ pub async fn apply_example_playbooks(client: &Client) -> anyhow::Result<()> {
 }
 
 async fn remind_of_sender(client: &Client, output: &mut Output) -> anyhow::Result<()> {
-    let warns = |record: &Record| Playbook::parse(record.text("document")).is_ok_and(|playbook| playbook.warns());
+    let warns = |record: &Record<kinds::Playbook>| {
+        Playbook::parse(record.text(DOCUMENT)).is_ok_and(|playbook| playbook.warns())
+    };
     if all_in_use(client).await?.iter().any(warns) && warning::sender(client).await?.is_none() {
         output.note(warning::NO_SENDER)?;
     }
@@ -122,17 +126,17 @@ fn missing(name: &str) -> String {
     format!("there is no playbook `{name}`: see `kvarter incident playbook list`")
 }
 
-async fn find(client: &Client, name: &str) -> anyhow::Result<Option<Record>> {
-    Ok(all_in_use(client).await?.into_iter().find(|record| record.short_name() == Playbook::record(name)))
+async fn find(client: &Client, name: &str) -> anyhow::Result<Option<Record<kinds::Playbook>>> {
+    Ok(all_in_use(client).await?.into_iter().find(|record| record::short_name(record) == Playbook::record(name)))
 }
 
-pub(super) async fn in_use(client: &Client, name: &str) -> anyhow::Result<Record> {
+pub(super) async fn in_use(client: &Client, name: &str) -> anyhow::Result<Record<kinds::Playbook>> {
     find(client, name).await?.with_context(|| missing(name))
 }
 
-pub(super) async fn all_in_use(client: &Client) -> anyhow::Result<Vec<Record>> {
-    let mut records = Record::list(client, "playbook", None).await?;
-    records.retain(|record| record.text("status") != "removed");
+pub(super) async fn all_in_use(client: &Client) -> anyhow::Result<Vec<Record<kinds::Playbook>>> {
+    let mut records = record::list::<kinds::Playbook>(client, None).await?;
+    records.retain(|record| !record.is(STATUS, Status::Removed));
     Ok(records)
 }
 
@@ -140,16 +144,16 @@ pub(super) async fn all_in_use(client: &Client) -> anyhow::Result<Vec<Record>> {
 async fn apply(client: &Client, document: &str) -> anyhow::Result<(String, bool)> {
     let playbook = kvarter_model::parse_playbook(document).map_err(anyhow::Error::msg)?;
     check_categories(client, &playbook).await?;
-    let content = [("status", "active".into()), ("document", document.into())];
-    let is_changed =
-        register(client, new_record("playbook", last_part(&Playbook::record(&playbook.name)), content)).await?;
+    let content = [set(STATUS, Status::Active), set(DOCUMENT, document)];
+    let name = record::full_name(last_part(&Playbook::record(&playbook.name)));
+    let is_changed = register(client, new_record::<kinds::Playbook>(&name, content)).await?;
     Ok((playbook.name, is_changed))
 }
 
 async fn check_categories(client: &Client, playbook: &Playbook) -> anyhow::Result<()> {
     let mut known: BTreeSet<String> = client.kind("report_category").await?.texts.into_keys().collect();
-    let records = Record::list(client, "report_category", None).await?;
-    known.extend(records.iter().map(|record| record.name().trim_start_matches("category-").to_owned()));
+    let records = record::list::<kinds::ReportCategory>(client, None).await?;
+    known.extend(records.iter().map(|record| record.local_name().trim_start_matches("category-").to_owned()));
     for (sign, number) in playbook.signs.iter().zip(1..) {
         if let Some(category) = sign.report.as_ref().filter(|category| !known.contains(*category)) {
             bail!("sign {number}: `report`: `{category}` is not one of {}", Vec::from_iter(known).join(", "));
@@ -161,14 +165,14 @@ async fn check_categories(client: &Client, playbook: &Playbook) -> anyhow::Resul
 async fn list(client: &Client, output: &mut Output) -> anyhow::Result<()> {
     let records = all_in_use(client).await?;
     if output.is_json() {
-        return Ok(records.iter().try_for_each(|record| output.json(&record.json()))?);
+        return Ok(records.iter().try_for_each(|record| output.json(&record::json(record)))?);
     }
     let mut table = Table::new(&["PLAYBOOK", "TITLE", "SIGNS", "STEPS", "AUTHOR"]);
     for record in &records {
-        let author = record.holder("document");
-        match Playbook::parse(record.text("document")) {
+        let author = record.holder(DOCUMENT);
+        match Playbook::parse(record.text(DOCUMENT)) {
             Ok(it) => table.row([&it.name, &it.title.en, &it.signs.len(), &it.steps.len(), &author]),
-            Err(_) => table.row([&record.name(), &"cannot be read", &"", &"", &author]),
+            Err(_) => table.row([&record.local_name(), &"cannot be read", &"", &"", &author]),
         }
     }
     Ok(if table.is_empty() { output.line(NONE) } else { output.line(table) }?)

@@ -1,5 +1,6 @@
 //! The report on an incident: one HTML page without scripts or other files, for the screen and for A4. Pure.
 
+use kvarter_records::kinds::incident::CLOSED_AT;
 use maud::{DOCTYPE, PreEscaped, html};
 
 use super::dossier::Dossier;
@@ -13,7 +14,7 @@ const STYLE: &str = concat!(
 );
 
 pub(super) fn html(dossier: &Dossier) -> String {
-    let number = dossier.incident.name().trim_start_matches("incident-");
+    let number = dossier.incident.local_name().trim_start_matches("incident-");
     let kicker = format!("{} {number}", dossier.pick("Report on incident", "Rapport om hændelse"));
     let caution = dossier.pick(
         "This report is provisional: the incident is not closed.",
@@ -30,7 +31,7 @@ pub(super) fn html(dossier: &Dossier) -> String {
             }
             body {
                 header { p { (kicker) } h1 { (dossier.cause()) } }
-                @if dossier.incident.number("closedAt").is_none() { p.caution { (caution) } }
+                @if !dossier.incident.has(CLOSED_AT) { p.caution { (caution) } }
                 table { @for (label, value) in dossier.facts() { tr { th scope="row" { (label) } td { (value) } } } }
                 @for section in dossier.sections() {
                     h2 { (section.title) }

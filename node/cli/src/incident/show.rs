@@ -1,36 +1,39 @@
 //! Incidents in the terminal.
 
 use jiff::tz::TimeZone;
+use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{Client, Warning};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_records::kinds::{self, incident};
+use kvarter_records::rows::operations::Stages;
 use prost_types::Timestamp;
-use serde_json::Value;
 
 use super::dossier::{Dossier, People};
 use super::playbook;
-use super::record::Record;
+use super::record;
 use crate::subjects;
 use crate::table::Table;
 
 pub(super) async fn list(client: &Client, output: &mut Output, with_closed: bool) -> anyhow::Result<()> {
-    let mut incidents = Record::list(client, "incident", None).await?;
-    incidents.retain(|incident| with_closed || incident.text("status") != "closed");
+    let mut incidents = record::list::<kinds::Incident>(client, None).await?;
+    incidents.retain(|incident| with_closed || !incident.is_closed());
     incidents.reverse();
     if output.is_json() {
-        return Ok(incidents.iter().try_for_each(|incident| output.json(&incident.json()))?);
+        return Ok(incidents.iter().try_for_each(|incident| output.json(&record::json(incident)))?);
     }
-    let people = People::read(client, incidents.iter().collect()).await?;
+    let people = People::read(client, incidents.iter().map(|incident| &**incident).collect(), &[]).await?;
+    let kinds = client.kinds().await?;
     let zone = time::shown_zone(client, *output).await;
     let mut table = Table::new(&["INCIDENT", "CAUSE", "STAGE", "STATUS", "DISTRICTS", "LEAD", "SINCE"]);
     for incident in &incidents {
-        let lead = people.name(incident.holder("takenAt"));
+        let lead = people.name(incident.holder(incident::TAKEN_AT));
         table.row([
-            &incident.name(),
-            &incident.text("playbook"),
-            &incident.number("stage").map(|stage| stage.to_string()).unwrap_or_default(),
-            &incident.text("status"),
-            &incident.cells::<String>("districts").join(", "),
+            &incident.local_name(),
+            &incident.text(incident::PLAYBOOK),
+            &incident.whole(incident::STAGE).map(|stage| stage.to_string()).unwrap_or_default(),
+            &incident.variant(incident::STATUS),
+            &incident.districts(&kinds).join(", "),
             &if lead.is_empty() { "nobody" } else { lead },
             &time::show_message(Timestamp { seconds: incident.registered_s(), nanos: 0 }, &zone),
         ]);
@@ -44,25 +47,27 @@ pub(super) async fn list(client: &Client, output: &mut Output, with_closed: bool
     }
     list_warnings(client, output, &zone).await?;
 
-    let Some(service) = Record::read(client, "operations", "operations").await? else { return Ok(()) };
+    let Some(service) = record::read::<kinds::Operations>(client, "operations").await? else { return Ok(()) };
     let mut stages = Table::new(&["DISTRICT", "STAGE"]);
-    for row in service.cells::<Value>("stages").chunks_exact(2) {
-        stages.row([&row[0].as_str().unwrap_or_default(), &row[1]]);
+    for row in service.rows::<Stages>(&kinds) {
+        stages.row([&row.district, &row.stage]);
     }
     output.line(if stages.is_empty() { "all districts are at stage 1".to_owned() } else { format!("\n{stages}") })?;
-    if service.text("mode") != "automatic" {
+    // All services have these, so no kind declares them.
+    let text = |name| Twin::value(&service, name).and_then(Value::text).unwrap_or_default();
+    if text("mode") != "automatic" {
         output.note("no incident is opened or advanced until: kvarter service set city/operations automatic")?;
     }
-    if !service.text("problem").is_empty() {
-        output.note(service.text("problem"))?;
+    if !text("problem").is_empty() {
+        output.note(text("problem"))?;
     }
     Ok(())
 }
 
 /// Also those of closed incidents.
 async fn list_warnings(client: &Client, output: &mut Output, zone: &TimeZone) -> anyhow::Result<()> {
-    let records = Record::list(client, "warning", None).await?;
-    let warnings: Vec<_> = records.iter().filter_map(|record| Warning::of(&record.0)).collect();
+    let records = record::list::<kinds::Warning>(client, None).await?;
+    let warnings: Vec<_> = records.iter().filter_map(|record| Warning::of(record)).collect();
     let mut table = Table::new(&["WARNING IN FORCE", "UNTIL", "HEADLINE"]);
     for warning in Warning::in_force(&warnings, time::now().as_second()) {
         let until = time::show_message(Timestamp { seconds: warning.expires_s, nanos: 0 }, zone);
@@ -77,14 +82,14 @@ async fn list_warnings(client: &Client, output: &mut Output, zone: &TimeZone) ->
 
 pub(super) fn one(dossier: &Dossier, output: &mut Output) -> anyhow::Result<()> {
     if output.is_json() {
-        let mut json = dossier.incident.json();
-        json["lead"] = dossier.incident.holder("takenAt").into();
-        json["steps"] = dossier.steps.iter().map(|(record, _)| record.json()).collect();
-        json["warnings"] = dossier.warnings.iter().map(Record::json).collect();
-        json["log"] = dossier.log.iter().map(Record::json).collect();
+        let mut json = record::json(&dossier.incident);
+        json["lead"] = dossier.incident.holder(incident::TAKEN_AT).into();
+        json["steps"] = dossier.steps.iter().map(|(record, _)| record::json(record)).collect();
+        json["warnings"] = dossier.warnings.iter().map(record::json).collect();
+        json["log"] = dossier.log.iter().map(record::json).collect();
         return Ok(output.json(&json)?);
     }
-    let mut facts = Table::new(&[dossier.incident.name(), &dossier.cause().replace(char::is_control, " ")]);
+    let mut facts = Table::new(&[dossier.incident.local_name(), &dossier.cause().replace(char::is_control, " ")]);
     dossier.facts().iter().for_each(|(label, value)| facts.row([label, value]));
     output.line(facts)?;
     for section in dossier.sections() {

@@ -12,10 +12,12 @@ use kvarter_control::first_of;
 use kvarter_control::playbook::{DraftWarning, is_cap_token};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_records::kinds::{self, Incident, incident, operations};
+use kvarter_records::new_record;
 use serde_json::json;
 
 use super::dossier::Titles;
-use super::record::{Record, new_record, register};
+use super::record::{self, Record, register};
 use super::{ChosenStep, confirm};
 use crate::duration;
 
@@ -25,7 +27,7 @@ const NAMED_DISTRICTS: usize = 15;
 pub(super) const NO_SENDER: &str =
     "warnings need a sender without spaces or commas: kvarter service set city/operations sender=ADDRESS";
 
-type Content<'a> = BTreeMap<&'a str, Value>;
+type Content = BTreeMap<&'static str, Value>;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum WarningCommand {
@@ -78,7 +80,7 @@ impl WarningCommand {
             Self::Get(chosen) => {
                 let incident = chosen.chosen.read(client).await?;
                 let step = chosen.read(client, &incident).await?;
-                let latest = messages(client, &incident, &format!("{}-", step.name())).await?.pop();
+                let latest = messages(client, &incident, &format!("{}-", step.local_name())).await?.pop();
                 print(
                     output,
                     &latest.context("this step has released no warning: `release --dry-run` shows a prepared one")?,
@@ -94,8 +96,8 @@ impl Message {
         let incident =
             if message_type == "Alert" { chosen.read_unclosed(client).await? } else { chosen.read(client).await? };
         let step = self.step.read(client, &incident).await?;
-        let draft = step.step()?.warn.with_context(|| format!("step {} is no warning", self.step.step))?;
-        let first = format!("{}-warning", step.name());
+        let draft = record::action(&step)?.warn.with_context(|| format!("step {} is no warning", self.step.step))?;
+        let first = format!("{}-warning", step.local_name());
         let earlier = messages(client, &incident, &first).await?;
         let now_s = time::now().as_second();
         let current = Warning::in_force(&earlier, now_s).pop();
@@ -127,7 +129,7 @@ impl Message {
         content.extend(words.into_iter().filter_map(|(attribute, text)| Some((attribute, text?.into()))));
 
         let name = if earlier.is_empty() { first } else { format!("{first}-{}", earlier.len() + 1) };
-        let record = new_record("warning", &name, content);
+        let record = new_record::<kinds::Warning>(&record::full_name(&name), content);
         if self.dry_run {
             return print(
                 output,
@@ -140,32 +142,32 @@ impl Message {
 }
 
 async fn setting(client: &Client, name: &str) -> anyhow::Result<Option<Value>> {
-    let service = Record::read(client, "operations", "operations").await?;
+    let service = record::read::<kinds::Operations>(client, "operations").await?;
     let default = client.kind("operations").await?.safe_state.remove(name);
-    Ok(service.and_then(|it| it.0.value(name).cloned()).or(default))
+    Ok(service.and_then(|it| Twin::value(&it, name).cloned()).or(default))
 }
 
 /// `None` if it is missing or invalid.
 pub(super) async fn sender(client: &Client) -> anyhow::Result<Option<Value>> {
-    Ok(setting(client, "sender").await?.filter(|sender| sender.text().is_some_and(is_cap_token)))
+    Ok(setting(client, operations::SENDER.key.name).await?.filter(|sender| sender.text().is_some_and(is_cap_token)))
 }
 
-async fn prepared(client: &Client, incident: &Record, draft: &DraftWarning) -> anyhow::Result<Content<'static>> {
+async fn prepared(client: &Client, incident: &Record<Incident>, draft: &DraftWarning) -> anyhow::Result<Content> {
     let sender = sender(client).await?.context(NO_SENDER)?;
-    let mut districts: Vec<String> = incident.cells("districts");
+    let mut districts = incident.districts(&client.kinds().await?);
     if districts.is_empty() {
         districts.push(kvarter_model::CITY.to_owned());
     }
     let titles = Titles::read(client, &districts, []).await?;
     let area: Vec<&str> = districts.iter().map(|district| titles.of_district(district)).collect();
     let texts = [
-        ("incident", &*incident.short_name()),
+        ("incident", &*record::short_name(incident)),
         ("category", &draft.category),
         ("urgency", &draft.urgency),
         ("severity", &draft.severity),
         ("certainty", &draft.certainty),
-        ("event", incident.text("cause")),
-        ("eventDa", incident.text("causeDa")),
+        ("event", incident.text(incident::CAUSE)),
+        ("eventDa", incident.text(incident::CAUSE_DA)),
         ("headline", &draft.headline.en),
         ("headlineDa", &draft.headline.da),
         ("instruction", &draft.instruction.en),
@@ -174,15 +176,20 @@ async fn prepared(client: &Client, incident: &Record, draft: &DraftWarning) -> a
     ]
     .map(|(attribute, text)| (attribute, text.into()));
     let mut content = Content::from(texts);
-    content.extend([("sender", sender), ("exercise", setting(client, "exercise").await?.unwrap_or(false.into()))]);
+    content.extend([
+        ("sender", sender),
+        ("exercise", setting(client, operations::EXERCISE.key.name).await?.unwrap_or(false.into())),
+    ]);
     content.extend(
-        ["districts", "centre", "radius"].into_iter().filter_map(|name| Some((name, incident.0.value(name)?.clone()))),
+        ["districts", "centre", "radius"]
+            .into_iter()
+            .filter_map(|name| Some((name, Twin::value(incident, name)?.clone()))),
     );
     Ok(content)
 }
 
 /// What a message takes over from the one that it replaces.
-fn continuation(current: &Warning, is_cancellation: bool) -> Content<'static> {
+fn continuation(current: &Warning, is_cancellation: bool) -> Content {
     // A reader may have missed the latest ones. The oldest are dropped, so that a cancellation always fits.
     const REFERENCES: usize = 10;
     let own = current.reference();
@@ -207,12 +214,12 @@ fn continuation(current: &Warning, is_cancellation: bool) -> Content<'static> {
 }
 
 /// Those of the incident whose names begin with `prefix`, the oldest first.
-async fn messages(client: &Client, incident: &Record, prefix: &str) -> anyhow::Result<Vec<Warning>> {
-    let records = Record::list(client, "warning", Some(incident)).await?;
+async fn messages(client: &Client, incident: &Record<Incident>, prefix: &str) -> anyhow::Result<Vec<Warning>> {
+    let records = record::list::<kinds::Warning>(client, Some(incident)).await?;
     Ok(records
         .iter()
-        .filter(|record| record.name().starts_with(prefix))
-        .filter_map(|record| Warning::of(&record.0))
+        .filter(|record| record.local_name().starts_with(prefix))
+        .filter_map(|record| Warning::of(record))
         .collect())
 }
 
@@ -222,7 +229,7 @@ fn print(output: &mut Output, warning: &Warning) -> anyhow::Result<()> {
 }
 
 /// Closing an incident cancels no warning.
-pub(super) async fn remind(client: &Client, output: &mut Output, incident: &Record) -> anyhow::Result<()> {
+pub(super) async fn remind(client: &Client, output: &mut Output, incident: &Record<Incident>) -> anyhow::Result<()> {
     for warning in Warning::in_force(&messages(client, incident, "").await?, time::now().as_second()) {
         output.note(format!("{} is still in force: `kvarter incident warning cancel` ends it", warning.name))?;
     }

@@ -14,9 +14,11 @@ use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_control::playbook::{SERVICE, Step};
 use kvarter_conventions::last_part;
+use kvarter_records::Record;
+use kvarter_records::kinds::{Incident, incident, incident_step, operations};
 
 use crate::record;
-use crate::record::{Alarm, Content, Routing, Severity, State, now_s, records};
+use crate::record::{Alarm, Routing, Severity, State, now_s, records};
 
 /// Their rules. No kind can have a rule with a hyphen.
 pub(super) const INCIDENT: &str = "open-incident";
@@ -31,11 +33,11 @@ pub(super) async fn alarms(client: &Client) -> Result<Vec<Alarm>, ApiError> {
     let name = DeviceName::from_short(SERVICE).expect("a valid name");
     let service = client.twins_named(&[name], Duration::ZERO).await?.pop();
     let alarms = record::alarms(client).await?;
-    let Some(service) = service.filter(|twin| twin.value("stages").is_some()) else { return Ok(alarms) };
+    let Some(service) = service.filter(|twin| Record::of(twin).has(operations::STAGES)) else { return Ok(alarms) };
     let incidents = records(client, "incident").await?;
     let steps = if incidents.is_empty() { Vec::new() } else { records(client, "incident_step").await? };
     let is_automatic = service.value("mode").and_then(Value::text) == Some("automatic");
-    let checked_s = is_automatic.then(|| service.value("checkedUntil").and_then(Value::number).unwrap_or_default());
+    let checked_s = is_automatic.then(|| Record::of(&service).get(operations::CHECKED_UNTIL).unwrap_or_default());
     Ok(combine(alarms, &incidents, &steps, checked_s, now_s()))
 }
 
@@ -65,42 +67,47 @@ fn combine(
 }
 
 fn of_incident(twin: &Twin, now_s: i64) -> Option<Alarm> {
-    let content = Content::of(twin);
-    let severity = <Severity as clap::ValueEnum>::from_str(&content.text("severity"), true).ok()?;
-    let (state, cleared_s) = match content.number("closedAt") {
-        0 if content.text("status") == "calm" => (State::Cleared, now_s),
-        0 if content.number("takenAt") > 0 => (State::Acknowledged, 0),
-        0 if content.number("escalations") > 0 => (State::Escalated, 0),
+    let content = Record::of(twin);
+    let severity = <Severity as clap::ValueEnum>::from_str(content.variant(incident::SEVERITY), true).ok()?;
+    let (state, cleared_s) = match content.whole(incident::CLOSED_AT).unwrap_or(0) {
+        0 if content.is(incident::STATUS, incident::Status::Calm) => (State::Cleared, now_s),
+        0 if content.whole(incident::TAKEN_AT).unwrap_or(0) > 0 => (State::Acknowledged, 0),
+        0 if content.whole(incident::ESCALATIONS).unwrap_or(0) > 0 => (State::Escalated, 0),
         0 => (State::Active, 0),
         closed_s => (State::Cleared, closed_s),
     };
     Some(Alarm {
         rule: INCIDENT.to_owned(),
         state,
-        raised_s: content.number("openedAt"),
+        raised_s: content.whole(incident::OPENED_AT).unwrap_or(0),
         cleared_s,
         version: twin.version,
-        ..Alarm::local(content.name()?, severity, &content.text("cause"), content.text("description"))
+        ..Alarm::local(
+            content.local_name(),
+            severity,
+            content.text(incident::CAUSE),
+            content.text(incident::DESCRIPTION).to_owned(),
+        )
     })
 }
 
 /// It ends when its incident is closed.
 fn of_step(twin: &Twin, incidents: &[Twin]) -> Option<Alarm> {
-    let content = Content::of(twin);
-    if content.text("status") != "done" {
+    let content = Record::of(twin);
+    if !content.is(incident_step::STATUS, incident_step::Status::Done) {
         return None;
     }
-    let notification = Step::decode(&content.text("action"))?.notify?;
-    let name = content.text("incident");
-    let incident = incidents.iter().map(Content::of).find(|incident| incident.name() == Some(last_part(&name)))?;
-    let cleared_s = incident.number("closedAt");
-    let source = format!("{} ({})", incident.text("cause"), last_part(&name));
+    let notification = Step::decode(content.text(incident_step::ACTION))?.notify?;
+    let name = content.text(incident_step::INCIDENT);
+    let incident = incidents.iter().map(Record::<Incident>::of).find(|it| it.local_name() == last_part(name))?;
+    let cleared_s = incident.whole(incident::CLOSED_AT).unwrap_or(0);
+    let source = format!("{} ({})", incident.text(incident::CAUSE), last_part(name));
     Some(Alarm {
         rule: MESSAGE.to_owned(),
         state: if cleared_s > 0 { State::Cleared } else { State::Active },
-        raised_s: content.number("doneAt"),
+        raised_s: content.whole(incident_step::DONE_AT).unwrap_or(0),
         cleared_s,
         routing: Routing { addressee: notification.to, ..Routing::default() },
-        ..Alarm::local(content.name()?, Severity::High, &source, notification.text)
+        ..Alarm::local(content.local_name(), Severity::High, &source, notification.text)
     })
 }
