@@ -5,13 +5,16 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, ensure};
-use kvarter_api::v1::{DesiredValue, Device, PatchDesiredRequest, Priority, Twin, Value};
+use kvarter_api::v1::{PatchDesiredRequest, Twin};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::last_part;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_model::CITY;
+use kvarter_records::kinds::link::{self, Status};
+use kvarter_records::kinds::{self, fleet_vehicle};
 use kvarter_records::link::{Assignment, KIND, Link, digest};
+use kvarter_records::{Record, new_record, patch, set, set_time};
 use serde_json::json;
 
 use crate::call::Call;
@@ -70,7 +73,7 @@ impl Call for LinkCommand {
                 let typed = last_part(link.split('?').next().unwrap_or_default());
                 let found = links.iter().find(|it| last_part(it.name.as_str()) == typed || it.digest == digest(typed));
                 let name = &found.context("there is no such link: see `kvarter link list`")?.name;
-                set_status(client, name, "revoked", None).await?;
+                set_status(client, name, Status::Revoked, None).await?;
                 let name = name.short();
                 output.say(&json!({ "name": name, "status": "revoked" }), format!("revoked {name}"))?;
             }
@@ -83,13 +86,13 @@ impl CreateArguments {
     async fn run(self, client: &Client, previous: Option<&Link>, output: &mut Output) -> anyhow::Result<()> {
         let portal = self.portal.or_else(|| parse_portal(&previous?.portal).ok());
         let portal = portal.context("give the address of the portal, such as --portal https://portal.example.org")?;
-        let assignment: (&str, Value) = if let Some(vehicle) = &self.vehicle {
+        let assignment = if let Some(vehicle) = &self.vehicle {
             check_vehicle(client, vehicle).await?;
-            ("vehicle", vehicle.short().into())
+            set(link::VEHICLE, &vehicle.short())
         } else {
             let crew = self.crew.as_deref().unwrap_or_default().trim();
             ensure!(!crew.is_empty(), "--crew needs the name to which work orders are assigned");
-            ("crew", crew.into())
+            set(link::CREW, crew)
         };
         let random = ring::rand::generate(&ring::rand::SystemRandom::new());
         let random = random.map_err(|_unspecified| anyhow!("the system has no random numbers"))?;
@@ -98,35 +101,30 @@ impl CreateArguments {
         let name = DeviceName::new(CITY, &format!("link-{digest:.12}"))?;
         let expires = time::now().checked_add(self.validity)?;
         let url = format!("{portal}/go/{secret}");
-        let content = [
-            assignment,
-            ("digest", digest.into()),
-            ("expiresAt", expires.as_second().into()),
-            ("portal", portal.into()),
-        ];
-        let properties = content.into_iter().map(|(attribute, value)| (attribute.to_owned(), value)).collect();
-        let record = Device { name: name.to_string(), kind: KIND.to_owned(), properties, ..Device::default() };
+        let content =
+            [assignment, set(link::DIGEST, &digest), set_time(link::EXPIRES_AT, expires), set(link::PORTAL, &portal)];
+        let record = new_record::<kinds::Link>(name.as_str(), content);
         client.register_all(vec![record]).await??;
-        set_status(client, &name, "active", Some(self.validity)).await?;
+        set_status(client, &name, Status::Active, Some(self.validity)).await?;
         Ok(output.say(&json!({ "name": name.short(), "url": url, "expires": format!("{expires:.0}") }), &url)?)
     }
 }
 
 /// Warns if the driver would find no tour.
 async fn check_vehicle(client: &Client, name: &DeviceName) -> anyhow::Result<()> {
-    let vehicle = client.twin(name, Duration::ZERO).await?.twin.unwrap_or_default();
+    let vehicle = Record::owning(client.twin(name, Duration::ZERO).await?.twin.unwrap_or_default());
     let name = name.short();
     let device = vehicle.device.as_ref().filter(|device| device.kind == "fleet_vehicle");
     let device =
         device.with_context(|| format!("`{name}` is no vehicle: see `kvarter twin list --kind fleet_vehicle`"))?;
     let warn = |cause: &str| writeln!(io::stderr(), "warning: `{name}` gets no tours until {cause}");
-    if device.location.is_none() && vehicle.value("location").is_none() {
+    if device.location.is_none() && !vehicle.has(fleet_vehicle::LOCATION) {
         warn("it is registered with the location of its depot")?;
     }
-    let service = match vehicle.value("serviceProvided").and_then(Value::text) {
-        Some("garbageCollection") => "waste",
-        Some(_) => "fleet",
-        None => return Ok(warn("its `serviceProvided` is garbageCollection or cargoTransport")?),
+    let service = match vehicle.variant(fleet_vehicle::SERVICE_PROVIDED) {
+        "garbageCollection" => "waste",
+        "" => return Ok(warn("its `serviceProvided` is garbageCollection or cargoTransport")?),
+        _ => "fleet",
     };
     let is_automatic = |twin: &Twin| Instance(twin).mode() == "automatic";
     if !twins_of(client, service).await?.iter().any(is_automatic) {
@@ -166,14 +164,9 @@ async fn list(client: &Client, links: &[Link], output: &mut Output) -> anyhow::R
 }
 
 /// After `hold`, the kind's default `expired` closes the record.
-async fn set_status(client: &Client, link: &DeviceName, status: &str, hold: Option<Duration>) -> anyhow::Result<()> {
-    let request = PatchDesiredRequest {
-        name: link.to_string(),
-        set: vec![DesiredValue { attribute: "status".to_owned(), value: Some(status.into()), ..Default::default() }],
-        priority: Priority::Operator.into(),
-        hold_time: hold.map(TryInto::try_into).transpose()?,
-        ..PatchDesiredRequest::default()
-    };
+async fn set_status(client: &Client, link: &DeviceName, status: Status, hold: Option<Duration>) -> anyhow::Result<()> {
+    let hold_time = hold.map(TryInto::try_into).transpose()?;
+    let request = PatchDesiredRequest { hold_time, ..patch(link.as_str(), [set(link::STATUS, status)]) };
     let is_in_force = client.patch_desired(request).await?.outranked_by.is_empty();
     ensure!(is_in_force, "a higher priority holds its status: see `kvarter twin get {}`", link.short());
     Ok(())

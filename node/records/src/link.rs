@@ -5,6 +5,9 @@ use kvarter_api::DeviceName;
 use kvarter_api::v1::{Twin, Value};
 use kvarter_model::CITY;
 
+use crate::Record;
+use crate::kinds::{self, link};
+
 pub const KIND: &str = "link";
 
 /// What a link shows, and all that it can change.
@@ -38,20 +41,21 @@ impl Link {
         if name.district() != CITY || !record.labels.is_empty() {
             return None;
         }
-        let text = |attribute| twin.value(attribute).and_then(Value::text).filter(|text| !text.trim().is_empty());
-        let assignment = match text("vehicle") {
+        let content = Record::<kinds::Link>::of(twin);
+        let text = |attribute| Some(content.text(attribute)).filter(|text| !text.trim().is_empty());
+        let assignment = match text(link::VEHICLE) {
             Some(vehicle) => Assignment::Vehicle(DeviceName::from_typed(vehicle).ok()?),
             // The name may be erased, or hidden from the caller.
-            None => Assignment::Crew(text("crew").unwrap_or_default().to_owned()),
+            None => Assignment::Crew(text(link::CREW).unwrap_or_default().to_owned()),
         };
         Some(Self {
             name,
-            digest: text("digest")?.to_owned(),
+            digest: text(link::DIGEST)?.to_owned(),
             assignment,
-            expires: twin.value("expiresAt")?.time()?.try_into().ok()?,
-            portal: text("portal").unwrap_or_default().to_owned(),
-            author: text("author").unwrap_or_default().to_owned(),
-            status: text("status").unwrap_or("expired").to_owned(),
+            expires: content.time(link::EXPIRES_AT)?,
+            portal: text(link::PORTAL).unwrap_or_default().to_owned(),
+            author: text(link::AUTHOR).unwrap_or_default().to_owned(),
+            status: content.value(link::STATUS).and_then(Value::text).unwrap_or("expired").to_owned(),
         })
     }
 

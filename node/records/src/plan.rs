@@ -6,6 +6,9 @@ use kvarter_api::Row;
 use kvarter_api::v1::{Attribute, Device, Twin, Value};
 use kvarter_conventions::short;
 
+use crate::Record;
+use crate::kinds::waste_container::{FILLING_LEVEL, FORECAST_AT, STORED_WASTE_KIND};
+
 /// Labels that say where a bin without a title is, the best first.
 pub const ADDRESS_LABELS: [&str; 4] = ["address", "adresse", "street", "vej"];
 
@@ -77,8 +80,9 @@ pub fn add_stops<'a>(
         for row in rows(bin, planned_emptyings) {
             let (Some(at), Some(device)) = (time(&row, "time", zone), bin.device.clone()) else { continue };
             let Some(tour) = tours.iter_mut().find(|tour| tour.has(&row, &at, zone)) else { continue };
-            let waste_kind = bin.value("storedWasteKind").and_then(Value::text).unwrap_or_default().to_owned();
-            let has_level = ["fillingLevel", "forecastAt"].iter().any(|name| bin.value(name).is_some());
+            let record = Record::of(bin);
+            let waste_kind = record.variant(STORED_WASTE_KIND).to_owned();
+            let has_level = record.has(FILLING_LEVEL) || record.has(FORECAST_AT);
             let level_percent = if has_level { row.get("level").and_then(Value::number) } else { None };
             tour.stops.push(Stop { time: at, device, is_unloading: false, level_percent, waste_kind });
             if let Some(time) = time(&row, "unloading", zone) {

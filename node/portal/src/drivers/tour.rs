@@ -4,13 +4,15 @@ mod stops;
 
 use jiff::Timestamp;
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{self, Device, Twin, Value, value};
+use kvarter_api::v1::{self, Device, Twin};
 use kvarter_conventions::Point;
 use kvarter_model::CITY;
+use kvarter_records::kinds::logbook::{INACCESSIBLE, LAST_STOP, SERVED, STATUS, Status};
+use kvarter_records::{Record, set};
 use kvarter_routing::{Logbook, UNDO_S, vehicle_record};
 
 use super::round::{Refusal, Round, State, Tap, Task};
-use crate::{Content as _, Problem, Visit, say};
+use crate::{Problem, Visit, say};
 
 /// Marks from before midnight are kept for this long, so that the services get them.
 const KEPT_S: i64 = 3_600;
@@ -44,11 +46,11 @@ pub(super) async fn store(visit: &Visit, vehicle: &DeviceName, tap: Tap) -> Resu
     if was_inaccessible || tap.state == State::Inaccessible {
         visit.city().register(work_order(visit, &plan.round, task, tap.state)).await?;
     }
-    let mut content = vec![("status", "open".into()), ("served", served.into()), ("inaccessible", inaccessible.into())];
+    let mut content = vec![set(STATUS, Status::Open), set(SERVED, &served), set(INACCESSIBLE, &inaccessible)];
     if let Some(place) = task.place
         && tap.state != State::Open
     {
-        content.push(("lastStop", Value { kind: Some(value::Kind::Point(to_message(place))) }));
+        content.push(set(LAST_STOP, place));
     }
     if visit.city().patch_unchanged(&record, content).await? { Ok(Ok(())) } else { Err(Problem::Busy) }
 }
@@ -98,7 +100,8 @@ fn show_marks(round: &mut Round, logbook: &Logbook) {
 
 /// Without the marks of earlier days.
 fn read_logbook(visit: &Visit, record: &Twin) -> Logbook {
-    let mut logbook = Logbook::decode(Some(record.text("served")), Some(record.text("inaccessible")));
+    let record = Record::of(record);
+    let mut logbook = Logbook::decode(Some(record.text(SERVED)), Some(record.text(INACCESSIBLE)));
     let is_today = |at_s| Timestamp::from_second(at_s).is_ok_and(|time| visit.is_today(time));
     logbook.served.retain(|(_, at_s)| is_today(*at_s) || *at_s > visit.now.as_second() - KEPT_S);
     logbook.inaccessible.retain(|(_, at_s, _)| is_today(*at_s));

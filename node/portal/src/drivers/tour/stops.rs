@@ -7,7 +7,8 @@ use jiff::{Timestamp, Zoned};
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, Twin, Value, value};
 use kvarter_conventions::{Point, short};
-use kvarter_records::plan;
+use kvarter_records::kinds::{tour, waste_container};
+use kvarter_records::{Record, plan};
 use kvarter_routing::{Action, Stop, StopId};
 
 use super::{Plan, record_of};
@@ -38,7 +39,8 @@ impl Listed for Bin {
             name: twin.name(),
             title: title_of(twin.device.as_ref()?),
             level_percent: twin.current("fillingLevel").and_then(Value::number).map(|level| (level * 100.0).round()),
-            twin: (twin.text("plannedEmptyings").len() > "[]".len()).then(|| Box::new(twin.clone())),
+            twin: (Record::of(twin).text(waste_container::PLANNED_EMPTYINGS).len() > "[]".len())
+                .then(|| Box::new(twin.clone())),
         })
     }
 }
@@ -119,23 +121,24 @@ async fn add_sheet(visit: &Visit, truck: &Twin, round: &mut Round) -> Result<boo
 }
 
 async fn add_dispatched(visit: &Visit, vehicle: &Twin, record: &Twin, round: &mut Round) -> Result<(), Problem> {
-    round.end = record.time("expectedBy").filter(|end| visit.is_today(*end));
-    let is_current = match record.text("status") {
-        "underway" => true,
-        "done" => round.end.is_some(),
+    let record = Record::of(record);
+    round.end = record.time(tour::EXPECTED_BY).filter(|end| visit.is_today(*end));
+    let is_current = match record.get(tour::STATUS) {
+        Some(tour::Status::Underway) => true,
+        Some(tour::Status::Done) => round.end.is_some(),
         _ => false,
     };
-    if !is_current || record.text("assignedTo") != vehicle.name() {
+    if !is_current || record.text(tour::ASSIGNED_TO) != vehicle.name() {
         return Ok(());
     }
-    let served: BTreeSet<StopId> = serde_json::from_str(record.text("servedStops")).unwrap_or_default();
+    let served: BTreeSet<StopId> = serde_json::from_str(record.text(tour::SERVED_STOPS)).unwrap_or_default();
     let bins = visit.city().all::<Bin>().await?;
     let bins: BTreeMap<&str, &Bin> = bins.iter().map(|bin| (&*bin.name, bin)).collect();
     let jobs = visit.city().all::<Job>().await?;
     let streets = visit.streets().await;
     let kinds = visit.city().kinds().await?;
     let templates = Templates::of(kinds.values(), visit.language);
-    for stop in Stop::decode(record.text("stops")).unwrap_or_default() {
+    for stop in Stop::decode(record.text(tour::STOPS)).unwrap_or_default() {
         let mut task = task_for(visit, stop.action);
         if let Some(bin) = bins.get(&*stop.subject) {
             task.title.clone_from(&bin.title);
