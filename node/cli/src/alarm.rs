@@ -7,12 +7,14 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use kvarter_api::v1::{DesiredValue, PatchDesiredRequest, Priority, Value, value::Kind};
 use kvarter_api::{Client, DeviceName};
+use kvarter_control::Attribute;
 use kvarter_edge::record::{Alarm, Severity, State, alarms, now_s, word};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_model::CITY;
+use kvarter_records::kinds::{self, alarm};
+use kvarter_records::{patch, set};
 use prost_types::Timestamp;
 use serde_json::json;
 
@@ -119,10 +121,12 @@ impl Call for AlarmCall {
                 alarms.retain(|alarm| selection.has(alarm));
                 list(&alarms, client, output).await?;
             }
-            Self::Acknowledge { name, note } => change(client, output, &name, "acknowledgedAt", now_s(), &note).await?,
+            Self::Acknowledge { name, note } => {
+                change(client, output, &name, alarm::ACKNOWLEDGED_AT, now_s(), &note).await?
+            }
             Self::Shelve { name, time, note } => {
                 let until_s = now_s() + i64::try_from(time.as_secs())?;
-                change(client, output, &name, "shelvedUntil", until_s, &note).await?;
+                change(client, output, &name, alarm::SHELVED_UNTIL, until_s, &note).await?;
             }
             Self::Watch { selection } => watch(client, output, &selection).await?,
         }
@@ -155,7 +159,7 @@ async fn change(
     client: &Client,
     output: &mut Output,
     name: &str,
-    attribute: &str,
+    attribute: Attribute<kinds::Alarm, f64>,
     seconds: i64,
     note: &str,
 ) -> anyhow::Result<()> {
@@ -167,21 +171,10 @@ async fn change(
         answer => Alarm::of(&answer?.twin.unwrap_or_default(), now_s()).ok_or_else(missing),
     };
     read().await?;
-    let set = |attribute: &str, kind| DesiredValue {
-        attribute: attribute.to_owned(),
-        value: Some(Value { kind: Some(kind) }),
-        ..DesiredValue::default()
-    };
     #[expect(clippy::cast_precision_loss, reason = "seconds since 1970 are exact")]
-    let mut said = vec![set(attribute, Kind::Number(seconds as f64))];
-    said.extend((!note.is_empty()).then(|| set("note", Kind::Text(note.to_owned()))));
-    let request = PatchDesiredRequest {
-        name: full.to_string(),
-        set: said,
-        priority: Priority::Operator.into(),
-        ..PatchDesiredRequest::default()
-    };
-    client.patch_desired(request).await?;
+    let mut said = vec![set(attribute, seconds as f64)];
+    said.extend((!note.is_empty()).then(|| set(alarm::NOTE, note)));
+    client.patch_desired(patch(full.as_str(), said)).await?;
     let alarm = read().await?;
     Ok(output.say(&json!(alarm), format!("{name}: {}", word(&alarm.state)))?)
 }

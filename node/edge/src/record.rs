@@ -1,9 +1,11 @@
 //! An alarm as people and programs see it, read from its record in the city.
 
-use kvarter_api::v1::{Twin, value::Kind};
+use kvarter_api::v1::Twin;
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
-use kvarter_conventions::last_part;
 use kvarter_model::CITY;
+use kvarter_records::Record;
+use kvarter_records::kinds::{self, alarm};
+use kvarter_records::rows::alarm::Members;
 use serde::{Deserialize, Serialize};
 
 const ALARM: &str = "alarm";
@@ -87,44 +89,6 @@ pub(super) struct Routing {
     pub(super) addressee: Option<String>,
 }
 
-/// The values in force of a record.
-pub struct Content<'a> {
-    twin: &'a Twin,
-}
-
-impl<'a> Content<'a> {
-    pub fn of(twin: &'a Twin) -> Self {
-        Self { twin }
-    }
-
-    /// Last part of the record's name.
-    pub fn name(&self) -> Option<&'a str> {
-        Some(last_part(&self.twin.device.as_ref()?.name))
-    }
-
-    fn value(&self, attribute: &str) -> Option<&'a Kind> {
-        self.twin.desired.iter().find(|desired| desired.attribute == attribute)?.value.as_ref()?.kind.as_ref()
-    }
-
-    /// Empty if it is not set.
-    pub fn text(&self, attribute: &str) -> String {
-        match self.value(attribute) {
-            Some(Kind::Text(text)) => text.clone(),
-            _ => String::new(),
-        }
-    }
-
-    /// 0 if it is not set.
-    #[expect(clippy::cast_possible_truncation, reason = "seconds and counts")]
-    pub fn number(&self, attribute: &str) -> i64 {
-        match self.value(attribute) {
-            Some(Kind::Number(number)) => *number as i64,
-            Some(Kind::Integer(integer)) => *integer,
-            _ => 0,
-        }
-    }
-}
-
 impl Alarm {
     /// Names of the alarms that the notifier raises itself. No record has an underscore in its name.
     pub(super) const OUTAGE: &'static str = "cluster_unreachable";
@@ -153,36 +117,36 @@ impl Alarm {
 
     /// `None` if the record is no complete alarm.
     pub fn of(twin: &Twin, now_s: i64) -> Option<Self> {
-        let content = Content::of(twin);
-        let text = |attribute| content.text(attribute);
-        let number = |attribute| content.number(attribute);
-        let severity = <Severity as clap::ValueEnum>::from_str(&text("severity"), true).ok()?;
-        let raised_s = number("raisedAt");
-        let state = if text("status") == "cleared" {
+        let content = Record::<kinds::Alarm>::of(twin);
+        let text = |attribute| content.text(attribute).to_owned();
+        let number = |attribute| content.whole::<f64>(attribute).unwrap_or(0);
+        let severity = <Severity as clap::ValueEnum>::from_str(content.variant(alarm::SEVERITY), true).ok()?;
+        let raised_s = number(alarm::RAISED_AT);
+        let state = if content.is(alarm::STATUS, alarm::Status::Cleared) {
             State::Cleared
-        } else if number("shelvedUntil") > now_s {
+        } else if number(alarm::SHELVED_UNTIL) > now_s {
             State::Shelved
-        } else if number("acknowledgedAt") >= raised_s {
+        } else if number(alarm::ACKNOWLEDGED_AT) >= raised_s {
             State::Acknowledged
-        } else if content.value("escalated") == Some(&Kind::Boolean(true)) {
+        } else if content.is(alarm::ESCALATED, true) {
             State::Escalated
         } else {
             State::Active
         };
         Some(Self {
-            name: content.name()?.to_owned(),
-            rule: text("rule"),
+            name: content.local_name().to_owned(),
+            rule: text(alarm::RULE),
             severity,
             state,
-            source: text("alertSource"),
-            description: text("description"),
+            source: text(alarm::ALERT_SOURCE),
+            description: text(alarm::DESCRIPTION),
             raised_s,
-            cleared_s: if state == State::Cleared { number("clearedAt") } else { 0 },
-            member_count: number("memberCount").try_into().unwrap_or_default(),
-            members: serde_json::from_str(&text("members")).unwrap_or_default(),
-            note: text("note"),
-            last_cleared_s: number("clearedAt"),
-            routing: Routing { incident: text("incident"), ..Routing::default() },
+            cleared_s: if state == State::Cleared { number(alarm::CLEARED_AT) } else { 0 },
+            member_count: content.whole(alarm::MEMBER_COUNT).unwrap_or(0).try_into().unwrap_or_default(),
+            members: content.rows::<Members>(None).into_iter().map(|row| row.member).collect(),
+            note: text(alarm::NOTE),
+            last_cleared_s: number(alarm::CLEARED_AT),
+            routing: Routing { incident: text(alarm::INCIDENT), ..Routing::default() },
             version: twin.version,
             work_order: None,
         })

@@ -13,6 +13,7 @@ mod record;
 pub mod report;
 pub mod round;
 pub mod rows;
+pub mod work_order;
 mod write;
 
 pub use kvarter_control::kinds;

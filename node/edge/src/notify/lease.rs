@@ -5,14 +5,16 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_api::v1::{DesiredValue, Device, ErrorReason, PatchDesiredRequest, Twin, Value, value::Kind};
+use kvarter_api::v1::{Device, ErrorReason, PatchDesiredRequest, Priority, Twin};
 use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_model::CITY;
+use kvarter_records::kinds::{self, receiver};
+use kvarter_records::{Change, Record, patch, set};
 
 use super::channel::Outcome;
 use super::host_name;
 use super::receiver::Receiver;
-use crate::record::{Content, now_s, records, word};
+use crate::record::{now_s, records, word};
 
 const KIND: &str = "receiver";
 
@@ -58,22 +60,22 @@ pub(super) struct Lease {
 
 /// The leases by the last part of their records' names.
 pub(super) async fn leases(client: &Client) -> Result<BTreeMap<String, Lease>, ApiError> {
-    let named = |twin: &Twin| Some((Content::of(twin).name()?.to_owned(), Lease::of(twin)));
-    Ok(records(client, KIND).await?.iter().filter_map(named).collect())
+    let named = |twin: &Twin| (Record::<kinds::Receiver>::of(twin).local_name().to_owned(), Lease::of(twin));
+    Ok(records(client, KIND).await?.iter().map(named).collect())
 }
 
 impl Lease {
     fn of(twin: &Twin) -> Self {
-        let content = Content::of(twin);
-        let is_named = |status: &Status| word(status) == content.text("status");
+        let content = Record::of(twin);
+        let is_named = |status: &Status| word(status) == content.variant(receiver::STATUS);
         Self {
             version: twin.version,
             status: [Status::Served, Status::Removed].into_iter().find(is_named).unwrap_or(Status::Released),
-            notifier: content.text("notifier"),
-            acquired_s: content.number("acquiredAt"),
-            renewed_s: content.number("renewedAt"),
-            delivered: content.text("delivered"),
-            error: content.text("error"),
+            notifier: content.text(receiver::NOTIFIER).to_owned(),
+            acquired_s: content.whole(receiver::ACQUIRED_AT).unwrap_or(0),
+            renewed_s: content.whole(receiver::RENEWED_AT).unwrap_or(0),
+            delivered: content.text(receiver::DELIVERED).to_owned(),
+            error: content.text(receiver::ERROR).to_owned(),
         }
     }
 
@@ -136,16 +138,16 @@ impl Lease {
             return Ok(Role::Holder);
         }
         let values = [
-            ("status", Kind::Text(word(&next.status))),
-            ("receiver", Kind::Text(shortened(&receiver.to_string(), NAME_BYTES_MAX))),
-            ("notifier", Kind::Text(next.notifier)),
-            ("host", Kind::Text(host_name())),
-            ("acquiredAt", Kind::Integer(next.acquired_s)),
-            ("renewedAt", Kind::Integer(next.renewed_s)),
-            ("delivered", Kind::Text(next.delivered)),
-            ("error", Kind::Text(next.error)),
+            (receiver::STATUS.key.name, word(&next.status).into()),
+            set(receiver::RECEIVER, &shortened(&receiver.to_string(), NAME_BYTES_MAX)),
+            set(receiver::NOTIFIER, &next.notifier),
+            set(receiver::HOST, &host_name()),
+            set(receiver::ACQUIRED_AT, next.acquired_s),
+            set(receiver::RENEWED_AT, next.renewed_s),
+            set(receiver::DELIVERED, &next.delivered),
+            set(receiver::ERROR, &next.error),
         ];
-        match self.write(client, &receiver.record, values).await {
+        match self.write(client, &receiver.record, values.into()).await {
             Ok(()) => Ok(Role::Holder),
             Err(error) if error.reason() == Some(ErrorReason::VersionConflict) => Ok(standby),
             Err(error) => Err(error),
@@ -162,28 +164,14 @@ impl Lease {
     ) -> Result<(), ApiError> {
         let mut last = self.clone();
         last.note(outcome);
-        let values = [("status", Kind::Text(word(&status))), ("delivered", Kind::Text(last.delivered))];
-        self.write(client, record, values).await
+        let values = [(receiver::STATUS.key.name, word(&status).into()), set(receiver::DELIVERED, &last.delivered)];
+        self.write(client, record, values.into()).await
     }
 
     /// Fails if the record has changed since it was read.
-    async fn write(
-        &self,
-        client: &Client,
-        record: &str,
-        values: impl IntoIterator<Item = (&str, Kind)>,
-    ) -> Result<(), ApiError> {
-        let desired = |(attribute, kind): (&str, Kind)| DesiredValue {
-            attribute: attribute.to_owned(),
-            value: Some(Value { kind: Some(kind) }),
-            ..DesiredValue::default()
-        };
-        let request = PatchDesiredRequest {
-            name: full_name(record),
-            set: values.into_iter().map(desired).collect(),
-            if_version: self.version,
-            ..PatchDesiredRequest::default()
-        };
+    async fn write(&self, client: &Client, record: &str, values: Vec<Change>) -> Result<(), ApiError> {
+        let priority = Priority::Unspecified.into();
+        let request = PatchDesiredRequest { priority, if_version: self.version, ..patch(&full_name(record), values) };
         client.patch_desired(request).await.map(drop)
     }
 }

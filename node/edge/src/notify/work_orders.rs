@@ -8,12 +8,15 @@ use kvarter_api::v1::Twin;
 use kvarter_api::{Client, TwinSelection};
 use kvarter_conventions::short;
 use kvarter_kit::output::Output;
+use kvarter_records::Record;
+use kvarter_records::kinds::work_order;
+use kvarter_records::work_order::is_closed;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::log_error;
 use super::notice::time;
-use crate::record::{Alarm, Content, Severity, State, WorkDetails};
+use crate::record::{Alarm, Severity, State, WorkDetails};
 
 const KIND: &str = "work_order";
 /// A list of work orders looks at all twins of the city.
@@ -45,29 +48,33 @@ pub(super) async fn follow(
 /// The description has everything whose change needs a message.
 pub(super) fn read(twin: &Twin) -> Option<Alarm> {
     let record = twin.device.as_ref()?;
-    let content = Content::of(twin);
+    let content = Record::of(twin);
     let name = short(&record.name);
-    let status = Some(content.text("status")).filter(|it| !it.is_empty()).unwrap_or_else(|| "open".to_owned());
-    let is_closed = ["done", "dismissed", "withdrawn"].contains(&&*status);
-    let due_s = content.number("expectedBy");
-    let mut parts = vec![record.title.clone().unwrap_or_default(), content.text("description")];
+    let status = Some(content.variant(work_order::STATUS)).filter(|it| !it.is_empty()).unwrap_or("open").to_owned();
+    let due_s = content.whole(work_order::EXPECTED_BY).unwrap_or(0);
+    let mut parts = vec![record.title.clone().unwrap_or_default(), content.text(work_order::DESCRIPTION).to_owned()];
     if due_s > 0 {
         parts.push(format!("due {}", time(due_s)));
     }
-    if twin.value("inaccessible") == Some(&true.into()) {
+    if content.is(work_order::INACCESSIBLE, true) {
         parts.push("the crew could not get to it".to_owned());
     }
     parts.retain(|part| !part.is_empty());
     let description = if parts.is_empty() { "no description".to_owned() } else { parts.join("; ") };
-    let device = content.text("device");
-    let source = if device.is_empty() { name.clone() } else { kvarter_control::resolve(&device, &name) };
+    let device = content.text(work_order::DEVICE);
+    let source = if device.is_empty() { name.clone() } else { kvarter_control::resolve(device, &name) };
     let location = record.location.map(|at| format!("{:.5},{:.5}", at.latitude, at.longitude));
     Some(Alarm {
         rule: KIND.to_owned(),
-        state: if is_closed { State::Cleared } else { State::Active },
+        state: if is_closed(&status) { State::Cleared } else { State::Active },
         raised_s: twin.register_time?.seconds,
         version: twin.version,
-        work_order: Some(WorkDetails { status, due_s, location, crew: content.text("assignedTo") }),
+        work_order: Some(WorkDetails {
+            status,
+            due_s,
+            location,
+            crew: content.text(work_order::ASSIGNED_TO).to_owned(),
+        }),
         ..Alarm::local(&name, Severity::Medium, &source, description)
     })
 }

@@ -4,9 +4,12 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{Twin, Value};
+use kvarter_api::v1::Twin;
 use kvarter_conventions::Point;
+use kvarter_records::kinds::work_order::{self, INACCESSIBLE, STATUS, Status, VISITED_AT};
 use kvarter_records::link::is_same_crew;
+use kvarter_records::work_order::is_closed;
+use kvarter_records::{Change, Record, clear, set, set_time};
 use kvarter_routing::StopId;
 
 use super::round::{Refusal, Round, State, Tap, Task, dotted};
@@ -42,20 +45,24 @@ impl Listed for Order {
     const REFRESH: Duration = Duration::from_secs(5);
 
     fn of(twin: &Twin) -> Option<Self> {
-        let crew = twin.text("assignedTo");
+        let record = Record::of(twin);
+        let crew = record.text(work_order::ASSIGNED_TO);
         (!crew.is_empty()).then(|| Self {
             id: StopId::of(&format!("{} {}", twin.name(), twin.registered_at())),
             name: twin.name(),
             crew: crew.to_owned(),
             title: twin.title().to_owned(),
-            device: in_words(twin.text("device")),
+            device: in_words(record.text(work_order::DEVICE)),
             description: Description::of(twin),
             place: twin.place(),
-            due: twin.time("expectedBy"),
-            status: twin.text("status").to_owned(),
-            is_requested: twin.outranked.iter().any(|it| it.attribute == "status" && it.value == Some("open".into())),
-            visited: twin.time("visitedAt"),
-            is_inaccessible: twin.flag("inaccessible"),
+            due: record.time(work_order::EXPECTED_BY),
+            status: record.variant(STATUS).to_owned(),
+            is_requested: twin
+                .outranked
+                .iter()
+                .any(|it| it.attribute == STATUS.key.name && it.value == Some("open".into())),
+            visited: record.time(VISITED_AT),
+            is_inaccessible: record.is(INACCESSIBLE, true),
         })
     }
 }
@@ -81,14 +88,14 @@ impl Order {
         match &*self.status {
             _ if !is_same_crew(crew, &self.crew) => None,
             "done" if is_just_visited && !self.is_inaccessible => Some(State::Done),
-            "done" | "dismissed" | "withdrawn" => None,
+            status if is_closed(status) => None,
             _ if is_just_visited && self.is_inaccessible => Some(State::Inaccessible),
             _ => Some(State::Open),
         }
     }
 
     /// The values that a tap sets, or clears.
-    fn changes(&self, crew: &str, tap: Tap, now: Timestamp) -> Result<Vec<(&'static str, Value)>, Refusal> {
+    fn changes(&self, crew: &str, tap: Tap, now: Timestamp) -> Result<Vec<Change>, Refusal> {
         let mark = if self.is_inaccessible { State::Inaccessible } else { State::Done };
         // The office may have reopened the order since the first attempt.
         if self.visited.map(Timestamp::as_second) == Some(tap.at.as_second()) && mark == tap.state {
@@ -98,12 +105,12 @@ impl Order {
         if state == tap.state {
             return Ok(Vec::new());
         }
-        let visited = if tap.state == State::Open { Value::default() } else { tap.at.as_second().into() };
-        let mut changes = vec![("visitedAt", visited), ("inaccessible", (tap.state == State::Inaccessible).into())];
+        let visited = if tap.state == State::Open { clear(VISITED_AT) } else { set_time(VISITED_AT, tap.at) };
+        let mut changes = vec![visited, set(INACCESSIBLE, tap.state == State::Inaccessible)];
         if tap.state == State::Done {
-            changes.push(("status", "done".into()));
+            changes.push(set(STATUS, Status::Done));
         } else if state == State::Done {
-            changes.push(("status", if self.is_requested { Value::default() } else { "open".into() }));
+            changes.push(if self.is_requested { clear(STATUS) } else { set(STATUS, Status::Open) });
         }
         Ok(changes)
     }
@@ -155,6 +162,8 @@ pub(super) async fn store(visit: &Visit, crew: &str, tap: Tap) -> Result<Result<
 
 #[cfg(test)]
 mod tests {
+    use kvarter_api::v1::Value;
+
     use super::*;
 
     const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);

@@ -5,6 +5,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 use kvarter_api::v1::Twin;
 use kvarter_conventions::Point;
+use kvarter_records::Record;
+use kvarter_records::kinds::alarm;
 use maud::{Markup, html};
 
 use super::catalog::Catalog;
@@ -30,15 +32,16 @@ impl Listed for Fault {
     const REFRESH: Duration = Duration::from_secs(15);
 
     fn of(twin: &Twin) -> Option<Self> {
-        if twin.text("status") != "active" {
+        let record = Record::of(twin);
+        if !record.is(alarm::STATUS, alarm::Status::Active) {
             return None;
         }
         Some(Self {
             kind: twin.device.as_ref()?.labels.get("about_kind")?.clone(),
-            rule: twin.text("rule").to_owned(),
-            device: twin.text("alertSource").to_owned(),
+            rule: record.text(alarm::RULE).to_owned(),
+            device: record.text(alarm::ALERT_SOURCE).to_owned(),
             place: twin.place()?,
-            since: twin.time("raisedAt")?,
+            since: record.time(alarm::RAISED_AT)?,
         })
     }
 }
