@@ -413,3 +413,32 @@ fn a_change_of_a_service_recompiles_no_shard_code() {
     let dependencies = &manifest("actors")["dependencies"];
     assert!(dependencies.get("kvarter-control").is_some() && dependencies.get("kvarter-services").is_none());
 }
+
+/// Counts calls such as `twin.text("status")` outside of tests: a reading function with the name of a built-in
+/// attribute. Fields of forms and queries do not count.
+#[test]
+fn reads_of_attributes_by_string_only_become_fewer() {
+    const READS: usize = 66;
+    let clients = ["cli", "connectors", "edge", "import", "kit", "portal", "records"];
+    let readers = ["cells", "current", "flag", "holder", "number", "observed_at", "text", "time", "value"];
+    let kinds: String = kvarter_control::kinds::SOURCES.iter().map(|(_, _, document)| *document).collect();
+    let mut reads = Vec::new();
+    for file in sources() {
+        let name = file.strip_prefix(root()).unwrap().to_str().unwrap();
+        if name.contains("test") || !clients.iter().any(|client| name.starts_with(&format!("node/{client}/src"))) {
+            continue;
+        }
+        let source = std::fs::read_to_string(&file).unwrap();
+        let code = source.split("mod tests {").next().unwrap();
+        for (index, opening) in code.match_indices("(\"") {
+            let attribute = code[index + opening.len()..].split('"').next().unwrap();
+            let mut words = code[..index].rsplit(|sign: char| !sign.is_alphanumeric() && sign != '_');
+            let is_read = readers.contains(&words.next().unwrap());
+            let is_field = words.next().is_some_and(|owner| ["fields", "form", "query", "typed"].contains(&owner));
+            if is_read && !is_field && kinds.contains(&format!("\n    name: {attribute}\n")) {
+                reads.push(format!("{name}: {attribute}"));
+            }
+        }
+    }
+    assert_eq!(reads.len(), READS, "read with `kvarter_records::Record`, and only lower READS: {reads:#?}");
+}
