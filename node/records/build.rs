@@ -47,14 +47,14 @@ fn write_row(code: &mut String, kind: &str, list: &Item) -> fmt::Result {
     let Item { name, shared_columns, .. } = list;
     write!(code, "row! {{ {} of {}, {name:?}, {shared_columns};", camel_case(name), camel_case(kind))?;
     for column in &list.columns {
-        let rust_type = match column.r#type.as_str() {
-            _ if column.time => "Option<jiff::Timestamp>",
-            "number" => "f64",
-            "integer" => "i64",
-            "boolean" => "bool",
-            _ => "String",
+        let type_and_reader = match column.r#type.as_str() {
+            _ if column.time => "Option<jiff::Timestamp> = super::time",
+            "number" => "f64 = super::Json::as_f64",
+            "integer" => "i64 = super::Json::as_i64",
+            "boolean" => "bool = super::Json::as_bool",
+            _ => "String = super::text",
         };
-        write!(code, " r#{}: {rust_type} = {:?},", snake_case(&column.name), column.name)?;
+        write!(code, " r#{}: {type_and_reader}[{:?}],", snake_case(&column.name), column.name)?;
     }
     writeln!(code, "}}")
 }

@@ -49,8 +49,8 @@ pub(crate) trait Listed: Sized + Send + Sync + 'static {
     fn of(twin: &Twin) -> Option<Self>;
 
     /// Adds the rows of the twin's lists, by the columns of the cluster's kind.
-    fn with_rows(self, _twin: &Twin, _kind: Option<&Kind>) -> Self {
-        self
+    fn with_rows(self, _twin: &Twin, _kind: Option<&Kind>) -> Option<Self> {
+        Some(self)
     }
 }
 
@@ -164,7 +164,7 @@ impl City {
     pub(crate) async fn decode<T: Listed>(&self, twin: Option<&Twin>) -> Result<T, Problem> {
         let twin = twin.ok_or(Problem::NotFound)?;
         let one = T::of(twin).ok_or(Problem::NotFound)?;
-        Ok(one.with_rows(twin, self.kinds().await?.get(T::KIND)))
+        one.with_rows(twin, self.kinds().await?.get(T::KIND)).ok_or(Problem::NotFound)
     }
 
     /// Creates a record, or sets the given values of the one with that name.
@@ -256,7 +256,7 @@ impl Calls {
             let kinds = if T::HAS_ROWS && !page.is_empty() { Some(self.kinds().await?) } else { None };
             let kind = kinds.as_ref().and_then(|kinds| kinds.get(T::KIND));
             for twin in &page {
-                value.extend(T::of(twin).map(|one| one.with_rows(twin, kind)));
+                value.extend(T::of(twin).and_then(|one| one.with_rows(twin, kind)));
                 pause += LIST_PAUSE_PER_TWIN;
             }
             if value.len() > LISTED_MAX {

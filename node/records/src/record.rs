@@ -100,8 +100,9 @@ impl<'a, K: Kind> Record<'a, K> {
         self.desired.iter().find(|it| it.attribute == attribute.key.name).map_or("", |desired| &desired.holder)
     }
 
-    /// The rows of a list, by the columns in the cluster's `kinds`, or else by the built-in ones.
+    /// The valid rows of a list, by the columns in the cluster's `kinds`, or else by the built-in ones.
     pub fn rows<'k, R: Row<Kind = K>>(&self, kinds: impl IntoIterator<Item = &'k v1::Kind>) -> Vec<R> {
-        self.0.value(R::LIST).map(|list| rows::decode(list, kinds)).unwrap_or_default()
+        let rows = self.0.value(R::LIST).map(|list| rows::decode::<R>(list, kinds)).unwrap_or_default();
+        rows.into_iter().flatten().collect()
     }
 }

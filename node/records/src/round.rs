@@ -26,7 +26,8 @@ impl Record<'_, IdeaRound> {
         self.reported.iter().find(|it| it.attribute == attribute)?.value.as_ref()
     }
 
-    pub fn ballot(&self, kind: Option<&Kind>) -> Vec<Ballot> {
+    /// `None` for an idea without a cost.
+    pub fn ballot(&self, kind: Option<&Kind>) -> Vec<Option<Ballot>> {
         self.derived(idea_round::BALLOT.key.name).map(|list| rows::decode(list, kind)).unwrap_or_default()
     }
 

@@ -23,8 +23,8 @@ impl Listed for Idea {
         Self::of(twin)
     }
 
-    fn with_rows(self, twin: &Twin, kind: Option<&Kind>) -> Self {
-        self.with_steps(twin, kind)
+    fn with_rows(self, twin: &Twin, kind: Option<&Kind>) -> Option<Self> {
+        Some(self.with_steps(twin, kind))
     }
 }
 
@@ -54,9 +54,9 @@ impl Listed for Round {
         is_shown.then(|| Self { id, title: record.text(idea_round::TITLE).to_owned(), record, ballot: BTreeMap::new() })
     }
 
-    fn with_rows(self, _twin: &Twin, kind: Option<&Kind>) -> Self {
-        let rows = self.record.ballot(kind).into_iter();
-        Self { ballot: rows.map(|row| (row.id, (row.title, row.cost))).collect(), ..self }
+    fn with_rows(self, _twin: &Twin, kind: Option<&Kind>) -> Option<Self> {
+        let rows = self.record.ballot(kind).into_iter().flatten().filter(|row| !row.title.is_empty());
+        Some(Self { ballot: rows.map(|row| (row.id, (row.title, row.cost))).collect(), ..self })
     }
 }
 

@@ -88,8 +88,8 @@ impl Listed for Report {
         })
     }
 
-    fn with_rows(self, twin: &Twin, kind: Option<&Kind>) -> Self {
-        Self { updates: Record::<kinds::Report>::of(twin).updates(kind), ..self }
+    fn with_rows(self, twin: &Twin, kind: Option<&Kind>) -> Option<Self> {
+        Some(Self { updates: Record::<kinds::Report>::of(twin).updates(kind), ..self })
     }
 }
 

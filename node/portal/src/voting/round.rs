@@ -43,10 +43,11 @@ impl Listed for Round {
         })
     }
 
-    fn with_rows(self, _twin: &Twin, kind: Option<&Kind>) -> Self {
-        let rows = self.twin.ballot(kind).into_iter();
-        let projects = rows.map(|row| Project { id: row.id, name: row.title, cost: row.cost as f64 }).collect();
-        Self { projects, ..self }
+    fn with_rows(self, _twin: &Twin, kind: Option<&Kind>) -> Option<Self> {
+        let rows = self.twin.ballot(kind).into_iter().collect::<Option<Vec<_>>>()?;
+        let projects =
+            rows.into_iter().map(|row| Project { id: row.id, name: row.title, cost: row.cost as f64 }).collect();
+        Some(Self { projects, ..self })
     }
 }
 
