@@ -155,7 +155,9 @@ test("the calls to the cluster depend on time, and not on the readers", async (c
   }));
   const calls = Number(/cluster_calls\S*\} (\d+)/.exec(await (await fetch(`http://${admin}/metrics`)).text())?.[1]);
   context.diagnostic(`500 downloads, ${calls} calls`);
-  assert.ok(calls <= 10 + (Date.now() - began) / 400, `${calls} calls`);
+  // The list of data sets counts twice, and is read twice a second. The polls of the town and of votes add one call a second.
+  const callsPerSecond = 2 * 2 + 1;
+  assert.ok(calls <= 10 + (callsPerSecond * (Date.now() - began)) / 1000, `${calls} calls`);
 });
 
 test("citizens and staff see the data sets", async (context) => {
