@@ -113,25 +113,27 @@ mod tests {
         draft
     }
 
-    /// The devices and times of the rows that remain at the time 20.
+    /// The devices, times and authors of the rows that remain at the time 20.
     fn remaining(earlier: Option<&Draft>) -> Vec<String> {
         let file = draft(&[&EARLIER[..], &LATER, &AFTER_THE_LOG].concat()).to_file().unwrap();
         let cut = Cut::new(20, earlier, &draft(&LATER), ["later".to_owned()].into());
         let file = Bytes::from(cut.apply(file.into()).unwrap());
         let reader = Reader::new(file.clone(), file).unwrap();
         let mut rows = Vec::new();
-        let note = |device: &[u8], _: &[u8], row: Row| rows.push(format!("{} {}", device.escape_ascii(), row.time_us));
+        let note = |device: &[u8], _: &[u8], row: Row| {
+            rows.push(format!("{} {} [{}]", device.escape_ascii(), row.time_us, row.who))
+        };
         reader.read(&reader.groups()[0], None, note).unwrap();
         rows
     }
 
     #[test]
     fn a_cut_file_has_what_had_arrived_whatever_its_time_and_keeps_what_was_sent_again() {
-        assert_eq!(remaining(Some(&draft(&EARLIER))), ["a/x 10", "a/y 1"]);
+        assert_eq!(remaining(Some(&draft(&EARLIER))), ["a/x 10 []", "a/y 1 [import:kept]"]);
     }
 
     #[test]
     fn a_cut_keeps_what_may_have_been_sent_again() {
-        assert_eq!(remaining(None), ["a/x 5", "a/x 10", "a/y 1"]);
+        assert_eq!(remaining(None), ["a/x 5 []", "a/x 10 []", "a/y 1 [import:kept]"]);
     }
 }
