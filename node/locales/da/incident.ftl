@@ -1,0 +1,34 @@
+incident-title = Rapport om hændelse { $number }
+incident-provisional = Rapporten er foreløbig: hændelsen er ikke afsluttet.
+incident-date-and-time = { $year }-{ $month }-{ $day } { $hour }:{ $minute }:{ $second }
+
+incident-status = Status
+incident-stage = Trin
+incident-districts = Kvarterer
+incident-opened = Oprettet
+incident-lead = Leder
+incident-lead-taken = Ledelsen overtaget
+incident-public-warned = Borgerne varslet
+incident-closed = Afsluttet
+incident-alarms = Alarmer
+incident-reports = Henvendelser
+incident-escalations = Eskaleringer
+incident-doubted = Usikre målere
+incident-after = { $time }, efter { $minutes } min.
+
+incident-steps = Tiltag
+incident-step = Nr.
+incident-what = Hvad
+incident-from-stage = fra trin { $stage }
+incident-devices = enheder: { $count }
+incident-work-order = arbejdsordre: { $status }
+incident-warnings = Varsler til borgerne
+incident-sent = Udsendt
+incident-warning = Varsel
+incident-in-force-until = Gælder til
+incident-by = Af
+incident-exercise = { $message } (øvelse)
+incident-log = Log
+incident-time = Tid
+incident-event = Begivenhed
+incident-rain = { $amount } mm

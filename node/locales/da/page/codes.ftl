@@ -1,0 +1,10 @@
+page-codes-title = Koder til vælgere
+page-codes-turnout = Koder: { $codes }. Afgivne stemmer: { $ballots }.
+page-codes-none = Runden har ingen koder. Ingen kan stemme, medmindre portalen har login for borgere.
+page-codes-count = Koder i alt
+page-codes-hint = Giv hver person én kode. Tidligere koder udskrives igen, og ingen kan logge ind i stedet. Brug `kvarter vote codes { $round } --voters FIL` for at tillade begge dele.
+page-codes-save = Hent koder til udskrift
+page-codes-slip = Stem på { $address } med denne kode. Den virker én gang: Hold den for dig selv.
+page-codes-has-other-voters = Runden har en valgliste, eller nogen har logget ind. Disse koder ville give dem en ekstra stemme.
+page-codes-needs-https = Browseren laver kun koder på en side med HTTPS.
+page-codes-needs-role = En operatør eller en administrator kan lave koder til vælgere.

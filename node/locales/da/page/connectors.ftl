@@ -1,0 +1,9 @@
+page-connectors-hint = En konnektor henter beskeder fra en broker, fra HTTP-klienter eller fra en dataleverandør.
+page-connectors-none = Ingen konnektor har kørt endnu.
+page-connectors-how-to-start = Den vises her, når du starter den med `kvarter connect`.
+page-connectors-last-accepted = Seneste godkendte besked { $when }.
+page-connectors-none-accepted = Ingen besked er godkendt.
+page-connectors-since-start = Beskeder tælles fra konnektorens start.
+page-connectors-last-report = Tallene blev meldt { $when }.
+page-connectors-error = Konnektoren melder en fejl.
+page-connectors-refused = En besked blev afvist.

@@ -1,0 +1,2 @@
+page-devices-closed = Lukket
+page-devices-more-matches = flere passer: indsnævr filteret

@@ -1,0 +1,29 @@
+page-forms-condition = Betingelse
+page-forms-condition-hint = For eksempel dimmingLevel > 50
+page-forms-label-hint = For eksempel street=Algade
+page-forms-not-number = { $label }: »{ $typed }« er ikke et tal.
+page-forms-not-integer = { $label }: »{ $typed }« er ikke et helt tal.
+page-forms-not-one-of = { $label }: »{ $typed }« er ikke en af værdierne { $values }.
+page-forms-not-point = { $label }: »{ $typed }« er ikke en breddegrad og en længdegrad, for eksempel 56.15, 10.21.
+page-forms-not-time = { $label }: »{ $typed }« er ikke et gyldigt lokalt tidspunkt, for eksempel 2026-12-01 14.00.
+page-forms-not-condition = { $label }: »{ $typed }« er ikke én sammenligning, for eksempel dimmingLevel > 50.
+page-forms-not-label = { $label }: »{ $typed }« er ikke et navn med en værdi, for eksempel street=Algade.
+page-forms-not-duration = { $label }: »{ $typed }« er ikke en varighed, for eksempel 45 min, 2 t 30 min eller 3 dage.
+page-forms-ambiguous = { $label }: »{ $typed }« er tvetydigt. Skriv { $large } eller { $small }.
+page-forms-at-least = { $label }: minimum er { $limit }.
+page-forms-at-most = { $label }: maksimum er { $limit }.
+page-forms-unknown-kind = Der er ingen type »{ $name }«.
+page-forms-foreign-district = Dine roller omfatter ikke distriktet »{ $name }«.
+page-forms-unknown-attribute = { $label }: disse enheder har ingen egenskab »{ $name }«.
+page-forms-repeated-in-address = Adressen har »{ $name }« mere end én gang.
+page-forms-no-such-twin = findes ikke
+page-forms-wrong-kind = forkert type: { $kind }
+page-forms-reference-hint = Søg på navn eller titel
+page-forms-row-number = Nr.
+page-forms-cell = { $column }, række { $row }
+page-forms-add-row = Tilføj en række
+page-forms-move-row-up = Flyt række { $row } op
+page-forms-remove-row = Fjern række { $row }
+page-forms-geometry-hint = Indsæt en GeoJSON-geometri
+page-forms-common-durations = Typiske varigheder
+page-forms-duration-hint = For eksempel 1 t 30 min

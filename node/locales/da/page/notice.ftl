@@ -1,0 +1,13 @@
+page-notice-needs-link = Siden kræver et link
+page-notice-needs-link-hint = Bed en administrator om et personligt link, eller kør `kvarter page open`. Hvert link virker én gang.
+page-notice-unusable-link = Dette link er brugt, udløbet eller ufuldstændigt.
+page-notice-session-ended = Din session er afsluttet.
+page-notice-login-failed = Login mislykkedes eller tog for lang tid. Prøv igen.
+page-notice-unverified = Din e-mailadresse er ikke bekræftet. Bekræft den hos din identitetsudbyder, og log ind igen.
+page-notice-forbidden = Du har ingen rolle i denne by, eller din konto kan ikke bruges her. Giv en administrator de tekniske oplysninger.
+page-notice-unavailable = Du kan ikke logge ind lige nu. Prøv igen om lidt.
+page-notice-no-access = Ingen adgang
+page-notice-log-in = Log ind
+page-notice-logged-in = Du er allerede logget ind
+page-notice-logged-in-hint = Dette link ville erstatte din session. Log ud først, eller åbn det i et privat vindue.
+page-notice-to-page = Gå til siden

@@ -1,0 +1,13 @@
+page-search-label = Søg
+page-search-examples = Vej, enhed eller stop
+page-search-group-systems = Systemer
+page-search-group-kinds = Typer
+page-search-group-places = Veje og distrikter
+page-search-group-stops = Stoppesteder
+page-search-group-devices = Enheder
+page-search-group-records = Opgaver og andre poster
+page-search-street = Vej
+page-search-all-matches = Vis alle enheder, der passer
+page-search-more-records = Flere poster passer: Tilføj et ord.
+page-search-plural-endings = r, er
+page-search-nothing = Intet passer.

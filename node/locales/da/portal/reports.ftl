@@ -1,0 +1,83 @@
+portal-step = Trin { $number } af { $all }
+portal-report-title = Anmeld et problem
+portal-report-category-question = Hvad drejer det sig om?
+portal-place-known = Er det dette? Vi kender til det.
+portal-place-confirm = Det er her
+portal-place-another = Nej, mit er et andet
+portal-place-in-words = Beskriv stedet med ord
+portal-place-invalid = Linket har ikke et gyldigt sted.
+portal-place-map = Kort til at vælge stedet
+portal-place-west = Flyt mod vest
+portal-place-north = Flyt mod nord
+portal-place-south = Flyt mod syd
+portal-place-east = Flyt mod øst
+portal-place-zoom-in = Zoom ind
+portal-place-zoom-out = Zoom ud
+portal-place-hint = Tryk på kortet, eller brug pilene til at flytte nålen.
+portal-place-question = Hvor er det?
+portal-place-locate = Brug min position
+portal-place-no-position = Din position er ikke tilgængelig. Vælg stedet på en anden måde.
+portal-place-street = Vej
+portal-place-coordinates = Koordinater, fx 56.15, 10.21
+portal-find = Find
+portal-place-not-found = Det kan vi ikke finde. Prøv igen, eller beskriv stedet med ord.
+portal-place-more = { $more } mere: skriv mere af navnet.
+portal-known-title = { $title }, { $distance } m væk
+portal-known-follow = Ja, giv mig besked, når det er ordnet
+portal-known-fault = Fejl
+portal-report-update-with-date = { $event }. Forventes udbedret senest { $date }. { $answer }
+portal-report-forwarded = { $status } til { $receiver }
+portal-danger-call = Ring { $number }
+portal-danger-advice = Er nogen i fare? { $call }. Henvendelser bliver ikke læst med det samme.
+portal-report-photos-again = { $problem } Vælg dine fotos igen.
+portal-optional = { $label } (valgfrit)
+portal-report-description = Hvad er der galt?
+portal-report-address = Adresse eller kendetegn
+portal-report-photos = Op til { $most } fotos
+portal-report-privacy = Kategorien og nålen er offentlige med det samme. Din tekst og dine fotos er kun offentlige, hvis vi offentliggør dem. Undgå navne og ansigter.
+portal-report-send = Send henvendelsen
+portal-send-changed = Ret et ord, og send igen.
+portal-report-field-too-long = “{ $field }” er for langt. Forkort det til { $count } tegn.
+portal-report-no-place = Skriv, hvor det er.
+portal-report-address-too-long = Adressen er for lang: højst { $bytes } byte.
+portal-report-too-many-photos = Send højst { $most } fotos.
+portal-place-outside = Stedet ligger langt uden for kommunen.
+portal-report-description-too-long = Beskrivelsen er for lang: højst { $characters } tegn og { $bytes } byte.
+portal-photo-unreadable = Vi kan ikke læse fotoet. Send det som JPEG eller PNG.
+portal-photo-too-large = Fotoet er for stort: højst { $megapixels } megapixel.
+portal-photo-refused = Kommunen modtager ikke fotos.
+portal-map-of-place = Kort over stedet
+portal-report-number = Henvendelse { $id }
+portal-report-thanks = Tak. Vi har modtaget din henvendelse.
+portal-report-needs-link = Det kræver det link, du fik med din henvendelse.
+portal-report-told-by-device = { $category ->
+    [lamp] Lampen gav os besked { $moment }.
+    [signal] Trafiklyset gav os besked { $moment }.
+    [bin] Skraldespanden gav os besked { $moment }.
+   *[other] En sensor gav os besked { $moment }.
+}
+portal-report-expected = Forventes udbedret senest { $day }
+portal-report-date-soon = Der kommer snart en dato her
+portal-report-no-date = Vi kan ikke love en dato
+portal-report-reported = Anmeldt { $moment }.
+portal-report-own-link = dit eget link
+portal-report-public-link = det offentlige link
+portal-report-links = Gem { $own } for at følge med. Til naboerne kan du dele { $public }.
+portal-report-bookmark = Gem denne side for at følge med.
+portal-follow-asked = Åbn linket i den e-mail, vi sender dig, for at få besked. Hvis der ikke kommer nogen, så bekræft de tidligere, og prøv igen.
+portal-follow = Hold mig orienteret
+portal-report-text-title = Henvendelsen
+portal-report-photo = Foto af problemet
+portal-report-private = Kun du og vores medarbejdere kan se dette.
+portal-report-history = Det er der sket
+portal-report-reopen-question = Er det stadig galt? Fortæl hvordan.
+portal-report-reopen = Genåbn henvendelsen
+portal-report-erase-confirm = Slet min tekst og mine fotos permanent. Arbejdet fortsætter.
+portal-report-erase = Slet
+portal-report-update = { $event }. { $answer }
+portal-open311-follow = Følg henvendelsen på { $link }
+portal-open311-danger = Ring { $number }, hvis nogen er i fare. { $notice }
+portal-open311-photo-dropped = (Der fulgte et foto med. Det blev ikke gemt.)
+portal-danger-words =
+    _ild_, _brand_, ildebrand, _brænder, _flammer, _røg_, gaslugt, gasudslip, gaslæk, _fare_, farlig, livsfare, eksplo,
+    tilskade, _til skade, bevidstløs, _bløder_, drukn, fastklemt, styrte, ulykke, gnist, strømførende

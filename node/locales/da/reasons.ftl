@@ -1,0 +1,22 @@
+reason-advice = Kun anbefaling: { $sentence }
+reason-released = Tjenesten udelader den, da et input har svigtet, eller den ikke følger ordrer.
+reason-inactive = Tjenesten { $service } er slået fra eller kører ikke, så den beslutter intet.
+reason-not-handed-back = Den beholder sin sidste ordre, da gatewayen ikke kan give besked om, at ordren er ophørt.
+reason-time-on-day = { $time } den { $day }/{ $month }
+
+reason-setting-amount = { $attribute } { $amount }
+reason-setting-choice = { $attribute } ({ $choice })
+reason-setting-true = { $attribute } (ja)
+reason-setting-false = { $attribute } (nej)
+
+reason-from-own-service = { $setting } er den seneste værdi, som tjenesten har sat.
+reason-from-service = { $setting } er sat af tjenesten { $service }.
+reason-from-interlock = { $setting } er gennemtvunget af en sikkerhedsspærring.
+reason-from-pace = { $setting } gælder indtil videre, da værdien ikke må ændres hurtigere.
+reason-from-bound = { $setting } er en grænse, der er sat for den.
+reason-from-emergency = { $setting } er sat af en nødordre.
+reason-from-operator = { $setting } er sat af en operatør.
+reason-from-schedule = { $setting } er sat af en tidsplan.
+reason-from-client = { $setting } er sat af en klient via API'et.
+reason-from-leftover = { $setting } bliver stående, indtil den sikre tilstand gælder.
+reason-from-safe-state = { $setting } er dens sikre tilstand.

@@ -1,0 +1,2 @@
+warning-cancelled = Varslet gælder ikke længere.
+warning-whole-city = Hele byen

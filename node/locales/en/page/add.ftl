@@ -1,0 +1,33 @@
+### Texts of the list of devices, and of adding and editing them.
+
+page-add-add-device = Add a device
+page-add-import-list = Import a list
+page-add-device = Device
+page-add-last-reading = Last reading
+page-add-with-alarm = With an alarm
+page-add-all = All
+page-add-more-filters = More filters
+page-add-no-devices-yet = The city has no devices yet.
+page-add-edit = Edit
+page-add-edit-title = Edit { $title }
+page-add-pin-hint = Click or tap the map where the device is.
+page-add-choose = Choose…
+page-add-choose-kind = Choose a kind.
+page-add-choose-district = Choose a district.
+page-add-new-district = A new district…
+page-add-district-name = Name of the district
+page-add-street = Street
+page-add-position = Position
+page-add-position-hint = Latitude, longitude
+page-add-id = Name for gateways
+page-add-id-hint = A gateway reports under this name. It cannot be changed later.
+page-add-bad-id = The name for gateways has only lower-case letters a to z, digits and hyphens, such as lamp-12.
+page-add-id-taken = The district already has a device named { $id }. Choose another name for gateways.
+page-add-properties = Properties
+page-add-not-set = Not set
+page-add-add-it = Add the device
+page-add-save = Save
+page-add-not-editable = There is no such device, or your roles do not allow you to edit it.
+page-add-retire = Retire
+page-add-retire-question = Retire { $title }?
+page-add-retire-consequence = Its values, properties and open commands end, and services no longer control it. Its history stays. This cannot be undone.

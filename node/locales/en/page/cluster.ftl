@@ -1,0 +1,80 @@
+### Texts of the cluster.
+
+page-cluster-health-nodes = { $all ->
+    [one] { $up } of { $all } node
+   *[other] { $up } of { $all } nodes
+}
+page-cluster-health-shards = { $count ->
+    [one] { $count } shard cannot write
+   *[other] { $count } shards cannot write
+}
+page-cluster-health-complaints = { $count ->
+    [one] { $count } node has a problem
+   *[other] { $count } nodes have a problem
+}
+page-cluster-nodes-up = Nodes that run
+# Stands beside a large number: “2 of 3”.
+page-cluster-of-all = of { $all }
+page-cluster-spare = { $count ->
+    [one] the city goes on if { $count } fails
+   *[other] the city goes on if { $count } fail
+}
+page-cluster-no-spare = writes stop if one more fails
+page-cluster-no-majority = too few for a majority
+page-cluster-shards-led = Shards with a leader
+page-cluster-shards-hint = a shard holds some districts
+page-cluster-latest-gap = Latest election
+# Stands below a length of time. $when is such as “5 min ago”.
+page-cluster-gap-hint = without a leader, { $when }
+page-cluster-since-start = since this node started
+page-cluster-latest-backup = Latest backup
+# Stands below the backup's age.
+page-cluster-backup-age = old, from { $time }
+page-cluster-no-backup = no backup is recorded
+page-cluster-no-leader = Writes wait for a leader: { $shards }.
+page-cluster-node = Node { $id }
+page-cluster-zone = Zone
+page-cluster-shard = Shard { $id }
+page-cluster-meta = Meta group
+page-cluster-replicas = Replicas
+page-cluster-role-leader = leader
+page-cluster-new-leader = new leader
+page-cluster-role-replica = follower
+page-cluster-role-dead = out of reach
+page-cluster-moving = moving
+page-cluster-up = Running
+page-cluster-down = Silent for { $age }
+page-cluster-leaving = Being removed
+page-cluster-drained = Drained
+# To move all work off a node.
+page-cluster-drain = Drain
+page-cluster-undrain = End draining
+page-cluster-actors-title = Supervision tree
+page-cluster-actors-reader = Reader of districts
+page-cluster-actors-city-reader = Reader of the city
+page-cluster-actors-active = { $count } active
+page-cluster-actors-services = { $count ->
+    [one] { $count } service runs
+   *[other] { $count } services run
+}
+page-cluster-actors-starting = Starting
+page-cluster-actors-restarting = Restarting
+page-cluster-actors-quarantined = Quarantined
+page-cluster-actors-restarts = { $count ->
+    [one] { $count } restart
+   *[other] { $count } restarts
+}
+page-cluster-actors-waiting = { $count } messages wait
+page-cluster-actors-last-failure = Last failure
+page-cluster-actors-none = It leads no shard, so it runs no actors.
+page-cluster-actors-not-yet = Its actors are starting.
+page-cluster-actors-of-dead-node = The next leaders of its shards start their actors anew.
+page-cluster-actors-no-answer = This browser gets no answer from the node.
+page-cluster-timeline = What has happened
+page-cluster-newest = The newest { $count }
+page-cluster-no-changes = No leader has changed since this node started.
+page-cluster-failover-hint = When a node fails, you see here which nodes take over.
+page-cluster-fell-silent = { $node } fell silent
+page-cluster-returned = { $node } is back
+page-cluster-moved = { $shard }: { $to } took over from { $from }
+page-cluster-without-leader = { $time } without a leader

@@ -1,0 +1,88 @@
+### Texts of one device, or any other twin.
+
+page-device-not-found = There is no such device.
+page-device-not-found-or-foreign = There is no such device, or your roles do not include it.
+page-device-last-heard = Last reading { $age } ago
+page-device-simulated = Simulated or recorded: { $time }
+page-device-on-map = Show on the map
+page-device-set-title = Change the title
+page-device-open = Details and history
+page-device-technical = Technical details
+page-device-referrers = Referred to by
+page-device-now = Now
+page-device-take-over = Take over
+page-device-change = Change
+page-device-give-back = Give back
+page-device-reset = Reset
+page-device-hold-for = For how long
+page-device-until-given-back = Until given back
+page-device-own-control = The device controls it itself
+page-device-not-told = Released, but the device has not been told and may keep { $value }
+page-device-last-value-kept = The last value is kept
+page-device-taken-by = Taken over by { $who }
+page-device-set-by = Set by { $who }
+page-device-afterwards = Afterwards: { $value }
+page-device-service-would = Taken over. What the service would do:
+page-device-advice = What it would do now
+page-device-would-set = Would set “{ $name }” to { $value }
+page-device-would-update = Would update “{ $name }”
+page-device-would-send = Would send “{ $command }”
+page-device-as-table = As a table
+# These, up to the colleague, are the $who of texts such as “Set by { $who }”.
+page-holder-safe-state = the safe setting
+page-holder-limit = a limit of the device
+page-holder-interlock = an interlock
+page-device-you = you
+page-device-a-command = a command
+page-device-a-client = a program
+page-device-a-colleague = a colleague ({ $code })
+page-device-readings = Readings
+page-device-figures-and-settings = Metrics and settings
+page-device-properties = Properties
+page-device-all-columns = Show all columns
+page-device-fewer-columns = Show fewer columns
+page-device-lists = Lists
+page-device-reported-by-device = Reported by the device
+page-device-device-reports = The device reports { $value }
+page-device-reported = Reported
+page-device-desired = Desired
+# Marks a reading that is overdue.
+page-device-old = old
+page-device-by-default = { $value } by default
+page-device-not-reported = Not reported
+# The label of the field that sets an attribute.
+page-device-set = Set { $name }
+page-device-commands = Commands
+page-device-history = History
+# The label of the choice of an attribute.
+page-device-shown-value = Show
+page-device-from = From
+page-device-to = To
+page-device-period = Period
+page-device-span-hour = Last hour
+page-device-span-night = Last night
+page-device-span-day = 24 hours
+page-device-span-week = 7 days
+page-device-span-month = 30 days
+page-device-wrong-days = Choose a first day, and a last day that is not before it.
+page-device-history-incomplete = This history is incomplete
+page-device-no-history = Nothing was reported in this period.
+page-device-uncertain-values = { $count ->
+    [one] { $count } value is uncertain: frozen or implausible.
+   *[other] { $count } values are uncertain: frozen or implausible.
+}
+page-device-values-out-of-range = { $count ->
+    [one] { $count } point is out of range, and not drawn.
+   *[other] { $count } points are out of range, and not drawn.
+}
+page-device-only-newest = Only the newest { $count } are shown.
+page-device-events = What people and services did
+page-device-retired-before = An earlier device with this name was retired
+page-device-set-to-by = Set to { $value } by { $who }
+page-device-given-back-by = No longer set by { $who }
+page-device-sent-by = “{ $command }” sent by { $who }
+page-device-download = Download as a spreadsheet
+page-device-time = Time
+page-device-utc-offset = Hours ahead of UTC
+page-device-remark = Remark
+page-device-too-many-rows = A spreadsheet cannot hold so many readings. Choose a shorter period.

@@ -1,0 +1,108 @@
+### Texts of importing a list of devices.
+
+page-import-choose-file = Choose a file
+page-import-other-file = Choose another file
+page-import-formats = CSV, Excel, LibreOffice or GeoJSON, with a row for each device; at most 2 MB and 10,000 rows. You see a preview before anything changes.
+page-import-too-large = The file is larger than 2 MB. Split it, or use `kvarter twin import`.
+page-import-as-in-file = As in the file
+page-import-coordinates = Coordinates
+page-import-degrees = Degrees, or as in the file
+page-import-other-system = Another system…
+page-import-epsg = EPSG code
+page-import-numbers = Numbers
+page-import-decimal-comma = Decimal comma: 1.100,5
+page-import-decimal-point = Decimal point: 1,100.5
+page-import-sheet = Sheet
+page-import-first-sheet = The first with devices
+page-import-columns = Columns
+page-import-field-id = Number or name
+page-import-field-kind = Kind
+page-import-field-district = District
+page-import-field-title = Title
+page-import-field-latitude = Latitude or northing
+page-import-field-longitude = Longitude or easting
+page-import-field-place = Position
+page-import-field-geometry = Geometry
+page-import-left-out = Left out
+page-import-automatic = Automatic
+page-import-reading = Reading the file…
+page-import-preview = Preview
+page-import-nothing-changed = Nothing has changed yet.
+page-import-outcome-NEW = New
+page-import-outcome-CHANGED = Changed
+page-import-outcome-UNCHANGED = Unchanged
+page-import-outcome-REFUSED = Refused
+page-import-row = Row { $row }
+page-import-no-position = no position
+page-import-apply = { $count ->
+    [one] Import { $count } device
+   *[other] Import { $count } devices
+}
+page-import-refused-stay = { $count ->
+    [one] { $count } refused row is left out.
+   *[other] { $count } refused rows are left out.
+}
+page-import-nothing-to-do = The file has nothing to add or change.
+page-import-imported = { $count ->
+    [one] { $count } device is imported.
+   *[other] { $count } devices are imported.
+}
+page-import-repeat = The import is incomplete. It is safe to repeat it.
+page-import-show-devices = Show the devices
+# What to do on the page where a message of the importer names an option of the command line.
+page-import-option-kind = Choose a kind.
+page-import-option-district = Choose a district.
+page-import-option-crs = Choose the system of the coordinates.
+page-import-option-decimal = A number such as 1.100 can be read in two ways. Choose how numbers are written.
+page-import-option-sheet = Type the name of the sheet.
+page-import-option-map = Check how the columns are read.
+page-import-option-label = Check how the columns are read.
+# The importer's remarks. Words between backticks are shown as code.
+page-import-remark-twice = { $id } is there twice; the first row counts.
+page-import-remark-no-id = It has no id.
+page-import-remark-cells = { $count ->
+    [one] It has { $count } cell for { $columns } columns.
+   *[other] It has { $count } cells for { $columns } columns.
+}
+page-import-remark-one-coordinate = One coordinate is missing.
+page-import-remark-not-degrees = { $value } is not in degrees, such as 56.15.
+page-import-remark-no-latitude = `{ $value }` is no latitude. Are the coordinates swapped?
+page-import-remark-not-number = { $value } is not a number of { $unit }.
+page-import-remark-below-minimum = `{ $value }` is below the minimum, `{ $minimum }`.
+page-import-remark-wrong-column = Correct the values or the unit of the column `{ $column }`, or leave it out.
+page-import-remark-sum = Row { $row } looks like a sum, but becomes a device. Remove it.
+page-import-remark-no-room = Rows that have no room for the label `{ $label }`: { $count }.
+page-import-remark-long-titles = Titles that are too long, and are left out: { $count }.
+page-import-remark-at-origin = Devices at the position 0,0: { $count }, the first in row { $row }.
+page-import-remark-far = Devices far from the others: { $count }, the first in row { $row }. Are the coordinates swapped?
+page-import-remark-refused-column = Nothing can be imported because of the column { $column }. Row { $row }:
+page-import-remark-no-longitude = `{ $value }` is no longitude.
+page-import-remark-no-place = Its position or geometry cannot be read.
+page-import-remark-not-plain-number = { $value } is not a number.
+page-import-remark-not-whole = { $value } is not a whole number.
+page-import-remark-not-boolean = { $value } is neither `true` nor `false`.
+page-import-remark-not-choice = { $value } is not one of `{ $choices }`.
+page-import-remark-not-time = { $value } is not a time, such as `2026-12-20 18:00`.
+page-import-remark-not-id = { $value } is not the id of a device.
+page-import-remark-above-maximum = `{ $value }` is above the maximum, `{ $maximum }`.
+page-import-remark-too-long = It is longer than { $count } bytes.
+page-import-remark-shortened = A spreadsheet has shortened it to { $value }. Format the column as text, and enter it again.
+page-import-remark-other-district = { $value } must be in the same district.
+page-import-remark-no-kind = There is no kind { $kind }.
+page-import-remark-service = { $kind } is a service, and cannot be imported.
+page-import-remark-two-values = Two columns give different values of { $name }. Leave one out.
+page-import-remark-wrong-unit = The unit { $unit } does not fit. Correct the heading, or leave the column out.
+page-import-remark-wrong-values = Correct the values of { $name }, or leave its column out.
+page-import-remark-no-property = The column { $column } sets no property. Check how the columns are read.
+page-import-remark-no-target = Row { $row } refers to { $target }, which is missing or of another kind.
+page-import-remark-more-targets = Further references to what is missing or of another kind: { $count }.
+page-import-remark-other-sheets = Other sheets are left out: { $sheets }.
+page-import-remark-no-sheet = There is no sheet { $sheet }, only { $sheets }.
+page-import-remark-column-twice = The column { $column } is there twice. Rename one.
+page-import-remark-personal-ids = The ids are personal data, and cannot be erased later. Add a column `id` with running numbers.
+page-import-remark-empty = The file is empty.
+page-import-remark-damaged = The file is damaged, has a password, or has another format. Save it again.
+page-import-remark-encoding = Line { $line } has another encoding than the start of the file. Save the file again.
+page-import-remark-open-quote = A quote in line { $line } is never closed.
+page-import-remark-many-rows = The file has more than { $count } rows. Split it, or use `kvarter twin import`.
+page-import-remark-other = This cannot be imported as it is.
