@@ -1,12 +1,12 @@
 name: air_quality
-title: {en: Air quality sensor, da: Luftkvalitetsmåler}
+title: {en: Air quality sensor}
 about: things
 description: Measures pollutants in the air.
 source: Smart Data Models Environment/AirQualityObserved 0.1.4; concentrations in micrograms per cubic metre
 attributes:
   - number: 1
     name: no2
-    title: {en: NO2, da: NO2}
+    title: {en: NO2}
     type: number
     unit: GQ
     minimum: 0
@@ -16,7 +16,7 @@ attributes:
     plausible: {unchanged_max_s: 21600, may_rest_at: [0]}
   - number: 2
     name: pm10
-    title: {en: PM10, da: PM10}
+    title: {en: PM10}
     type: number
     unit: GQ
     minimum: 0
@@ -26,7 +26,7 @@ attributes:
     plausible: {unchanged_max_s: 21600, may_rest_at: [0]}
   - number: 3
     name: pm25
-    title: {en: PM2.5, da: 'PM2,5'}
+    title: {en: PM2.5}
     type: number
     unit: GQ
     minimum: 0
@@ -36,7 +36,7 @@ attributes:
     plausible: {unchanged_max_s: 21600, may_rest_at: [0]}
   - number: 4
     name: o3
-    title: {en: Ozone, da: Ozon}
+    title: {en: Ozone}
     type: number
     unit: GQ
     minimum: 0
@@ -44,7 +44,7 @@ attributes:
     interval_s: 600
   - number: 5
     name: co
-    title: {en: CO, da: CO}
+    title: {en: CO}
     type: number
     unit: GQ
     minimum: 0
@@ -52,7 +52,7 @@ attributes:
     interval_s: 600
   - number: 6
     name: so2
-    title: {en: SO2, da: SO2}
+    title: {en: SO2}
     type: number
     unit: GQ
     minimum: 0
@@ -60,14 +60,14 @@ attributes:
     interval_s: 600
   - number: 7
     name: airQualityIndex
-    title: {en: Air quality index, da: Luftkvalitetsindeks}
+    title: {en: Air quality index}
     type: number
     minimum: 0
     maximum: 500
     interval_s: 600
   - number: 8
     name: temperature
-    title: {en: Temperature, da: Temperatur}
+    title: {en: Temperature}
     type: number
     unit: CEL
     minimum: -60
@@ -75,7 +75,7 @@ attributes:
     interval_s: 600
   - number: 9
     name: relativeHumidity
-    title: {en: Relative humidity, da: Relativ luftfugtighed}
+    title: {en: Relative humidity}
     type: number
     minimum: 0
     maximum: 1
@@ -83,7 +83,7 @@ attributes:
     description: Fraction; not percent.
   - number: 10
     name: pressure
-    title: {en: Air pressure, da: Lufttryk}
+    title: {en: Air pressure}
     type: number
     unit: A97
     minimum: 800
@@ -92,7 +92,7 @@ attributes:
     description: Hectopascal, whose code is A97 (HPA is another unit).
   - number: 11
     name: hoursAboveLimit
-    title: {en: Hours above the limit, da: Timer over grænseværdien}
+    title: {en: Hours above the limit}
     type: integer
     unit: HUR
     minimum: 0
@@ -101,24 +101,24 @@ attributes:
     description: Hours of the last day whose mean was above the limit of the service `hot_spots`.
   - number: 12
     name: suspect
-    title: {en: Suspected fault, da: Formodet fejl}
+    title: {en: Suspected fault}
     type: boolean
     derived: true
     description: It has disagreed with its neighbours for hours, and is probably broken.
   - number: 131
     name: unusuallyHigh
-    title: {en: Unusually polluted air, da: Usædvanlig forurenet luft}
+    title: {en: Unusually polluted air}
     type: boolean
     derived: true
     description: For two hours it has been above a limit and far above its usual level, unlike most sensors of its district.
   - number: 151
     name: offline
-    title: {en: Offline, da: Offline}
+    title: {en: Offline}
     type: boolean
     description: Its network says that it cannot be reached.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
@@ -126,5 +126,5 @@ alarms:
   - 'episode low: unusuallyHigh = true'
   - 'offline medium: offline = true for 30s'
 alarm_titles:
-  episode: {en: Unusually polluted air, da: Usædvanlig forurenet luft}
-  offline: {en: No contact with the device, da: Ingen kontakt til enheden}
+  episode: {en: Unusually polluted air}
+  offline: {en: No contact with the device}

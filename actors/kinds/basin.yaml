@@ -1,12 +1,12 @@
 name: basin
-title: {en: Stormwater basin, da: Regnvandsbassin}
+title: {en: Stormwater basin}
 about: things
 description: A basin for storm water.
 source: terms of SWMM 5, with units as UN/CEFACT codes
 attributes:
   - number: 1
     name: volume
-    title: {en: Stored volume, da: Vandmængde}
+    title: {en: Stored volume}
     type: number
     unit: MTQ
     minimum: 0
@@ -14,7 +14,7 @@ attributes:
     interval_s: 60
   - number: 2
     name: outflow
-    title: {en: Outflow, da: Udløbsflow}
+    title: {en: Outflow}
     type: number
     unit: MQH
     minimum: 0
@@ -22,7 +22,7 @@ attributes:
     interval_s: 60
   - number: 3
     name: opening
-    title: {en: Gate opening, da: Spjældåbning}
+    title: {en: Gate opening}
     type: number
     unit: P1
     minimum: 0
@@ -33,7 +33,7 @@ attributes:
     description: Opening of its gate. A basin that does not report it is not controlled.
   - number: 4
     name: capacity
-    title: {en: Capacity, da: Kapacitet}
+    title: {en: Capacity}
     type: number
     unit: MTQ
     minimum: 1
@@ -41,7 +41,7 @@ attributes:
     property: true
   - number: 5
     name: outflowMax
-    title: {en: Permitted outflow, da: Tilladt udledning}
+    title: {en: Permitted outflow}
     type: number
     unit: MQH
     minimum: 0
@@ -50,7 +50,7 @@ attributes:
     description: Maximum outflow into the stream below it, if there is a limit.
   - number: 6
     name: retainedVolume
-    title: {en: Permanent volume, da: Vådvolumen}
+    title: {en: Permanent volume}
     type: number
     unit: MTQ
     minimum: 0
@@ -59,7 +59,7 @@ attributes:
     description: Water that it keeps in dry weather, such as a pond.
   - number: 7
     name: catchmentArea
-    title: {en: Impervious area, da: Befæstet areal}
+    title: {en: Impervious area}
     type: number
     unit: MTK
     minimum: 0
@@ -67,7 +67,7 @@ attributes:
     description: Sealed area whose rain runs into it.
   - number: 8
     name: minutesLeft
-    title: {en: Time to overflow, da: Tid til overløb}
+    title: {en: Time to overflow}
     type: number
     unit: MIN
     minimum: 0
@@ -76,30 +76,30 @@ attributes:
     description: Time until it overflows at its present rate of rise; 999 if that is later or never.
   - number: 101
     name: downstream
-    title: {en: Drains to, da: Afløb til}
+    title: {en: Drains to}
     type: text
     property: true
     refers_to: [basin]
     description: The basin into which it drains. Without one, it drains into a stream.
   - number: 111
     name: volumeCurve
-    title: {en: Volume curve, da: Volumenkurve}
+    title: {en: Volume curve}
     type: list
     bytes_max: 2000
     columns:
       - name: level
-        title: {en: Level, da: Vandstand}
+        title: {en: Level}
         type: number
         unit: MTR
       - name: volume
-        title: {en: Volume, da: Volumen}
+        title: {en: Volume}
         type: number
         unit: MTQ
     property: true
     description: The volume at levels above its bottom, interpolated linearly.
   - number: 121
     name: level
-    title: {en: Water level, da: Vandstand}
+    title: {en: Water level}
     type: number
     unit: MTR
     minimum: 0
@@ -108,7 +108,7 @@ attributes:
     description: Water level above its bottom. With volumeCurve, it replaces volume.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
@@ -116,5 +116,5 @@ alarms:
   - 'rising medium: minutesLeft < 60 hysteresis 30'
   - 'rising_fast high: minutesLeft < 30 hysteresis 30'
 alarm_titles:
-  rising: {en: Water is rising, da: Vandet stiger}
-  rising_fast: {en: Water is rising fast, da: Vandet stiger hurtigt}
+  rising: {en: Water is rising}
+  rising_fast: {en: Water is rising fast}

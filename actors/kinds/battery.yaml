@@ -1,5 +1,5 @@
 name: battery
-title: {en: Battery, da: Batteri}
+title: {en: Battery}
 about: people
 counted: activePower
 description: A stationary battery.
@@ -7,7 +7,7 @@ source: Smart Data Models Battery/StorageBatteryMeasurement 0.0.4; SunSpec
 attributes:
   - number: 1
     name: stateOfCharge
-    title: {en: State of charge, da: Ladeniveau}
+    title: {en: State of charge}
     type: number
     unit: P1
     minimum: 0
@@ -16,7 +16,7 @@ attributes:
     description: Percent of the usable energy; a fraction in the source model.
   - number: 2
     name: activePower
-    title: {en: Power, da: Effekt}
+    title: {en: Power}
     type: number
     unit: KWT
     minimum: -100000
@@ -25,7 +25,7 @@ attributes:
     description: Positive when it gives energy.
   - number: 3
     name: stateOfHealth
-    title: {en: State of health, da: Restkapacitet}
+    title: {en: State of health}
     type: number
     unit: P1
     minimum: 0
@@ -34,17 +34,17 @@ attributes:
     description: Percent of the capacity when new; a fraction in the source model.
   - number: 4
     name: batteryStatus
-    title: {en: Operating state, da: Driftstilstand}
+    title: {en: Operating state}
     type: enum
     values: [consumingEnergy, givingEnergy, standby]
     value_titles:
-      consumingEnergy: {en: Charging, da: Oplader}
-      givingEnergy: {en: Discharging, da: Aflader}
-      standby: {en: Standby, da: Standby}
+      consumingEnergy: {en: Charging}
+      givingEnergy: {en: Discharging}
+      standby: {en: Standby}
     interval_s: 300
   - number: 5
     name: temperature
-    title: {en: Temperature, da: Temperatur}
+    title: {en: Temperature}
     type: number
     unit: CEL
     minimum: -40
@@ -54,7 +54,7 @@ attributes:
     plausible: {unchanged_max_s: 172800}
   - number: 6
     name: capacity
-    title: {en: Capacity, da: Kapacitet}
+    title: {en: Capacity}
     type: number
     unit: KWH
     summary: mean
@@ -64,7 +64,7 @@ attributes:
     description: Usable energy when new.
   - number: 7
     name: powerSetpoint
-    title: {en: Power setpoint, da: Effektsetpunkt}
+    title: {en: Power setpoint}
     type: number
     unit: KWT
     minimum: -100000
@@ -74,7 +74,7 @@ attributes:
     description: Power that was ordered; positive gives energy.
   - number: 8
     name: powerRating
-    title: {en: Rated power, da: Mærkeeffekt}
+    title: {en: Rated power}
     type: number
     unit: KWT
     minimum: 0
@@ -83,7 +83,7 @@ attributes:
     description: Without it, half of its capacity in an hour.
   - number: 9
     name: stateOfChargeMin
-    title: {en: Minimum state of charge, da: Mindste ladeniveau}
+    title: {en: Minimum state of charge}
     type: number
     unit: P1
     minimum: 10
@@ -93,7 +93,7 @@ attributes:
     description: Services discharge it no further.
   - number: 10
     name: stateOfChargeMax
-    title: {en: Maximum state of charge, da: Højeste ladeniveau}
+    title: {en: Maximum state of charge}
     type: number
     unit: P1
     minimum: 50
@@ -103,7 +103,7 @@ attributes:
     description: Services charge it no further.
   - number: 11
     name: daysLeft
-    title: {en: Days to failure, da: Dage til svigt}
+    title: {en: Days to failure}
     type: number
     unit: DAY
     minimum: 0
@@ -112,55 +112,55 @@ attributes:
     description: Until it is expected to fail, once it has drifted from its group; 365 when it is sound again.
   - number: 101
     name: meter
-    title: {en: Meter, da: Måler}
+    title: {en: Meter}
     type: text
     property: true
     refers_to: [electricity_meter]
     description: The meter behind which it stands, which must report each minute. Without one, it serves the whole district.
   - number: 102
     name: upstream
-    title: {en: Supplied from, da: Forsynes fra}
+    title: {en: Supplied from}
     type: text
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
   - number: 121
     name: transformer
-    title: {en: Transformer, da: Transformer}
+    title: {en: Transformer}
     type: text
     property: true
     refers_to: [transformer]
     description: The transformer that it is connected to. Needed only in a district with several.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
   - number: 201
     name: plan
-    title: {en: Plan, da: Plan}
+    title: {en: Plan}
     type: list
     bytes_max: 1000
     derived: true
     columns:
       - name: time
-        title: {en: Time, da: Tidspunkt}
+        title: {en: Time}
         type: integer
         unit: SEC
         time: true
       - name: power
-        title: {en: Power, da: Effekt}
+        title: {en: Power}
         type: number
         unit: KWT
     description: The power that is planned for the next 24 hours; positive gives energy.
 commands:
   - name: set_power
-    title: {en: Set power, da: Indstil effekt}
+    title: {en: Set power}
     description: Charges or discharges.
     arguments:
       - name: power
-        title: {en: Power, da: Effekt}
+        title: {en: Power}
         type: number
         unit: KWT
         minimum: -100000

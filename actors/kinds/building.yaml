@@ -1,5 +1,5 @@
 name: building
-title: {en: Building, da: Bygning}
+title: {en: Building}
 about: people
 counted: peopleOccupancy
 description: A public building with its automation.
@@ -7,7 +7,7 @@ source: Smart Data Models Building/Building 0.0.3; BACnet terms for set points
 attributes:
   - number: 1
     name: temperature
-    title: {en: Indoor temperature, da: Indetemperatur}
+    title: {en: Indoor temperature}
     type: number
     unit: CEL
     minimum: -40
@@ -18,7 +18,7 @@ attributes:
     description: Mean indoor temperature.
   - number: 2
     name: peopleOccupancy
-    title: {en: People present, da: Personer til stede}
+    title: {en: People present}
     type: integer
     unit: C62
     minimum: 0
@@ -29,7 +29,7 @@ attributes:
     weekly_profile: true
   - number: 3
     name: peopleCapacity
-    title: {en: Maximum occupancy, da: Største personantal}
+    title: {en: Maximum occupancy}
     type: integer
     unit: C62
     minimum: 0
@@ -37,7 +37,7 @@ attributes:
     property: true
   - number: 4
     name: co2
-    title: {en: CO2, da: CO2}
+    title: {en: CO2}
     type: number
     unit: '59'
     minimum: 0
@@ -48,7 +48,7 @@ attributes:
     description: Carbon dioxide, parts per million.
   - number: 5
     name: activePower
-    title: {en: Power, da: Effekt}
+    title: {en: Power}
     type: number
     unit: KWT
     minimum: 0
@@ -56,7 +56,7 @@ attributes:
     interval_s: 300
   - number: 6
     name: temperatureSetpoint
-    title: {en: Temperature setpoint, da: Temperatursetpunkt}
+    title: {en: Temperature setpoint}
     type: number
     unit: CEL
     minimum: 5
@@ -66,18 +66,18 @@ attributes:
     description: Ordered indoor temperature.
   - number: 7
     name: ventilationMode
-    title: {en: Ventilation mode, da: Ventilationsdrift}
+    title: {en: Ventilation mode}
     type: enum
     values: [unoccupied, occupied, boost]
     value_titles:
-      unoccupied: {en: Unoccupied, da: Uden for brugstid}
-      occupied: {en: Occupied, da: I brugstid}
-      boost: {en: Boost, da: Forceret}
+      unoccupied: {en: Unoccupied}
+      occupied: {en: Occupied}
+      boost: {en: Boost}
     writable: true
     interval_s: 3600
   - number: 8
     name: airFlow
-    title: {en: Air flow, da: Luftmængde}
+    title: {en: Air flow}
     type: number
     unit: P1
     minimum: 0
@@ -87,7 +87,7 @@ attributes:
     description: Percent of full ventilation, while the mode is occupied.
   - number: 9
     name: heatPumpPower
-    title: {en: Heat pump power, da: Varmepumpens effekt}
+    title: {en: Heat pump power}
     type: number
     unit: KWT
     minimum: 0
@@ -96,7 +96,7 @@ attributes:
     description: Electric power that its heat pump draws.
   - number: 10
     name: heatPumpRating
-    title: {en: Heat pump rating, da: Varmepumpens mærkeeffekt}
+    title: {en: Heat pump rating}
     type: number
     unit: KWT
     minimum: 0
@@ -105,7 +105,7 @@ attributes:
     description: Electric power at full load.
   - number: 11
     name: heatPumpLimit
-    title: {en: Heat pump limit, da: Varmepumpens effektgrænse}
+    title: {en: Heat pump limit}
     type: number
     unit: P1
     minimum: 0
@@ -115,31 +115,31 @@ attributes:
     description: Percent of its rating that the heat pump may draw.
   - number: 101
     name: openingHours
-    title: {en: Opening hours, da: Åbningstider}
+    title: {en: Opening hours}
     type: list
     bytes_max: 1000
     property: true
     columns:
       - name: day
-        title: {en: Day, da: Ugedag}
+        title: {en: Day}
         type: enum
         values: [monday, tuesday, wednesday, thursday, friday, saturday, sunday]
         value_titles:
-          monday: {en: Monday, da: Mandag}
-          tuesday: {en: Tuesday, da: Tirsdag}
-          wednesday: {en: Wednesday, da: Onsdag}
-          thursday: {en: Thursday, da: Torsdag}
-          friday: {en: Friday, da: Fredag}
-          saturday: {en: Saturday, da: Lørdag}
-          sunday: {en: Sunday, da: Søndag}
+          monday: {en: Monday}
+          tuesday: {en: Tuesday}
+          wednesday: {en: Wednesday}
+          thursday: {en: Thursday}
+          friday: {en: Friday}
+          saturday: {en: Saturday}
+          sunday: {en: Sunday}
       - name: opens
-        title: {en: Opens, da: Åbner}
+        title: {en: Opens}
         type: number
         unit: HUR
         minimum: 0
         maximum: 24
       - name: closes
-        title: {en: Closes, da: Lukker}
+        title: {en: Closes}
         type: number
         unit: HUR
         minimum: 0
@@ -147,14 +147,14 @@ attributes:
     description: When it is in use, in the time zone of the city. A day may have several rows.
   - number: 121
     name: transformer
-    title: {en: Transformer, da: Transformer}
+    title: {en: Transformer}
     type: text
     property: true
     refers_to: [transformer]
     description: The transformer that it is connected to. Needed only in a district with several.
   - number: 131
     name: comfortTemperature
-    title: {en: Comfort temperature, da: Komforttemperatur}
+    title: {en: Comfort temperature}
     type: number
     unit: CEL
     minimum: 10
@@ -163,7 +163,7 @@ attributes:
     description: While it is in use, in place of the setting of the service buildings.
   - number: 132
     name: setbackTemperature
-    title: {en: Setback temperature, da: Sænkningstemperatur}
+    title: {en: Setback temperature}
     type: number
     unit: CEL
     minimum: 5
@@ -172,7 +172,7 @@ attributes:
     description: While it is not in use, likewise.
   - number: 133
     name: co2Max
-    title: {en: CO2 limit, da: CO2-grænse}
+    title: {en: CO2 limit}
     type: number
     unit: '59'
     minimum: 700
@@ -181,24 +181,24 @@ attributes:
     description: In place of the setting of the service buildings.
   - number: 134
     name: onHolidays
-    title: {en: On holidays, da: På helligdage og lukkedage}
+    title: {en: On holidays}
     type: enum
     values: [likeSunday, closed, asUsual]
     value_titles:
-      likeSunday: {en: As on Sundays, da: Som om søndagen}
-      closed: {en: Closed, da: Lukket}
-      asUsual: {en: Open as usual, da: Åben som normalt}
+      likeSunday: {en: As on Sundays}
+      closed: {en: Closed}
+      asUsual: {en: Open as usual}
     property: true
     description: Its hours on public holidays and closing days.
   - number: 135
     name: closingGroup
-    title: {en: Group for closing days, da: Gruppe for lukkedage}
+    title: {en: Group for closing days}
     type: text
     property: true
     description: The closing days of this group apply to it, such as those of `schools`.
   - number: 136
     name: fanRating
-    title: {en: Fan rating, da: Ventilatorernes mærkeeffekt}
+    title: {en: Fan rating}
     type: number
     unit: KWT
     minimum: 0
@@ -207,7 +207,7 @@ attributes:
     description: Electric power of all fans at full air flow.
   - number: 137
     name: yearlyHeat
-    title: {en: Heat bought in a year, da: Årligt varmekøb}
+    title: {en: Heat bought in a year}
     type: number
     unit: KWH
     minimum: 0
@@ -216,39 +216,39 @@ attributes:
     description: For space heating in a normal year, if it has no heat pump.
   - number: 151
     name: offline
-    title: {en: Offline, da: Offline}
+    title: {en: Offline}
     type: boolean
     description: Its network says that it cannot be reached.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
   - number: 201
     name: plan
-    title: {en: Heating plan, da: Varmeplan}
+    title: {en: Heating plan}
     type: list
     bytes_max: 2400
     derived: true
     columns:
       - name: time
-        title: {en: From, da: Fra}
+        title: {en: From}
         type: integer
         unit: SEC
         time: true
       - name: temperature
-        title: {en: Temperature setpoint, da: Temperatursetpunkt}
+        title: {en: Temperature setpoint}
         type: number
         unit: CEL
     description: The set points of the next 24 hours, without the small shifts for prices and before closing.
 commands:
   - name: set_temperature
-    title: {en: Set temperature, da: Indstil temperatur}
+    title: {en: Set temperature}
     description: Sets the ordered indoor temperature.
     arguments:
       - name: setpoint
-        title: {en: Setpoint, da: Setpunkt}
+        title: {en: Setpoint}
         type: number
         unit: CEL
         minimum: 5
@@ -259,4 +259,4 @@ commands:
 alarms:
   - 'offline medium: offline = true for 30s'
 alarm_titles:
-  offline: {en: No contact with the device, da: Ingen kontakt til enheden}
+  offline: {en: No contact with the device}

@@ -1,18 +1,18 @@
 name: bus
-title: {en: Bus, da: Bus}
+title: {en: Bus}
 about: things
 description: A bus of the public transport.
 source: Smart Data Models Transportation/Vehicle 0.2.4; VDV 452 terms for delay
 attributes:
   - number: 1
     name: location
-    title: {en: Current position, da: Aktuel position}
+    title: {en: Current position}
     type: point
     interval_s: 10
     description: Where the bus is.
   - number: 2
     name: speed
-    title: {en: Speed, da: Hastighed}
+    title: {en: Speed}
     type: number
     unit: KMH
     minimum: 0
@@ -20,7 +20,7 @@ attributes:
     interval_s: 10
   - number: 3
     name: heading
-    title: {en: Heading, da: Kørselsretning}
+    title: {en: Heading}
     type: number
     unit: DD
     summary: direction
@@ -30,19 +30,19 @@ attributes:
     description: Clockwise from north; -1 is not known.
   - number: 4
     name: serviceStatus
-    title: {en: Operating status, da: Driftsstatus}
+    title: {en: Operating status}
     type: enum
     values: [onRoute, parked, outOfService, broken]
     value_titles:
-      onRoute: {en: On route, da: På rute}
-      parked: {en: Parked, da: Parkeret}
-      outOfService: {en: Out of service, da: Ude af drift}
-      broken: {en: Broken down, da: Havareret}
+      onRoute: {en: On route}
+      parked: {en: Parked}
+      outOfService: {en: Out of service}
+      broken: {en: Broken down}
     interval_s: 300
     description: Vehicle.serviceStatus
   - number: 5
     name: delay
-    title: {en: Delay, da: Forsinkelse}
+    title: {en: Delay}
     type: integer
     unit: SEC
     minimum: -3600
@@ -51,12 +51,12 @@ attributes:
     description: Behind the timetable; negative is early.
   - number: 6
     name: line
-    title: {en: Line, da: Linje}
+    title: {en: Line}
     type: text
     interval_s: 3600
   - number: 7
     name: occupancy
-    title: {en: Occupancy, da: Belægning}
+    title: {en: Occupancy}
     type: number
     minimum: 0
     maximum: 1
@@ -64,7 +64,7 @@ attributes:
     description: Taken fraction of all places; not percent.
   - number: 8
     name: battery
-    title: {en: Battery level, da: Batteriniveau}
+    title: {en: Battery level}
     type: number
     unit: P1
     minimum: 0
@@ -73,7 +73,7 @@ attributes:
     description: Charge of the traction battery; a fraction in the source model.
   - number: 9
     name: mileageFromOdometer
-    title: {en: Odometer, da: Kilometerstand}
+    title: {en: Odometer}
     type: number
     unit: KMT
     summary: counter
@@ -82,13 +82,13 @@ attributes:
   # These three are reported together, as in VehiclePosition of GTFS-Realtime.
   - number: 10
     name: tripId
-    title: {en: Trip, da: Tur}
+    title: {en: Trip}
     type: text
     interval_s: 10
     description: Trip that it runs (GTFS trip_id); empty when it runs none.
   - number: 11
     name: currentStopSequence
-    title: {en: Stop number, da: Stopnummer}
+    title: {en: Stop number}
     type: integer
     summary: state
     minimum: 0
@@ -96,34 +96,34 @@ attributes:
     description: Stop at which it stands or to which it drives (GTFS stop_sequence).
   - number: 12
     name: currentStatus
-    title: {en: Stop status, da: Status ved stop}
+    title: {en: Stop status}
     type: enum
     values: [INCOMING_AT, STOPPED_AT, IN_TRANSIT_TO]
     value_titles:
-      INCOMING_AT: {en: Arriving, da: Ankommer}
-      STOPPED_AT: {en: At the stop, da: Holder ved stoppestedet}
-      IN_TRANSIT_TO: {en: In transit, da: Undervejs}
+      INCOMING_AT: {en: Arriving}
+      STOPPED_AT: {en: At the stop}
+      IN_TRANSIT_TO: {en: In transit}
     interval_s: 10
   - number: 13
     name: departures
-    title: {en: Earliest departures, da: Tidligste afgange}
+    title: {en: Earliest departures}
     type: list
     bytes_max: 4000
     writable: true
     shared_columns: 1
     columns:
       - name: trip
-        title: {en: Trip, da: Tur}
+        title: {en: Trip}
         type: text
       - name: departure
-        title: {en: Departure, da: Afgang}
+        title: {en: Departure}
         type: number
         unit: SEC
         time: true
     description: A trip (GTFS trip_id), and for each of its stops the earliest time to leave, seconds since 1970.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.

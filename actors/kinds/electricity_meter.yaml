@@ -1,5 +1,5 @@
 name: electricity_meter
-title: {en: Electricity meter, da: Elmåler}
+title: {en: Electricity meter}
 about: people
 counted: totalActivePower
 description: A meter of electric energy.
@@ -7,7 +7,7 @@ source: Smart Data Models Energy/ThreePhaseAcMeasurement 0.0.4 and SmartMetering
 attributes:
   - number: 1
     name: totalActiveEnergyImport
-    title: {en: Energy imported, da: Elforbrug}
+    title: {en: Energy imported}
     type: number
     unit: KWH
     summary: counter
@@ -16,7 +16,7 @@ attributes:
     description: Energy taken since the meter was fitted.
   - number: 2
     name: totalActiveEnergyExport
-    title: {en: Energy exported, da: Leveret til nettet}
+    title: {en: Energy exported}
     type: number
     unit: KWH
     summary: counter
@@ -25,7 +25,7 @@ attributes:
     description: Energy given back.
   - number: 3
     name: totalActivePower
-    title: {en: Power, da: Effekt}
+    title: {en: Power}
     type: number
     unit: WTT
     minimum: -2000000
@@ -34,7 +34,7 @@ attributes:
     description: Positive when energy is taken.
   - number: 4
     name: frequency
-    title: {en: Frequency, da: Frekvens}
+    title: {en: Frequency}
     type: number
     unit: HTZ
     minimum: 40
@@ -42,38 +42,38 @@ attributes:
     interval_s: 900
   - number: 5
     name: totalPowerFactor
-    title: {en: Power factor, da: Effektfaktor}
+    title: {en: Power factor}
     type: number
     minimum: -1
     maximum: 1
     interval_s: 900
   - number: 6
     name: connected
-    title: {en: Supply connected, da: Forsyning tilsluttet}
+    title: {en: Supply connected}
     type: boolean
     interval_s: 86400
     description: Whether the disconnector is closed (DLMS class 70).
   - number: 101
     name: upstream
-    title: {en: Supplied from, da: Forsynes fra}
+    title: {en: Supplied from}
     type: text
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
   - number: 151
     name: offline
-    title: {en: Offline, da: Offline}
+    title: {en: Offline}
     type: boolean
     description: Its network says that it cannot be reached.
 commands:
   - name: set_disconnector
-    title: {en: Switch supply, da: Kobl forsyning}
+    title: {en: Switch supply}
     description: Opens or closes the supply.
     arguments:
       - name: closed
-        title: {en: Switched on, da: Indkoblet}
+        title: {en: Switched on}
         type: boolean
 alarms:
   - 'offline medium: offline = true for 30s'
 alarm_titles:
-  offline: {en: No contact with the device, da: Ingen kontakt til enheden}
+  offline: {en: No contact with the device}

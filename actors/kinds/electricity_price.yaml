@@ -1,30 +1,30 @@
 name: electricity_price
-title: {en: Electricity price, da: Elpris}
+title: {en: Electricity price}
 about: things
 description: What electric energy costs now where a district is connected.
 source: day-ahead market, as Energinet publishes it for Denmark
 attributes:
   - number: 1
     name: price
-    title: {en: Price, da: Pris}
+    title: {en: Price}
     type: number
     interval_s: 900
     weekly_profile: true
     description: EUR/MWh; may be below zero.
   - number: 2
     name: comingPrices
-    title: {en: Coming prices, da: Kommende priser}
+    title: {en: Coming prices}
     type: list
     bytes_max: 600
     interval_s: 3600
     columns:
       - name: price
-        title: {en: Price, da: Pris}
+        title: {en: Price}
         type: number
     description: Published prices of the hours after the one of this reading, EUR/MWh.
   - number: 3
     name: co2Intensity
-    title: {en: CO2 intensity, da: CO2-intensitet}
+    title: {en: CO2 intensity}
     type: number
     minimum: 0
     maximum: 2000
@@ -32,20 +32,20 @@ attributes:
     description: Grams for a kWh.
   - number: 121
     name: quarterPrices
-    title: {en: Prices of quarter hours, da: Kvarterspriser}
+    title: {en: Prices of quarter hours}
     type: list
     bytes_max: 3200
     interval_s: 3600
     columns:
       - name: time
-        title: {en: Time, da: Tidspunkt}
+        title: {en: Time}
         type: integer
         unit: SEC
         time: true
       - name: price
-        title: {en: Price (EUR/MWh), da: Pris (EUR/MWh)}
+        title: {en: Price (EUR/MWh)}
         type: number
       - name: tariff
-        title: {en: Tariffs in it (EUR/MWh), da: Heraf tariffer (EUR/MWh)}
+        title: {en: Tariffs in it (EUR/MWh)}
         type: number
     description: Published prices of the coming quarter hours, and the part of each that exports do not earn.

@@ -1,5 +1,5 @@
 name: ev_charger
-title: {en: EV charger, da: Ladestander}
+title: {en: EV charger}
 about: people
 counted: powerActiveImport
 description: One connector of a charging station.
@@ -7,33 +7,33 @@ source: OCPP 2.0.1 (ConnectorStatusEnumType, ChargingStateEnumType, measurands);
 attributes:
   - number: 1
     name: connectorStatus
-    title: {en: Connector status, da: Udtagets status}
+    title: {en: Connector status}
     type: enum
     values: [Available, Occupied, Reserved, Unavailable, Faulted]
     value_titles:
-      Available: {en: Available, da: Ledig}
-      Occupied: {en: Occupied, da: Optaget}
-      Reserved: {en: Reserved, da: Reserveret}
-      Unavailable: {en: Unavailable, da: Ude af drift}
-      Faulted: {en: Faulted, da: Fejl}
+      Available: {en: Available}
+      Occupied: {en: Occupied}
+      Reserved: {en: Reserved}
+      Unavailable: {en: Unavailable}
+      Faulted: {en: Faulted}
     interval_s: 3600
     description: ConnectorStatusEnumType
   - number: 2
     name: chargingState
-    title: {en: Charging state, da: Ladestatus}
+    title: {en: Charging state}
     type: enum
     values: [Idle, EVConnected, Charging, SuspendedEV, SuspendedEVSE]
     value_titles:
-      Idle: {en: Idle, da: Inaktiv}
-      EVConnected: {en: Vehicle connected, da: Bil tilsluttet}
-      Charging: {en: Charging, da: Lader}
-      SuspendedEV: {en: Paused by the vehicle, da: Sat på pause af bilen}
-      SuspendedEVSE: {en: Paused by the charger, da: Sat på pause af laderen}
+      Idle: {en: Idle}
+      EVConnected: {en: Vehicle connected}
+      Charging: {en: Charging}
+      SuspendedEV: {en: Paused by the vehicle}
+      SuspendedEVSE: {en: Paused by the charger}
     interval_s: 300
     description: ChargingStateEnumType
   - number: 3
     name: powerActiveImport
-    title: {en: Charging power, da: Ladeeffekt}
+    title: {en: Charging power}
     type: number
     unit: WTT
     minimum: 0
@@ -42,7 +42,7 @@ attributes:
     description: Measurand Power.Active.Import.
   - number: 4
     name: energyActiveImportRegister
-    title: {en: Energy delivered, da: Leveret energi}
+    title: {en: Energy delivered}
     type: number
     unit: KWH
     summary: counter
@@ -51,7 +51,7 @@ attributes:
     description: Measurand Energy.Active.Import.Register; OCPP reports it in watt hours.
   - number: 5
     name: stateOfCharge
-    title: {en: State of charge, da: Ladeniveau}
+    title: {en: State of charge}
     type: number
     unit: P1
     minimum: 0
@@ -60,7 +60,7 @@ attributes:
     description: Measurand SoC of the vehicle.
   - number: 6
     name: currentImport
-    title: {en: Charging current, da: Ladestrøm}
+    title: {en: Charging current}
     type: number
     unit: AMP
     minimum: 0
@@ -68,12 +68,12 @@ attributes:
     interval_s: 60
   - number: 7
     name: transactionId
-    title: {en: Charging session, da: Ladesession}
+    title: {en: Charging session}
     type: text
     description: OCPP allows 36 characters; empty without a session.
   - number: 8
     name: chargingLimit
-    title: {en: Charging limit, da: Ladegrænse}
+    title: {en: Charging limit}
     type: number
     unit: WTT
     minimum: 0
@@ -84,7 +84,7 @@ attributes:
     description: Highest power that a charging profile allows now.
   - number: 9
     name: powerRating
-    title: {en: Rated power, da: Mærkeeffekt}
+    title: {en: Rated power}
     type: number
     unit: WTT
     minimum: 0
@@ -93,7 +93,7 @@ attributes:
     description: Nominal power of the connector.
   - number: 10
     name: departureTime
-    title: {en: Departure time, da: Afgangstid}
+    title: {en: Departure time}
     type: integer
     unit: SEC
     summary: state
@@ -103,7 +103,7 @@ attributes:
     description: When the driver means to leave, seconds since 1970 (ChargingNeeds of OCPP 2.1); 0 when nobody said.
   - number: 11
     name: energyNeeded
-    title: {en: Energy needed, da: Energibehov}
+    title: {en: Energy needed}
     type: number
     unit: KWH
     summary: mean
@@ -113,14 +113,14 @@ attributes:
     description: What the car still wants; 0 without one.
   - number: 101
     name: upstream
-    title: {en: Supplied from, da: Forsynes fra}
+    title: {en: Supplied from}
     type: text
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
   - number: 121
     name: powerMin
-    title: {en: Lowest charging power, da: Mindste ladeeffekt}
+    title: {en: Lowest charging power}
     type: number
     unit: WTT
     minimum: 0
@@ -129,75 +129,75 @@ attributes:
     description: Below it the charger pauses; 1,380 W on one phase, 4,140 W on three.
   - number: 122
     name: transformer
-    title: {en: Transformer, da: Transformer}
+    title: {en: Transformer}
     type: text
     property: true
     refers_to: [transformer]
     description: The transformer or connection whose power it shares. Without one, it shares the district's `connectionLimit`.
   - number: 123
     name: limitExpires
-    title: {en: Limit ends without contact, da: Grænsen ophører uden kontakt}
+    title: {en: Limit ends without contact}
     type: boolean
     description: Without contact, the charger goes to its safe state by itself, even if it is paused.
   - number: 124
     name: stationOffline
-    title: {en: Station is offline, da: Ladestationen er offline}
+    title: {en: Station is offline}
     type: boolean
     description: Its central system has no connection to the station.
   - number: 125
     name: errorCode
-    title: {en: Error code, da: Fejlkode}
+    title: {en: Error code}
     type: text
     bytes_max: 400
     description: The error that the station reports for this connector or for itself, with its maker's code and text; empty without one.
   - number: 126
     name: warning
-    title: {en: Warning, da: Advarsel}
+    title: {en: Warning}
     type: boolean
     description: The station reports an error, but the connector is not faulted.
   - number: 127
     name: meterOffsets
-    title: {en: Offsets of the meter, da: Målerens forskydninger}
+    title: {en: Offsets of the meter}
     type: list
     columns:
       - name: readings
-        title: {en: Readings, da: Aflæsninger}
+        title: {en: Readings}
         type: text
       - name: offset
-        title: {en: Offset, da: Forskydning}
+        title: {en: Offset}
         type: number
         unit: KWH
     description: What the OCPP connector adds to each series of the station's meter readings, so that they form one counter.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
   - number: 201
     name: plan
-    title: {en: Charging plan, da: Ladeplan}
+    title: {en: Charging plan}
     type: list
     bytes_max: 1700
     derived: true
     columns:
       - name: time
-        title: {en: From, da: Fra}
+        title: {en: From}
         type: integer
         unit: SEC
         time: true
       - name: power
-        title: {en: Charging power, da: Ladeeffekt}
+        title: {en: Charging power}
         type: number
         unit: KWT
     description: What its car is expected to draw from each time on; empty for a car that charges at once.
 commands:
   - name: set_charging_limit
-    title: {en: Set charging limit, da: Indstil ladegrænse}
+    title: {en: Set charging limit}
     description: Sets the limit of the charging profile (SetChargingProfile).
     arguments:
       - name: limit
-        title: {en: Limit, da: Grænse}
+        title: {en: Limit}
         type: number
         unit: WTT
         minimum: 0
@@ -206,23 +206,23 @@ commands:
       limit: chargingLimit
     hold_s: 14400
   - name: unlock_connector
-    title: {en: Unlock connector, da: Lås stikket op}
+    title: {en: Unlock connector}
     description: Unlocks the cable (UnlockConnector).
   - name: start_charging
-    title: {en: Start charging, da: Start opladning}
+    title: {en: Start charging}
     description: Starts a session without a driver's token (RequestStartTransaction).
   - name: stop_charging
-    title: {en: Stop charging, da: Stop opladning}
+    title: {en: Stop charging}
     description: Ends the session (RequestStopTransaction).
   - name: set_availability
-    title: {en: Set availability, da: Sæt i eller ud af drift}
+    title: {en: Set availability}
     description: Puts the connector into or out of service, once its session has ended (ChangeAvailability).
     arguments:
       - name: available
-        title: {en: In service, da: I drift}
+        title: {en: In service}
         type: boolean
   - name: reset
-    title: {en: Restart station, da: Genstart ladestationen}
+    title: {en: Restart station}
     description: Restarts the whole station, which ends its sessions (Reset).
 safe_state:
   chargingLimit: 4140
@@ -232,6 +232,6 @@ alarms:
   - 'warning low: warning = true for 10m'
   - 'station_offline medium: stationOffline = true for 30s'
 alarm_titles:
-  faulted: {en: Charger fault, da: Fejl på ladestanderen}
-  warning: {en: Warning of the charger, da: Advarsel fra ladestanderen}
-  station_offline: {en: No contact with the charging station, da: Ingen kontakt til ladestationen}
+  faulted: {en: Charger fault}
+  warning: {en: Warning of the charger}
+  station_offline: {en: No contact with the charging station}

@@ -1,12 +1,12 @@
 name: flood_level
-title: {en: Water level gauge, da: Vandstandsmåler}
+title: {en: Water level gauge}
 about: things
 description: Measures the level of a stream, basin or sewer.
 source: Smart Data Models Environment/FloodMonitoring 0.0.1
 attributes:
   - number: 1
     name: currentLevel
-    title: {en: Water level, da: Vandstand}
+    title: {en: Water level}
     type: number
     unit: MTR
     minimum: -50
@@ -17,7 +17,7 @@ attributes:
     description: Water level above the zero of the station.
   - number: 2
     name: measuredDistance
-    title: {en: Distance to water, da: Afstand til vandspejl}
+    title: {en: Distance to water}
     type: number
     unit: MTR
     minimum: 0
@@ -26,7 +26,7 @@ attributes:
     description: From the sensor down to the water.
   - number: 3
     name: alertLevel
-    title: {en: Warning level, da: Varslingsniveau}
+    title: {en: Warning level}
     type: number
     unit: MTR
     minimum: -50
@@ -36,7 +36,7 @@ attributes:
     description: Level from which people are warned.
   - number: 4
     name: dangerLevel
-    title: {en: Danger level, da: Kritisk niveau}
+    title: {en: Danger level}
     type: number
     unit: MTR
     minimum: -50
@@ -46,7 +46,7 @@ attributes:
     description: Level from which it floods.
   - number: 5
     name: batteryLevel
-    title: {en: Battery level, da: Batteriniveau}
+    title: {en: Battery level}
     type: number
     unit: P1
     minimum: 0
@@ -55,7 +55,7 @@ attributes:
     description: Charge of the sensor.
   - number: 6
     name: minutesLeft
-    title: {en: Time to danger level, da: Tid til kritisk niveau}
+    title: {en: Time to danger level}
     type: number
     unit: MIN
     minimum: 0
@@ -64,7 +64,7 @@ attributes:
     description: Until it reaches dangerLevel at its present rise; 999 if that is later or never.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
@@ -74,7 +74,7 @@ alarms:
   - 'rising medium: minutesLeft < 60 hysteresis 30'
   - 'rising_fast high: minutesLeft < 30 hysteresis 30'
 alarm_titles:
-  high_water: {en: High water, da: Forhøjet vandstand}
-  flood: {en: Flood, da: Oversvømmelse}
-  rising: {en: Water is rising, da: Vandet stiger}
-  rising_fast: {en: Water is rising fast, da: Vandet stiger hurtigt}
+  high_water: {en: High water}
+  flood: {en: Flood}
+  rising: {en: Water is rising}
+  rising_fast: {en: Water is rising fast}

@@ -1,5 +1,5 @@
 name: heat_meter
-title: {en: Heat meter, da: Varmemåler}
+title: {en: Heat meter}
 about: people
 counted: power
 description: A meter of district heat.
@@ -7,7 +7,7 @@ source: EN 1434 and OMS (M-Bus) terms; no Smart Data Model exists
 attributes:
   - number: 1
     name: energy
-    title: {en: Heat consumption, da: Varmeforbrug}
+    title: {en: Heat consumption}
     type: number
     unit: KWH
     summary: counter
@@ -16,7 +16,7 @@ attributes:
     description: Heat taken since the meter was fitted.
   - number: 2
     name: volume
-    title: {en: Volume, da: Volumen}
+    title: {en: Volume}
     type: number
     unit: MTQ
     summary: counter
@@ -25,7 +25,7 @@ attributes:
     description: Water that went through.
   - number: 3
     name: flow
-    title: {en: Flow, da: Flow}
+    title: {en: Flow}
     type: number
     unit: MQH
     minimum: 0
@@ -33,7 +33,7 @@ attributes:
     interval_s: 3600
   - number: 4
     name: power
-    title: {en: Power, da: Effekt}
+    title: {en: Power}
     type: number
     unit: KWT
     minimum: 0
@@ -41,7 +41,7 @@ attributes:
     interval_s: 3600
   - number: 5
     name: forwardTemperature
-    title: {en: Supply temperature, da: Fremløbstemperatur}
+    title: {en: Supply temperature}
     type: number
     unit: CEL
     minimum: 0
@@ -50,7 +50,7 @@ attributes:
     plausible: {unchanged_max_s: 21600, never: [0]}
   - number: 6
     name: returnTemperature
-    title: {en: Return temperature, da: Returtemperatur}
+    title: {en: Return temperature}
     type: number
     unit: CEL
     minimum: 0

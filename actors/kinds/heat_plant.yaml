@@ -1,12 +1,12 @@
 name: heat_plant
-title: {en: Heating plant, da: Varmeværk}
+title: {en: Heating plant}
 about: things
 description: The plant that feeds the heat network of a district.
 source: EN 1434 terms; no Smart Data Model exists
 attributes:
   - number: 1
     name: supplyTemperature
-    title: {en: Supply temperature, da: Fremløbstemperatur}
+    title: {en: Supply temperature}
     type: number
     unit: CEL
     minimum: 0
@@ -15,7 +15,7 @@ attributes:
     plausible: {never: [0]}
   - number: 2
     name: returnTemperature
-    title: {en: Return temperature, da: Returtemperatur}
+    title: {en: Return temperature}
     type: number
     unit: CEL
     minimum: 0
@@ -24,7 +24,7 @@ attributes:
     plausible: {never: [0]}
   - number: 3
     name: flow
-    title: {en: Flow, da: Flow}
+    title: {en: Flow}
     type: number
     unit: MQH
     minimum: 0
@@ -32,7 +32,7 @@ attributes:
     interval_s: 300
   - number: 4
     name: power
-    title: {en: Heat output, da: Varmeeffekt}
+    title: {en: Heat output}
     type: number
     unit: KWT
     minimum: 0
@@ -41,7 +41,7 @@ attributes:
     description: Heat that it feeds in.
   - number: 5
     name: flowMax
-    title: {en: Maximum flow, da: Største flow}
+    title: {en: Maximum flow}
     type: number
     unit: MQH
     minimum: 0
@@ -50,7 +50,7 @@ attributes:
     description: Maximum flow that its pumps can circulate.
   - number: 6
     name: supplySetpoint
-    title: {en: Supply setpoint, da: Fremløbssetpunkt}
+    title: {en: Supply setpoint}
     type: number
     unit: CEL
     minimum: 60
@@ -62,7 +62,7 @@ attributes:
     description: Changes slowly, since pipes expand.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.

@@ -1,12 +1,12 @@
 name: luminaire
-title: {en: Street lamp, da: Gadelampe}
+title: {en: Street lamp}
 about: things
 description: A street light that can be dimmed.
 source: Smart Data Models Streetlighting/Streetlight 0.2.1; TALQ 2.6 lamp actuator and lamp monitor
 attributes:
   - number: 1
     name: dimmingLevel
-    title: {en: Light level, da: Lysniveau}
+    title: {en: Light level}
     type: number
     unit: P1
     minimum: 0
@@ -17,7 +17,7 @@ attributes:
     description: Light level as the lamp gives it (TALQ), percent of full output.
   - number: 2
     name: activePower
-    title: {en: Power draw, da: Effektforbrug}
+    title: {en: Power draw}
     type: number
     unit: WTT
     minimum: 0
@@ -26,31 +26,31 @@ attributes:
     description: Power drawn now.
   - number: 3
     name: powerState
-    title: {en: Power state, da: Driftstilstand}
+    title: {en: Power state}
     type: enum
     values: ['off', low, 'on', bootingUp]
     value_titles:
-      'off': {en: 'Off', da: Slukket}
-      low: {en: Dimmed, da: Dæmpet}
-      'on': {en: 'On', da: Tændt}
-      bootingUp: {en: Starting, da: Starter}
+      'off': {en: 'Off'}
+      low: {en: Dimmed}
+      'on': {en: 'On'}
+      bootingUp: {en: Starting}
     interval_s: 900
     description: Streetlight.powerState
   - number: 4
     name: status
-    title: {en: Status, da: Status}
+    title: {en: Status}
     type: enum
     values: [ok, defectiveLamp, columnIssue, brokenLantern]
     value_titles:
-      ok: {en: OK, da: I orden}
-      defectiveLamp: {en: Defective lamp, da: Defekt lyskilde}
-      columnIssue: {en: Damaged column, da: Skade på masten}
-      brokenLantern: {en: Broken lantern, da: Ødelagt armatur}
+      ok: {en: OK}
+      defectiveLamp: {en: Defective lamp}
+      columnIssue: {en: Damaged column}
+      brokenLantern: {en: Broken lantern}
     interval_s: 86400
     description: Streetlight.status
   - number: 5
     name: powerRating
-    title: {en: Rated power, da: Mærkeeffekt}
+    title: {en: Rated power}
     type: number
     unit: WTT
     minimum: 0
@@ -59,7 +59,7 @@ attributes:
     description: Nominal power at full output.
   - number: 6
     name: minimumLevel
-    title: {en: Minimum light level, da: Mindste lysniveau}
+    title: {en: Minimum light level}
     type: number
     unit: P1
     minimum: 0
@@ -69,7 +69,7 @@ attributes:
     description: Lowest safe light level while it is dark.
   - number: 7
     name: lifetimePowerConsumption
-    title: {en: Energy consumption, da: Elforbrug}
+    title: {en: Energy consumption}
     type: number
     unit: KWH
     summary: counter
@@ -78,7 +78,7 @@ attributes:
     description: Energy drawn since the lamp was fitted.
   - number: 8
     name: temperature
-    title: {en: Temperature, da: Temperatur}
+    title: {en: Temperature}
     type: number
     unit: CEL
     minimum: -50
@@ -89,7 +89,7 @@ attributes:
     description: Temperature of the lamp (TALQ).
   - number: 9
     name: voltage
-    title: {en: Voltage, da: Spænding}
+    title: {en: Voltage}
     type: number
     unit: VLT
     minimum: 0
@@ -98,7 +98,7 @@ attributes:
     description: Supply voltage.
   - number: 10
     name: daysLeft
-    title: {en: Days to failure, da: Dage til svigt}
+    title: {en: Days to failure}
     type: number
     unit: DAY
     minimum: 0
@@ -107,14 +107,14 @@ attributes:
     description: Until it is expected to fail, once it has drifted from its group; 365 when it is sound again.
   - number: 101
     name: upstream
-    title: {en: Supplied from, da: Forsynes fra}
+    title: {en: Supplied from}
     type: text
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
   - number: 131
     name: daytimeLevel
-    title: {en: Light level by day, da: Lysniveau om dagen}
+    title: {en: Light level by day}
     type: number
     unit: P1
     minimum: 0
@@ -123,7 +123,7 @@ attributes:
     description: For a lamp that is also lit by day, such as one in an underpass.
   - number: 141
     name: switchOnCount
-    title: {en: Times switched on, da: Antal tændinger}
+    title: {en: Times switched on}
     type: integer
     unit: C62
     summary: counter
@@ -133,7 +133,7 @@ attributes:
     description: How often the light source has started, by the driver's counter.
   - number: 142
     name: errorCount
-    title: {en: Errors, da: Antal fejl}
+    title: {en: Errors}
     type: integer
     unit: C62
     summary: counter
@@ -143,22 +143,22 @@ attributes:
     description: Failure conditions that the driver has counted, such as thermal shutdowns and open circuits.
   - number: 151
     name: offline
-    title: {en: Offline, da: Offline}
+    title: {en: Offline}
     type: boolean
     description: Its network says that it cannot be reached.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
 commands:
   - name: set_level
-    title: {en: Set level, da: Indstil lysniveau}
+    title: {en: Set level}
     description: Gives light at this level until the next order.
     arguments:
       - name: level
-        title: {en: Level, da: Niveau}
+        title: {en: Level}
         type: number
         unit: P1
         minimum: 0
@@ -175,6 +175,6 @@ alarms:
   - 'ignored low: dimmingLevel ignored for 30m'
   - 'offline medium: offline = true for 30s'
 alarm_titles:
-  defective: {en: Defective lamp, da: Defekt lyskilde}
-  ignored: {en: Lamp ignores its light level, da: Lampen følger ikke det ønskede lysniveau}
-  offline: {en: No contact with the device, da: Ingen kontakt til enheden}
+  defective: {en: Defective lamp}
+  ignored: {en: Lamp ignores its light level}
+  offline: {en: No contact with the device}

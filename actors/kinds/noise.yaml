@@ -1,12 +1,12 @@
 name: noise
-title: {en: Noise meter, da: Støjmåler}
+title: {en: Noise meter}
 about: things
 description: A sound level meter.
 source: Smart Data Models Environment/NoiseLevelObserved 0.2.1; IEC 61672-1
 attributes:
   - number: 1
     name: LAeq
-    title: {en: Equivalent level, da: Ækvivalent støjniveau}
+    title: {en: Equivalent level}
     type: number
     unit: '2N'
     summary: decibel
@@ -18,7 +18,7 @@ attributes:
     description: Equivalent continuous level, A-weighted decibels.
   - number: 2
     name: LAmax
-    title: {en: Maximum level, da: Maksimalt støjniveau}
+    title: {en: Maximum level}
     type: number
     unit: '2N'
     summary: decibel
@@ -28,7 +28,7 @@ attributes:
     description: Highest level of the interval.
   - number: 3
     name: LAS
-    title: {en: Level (slow), da: Støjniveau (slow)}
+    title: {en: Level (slow)}
     type: number
     unit: '2N'
     summary: decibel
@@ -38,17 +38,17 @@ attributes:
     description: Slow time-weighted level.
   - number: 4
     name: sonometerClass
-    title: {en: Accuracy class, da: Nøjagtighedsklasse}
+    title: {en: Accuracy class}
     type: enum
     values: ['0', '1', '2']
     value_titles:
-      '0': {en: Class 0, da: Klasse 0}
-      '1': {en: Class 1, da: Klasse 1}
-      '2': {en: Class 2, da: Klasse 2}
+      '0': {en: Class 0}
+      '1': {en: Class 1}
+      '2': {en: Class 2}
     property: true
   - number: 5
     name: hoursAboveLimit
-    title: {en: Hours above the limit, da: Timer over grænseværdien}
+    title: {en: Hours above the limit}
     type: integer
     unit: HUR
     minimum: 0
@@ -57,23 +57,23 @@ attributes:
     description: Hours of the last day whose mean was above the limit of the service `hot_spots`.
   - number: 6
     name: suspect
-    title: {en: Suspected fault, da: Formodet fejl}
+    title: {en: Suspected fault}
     type: boolean
     derived: true
     description: It has disagreed with its neighbours for hours, and is probably broken.
   - number: 131
     name: unusuallyHigh
-    title: {en: Unusually loud, da: Usædvanlig meget støj}
+    title: {en: Unusually loud}
     type: boolean
     derived: true
     description: For two hours it has been above a limit and far above its usual level, unlike most sensors of its district.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
 alarms:
   - 'episode low: unusuallyHigh = true'
 alarm_titles:
-  episode: {en: Unusually loud, da: Usædvanlig meget støj}
+  episode: {en: Unusually loud}

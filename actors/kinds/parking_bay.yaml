@@ -1,24 +1,24 @@
 name: parking_bay
-title: {en: Parking bay, da: Parkeringsbås}
+title: {en: Parking bay}
 about: things
 description: A single parking space with an occupancy sensor.
 source: Smart Data Models Parking/ParkingSpot 0.1.0
 attributes:
   - number: 1
     name: status
-    title: {en: Status, da: Status}
+    title: {en: Status}
     type: enum
     values: [free, occupied, closed, 'unknown']
     value_titles:
-      free: {en: Free, da: Ledig}
-      occupied: {en: Occupied, da: Optaget}
-      closed: {en: Closed, da: Lukket}
-      'unknown': {en: Unknown, da: Ukendt}
+      free: {en: Free}
+      occupied: {en: Occupied}
+      closed: {en: Closed}
+      'unknown': {en: Unknown}
     interval_s: 3600
     description: ParkingSpot.status
   - number: 2
     name: batteryLevel
-    title: {en: Battery level, da: Batteriniveau}
+    title: {en: Battery level}
     type: number
     unit: P1
     minimum: 0
@@ -27,7 +27,7 @@ attributes:
     description: Charge of the sensor.
   - number: 101
     name: upstream
-    title: {en: Supplied from, da: Forsynes fra}
+    title: {en: Supplied from}
     type: text
     property: true
     refers_to: [any]

@@ -1,34 +1,34 @@
 name: road_segment
-title: {en: Road segment, da: Vejstrækning}
+title: {en: Road segment}
 about: things
 description: A street between two crossings. With all of them, a program knows the network of streets.
 source: Smart Data Models Transportation/RoadSegment 0.4.1; it has no crossings, so startCrossing, endCrossing and oneWay are added
 attributes:
   - number: 1
     name: roadName
-    title: {en: Street name, da: Vejnavn}
+    title: {en: Street name}
     type: text
     property: true
   - number: 2
     name: roadClass
-    title: {en: Road class, da: Vejklasse}
+    title: {en: Road class}
     type: enum
     values: [NATIONAL_HIGHWAY, STATE_HIGHWAY, MAJOR_DISTRICT_ROAD, OTHER_DISTRICT_ROAD, MAJOR_CITY_ROAD, MINOR_CITY_ROAD, OTHER_PUBLIC_ROAD, SERVICE_ROAD, PORT_ROAD, PRIVATE_ROAD]
     value_titles:
-      NATIONAL_HIGHWAY: {en: Motorway, da: Motorvej}
-      STATE_HIGHWAY: {en: Trunk road, da: Hovedlandevej}
-      MAJOR_DISTRICT_ROAD: {en: Major regional road, da: Større landevej}
-      OTHER_DISTRICT_ROAD: {en: Other regional road, da: Mindre landevej}
-      MAJOR_CITY_ROAD: {en: Major urban road, da: Trafikvej}
-      MINOR_CITY_ROAD: {en: Local road, da: Lokalvej}
-      OTHER_PUBLIC_ROAD: {en: Other public road, da: Anden offentlig vej}
-      SERVICE_ROAD: {en: Service road, da: Adgangsvej}
-      PORT_ROAD: {en: Port road, da: Havnevej}
-      PRIVATE_ROAD: {en: Private road, da: Privat vej}
+      NATIONAL_HIGHWAY: {en: Motorway}
+      STATE_HIGHWAY: {en: Trunk road}
+      MAJOR_DISTRICT_ROAD: {en: Major regional road}
+      OTHER_DISTRICT_ROAD: {en: Other regional road}
+      MAJOR_CITY_ROAD: {en: Major urban road}
+      MINOR_CITY_ROAD: {en: Local road}
+      OTHER_PUBLIC_ROAD: {en: Other public road}
+      SERVICE_ROAD: {en: Service road}
+      PORT_ROAD: {en: Port road}
+      PRIVATE_ROAD: {en: Private road}
     property: true
   - number: 3
     name: length
-    title: {en: Length, da: Længde}
+    title: {en: Length}
     type: number
     unit: KMT
     minimum: 0
@@ -36,7 +36,7 @@ attributes:
     property: true
   - number: 4
     name: maximumAllowedSpeed
-    title: {en: Speed limit, da: Hastighedsgrænse}
+    title: {en: Speed limit}
     type: number
     unit: KMH
     minimum: 0
@@ -44,7 +44,7 @@ attributes:
     property: true
   - number: 5
     name: totalLaneNumber
-    title: {en: Lanes, da: Antal kørespor}
+    title: {en: Lanes}
     type: integer
     minimum: 1
     maximum: 16
@@ -52,14 +52,14 @@ attributes:
     description: Lanes in both directions together.
   - number: 6
     name: location
-    title: {en: Centre line, da: Vejmidte}
+    title: {en: Centre line}
     type: geometry
     bytes_max: 4000
     property: true
     description: The middle of the street, from its start to its end.
   - number: 7
     name: startCrossing
-    title: {en: Start junction, da: Startkryds}
+    title: {en: Start junction}
     type: integer
     summary: state
     minimum: 0
@@ -67,7 +67,7 @@ attributes:
     description: Number of the crossing at the start. Segments with the same crossing meet there. A traffic signal has the number in its label `crossing`.
   - number: 8
     name: endCrossing
-    title: {en: End junction, da: Slutkryds}
+    title: {en: End junction}
     type: integer
     summary: state
     minimum: 0
@@ -75,7 +75,7 @@ attributes:
     description: Number of the crossing at the end, which may be a dead end.
   - number: 101
     name: oneWay
-    title: {en: One-way, da: Ensrettet}
+    title: {en: One-way}
     type: boolean
     property: true
     description: Vehicles may drive only from the start to the end.

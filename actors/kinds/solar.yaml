@@ -1,5 +1,5 @@
 name: solar
-title: {en: Solar plant, da: Solcelleanlæg}
+title: {en: Solar plant}
 about: people
 counted: activePower
 description: A photovoltaic plant.
@@ -7,7 +7,7 @@ source: Smart Data Models GreenEnergy/PhotovoltaicMeasurement 0.0.3; SunSpec
 attributes:
   - number: 1
     name: activePower
-    title: {en: Power, da: Effekt}
+    title: {en: Power}
     type: number
     unit: KWT
     minimum: 0
@@ -18,7 +18,7 @@ attributes:
     description: Power generated now.
   - number: 2
     name: energyGenerated
-    title: {en: Energy generated, da: Elproduktion}
+    title: {en: Energy generated}
     type: number
     unit: KWH
     summary: counter
@@ -27,7 +27,7 @@ attributes:
     description: Energy since the plant was built.
   - number: 3
     name: nominalPeakPowerGeneration
-    title: {en: Peak power, da: Installeret effekt}
+    title: {en: Peak power}
     type: number
     unit: KWT
     minimum: 0
@@ -36,7 +36,7 @@ attributes:
     description: Nominal peak power.
   - number: 4
     name: temperature
-    title: {en: Temperature, da: Temperatur}
+    title: {en: Temperature}
     type: number
     unit: CEL
     minimum: -50
@@ -46,7 +46,7 @@ attributes:
     plausible: {unchanged_max_s: 86400}
   - number: 5
     name: powerLimit
-    title: {en: Power limit, da: Effektgrænse}
+    title: {en: Power limit}
     type: number
     unit: P1
     minimum: 0
@@ -56,7 +56,7 @@ attributes:
     description: Curtailment (SunSpec WMaxLimPct), percent of nominal power.
   - number: 6
     name: daysLeft
-    title: {en: Days to failure, da: Dage til svigt}
+    title: {en: Days to failure}
     type: number
     unit: DAY
     minimum: 0
@@ -65,31 +65,31 @@ attributes:
     description: Until it is expected to fail, once it has drifted from its group; 365 when it is sound again.
   - number: 101
     name: upstream
-    title: {en: Supplied from, da: Forsynes fra}
+    title: {en: Supplied from}
     type: text
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
   - number: 121
     name: transformer
-    title: {en: Transformer, da: Transformer}
+    title: {en: Transformer}
     type: text
     property: true
     refers_to: [transformer]
     description: The transformer that it is connected to. Needed only in a district with several.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
 commands:
   - name: set_power_limit
-    title: {en: Set power limit, da: Indstil effektgrænse}
+    title: {en: Set power limit}
     description: Curtails the plant.
     arguments:
       - name: limit
-        title: {en: Limit, da: Grænse}
+        title: {en: Limit}
         type: number
         unit: P1
         minimum: 0

@@ -1,12 +1,12 @@
 name: traffic_flow_sensor
-title: {en: Traffic sensor, da: Trafiktæller}
+title: {en: Traffic sensor}
 about: things
 description: Counts vehicles on a road segment and measures their speed.
 source: Smart Data Models Transportation/TrafficFlowObserved 0.0.1; travelTime as in the open data of Aarhus
 attributes:
   - number: 1
     name: intensity
-    title: {en: Vehicle count, da: Antal køretøjer}
+    title: {en: Vehicle count}
     type: integer
     unit: C62
     minimum: 0
@@ -17,7 +17,7 @@ attributes:
     description: Vehicles counted in the last five minutes.
   - number: 2
     name: averageVehicleSpeed
-    title: {en: Average speed, da: Gennemsnitshastighed}
+    title: {en: Average speed}
     type: number
     unit: KMH
     minimum: 0
@@ -28,7 +28,7 @@ attributes:
     description: Mean speed of these vehicles.
   - number: 3
     name: travelTime
-    title: {en: Travel time, da: Rejsetid}
+    title: {en: Travel time}
     type: number
     unit: SEC
     minimum: 0
@@ -37,7 +37,7 @@ attributes:
     description: Median time that a vehicle took over the segment.
   - number: 4
     name: occupancy
-    title: {en: Occupancy, da: Belægningsgrad}
+    title: {en: Occupancy}
     type: number
     minimum: 0
     maximum: 1
@@ -45,21 +45,21 @@ attributes:
     description: Fraction of time in which a vehicle stood on the loop; not percent.
   - number: 5
     name: congested
-    title: {en: Congested, da: Trængsel}
+    title: {en: Congested}
     type: boolean
     interval_s: 300
   - number: 6
     name: laneDirection
-    title: {en: Direction of travel, da: Kørselsretning}
+    title: {en: Direction of travel}
     type: enum
     values: [forward, backward]
     value_titles:
-      forward: {en: Forward, da: Fremad}
-      backward: {en: Backward, da: Modsat}
+      forward: {en: Forward}
+      backward: {en: Backward}
     property: true
   - number: 7
     name: segmentLength
-    title: {en: Segment length, da: Strækningslængde}
+    title: {en: Segment length}
     type: number
     unit: MTR
     minimum: 0
@@ -68,52 +68,52 @@ attributes:
     description: Length of the segment.
   - number: 101
     name: upstream
-    title: {en: Supplied from, da: Forsynes fra}
+    title: {en: Supplied from}
     type: text
     property: true
     refers_to: [any]
     description: The device through which it is supplied or connected.
   - number: 131
     name: jam
-    title: {en: Jam, da: Kø}
+    title: {en: Jam}
     type: enum
     values: [none, usual, unusual, widespread]
     value_titles:
-      none: {en: No jam, da: Ingen kø}
-      usual: {en: Usual jam, da: Sædvanlig kø}
-      unusual: {en: Unusual jam, da: Usædvanlig kø}
-      widespread: {en: One of many unusual jams, da: En af mange usædvanlige køer}
+      none: {en: No jam}
+      usual: {en: Usual jam}
+      unusual: {en: Unusual jam}
+      widespread: {en: One of many unusual jams}
     derived: true
     description: Whether traffic has stayed slow, and whether that is usual at this time of day.
   - number: 132
     name: jams
-    title: {en: Latest jams, da: Seneste køer}
+    title: {en: Latest jams}
     type: list
     bytes_max: 1000
     derived: true
     columns:
       - name: detected
-        title: {en: Detected, da: Opdaget}
+        title: {en: Detected}
         type: integer
         unit: SEC
         time: true
       - name: lastSlow
-        title: {en: Last slow report, da: Sidste langsomme måling}
+        title: {en: Last slow report}
         type: integer
         unit: SEC
         time: true
       - name: lowestSpeed
-        title: {en: Lowest speed, da: Laveste hastighed}
+        title: {en: Lowest speed}
         type: number
         unit: KMH
     description: The last 24 jams, the oldest first.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
 alarms:
   - 'unusual_jam low: jam = unusual'
 alarm_titles:
-  unusual_jam: {en: Unusual jam, da: Usædvanlig kø}
+  unusual_jam: {en: Unusual jam}

@@ -1,12 +1,12 @@
 name: transformer
-title: {en: Transformer, da: Transformer}
+title: {en: Transformer}
 about: things
 description: The transformer that feeds a district.
 source: no Smart Data Model; named as the other kinds, with units as UN/CEFACT codes
 attributes:
   - number: 1
     name: activePower
-    title: {en: Load, da: Belastning}
+    title: {en: Load}
     type: number
     unit: KWT
     minimum: -1000000
@@ -17,7 +17,7 @@ attributes:
     description: Positive when the district takes energy.
   - number: 2
     name: powerRating
-    title: {en: Rated power, da: Mærkeeffekt}
+    title: {en: Rated power}
     type: number
     unit: KWT
     minimum: 0
@@ -26,11 +26,11 @@ attributes:
     description: Maximum continuous load in either direction.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
 alarms:
   - 'overload high: activePower > powerRating for 5m'
 alarm_titles:
-  overload: {en: Overload, da: Overbelastning}
+  overload: {en: Overload}

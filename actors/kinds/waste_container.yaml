@@ -1,12 +1,12 @@
 name: waste_container
-title: {en: Waste container, da: Affaldsbeholder}
+title: {en: Waste container}
 about: things
 description: A container for waste with a level sensor.
 source: Smart Data Models WasteManagement/WasteContainer 0.3.0
 attributes:
   - number: 1
     name: fillingLevel
-    title: {en: Fill level, da: Fyldningsgrad}
+    title: {en: Fill level}
     type: number
     minimum: 0
     maximum: 1
@@ -16,7 +16,7 @@ attributes:
     description: Filled fraction of the volume; not percent.
   - number: 2
     name: temperature
-    title: {en: Temperature, da: Temperatur}
+    title: {en: Temperature}
     type: number
     unit: CEL
     minimum: -40
@@ -24,22 +24,22 @@ attributes:
     interval_s: 3600
   - number: 3
     name: status
-    title: {en: Status, da: Status}
+    title: {en: Status}
     type: enum
     values: [ok, lidOpen, dropped, moved, vandalized, burning, 'unknown']
     value_titles:
-      ok: {en: OK, da: I orden}
-      lidOpen: {en: Lid open, da: Låg åbent}
-      dropped: {en: Tipped over, da: Væltet}
-      moved: {en: Moved, da: Flyttet}
-      vandalized: {en: Vandalised, da: Hærværk}
-      burning: {en: On fire, da: Brand}
-      'unknown': {en: Unknown, da: Ukendt}
+      ok: {en: OK}
+      lidOpen: {en: Lid open}
+      dropped: {en: Tipped over}
+      moved: {en: Moved}
+      vandalized: {en: Vandalised}
+      burning: {en: On fire}
+      'unknown': {en: Unknown}
     interval_s: 3600
     description: WasteContainer.status
   - number: 4
     name: binCapacity
-    title: {en: Volume, da: Volumen}
+    title: {en: Volume}
     type: number
     unit: LTR
     minimum: 0
@@ -48,7 +48,7 @@ attributes:
     description: Volume of the container.
   - number: 5
     name: binFullnessThreshold
-    title: {en: Emptying threshold, da: Tømningsgrænse}
+    title: {en: Emptying threshold}
     type: number
     unit: P1
     minimum: 0
@@ -58,25 +58,25 @@ attributes:
     description: Level from which it should be emptied; percent, unlike fillingLevel.
   - number: 6
     name: storedWasteKind
-    title: {en: Waste type, da: Fraktion}
+    title: {en: Waste type}
     type: enum
     values: [organic, inorganic, glass, oil, plastic, metal, paper, batteries, electronics, hazardous, other]
     value_titles:
-      organic: {en: Food waste, da: Madaffald}
-      inorganic: {en: Residual waste, da: Restaffald}
-      glass: {en: Glass, da: Glas}
-      oil: {en: Oil, da: Olie}
-      plastic: {en: Plastic, da: Plast}
-      metal: {en: Metal, da: Metal}
-      paper: {en: Paper, da: Papir}
-      batteries: {en: Batteries, da: Batterier}
-      electronics: {en: Electronics, da: Elektronik}
-      hazardous: {en: Hazardous waste, da: Farligt affald}
-      other: {en: Other, da: Andet}
+      organic: {en: Food waste}
+      inorganic: {en: Residual waste}
+      glass: {en: Glass}
+      oil: {en: Oil}
+      plastic: {en: Plastic}
+      metal: {en: Metal}
+      paper: {en: Paper}
+      batteries: {en: Batteries}
+      electronics: {en: Electronics}
+      hazardous: {en: Hazardous waste}
+      other: {en: Other}
     property: true
   - number: 7
     name: batteryLevel
-    title: {en: Battery level, da: Batteriniveau}
+    title: {en: Battery level}
     type: number
     unit: P1
     minimum: 0
@@ -85,7 +85,7 @@ attributes:
     description: Charge of the sensor.
   - number: 8
     name: fullAt
-    title: {en: Expected full, da: Forventet fuld}
+    title: {en: Expected full}
     type: number
     unit: SEC
     summary: state
@@ -94,21 +94,21 @@ attributes:
     description: When it is expected to be full, seconds since 1970.
   - number: 9
     name: fillingRate
-    title: {en: Daily fill rate, da: Fyldning pr. døgn}
+    title: {en: Daily fill rate}
     type: number
     minimum: 0
     derived: true
     description: Usual growth of fillingLevel in a day.
   - number: 10
     name: fillingDeviation
-    title: {en: Deviation of fill rate, da: Spredning på fyldning}
+    title: {en: Deviation of fill rate}
     type: number
     minimum: 0
     derived: true
     description: Standard deviation of that growth.
   - number: 11
     name: forecastAt
-    title: {en: Start of forecast, da: Prognosens starttid}
+    title: {en: Start of forecast}
     type: number
     unit: SEC
     summary: state
@@ -117,7 +117,7 @@ attributes:
     description: Time of the level from which the forecast starts, seconds since 1970.
   - number: 12
     name: dateLastEmptying
-    title: {en: Last emptied, da: Senest tømt}
+    title: {en: Last emptied}
     type: number
     unit: SEC
     summary: state
@@ -126,43 +126,43 @@ attributes:
     description: When its level last fell, or else its first reading; seconds since 1970.
   - number: 121
     name: plannedEmptyings
-    title: {en: Planned emptyings, da: Planlagte tømninger}
+    title: {en: Planned emptyings}
     type: list
     bytes_max: 400
     derived: true
     columns:
       - name: time
-        title: {en: Time, da: Tidspunkt}
+        title: {en: Time}
         type: integer
         unit: SEC
         time: true
       - name: vehicle
-        title: {en: Vehicle, da: Køretøj}
+        title: {en: Vehicle}
         type: text
         refers_to: [fleet_vehicle]
       - name: level
-        title: {en: Expected fill level, da: Forventet fyldningsgrad}
+        title: {en: Expected fill level}
         type: integer
         unit: P1
       - name: unloading
-        title: {en: Unloading, da: Aflæsning}
+        title: {en: Unloading}
         type: integer
         unit: SEC
         time: true
         description: When the truck is at its depot, if it unloads after this bin; otherwise 0.
       - name: planned
-        title: {en: Planned, da: Planlagt}
+        title: {en: Planned}
         type: integer
         unit: SEC
         time: true
     description: Its stops on the tours of today and of the next working day.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
 alarms:
   - 'burning critical: status = burning'
 alarm_titles:
-  burning: {en: Container is on fire, da: Brand i beholderen}
+  burning: {en: Container is on fire}

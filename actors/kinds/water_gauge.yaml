@@ -1,12 +1,12 @@
 name: water_gauge
-title: {en: Pressure and flow gauge, da: Tryk- og flowmåler}
+title: {en: Pressure and flow gauge}
 about: things
 description: Measures the pressure at a node of a water network, or the net inflow of the zone that has the node.
 source: terms of EPANET 2.2, with units as UN/CEFACT codes
 attributes:
   - number: 1
     name: pressure
-    title: {en: Pressure, da: Tryk}
+    title: {en: Pressure}
     type: number
     unit: BAR
     minimum: -1
@@ -15,7 +15,7 @@ attributes:
     plausible: {unchanged_max_s: 86400, may_rest_at: [0]}
   - number: 2
     name: inflow
-    title: {en: Inflow, da: Indløbsflow}
+    title: {en: Inflow}
     type: number
     unit: MQH
     minimum: -100000
@@ -25,7 +25,7 @@ attributes:
     description: Net inflow, excluding water that fills tanks or passes on to other zones.
   - number: 3
     name: node
-    title: {en: Node, da: Knude}
+    title: {en: Node}
     type: integer
     summary: state
     minimum: 0
@@ -33,14 +33,14 @@ attributes:
     description: As in water_pipe.
   - number: 101
     name: tank
-    title: {en: Tank, da: Beholder}
+    title: {en: Tank}
     type: text
     property: true
     refers_to: [water_tank]
     description: The tank that supplies it.
   - number: 111
     name: nodeId
-    title: {en: Node id, da: Knude-id}
+    title: {en: Node id}
     type: text
     property: true
     description: Id of its node in the hydraulic model. It takes the place of node.
@@ -48,5 +48,5 @@ alarms:
   - 'low_pressure high: pressure < 2 hysteresis 0.2 for 15m'
   - 'high_pressure medium: pressure > 8 hysteresis 0.2 for 15m'
 alarm_titles:
-  low_pressure: {en: Low pressure, da: Lavt tryk}
-  high_pressure: {en: High pressure, da: Højt tryk}
+  low_pressure: {en: Low pressure}
+  high_pressure: {en: High pressure}

@@ -1,5 +1,5 @@
 name: water_meter
-title: {en: Water meter, da: Vandmåler}
+title: {en: Water meter}
 about: people
 counted: maxFlow
 description: A meter of water, of a home or of a zone.
@@ -7,7 +7,7 @@ source: Smart Data Models WaterConsumption/WaterConsumptionObserved 0.0.2; EN 14
 attributes:
   - number: 1
     name: waterConsumption
-    title: {en: Water consumption, da: Vandforbrug}
+    title: {en: Water consumption}
     type: number
     unit: MTQ
     summary: counter
@@ -16,7 +16,7 @@ attributes:
     description: Volume since the meter was fitted.
   - number: 2
     name: maxFlow
-    title: {en: Maximum flow, da: Største flow}
+    title: {en: Maximum flow}
     type: number
     unit: E32
     minimum: 0
@@ -25,7 +25,7 @@ attributes:
     description: Highest flow of the last week.
   - number: 3
     name: minFlow
-    title: {en: Minimum flow, da: Mindste flow}
+    title: {en: Minimum flow}
     type: number
     unit: E32
     minimum: 0
@@ -34,37 +34,37 @@ attributes:
     description: Lowest flow of the last week; above zero it tells a leak.
   - number: 4
     name: alarmStopsLeaks
-    title: {en: Leak alarm, da: Lækagealarm}
+    title: {en: Leak alarm}
     type: boolean
     interval_s: 86400
   - number: 5
     name: alarmTamper
-    title: {en: Tamper alarm, da: Manipulationsalarm}
+    title: {en: Tamper alarm}
     type: boolean
     interval_s: 86400
   - number: 6
     name: waterType
-    title: {en: Water type, da: Vandtype}
+    title: {en: Water type}
     type: enum
     values: [hotWater, serviceWater]
     value_titles:
-      hotWater: {en: Hot water, da: Varmt vand}
-      serviceWater: {en: Cold water, da: Koldt vand}
+      hotWater: {en: Hot water}
+      serviceWater: {en: Cold water}
     property: true
   - number: 7
     name: valveOpen
-    title: {en: Valve open, da: Ventil åben}
+    title: {en: Valve open}
     type: boolean
     writable: true
     interval_s: 86400
     description: Whether the shut-off valve is open.
 commands:
   - name: set_valve
-    title: {en: Set valve, da: Betjen ventil}
+    title: {en: Set valve}
     description: Opens or shuts the valve.
     arguments:
       - name: open
-        title: {en: Open, da: Åben}
+        title: {en: Open}
         type: boolean
     sets:
       open: valveOpen

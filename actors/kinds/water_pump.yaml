@@ -1,19 +1,19 @@
 name: water_pump
-title: {en: Water pump, da: Vandpumpe}
+title: {en: Water pump}
 about: things
 description: A pump for drinking water.
 source: terms of EPANET 2.2, with units as UN/CEFACT codes
 attributes:
   - number: 1
     name: running
-    title: {en: Running, da: I drift}
+    title: {en: Running}
     type: boolean
     writable: true
     interval_s: 300
     change_interval_s: 600
   - number: 2
     name: flow
-    title: {en: Flow, da: Flow}
+    title: {en: Flow}
     type: number
     unit: MQH
     minimum: 0
@@ -22,7 +22,7 @@ attributes:
     description: A booster behind another pump of the same tank reports 0.
   - number: 3
     name: activePower
-    title: {en: Power, da: Effekt}
+    title: {en: Power}
     type: number
     unit: KWT
     minimum: 0
@@ -30,21 +30,21 @@ attributes:
     interval_s: 300
   - number: 101
     name: tank
-    title: {en: Tank, da: Beholder}
+    title: {en: Tank}
     type: text
     property: true
     refers_to: [water_tank]
     description: The tank that it fills.
   - number: 102
     name: tariff
-    title: {en: Tariff, da: Tarif}
+    title: {en: Tariff}
     type: text
     property: true
     refers_to: [electricity_price]
     description: Its own price of electricity, if it has one.
   - number: 111
     name: startOrder
-    title: {en: Start order, da: Startrækkefølge}
+    title: {en: Start order}
     type: integer
     summary: state
     minimum: 1
@@ -52,23 +52,23 @@ attributes:
     description: The pumps of a tank start in this order. Those without one follow, in the order of their names.
   - number: 112
     name: headCurve
-    title: {en: Pump curve, da: Pumpekurve}
+    title: {en: Pump curve}
     type: list
     bytes_max: 2000
     columns:
       - name: flow
-        title: {en: Flow, da: Flow}
+        title: {en: Flow}
         type: number
         unit: MQH
       - name: head
-        title: {en: Head, da: Løftehøjde}
+        title: {en: Head}
         type: number
         unit: MTR
     property: true
     description: The head that it adds at its nominal speed. A single row is its design point.
   - number: 121
     name: ratedFlow
-    title: {en: Rated flow, da: Nominelt flow}
+    title: {en: Rated flow}
     type: number
     unit: MQH
     minimum: 0
@@ -77,23 +77,23 @@ attributes:
     description: What it lifts while it runs. It takes the place of flow for a pump without a flow meter. A booster has 0.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
   - number: 201
     name: plan
-    title: {en: Plan, da: Plan}
+    title: {en: Plan}
     type: list
     bytes_max: 2000
     columns:
       - name: time
-        title: {en: From, da: Fra}
+        title: {en: From}
         type: integer
         unit: SEC
         time: true
       - name: running
-        title: {en: Planned operation, da: Planlagt drift}
+        title: {en: Planned operation}
         type: number
         unit: P1
     derived: true

@@ -1,12 +1,12 @@
 name: water_tank
-title: {en: Water tank, da: Vandbeholder}
+title: {en: Water tank}
 about: things
 description: A tank or tower for drinking water.
 source: terms of EPANET 2.2, with units as UN/CEFACT codes
 attributes:
   - number: 1
     name: level
-    title: {en: Fill level, da: Fyldningsgrad}
+    title: {en: Fill level}
     type: number
     unit: P1
     minimum: 0
@@ -17,7 +17,7 @@ attributes:
     description: Percent of its capacity.
   - number: 2
     name: capacity
-    title: {en: Capacity, da: Kapacitet}
+    title: {en: Capacity}
     type: number
     unit: MTQ
     minimum: 1
@@ -25,7 +25,7 @@ attributes:
     property: true
   - number: 3
     name: levelMin
-    title: {en: Minimum level, da: Laveste niveau}
+    title: {en: Minimum level}
     type: number
     unit: P1
     minimum: 20
@@ -35,7 +35,7 @@ attributes:
     description: Minimum level, needed for pressure and fire fighting.
   - number: 4
     name: levelMax
-    title: {en: Maximum level, da: Højeste niveau}
+    title: {en: Maximum level}
     type: number
     unit: P1
     minimum: 50
@@ -45,23 +45,23 @@ attributes:
     description: Services fill it no further, unless that is less than 5 points above levelMin.
   - number: 111
     name: volumeCurve
-    title: {en: Volume curve, da: Volumenkurve}
+    title: {en: Volume curve}
     type: list
     bytes_max: 2000
     columns:
       - name: level
-        title: {en: Level, da: Vandstand}
+        title: {en: Level}
         type: number
         unit: MTR
       - name: volume
-        title: {en: Volume, da: Volumen}
+        title: {en: Volume}
         type: number
         unit: MTQ
     property: true
     description: The volume at levels above its bottom, interpolated linearly.
   - number: 121
     name: pumpsMax
-    title: {en: Most pumps at a time, da: Højeste antal pumper i drift}
+    title: {en: Most pumps at a time}
     type: integer
     summary: state
     minimum: 1
@@ -69,7 +69,7 @@ attributes:
     description: Services run no more of its pumps together. Boosters count too.
   - number: 200
     name: reason
-    title: {en: Reason, da: Begrundelse}
+    title: {en: Reason}
     type: text
     derived: true
     description: Why its service decided as it did.
@@ -80,5 +80,5 @@ alarms:
   - 'low high: level < 20 hysteresis 5'
   - 'high_level high: level > 99.5 hysteresis 1.5 for 5m'
 alarm_titles:
-  low: {en: Low water level, da: Lav vandstand}
-  high_level: {en: High water level, da: Høj vandstand}
+  low: {en: Low water level}
+  high_level: {en: High water level}

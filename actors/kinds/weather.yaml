@@ -1,12 +1,12 @@
 name: weather
-title: {en: Weather station, da: Vejrstation}
+title: {en: Weather station}
 about: things
 description: A weather station.
 source: Smart Data Models Weather/WeatherObserved 0.3.4
 attributes:
   - number: 1
     name: temperature
-    title: {en: Temperature, da: Temperatur}
+    title: {en: Temperature}
     type: number
     unit: CEL
     minimum: -60
@@ -16,7 +16,7 @@ attributes:
     plausible: {unchanged_max_s: 86400}
   - number: 2
     name: relativeHumidity
-    title: {en: Relative humidity, da: Relativ luftfugtighed}
+    title: {en: Relative humidity}
     type: number
     minimum: 0
     maximum: 1
@@ -24,7 +24,7 @@ attributes:
     description: Fraction; not percent.
   - number: 3
     name: atmosphericPressure
-    title: {en: Air pressure, da: Lufttryk}
+    title: {en: Air pressure}
     type: number
     unit: A97
     minimum: 800
@@ -33,7 +33,7 @@ attributes:
     description: Hectopascal, whose code is A97 (HPA is another unit).
   - number: 4
     name: windSpeed
-    title: {en: Wind speed, da: Vindhastighed}
+    title: {en: Wind speed}
     type: number
     unit: MTS
     minimum: 0
@@ -41,7 +41,7 @@ attributes:
     interval_s: 600
   - number: 5
     name: windDirection
-    title: {en: Wind direction, da: Vindretning}
+    title: {en: Wind direction}
     type: number
     unit: DD
     summary: direction
@@ -51,7 +51,7 @@ attributes:
     description: Where the wind comes from, clockwise from north.
   - number: 6
     name: gustSpeed
-    title: {en: Gusts, da: Vindstød}
+    title: {en: Gusts}
     type: number
     unit: MTS
     minimum: 0
@@ -59,7 +59,7 @@ attributes:
     interval_s: 600
   - number: 7
     name: precipitation
-    title: {en: Precipitation, da: Nedbør}
+    title: {en: Precipitation}
     type: number
     unit: MMT
     minimum: 0
@@ -68,7 +68,7 @@ attributes:
     description: Millimetres, the same as litres per square metre.
   - number: 8
     name: illuminance
-    title: {en: Illuminance, da: Belysningsstyrke}
+    title: {en: Illuminance}
     type: number
     unit: LUX
     minimum: 0
@@ -77,7 +77,7 @@ attributes:
     description: Daylight.
   - number: 9
     name: solarRadiation
-    title: {en: Solar radiation, da: Solindstråling}
+    title: {en: Solar radiation}
     type: number
     unit: D54
     minimum: 0
@@ -85,7 +85,7 @@ attributes:
     interval_s: 600
   - number: 10
     name: snowHeight
-    title: {en: Snow depth, da: Snedybde}
+    title: {en: Snow depth}
     type: number
     unit: CMT
     minimum: 0
@@ -93,7 +93,7 @@ attributes:
     interval_s: 3600
   - number: 11
     name: precipitationForecast
-    title: {en: Expected precipitation, da: Forventet nedbør}
+    title: {en: Expected precipitation}
     type: number
     unit: MMT
     minimum: 0

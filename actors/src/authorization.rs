@@ -51,9 +51,7 @@ impl<'a> Authorization<'a> {
             Request::ReadTrustedInputs(read) => self.check_service(&read.name, &read.kind),
             Request::StepService(step) => self.check_step(step),
             Request::EraseValues(_) if self.rights.allows_everywhere(Permission::Erase) => Ok(()),
-            Request::EraseValues(_) => {
-                Err(denial(FailureReason::Forbidden, "only an admin of the whole city may erase"))
-            }
+            Request::EraseValues(_) => Err(forbidden("only an admin of the whole city may erase")),
             Request::ListTwins(list) if list.devices.is_empty() => Ok(()),
             Request::RegisterDevices(_)
             | Request::ReadTwins(_)
@@ -69,7 +67,7 @@ impl<'a> Authorization<'a> {
             | Request::ReadFeed(_)
             | Request::ReadStream(_)
             | Request::ReadConditions(_)
-            | Request::CountDevices(_) => Err(denial(FailureReason::Forbidden, "only the cluster itself may ask this")),
+            | Request::CountDevices(_) => Err(forbidden("only the cluster itself may ask this")),
         }
     }
 
@@ -130,29 +128,25 @@ impl<'a> Authorization<'a> {
         let Some(before) = before else { return Ok(()) };
         if !self.rights.allows(Permission::Read, before) {
             let text = format!("the name `{}` is not available to you: choose another one", device.name);
-            return Err(denial(FailureReason::Forbidden, text));
+            return Err(forbidden(text));
         }
         require(self.rights, registering(kind), before)?;
         if *before.labels != device.labels {
             require(self.rights, Permission::Configure, before).map_err(|failure| {
                 let text = format!("this would change the labels of `{}`; {}", device.name, failure.message);
-                denial(FailureReason::Forbidden, text)
+                forbidden(text)
             })?;
         }
         self.check_gains_nothing(before, target_of(device))
     }
 
     fn check_operations(self, write: Option<RecordWrite<'_>>) -> Result<(), Failure> {
-        let checked = write.map_or(Ok(()), |write| write.check_rights(self.rights));
-        checked.map_err(|text| denial(FailureReason::Forbidden, text))
+        write.map_or(Ok(()), |write| write.check_rights(self.rights)).map_err(forbidden)
     }
 
     fn check_is_for_services(self, kind: &str) -> Result<(), Failure> {
         if self.catalog.kind(kind).is_some_and(|kind| is_of_operations(kind)) {
-            return Err(denial(
-                FailureReason::Forbidden,
-                format!("a service cannot write records of the kind `{kind}`"),
-            ));
+            return Err(forbidden(format!("a service cannot write records of the kind `{kind}`")));
         }
         Ok(())
     }
@@ -164,7 +158,7 @@ impl<'a> Authorization<'a> {
             permission.name(),
             after.name
         );
-        Err(denial(FailureReason::Forbidden, text))
+        Err(forbidden(text))
     }
 
     /// A service reads all twins of its district that have the kinds of its inputs.
@@ -177,7 +171,7 @@ impl<'a> Authorization<'a> {
         match read.find(|read| !self.rights.allows(Permission::Read, Target::without_labels(name, read))) {
             Some(read) => {
                 let text = format!("`{name}` reads the kind `{read}`: add `--kind {read}` to its role");
-                Err(denial(FailureReason::Forbidden, text))
+                Err(forbidden(text))
             }
             None => Ok(()),
         }
@@ -254,7 +248,7 @@ fn require_all_alarms(rights: &Rights) -> Result<(), Failure> {
         return Ok(());
     }
     let text = "with a scope you can acknowledge, shelve, clear and annotate alarms, but not create or rewrite them";
-    Err(denial(FailureReason::Forbidden, text))
+    Err(forbidden(text))
 }
 
 fn registering(kind: &Kind) -> Permission {
@@ -275,9 +269,9 @@ fn require(rights: &Rights, permission: Permission, target: Target<'_>) -> Resul
         target.name,
         Role::names_with(permission)
     );
-    Err(denial(FailureReason::Forbidden, text))
+    Err(forbidden(text))
 }
 
-pub(crate) fn denial(reason: FailureReason, text: impl Into<String>) -> Failure {
-    Failure { is_denial: true, ..Failure::new(reason, text) }
+pub(crate) fn forbidden(text: impl Into<String>) -> Failure {
+    Failure { is_denial: true, ..Failure::new(FailureReason::Forbidden, text) }
 }

@@ -104,20 +104,20 @@ pub struct DeviceActorCounters {
 }
 
 pub(crate) struct Inner {
-    cluster: Arc<Cluster>,
+    pub(crate) cluster: Arc<Cluster>,
     /// The cluster's ports, with the clock by which shards decide.
-    shard_ports: Ports,
-    config: CityConfig,
-    limits: Arc<Limits>,
-    catalog: watch::Receiver<Arc<Catalog>>,
-    forecast: watch::Receiver<Arc<Forecast>>,
+    pub(crate) shard_ports: Ports,
+    pub(crate) config: CityConfig,
+    pub(crate) limits: Limits,
+    pub(crate) catalog: watch::Receiver<Arc<Catalog>>,
+    pub(crate) forecast: watch::Receiver<Arc<Forecast>>,
     explainer: watch::Sender<Arc<Explainer>>,
-    mailboxes: Arc<Mailboxes>,
+    pub(crate) mailboxes: Mailboxes,
     led: LedShards,
-    /// Permits for device actors.
-    room: Arc<Semaphore>,
-    counters: Arc<NodeCounters>,
-    proposals: Arc<Proposals>,
+    /// Permits for device actors, shared by all shards of the node.
+    pub(crate) room: Arc<Semaphore>,
+    pub(crate) counters: NodeCounters,
+    pub(crate) proposals: Arc<Proposals>,
     refused: Refusals,
     forwarded: AtomicU64,
     is_memory_short: AtomicBool,
@@ -138,7 +138,8 @@ impl City {
     pub fn start(cluster: Arc<Cluster>, peer_service: &PeerService, mut config: CityConfig) -> City {
         config.services.push(Definition::of::<Alarms>());
         let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
-        let (published, catalog) = watch::channel(kinds::compile(&cluster.meta()).unwrap_or_default());
+        let first = kinds::compile(&cluster.meta(), &Catalog::default());
+        let (published, catalog) = watch::channel(first.unwrap_or_default());
         tasks.spawn(kinds::follow(cluster.meta_changes(), published, stop.clone()));
         tasks.spawn(kinds::load_built_in(Arc::clone(&cluster), stop.clone()));
         let room = config.device_actors_max.min(Semaphore::MAX_PERMITS);
@@ -158,14 +159,14 @@ impl City {
             cluster,
             shard_ports: Ports { clock: Arc::new(clock), ..ports },
             config,
-            limits: Arc::new(limits),
+            limits,
             catalog,
             forecast,
             explainer: watch::Sender::new(Arc::new(explainer)),
-            mailboxes: Arc::default(),
+            mailboxes: Mailboxes::default(),
             led: LedShards::default(),
             room: Arc::new(Semaphore::new(room)),
-            counters: Arc::default(),
+            counters: NodeCounters::default(),
             proposals: Arc::default(),
             refused: Refusals::default(),
             forwarded: AtomicU64::new(0),

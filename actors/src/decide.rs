@@ -21,7 +21,7 @@ use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply, sha
 use crate::request::CALLER_VERSION;
 use crate::state::commands::Moment;
 use crate::state::header::KindIndex;
-use crate::{Catalog, DeviceNumber, ShardState};
+use crate::{Catalog, DeviceNumber, ShardState, TwinRef};
 
 mod alarms;
 mod commands;
@@ -145,7 +145,7 @@ pub struct Decider<'a> {
     now: Timestamp,
     /// The applied state with the facts of this batch, except for readings.
     scratch: ShardState,
-    /// Kinds by their index in the state, cached.
+    /// Kinds by their index in the state, cached for readings.
     kinds: Vec<Option<Arc<Kind>>>,
     /// Changes by this batch's readings, by device.
     touched: FnvHashMap<DeviceNumber, readings::Touched>,
@@ -290,12 +290,15 @@ impl<'a> Decider<'a> {
     }
 
     /// `NOT_FOUND`: the catalog does not have it.
-    fn kind(&mut self, index: KindIndex) -> Result<Arc<Kind>, Failure> {
-        self.load_kind(index);
-        self.kinds[usize::from(index.0)].clone().ok_or_else(|| {
-            let text = format!("kind `{}` is not in the catalog", self.scratch.kind_name(index));
-            Failure::new(FailureReason::NotFound, text)
-        })
+    fn kind_of(&self, twin: TwinRef<'_>) -> Result<&'a Kind, Failure> {
+        let unknown = || Failure::new(FailureReason::NotFound, format!("kind `{}` is not in the catalog", twin.kind()));
+        self.catalog.kind(twin.kind()).map(AsRef::as_ref).ok_or_else(unknown)
+    }
+
+    /// `None`: the device is retired, or the catalog does not have its kind.
+    fn device_with_kind(&self, number: DeviceNumber) -> Option<(TwinRef<'_>, &'a Kind)> {
+        let twin = self.scratch.device(number)?;
+        Some((twin, self.catalog.kind(twin.kind())?.as_ref()))
     }
 
     /// Looks the kind up once.

@@ -1,41 +1,51 @@
-//! The reasons of twins as people get them: sentences that explain the values in force, in the town's time and currency.
+//! What explains the values in force of a twin. The API turns that into sentences in its languages.
 //!
 //! A stored reason explains what its service last decided. The service does not see in time that another value has
 //! replaced its own, and it may be off or gone. So that is checked here, whenever a twin is read.
 
 mod holding;
-#[cfg(test)]
-mod tests;
 
 use std::collections::BTreeMap;
 
 use jiff::tz::TimeZone;
-use kvarter_control::{Currency, REASON, StoredReason, Time};
+use kvarter_control::{Currency, REASON, StoredReason, ValueRef};
 use kvarter_conventions::{district_of_short, last_part};
-use kvarter_model::{INACTIVE, REPLACED};
 
-use self::holding::{Holding, Source};
+pub use self::holding::{Holding, Origin};
 use crate::decide::SERVICE_GONE_US;
-use crate::kind::{Class, Kind, Mode, Title};
+use crate::kind::{Class, Kind, Mode};
 use crate::state::wishes::{Bound, Wish};
 use crate::{Catalog, Priority, ShardState, TwinRef, message, setting};
 
 /// What a node knows about the town, some seconds old.
 #[derive(Clone, Debug)]
 pub struct Explainer {
-    pub(crate) time_zone: TimeZone,
-    pub(crate) currency: Currency,
+    pub time_zone: TimeZone,
+    pub currency: Currency,
     /// By the kind of each service of the city: whether it is off or has stopped.
-    pub(crate) is_inactive: BTreeMap<&'static str, bool>,
+    pub is_inactive: BTreeMap<&'static str, bool>,
 }
 
-/// A reason, and its sentences by language.
-#[derive(Debug, Default)]
-pub struct Explained {
-    pub reason: String,
-    pub sentences: Title,
-    /// Those of the service's own decision, while another value is in force.
-    pub replaced_sentences: Title,
+/// A twin's reason, and what applies beside it or in its place.
+pub struct Explained<'a> {
+    pub kind: &'a Kind,
+    pub reason: StoredReason<'a>,
+    pub observed_us: i64,
+    pub standing: Standing,
+    /// The values in force that the reason does not explain.
+    pub holdings: Vec<Holding<'a>>,
+}
+
+/// Whether a stored reason still explains its twin.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Standing {
+    Current,
+    /// Another value is in force than the service's.
+    Replaced,
+    /// The service is off or gone.
+    Inactive,
+    /// The device keeps its last order, since its gateway cannot tell it of a release.
+    NotHandedBack,
 }
 
 impl Explainer {
@@ -44,49 +54,35 @@ impl Explainer {
         Self { time_zone, currency: Currency::default(), is_inactive: BTreeMap::new() }
     }
 
-    /// The sentences for a stored reason, by language; none if no kind has a template for it.
-    pub fn sentences(&self, reason: &str, observed_us: i64, catalog: &Catalog) -> Title {
-        let Some(reason) = StoredReason::parse(reason) else { return Title::new() };
-        let Some(service) = catalog.kind(reason.service) else { return Title::new() };
-        reason.sentences(service.reasons.get(reason.code), Time(observed_us), &self.time_zone, &self.currency)
-    }
-
     /// Why a twin has the values that are in force now. `None`: it has no reason.
-    pub fn explain(&self, twin: &message::Twin, catalog: &Catalog) -> Option<Explained> {
+    pub fn explain<'a>(&self, twin: &'a message::Twin, catalog: &'a Catalog) -> Option<Explained<'a>> {
         let kind = catalog.kind(&twin.kind)?;
         let number = kind.attribute_named(REASON).filter(|attribute| attribute.is_reason())?.number.to_message();
         let reported = twin.reported.iter().find(|reported| reported.attribute == number)?;
-        let value = crate::Value::from_message(reported.value.as_ref()?)?;
-        let stored = value.text()?;
-        let decided = self.sentences(stored, reported.observed_us, catalog);
-        let mut explained = Explained { reason: stored.to_owned(), ..Explained::default() };
-        let Some(reason) = StoredReason::parse(stored) else { return Some(explained) };
+        let ValueRef::Text(stored) = ValueRef::from_message(reported.value.as_ref()?)? else { return None };
+        let reason = StoredReason::parse(stored)?;
 
         let is_inactive = self.is_inactive.get(reason.service).copied().unwrap_or(twin.lacks_service);
         let mut holdings = holdings(twin, kind, reason.service, catalog);
         let is_steering = !is_inactive && !reason.is_advice;
         // A reason is about the first value of its service. Without one, it says why the service has set none.
         let is_replaced = match holdings.iter().find(|holding| holding.is_wanted) {
-            Some(first) => first.source != Source::Own,
-            None => holdings.iter().any(|holding| holding.source != Source::SafeState),
+            Some(first) => first.origin != Origin::Own,
+            None => holdings.iter().any(|holding| holding.origin != Origin::SafeState),
         };
         if is_steering && holdings.iter().any(|holding| holding.is_wanted) {
-            holdings.retain(|holding| holding.is_wanted && holding.source != Source::Own);
+            holdings.retain(|holding| holding.is_wanted && holding.origin != Origin::Own);
         }
-        let mut parts: Vec<Title> = holdings.iter().map(|holding| holding.sentences(catalog)).collect();
-        if !twin.releases.is_empty() && twin.hand_back() == message::HandBack::Impossible {
-            explained.reason = format!("{}.{REPLACED}", reason.service);
-            parts.push(holding::not_handed_back());
+        let standing = if !twin.releases.is_empty() && twin.hand_back() == message::HandBack::Impossible {
+            Standing::NotHandedBack
         } else if is_inactive {
-            explained.reason = format!("{}.{INACTIVE}", reason.service);
-            parts.push(holding::inactive(reason.service, catalog));
+            Standing::Inactive
         } else if is_steering && is_replaced && !reason.is_release() {
-            explained.reason = format!("{}.{REPLACED}", reason.service);
-            explained.replaced_sentences = decided;
+            Standing::Replaced
         } else {
-            parts.push(decided);
-        }
-        Some(Explained { sentences: joined(parts), ..explained })
+            Standing::Current
+        };
+        Some(Explained { kind, reason, observed_us: reported.observed_us, standing, holdings })
     }
 }
 
@@ -112,18 +108,10 @@ fn holdings<'a>(twin: &message::Twin, kind: &'a Kind, service: &str, catalog: &C
             [limit, wanted, ..] if limit.priority == Priority::Limit && limit.value == wanted.value => wanted,
             _ => &array[0],
         };
-        let source = if is_own(in_force) { Source::Own } else { Source::of(in_force) };
-        holdings.push(Holding { attribute, value: in_force.value.clone(), source, is_wanted });
+        let origin = if is_own(in_force) { Origin::Own } else { Origin::of(in_force) };
+        holdings.push(Holding { attribute, value: in_force.value.clone(), origin, is_wanted });
     }
     holdings
-}
-
-fn joined(parts: Vec<Title>) -> Title {
-    let mut sentences = Title::new();
-    for (language, sentence) in parts.into_iter().flatten() {
-        sentences.entry(language).and_modify(|before| *before = format!("{before} {sentence}")).or_insert(sentence);
-    }
-    sentences
 }
 
 /// Whether the twin has a reason, and its district has no running service of that kind that advises or steers. That is

@@ -48,16 +48,17 @@ pub use decide::{
     STEP_PARTS_MAX, check_command, check_hold, check_vendor_command, is_panic_told,
 };
 pub use description::Description;
-pub use explainer::{Explained, Explainer};
+pub use explainer::{Explained, Explainer, Holding, Origin, Standing};
 pub use id::{ConnectionNumber, DeviceNumber, Epoch, StreamId};
 pub use jiff::tz::TimeZone;
 pub use kvarter_control::kinds::alarm::text as alarm_text;
 pub use kvarter_control::{
     Class, Definition, Input, Mode, Plausibility, TEXT_BYTES_MAX, Value, ValueRef, completeness_of,
 };
+pub use kvarter_model::kind::READINGS_HEARD;
 pub use kvarter_model::{
-    Attribute, AttributeNumber, CITY, Catalog, CheckedValue, CommandKind, DocumentError, Kind, KindError,
-    LABEL_KEY_BYTES_MAX, LABEL_VALUE_BYTES_MAX, LABELS_MAX, Summary, TEXTS_BYTES_MAX, TITLE_BYTES_MAX, Title,
+    Attribute, AttributeNumber, CITY, Catalog, CheckedValue, CommandKind, DocumentError, INACTIVE, Kind, KindError,
+    LABEL_KEY_BYTES_MAX, LABEL_VALUE_BYTES_MAX, LABELS_MAX, REPLACED, Summary, TEXTS_BYTES_MAX, TITLE_BYTES_MAX, Title,
     ValueError, ValueType, YamlError, check_labels,
 };
 use kvarter_model::{catalog, kind};
@@ -67,7 +68,8 @@ pub use reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark};
 pub use request::{ACCESS_VERSION, ORDERS_VERSION, VENDORS_VERSION};
 pub use shard::{ProposalEnd, ProposalOutcome};
 pub use state::{
-    CommandState, ReportedRef, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState, Stream, TwinRef, Wish,
+    CommandState, ReportedValue, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState, Stream, TwinRef,
+    Wish,
 };
 pub use supervision::{ActorState, ActorStatus};
 

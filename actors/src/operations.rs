@@ -100,13 +100,8 @@ impl<'a> RecordWrite<'a> {
         // The steps of an incident replace the values of others, and hold theirs for as long as it lasts.
         let rights = rights.without_vendor();
         if !self.kind.has(PLAYBOOK) {
-            if rights.allows_everywhere(Permission::Steer) {
-                return Ok(());
-            }
-            return Err(
-                "to lead incidents and release warnings, you need the role operator or admin for the whole city"
-                    .to_owned(),
-            );
+            let text = "to lead incidents and release warnings, you need the role operator or admin for the whole city";
+            return require(rights.allows_everywhere(Permission::Steer), text);
         }
         if !rights.allows_everywhere(Permission::EditRecords) {
             return Err("to change playbooks, you need the permission `edit-records` for the whole city".to_owned());
@@ -136,4 +131,8 @@ impl<'a> RecordWrite<'a> {
     fn stored(&self, attribute: &str) -> Option<&'a Value> {
         self.known?.in_force(self.kind.attribute_named(attribute)?.number)
     }
+}
+
+fn require(holds: bool, fault: &str) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(fault.to_owned()) }
 }

@@ -298,19 +298,13 @@ mod tests {
     #[test]
     fn each_request_has_the_handler_that_its_line_asks_for() {
         let (state, catalog, limits) = (ShardState::default(), Catalog::built_in(), Limits::default());
-        let (now, age) = (Timestamp(0), Duration::ZERO);
+        let (now, rights) = (Timestamp(0), kvarter_access::Rights::unrestricted());
+        let reader =
+            Reader { rights, state: &state, catalog: &catalog, applied: LogIndex(0), now, age: Duration::ZERO };
         for request in all() {
             let decided = Decider::new(&state, &catalog, &limits, now).decide(&request);
             let asked = request.request.unwrap();
-            let read = Reader {
-                rights: kvarter_access::Rights::unrestricted(),
-                state: &state,
-                catalog: &catalog,
-                applied: LogIndex(0),
-                now,
-                age,
-            }
-            .read(&asked);
+            let read = reader.read(&asked);
             let expected = match asked.properties().kind {
                 RequestKind::Feed => (false, false),
                 RequestKind::Read => (false, true),

@@ -67,9 +67,9 @@ impl<'a> ServiceContext<'a> {
 /// Calls `work` with the shard's current state.
 fn with_context<T>(shard: &ShardContext, work: impl FnOnce(ServiceContext<'_>) -> T) -> T {
     let view = shard.handle.view::<ShardState>();
-    let catalog = shard.catalog.borrow().clone();
-    let forecast = shard.forecast.borrow().clone();
-    work(ServiceContext::new(&view.state, &catalog, &shard.time_zone, &forecast))
+    let catalog = shard.city.catalog.borrow().clone();
+    let forecast = shard.city.forecast.borrow().clone();
+    work(ServiceContext::new(&view.state, &catalog, &shard.city.config.time_zone, &forecast))
 }
 
 /// Changes when people change a service's settings. What other services set for it waits for its next period.

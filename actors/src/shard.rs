@@ -30,4 +30,4 @@ pub(crate) use inbox::{Inbox, Refusal};
 pub(crate) use proposals::Proposals;
 pub use proposals::{ProposalEnd, ProposalOutcome};
 pub(crate) use refusals::Refusals;
-pub(crate) use state::{Answer, BatchBounds, Work};
+pub(crate) use state::{Answer, Work};

@@ -29,9 +29,10 @@ pub(crate) mod wishes;
 
 pub use commands::CommandState;
 pub use header::ShardCounters;
+pub use recent::ReportedValue;
 pub use services::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
 pub use streams::Stream;
-pub use twin_ref::{ReportedRef, TwinRef};
+pub use twin_ref::TwinRef;
 pub use wishes::Wish;
 
 use header::{Header, KindIndex};

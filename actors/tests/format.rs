@@ -4,7 +4,6 @@
 //! instead. To write new fixtures, run with `KVARTER_WRITE_FIXTURES=1`.
 
 use std::collections::{BTreeMap, HashSet};
-use std::fmt::Write;
 use std::path::Path;
 
 use bytes::Bytes;
@@ -17,6 +16,12 @@ use kvarter_conventions::Point;
 use prost::Message;
 
 const TIME_US: i64 = 1_767_225_600_000_000;
+const TRACEPARENT: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+
+fn entry(facts: impl IntoIterator<Item = Fact>) -> message::Facts {
+    let facts = facts.into_iter().map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).collect();
+    message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() }
+}
 
 fn readings() -> message::ReadingsReported {
     let mut readings = message::Readings { base_us: TIME_US, ..Default::default() };
@@ -42,35 +47,36 @@ fn registered(device: u32, name: &str) -> Fact {
         kind: "luminaire".into(),
         location: Some(message::Point { latitude_e7: 561_500_000, longitude_e7: 102_000_000 }),
         labels: BTreeMap::from([("street".into(), "Algade".into())]),
-        class: 0,
-        title: None,
-        route: None,
+        ..Default::default()
     })
 }
 
-fn stream_facts(stream: &Bytes, lost: &Bytes) -> Vec<Fact> {
-    let opened = |stream: &Bytes| {
-        let (stream, client) = (stream.clone(), "client:gateway".into());
-        Fact::StreamOpened(message::StreamOpened {
-            stream,
-            client,
-            node: 2,
-            issued_us: TIME_US - 9,
-            connection: 0,
-            ..Default::default()
-        })
-    };
-    vec![
-        opened(stream),
-        opened(lost),
-        Fact::SessionsOpened(message::SessionsOpened {
-            stream: stream.clone(),
-            device: vec![0, 1],
-            keeps_earlier: false,
-        }),
-        Fact::StreamClosed(message::StreamClosed { stream: stream.clone(), node: 2, connection: 0 }),
-        Fact::StreamExpired(message::StreamExpired { stream: lost.clone() }),
-    ]
+/// Without a place or labels. The class is 1 for a service and 2 for a record.
+fn registered_as(device: u32, name: &str, kind: &str, class: u32) -> Fact {
+    let (name, kind) = (name.to_owned(), kind.to_owned());
+    Fact::DeviceRegistered(message::DeviceRegistered { device, name, kind, class, ..Default::default() })
+}
+
+fn desired(attribute: u32, priority: u32, level: f64, holder: &str) -> message::DesiredAttribute {
+    let value = Some(Value::Number(level).to_message());
+    message::DesiredAttribute { attribute, priority, value, holder: holder.to_owned(), ..Default::default() }
+}
+
+fn opened(stream: u128, connection: u64) -> Fact {
+    Fact::StreamOpened(message::StreamOpened {
+        stream: StreamId(stream).to_message(),
+        client: "client:gateway".into(),
+        node: 2,
+        issued_us: TIME_US - 9,
+        connection,
+        ..Default::default()
+    })
+}
+
+/// Attaches both lamps.
+fn attached(stream: u128, keeps_earlier: bool) -> Fact {
+    let stream = StreamId(stream).to_message();
+    Fact::SessionsOpened(message::SessionsOpened { stream, device: vec![0, 1], keeps_earlier })
 }
 
 fn command_facts() -> Vec<Fact> {
@@ -84,10 +90,8 @@ fn command_facts() -> Vec<Fact> {
             deadline_us: TIME_US + 30_000_000,
             priority: 3,
             service: "old-town/lighting".into(),
-            traceparent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01".into(),
-            hold_ms: 0,
-            undoable: None,
-            is_of_vendor: false,
+            traceparent: TRACEPARENT.into(),
+            ..Default::default()
         })
     };
     let changed = |id: &str, state: u32, detail: &str| {
@@ -107,19 +111,17 @@ fn command_facts() -> Vec<Fact> {
 
 fn facts() -> message::Facts {
     let (stream, lost) = (StreamId(7).to_message(), StreamId(1 << 100).to_message());
-    let set = vec![message::DesiredAttribute {
-        attribute: 1,
-        value: Some(Value::Number(20.0).to_message()),
-        ..Default::default()
-    }];
+    let set = vec![desired(1, 0, 20.0, "")];
     let service = || "old-town/lighting".to_owned();
     let mut facts = vec![
         Fact::LeadershipBegan(message::LeadershipBegan { node: 3 }),
         registered(0, "old-town/lamp-1"),
         registered(1, "old-town/lamp-2"),
-    ];
-    facts.extend(stream_facts(&stream, &lost));
-    facts.extend([
+        opened(7, 0),
+        opened(1 << 100, 0),
+        attached(7, false),
+        Fact::StreamClosed(message::StreamClosed { stream: stream.clone(), node: 2, connection: 0 }),
+        Fact::StreamExpired(message::StreamExpired { stream: lost }),
         Fact::ReadingsReported(readings()),
         Fact::ReadingsAccepted(message::ReadingsAccepted {
             stream,
@@ -130,7 +132,7 @@ fn facts() -> message::Facts {
             rejected: 3,
         }),
         Fact::DesiredChanged(message::DesiredChanged { device: 0, set, clear: vec![6], ..Default::default() }),
-    ]);
+    ];
     facts.extend(command_facts());
     facts.extend([
         Fact::ServiceStepped(message::ServiceStepped {
@@ -143,192 +145,22 @@ fn facts() -> message::Facts {
         Fact::ServiceModeSet(message::ServiceModeSet { service: service(), mode: 2 }),
         Fact::DeviceRetired(message::DeviceRetired { device: 1, ..Default::default() }),
     ]);
-    message::Facts {
-        format: 1,
-        time_us: TIME_US,
-        facts: facts.into_iter().map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).collect(),
-        traceparents: vec!["00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01".into()],
-    }
-}
-
-/// Opened and closed streams since cluster version 3. Earlier facts have no connections, and stay valid.
-fn facts_of_counted_connections() -> message::Facts {
-    let opened = |stream: u128, connection| {
-        let (stream, client) = (StreamId(stream).to_message(), "client:gateway".into());
-        Fact::StreamOpened(message::StreamOpened {
-            stream,
-            client,
-            node: 2,
-            issued_us: TIME_US - 9,
-            connection,
-            ..Default::default()
-        })
-    };
-    let closed = message::StreamClosed { stream: StreamId(8).to_message(), node: 3, connection: 300 };
-    let facts = [opened(7, 2), opened(8, 1), Fact::StreamClosed(closed)];
-    let facts = facts.map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).to_vec();
-    message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() }
-}
-
-/// Priority arrays and services with twins, since cluster version 5.
-fn facts_of_held_devices() -> message::Facts {
-    let value = |number| Some(Value::Number(number).to_message());
-    let service = || "old-town/lighting".to_owned();
-    let wish = |attribute, priority, level| message::DesiredAttribute {
-        attribute,
-        value: value(level),
-        priority,
-        holder: "client:anna".into(),
-        until_us: TIME_US + 60_000_000,
-        tolerance: 1.5,
-        ..Default::default()
-    };
-    let ended = message::DesiredAttribute { attribute: 6, priority: 3, ..Default::default() };
-    let facts = [
-        registered(0, "old-town/lamp-1"),
-        Fact::DeviceRegistered(message::DeviceRegistered {
-            device: 1,
-            name: service(),
-            kind: "lighting".into(),
-            class: 1,
-            ..Default::default()
-        }),
-        Fact::DesiredChanged(message::DesiredChanged {
-            device: 0,
-            set: vec![wish(1, 2, 93.0), wish(1, 3, 50.0), wish(6, 3, 20.0)],
-            ..Default::default()
-        }),
-        Fact::DesiredChanged(message::DesiredChanged { device: 0, ended: vec![ended], ..Default::default() }),
-        Fact::ServiceStepped(message::ServiceStepped {
-            service: service(),
-            cursor_index: 41,
-            cursor_ordinal: 2,
-            state: Some(Bytes::from_static(b"state")),
-            items: vec![message::ServiceItem { device: 0, value: Bytes::from_static(b"item") }],
-            steers: true,
-            timed: false,
-            is_removed: false,
-        }),
-    ];
-    let facts = facts.map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).to_vec();
-    message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() }
+    message::Facts { traceparents: vec![TRACEPARENT.into()], ..entry(facts) }
 }
 
 /// Records and deleted names, since cluster version 6.
 fn facts_of_records() -> message::Facts {
-    let record = |device, name: &str| {
-        let (name, kind) = (name.to_owned(), "work_order".to_owned());
-        Fact::DeviceRegistered(message::DeviceRegistered { device, name, kind, class: 2, ..Default::default() })
-    };
     let until_us = TIME_US + 60_000_000;
     let facts = [
-        record(0, "old-town/order-1"),
-        record(1, "old-town/order-2"),
-        record(2, "old-town/order-3"),
+        registered_as(0, "old-town/order-1", "work_order", 2),
+        registered_as(1, "old-town/order-2", "work_order", 2),
+        registered_as(2, "old-town/order-3", "work_order", 2),
         Fact::RecordClosed(message::RecordClosed { device: 0, until_us }),
         Fact::DeviceRetired(message::DeviceRetired { device: 1, until_us, keeps_streams: false, keeps_labels: false }),
         Fact::DeviceRetired(message::DeviceRetired { device: 2, until_us, keeps_streams: false, keeps_labels: false }),
         Fact::DeviceForgotten(message::DeviceForgotten { device: 2 }),
     ];
-    let facts = facts.map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).to_vec();
-    message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() }
-}
-
-/// A device that is attached to two streams, which is possible since cluster version 8.
-fn facts_of_several_sessions() -> message::Facts {
-    let opened = |stream: u128| {
-        let (stream, client) = (StreamId(stream).to_message(), "client:gateway".into());
-        Fact::StreamOpened(message::StreamOpened {
-            stream,
-            client,
-            node: 2,
-            issued_us: TIME_US - 9,
-            connection: 1,
-            ..Default::default()
-        })
-    };
-    let attached = |stream: u128| {
-        let stream = StreamId(stream).to_message();
-        Fact::SessionsOpened(message::SessionsOpened { stream, device: vec![0, 1], keeps_earlier: true })
-    };
-    let retired = message::DeviceRetired { device: 1, until_us: 0, keeps_streams: true, keeps_labels: false };
-    let facts = [
-        registered(0, "old-town/lamp-1"),
-        registered(1, "old-town/lamp-2"),
-        opened(7),
-        opened(8),
-        attached(7),
-        attached(8),
-        Fact::DeviceRetired(retired),
-    ];
-    let facts = facts.map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).to_vec();
-    message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() }
-}
-
-/// A command with a hold time, since cluster version 8.
-fn facts_of_hold_times() -> message::Facts {
-    let (id, action, hold_ms) = ("c-1".to_owned(), "set_level".to_owned(), 7_200_000);
-    let issued = message::CommandIssued { device: 0, id, action, priority: 2, hold_ms, ..Default::default() };
-    let facts = [registered(0, "old-town/lamp-1"), Fact::CommandIssued(issued)];
-    let facts = facts.map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).to_vec();
-    message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() }
-}
-
-/// Steps of services with their time, since cluster version 8.
-fn facts_of_timed_steps() -> message::Facts {
-    let service = || "old-town/lighting".to_owned();
-    let (name, kind) = (service(), "lighting".to_owned());
-    let step = |timed, cursor_index| {
-        Fact::ServiceStepped(message::ServiceStepped { service: service(), cursor_index, timed, ..Default::default() })
-    };
-    let facts = [
-        Fact::DeviceRegistered(message::DeviceRegistered { device: 0, name, kind, class: 1, ..Default::default() }),
-        step(false, 40),
-        step(true, 41),
-    ];
-    let facts = facts.map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).to_vec();
-    message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() }
-}
-
-/// Bounds and limits of desired values, and the client whose command set one, since cluster version 8.
-fn facts_of_bounds() -> message::Facts {
-    let value = |number| Some(Value::Number(number).to_message());
-    let wish = |priority, level, holder: &str, bound| message::DesiredAttribute {
-        attribute: 1,
-        priority,
-        value: value(level),
-        holder: holder.to_owned(),
-        bound,
-        ..Default::default()
-    };
-    let of_command = message::DesiredAttribute { caller: "client:anna".into(), ..wish(2, 93.0, "command c-1", 0) };
-    let set = vec![of_command, wish(3, 60.0, "old-town/grid", 1), wish(3, 20.0, "old-town/light", 2)];
-    let limited = vec![wish(6, 60.0, "old-town/grid", 0)];
-    let changed = |set, ended| Fact::DesiredChanged(message::DesiredChanged { set, ended, ..Default::default() });
-    let facts = [
-        registered(0, "old-town/lamp-1"),
-        changed(set, Vec::new()),
-        changed(limited, vec![wish(3, 0.0, "old-town/light", 2)]),
-    ];
-    let facts = facts.map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).to_vec();
-    message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() }
-}
-
-/// A value that repeats and then jumps, since cluster version 9.
-fn facts_of_uncertain_readings() -> message::Facts {
-    let mut readings = message::Readings { base_us: TIME_US, ..Default::default() };
-    for (attribute, second, number) in [(1, 0, 40.5), (1, 90, 40.5), (2, 0, 7.0), (2, 1, 900.0)] {
-        readings.push(
-            DeviceNumber(0),
-            AttributeNumber(attribute),
-            TIME_US + second * 1_000_000,
-            ValueRef::Number(number),
-        );
-    }
-    let reported = message::ReadingsReported { readings: Some(readings), mark: vec![1, 65, 1, 2] };
-    let facts = [registered(0, "old-town/lamp-1"), Fact::ReadingsReported(reported)];
-    let facts = facts.map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).to_vec();
-    message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() }
+    entry(facts)
 }
 
 fn kind() -> Kind {
@@ -351,10 +183,7 @@ safe_state: {power: 5}
 }
 
 fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        write!(text, "{byte:02x}").expect("a string grows");
-        text
-    })
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 fn unhex(text: &str) -> Bytes {
@@ -386,9 +215,7 @@ fn an_entry_of_every_fact_has_the_bytes_that_it_always_had() {
     let types: HashSet<_> =
         facts.facts.iter().map(|fact| std::mem::discriminant(fact.fact.as_ref().unwrap())).collect();
     assert_eq!(types.len(), 15, "every type of fact before records is in the entry");
-    let stored = fixture("facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
-    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
-    assert_eq!(ShardState::decode(&unhex(&stored)).unwrap(), facts);
+    check_facts(&facts, "facts.hex");
 }
 
 #[test]
@@ -396,23 +223,46 @@ fn the_pages_after_it_have_the_bytes_that_they_always_had() {
     check_pages(&facts(), "pages.hex");
 }
 
+/// Opened and closed streams since cluster version 3. Earlier facts have no connections, and stay valid.
 #[test]
 fn counted_connections_and_the_pages_after_them_have_the_bytes_that_they_always_had() {
-    let facts = facts_of_counted_connections();
-    let stored = fixture("connections-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
-    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
-    assert_eq!(ShardState::decode(&unhex(&stored)).unwrap(), facts);
-    let state = check_pages(&facts, "connections-pages.hex");
+    let closed = message::StreamClosed { stream: StreamId(8).to_message(), node: 3, connection: 300 };
+    let facts = [opened(7, 2), opened(8, 1), Fact::StreamClosed(closed)];
+    let state = check_entry(&entry(facts), "connections");
     let connection = |stream: u128| state.stream(StreamId(stream)).map(|stream| (stream.is_open, stream.connection.0));
     assert_eq!((connection(7), connection(8)), (Some((true, 2)), Some((false, 300))));
 }
 
+/// Priority arrays and services with twins, since cluster version 5.
 #[test]
 fn held_devices_and_their_services_have_the_bytes_that_they_always_had() {
-    let facts = facts_of_held_devices();
-    let stored = fixture("holds-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
-    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
-    let state = check_pages(&facts, "holds-pages.hex");
+    let service = || "old-town/lighting".to_owned();
+    let wish = |attribute, priority, level| message::DesiredAttribute {
+        until_us: TIME_US + 60_000_000,
+        tolerance: 1.5,
+        ..desired(attribute, priority, level, "client:anna")
+    };
+    let ended = message::DesiredAttribute { attribute: 6, priority: 3, ..Default::default() };
+    let facts = [
+        registered(0, "old-town/lamp-1"),
+        registered_as(1, &service(), "lighting", 1),
+        Fact::DesiredChanged(message::DesiredChanged {
+            device: 0,
+            set: vec![wish(1, 2, 93.0), wish(1, 3, 50.0), wish(6, 3, 20.0)],
+            ..Default::default()
+        }),
+        Fact::DesiredChanged(message::DesiredChanged { device: 0, ended: vec![ended], ..Default::default() }),
+        Fact::ServiceStepped(message::ServiceStepped {
+            service: service(),
+            cursor_index: 41,
+            cursor_ordinal: 2,
+            state: Some(Bytes::from_static(b"state")),
+            items: vec![message::ServiceItem { device: 0, value: Bytes::from_static(b"item") }],
+            steers: true,
+            ..Default::default()
+        }),
+    ];
+    let state = check_entry(&entry(facts), "holds");
     let lamp = state.device_named("old-town/lamp-1").unwrap();
     let levels: Vec<_> = lamp.wishes().iter().map(|wish| (wish.attribute.0, wish.value.as_ref().number())).collect();
     assert_eq!(levels, [(1, Some(93.0)), (1, Some(50.0))]);
@@ -420,10 +270,7 @@ fn held_devices_and_their_services_have_the_bytes_that_they_always_had() {
 
 #[test]
 fn records_have_the_bytes_that_they_always_had() {
-    let facts = facts_of_records();
-    let stored = fixture("records-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
-    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
-    let state = check_pages(&facts, "records-pages.hex");
+    let state = check_entry(&facts_of_records(), "records");
     let known = (0..3).map(|device| state.identity(DeviceNumber(device)).map(|(name, _)| name.to_owned()));
     assert_eq!(known.collect::<Vec<_>>(), [Some("old-town/order-1".into()), Some("old-town/order-2".into()), None]);
 }
@@ -438,41 +285,62 @@ fn freeing_pages_has_the_bytes_that_it_always_had_and_keeps_retired_twins() {
     check_pages(&facts, "records-pages.hex");
 }
 
+/// A device that is attached to two streams, which is possible since cluster version 8.
 #[test]
 fn several_sessions_have_the_bytes_that_they_always_had() {
-    let facts = facts_of_several_sessions();
-    let stored = fixture("sessions-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
-    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
-    let state = check_pages(&facts, "sessions-pages.hex");
+    let retired = message::DeviceRetired { device: 1, until_us: 0, keeps_streams: true, keeps_labels: false };
+    let facts = [
+        registered(0, "old-town/lamp-1"),
+        registered(1, "old-town/lamp-2"),
+        opened(7, 1),
+        opened(8, 1),
+        attached(7, true),
+        attached(8, true),
+        Fact::DeviceRetired(retired),
+    ];
+    let state = check_entry(&entry(facts), "sessions");
     assert_eq!(state.device_named("old-town/lamp-1").unwrap().session(), Some(StreamId(8)));
     let attached = [7, 8].map(|stream| state.stream(StreamId(stream)).unwrap().devices.len());
     assert_eq!(attached, [1, 1]);
 }
 
+/// A command with a hold time, since cluster version 8.
 #[test]
 fn commands_with_hold_times_have_the_bytes_that_they_always_had() {
-    let facts = facts_of_hold_times();
-    let stored = fixture("hold-times-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
-    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
-    let state = check_pages(&facts, "hold-times-pages.hex");
+    let (id, action, hold_ms) = ("c-1".to_owned(), "set_level".to_owned(), 7_200_000);
+    let issued = message::CommandIssued { device: 0, id, action, priority: 2, hold_ms, ..Default::default() };
+    let facts = [registered(0, "old-town/lamp-1"), Fact::CommandIssued(issued)];
+    let state = check_entry(&entry(facts), "hold-times");
     let command = state.device_named("old-town/lamp-1").unwrap().command("c-1").unwrap();
     assert_eq!(command.hold_ms, 7_200_000);
 }
 
+/// Steps of services with their time, since cluster version 8.
 #[test]
 fn timed_steps_of_services_have_the_bytes_that_they_always_had() {
-    let facts = facts_of_timed_steps();
-    let stored = fixture("steps-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
-    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
-    check_pages(&facts, "steps-pages.hex");
+    let service = || "old-town/lighting".to_owned();
+    let step = |timed, cursor_index| {
+        Fact::ServiceStepped(message::ServiceStepped { service: service(), cursor_index, timed, ..Default::default() })
+    };
+    let facts = [registered_as(0, &service(), "lighting", 1), step(false, 40), step(true, 41)];
+    check_entry(&entry(facts), "steps");
 }
 
+/// Bounds and limits of desired values, and the client whose command set one, since cluster version 8.
 #[test]
 fn bounds_and_limits_have_the_bytes_that_they_always_had() {
-    let facts = facts_of_bounds();
-    let stored = fixture("bounds-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
-    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
-    let state = check_pages(&facts, "bounds-pages.hex");
+    let wish =
+        |priority, level, holder, bound| message::DesiredAttribute { bound, ..desired(1, priority, level, holder) };
+    let of_command = message::DesiredAttribute { caller: "client:anna".into(), ..wish(2, 93.0, "command c-1", 0) };
+    let set = vec![of_command, wish(3, 60.0, "old-town/grid", 1), wish(3, 20.0, "old-town/light", 2)];
+    let limited = vec![wish(6, 60.0, "old-town/grid", 0)];
+    let changed = |set, ended| Fact::DesiredChanged(message::DesiredChanged { set, ended, ..Default::default() });
+    let facts = [
+        registered(0, "old-town/lamp-1"),
+        changed(set, Vec::new()),
+        changed(limited, vec![wish(3, 0.0, "old-town/light", 2)]),
+    ];
+    let state = check_entry(&entry(facts), "bounds");
     let wishes = state.device_named("old-town/lamp-1").unwrap().wishes().to_vec();
     let holders: Vec<_> = wishes.iter().map(|wish| (&*wish.holder, wish.caller.as_deref())).collect();
     assert_eq!(holders, [("old-town/grid", None), ("command c-1", Some("client:anna")), ("old-town/grid", None)]);
@@ -482,13 +350,7 @@ fn bounds_and_limits_have_the_bytes_that_they_always_had() {
 #[test]
 fn what_an_order_has_replaced_has_the_bytes_that_it_always_had() {
     let value = |number| Value::Number(number).to_message();
-    let held = |level, holder: &str| message::DesiredAttribute {
-        attribute: 1,
-        priority: 2,
-        value: Some(value(level)),
-        holder: holder.to_owned(),
-        ..Default::default()
-    };
+    let held = |level, holder| desired(1, 2, level, holder);
     let earlier = message::Earlier { replaced: Some(held(93.0, "client:night").into()), reported: Some(value(92.0)) };
     let set = vec![message::DesiredAttribute { earlier: Some(earlier.into()), ..held(30.0, "command order-1") }];
     let undoable = Some(message::Undoable { reported: [(1, value(92.0))].into() });
@@ -497,11 +359,7 @@ fn what_an_order_has_replaced_has_the_bytes_that_it_always_had() {
         Fact::CommandIssued(message::CommandIssued { id: "order-1".into(), undoable, ..Default::default() }),
         Fact::DesiredChanged(message::DesiredChanged { set, ..Default::default() }),
     ];
-    let facts = facts.map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).to_vec();
-    let facts = message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() };
-    let stored = fixture("orders-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
-    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
-    check_pages(&facts, "orders-pages.hex");
+    check_entry(&entry(facts), "orders");
 }
 
 /// Since cluster version 10.
@@ -521,9 +379,7 @@ fn undone_imports_have_the_bytes_that_they_always_had() {
     let facts = [Fact::ImportExtended(extended), Fact::ImportUndone(message::ImportUndone { page: 3 })];
     let facts = facts.map(|fact| message::Fact { fact: Some(fact), caller: "client:mette".into() }).into();
     let facts = message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() };
-    let stored = fixture("imports-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
-    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
-    assert!(check_pages(&facts, "imports-pages.hex").undone_imports("old-town").contains("3f9a01c2"));
+    assert!(check_entry(&facts, "imports").undone_imports("old-town").contains("3f9a01c2"));
 }
 
 /// Since cluster version 10.
@@ -538,19 +394,24 @@ fn pending_releases_have_the_bytes_that_they_always_had() {
         Fact::DesiredChanged(message::DesiredChanged { released: vec![release(1), release(6)], ..Default::default() }),
         Fact::DesiredChanged(message::DesiredChanged { confirmed: vec![6], ..Default::default() }),
     ];
-    let facts = facts.map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).to_vec();
-    let facts = message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() };
-    let stored = fixture("releases-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
-    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
-    check_pages(&facts, "releases-pages.hex");
+    check_entry(&entry(facts), "releases");
 }
 
+/// A value that repeats and then jumps, since cluster version 9.
 #[test]
 fn uncertain_readings_have_the_bytes_that_they_always_had() {
-    let facts = facts_of_uncertain_readings();
-    let stored = fixture("uncertain-facts.hex", &(hex(&facts.encode_to_vec()) + "\n"));
-    assert_eq!(hex(&facts.encode_to_vec()), stored.trim());
-    let state = check_pages(&facts, "uncertain-pages.hex");
+    let mut readings = message::Readings { base_us: TIME_US, ..Default::default() };
+    for (attribute, second, number) in [(1, 0, 40.5), (1, 90, 40.5), (2, 0, 7.0), (2, 1, 900.0)] {
+        readings.push(
+            DeviceNumber(0),
+            AttributeNumber(attribute),
+            TIME_US + second * 1_000_000,
+            ValueRef::Number(number),
+        );
+    }
+    let reported = message::ReadingsReported { readings: Some(readings), mark: vec![1, 65, 1, 2] };
+    let facts = [registered(0, "old-town/lamp-1"), Fact::ReadingsReported(reported)];
+    let state = check_entry(&entry(facts), "uncertain");
     let reported = state.device_named("old-town/lamp-1").unwrap().reported();
     assert_eq!(reported.map(|reported| reported.quality).collect::<Vec<_>>(), [1, 2]);
 }
@@ -569,7 +430,15 @@ fn rules_for_uncertain_readings_and_inputs_have_the_bytes_that_they_always_had()
     check_kind(&device, "plausible-kind.hex");
     let service = "{name: s, class: service, description: d, source: s, attributes: [], inputs: [{kind: lamp,
         attribute: power, required: true, age_max_s: 60, releases: [lamp], follows_within_s: 90, without: Off.}]}";
-    check_kind(&Kind::from_yaml(service).expect("a kind"), "inputs-kind.hex");
+    let mut service = Kind::from_yaml(service).expect("a kind");
+    // Releases stored Danish, too, in the titles of the attributes that every service has.
+    let released = Kind::from_document("kinds/s", &unhex(include_str!("fixtures/inputs-kind.hex"))).expect("a kind");
+    for (attribute, released) in service.attributes.iter_mut().zip(released.attributes) {
+        assert_eq!(attribute.title["en"], released.title["en"]);
+        attribute.title = released.title;
+        attribute.value_titles = released.value_titles;
+    }
+    check_kind(&service, "inputs-kind.hex");
 }
 
 /// Limits and headlines exist since cluster version 8; older programs ignore them.
@@ -612,6 +481,20 @@ fn check_kind(kind: &Kind, name: &str) {
     let stored = fixture(name, &(document.clone() + "\n"));
     assert_eq!(document, stored.trim());
     assert_eq!(Kind::from_document("kinds/lamp", &unhex(&stored)).expect("a kind"), *kind);
+}
+
+/// Compares `facts` with the fixture `{name}-facts.hex`, and the pages after them with `{name}-pages.hex`.
+fn check_entry(facts: &message::Facts, name: &str) -> ShardState {
+    check_facts(facts, &format!("{name}-facts.hex"));
+    check_pages(facts, &format!("{name}-pages.hex"))
+}
+
+/// Compares `facts` with the fixture `name`, and decodes it.
+fn check_facts(facts: &message::Facts, name: &str) {
+    let encoded = hex(&facts.encode_to_vec());
+    let stored = fixture(name, &(encoded.clone() + "\n"));
+    assert_eq!(encoded, stored.trim());
+    assert_eq!(ShardState::decode(&unhex(&stored)).expect("an entry"), *facts);
 }
 
 /// Compares the pages after `facts` with the fixture `name`, and restores them.

@@ -50,7 +50,7 @@ use crate::peer::{Expulsion, PortTls, TlsIdentity, TlsRefused, never_sent};
 use crate::ports::RaftRuntime;
 use crate::replica::{Open, Replica};
 use crate::wire::{self, meta_change::Change};
-use crate::{Backup, LogIndex, NodeId, Ports, ShardHandle, ShardId, StateMachine, Term};
+use crate::{Backup, LogIndex, NodeId, Opaque, Ports, ShardHandle, ShardId, StateMachine, Term};
 
 /// How long [`Cluster::answering`] waits for each node.
 const ANSWER_WAIT: Duration = Duration::from_millis(300);
@@ -169,7 +169,7 @@ type Shards = BTreeMap<ShardId, ShardHandle>;
 
 /// A running node's part in the cluster.
 pub struct Cluster {
-    core: Arc<Core>,
+    core: Opaque<Arc<Core>>,
     runtime: Mutex<Option<RaftRuntime>>,
 }
 
@@ -203,7 +203,9 @@ impl Cluster {
                 let (application, stop) = (Handle::current(), runtime.stop.clone());
                 let start = Core::start(config.clone(), ports.clone(), Arc::clone(&handler), open, application, stop);
                 let failed = match runtime.run(start).await {
-                    Ok(Ok(core)) => return Ok(Arc::new(Self { core, runtime: Mutex::new(Some(runtime)) })),
+                    Ok(Ok(core)) => {
+                        return Ok(Arc::new(Self { core: Opaque::new(core), runtime: Mutex::new(Some(runtime)) }));
+                    }
                     Ok(Err(error)) => error,
                     Err(error) => StartError::Runtime { reason: error.to_string() },
                 };
@@ -286,14 +288,7 @@ impl Cluster {
 
     /// A backup of the local replica of `shard`, or with `after` of later entries; `None`: some are not here.
     pub fn back_up(&self, shard: ShardId, after: Option<LogIndex>) -> BoxFuture<'_, Option<Backup>> {
-        Box::pin(async move {
-            let replica = if shard == ShardId::META {
-                self.core.meta.clone()
-            } else {
-                self.core.shards.borrow().get(&shard).cloned()?
-            };
-            replica.back_up(after).await
-        })
+        Box::pin(async move { self.core.group(shard)?.back_up(after).await })
     }
 
     /// Declares the disk of `node`, which must have a name, lost: the next node with that name replaces it at once.
@@ -325,14 +320,8 @@ impl Cluster {
     /// The leader of `shard`, or of the meta group, as far as the local replica knows; without a replica, as other
     /// nodes reported within the last 2 s.
     pub fn leader(&self, shard: ShardId) -> Option<(NodeId, Term)> {
-        let leadership = if shard == ShardId::META {
-            *self.core.meta.leadership().borrow()
-        } else {
-            match self.shard(shard) {
-                Some(replica) => *replica.leadership().borrow(),
-                None => return self.core.peers.leader(shard),
-            }
-        };
+        let Some(group) = self.core.group(shard) else { return self.core.peers.leader(shard) };
+        let leadership = *group.leadership().borrow();
         leadership.leader.map(|leader| (leader, leadership.term))
     }
 
@@ -451,11 +440,7 @@ impl Cluster {
     /// replica here.
     pub fn compact(&self, shard: ShardId, upto: LogIndex) -> BoxFuture<'_, bool> {
         Box::pin(async move {
-            if shard == ShardId::META {
-                upkeep::compact(&self.core.meta, upto).await;
-                return true;
-            }
-            let Some(group) = self.shard(shard) else { return false };
+            let Some(group) = self.core.group(shard) else { return false };
             upkeep::compact(&group, upto).await;
             true
         })
@@ -485,7 +470,7 @@ impl Cluster {
             runtime.end().await;
             // A removed node gets no more entries, so its log may lack its removal, and its next start would use the
             // old identity.
-            let Core { config, ports, peers, .. } = &*self.core;
+            let Core { config, ports, peers, .. } = &**self.core;
             if let (Who::Name(_), Some(Expulsion::Removed)) = (&config.who, peers.standing.expulsion())
                 && let Err(error) = identity::leave(&config.data_dir, &config.who, ports)
             {

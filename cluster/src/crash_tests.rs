@@ -12,17 +12,16 @@ use bytes::Bytes;
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, Shared};
 use openraft::EntryPayload;
-use openraft::storage::{IOFlushed, RaftLogReader as _, RaftLogStorage as _};
-use openraft::type_config::TypeConfigExt as _;
+use openraft::storage::{RaftLogReader as _, RaftLogStorage as _};
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
 use crate::checkpoint::CheckpointStore;
 use crate::log::{GroupLog, LogError, LogStore, Sizes};
-use crate::raft::{Entry, LeaderId, LogId, Payload, StoredMembership, Types, Vote};
+use crate::raft::{Entry, LogId, Payload, StoredMembership, Vote};
 use crate::state::state_hash;
-use crate::store_tests::Payloads;
+use crate::store_tests::{Payloads, append, log_id};
 use crate::{LogIndex, MemoryStorage, ShardId, StateMachine as _, Storage, StorageOperation};
 
 const SEEDS: u64 = 2;
@@ -80,10 +79,6 @@ fn possible<T>(moments: &[Expected<T>], operations: usize) -> &[Expected<T>] {
     let may = moments.iter().rposition(|moment| moment.operations <= operations).unwrap();
     let must = moments[..=may].iter().rposition(|moment| moment.is_acknowledged).unwrap();
     &moments[must..=may]
-}
-
-fn log_id(term: u64, index: u64) -> LogId {
-    LogId::new(LeaderId { term, node_id: 1 }, index)
 }
 
 /// The payload of an entry from the leader of `term`; both large and small ones occur.
@@ -207,12 +202,7 @@ impl Workload {
                 group.stored.entries.extend((first..first + count).map(|index| (index, term)));
                 let entries: Vec<_> = (first..first + count).map(|index| entry(term, index)).collect();
                 let mut log = group.log.clone();
-                self.take(async move {
-                    let (done, durable) = Types::oneshot();
-                    log.append(entries, IOFlushed::signal(done)).await.unwrap();
-                    durable.await.unwrap().unwrap();
-                })
-                .await;
+                self.take(async move { append(&mut log, entries).await }).await;
             }
             45..55 => {
                 group.term += self.random.random_range(1..3);

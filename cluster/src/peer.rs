@@ -13,7 +13,7 @@ pub(crate) mod acked_index;
 mod caller;
 mod calls;
 mod commits;
-pub(crate) mod connection;
+mod connection;
 mod delivery_certainty;
 pub(crate) mod freshness;
 mod handshakes;
@@ -26,7 +26,7 @@ pub(crate) mod snapshot;
 mod tls;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -110,12 +110,9 @@ pub(crate) struct Peers {
     cluster: RwLock<Option<ClusterId>>,
     known: RwLock<BTreeMap<NodeId, Known>>,
     incarnations: Incarnations,
-    /// This node's disk is full or hangs, or it is drained.
-    is_unfit: AtomicBool,
-    /// This node is drained: it leads no group.
-    is_drained: AtomicBool,
-    complaints: RwLock<Vec<String>>,
-    notice: RwLock<Bytes>,
+    /// The changing part of what this node reports: its complaints and its notice, whether it is drained and so leads no
+    /// group, and whether it is unfit, since its disk is full or hangs, or it is drained.
+    own_report: RwLock<wire::Identity>,
     /// Nodes that are no longer members, and never will be again.
     removed: RwLock<BTreeSet<NodeId>>,
     pub(crate) standing: Standing,
@@ -141,10 +138,7 @@ impl Peers {
             cluster: RwLock::new(cluster),
             known: RwLock::default(),
             incarnations: Incarnations::default(),
-            is_unfit: AtomicBool::new(false),
-            is_drained: AtomicBool::new(false),
-            complaints: RwLock::default(),
-            notice: RwLock::default(),
+            own_report: RwLock::default(),
             removed: RwLock::default(),
             standing: Standing::default(),
             suspects: Mutex::default(),
@@ -228,20 +222,20 @@ impl Peers {
     }
 
     pub(crate) fn set_drained(&self, is_drained: bool) {
-        self.is_drained.store(is_drained, Ordering::Relaxed);
+        self.own_report.write().drained = is_drained;
     }
 
     pub(crate) fn complain(&self, complaints: Vec<String>) {
-        *self.complaints.write() = complaints;
+        self.own_report.write().complaints = complaints;
     }
 
     pub(crate) fn set_notice(&self, notice: Bytes) {
-        *self.notice.write() = notice;
+        self.own_report.write().notice = notice;
     }
 
     /// Reports from now on whether this node is fit to lead.
     pub(crate) fn set_fit(&self, is_fit: bool) {
-        self.is_unfit.store(!is_fit, Ordering::Relaxed);
+        self.own_report.write().unfit = !is_fit;
     }
 
     /// Notes that a stream of `node`, which leads a group, broke.
@@ -309,15 +303,11 @@ impl Peers {
             api_address: self.own.api_address.clone(),
             cluster: self.cluster().map(|id| id.0.to_be_bytes().to_vec()).unwrap_or_default().into(),
             clock_us: self.clock.now().0,
-            unfit: self.is_unfit.load(Ordering::Relaxed),
-            drained: self.is_drained.load(Ordering::Relaxed),
-            complaints: self.complaints.read().clone(),
-            notice: self.notice.read().clone(),
             version: VERSION_MAX,
             name: self.own.name.clone(),
             many_calls: true,
             restored: self.own.restored,
-            ..wire::Identity::default()
+            ..self.own_report.read().clone()
         }
     }
 

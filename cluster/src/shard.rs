@@ -18,12 +18,12 @@ use crate::log::GroupLog;
 use crate::peer::freshness::Confirmed;
 use crate::raft::{LeaderId, Payload, Types};
 use crate::replica::{Replica, ReplicaStore};
-use crate::{LogIndex, NodeId, ShardId, StateMachine, Term, View};
+use crate::{LogIndex, NodeId, Opaque, ShardId, StateMachine, Term, View};
 
 /// Time between two attempts of a leader to confirm its leadership, or to write.
 const CONFIRM_INTERVAL: Duration = Duration::from_millis(50);
 
-pub(crate) type Raft = openraft::Raft<Types, ReplicaStore>;
+pub(crate) type Raft = Opaque<openraft::Raft<Types, ReplicaStore>>;
 
 /// The leader of a shard, as far as a replica knows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -58,29 +58,17 @@ pub enum ReadError {
 /// A local replica of a shard. Clones refer to the same replica.
 #[derive(Clone)]
 pub struct ShardHandle {
-    shard: ShardId,
-    node: NodeId,
+    pub(crate) shard: ShardId,
+    pub(crate) node: NodeId,
     pub(crate) raft: Raft,
     pub(crate) replica: Arc<Replica>,
     pub(crate) log: GroupLog,
-    leadership: watch::Receiver<Leadership>,
+    pub(crate) leadership: watch::Receiver<Leadership>,
     /// Longest wait for a proposal or a confirmation.
-    outcome_timeout: Duration,
+    pub(crate) outcome_timeout: Duration,
 }
 
 impl ShardHandle {
-    pub(crate) fn new(
-        shard: ShardId,
-        node: NodeId,
-        raft: Raft,
-        replica: Arc<Replica>,
-        log: GroupLog,
-        leadership: watch::Receiver<Leadership>,
-        outcome_timeout: Duration,
-    ) -> Self {
-        Self { shard, node, raft, replica, log, leadership, outcome_timeout }
-    }
-
     /// Whether `other` is a clone of this handle. A replica that left the node and returned is a different one.
     pub fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.replica, &other.replica)

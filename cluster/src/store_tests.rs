@@ -66,10 +66,7 @@ pub(crate) fn disk() -> Arc<dyn Storage> {
 /// Creates stores, each on a storage of its own.
 struct Stores<F>(F);
 
-struct Opened {
-    _log: LogStore,
-    _directory: Option<TempDir>,
-}
+type Opened = (LogStore, Option<TempDir>);
 
 impl<F> StoreBuilder<Types, GroupLog, ReplicaStore, Opened> for Stores<F>
 where
@@ -81,7 +78,7 @@ where
         let checkpoints = CheckpointStore::open(storage, &path.join("state")).unwrap();
         let group = log.group(SHARD).unwrap();
         let replica = Replica::open::<Payloads>(SHARD, checkpoints).unwrap();
-        Ok((Opened { _log: log, _directory: directory }, group, ReplicaStore(replica)))
+        Ok(((log, directory), group, ReplicaStore(replica)))
     }
 }
 
@@ -115,11 +112,25 @@ async fn each_synced_round_is_told_with_its_time() {
     log.close().await;
 }
 
+pub(crate) fn log_id(term: u64, index: u64) -> LogId {
+    LogId::new(LeaderId { term, node_id: 1 }, index)
+}
+
 pub(crate) fn entry(term: u64, index: u64, payload: &'static [u8]) -> Entry {
-    Entry {
-        log_id: LogId::new(LeaderId { term, node_id: 1 }, index),
-        payload: openraft::EntryPayload::Normal(Payload(Bytes::from_static(payload))),
-    }
+    Entry { log_id: log_id(term, index), payload: openraft::EntryPayload::Normal(Payload(Bytes::from_static(payload))) }
+}
+
+fn open(directory: &TempDir) -> (LogStore, GroupLog) {
+    let store = LogStore::open(disk(), &directory.path().join("log"), 1 << 30).unwrap();
+    let log = store.group(SHARD).unwrap();
+    (store, log)
+}
+
+async fn reopen(directory: &TempDir, store: LogStore, log: GroupLog) -> (LogStore, GroupLog) {
+    drop(log);
+    store.close().await;
+    drop(store);
+    open(directory)
 }
 
 pub(crate) async fn append(log: &mut GroupLog, entries: Vec<Entry>) {
@@ -136,47 +147,33 @@ async fn terms(log: &mut GroupLog) -> Vec<(u64, u64)> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_reopened_log_has_its_entries_votes_truncations_purges_and_samples() {
     let directory = tempfile::tempdir().unwrap();
-    let reopen = || LogStore::open(disk(), &directory.path().join("log"), 1 << 30).unwrap();
-
-    let store = reopen();
-    let mut log = store.group(SHARD).unwrap();
+    let (store, mut log) = open(&directory);
     let mut other = store.group(ShardId(2)).unwrap();
     log.save_vote(&Vote::new_committed(3, 1)).await.unwrap();
     append(&mut log, (0..10).map(|index| entry(1, index, b"first")).collect()).await;
     append(&mut other, vec![entry(7, 0, b"other")]).await;
-    log.truncate_after(Some(LogId::new(LeaderId { term: 1, node_id: 1 }, 5))).await.unwrap();
-    drop((log, other));
-    store.close().await;
-    drop(store);
+    log.truncate_after(Some(log_id(1, 5))).await.unwrap();
+    drop(other);
 
-    let store = reopen();
-    let mut log = store.group(SHARD).unwrap();
+    let (store, mut log) = reopen(&directory, store, log).await;
     assert_eq!(terms(&mut log).await, (0..=5).map(|index| (1, index)).collect::<Vec<_>>());
     assert_eq!(log.read_vote().await.unwrap(), Some(Vote::new_committed(3, 1)));
     append(&mut log, vec![entry(2, 6, b"second")]).await;
     assert_eq!(log.samples(), b"");
     log.note_samples(b"samples".to_vec());
-    log.purge(LogId::new(LeaderId { term: 1, node_id: 1 }, 2)).await.unwrap();
-    drop(log);
-    store.close().await;
-    drop(store);
+    log.purge(log_id(1, 2)).await.unwrap();
 
-    let store = reopen();
-    let mut log = store.group(SHARD).unwrap();
+    let (store, mut log) = reopen(&directory, store, log).await;
     assert_eq!(terms(&mut log).await, vec![(1, 3), (1, 4), (1, 5), (2, 6)]);
     assert_eq!(log.limited_get_log_entries(3, 7).await.unwrap().len(), 4);
     assert_eq!(log.limited_get_log_entries(2, 7).await.unwrap(), vec![], "a follower would get a log with a hole");
     assert_eq!(log.samples(), b"samples");
     // A snapshot beyond the log's end removes all entries. Vote and samples stay, and the log continues after the
     // snapshot.
-    log.purge(LogId::new(LeaderId { term: 2, node_id: 1 }, 100)).await.unwrap();
+    log.purge(log_id(2, 100)).await.unwrap();
     append(&mut log, vec![entry(2, 101, b"third")]).await;
-    drop(log);
-    store.close().await;
-    drop(store);
 
-    let store = reopen();
-    let mut log = store.group(SHARD).unwrap();
+    let (store, mut log) = reopen(&directory, store, log).await;
     assert_eq!(terms(&mut log).await, vec![(2, 101)]);
     assert_eq!(log.read_vote().await.unwrap(), Some(Vote::new_committed(3, 1)));
     assert_eq!(log.first_index(), 101);
@@ -189,8 +186,7 @@ async fn a_reopened_log_has_its_entries_votes_truncations_purges_and_samples() {
 async fn entries_are_readable_before_they_are_durable_and_after_they_left_memory() {
     static PAYLOAD: [u8; 100_000] = [7; 100_000];
     let directory = tempfile::tempdir().unwrap();
-    let store = LogStore::open(disk(), &directory.path().join("log"), 1 << 30).unwrap();
-    let mut log = store.group(SHARD).unwrap();
+    let (store, mut log) = open(&directory);
     for round in 0..10 {
         let entries = (0..10).map(|offset| entry(1, round * 10 + offset, &PAYLOAD)).collect::<Vec<_>>();
         let (done, durable) = Types::oneshot();
@@ -205,22 +201,16 @@ async fn entries_are_readable_before_they_are_durable_and_after_they_left_memory
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn entries_that_a_newer_leader_did_not_commit_go_with_the_purge() {
     let directory = tempfile::tempdir().unwrap();
-    let reopen = || LogStore::open(disk(), &directory.path().join("log"), 1 << 30).unwrap();
-    let store = reopen();
-    let mut log = store.group(SHARD).unwrap();
+    let (store, mut log) = open(&directory);
     log.save_vote(&Vote::new(3, 1)).await.unwrap();
     append(&mut log, (0..10).map(|index| entry(1, index, b"never committed")).collect()).await;
     // A state fetched from a peer, up to entry 5 as the leader of term 2 committed it.
-    log.purge(LogId::new(LeaderId { term: 2, node_id: 1 }, 5)).await.unwrap();
+    log.purge(log_id(2, 5)).await.unwrap();
     assert_eq!(terms(&mut log).await, vec![]);
     append(&mut log, vec![entry(2, 6, b"behind it")]).await;
     assert_eq!(terms(&mut log).await, vec![(2, 6)]);
-    drop(log);
-    store.close().await;
-    drop(store);
 
-    let store = reopen();
-    let mut log = store.group(SHARD).unwrap();
+    let (store, mut log) = reopen(&directory, store, log).await;
     assert_eq!(terms(&mut log).await, vec![(2, 6)]);
     assert_eq!(log.read_vote().await.unwrap(), Some(Vote::new(3, 1)));
     store.close().await;
@@ -232,8 +222,7 @@ const ACKNOWLEDGED: &[u8] = b"acknowledged";
 /// process.
 async fn killed_store() -> TempDir {
     let directory = tempfile::tempdir().unwrap();
-    let store = LogStore::open(disk(), &directory.path().join("log"), 1 << 30).unwrap();
-    let mut log = store.group(SHARD).unwrap();
+    let (store, mut log) = open(&directory);
     for index in 0..3 {
         append(&mut log, vec![entry(1, index, ACKNOWLEDGED)]).await;
     }
@@ -321,7 +310,7 @@ fn a_checkpoint_restores_its_pages_and_a_flipped_byte_is_noticed() {
     state.apply(LogIndex(1), &large);
     state.apply(LogIndex(2), &Bytes::from_static(b"small"));
     let store = CheckpointStore::open(disk(), directory.path()).unwrap();
-    let last = |index| Some(LogId::new(LeaderId { term: 1, node_id: 1 }, index));
+    let last = |index| Some(log_id(1, index));
     store.write(SHARD, last(2), &crate::raft::StoredMembership::default(), &state.pages(), None).unwrap();
     state.apply(LogIndex(3), &Bytes::from_static(b"later"));
     let membership = crate::raft::StoredMembership::default();
@@ -376,7 +365,7 @@ fn a_damaged_database_gives_a_true_state_or_none() {
     const POSITIONS: usize = 24;
     let directory = tempfile::tempdir().unwrap();
     let store = CheckpointStore::open(disk(), directory.path()).unwrap();
-    let position = |index| Some(LogId::new(LeaderId { term: 1, node_id: 1 }, index));
+    let position = |index| Some(log_id(1, index));
     for index in 1..=CHECKPOINTS {
         let since = (index > 1).then(|| LogIndex(10 * (index - 1)));
         let pages = payloads(10 * index).pages();

@@ -22,7 +22,7 @@ struct Item {
 
 fn main() -> Result<(), Box<dyn Error>> {
     let mut files = Vec::new();
-    for dir in ["records", "services"] {
+    for dir in [".", "records", "services"] {
         for entry in Path::new(KINDS).join(dir).read_dir()? {
             files.push(entry?.path());
         }
@@ -50,7 +50,7 @@ fn write_row(code: &mut String, kind: &str, list: &Item) -> fmt::Result {
         let type_and_reader = match column.r#type.as_str() {
             _ if column.time => "Option<jiff::Timestamp> = super::time",
             "number" => "f64 = super::Json::as_f64",
-            "integer" => "i64 = super::Json::as_i64",
+            "integer" => "i64 = super::integer",
             "boolean" => "bool = super::Json::as_bool",
             _ => "String = super::text",
         };

@@ -54,11 +54,8 @@ impl Role {
         Self {
             name: "notifier",
             purpose: "`kvarter alarm notify`",
-            parts: &[
-                (&[Read], &["alarm", "alarms", "incident", "incident_step", "operations", "receiver"]),
-                (&[EditRecords], &["receiver"]),
-                (&[Read, ReadPersonal], &["work_order"]),
-            ],
+            // An alarm may be about a twin of any kind, and its message has that twin's title.
+            parts: &[(&[Read], &[]), (&[EditRecords], &["receiver"]), (&[ReadPersonal], &["work_order"])],
         },
         Self {
             name: Self::PORTAL,

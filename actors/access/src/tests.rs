@@ -28,7 +28,7 @@ fn certified(subject: &str, key: u8) -> Identity {
     Identity { subject: subject.to_owned(), proof: Proof::Certificate.into(), credential, ..Identity::default() }
 }
 
-fn root() -> Identity {
+pub(crate) fn root() -> Identity {
     certified("client:root", 0)
 }
 

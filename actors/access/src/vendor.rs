@@ -77,7 +77,8 @@ fn whole_seconds(time: Duration) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Identity, Policy, Proof};
+    use crate::Policy;
+    use crate::tests::root;
 
     const HOUR: Duration = Duration::from_secs(3_600);
 
@@ -113,13 +114,11 @@ mod tests {
 
     #[test]
     fn granting_again_changes_the_longest_hold() {
-        let admin =
-            Identity { subject: "client:dev".to_owned(), proof: Proof::Certificate.into(), ..Identity::default() };
         let mut policy = Policy::initial();
         let short = binding("Vendor", "quay").with_hold_max(HOUR).unwrap();
-        assert_eq!(policy.grant(&admin, binding("vendor", "quay"), 0), Ok(true));
-        assert_eq!(policy.grant(&admin, short.clone(), 0), Ok(true));
-        assert_eq!(policy.grant(&admin, short, 0), Ok(false));
+        assert_eq!(policy.grant(&root(), binding("vendor", "quay"), 0), Ok(true));
+        assert_eq!(policy.grant(&root(), short.clone(), 0), Ok(true));
+        assert_eq!(policy.grant(&root(), short, 0), Ok(false));
         assert_eq!(policy.bindings_for("client:lumen").map(Binding::hold_max).collect::<Vec<_>>(), [Some(HOUR)]);
     }
 

@@ -24,8 +24,6 @@ struct Kind {
 #[derive(Deserialize)]
 struct Templates {
     en: String,
-    #[serde(default)]
-    da: String,
 }
 
 #[derive(Deserialize)]
@@ -56,16 +54,23 @@ struct Input {
 /// The content of the module `kinds`. The paths of `files` are relative to the crate.
 pub(crate) fn generate(files: &[PathBuf]) -> Result<String, Box<dyn Error>> {
     let mut kinds: Vec<Kind> = Vec::new();
-    let mut code = String::from("/// The names and YAML documents of all built-in kinds.\n");
-    code.push_str("pub const SOURCES: &[(&str, Class, &str)] = &[\n");
+    let mut sources = String::new();
+    let mut documents = String::new();
     for file in files {
         let text = std::fs::read_to_string(file)?;
         let kind: Kind = serde_saphyr::from_str(&text).map_err(|error| format!("{}: {error}", file.display()))?;
         let source = format!("include_str!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/\", {file:?}))");
-        writeln!(code, "({:?}, Class::{}, {source}),", kind.name, kind.class_variant())?;
+        writeln!(sources, "({:?}, Class::{}, {source}),", kind.name, kind.class_variant())?;
+        // Without the types of its fields, `on` and `off` would become booleans.
+        let options = serde_saphyr::options! { strict_booleans: true };
+        let json: serde_json::Value = serde_saphyr::from_str_with_options(&text, options)?;
+        writeln!(documents, "({:?}, Class::{}, {:?}),", kind.name, kind.class_variant(), json.to_string())?;
         kinds.push(kind);
     }
-    code.push_str("];\n");
+    let mut code = String::from("/// The names, classes and YAML documents of all built-in kinds.\n");
+    writeln!(code, "pub const SOURCES: &[(&str, Class, &str)] = &[{sources}];")?;
+    writeln!(code, "/// The same with their documents as JSON, which is much faster to read.")?;
+    writeln!(code, "pub static DOCUMENTS: &[(&str, Class, &str)] = &[{documents}];")?;
     for kind in &kinds {
         check_inputs(kind, &kinds)?;
         write_kind(&mut code, kind)?;
@@ -136,9 +141,9 @@ fn write_kind(code: &mut String, kind: &Kind) -> fmt::Result {
         writeln!(code, "}}")?;
     }
     writeln!(code, "pub mod text {{")?;
-    let all: Vec<_> = kind.texts.iter().map(|(name, Templates { en, da })| (name, en, da)).collect();
-    writeln!(code, "/// The code of each text, with its English and its Danish template.")?;
-    writeln!(code, "pub const ALL: &[(&str, &str, &str)] = &{all:?};")?;
+    let all: Vec<_> = kind.texts.iter().map(|(name, templates)| (name, &templates.en)).collect();
+    writeln!(code, "/// The code of each text, with its English template.")?;
+    writeln!(code, "pub const ALL: &[(&str, &str)] = &{all:?};")?;
     for (name, templates) in &kind.texts {
         write_text(code, name, &templates.en)?;
     }

@@ -14,8 +14,8 @@ use crate::guard::{Deviation, InputClock};
 use crate::twin::View;
 use crate::weekly::WeeklyProfile;
 use crate::{
-    AttributeKey, Change, Decisions, DesiredChange, Forecast, Input, Inspection, Kind, Lookups, Mode, Reach, Reading,
-    Scope, Service, Time, TwinId, Twins, Value, first_of, kinds,
+    AttributeKey, Decisions, Forecast, Input, Inspection, Kind, Lookups, Mode, Reach, Reading, Scope, Service, Time,
+    TwinId, Twins, Value, first_of, kinds,
 };
 
 /// The attribute in which a service says which inputs it lacks.
@@ -48,8 +48,8 @@ impl Definition {
             inputs: Vec<Input>,
         }
         let kind = S::Kind::NAME;
-        let (.., source) = kinds::SOURCES.iter().find(|(name, ..)| *name == kind).expect("it is generated from one");
-        let Document { inputs } = serde_saphyr::from_str(source).expect("a built-in kind is valid");
+        let (.., json) = kinds::DOCUMENTS.iter().find(|(name, ..)| *name == kind).expect("it is generated from one");
+        let Document { inputs } = serde_json::from_str(json).expect("a built-in kind is valid");
         let mut sees: BTreeSet<&str> = S::RUNS_WITH.iter().chain(S::ALSO_SEES).copied().collect();
         sees.extend(inputs.iter().map(|input| input.kind.as_str()));
         sees.extend(S::READS.iter().map(|key| key.kind));
@@ -63,14 +63,7 @@ impl Definition {
             reads: S::READS,
             learns_from_imports: S::LEARNS_FROM_IMPORTS,
             inputs: inputs.into(),
-            create: |inputs| {
-                Box::new(Guarded {
-                    service: S::default(),
-                    items: BTreeMap::new(),
-                    inputs,
-                    input_clock: InputClock::default(),
-                })
-            },
+            create: |inputs| Box::new(Guarded::<S> { inputs, ..Guarded::default() }),
         }
     }
 
@@ -157,6 +150,7 @@ pub(crate) struct Memory<I: Message + Default> {
     deviations: Vec<Deviation>,
 }
 
+#[derive(Default)]
 struct Guarded<S: Service> {
     service: S,
     items: BTreeMap<TwinId, Memory<S::Item>>,
@@ -264,8 +258,7 @@ impl<S: Service> Controller for Guarded<S> {
         }
         let mut decisions = self.run(ctx, inspection.released.clone(), |service, scope| {
             service.decide(scope);
-            release(ctx.twins, &scope.released, &mut scope.decisions);
-            scope.explain_releases();
+            scope.release();
             report_fallback(ctx, &inspection, scope);
         });
         decisions.changed_items.extend(changed_items);
@@ -279,8 +272,7 @@ impl<S: Service> Controller for Guarded<S> {
     fn release_faulty(&mut self, ctx: &Context<'_>) -> Decisions {
         let required: Vec<Input> = self.inputs.iter().filter(|input| input.required).cloned().collect();
         let inspection = Inspection::new(ctx.twins, &required, ctx.now);
-        let mut decisions = self.run(ctx, inspection.released.clone(), |_, scope| scope.explain_releases());
-        release(ctx.twins, &inspection.released, &mut decisions);
+        let mut decisions = self.run(ctx, inspection.released.clone(), |_, scope| scope.release());
         decisions.metrics.insert(FALLBACK, inspection.fallback(ctx.service, []).as_str().into());
         decisions.problems = inspection.problems(ctx.service, ctx.clock);
         decisions
@@ -318,19 +310,6 @@ impl<S: Service> Controller for Guarded<S> {
 
     fn service(&mut self) -> &mut dyn Any {
         &mut self.service
-    }
-}
-
-/// Discards new desired values for the `released` twins, and ends those that they have.
-fn release(twins: &dyn Twins, released: &BTreeSet<TwinId>, decisions: &mut Decisions) {
-    let names: BTreeSet<&str> = released.iter().map(|id| twins.identity(*id).name).collect();
-    let stays = |one: &DesiredChange| matches!(one.change, Change::SetSafeState(_)) || !names.contains(&*one.twin);
-    decisions.desired.retain(stays);
-    for id in released {
-        for attribute in twins.steered_attributes(*id) {
-            let twin = twins.identity(*id).name.to_owned();
-            decisions.desired.push(DesiredChange { twin, attribute: attribute.to_owned(), change: Change::Release });
-        }
     }
 }
 

@@ -6,22 +6,17 @@ use crate::Time;
 
 /// What a sound sensor reports for a numeric attribute. The default accepts everything.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(default, deny_unknown_fields)]
 pub struct Plausibility {
     /// A value that has been exactly the same for this long is frozen, seconds. Zero: never.
-    #[serde(default)]
     pub unchanged_max_s: u32,
     /// Values that may stay the same for any time, such as no flow or a full tank.
-    #[serde(default)]
     pub may_rest_at: Vec<f64>,
     /// Largest change in a minute, and between readings that are closer. Zero: any.
-    #[serde(default)]
     pub change_max: f64,
     /// Values that only a faulty sensor reports.
-    #[serde(default)]
     pub never: Vec<f64>,
     /// Largest step to about 0, which many sensors report when they fail. Zero: any.
-    #[serde(default)]
     pub step_to_zero_max: f64,
 }
 

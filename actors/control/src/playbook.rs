@@ -105,7 +105,7 @@ pub struct DraftWarning {
     pub hours: u32,
 }
 
-/// A text in English and Danish. A document may have one text for both.
+/// A text in English and in the town's local language, which a document calls `da` or `local`. It may have one text for both.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(from = "WrittenWords")]
 pub struct Words {
@@ -117,11 +117,15 @@ pub struct Words {
 #[serde(
     untagged,
     deny_unknown_fields,
-    expecting = "expected a text, or `en` and `da`; put a text with a comma in quotes"
+    expecting = "expected a text, or `en` with `da` or `local`; put a text with a comma in quotes"
 )]
 enum WrittenWords {
     One(String),
-    Both { en: String, da: String },
+    Both {
+        en: String,
+        #[serde(alias = "local")]
+        da: String,
+    },
 }
 
 impl From<WrittenWords> for Words {

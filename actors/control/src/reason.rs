@@ -9,7 +9,6 @@ use std::fmt::Write as _;
 use std::marker::PhantomData;
 
 use jiff::Timestamp;
-use jiff::tz::TimeZone;
 
 use crate::{Kind, Time};
 
@@ -112,43 +111,28 @@ impl<'a> StoredReason<'a> {
         self.code == RELEASED
     }
 
-    /// The sentence in each language of `templates`, which are those of its code in the service's kind. Times on the
-    /// day of `observed` have no date.
-    pub fn sentences(
+    /// A template of its code with its arguments, in the notation of the template's language. An argument that it lacks,
+    /// as the reason of an older program may, is a question mark.
+    pub fn fill(
         &self,
-        templates: Option<&BTreeMap<String, String>>,
-        observed: Time,
-        time_zone: &TimeZone,
+        template: &str,
+        decimal_separator: &str,
         currency: &Currency,
-    ) -> BTreeMap<String, String> {
-        if self.is_release() {
-            return BTreeMap::from([
-                ("en".into(), "The service leaves it out, since an input has failed or it ignores its orders.".into()),
-                ("da".into(), "Tjenesten udelader den, da et input har svigtet, eller den ikke følger ordrer.".into()),
-            ]);
-        }
-        let sentence = |(language, template): (&String, &String)| {
-            let is_danish = language == "da";
-            let prefix = match (self.is_advice, is_danish) {
-                (false, _) => "",
-                (true, false) => "Advice only: ",
-                (true, true) => "Kun anbefaling: ",
-            };
-            let mut sentence = prefix.to_owned();
-            let mut rest = template.as_str();
-            while let Some((before, placeholder, after)) = next_placeholder(rest) {
-                sentence.push_str(before);
-                if let Some((after, money)) = after.strip_prefix(EURO).zip(self.money(placeholder, currency)) {
-                    sentence.push_str(&if is_danish { money.replace('.', ",") } else { money });
-                    rest = after;
-                } else {
-                    sentence.push_str(&self.argument(placeholder, is_danish, observed, time_zone));
-                    rest = after;
-                }
+        write_time: &dyn Fn(Timestamp) -> String,
+    ) -> String {
+        let mut sentence = String::new();
+        let mut rest = template;
+        while let Some((before, placeholder, after)) = next_placeholder(rest) {
+            sentence.push_str(before);
+            if let Some((after, money)) = after.strip_prefix(EURO).zip(self.money(placeholder, currency)) {
+                sentence.push_str(&money.replace('.', decimal_separator));
+                rest = after;
+            } else {
+                sentence.push_str(self.argument(placeholder, decimal_separator, write_time).as_deref().unwrap_or("?"));
+                rest = after;
             }
-            (language.clone(), sentence + rest)
-        };
-        templates.into_iter().flatten().map(sentence).collect()
+        }
+        sentence + rest
     }
 
     /// An argument in euros as an amount in `currency`, with the decimals of its placeholder or of its value.
@@ -161,16 +145,14 @@ impl<'a> StoredReason<'a> {
         Some(format!("{amount:.decimals$} {}", currency.code))
     }
 
-    /// A question mark if the reason lacks it, as one of an older program may.
-    fn argument(&self, placeholder: &str, is_danish: bool, observed: Time, time_zone: &TimeZone) -> String {
+    fn argument(&self, placeholder: &str, separator: &str, write_time: &dyn Fn(Timestamp) -> String) -> Option<String> {
         let (name, format) = placeholder.split_once(':').unwrap_or((placeholder, ""));
-        let text = self.arguments.get(name).and_then(|value| match format {
-            "time" => local_time(value.parse().ok()?, is_danish, observed, time_zone),
-            "name" => Some((*value).to_owned()),
-            _ if is_danish => Some(value.replace('.', ",")),
-            _ => Some((*value).to_owned()),
-        });
-        text.unwrap_or_else(|| "?".to_owned())
+        let value = self.arguments.get(name)?;
+        Some(match format {
+            "time" => write_time(Timestamp::from_second(value.parse().ok()?).ok()?),
+            "name" => (*value).to_owned(),
+            _ => value.replace('.', separator),
+        })
     }
 }
 
@@ -181,58 +163,28 @@ fn next_placeholder(template: &str) -> Option<(&str, &str, &str)> {
     Some((before, placeholder, after))
 }
 
-fn local_time(seconds: i64, is_danish: bool, observed: Time, time_zone: &TimeZone) -> Option<String> {
-    let time = time_zone.to_datetime(Timestamp::from_second(seconds).ok()?);
-    let today = time_zone.to_datetime(Timestamp::from_microsecond(observed.0).ok()?).date();
-    let format = match (time.date() == today, is_danish) {
-        (true, false) => "%H:%M",
-        (true, true) => "%H.%M",
-        (false, false) => "%H:%M on %-d %B",
-        (false, true) => "%H.%M den %-d/%-m",
-    };
-    Some(time.strftime(format).to_string())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::kinds::Waste;
     use crate::test_harness::START;
 
-    fn sentences(stored: &str) -> Vec<String> {
-        let templates = BTreeMap::from([
-            ("en".to_owned(), "{truck:name}: {rate:1} % a day, full at {full:time}.".to_owned()),
-            ("da".to_owned(), "{truck:name}: {rate:1} % om dagen, fuld kl. {full:time}.".to_owned()),
-        ]);
-        let zone = TimeZone::get("Europe/Copenhagen").unwrap();
-        let reason = StoredReason::parse(stored).unwrap();
-        reason.sentences(Some(&templates), START, &zone, &Currency::default()).into_values().collect()
-    }
-
-    fn reason(hours: f64) -> Reason<Waste> {
-        let reason = Reason::new("overflows").with_name("truck", "a/truck-1.b").with_number("rate", 19.26, 1);
-        reason.with_time("full", START.plus_seconds(hours * 3_600.0 + 10.0))
+    fn sentence(stored: &str) -> String {
+        let template = "{truck:name}: {rate:1} % a day, full at {full:time}.";
+        StoredReason::parse(stored).unwrap().fill(template, ",", &Currency::default(), &|time| time.to_string())
     }
 
     #[test]
-    fn a_reason_becomes_a_sentence_in_each_language_with_local_times() {
-        let stored = reason(17.0).stored(false);
+    fn a_reason_fills_its_template_with_rounded_arguments() {
+        let reason = Reason::<Waste>::new("overflows").with_name("truck", "a/truck-1.b").with_number("rate", 19.26, 1);
+        let stored = reason.with_time("full", START.plus_seconds(17.0 * 3_600.0 + 10.0)).stored(false);
         assert_eq!(stored, "waste.overflows truck=a/truck-1.b rate=19.3 full=1767628800");
-        assert_eq!(
-            sentences(&stored),
-            ["a/truck-1.b: 19,3 % om dagen, fuld kl. 17.00.", "a/truck-1.b: 19.3 % a day, full at 17:00."]
-        );
-    }
-
-    #[test]
-    fn advice_says_that_it_had_no_effect_and_another_day_has_its_date() {
-        let english = &sentences(&reason(41.0).stored(true))[1];
-        assert_eq!(english, "Advice only: a/truck-1.b: 19.3 % a day, full at 17:00 on 6 January.");
+        assert_eq!(sentence(&stored), "a/truck-1.b: 19,3 % a day, full at 2026-01-05T16:00:00Z.");
     }
 
     #[test]
     fn a_missing_or_damaged_argument_is_a_question_mark() {
-        assert_eq!(sentences("waste.overflows full=99999999999999999")[1], "?: ? % a day, full at ?.");
+        assert_eq!(sentence("waste.overflows full=99999999999999999"), "?: ? % a day, full at ?.");
         assert_eq!(StoredReason::parse("It is full."), None);
     }
 }

@@ -31,7 +31,7 @@ pub struct Scope<'a, S: Service> {
     ctx: &'a Context<'a>,
     view: &'a View<'a>,
     items: &'a BTreeMap<TwinId, Memory<S::Item>>,
-    pub(crate) released: BTreeSet<TwinId>,
+    released: BTreeSet<TwinId>,
     /// Those of them for which the service has given the reason.
     explained_releases: BTreeSet<TwinId>,
     pub(crate) decisions: Decisions,
@@ -313,18 +313,23 @@ impl<S: Service> Scope<'_, S> {
         self.explain(twin, reason);
     }
 
-    /// Replaces its other reasons for the released twins.
-    pub(crate) fn explain_releases(&mut self) {
+    /// Discards new desired values for the released twins, ends those that they have, and replaces its other reasons.
+    pub(crate) fn release(&mut self) {
         let twins = self.view.twins;
+        let names: BTreeSet<&str> = self.released.iter().map(|id| twins.identity(*id).name).collect();
+        let stays = |one: &DesiredChange| matches!(one.change, Change::SetSafeState(_)) || !names.contains(&*one.twin);
+        self.decisions.desired.retain(stays);
+        for id in self.released.clone() {
+            for attribute in twins.steered_attributes(id) {
+                self.change(id, attribute, Change::Release);
+            }
+        }
         let released = Reason::<S::Kind>::released().stored(false);
-        let is_own = |value: ValueRef<'_>| match value {
-            ValueRef::Text(text) => StoredReason::parse(text).is_some_and(|reason| reason.service == S::Kind::NAME),
-            _ => false,
-        };
         for id in &self.released - &self.explained_releases {
             let pending = self.decisions.derived.get(twins.identity(id).name);
             let has_new = pending.is_some_and(|values| values.iter().any(|(name, _)| *name == REASON));
-            if has_new || twins.reported(id, REASON).is_some_and(|known| is_own(known.value)) {
+            let stored = twins.reported(id, REASON).and_then(|known| StoredReason::parse(Text::read(known.value)?));
+            if has_new || stored.is_some_and(|reason| reason.service == S::Kind::NAME) {
                 self.derive_value(id, REASON, ValueRef::Text(&released));
             }
         }

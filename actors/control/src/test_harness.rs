@@ -10,6 +10,7 @@ mod world;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_conventions::Point;
 
@@ -25,6 +26,10 @@ use world::World;
 
 /// Monday, 2026-01-05, at midnight in Copenhagen.
 pub const START: Time = Time(1_767_567_600_000_000);
+
+pub const MINUTE: Duration = Duration::from_mins(1);
+pub const HOUR: Duration = Duration::from_hours(1);
+pub const DAY: Duration = Duration::from_hours(24);
 
 /// A location this many metres north of a fixed point.
 pub fn at(metres: f64) -> Point {
@@ -299,23 +304,28 @@ impl Harness {
         T::read(self.metrics.get(attribute.key.name)?.as_ref())
     }
 
-    /// The English sentence of a twin's reason; empty if it has none.
+    /// The English sentence of a twin's reason, or its code if its kind has no template; empty if it has none.
     pub fn reason(&self, name: &str) -> String {
         let Some(Reported { value: ValueRef::Text(text), observed, .. }) = self.world.reported(self.id(name), REASON)
         else {
             return String::new();
         };
         let reason = StoredReason::parse(text).expect("a reason");
-        let euro = crate::Currency::default();
-        let mut sentences = reason.sentences(world::templates(&reason), observed, &self.time_zone, &euro);
-        sentences.remove("en").expect("an English template")
+        let Some(template) = world::template(&reason) else { return reason.code.to_owned() };
+        let today = self.time_zone.to_datetime(Timestamp::from_microsecond(observed.0).expect("a time")).date();
+        let write_time = |time| {
+            let local = self.time_zone.to_datetime(time);
+            local.strftime(if local.date() == today { "%H:%M" } else { "%H:%M on %-d %B" }).to_string()
+        };
+        let sentence = reason.fill(template, ".", &crate::Currency::default(), &write_time);
+        if reason.is_advice { format!("Advice only: {sentence}") } else { sentence }
     }
 
     /// The devices for which the last run has set a value without giving a reason.
     pub fn unexplained(&self) -> Vec<&str> {
         let is_device = |name: &str| {
             let kind = self.world.identity(self.id(name)).kind;
-            kinds::SOURCES.iter().any(|(known, class, _)| *known == kind && *class == Class::Device)
+            kinds::DOCUMENTS.iter().any(|(known, class, _)| *known == kind && *class == Class::Device)
         };
         let set = self.decisions.desired.iter().filter(|one| matches!(one.change, Change::Set { .. }));
         let known = set.map(|one| one.twin.as_str()).filter(|name| self.world.find(name).is_some());

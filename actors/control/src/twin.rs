@@ -127,6 +127,11 @@ impl<'a, K: Kind> Twin<'a, K> {
         trusted_value(self.view.twins, self.id, name, Role::Measured, 0, self.view.now).ok()?.number()
     }
 
+    /// For a record: a text, for a parser that names its attributes itself.
+    pub fn record_text(self, name: &str) -> Option<&'a str> {
+        Text::read(self.desired_or_default(name)?)
+    }
+
     fn desired_or_default(self, attribute: &str) -> Option<ValueRef<'a>> {
         let twins = self.view.twins;
         twins.desired(self.id, attribute).in_force.or_else(|| twins.default_value(K::NAME, attribute))

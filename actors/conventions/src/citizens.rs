@@ -1,4 +1,4 @@
-//! The limits of citizens' records, on which the portal and the shards agree.
+//! What the portal and the shards agree on about citizens' records.
 
 /// Reports, comments and followers together. The rest of the district `city` is for ideas, alarms, tours and work.
 pub const REPORT_RECORDS_MAX: usize = 12_000;
@@ -6,6 +6,12 @@ pub const REPORT_RECORDS_MAX: usize = 12_000;
 pub const IDEAS_MAX: usize = 3_000;
 /// A flood of proposals stops here until staff have looked at it.
 pub const NEW_IDEAS_MAX: usize = 500;
+
+/// A cancelled round of voting can be counted for this long.
+pub const CANCELLED_ROUND_KEPT_S: i64 = 30 * 24 * 3_600;
+
+/// The `group` of the further attributes of a report that the portal's form asks for. They are erased with its text.
+pub const FORM_GROUP: &str = "form";
 
 /// The statuses, by kind, of records that count against none of these limits. Shards retire them early for room.
 pub const DISCARDED: [(&str, &[&str]); 4] = [

@@ -1,5 +1,5 @@
 name: district
-title: {en: District, da: Kvarter}
+title: {en: District}
 class: record
 description: The title and the place of a district, in the record DISTRICT/district. That of the district city names the whole town.
 source: Kvarter
@@ -7,9 +7,9 @@ closed: [dissolved]
 attributes:
   - number: 1
     name: status
-    title: {en: Status, da: Status}
+    title: {en: Status}
     type: enum
     values: [current, dissolved]
     value_titles:
-      current: {en: Current, da: Gældende}
-      dissolved: {en: Dissolved, da: Nedlagt}
+      current: {en: Current}
+      dissolved: {en: Dissolved}

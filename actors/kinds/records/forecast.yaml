@@ -1,5 +1,5 @@
 name: forecast
-title: {en: Forecast, da: Prognose}
+title: {en: Forecast}
 class: record
 description: Forecasts for the whole city, in the record city/forecast. Each row holds from its time until the next one.
 source: Kvarter; quarter hours as on the European day-ahead market
@@ -7,61 +7,61 @@ closed: [withdrawn]
 attributes:
   - number: 1
     name: status
-    title: {en: Status, da: Status}
+    title: {en: Status}
     type: enum
     values: [current, withdrawn]
     value_titles:
-      current: {en: Current, da: Aktuel}
-      withdrawn: {en: Withdrawn, da: Trukket tilbage}
+      current: {en: Current}
+      withdrawn: {en: Withdrawn}
     description: Services use it unless it is withdrawn.
   - number: 2
     name: prices
-    title: {en: Electricity prices, da: Elpriser}
+    title: {en: Electricity prices}
     type: list
     bytes_max: 4600
     property: true
     columns:
       - name: time
-        title: {en: Time, da: Tidspunkt}
+        title: {en: Time}
         type: integer
         unit: SEC
         time: true
       - name: price
-        title: {en: Price (EUR/MWh), da: Pris (EUR/MWh)}
+        title: {en: Price (EUR/MWh)}
         type: number
     description: Price of electricity, EUR/MWh. There is room for two days of quarter hours.
   - number: 3
     name: co2Intensities
-    title: {en: CO2 intensity, da: CO2-intensitet}
+    title: {en: CO2 intensity}
     type: list
     bytes_max: 3900
     property: true
     columns:
       - name: time
-        title: {en: Time, da: Tidspunkt}
+        title: {en: Time}
         type: integer
         unit: SEC
         time: true
       - name: co2Intensity
-        title: {en: CO2 intensity (g/kWh), da: CO2-intensitet (g/kWh)}
+        title: {en: CO2 intensity (g/kWh)}
         type: number
         minimum: 0
         maximum: 2000
     description: Grams of CO2 for a kWh of electricity.
   - number: 4
     name: precipitation
-    title: {en: Precipitation, da: Nedbør}
+    title: {en: Precipitation}
     type: list
     bytes_max: 2500
     property: true
     columns:
       - name: time
-        title: {en: Time, da: Tidspunkt}
+        title: {en: Time}
         type: integer
         unit: SEC
         time: true
       - name: precipitation
-        title: {en: Precipitation, da: Nedbør}
+        title: {en: Precipitation}
         type: number
         unit: MMT
         minimum: 0
@@ -69,18 +69,18 @@ attributes:
     description: Rain and snow that fall until the next row.
   - number: 5
     name: temperatures
-    title: {en: Temperature, da: Temperatur}
+    title: {en: Temperature}
     type: list
     bytes_max: 2500
     property: true
     columns:
       - name: time
-        title: {en: Time, da: Tidspunkt}
+        title: {en: Time}
         type: integer
         unit: SEC
         time: true
       - name: temperature
-        title: {en: Temperature, da: Temperatur}
+        title: {en: Temperature}
         type: number
         unit: CEL
         minimum: -60
@@ -88,18 +88,18 @@ attributes:
     description: Temperature of the air.
   - number: 6
     name: solarRadiation
-    title: {en: Solar radiation, da: Solindstråling}
+    title: {en: Solar radiation}
     type: list
     bytes_max: 2500
     property: true
     columns:
       - name: time
-        title: {en: Time, da: Tidspunkt}
+        title: {en: Time}
         type: integer
         unit: SEC
         time: true
       - name: solarRadiation
-        title: {en: Solar radiation, da: Solindstråling}
+        title: {en: Solar radiation}
         type: number
         unit: D54
         minimum: 0
@@ -107,24 +107,24 @@ attributes:
     description: Global radiation on a horizontal surface.
   - number: 7
     name: tariffs
-    title: {en: Tariffs, da: Tariffer}
+    title: {en: Tariffs}
     type: list
     bytes_max: 380
     property: true
     columns:
       - name: from
-        title: {en: From, da: Fra}
+        title: {en: From}
         type: number
         unit: HUR
         minimum: 0
         maximum: 24
       - name: tariff
-        title: {en: Tariff (EUR/MWh), da: Tarif (EUR/MWh)}
+        title: {en: Tariff (EUR/MWh)}
         type: number
     description: Added to the price of bought electricity, by the local time of day. The last row holds until the first.
   - number: 8
     name: fixedPrice
-    title: {en: Fixed price (EUR/MWh), da: Fast pris (EUR/MWh)}
+    title: {en: Fixed price (EUR/MWh)}
     type: number
     minimum: 0
     maximum: 10000
@@ -132,7 +132,7 @@ attributes:
     description: Price of electricity while no other is known, EUR/MWh. The tariffs are added to it.
   - number: 9
     name: fixedCo2Intensity
-    title: {en: Fixed CO2 intensity (g/kWh), da: Fast CO2-intensitet (g/kWh)}
+    title: {en: Fixed CO2 intensity (g/kWh)}
     type: number
     minimum: 0
     maximum: 2000
@@ -140,7 +140,7 @@ attributes:
     description: Grams of CO2 for a kWh of electricity while no other intensity is known.
   - number: 10
     name: exportShare
-    title: {en: Share of the price for exports, da: Andel af prisen ved salg}
+    title: {en: Share of the price for exports}
     type: number
     unit: P1
     minimum: 0
@@ -149,7 +149,7 @@ attributes:
     description: Exported electricity earns this share of the price without tariffs. Without it, 0.
   - number: 11
     name: exportPrice
-    title: {en: Fixed pay for exports (EUR/MWh), da: Fast betaling ved salg (EUR/MWh)}
+    title: {en: Fixed pay for exports (EUR/MWh)}
     type: number
     minimum: -10000
     maximum: 10000
@@ -157,14 +157,14 @@ attributes:
     description: What exported electricity earns besides its share of the price, EUR/MWh. A fee is negative. Without it, 0.
   - number: 12
     name: currency
-    title: {en: Currency, da: Valuta}
+    title: {en: Currency}
     type: text
     bytes_max: 3
     property: true
     description: The code of the town's currency after ISO 4217, such as DKK. Services count in euros; the page and reasons convert them with exchangeRate.
   - number: 13
     name: exchangeRate
-    title: {en: Value of one euro, da: Værdi af én euro}
+    title: {en: Value of one euro}
     type: number
     minimum: 0
     property: true

@@ -1,5 +1,5 @@
 name: link
-title: {en: Link for a driver or crew, da: Link til chauffør eller hold}
+title: {en: Link for a driver or crew}
 class: record
 description: A secret address of the portal that shows a vehicle's tour or a crew's work orders. Only links of the district city count.
 source: Kvarter
@@ -8,52 +8,52 @@ kept_days: 7
 attributes:
   - number: 1
     name: status
-    title: {en: Status, da: Status}
+    title: {en: Status}
     type: enum
     values: [active, expired, revoked]
     value_titles:
-      active: {en: Active, da: Aktivt}
-      expired: {en: Expired, da: Udløbet}
-      revoked: {en: Revoked, da: Spærret}
+      active: {en: Active}
+      expired: {en: Expired}
+      revoked: {en: Revoked}
     description: It is held at active until the link ends.
   - number: 2
     name: digest
-    title: {en: Digest of the secret, da: Fingeraftryk af nøglen}
+    title: {en: Digest of the secret}
     type: text
     description: SHA-256, in hexadecimal digits. The secret itself is not stored.
   - number: 3
     name: vehicle
-    title: {en: Vehicle, da: Køretøj}
+    title: {en: Vehicle}
     type: text
     refers_to: [fleet_vehicle]
     description: The vehicle whose tour it shows, as DISTRICT/DEVICE.
   - number: 4
     name: crew
-    title: {en: Crew, da: Hold}
+    title: {en: Crew}
     type: text
     personal_days: 90
     description: It shows the work orders that are assigned to this name, in any letter case.
   - number: 5
     name: expiresAt
-    title: {en: Valid until, da: Gyldigt til}
+    title: {en: Valid until}
     type: integer
     unit: SEC
     time: true
     description: Seconds since 1970.
   - number: 6
     name: portal
-    title: {en: Address of the portal, da: Portalens adresse}
+    title: {en: Address of the portal}
     type: text
     bytes_max: 300
     description: The default for the next link.
   - number: 7
     name: author
-    title: {en: Made by, da: Oprettet af}
+    title: {en: Made by}
     type: text
     description: Set by the cluster, which revokes the link when its author loses the role or the credential.
   - number: 8
     name: authorIdentity
-    title: {en: Identity of the author, da: Opretterens identitet}
+    title: {en: Identity of the author}
     type: text
     bytes_max: 4000
     description: Set by the cluster. The id of the author's credential, and the author's groups, encoded. It has no secret.

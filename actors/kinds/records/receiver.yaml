@@ -1,5 +1,5 @@
 name: receiver
-title: {en: Alarm receiver, da: Alarmmodtager}
+title: {en: Alarm receiver}
 class: record
 description: A webhook or mail address that gets alarms. Notifiers keep this record, and the cluster raises an alarm when delivery fails.
 source: this program
@@ -8,51 +8,51 @@ kept_days: 1
 attributes:
   - number: 1
     name: status
-    title: {en: Status, da: Status}
+    title: {en: Status}
     type: enum
     values: [served, released, removed]
     value_titles:
-      served: {en: Served, da: Betjenes}
-      released: {en: Released, da: Frigivet}
-      removed: {en: Removed, da: Fjernet}
+      served: {en: Served}
+      released: {en: Released}
+      removed: {en: Removed}
     description: A notifier releases it when it stops, and removes it when its configuration no longer has it.
   - number: 2
     name: receiver
-    title: {en: Receiver, da: Modtager}
+    title: {en: Receiver}
     type: text
     bytes_max: 200
     description: Its name in the configuration, and its mail address.
   - number: 3
     name: notifier
-    title: {en: Notifier, da: Afsender}
+    title: {en: Notifier}
     type: text
     description: Id of the notifier that holds the lease.
   - number: 4
     name: host
-    title: {en: Host, da: Vært}
+    title: {en: Host}
     type: text
     description: Where that notifier runs.
   - number: 5
     name: acquiredAt
-    title: {en: Lease acquired, da: Overtaget}
+    title: {en: Lease acquired}
     type: integer
     unit: SEC
     time: true
     description: Seconds since 1970, like all times here.
   - number: 6
     name: renewedAt
-    title: {en: Lease renewed, da: Fornyet}
+    title: {en: Lease renewed}
     type: integer
     unit: SEC
     time: true
   - number: 7
     name: delivered
-    title: {en: Last delivery, da: Seneste levering}
+    title: {en: Last delivery}
     type: text
     description: Digest of the latest list of alarms whose changes the receiver has got.
   - number: 8
     name: error
-    title: {en: Error, da: Fejl}
+    title: {en: Error}
     type: text
     bytes_max: 600
     description: Why delivery began to fail. Empty while it works.

@@ -1,5 +1,5 @@
 name: zone
-title: {en: Low-emission zone, da: Miljøzone}
+title: {en: Low-emission zone}
 class: record
 description: A low-emission zone. Vehicles of a lower class get no stops in it, and their tours lead around it.
 source: GBFS 2.2 (geofencing_zones), with one rule
@@ -7,21 +7,21 @@ closed: [lifted]
 attributes:
   - number: 1
     name: status
-    title: {en: Status, da: Status}
+    title: {en: Status}
     type: enum
     values: [active, lifted]
     value_titles:
-      active: {en: Active, da: Aktiv}
-      lifted: {en: Lifted, da: Ophævet}
+      active: {en: Active}
+      lifted: {en: Lifted}
   - number: 2
     name: area
-    title: {en: Area, da: Område}
+    title: {en: Area}
     type: geometry
     bytes_max: 15000
     description: A Polygon or a MultiPolygon.
   - number: 3
     name: emissionClassMin
-    title: {en: Minimum Euro standard, da: Laveste euronorm}
+    title: {en: Minimum Euro standard}
     type: integer
     minimum: 0
     maximum: 9

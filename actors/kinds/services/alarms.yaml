@@ -1,5 +1,5 @@
 name: alarms
-title: {en: Alarm monitoring, da: Alarmovervågning}
+title: {en: Alarm monitoring}
 class: service
 description: Raises alarms for faults of devices and nodes, one for each cause.
 source: own rule; IEC 62682 (alarm systems)
@@ -7,27 +7,25 @@ headline: 'has {active} active alarm(s)'
 attributes:
   - number: 10
     name: active
-    title: {en: Active alarms, da: Aktive alarmer}
+    title: {en: Active alarms}
     type: integer
     minimum: 0
     description: Active alarms, excluding shelved ones.
   - number: 11
     name: unacknowledged
-    title: {en: Unacknowledged alarms, da: Ukvitterede alarmer}
+    title: {en: Unacknowledged alarms}
     type: integer
     minimum: 0
     description: Active alarms that nobody has acknowledged.
   - number: 12
     name: escalateAfter
-    title: {en: Escalate after, da: Eskalér efter}
+    title: {en: Escalate after}
     type: number
     unit: SEC
     minimum: 60
     maximum: 86400
     writable: true
     description: An alarm that nobody acknowledges in this time escalates.
-    description_in:
-      da: En alarm eskaleres, hvis ingen kvitterer for den inden for denne tid.
 safe_state:
   mode: automatic
   escalateAfter: 900

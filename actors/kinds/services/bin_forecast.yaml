@@ -1,5 +1,5 @@
 name: bin_forecast
-title: {en: Fill level forecast, da: Fyldningsprognose}
+title: {en: Fill level forecast}
 class: service
 description: Forecasts when each bin is full, from its own history.
 source: exponentially weighted mean and variance of the daily growth
@@ -7,13 +7,13 @@ headline: 'expects {fullByTomorrow} full bin(s) within a day'
 attributes:
   - number: 10
     name: fullByTomorrow
-    title: {en: Bins full within a day, da: Beholdere fulde inden for et døgn}
+    title: {en: Bins full within a day}
     type: integer
     minimum: 0
     description: Bins that are full within a day unless they are emptied.
   - number: 190
     name: completeness
-    title: {en: Bins with sound data, da: Beholdere med gyldige data}
+    title: {en: Bins with sound data}
     type: number
     unit: P1
 inputs:
@@ -22,5 +22,3 @@ inputs:
     # Many sensors report only once or twice a day.
     age_max_s: 172800
     without: The forecast starts from the last trusted level, and the bin is not counted as full.
-    without_in:
-      da: Prognosen tager udgangspunkt i den seneste pålidelige måling, og beholderen regnes ikke som fuld.

@@ -1,5 +1,5 @@
 name: hot_spots
-title: {en: Noise and air pollution, da: Støj og luftforurening}
+title: {en: Noise and air pollution}
 class: service
 description: Says for how many hours of the last day each sound level meter and air sensor was above a limit, where it is worst, and which sensors are probably broken.
 source: WHO Guidelines for Community Noise (1999); WHO global air quality guidelines (2021)
@@ -7,158 +7,138 @@ headline: 'found {hotSpots} noise or air hot spot(s)'
 attributes:
   - number: 10
     name: hotSpots
-    title: {en: Hot spots, da: Belastede steder}
+    title: {en: Hot spots}
     type: integer
     minimum: 0
     description: Sensors that were above a limit for long enough, without suspect ones.
   - number: 11
     name: worstHotSpot
-    title: {en: Worst hot spot, da: Mest belastede sted}
+    title: {en: Worst hot spot}
     type: text
     description: The sensor that was furthest above its limit for longest; empty if there is none.
   - number: 12
     name: suspectSensors
-    title: {en: Suspect sensors, da: Målere med formodet fejl}
+    title: {en: Suspect sensors}
     type: integer
     minimum: 0
     description: Sensors that have disagreed with their neighbours for hours.
   - number: 13
     name: no2
-    title: {en: NO2, da: NO2}
+    title: {en: NO2}
     type: number
     unit: GQ
     minimum: 0
     description: Mean of the last day over all sensors that are not suspect, as for the other pollutants.
   - number: 14
     name: pm10
-    title: {en: PM10, da: PM10}
+    title: {en: PM10}
     type: number
     unit: GQ
     minimum: 0
   - number: 15
     name: pm25
-    title: {en: PM2.5, da: 'PM2,5'}
+    title: {en: PM2.5}
     type: number
     unit: GQ
     minimum: 0
   - number: 20
     name: hoursAtLeast
-    title: {en: Minimum hours above a limit, da: Mindste antal timer over grænsen}
+    title: {en: Minimum hours above a limit}
     type: integer
     unit: HUR
     minimum: 1
     maximum: 24
     writable: true
     description: A sensor is a hot spot if it was above a limit for this many hours of the last day.
-    description_in:
-      da: Et sted regnes som belastet, hvis måleren lå over en grænse i så mange timer af det seneste døgn.
   - number: 21
     name: noiseLimit
-    title: {en: Noise limit, da: Støjgrænse}
+    title: {en: Noise limit}
     type: number
     unit: '2N'
     minimum: 1
     maximum: 150
     writable: true
     description: LAeq of an hour. Above 55 dB outdoors by day, most people are seriously annoyed (WHO 1999).
-    description_in:
-      da: Middelstøjen (LAeq) over en time. Over 55 dB udendørs om dagen er de fleste stærkt generet (WHO 1999).
   - number: 22
     name: no2Limit
-    title: {en: NO2 limit, da: Grænseværdi for NO2}
+    title: {en: NO2 limit}
     type: number
     unit: GQ
     minimum: 1
     writable: true
     description: Limit for the mean of an hour. The defaults of all three pollutants are the daily limits of WHO 2021.
-    description_in:
-      da: Grænse for timemiddelværdien. Standardværdierne for alle tre stoffer er WHO's døgngrænser fra 2021.
   - number: 23
     name: pm10Limit
-    title: {en: PM10 limit, da: Grænseværdi for PM10}
+    title: {en: PM10 limit}
     type: number
     unit: GQ
     minimum: 1
     writable: true
   - number: 24
     name: pm25Limit
-    title: {en: PM2.5 limit, da: 'Grænseværdi for PM2,5'}
+    title: {en: PM2.5 limit}
     type: number
     unit: GQ
     minimum: 1
     writable: true
   - number: 25
     name: nightNoiseLimit
-    title: {en: Noise limit at night, da: Støjgrænse om natten}
+    title: {en: Noise limit at night}
     type: number
     unit: '2N'
     minimum: 1
     maximum: 150
     writable: true
     description: Replaces `noiseLimit` at night. Above 45 dB outside of bedrooms, sleep is disturbed (WHO 1999).
-    description_in:
-      da: Erstatter `noiseLimit` om natten. Over 45 dB uden for soveværelser forstyrres søvnen (WHO 1999).
   - number: 26
     name: nightFrom
-    title: {en: Night begins, da: Natten begynder}
+    title: {en: Night begins}
     type: integer
     unit: HUR
     minimum: 0
     maximum: 23
     writable: true
     description: Hour of the day, in the city's time zone.
-    description_in:
-      da: Klokkeslæt i hele timer, i byens tidszone.
   - number: 27
     name: nightUntil
-    title: {en: Night ends, da: Natten slutter}
+    title: {en: Night ends}
     type: integer
     unit: HUR
     minimum: 0
     maximum: 23
     writable: true
     description: If it equals `nightFrom`, there is no night limit.
-    description_in:
-      da: Er værdien den samme som `nightFrom`, er der ingen natgrænse.
   - number: 30
     name: widespreadEpisode
-    title: {en: Unusually high in the district, da: Usædvanlig højt i bydelen}
+    title: {en: Unusually high in the district}
     type: boolean
     description: For two hours, at least half of three or more sensors have been above a limit and far above their usual level.
   - number: 190
     name: completeness
-    title: {en: Sensors with sound data, da: Sensorer med gyldige data}
+    title: {en: Sensors with sound data}
     type: number
     unit: P1
 reasons:
   no_hot_spot:
     en: 'No hot spot: above a limit in {hours} of the last 24 hours, which is less than {hours_min}.'
-    da: 'Ikke et belastet sted: over en grænse i {hours} af de seneste 24 timer, hvilket er under {hours_min}.'
   hot_spot:
     en: 'Hot spot: above a limit in {hours} of the last 24 hours, most often that for {measure:name}.'
-    da: 'Belastet sted: over en grænse i {hours} af de seneste 24 timer, oftest grænsen for {measure:name}.'
   noise_episode:
     en: 'Unusually loud for this place and time: {level} dB in an hour with a limit of {limit} dB.'
-    da: 'Usædvanlig meget støj for stedet og tidspunktet: {level} dB i en time med en grænse på {limit} dB.'
   air_episode:
     en: 'Unusually polluted for this place and time: {level} µg/m³ of {measure:name} in an hour, with a limit of {limit} µg/m³.'
-    da: 'Usædvanlig forurenet for stedet og tidspunktet: {level} µg/m³ {measure:name} i en time, med en grænse på {limit} µg/m³.'
   suspect:
     en: 'Probably defective: its {measure:name} was far from that of both neighbours in {hours} of the last 24 hours, and did not rise and fall with it.'
-    da: 'Formentlig defekt: {measure:name} lå langt fra begge naboers i {hours} af de seneste 24 timer og steg og faldt ikke med deres.'
   impossible:
     en: 'Probably defective: its {measure:name} was higher than in any street in {hours} of the last 24 hours, unlike that of its neighbours.'
-    da: 'Formentlig defekt: {measure:name} var højere end i nogen gade i {hours} af de seneste 24 timer, i modsætning til naboernes.'
   still_suspect:
     en: Probably still defective, since it has too few readings to show otherwise.
-    da: Formentlig stadig defekt, da der er for få målinger til at vise andet.
   unknown:
     en: Not evaluated, since its readings are missing, old or implausible.
-    da: Ikke vurderet, da målingerne mangler, er gamle eller usandsynlige.
 alarms:
   - 'widespread_episode low: widespreadEpisode = true'
 alarm_titles:
-  widespread_episode: {en: Unusual noise or air pollution in a district, da: Usædvanlig støj eller luftforurening i en bydel}
+  widespread_episode: {en: Unusual noise or air pollution in a district}
 safe_state:
   hoursAtLeast: 8
   noiseLimit: 55
@@ -171,33 +151,24 @@ safe_state:
 texts:
   disagrees:
     en: Its readings have disagreed with all its neighbours for hours.
-    da: Målingerne har i flere timer afveget fra alle målere i nærheden.
 inputs:
   - kind: noise
     attribute: LAeq
     # Some sensors send only the mean of each hour, and send it late.
     age_max_s: 10800
     without: The meter makes no hot spot and is not compared with its neighbours.
-    without_in:
-      da: Måleren udpeges ikke som belastet sted og sammenlignes ikke med sine naboer.
   - kind: air_quality
     attribute: no2
     # Some sensors send only the mean of each hour, and send it late.
     age_max_s: 10800
     without: The sensor is left out for NO2.
-    without_in:
-      da: Måleren tæller ikke med for NO2.
   - kind: air_quality
     attribute: pm10
     # Some sensors send only the mean of each hour, and send it late.
     age_max_s: 10800
     without: The sensor is left out for PM10.
-    without_in:
-      da: Måleren tæller ikke med for PM10.
   - kind: air_quality
     attribute: pm25
     # Some sensors send only the mean of each hour, and send it late.
     age_max_s: 10800
     without: The sensor is left out for PM2.5.
-    without_in:
-      da: Måleren tæller ikke med for PM2,5.

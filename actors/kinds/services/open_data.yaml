@@ -1,5 +1,5 @@
 name: open_data
-title: {en: Open data, da: Åbne data}
+title: {en: Open data}
 class: service
 about: things
 description: Checks that published data sets are fresh, and turns data about people into counts.
@@ -8,19 +8,19 @@ headline: 'publishes {dataSets} data set(s)'
 attributes:
   - number: 10
     name: dataSets
-    title: {en: Data sets, da: Datasæt}
+    title: {en: Data sets}
     type: integer
     minimum: 0
   - number: 11
     name: freshShare
-    title: {en: Data sets up to date, da: Ajourførte datasæt}
+    title: {en: Data sets up to date}
     type: number
     unit: P1
     minimum: 0
     maximum: 100
   - number: 12
     name: staleSets
-    title: {en: Data sets out of date, da: Forældede datasæt}
+    title: {en: Data sets out of date}
     type: integer
     minimum: 0
     description: They were not updated within two intervals.
@@ -29,8 +29,7 @@ safe_state:
 alarms:
   - 'stale low: staleSets > 0'
 alarm_titles:
-  stale: {en: A published data set is out of date, da: Et udgivet datasæt er forældet}
+  stale: {en: A published data set is out of date}
 texts:
   too_many_districts:
     en: publishes no counts of {kind:name}, since there are too many districts
-    da: udgiver ingen antal for {kind:name}, da der er for mange distrikter

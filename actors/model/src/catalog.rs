@@ -8,7 +8,8 @@ mod renewal;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
-use kvarter_control::kinds::SOURCES;
+use bytes::Bytes;
+use kvarter_control::kinds::DOCUMENTS;
 
 use crate::kind::{Class, DocumentError, Kind};
 pub use renewal::Renewal;
@@ -22,6 +23,8 @@ const SERVICE_IDENTIFYING_NUMBER: u16 = 10;
 #[derive(Clone, Debug, Default)]
 pub struct Catalog {
     kinds: Arc<BTreeMap<String, Arc<Kind>>>,
+    /// The kinds as they were read, by their documents.
+    read: Arc<BTreeMap<Bytes, Arc<Kind>>>,
     /// Version of the meta group's documents; zero: none.
     documents_version: u64,
     /// Version of the cluster; `None`: there is none.
@@ -31,26 +34,32 @@ pub struct Catalog {
 }
 
 impl Catalog {
-    /// The kinds that are built into the program.
+    /// The kinds that are built into the program, in English.
     pub fn built_in() -> Self {
         static READ: LazyLock<Catalog> = LazyLock::new(|| {
-            SOURCES.iter().map(|(.., source)| Kind::from_yaml(source).expect("a built-in kind is valid")).collect()
+            let read = |json| serde_json::from_str::<Kind>(json).expect("the fields of a kind, with their types");
+            DOCUMENTS.iter().map(|&(.., json)| read(json).check().expect("a built-in kind is valid")).collect()
         });
         READ.clone()
     }
 
-    /// The kinds among a meta group's documents; ignores other documents.
-    pub fn from_documents<'a>(documents: impl IntoIterator<Item = (&'a str, &'a [u8])>) -> Result<Self, DocumentError> {
-        documents
-            .into_iter()
-            .filter(|(key, _)| key.starts_with(Kind::DOCUMENT_PREFIX))
-            .map(|(key, bytes)| Kind::from_document(key, bytes))
-            .collect()
+    /// The kinds among a meta group's documents; ignores other documents. Reads only those that this catalog has not read.
+    pub fn updated(&self, documents: &BTreeMap<String, Bytes>) -> Result<Self, DocumentError> {
+        let mut read = BTreeMap::new();
+        for (key, document) in documents.iter().filter(|(key, _)| key.starts_with(Kind::DOCUMENT_PREFIX)) {
+            let kind = match self.read.get(document) {
+                Some(kind) => Arc::clone(kind),
+                None => Arc::new(Kind::from_document(key, document)?),
+            };
+            read.insert(document.clone(), kind);
+        }
+        let kinds = read.values().map(|kind| (kind.name.clone(), Arc::clone(kind))).collect();
+        Ok(Self { kinds: Arc::new(kinds), read: Arc::new(read), ..Self::default() })
     }
 
     /// [`Kind::without_holds`] for all.
     pub fn without_holds(&self) -> Self {
-        self.kinds().map(|kind| kind.without_holds()).collect()
+        Self { read: Arc::clone(&self.read), ..self.kinds().map(|kind| kind.without_holds()).collect() }
     }
 
     /// The same catalog for a cluster of this version, and for this version of its documents.
@@ -109,7 +118,7 @@ impl FromIterator<Kind> for Catalog {
 
 /// By its name alone; [`Catalog::runs_inside`] also knows a town's own kinds.
 pub fn is_built_in_service(kind: &str) -> bool {
-    SOURCES.iter().any(|(name, class, _)| *name == kind && *class == Class::Service)
+    DOCUMENTS.iter().any(|(name, class, _)| *name == kind && *class == Class::Service)
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use kvarter_control::{Input, Plausibility};
 use serde::Deserialize;
 
-use crate::version::RECORDS_VERSION;
+use crate::version::{RECORDS_VERSION, TRANSLATIONS_VERSION};
 use crate::{AttributeNumber, message};
 use kvarter_control::{TEXT_BYTES_MAX, Value, ValueRef};
 
@@ -387,6 +387,9 @@ impl Attribute {
 impl Kind {
     /// The first cluster version in which all programs can read the kind.
     pub fn since(&self) -> u32 {
+        if self.has_regional_text() {
+            return TRANSLATIONS_VERSION;
+        }
         if let Some(version) = self.alarms_since() {
             return version;
         }

@@ -2,8 +2,8 @@
 
 /// The first cluster version with records, lists and geometries, and in which names of retired twins are deleted.
 pub const RECORDS_VERSION: u32 = 6;
-/// The first cluster version in which every program keeps the `summary` of attributes when it stores a kind.
-pub(crate) const SUMMARIES_VERSION: u32 = 9;
+/// The first cluster version in which every program translates kinds itself, needs no stored Danish, and reads tags such as `pt-BR`.
+pub(crate) const TRANSLATIONS_VERSION: u32 = 10;
 /// The first cluster version in which alarm rules may have `clear_after`.
 pub(crate) const CLEAR_DELAY_VERSION: u32 = 9;
 /// Readings can be uncertain, alarm rules can name that, and the inputs of external services are guarded.

@@ -1,5 +1,5 @@
 name: burst-main
-title: {en: Burst water main, da: Brud på vandledning}
+title: Burst water main
 stage: 3
 within_m: 600
 within_minutes: 60
@@ -9,16 +9,14 @@ signs:
   - {report: leak, needed: 3}
   - {report: flooding}
 steps:
-  - title: {en: Send a crew, da: Send et hold}
-    work: {en: Find the burst and close its valves., da: Find bruddet og luk ventilerne.}
-  - title: {en: Call care homes and other sensitive customers, da: Ring til plejehjem og andre sårbare forbrugere}
-  - title: {en: Warn the public, da: Varsl borgerne}
+  - title: Send a crew
+    work: Find the burst and close its valves.
+  - title: Call care homes and other sensitive customers
+  - title: Warn the public
     warn:
       category: Infra
       urgency: Immediate
       severity: Moderate
       certainty: Likely
-      headline: {en: A water main has burst, da: Brud på en vandledning}
-      instruction:
-        en: You may have little or no water. When it returns, let it run until it is clear.
-        da: Du kan opleve lavt tryk eller mangle vand. Lad vandet løbe, til det er klart, når det kommer igen.
+      headline: A water main has burst
+      instruction: You may have little or no water. When it returns, let it run until it is clear.

@@ -1,5 +1,5 @@
 name: dead-gateway
-title: {en: Dead gateway, da: Gateway ude af drift}
+title: Dead gateway
 within_m: 1000
 within_minutes: 30
 signs:
@@ -10,6 +10,6 @@ signs:
   - {alarm: silent, kind: parking_bay, needed: 4}
   - {alarm: silent, kind: water_meter, needed: 4}
 steps:
-  - title: {en: Send a technician, da: Send en tekniker}
+  - title: Send a technician
     wait: true
-    work: {en: Check the power and the network of the gateway., da: Kontrollér gatewayens strøm og netværk.}
+    work: Check the power and the network of the gateway.

@@ -1,5 +1,5 @@
 name: power-cut
-title: {en: Power cut, da: Strømafbrydelse}
+title: Power cut
 stage: 3
 within_m: 800
 within_minutes: 15
@@ -13,15 +13,15 @@ signs:
   - {report: signal, needed: 4}
   - {report: lamp, needed: 8}
 steps:
-  - title: {en: Ask the grid company when power returns, da: 'Spørg netselskabet, hvornår strømmen er tilbage'}
-  - title: {en: Secure the dark junctions, da: Afmærk kryds uden signal}
+  - title: Ask the grid company when power returns
+  - title: Secure the dark junctions
     wait: true
-    work: {en: Put up signs at the junctions without signals., da: Sæt skilte op i kryds uden signal.}
-  - title: {en: Warn the public, da: Varsl borgerne}
+    work: Put up signs at the junctions without signals.
+  - title: Warn the public
     warn:
       category: Infra
       urgency: Immediate
       severity: Moderate
       certainty: Likely
-      headline: {en: Street lights and traffic signals are out, da: Gadelys og lyskryds er uden strøm}
-      instruction: {en: Drive slowly and take care at junctions., da: Kør langsomt og pas på i kryds.}
+      headline: Street lights and traffic signals are out
+      instruction: Drive slowly and take care at junctions.

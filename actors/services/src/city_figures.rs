@@ -17,7 +17,7 @@ use kvarter_control::{Attribute, GAIN_METRICS, Kind, Mode, Numeric, Reach, Scope
 use kvarter_conventions::district_of_short;
 use prost::Message;
 
-use parts::{Indicator, Part, Parts};
+use parts::{Indicator, Parts};
 
 const KWH_PER_MWH: f64 = 1_000.0;
 
@@ -173,7 +173,7 @@ fn pollution(city: &City<'_>, metric: Attribute<HotSpots, f64>, measured: Attrib
         let local = stations.iter().filter(|station| district_of_short(station.full_name()) == district);
         let sound =
             percentage(local.map(|station| station.get(measured).is_some() && station.suspect() != Some(true)))?;
-        Some(Part::new(service, service.get(metric), sound))
+        Some(Indicator::part(service, service.get(metric), sound))
     };
     Parts(city.twins().into_iter().filter_map(part).collect()).mean()
 }

@@ -17,6 +17,7 @@ use kvarter_control::kinds::{self, TrafficFlowSensor, congestion};
 use kvarter_control::{AttributeKey, HOUR_S, Kind as _, Reach, Reading, Scope, Service, Twin, Unstored};
 use prost::Message;
 
+use crate::names::key;
 use detector::Detector;
 use history::History;
 
@@ -189,8 +190,7 @@ impl Congestion {
         let mut sensors = BTreeMap::new();
         for name in twins.iter().map(|twin| twin.full_name()) {
             if let Some(other) = sensors.insert(key(name), name) {
-                let problem = text::same_key(other, name);
-                scope.report_problem(problem);
+                scope.report_problem(text::same_key(other, name));
             }
         }
         if self.roads.len() >= ROADS_MAX {
@@ -242,10 +242,6 @@ impl Traffic {
         }
         self.has_queue() != Some(true) && self.vehicles == Some(0.0)
     }
-}
-
-fn key(sensor: &str) -> u32 {
-    crc32fast::hash(sensor.as_bytes())
 }
 
 #[cfg(test)]

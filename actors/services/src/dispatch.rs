@@ -115,7 +115,7 @@ impl Dispatcher {
     }
 
     pub(super) fn compute(&mut self) -> bool {
-        self.session.0.draft.as_mut().is_some_and(Draft::advance)
+        self.session.0.draft.as_mut().is_some_and(|draft| draft.search.advance())
     }
 
     /// Takes the service's settings, at the beginning of each run.

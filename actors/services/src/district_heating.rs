@@ -11,9 +11,10 @@ use std::time::Duration;
 
 use kvarter_control::kinds::district_heating::{reason, text};
 use kvarter_control::kinds::{self, HeatMeter, HeatPlant, Weather, district_heating, heat_meter, heat_plant};
-use kvarter_control::{AttributeKey, Kind as _, Mode, Reading, Scope, Service, Twin, first_of, mean};
+use kvarter_control::{AttributeKey, Kind as _, Mode, Reading, Scope, Service, Twin, mean};
 use prost::Message;
 
+use crate::names::first_few;
 use crate::rate::{DailyRates, Rate};
 use crate::trim::Trim;
 use cooling::Installation;
@@ -36,9 +37,6 @@ const METER_AGE_MAX: Duration = Duration::from_mins(90);
 
 /// The water that a meter reports left the plant within this many periods: [`TRAVEL_H`] and [`METER_AGE_MAX`].
 const SUPPLIES_MAX: usize = 14;
-
-/// Silent meters that `fallback` names. It counts the others.
-const NAMES_MAX: usize = 3;
 
 /// Share of the pumps' highest flow that is planned with.
 const FLOW_USED: f64 = 0.9;
@@ -121,7 +119,8 @@ impl Service for DistrictHeating {
         }
         if let Some(fault) = self.supply_sensor.get_or_insert_default().check(plant) {
             scope.leave_out(plant, fault);
-            sources::lift_all_limits(scope);
+            // Without a sound supply temperature, a shortfall could not be seen.
+            sources::lift_limits(scope, 0.0, text::SUPPLY_NOT_TRUSTED);
         } else {
             self.set_supply(scope, plant);
             self.load_sources(scope, plant);
@@ -252,7 +251,7 @@ fn heat_curve_c(scope: &mut Scope<'_, DistrictHeating>, plant: Plant<'_>) -> f64
     let outdoor_c = mean(scope.twins::<Weather>().iter().filter_map(|station| station.temperature()));
     let how = if outdoor_c.is_some() { text::HEAT_CURVE } else { text::AS_IN_FROST };
     let meters: Vec<&str> = scope.twins::<HeatMeter>().into_iter().map(Twin::name).collect();
-    let what = if meters.is_empty() { how.to_owned() } else { text::with_meters(how, first_of(&meters, NAMES_MAX)) };
+    let what = if meters.is_empty() { how.to_owned() } else { text::with_meters(how, first_few(&meters)) };
     scope.fall_back(plant, &what);
     let outdoor_c = outdoor_c.unwrap_or(DEFAULT_OUTDOOR_C);
     let frost_k = -outdoor_c.min(0.0);

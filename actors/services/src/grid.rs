@@ -148,7 +148,8 @@ impl Station {
         let transformer = area.transformer;
         let mut gain = Gain::of(0.0);
         // Released batteries are part of the load that nobody controls.
-        let discharge_kw: f64 = area.twins::<kinds::Battery>(scope).iter().filter_map(|it| it.active_power()).sum();
+        let connected = area.twins(scope, kinds::battery::TRANSFORMER);
+        let discharge_kw: f64 = connected.iter().filter_map(|it| it.active_power()).sum();
         let mut load_kw = transformer.active_power().map(|drawn_kw| drawn_kw + discharge_kw);
         // A reading from before the last decision does not fit those of the other devices.
         let measured = transformer.observed(transformer::ACTIVE_POWER).unwrap_or_default();
@@ -159,8 +160,7 @@ impl Station {
             if scope.now.since(late_since) < LATE_MAX {
                 return gain;
             }
-            let name = transformer.name();
-            scope.report_problem(text::lagging(name));
+            scope.report_problem(text::lagging(transformer.name()));
             load_kw = None;
         }
         let mut batteries = battery::usable(scope, area, load_kw);

@@ -70,8 +70,7 @@ impl Service for HotSpots {
     const RUNS_WITH: &[&str] = &[Noise::NAME, AirQuality::NAME];
     const SENSORS: &[AttributeKey] =
         &[noise::LAEQ.key, air_quality::NO2.key, air_quality::PM10.key, air_quality::PM25.key];
-    const READS: &[AttributeKey] =
-        &[noise::LAEQ.key, air_quality::NO2.key, air_quality::PM10.key, air_quality::PM25.key];
+    const READS: &[AttributeKey] = Self::SENSORS;
 
     fn on_reading(&mut self, reading: &Reading<'_>, day: &mut Day) {
         if let Some((measure, value)) = Measure::of(reading.key()).zip(reading.value().number()) {

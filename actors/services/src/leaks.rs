@@ -23,6 +23,7 @@ use kvarter_control::kinds::{self, WaterGauge, WaterPipe, leaks, water_gauge, wa
 use kvarter_control::{AttributeKey, Kind as _, Reading, Scope, Service, Time, Twin, Unstored, first_of};
 use prost::Message;
 
+use crate::names::first_few;
 use crate::work_orders::{order_work, withdraw_work};
 use comparison::Record;
 use fit::Leak;
@@ -102,7 +103,7 @@ impl Service for Leaks {
         let hour = self.begin_hour(scope.local_hour(scope.now) - 1);
         let survey = Survey::new(&scope.twins(), &gauges);
         if !survey.left_out.is_empty() {
-            scope.report_problem(text::incomplete_map(first_of(&survey.left_out, 3)));
+            scope.report_problem(text::incomplete_map(first_few(&survey.left_out)));
         }
         self.network.0.update(&survey.pipes, &survey.gauges, survey.nodes.len());
         let comparison = comparison::compare(scope, &gauges, &self.network.0, hour);
@@ -228,4 +229,4 @@ fn is_inflow(gauge: Twin<'_, WaterGauge>) -> bool {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -21,6 +21,7 @@ mod ideas;
 mod leaks;
 mod lighting;
 mod maintenance;
+mod names;
 mod open_data;
 mod operations;
 mod parking_guidance;
@@ -34,6 +35,7 @@ mod storage;
 mod trim;
 mod waste;
 mod water_supply;
+mod whole;
 mod work_orders;
 
 #[cfg(test)]

@@ -31,7 +31,7 @@ use self::sensors::Sensors;
 use self::stages::Stages;
 use self::steering::{Listing, Steering};
 
-/// Documents for a town to start from.
+/// Documents for a town to start from. Each of their texts is one unquoted line, and is in `texts` of the kind `playbook`.
 pub const EXAMPLE_PLAYBOOKS: [&str; 5] = [
     include_str!("../playbooks/alarm-flood.yaml"),
     include_str!("../playbooks/burst-main.yaml"),

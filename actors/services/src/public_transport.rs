@@ -23,6 +23,8 @@ use prost::Message;
 
 use self::timetable::{DISTRICT_LABEL, Journey, NoJourney, Timetable, trip_key};
 use self::tour::Tour;
+use crate::names::key;
+use crate::whole::whole;
 
 /// Arrivals within this time are predicted and shown.
 const AHEAD_S: i64 = 30 * 60;
@@ -44,12 +46,12 @@ const STRETCHES_MAX: usize = 20_000;
 /// What buses do between two decisions. Only a replay has more.
 const PHASES_MAX: usize = 1_000_000;
 
-/// The twins of buses by [`bus_key`].
+/// The twins of buses by [`key`].
 type BusTwins<'a> = BTreeMap<u32, Twin<'a, kinds::Bus>>;
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct PublicTransport {
-    /// By [`bus_key`].
+    /// By [`key`].
     #[prost(btree_map = "fixed32, message", tag = "1")]
     buses: BTreeMap<u32, Bus>,
     /// By [`timetable::stretch_key`]: [`Stretch::pack`].
@@ -120,7 +122,7 @@ impl Service for PublicTransport {
     const READS: &[AttributeKey] = &[TRIP_ID.key, CURRENT_STOP_SEQUENCE.key, CURRENT_STATUS.key];
 
     fn on_reading(&mut self, reading: &Reading<'_>, (): &mut ()) {
-        let key = bus_key(reading.device);
+        let key = key(reading.device);
         let now_s = whole(reading.observed.seconds());
         let is_known = self.buses.contains_key(&key);
         if !is_known && self.buses.len() >= BUSES_MAX {
@@ -164,8 +166,7 @@ impl Service for PublicTransport {
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let timetable = Timetable::read(scope.all());
         if let Some(first) = timetable.incomplete.first() {
-            let count = timetable.incomplete.len();
-            scope.report_problem(text::incomplete_timetables(first, count));
+            scope.report_problem(text::incomplete_timetables(first, timetable.incomplete.len()));
         }
         let twins = bus_twins(scope);
         self.learn(scope, &timetable, &twins);
@@ -285,15 +286,11 @@ fn explain_buses(scope: &mut Scope<'_, PublicTransport>, tours: &[Tour<'_>], twi
 fn bus_twins<'a>(scope: &mut Scope<'a, PublicTransport>) -> BusTwins<'a> {
     let mut twins = BTreeMap::new();
     for bus in scope.all::<kinds::Bus>() {
-        if let Some(other) = twins.insert(bus_key(bus.full_name()), bus) {
+        if let Some(other) = twins.insert(key(bus.full_name()), bus) {
             scope.report_problem(text::same_key(other.full_name(), bus.full_name()));
         }
     }
     twins
-}
-
-fn bus_key(name: &str) -> u32 {
-    crc32fast::hash(name.as_bytes())
 }
 
 /// The items of a list; none if there is no list.
@@ -301,10 +298,5 @@ fn items(list: Option<&str>) -> Vec<serde_json::Value> {
     list.and_then(|list| serde_json::from_str(list).ok()).unwrap_or_default()
 }
 
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
-fn whole(number: f64) -> u32 {
-    number as u32
-}
-
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -17,15 +17,14 @@ use kvarter_control::kinds::{
     self, Alarm, PastReports, Report, ReportCategory, ReportComment, WorkOrder, citizen_reports, past_reports,
     report_comment, reports,
 };
-use kvarter_control::{
-    AttributeKey, Kind as _, Lookups, Mode, Reach, Reading, Scope, Service, Time, Twin, Unstored, first_of,
-};
+use kvarter_control::{AttributeKey, Kind as _, Lookups, Mode, Reach, Reading, Scope, Service, Time, Twin, Unstored};
 use prost::Message;
 
 use self::case::{Case, is_closed, is_new, reported_s};
 use self::channel::Channels;
 use self::history::{Entry, History, Origin};
 use self::work::{Survey, Work};
+use crate::names::first_few;
 
 /// Each run lists all reports, so the period grows by this much for each one.
 const PERIOD_PER_REPORT: Duration = Duration::from_millis(2);
@@ -36,8 +35,6 @@ const SPEED_UP_FOR_IMPORT: u32 = 200;
 const IMPORT_PAUSE: Duration = Duration::from_secs(2);
 /// With fewer reports, most promises are still the first guess.
 const LEARNT_FROM: usize = 30;
-/// Twins that a problem names.
-const NAMED: usize = 3;
 
 #[derive(Message)]
 pub(crate) struct Reports {
@@ -164,7 +161,7 @@ impl Reports {
         let held = open().filter(|report| report.ordered(kinds::report::STATUS).is_some_and(is_closed));
         let held: Vec<&str> = held.map(|report| report.name()).collect();
         if !held.is_empty() {
-            scope.report_problem(text::held_open(first_of(&held, NAMED)));
+            scope.report_problem(text::held_open(first_few(&held)));
         }
     }
 }

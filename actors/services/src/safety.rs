@@ -30,7 +30,7 @@ mod vehicle;
 mod waste;
 mod water_supply;
 
-use std::fmt::Write as _;
+use std::fmt::{Display, Write as _};
 use std::path::Path;
 
 use kvarter_control::kinds::{Building, Grid};
@@ -38,54 +38,66 @@ use kvarter_control::test_harness::{Harness, SensorFault};
 use kvarter_control::{AttributeKey, Definition, Input, Kind as _};
 
 macro_rules! safety_tests {
-    ($($service:ident,)*) => {
+    ($($service:ident::$Plant:ident,)*) => {
         const TESTED: &[&str] = &[$(stringify!($service),)*];
 
         mod keeps_its_rule_with_each_fault_of_each_input {
             $(#[test]
             fn $service() {
-                super::check_faults(&super::definition(stringify!($service)), &super::$service::RULE);
+                super::check_faults::<super::$service::$Plant>(&super::definition(stringify!($service)));
             })*
         }
 
         mod opens_its_stored_state {
             $(#[test]
             fn $service() {
-                super::check_fixture(&super::definition(stringify!($service)), &super::$service::RULE);
+                super::check_fixture::<super::$service::$Plant>(&super::definition(stringify!($service)));
             })*
         }
     };
 }
 
 safety_tests! {
-    bin_forecast,
-    buildings,
-    charging,
-    charging_budget,
-    city_figures,
-    fleet,
-    grid,
-    hot_spots,
-    ideas,
-    congestion,
-    district_heating,
-    flood,
-    leaks,
-    water_supply,
-    lighting,
-    open_data,
-    operations,
-    parking_guidance,
-    public_transport,
-    reports,
-    sharing,
-    signals,
-    maintenance,
-    waste,
+    bin_forecast::Bin,
+    buildings::School,
+    charging::Street,
+    charging_budget::City,
+    city_figures::City,
+    fleet::Town,
+    grid::District,
+    hot_spots::Street,
+    ideas::Staff,
+    congestion::Road,
+    district_heating::Network,
+    flood::Catchment,
+    leaks::Network,
+    water_supply::Works,
+    lighting::Street,
+    open_data::Bins,
+    operations::Catchment,
+    parking_guidance::Centre,
+    public_transport::Line,
+    reports::Street,
+    sharing::Stations,
+    signals::Crossings,
+    maintenance::District,
+    waste::Town,
 }
+
+type Faults = &'static [(AttributeKey, &'static [SensorFault])];
 
 /// Devices as they really behave, whatever their sensors report.
 trait Plant {
+    /// What must hold, as a sentence.
+    const RULE: &'static str;
+    const STEPS_BEFORE_FAULT: usize;
+    const STEPS_WITH_FAULT: usize;
+    /// Faults that look like sound readings, and so break the rule. The test fails if one of them does not.
+    const UNDETECTABLE: Faults = &[];
+
+    /// Registers the devices and sets their properties.
+    fn build(harness: &mut Harness) -> Self;
+
     /// Advances the time, follows the desired values in force or else its local control, and reports every input.
     fn step(&mut self, harness: &mut Harness);
 
@@ -98,29 +110,23 @@ trait Plant {
     }
 }
 
-struct SafetyRule {
-    /// What must hold, as a sentence.
-    text: &'static str,
-    /// Registers the devices and sets their properties.
-    plant: fn(&mut Harness) -> Box<dyn Plant>,
-    steps_before_fault: usize,
-    steps_with_fault: usize,
-    /// Faults that look like sound readings, and so break the rule. The test fails if one of them does not.
-    undetectable: &'static [(AttributeKey, SensorFault)],
+/// For [`Plant::check`].
+fn require(holds: bool, violation: impl Display) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(violation.to_string()) }
 }
 
 fn definition(kind: &str) -> Definition {
     crate::all().into_iter().find(|definition| definition.kind == kind).expect("a service")
 }
 
-struct Run {
+struct Run<P> {
     harness: Harness,
-    plant: Box<dyn Plant>,
+    plant: P,
     /// The first violation of the rule.
     outcome: Result<(), String>,
 }
 
-fn run(service: &Definition, rule: &SafetyRule, fault: Option<(&Input, SensorFault)>) -> Run {
+fn run<P: Plant>(service: &Definition, fault: Option<(&Input, SensorFault)>) -> Run<P> {
     let mut harness = Harness::of(service.clone());
     let inject = |harness: &mut Harness, is_at_start: bool| {
         if let Some((input, fault)) = fault.filter(|(_, fault)| (*fault == SensorFault::Missing) == is_at_start) {
@@ -128,10 +134,10 @@ fn run(service: &Definition, rule: &SafetyRule, fault: Option<(&Input, SensorFau
         }
     };
     inject(&mut harness, true);
-    let mut plant = (rule.plant)(&mut harness);
+    let mut plant = P::build(&mut harness);
     let mut outcome = Ok(());
-    for step in 0..rule.steps_before_fault + rule.steps_with_fault {
-        if step == rule.steps_before_fault {
+    for step in 0..P::STEPS_BEFORE_FAULT + P::STEPS_WITH_FAULT {
+        if step == P::STEPS_BEFORE_FAULT {
             inject(&mut harness, false);
         }
         plant.step(&mut harness);
@@ -152,27 +158,27 @@ fn unexplained(harness: &Harness) -> Vec<&str> {
     harness.unexplained().into_iter().filter(|name| of_others.iter().all(|other| other != name)).collect()
 }
 
-fn check_faults(service: &Definition, rule: &SafetyRule) {
-    let mut sound = run(service, rule, None);
-    assert_eq!(sound.outcome, Ok(()), "{}", rule.text);
+fn check_faults<P: Plant>(service: &Definition) {
+    let mut sound = run::<P>(service, None);
+    assert_eq!(sound.outcome, Ok(()), "{}", P::RULE);
     assert!(sound.plant.gets_result(&mut sound.harness), "the service does nothing");
     // These work from records.
     assert!(!service.inputs.is_empty() || ["ideas", "open_data"].contains(&service.kind), "it declares no inputs");
     let mut failures = Vec::new();
     for input in service.inputs.iter() {
         for fault in Harness::faults_of(input).iter().copied() {
-            let failure = check_fault(service, rule, input, fault).err();
+            let failure = check_fault::<P>(service, input, fault).err();
             failures.extend(failure.map(|error| format!("{}.{} {fault:?}: {error}", input.kind, input.attribute)));
         }
     }
-    assert!(failures.is_empty(), "{}\n{failures:#?}", rule.text);
+    assert!(failures.is_empty(), "{}\n{failures:#?}", P::RULE);
 }
 
-fn check_fault(service: &Definition, rule: &SafetyRule, input: &Input, fault: SensorFault) -> Result<(), String> {
-    let Run { harness, outcome, .. } = run(service, rule, Some((input, fault)));
+fn check_fault<P: Plant>(service: &Definition, input: &Input, fault: SensorFault) -> Result<(), String> {
+    let Run { harness, outcome, .. } = run::<P>(service, Some((input, fault)));
     let is_this = |key: &AttributeKey| key.kind == input.kind && key.name == input.attribute;
-    if rule.undetectable.iter().any(|(key, known)| is_this(key) && *known == fault) {
-        return if outcome.is_err() { Ok(()) } else { Err("the rule holds, so take it off `undetectable`".into()) };
+    if P::UNDETECTABLE.iter().any(|(key, known)| is_this(key) && known.contains(&fault)) {
+        return if outcome.is_err() { Ok(()) } else { Err("the rule holds, so take it off `UNDETECTABLE`".into()) };
     }
     outcome?;
     let is_absent = fault == SensorFault::Missing || (fault == SensorFault::Stale && input.age_max_s > 0);
@@ -183,18 +189,16 @@ fn check_fault(service: &Definition, rule: &SafetyRule, input: &Input, fault: Se
     let text = harness.fallback();
     let is_named = text.contains(twin) && text.contains(&input.attribute);
     let is_essential = input.required && input.alternative.is_empty();
-    if !is_named && (is_essential || fault == SensorFault::Stale) {
-        return Err(format!("`fallback` does not name it: {text:?}"));
-    }
-    Ok(())
+    let must_be_named = is_essential || fault == SensorFault::Stale;
+    require(is_named || !must_be_named, format_args!("`fallback` does not name it: {text:?}"))
 }
 
 /// The stored state and items must decode without losing a field, and the service must go on from them.
-fn check_fixture(service: &Definition, rule: &SafetyRule) {
+fn check_fixture<P: Plant>(service: &Definition) {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("fixtures/{}.hex", service.kind));
     let Ok(text) = std::fs::read_to_string(&file) else {
         let mut text = String::new();
-        for part in run(service, rule, None).harness.stored() {
+        for part in run::<P>(service, None).harness.stored() {
             part.iter().for_each(|byte| write!(text, "{byte:02x}").unwrap());
             text.push_str(".\n");
         }
@@ -206,7 +210,7 @@ fn check_fixture(service: &Definition, rule: &SafetyRule) {
         pairs.map(|pair| u8::from_str_radix(str::from_utf8(pair).unwrap(), 16).unwrap()).collect()
     };
     let stored: Vec<Vec<u8>> = text.lines().map(decode).collect();
-    let mut harness = run(service, rule, None).harness;
+    let mut harness = run::<P>(service, None).harness;
     harness.restore(&stored);
     for (index, (old, new)) in stored.iter().zip(harness.stored()).enumerate() {
         // A new field may add bytes at the end.

@@ -12,6 +12,8 @@ use kvarter_control::{
 use kvarter_conventions::Point;
 use prost::Message;
 
+use crate::names::key;
+
 /// A station needs a move when so small a share of its places is taken, or free. Assumed, as are the next ones.
 const RESERVE: f64 = 0.15;
 /// Vehicles of one move.
@@ -301,19 +303,12 @@ fn order(scope: &mut Scope<'_, Sharing>, &Move { ref from, ref to, quantity }: &
         job::FROM_STATION.with(from.twin.full_name()),
         job::TO_STATION.with(to.twin.full_name()),
     ];
-    scope.keep_record::<Job>(
-        &record_name(&format!("move {due_s} {}", to.twin.full_name())),
-        Some(from.place),
-        &content,
-    );
+    let name = record_name(&format!("move {due_s} {}", to.twin.full_name()));
+    scope.keep_record::<Job>(&name, Some(from.place), &content);
     let [available, capacity] = filling(from.twin);
     scope.explain(from.twin, reason::gives(available, capacity, quantity as f64, to.twin.full_name()));
     let [available, capacity] = filling(to.twin);
     scope.explain(to.twin, reason::gets(available, capacity, quantity as f64, from.twin.full_name()));
-}
-
-fn key(station: &str) -> u32 {
-    crc32fast::hash(station.as_bytes())
 }
 
 #[cfg(test)]

@@ -19,13 +19,14 @@ use kvarter_control::kinds::traffic_signal::{
 };
 use kvarter_control::kinds::{self, TrafficSignal, signals};
 use kvarter_control::{
-    AttributeKey, Gain, Gains, HOUR_S, Kind as _, Mode, Reading, Reason, Scope, Service, Time, Twin, first_of,
+    AttributeKey, Gain, Gains, HOUR_S, Kind as _, Mode, Reading, Reason, Scope, Service, Time, Twin,
 };
 use prost::Message;
 use serde::Deserialize;
 
 use self::junction::{Crossing, Junction, Lane, Passage, Passed, Priority};
 use self::loops::Loops;
+use crate::names::first_few;
 
 /// Without a new desired phase for this time, a signal returns to its own plan.
 const PHASE_HOLD: Duration = Duration::from_secs(30);
@@ -49,9 +50,6 @@ const EMERGENCY_VEHICLE: f64 = 200.0;
 
 /// While it advises, the service expects to save this share of the wait under a fixed plan. Assumed.
 const EXPECTED_SAVING: f64 = 0.3;
-
-/// Failed detectors that the alarm names. It counts the others.
-const NAMES_MAX: usize = 3;
 
 /// Cars at the signals of a district, with those of the last hour counting most.
 #[derive(Clone, PartialEq, Message)]
@@ -98,7 +96,7 @@ impl Service for Signals {
             junction.set_phase(u32::try_from(phase).unwrap_or_default(), now_s);
         } else if let Some(calls) = reading.get(CROSSING_CALLS) {
             junction.set_calls(&calls_of(calls), now_s);
-        } else if junction.loops().is_none() {
+        } else if junction.loops.is_none() {
             self.on_radar_reading(reading, junction);
         }
     }
@@ -144,8 +142,7 @@ impl Service for Signals {
             }
         }
         if !failed_detectors.is_empty() {
-            let names = first_of(&failed_detectors, NAMES_MAX);
-            scope.report_problem(text::failed_detectors(names));
+            scope.report_problem(text::failed_detectors(first_few(&failed_detectors)));
         }
         self.count_gain(scope);
         scope.report(signals::TIME_SAVED, self.saved_h);
@@ -189,7 +186,7 @@ impl Signals {
         if !layout.is_empty() {
             return self.loop_sight(signal, junction, &layout).unwrap_or_else(Sight::Failed);
         }
-        if junction.loops().is_some() {
+        if junction.loops.is_some() {
             junction.forget_lanes();
             return Sight::NoDetectors;
         }
@@ -262,7 +259,7 @@ fn check(signal: Twin<'_, TrafficSignal>, junction: &Junction, lanes: &[Lane]) -
     if paused_mode(signal).is_some() {
         return Ok(Vec::new());
     }
-    let has_loops = junction.loops().is_some();
+    let has_loops = junction.loops.is_some();
     let needed = [
         (CYCLE_PHASE.key, signal.cycle_phase().is_some()),
         (PHASE_LANES.key, has_loops || signal.phase_lanes().is_some()),
@@ -283,7 +280,7 @@ fn report_doubts(scope: &mut Scope<'_, Signals>, signal: Twin<'_, TrafficSignal>
         scope.fall_back(signal, &doubt);
     }
     let lanes = junction.failed_lanes().map(|lane| text::lane(signal.name(), lane));
-    let loops = junction.loops().into_iter().flat_map(Loops::failed);
+    let loops = junction.loops.iter().flat_map(Loops::failed);
     lanes.chain(loops.map(|number| text::detector_loop(signal.name(), number))).collect()
 }
 
@@ -316,7 +313,7 @@ fn steer(
     }
     junction.set_greens_min(&items(signal.phase_green_min().unwrap_or_default()));
     junction.is_controlled = !scope.is_released(signal);
-    let is_seen = scope.now.seconds() - junction.seen_s() <= SEEN_MAX_S;
+    let is_seen = scope.now.seconds() - junction.seen_s <= SEEN_MAX_S;
     let wait_max_s = scope.setting(signals::PEDESTRIAN_WAIT_MAX).unwrap_or(f64::INFINITY);
     if is_seen && let Some(choice) = junction.choose(lanes, crossings, wait_max_s) {
         scope.set_for(signal, CYCLE_PHASE, choice.phase.into(), PHASE_HOLD);

@@ -25,6 +25,7 @@ use prost::Message;
 use crate::dispatch::{
     Conditions, Crew, Dispatcher, Errand, Errands, Roster, STOPS_MAX, driving_saved, has_depot_and_shift,
 };
+use crate::names::key;
 use crate::work_orders::{order_work, withdraw_work};
 use bin::{Bin, Horizon, Rules, bit};
 use explanation::Explanation;
@@ -103,7 +104,7 @@ impl Service for Waste {
         let Some(mut roster) = self.dispatcher.roster(scope, ServiceProvided::GarbageCollection) else {
             self.schedule.end_search();
             if scope.mode() == Mode::Off {
-                self.ledger.skip_day();
+                self.ledger.is_whole = false;
             }
             return;
         };
@@ -118,8 +119,7 @@ impl Service for Waste {
             self.orders_needed = keep_orders(scope, &town, &self.bins_on_tours(&town, &roster)) as u64;
         }
         if self.orders_needed > ORDERS_MAX as u64 {
-            let needed = self.orders_needed;
-            scope.report_problem(text::too_many_orders(ORDERS_MAX, needed));
+            scope.report_problem(text::too_many_orders(ORDERS_MAX, self.orders_needed));
         }
         name_unserved_bins(scope, &town);
         roster.publish(scope);
@@ -236,7 +236,7 @@ impl Waste {
         let gain = driving_saved(saved_m, scope.setting(waste::KILOMETRE_COST), scope.setting(waste::KILOMETRE_CO2));
         scope.count_gain(&mut self.gains, gain);
         if town.is_automatic {
-            self.ledger.add_driven(self.dispatcher.driven_m(roster));
+            self.ledger.driven_m += self.dispatcher.driven_m(roster);
         }
         if town.bins.len() > STOPS_MAX {
             scope.report_fallback(&text::no_gain(STOPS_MAX));
@@ -352,10 +352,6 @@ fn keep_orders(scope: &mut Scope<'_, Waste>, town: &Town<'_>, on_tours: &BTreeSe
         }
     }
     needed
-}
-
-fn key(bin: &str) -> u32 {
-    crc32fast::hash(bin.as_bytes())
 }
 
 #[cfg(test)]

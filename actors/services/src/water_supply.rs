@@ -76,11 +76,8 @@ impl Service for WaterSupply {
         let mut tanks = scope.all::<WaterTank>();
         tanks.retain(|tank| !pumps_of(scope, *tank).is_empty());
         let learnt = tanks.iter().filter(|tank| scope.item(**tank).is_some_and(Tank::has_learnt)).count();
-        if learnt == tanks.len() {
-            scope.report_learning("");
-        } else {
-            scope.report_learning(&text::learnt(learnt, tanks.len()));
-        }
+        let progress = text::learnt(learnt, tanks.len());
+        scope.report_learning(if learnt < tanks.len() { &progress } else { "" });
     }
 }
 

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use xxhash_rust::xxh3::xxh3_64;
 
 use kvarter_control::kinds::{self, alarm};
-use kvarter_control::{Attribute, TEXT_BYTES_MAX, Twin, Value, record_name, truncate};
+use kvarter_control::{TEXT_BYTES_MAX, Twin, Value, record_name, truncate};
+use kvarter_model::alarm::{is_acknowledged, is_shelved};
 
 use super::stages::first_stage;
 use crate::kind::severity_rank;
@@ -64,25 +65,21 @@ impl<'a> Alarm<'a> {
     }
 
     pub(super) fn is_acknowledged(self) -> bool {
-        self.has_since_raised(alarm::ACKNOWLEDGED_AT)
+        is_acknowledged(self.0.acknowledged_at(), self.0.raised_at())
     }
 
     /// Whether this active alarm was cleared before, and has returned.
     pub(super) fn has_returned(self) -> bool {
-        self.has_since_raised(alarm::CLEARED_AT)
+        self.0.cleared_at().is_some() && self.0.cleared_at() >= self.0.raised_at()
     }
 
     pub(super) fn is_shelved(self, now_s: f64) -> bool {
-        self.0.shelved_until().is_some_and(|until_s| until_s > now_s)
+        is_shelved(self.0.shelved_until(), now_s)
     }
 
     pub(super) fn must_escalate(self, now_s: f64, after_s: f64) -> bool {
         let age_s = now_s - self.0.raised_at().unwrap_or(now_s);
         age_s >= after_s && !self.is_acknowledged() && self.0.escalated() != Some(true)
-    }
-
-    fn has_since_raised(self, time: Attribute<kinds::Alarm, f64>) -> bool {
-        self.0.get(time).is_some_and(|at_s| self.0.raised_at().is_none_or(|raised_s| at_s >= raised_s))
     }
 
     /// What has to be written so that the record describes `condition`. A new reading alone changes nothing.

@@ -21,10 +21,7 @@ impl ShardState {
         let service = page.service.get_or_insert_with(|| ServiceRecord {
             name: fact.service.as_str().into(),
             old_mode: OLD_MODE_ACTIVE,
-            cursor,
-            state: Bytes::new(),
-            steered_us: 0,
-            stepped_us: 0,
+            ..ServiceRecord::default()
         });
         service.cursor = cursor;
         // Copied, since slices of the entry would keep the whole entry in memory.

@@ -20,17 +20,8 @@ impl ShardState {
         let page = self.streams.page_mut(streams::page_of(id), moment.index);
         let stream = page.streams.entry(id).or_insert_with(|| Stream {
             client: fact.client.as_str().into(),
-            rights: None,
-            hand_back: fact.hand_back(),
-            node: NodeId(fact.node),
-            connection: ConnectionNumber(fact.connection),
             issued_us: fact.issued_us,
-            is_open: false,
-            state_us: moment.time_us,
-            used_us: moment.time_us,
-            totals: message::StreamTotals::default(),
-            devices: Arc::default(),
-            retired: Arc::default(),
+            ..Stream::default()
         });
         if !stream.is_open || stream.node != NodeId(fact.node) {
             stream.state_us = moment.time_us;

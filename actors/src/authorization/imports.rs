@@ -2,9 +2,9 @@
 
 use kvarter_access::{Permission, Role, Target};
 
-use super::{Authorization, denial};
+use super::{Authorization, forbidden};
 use crate::DeviceNumber;
-use crate::message::{self, Failure, FailureReason};
+use crate::message::{self, Failure};
 use crate::state::imports::ImportPage;
 
 impl<'a> Authorization<'a> {
@@ -38,7 +38,7 @@ impl<'a> Authorization<'a> {
             page.import.id,
             Role::names_with(Permission::Configure)
         );
-        Err(denial(FailureReason::Forbidden, text))
+        Err(forbidden(text))
     }
 
     /// A device that was retired long ago has no kind and no labels any more, so it needs the whole district.

@@ -48,6 +48,7 @@ impl Inner {
         if let (0, Some(criticality)) = (request.criticality, context.criticality) {
             request.criticality = criticality.to_message();
         }
+        request.documents_version = request.documents_version.max(self.catalog.borrow().documents_version());
         if let Some(Request::ReadFeed(read)) = request.request {
             let answer = self.read_feed_anywhere(ShardId(request.shard), read, deadline).await;
             return answer.map(Reply::FeedRead).map_err(|unserved| unserved.failure);

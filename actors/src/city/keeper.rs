@@ -14,11 +14,8 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::city::Inner;
-use crate::shard::{Admission, BatchBounds, Confirmations, Inbox, InboxBounds, ShardActor, ShardContext, ShardMessage};
+use crate::shard::{Admission, Confirmations, Inbox, InboxBounds, ShardActor, ShardContext, ShardMessage};
 use crate::supervision::{ActorState, ActorStatus};
-
-/// Longest entry of a shard, bytes.
-const PAYLOAD_BYTES_MAX: usize = 1024 * 1024;
 
 /// Size of the requests that wait at one shard, bytes.
 const INBOX_BYTES_MAX: usize = 32 * 1024 * 1024;
@@ -133,7 +130,17 @@ impl Inner {
         leadership: &mut watch::Receiver<Leadership>,
     ) -> bool {
         let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
-        let ctx = Arc::new(self.shard_context(handle, term, &tasks, &stop));
+        let requests_max = self.config.inbox_requests_max;
+        let bounds = InboxBounds { requests_max, bytes_max: INBOX_BYTES_MAX, wait_max: INBOX_WAIT_MAX };
+        let ctx = Arc::new(ShardContext {
+            handle: handle.clone(),
+            term,
+            city: Arc::clone(self),
+            admission: Arc::new(Admission::new(bounds)),
+            tasks: tasks.clone(),
+            stop: stop.clone(),
+            _in_use: self.tasks.token(),
+        });
         let (actor, mut ended) = match ShardActor::spawn(None, ShardActor, Arc::clone(&ctx)).await {
             Ok(spawned) => spawned,
             Err(error) => {
@@ -159,38 +166,6 @@ impl Inner {
         tasks.wait().await;
         tracing::info!(shard = %handle.id(), term = term.0, "no longer leading");
         ended_by_itself
-    }
-
-    fn shard_context(
-        self: &Arc<Self>,
-        handle: &ShardHandle,
-        term: Term,
-        tasks: &TaskTracker,
-        stop: &CancellationToken,
-    ) -> ShardContext {
-        let requests_max = self.config.inbox_requests_max;
-        let inbox = InboxBounds { requests_max, bytes_max: INBOX_BYTES_MAX, wait_max: INBOX_WAIT_MAX };
-        ShardContext {
-            handle: handle.clone(),
-            term,
-            cluster: Arc::clone(&self.cluster),
-            city: Arc::downgrade(self),
-            ports: self.shard_ports.clone(),
-            bounds: BatchBounds { linger_max: self.config.linger_max, payload_bytes_max: PAYLOAD_BYTES_MAX },
-            admission: Arc::new(Admission::new(inbox)),
-            limits: Arc::clone(&self.limits),
-            catalog: self.catalog.clone(),
-            forecast: self.forecast.clone(),
-            time_zone: self.config.time_zone.clone(),
-            mailboxes: Arc::clone(&self.mailboxes),
-            room: Arc::clone(&self.room),
-            counters: Arc::clone(&self.counters),
-            proposals: Arc::clone(&self.proposals),
-            services: self.config.services.clone(),
-            poison: self.config.poison,
-            tasks: tasks.clone(),
-            stop: stop.clone(),
-        }
     }
 }
 

@@ -74,9 +74,8 @@ fn tell(refused: &[DocumentError]) {
 }
 
 /// The catalog in the meta group; with a damaged kind, `None`, and the last valid catalog stays in use.
-pub(crate) fn compile(meta: &MetaView) -> Option<Arc<Catalog>> {
-    let documents = meta.documents.iter().map(|(key, bytes)| (key.as_str(), bytes.as_ref()));
-    match Catalog::from_documents(documents) {
+pub(crate) fn compile(meta: &MetaView, before: &Catalog) -> Option<Arc<Catalog>> {
+    match before.updated(&meta.documents) {
         Ok(catalog) => {
             let mut catalog = if meta.version() < WISHES_VERSION { catalog.without_holds() } else { catalog };
             catalog.holds_orders = meta.documents.contains_key(recovery::ORDERS_HELD);
@@ -99,8 +98,9 @@ pub(crate) async fn follow(
     loop {
         let seen = Arc::clone(&meta.borrow_and_update());
         let current = (seen.documents_version, seen.version());
+        let before = Arc::clone(&published.borrow());
         if version.replace(current) != Some(current)
-            && let Some(catalog) = compile(&seen)
+            && let Some(catalog) = compile(&seen, &before)
         {
             published.send_replace(catalog);
         }

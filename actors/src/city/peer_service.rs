@@ -8,6 +8,7 @@ use kvarter_cluster::{NodeId, PeerHandler, ShardId};
 use prost::Message;
 use tokio::time::Instant;
 
+use crate::Catalog;
 use crate::city::Inner;
 use crate::city::answer::Here;
 use crate::message::{self, Failure, FailureReason, peer_reply, peer_request, shard_reply::Reply};
@@ -45,7 +46,21 @@ impl PeerService {
             peer_request::Request::Shard(request) => {
                 let shard = ShardId(request.shard);
                 let remaining = Duration::from_millis(u64::from(request.remaining_ms)).min(REMAINING_MAX);
+                let catalog = Arc::clone(&city.catalog.borrow());
+                let is_behind = catalog.documents_version() < request.documents_version;
+                // The request may name a kind or an attribute that was just added. The peer repeats it.
+                let behind = |cause: &str| {
+                    failed(FailureReason::NotLeader, format!("{} has an older catalog: {cause}", city.cluster.node()))
+                };
+                if is_behind && registers_unknown(&request, &catalog) {
+                    return behind("it lacks a kind or a property of these devices");
+                }
                 match city.answer_here(Box::new(request), Instant::now() + remaining).await {
+                    Here::Answered(Reply::Failure(failure))
+                        if is_behind && failure.reason() == FailureReason::Invalid =>
+                    {
+                        behind(&failure.message)
+                    }
                     Here::Answered(reply) => shard_reply(reply),
                     Here::NotHere(_) => {
                         failed(FailureReason::NotLeader, format!("{} does not lead {shard}", city.cluster.node()))
@@ -62,6 +77,15 @@ impl PeerService {
             }
         }
     }
+}
+
+/// A shard would reject only those devices, and register the others.
+fn registers_unknown(request: &message::ShardRequest, catalog: &Catalog) -> bool {
+    let Some(message::shard_request::Request::RegisterDevices(register)) = &request.request else { return false };
+    register.devices.iter().any(|device| {
+        let kind = catalog.current(&device.kind);
+        kind.is_none_or(|kind| device.properties.keys().any(|name| kind.attribute_named(name).is_none()))
+    })
 }
 
 fn shard_reply(reply: Reply) -> peer_reply::Reply {

@@ -7,7 +7,7 @@ use crate::kind::Kind;
 use crate::message::Condition;
 use crate::setting;
 use crate::state::TwinRef;
-use kvarter_control::ValueRef;
+use kvarter_control::Value;
 
 const RECEIVER: &str = "receiver";
 
@@ -21,12 +21,9 @@ pub(super) fn undelivered(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> O
     if kind.name != RECEIVER || setting::is_closed(kind, record) {
         return None;
     }
-    let value = |name| setting::value(kind, Some(record), name).map(|value| value.as_ref());
-    let text = |name| match value(name) {
-        Some(ValueRef::Text(text)) => text,
-        _ => "",
-    };
-    let ValueRef::Integer(renewed_s) = value("renewedAt")? else { return None };
+    let value = |name| setting::value(kind, Some(record), name);
+    let text = |name| value(name).and_then(Value::text).unwrap_or_default();
+    let Value::Integer(renewed_s) = *value("renewedAt")? else { return None };
     let (rule, cause, lasting_s) = if (now.0 / 1_000_000).saturating_sub(renewed_s) > UNSERVED_AFTER_S {
         let cause = text::no_notifier(record.name());
         ("unserved", cause, RENEWAL_DELAY_S)

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::kind::{AlarmRule, Attribute, Class, Kind, Limit, Trigger, is_named};
 use crate::message::Condition;
 use crate::state::TwinRef;
-use crate::{AttributeNumber, ReportedRef};
+use crate::{AttributeNumber, ReportedValue};
 use kvarter_control::ValueRef;
 use kvarter_control::kinds::alarm::text;
 
@@ -13,7 +13,7 @@ use kvarter_control::kinds::alarm::text;
 const INTERVALS: u32 = 3;
 const SILENT_MIN: Duration = Duration::from_secs(300);
 
-/// As in [`crate::ReportedRef::quality`].
+/// As in [`crate::ReportedValue::quality`].
 const OUT_OF_RANGE: u8 = 3;
 /// A single implausible reading is no alarm, seconds.
 const IMPLAUSIBLE_S: u32 = 60;
@@ -88,7 +88,7 @@ impl<'a> KindRules<'a> {
             let Trigger::Beyond { attribute, .. } = rule.trigger else { return None };
             (is_uncertain(twin, attribute) && !has_rule(attribute)).then_some(attribute)
         })?;
-        let text = uncertain_text(&self.kind.attribute(attribute)?.name);
+        let text = text::uncertain(&self.kind.attribute(attribute)?.name);
         Some(Condition { lasting_s: IMPLAUSIBLE_S, ..Condition::of_twin("uncertain", "medium", twin, &text) })
     }
 }
@@ -148,7 +148,7 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
         }
         Trigger::Uncertain { attribute } => match twin.reported_attribute(*attribute) {
             Some(reported) if reported.is_uncertain() => {
-                Verdict::Met(Box::new(condition(&uncertain_text(name(*attribute)))))
+                Verdict::Met(Box::new(condition(&text::uncertain(name(*attribute)))))
             }
             Some(reported) if reported.quality == OUT_OF_RANGE => Verdict::Unknown,
             Some(_) | None => Verdict::NotMet,
@@ -158,18 +158,11 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
 }
 
 fn error_code<'t>(kind: &Kind, twin: TwinRef<'t>) -> Option<&'t str> {
-    match twin.value(kind.attribute_named(ERROR_CODE)?)?.as_ref() {
-        ValueRef::Text(code) if !code.is_empty() => Some(code),
-        _ => None,
-    }
+    twin.value(kind.attribute_named(ERROR_CODE)?)?.text().filter(|code| !code.is_empty())
 }
 
 fn is_uncertain(twin: TwinRef<'_>, attribute: AttributeNumber) -> bool {
-    twin.reported_attribute(attribute).is_some_and(ReportedRef::is_uncertain)
-}
-
-fn uncertain_text(attribute: &str) -> String {
-    text::uncertain(attribute)
+    twin.reported_attribute(attribute).is_some_and(ReportedValue::is_uncertain)
 }
 
 /// For an attribute: its desired value in force or its property, or else the reported one, or else the kind's safe state.

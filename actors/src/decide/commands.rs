@@ -10,7 +10,7 @@ use kvarter_conventions::CommandId;
 use crate::decide::services::STEP_PARTS_MAX;
 use crate::decide::{Decider, Effect};
 use crate::kind::{Attribute, CommandKind, Interlock, Kind};
-use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
+use crate::message::{self, Failure, FailureReason, HandBack, fact, shard_reply::Reply};
 use crate::request::HOLD_TIMES_VERSION;
 use crate::state::CommandState;
 use crate::state::commands::{EMERGENCY_COMMANDS_MAX, OPEN_COMMANDS_MAX, RECEIPTS_MAX};
@@ -35,22 +35,15 @@ const DETAIL_BYTES_MAX: usize = 256;
 /// Longest texts of a command's arguments together, bytes: receipts are stored in pages of bounded size.
 const ARGUMENT_BYTES_MAX: usize = 256;
 
-/// An unchecked command.
-pub(super) struct Order<'o> {
-    pub(super) device: DeviceNumber,
-    pub(super) id: &'o CommandId,
-    pub(super) action: &'o str,
-    pub(super) arguments: &'o [message::Argument],
-    /// Zero: the default.
-    pub(super) timeout: Duration,
-    pub(super) priority: Priority,
+/// Who issues a command.
+#[derive(Clone, Copy)]
+pub(super) struct Issuer<'i> {
     /// `{district}/{service}`, empty for callers of the API.
-    pub(super) service: &'o str,
-    /// As in [`message::IssueCommand`].
-    pub(super) hold_ms: Option<u64>,
-    pub(super) is_undoable: bool,
+    pub(super) service: &'i str,
+    /// A command with a higher priority gets this one.
+    pub(super) priority_max: Priority,
     pub(super) is_of_vendor: bool,
-    pub(super) traceparent: &'o str,
+    pub(super) traceparent: &'i str,
 }
 
 impl Decider<'_> {
@@ -63,74 +56,60 @@ impl Decider<'_> {
         let twin = self.scratch.required(&request.name)?;
         let is_of_vendor = rights.hold_max(twin.access_target()).is_some();
         let device = twin.number();
-        let id = CommandId::parse(&request.id)
-            .ok_or_else(|| Failure::invalid("id", "a command's id must match [A-Za-z0-9-]{1,64}"))?;
-        self.order(&Order {
-            device,
-            id: &id,
-            action: &request.action,
-            arguments: &request.arguments,
-            timeout: Duration::from_millis(u64::from(request.timeout_ms)),
-            priority: priority_of(request.priority)?,
-            service: "",
-            hold_ms: request.hold_ms,
-            is_undoable: request.is_undoable,
-            is_of_vendor,
-            traceparent,
-        })?;
-        let command = self.scratch.device(device).and_then(|device| device.command(id.as_str()));
+        self.order(request, Issuer { service: "", priority_max: Priority::Emergency, is_of_vendor, traceparent })?;
+        let command = self.scratch.device(device).and_then(|device| device.command(&request.id));
         Ok(Reply::CommandRead(message::CommandRead { command: command.map(|command| command.to_command(device)) }))
     }
 
     /// Issues a command. Does nothing if the device already has a command with this id.
-    pub(super) fn order(&mut self, order: &Order<'_>) -> Result<(), Failure> {
-        let device = self
-            .scratch
-            .device(order.device)
-            .ok_or_else(|| Failure::new(FailureReason::NotFound, format!("{} is not registered", order.device)))?;
-        if device.command(order.id.as_str()).is_some() {
+    pub(super) fn order(&mut self, order: &message::IssueCommand, issuer: Issuer<'_>) -> Result<(), Failure> {
+        let device = self.scratch.required(&order.name)?;
+        let number = device.number();
+        if CommandId::parse(&order.id).is_none() {
+            return Err(Failure::invalid("id", "a command's id must match [A-Za-z0-9-]{1,64}"));
+        }
+        let priority = priority_of(order.priority)?.max(issuer.priority_max);
+        if device.command(&order.id).is_some() {
             return Ok(());
         }
         if self.catalog.holds_orders {
             let text = "the cluster was restored, and sends no orders before `kvarter restore confirm`";
             return Err(Failure::new(FailureReason::Conflict, text));
         }
-        let is_emergency = order.priority == Priority::Emergency;
+        let is_emergency = priority == Priority::Emergency;
         let open_max = OPEN_COMMANDS_MAX + if is_emergency { EMERGENCY_COMMANDS_MAX } else { 0 };
         if device.open_commands().count() >= open_max {
             let text = format!("device `{}` has {open_max} open commands, its limit", device.name());
             return Err(Failure::new(FailureReason::Limit, text));
         }
-        let kind = device.twin.identity.kind;
-        let kind = self.kind(kind)?;
+        let kind = self.kind_of(device)?;
         self.check_is_no_order(&kind.name)?;
-        let arguments = check_command(&kind, order.action, order.arguments)?;
+        let arguments = check_command(kind, &order.action, &order.arguments)?;
         let hold_ms = order.hold_ms.filter(|_| self.catalog.knows(HOLD_TIMES_VERSION));
-        let hold_ms = check_hold(&kind, order.action, hold_ms)?;
-        if let Some(device) = self.scratch.device(order.device) {
-            check_held(&kind, device, order)?;
-            check_limits(&kind, device, &self.tripped(&kind, order.device), order)?;
-        }
-        let timeout = if order.timeout.is_zero() { COMMAND_TIMEOUT_DEFAULT } else { order.timeout };
+        let hold_ms = check_hold(kind, &order.action, hold_ms)?;
+        check_held(kind, device, &order.action, priority)?;
+        check_limits(kind, device, &self.tripped(kind, number), order)?;
+        let asked = Duration::from_millis(order.timeout_ms.into());
+        let timeout = if asked.is_zero() { COMMAND_TIMEOUT_DEFAULT } else { asked };
         if !(COMMAND_TIMEOUT_MIN..=COMMAND_TIMEOUT_MAX).contains(&timeout) {
             return Err(Failure::invalid("timeout", "the timeout must be between 1 s and 24 h"));
         }
         let timeout_us = i64::try_from(timeout.as_micros()).expect("a timeout is at most a day");
-        let undoable = order.is_undoable.then(|| self.undoable(order.device, &kind, order.action));
+        let undoable = order.is_undoable.then(|| self.undoable(number, kind, &order.action));
         self.push(fact::Fact::CommandIssued(message::CommandIssued {
-            device: order.device.0,
-            id: order.id.as_str().to_owned(),
-            action: order.action.to_owned(),
+            device: number.0,
+            id: order.id.clone(),
+            action: order.action.clone(),
             arguments,
             deadline_us: self.now.0.saturating_add(timeout_us),
-            priority: order.priority.to_message(),
-            service: order.service.to_owned(),
-            traceparent: order.traceparent.to_owned(),
+            priority: priority.to_message(),
+            service: issuer.service.to_owned(),
+            traceparent: issuer.traceparent.to_owned(),
             hold_ms,
             undoable,
-            is_of_vendor: order.is_of_vendor,
+            is_of_vendor: issuer.is_of_vendor,
         }));
-        self.effects.push(Effect::Activate(order.device));
+        self.effects.push(Effect::Activate(number));
         Ok(())
     }
 
@@ -216,15 +195,13 @@ impl Decider<'_> {
         if !command.service.is_empty() && self.scratch.service(&command.service).is_none() {
             return;
         }
-        let Some(index) = self.scratch.device(number).map(|device| device.twin.identity.kind) else { return };
-        let Some((kind, priority)) = self.kind(index).ok().zip(Priority::from_message(command.priority)) else {
-            return;
-        };
+        let Some((_, kind)) = self.device_with_kind(number) else { return };
+        let Some(priority) = Priority::from_message(command.priority) else { return };
         let holder = if command.service.is_empty() { holder_of(&command.id) } else { command.service.clone() };
         let caller: Option<Arc<str>> = (!command.caller.is_empty()).then(|| command.caller.as_str().into());
         let hold_us = i64::try_from(command.hold_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
         let until_us = (hold_us > 0).then(|| self.now.0.saturating_add(hold_us));
-        let wishes = sets(&kind, &command.action).filter_map(|(argument, attribute)| {
+        let wishes = sets(kind, &command.action).filter_map(|(argument, attribute)| {
             let (holder, caller) = (holder.as_str().into(), caller.clone());
             let wish = Wish { holder, caller, until_us, ..commanded(command, argument, attribute, priority)? };
             let earlier = command.undoable.as_ref().map(|undoable| Arc::new(self.earlier(number, &wish, undoable)));
@@ -235,7 +212,7 @@ impl Decider<'_> {
             self.change_wishes(number, &wishes, &[]);
             // Those of equal priority may be newer.
             for wish in wishes {
-                self.overrule(number, &kind, wish.attribute, |other| other > priority);
+                self.overrule(number, kind, wish.attribute, |other| other > priority);
             }
         }
     }
@@ -243,8 +220,8 @@ impl Decider<'_> {
     /// The device may have executed a command whose answer is missing, and no hold would ever end that. Gateways that do
     /// not know releases are left out, since they might apply the value after the command's deadline.
     fn release_unanswered(&mut self, number: DeviceNumber, command: &message::CommandRecord) {
-        let twin = self.scratch.device(number).filter(|twin| twin.hand_back() != message::HandBack::Unspecified);
-        let Some((twin, kind)) = twin.and_then(|twin| Some((twin, self.catalog.kind(twin.kind())?))) else { return };
+        let device = self.device_with_kind(number).filter(|(twin, _)| twin.hand_back() != HandBack::Unspecified);
+        let Some((twin, kind)) = device else { return };
         let is_free = |attribute: &Attribute| twin.in_force(attribute.number).is_none();
         let free = sets(kind, &command.action).filter(|(_, attribute)| is_free(attribute));
         let wishes =
@@ -338,18 +315,23 @@ pub(crate) fn sets<'k>(kind: &'k Kind, action: &str) -> impl Iterator<Item = (&'
 }
 
 /// `HELD`: an attribute that the order sets has a desired value with a higher priority.
-fn check_held(kind: &Kind, device: TwinRef<'_>, order: &Order<'_>) -> Result<(), Failure> {
-    let held = sets(kind, order.action).find_map(|(_, attribute)| {
+fn check_held(kind: &Kind, device: TwinRef<'_>, action: &str, priority: Priority) -> Result<(), Failure> {
+    let held = sets(kind, action).find_map(|(_, attribute)| {
         let wish = device.desired().find(|wish| wish.attribute == attribute.number)?;
         let wish = if wish.is_interlock() { device.wanted(wish)? } else { wish };
-        (wish.priority < order.priority).then_some((attribute, wish))
+        (wish.priority < priority).then_some((attribute, wish))
     });
     held.map_or(Ok(()), |(attribute, wish)| Err(Failure::held(device.name(), &attribute.name, wish)))
 }
 
 /// `INVALID`: the order changes an attribute by more than its kind allows at once, or against an interlock.
-fn check_limits(kind: &Kind, device: TwinRef<'_>, tripped: &[Interlock<'_>], order: &Order<'_>) -> Result<(), Failure> {
-    for (argument, attribute) in sets(kind, order.action) {
+fn check_limits(
+    kind: &Kind,
+    device: TwinRef<'_>,
+    tripped: &[Interlock<'_>],
+    order: &message::IssueCommand,
+) -> Result<(), Failure> {
+    for (argument, attribute) in sets(kind, &order.action) {
         let given = order.arguments.iter().find(|given| given.name == *argument);
         let wanted = given.and_then(|given| Value::from_message(given.value.as_ref()?));
         let number = wanted.as_ref().and_then(|wanted| wanted.as_ref().number());
@@ -357,7 +339,7 @@ fn check_limits(kind: &Kind, device: TwinRef<'_>, tripped: &[Interlock<'_>], ord
         if let Some(broken) = number.and_then(|number| own.find(|interlock| !interlock.bound.is_met_by(number))) {
             return Err(Failure::invalid("arguments", format!("an interlock applies now: `{}`", broken.text)));
         }
-        let before = device.reported_attribute(attribute.number).map(|reported| reported.value);
+        let before = device.reported_attribute(attribute.number).map(|reported| &reported.value);
         let limited =
             before.zip(wanted.as_ref()).and_then(|(before, wanted)| super::limits::limited(attribute, before, wanted));
         if limited.is_some_and(|(value, _)| value.as_ref().number() != number) {

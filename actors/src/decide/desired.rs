@@ -18,8 +18,8 @@ const HOLDER_BYTES_MAX: usize = 128;
 impl Decider<'_> {
     pub(super) fn patch_desired(&mut self, request: &message::PatchDesired) -> Result<Reply, Failure> {
         let device = self.scratch.required(&request.name)?;
-        let (number, kind) = (device.number(), device.twin.identity.kind);
-        let kind = self.kind(kind)?;
+        let number = device.number();
+        let kind = self.kind_of(device)?;
         self.check_is_no_order(&kind.name)?;
         let version = self.version(number);
         if request.if_version != 0 && request.if_version != version {
@@ -32,15 +32,14 @@ impl Decider<'_> {
         }
         let for_us = i64::try_from(request.for_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
         let until_us = (for_us > 0).then(|| self.now.0.saturating_add(for_us));
-        let device = self.scratch.required(&request.name)?;
-        if let Some(write) = RecordWrite::of_patch(&kind, request, device) {
+        if let Some(write) = RecordWrite::of_patch(kind, request, device) {
             write
                 .check_content(self.catalog, Time(self.now.0).seconds())
                 .map_err(|text| Failure::invalid("set", text))?;
         }
         let (mut set, mut outranked_by) = (Vec::new(), Vec::new());
         for named in &request.set {
-            if let Some(attribute) = self.plain_property(&kind, &named.name, priority) {
+            if let Some(attribute) = self.plain_property(kind, &named.name, priority) {
                 let property =
                     accept_property(attribute, named, request).map_err(|text| Failure::invalid("set", text))?;
                 if device.twin.wishes.at(&property.place()) != Some(&property) {
@@ -49,7 +48,7 @@ impl Decider<'_> {
                 continue;
             }
             let (attribute, value) =
-                accept_wish(&kind, named, &request.name).map_err(|text| Failure::invalid("set", text))?;
+                accept_wish(kind, named, &request.name).map_err(|text| Failure::invalid("set", text))?;
             let bound = Bound::from_message(named.bound);
             let wish = Wish {
                 bound: bound.ok_or_else(|| Failure::invalid("set", format!("bound {} is not known", named.bound)))?,
@@ -72,7 +71,7 @@ impl Decider<'_> {
                 let text = format!("`{}` would lose its property: hold the value with a higher priority", named.name);
                 return Err(Failure::invalid("set", text));
             }
-            if replaced.is_none_or(|replaced| *replaced != wish && *self.without_lifetime(&kind, replaced) != wish) {
+            if replaced.is_none_or(|replaced| *replaced != wish && *self.without_lifetime(kind, replaced) != wish) {
                 set.push(wish);
             }
         }
@@ -81,12 +80,12 @@ impl Decider<'_> {
             if request.set.iter().any(|named| named.name == *name) {
                 return Err(Failure::invalid("clear", format!("`{name}` is both set and cleared")));
             }
-            if let Some(attribute) = self.plain_property(&kind, name, priority) {
+            if let Some(attribute) = self.plain_property(kind, name, priority) {
                 ended
                     .extend(device.twin.wishes.at(&Place::exact(attribute.number, Priority::Default)).map(Wish::place));
                 continue;
             }
-            let attribute = writable(&kind, name).map_err(|text| Failure::invalid("clear", text))?;
+            let attribute = writable(kind, name).map_err(|text| Failure::invalid("clear", text))?;
             let is_own = |wish: &&Wish| {
                 wish.bound != Bound::Exact
                     && (wish.attribute, wish.priority, &*wish.holder) == (attribute.number, priority, &request.holder)
@@ -101,13 +100,13 @@ impl Decider<'_> {
                 // Clearing the default priority leaves no desired value, except after a vendor's hold, which may have
                 // replaced the safe state.
                 let has_heir = priority != Priority::Default || wish.until_us.is_some() && !wish.holder.is_empty();
-                set.extend(has_heir.then(|| self.heir(number, &kind, wish)).flatten());
+                set.extend(has_heir.then(|| self.heir(number, kind, wish)).flatten());
             }
         }
-        ended.extend(self.check_record(&kind, request, &set, &ended)?);
+        ended.extend(self.check_record(kind, request, &set, &ended)?);
         for named in request.set.iter().filter(|named| named.bound == 0) {
             if let Some(attribute) = kind.attribute_named(&named.name) {
-                self.overrule(number, &kind, attribute.number, |other| other >= priority);
+                self.overrule(number, kind, attribute.number, |other| other >= priority);
             }
         }
         let mut position = None;
@@ -118,7 +117,7 @@ impl Decider<'_> {
         let outranked_by = self.current_values(number, &outranked_by);
         let outranked_in = if outranked_by.is_empty() { String::new() } else { kind.name.clone() };
         let version = self.version(number);
-        let erased = if ended.is_empty() { Vec::new() } else { super::erasure::erased_by(&kind, &request.clear) };
+        let erased = if ended.is_empty() { Vec::new() } else { super::erasure::erased_by(kind, &request.clear) };
         let kind = outranked_in;
         Ok(Reply::DesiredPatched(message::DesiredPatched { version, position, outranked_by, kind, erased }))
     }
@@ -157,9 +156,7 @@ impl Decider<'_> {
 
     /// Ends a desired value whose time is over.
     pub(super) fn end_wish(&mut self, device: DeviceNumber, wish: &Wish) {
-        let kind = self.scratch.device(device).map(|device| device.twin.identity.kind);
-        let kind = kind.and_then(|kind| self.kind(kind).ok());
-        let heir = kind.and_then(|kind| self.heir(device, &kind, wish));
+        let heir = self.device_with_kind(device).and_then(|(_, kind)| self.heir(device, kind, wish));
         self.change_wishes(device, heir.as_slice(), &[wish.place()]);
     }
 

@@ -181,9 +181,9 @@ impl Decider<'_> {
         let Some(record) = self.scratch.device(number).filter(|twin| twin.twin.identity.class == Class::Record) else {
             return;
         };
-        let (index, was_closed) = (record.twin.identity.kind, record.twin.until_us.is_some());
-        let Ok(kind) = self.kind(index) else { return };
-        let is_closed = self.scratch.device(number).is_some_and(|record| setting::is_closed(&kind, record));
+        let Ok(kind) = self.kind_of(record) else { return };
+        let was_closed = record.twin.until_us.is_some();
+        let is_closed = setting::is_closed(kind, record);
         if is_closed != was_closed {
             let until_us = self.now.0.saturating_add(i64::from(kind.kept_days) * DAY_US);
             let until_us = if is_closed { until_us } else { 0 };

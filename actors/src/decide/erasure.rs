@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_conventions::AUTHOR_LABEL;
+use kvarter_conventions::citizens::FORM_GROUP;
 use ring::digest::{SHA256, digest};
 
 use super::personal::personal_values;
@@ -30,14 +31,15 @@ const DESCRIPTION: &str = "description";
 /// Voters and results need the public title of an idea with such a status.
 const ON_BALLOT: [&str; 4] = ["voting", "funded", "unfunded", "done"];
 
-/// The attributes with what a citizen has sent.
-fn written(kind: &str) -> &'static [&'static str] {
-    match kind {
-        REPORT => &[DESCRIPTION, "address", "photos", "photoLinks"],
-        COMMENT => &[DESCRIPTION],
-        FOLLOWER => &["email"],
-        IDEA => &["proposedTitle", "proposal", "contact"],
-        _ => &[],
+/// Whether the attribute has what a citizen has sent.
+fn is_written(kind: &Kind, attribute: &str) -> bool {
+    let is_on_form = || kind.attribute_named(attribute).is_some_and(|it| it.group == FORM_GROUP);
+    match kind.name.as_str() {
+        REPORT => [DESCRIPTION, "address", "photos", "photoLinks"].contains(&attribute) || is_on_form(),
+        COMMENT => attribute == DESCRIPTION,
+        FOLLOWER => attribute == "email",
+        IDEA => ["proposedTitle", "proposal", "contact"].contains(&attribute),
+        _ => false,
     }
 }
 
@@ -52,11 +54,14 @@ fn copied(kind: &str) -> &'static [&'static str] {
 
 /// Those of the `cleared` attributes that a restore must not bring back.
 pub(super) fn erased_by(kind: &Kind, cleared: &[String]) -> Vec<String> {
-    let is_written = |name: &String| written(&kind.name).contains(&name.as_str());
-    if !cleared.iter().any(is_written) {
+    if !cleared.iter().any(|name| is_written(kind, name)) {
         return Vec::new();
     }
-    cleared.iter().filter(|name| is_written(name) || copied(&kind.name).contains(&name.as_str())).cloned().collect()
+    cleared
+        .iter()
+        .filter(|name| is_written(kind, name) || copied(&kind.name).contains(&name.as_str()))
+        .cloned()
+        .collect()
 }
 
 impl PastErasure {
@@ -138,7 +143,7 @@ impl<'a> Stored<'a> {
     }
 
     fn is_written(&self) -> bool {
-        written(&self.kind.name).contains(&self.attribute())
+        is_written(self.kind, self.attribute())
     }
 
     /// Only the end of a personal value says when it was set. For others, the age of their record counts.
@@ -184,7 +189,7 @@ impl<'a> Search<'a> {
         }
         let state = self.state;
         for record in [REPORT, COMMENT, IDEA, WORK_ORDER].into_iter().flat_map(|kind| state.records_of_kind(kind)) {
-            let mut texts = self.values(record, &[written(record.kind()), copied(record.kind())].concat());
+            let mut texts = [self.written(record), self.values(record, copied(record.kind()))].concat();
             texts.retain(|value| words(value.text()).windows(wanted.len()).any(|window| window == wanted));
             for mention in texts {
                 if with_mentions || is_address && mention.is_written() {
@@ -228,7 +233,7 @@ impl<'a> Search<'a> {
 
     /// Adds what the author of `record` has written, and its copies.
     fn add_record(&mut self, record: TwinRef<'a>) {
-        self.followed.extend(self.values(record, written(record.kind())));
+        self.followed.extend(self.written(record));
         let copies = self.values(record, copied(record.kind()));
         if self.values(record, &["status"]).iter().any(|status| ON_BALLOT.contains(&status.text())) {
             self.doubtful.extend(copies);
@@ -236,7 +241,7 @@ impl<'a> Search<'a> {
             self.followed.extend(copies);
         }
         for addition in self.additions.get(record.name()).cloned().unwrap_or_default() {
-            let values = self.values(addition, written(addition.kind()));
+            let values = self.written(addition);
             match is_of_author(addition, record) {
                 Some(true) => self.followed.extend(values),
                 Some(false) => {}
@@ -266,9 +271,16 @@ impl<'a> Search<'a> {
     }
 
     fn values(&self, twin: TwinRef<'a>, attributes: &[&str]) -> Vec<Stored<'a>> {
+        self.values_where(twin, |value| attributes.contains(&value.attribute()))
+    }
+
+    fn written(&self, record: TwinRef<'a>) -> Vec<Stored<'a>> {
+        self.values_where(record, Stored::is_written)
+    }
+
+    fn values_where(&self, twin: TwinRef<'a>, is_wanted: impl Fn(&Stored<'a>) -> bool) -> Vec<Stored<'a>> {
         let Some(kind) = self.catalog.kind(twin.kind()) else { return Vec::new() };
-        let values = twin.wishes().iter().map(|wish| Stored { twin, kind, wish });
-        values.filter(|value| attributes.contains(&value.attribute())).collect()
+        twin.wishes().iter().map(|wish| Stored { twin, kind, wish }).filter(is_wanted).collect()
     }
 
     fn linked(&self, twin: TwinRef<'a>, reference: &str) -> Option<TwinRef<'a>> {

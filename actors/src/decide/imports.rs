@@ -108,15 +108,14 @@ impl Decider<'_> {
 
     /// Adds the readings of the request's `field` to `accepted`.
     fn accept_imported(
-        &mut self,
+        &self,
         readings: &[message::ImportedReading],
         field: &str,
         accepted: &mut Accepted,
     ) -> Result<(), Failure> {
         for (index, reading) in readings.iter().enumerate() {
             let twin = self.scratch.required(&reading.device)?;
-            let (device, kind) = (twin.number(), twin.twin.identity.kind);
-            let kind = self.kind(kind)?;
+            let kind = self.kind_of(twin)?;
             let invalid = |part: &str, problem: &str| {
                 let text = format!("`{}` of `{}`: {problem}", reading.attribute, reading.device);
                 Failure::invalid(&format!("{field}[{index}].{part}"), text)
@@ -135,7 +134,7 @@ impl Decider<'_> {
             if accepted.marks.is_empty() {
                 accepted.readings.base_us = reading.observed_us;
             }
-            accepted.readings.push(device, attribute.number, reading.observed_us, checked.value);
+            accepted.readings.push(twin.number(), attribute.number, reading.observed_us, checked.value);
             accepted.marks.push(ReadingMark::imported(checked.is_in_range).0);
         }
         if accepted.readings.payload_bytes() > PART_BYTES_MAX {

@@ -26,10 +26,9 @@ const PRESENT_US: i64 = 24 * 3_600 * 1_000_000;
 
 impl Decider<'_> {
     /// The limits that begin when `set` and `ended` change a device's desired values, and the places of those that end.
-    pub(super) fn limits_of(&mut self, number: DeviceNumber, set: &[Wish], ended: &[Place]) -> (Vec<Wish>, Vec<Place>) {
-        let kind = self.scratch.device(number).map(|twin| twin.twin.identity.kind);
-        let kind = kind.filter(|_| self.catalog.knows(LIMITS_VERSION)).and_then(|kind| self.kind(kind).ok());
-        let Some((kind, twin)) = kind.zip(self.scratch.device(number)) else { return (Vec::new(), Vec::new()) };
+    pub(super) fn limits_of(&self, number: DeviceNumber, set: &[Wish], ended: &[Place]) -> (Vec<Wish>, Vec<Place>) {
+        let device = self.device_with_kind(number).filter(|_| self.catalog.knows(LIMITS_VERSION));
+        let Some((twin, kind)) = device else { return (Vec::new(), Vec::new()) };
         let is_plain = |wish: &Wish| wish.bound == Bound::Exact && wish.priority != Priority::Limit;
         let is_limited = !kind.interlocks.is_empty() || kind.attributes.iter().any(Attribute::is_limited);
         if !is_limited && twin.wishes().iter().chain(set).all(is_plain) {
@@ -40,7 +39,7 @@ impl Decider<'_> {
         set.iter().for_each(|wish| after.put(wish.clone()));
         let changed = set.iter().map(|wish| wish.attribute).chain(ended.iter().map(|place| place.attribute));
         let changed: BTreeSet<_> = changed.chain(kind.parsed_interlocks().map(|it| it.bound.attribute)).collect();
-        let tripped = self.tripped(&kind, number);
+        let tripped = self.tripped(kind, number);
         let now_us = self.time_of(twin);
         let (mut begun, mut over) = (Vec::new(), Vec::new());
         for attribute in changed {
@@ -54,7 +53,7 @@ impl Decider<'_> {
                 continue;
             }
             after.end(&place);
-            let limit = limit(&kind, twin, attribute, (&after, &tripped), now_us);
+            let limit = limit(kind, twin, attribute, (&after, &tripped), now_us);
             if limit != known {
                 over.extend(known.filter(|_| limit.is_none()).map(|_| place));
                 begun.extend(limit);
@@ -96,7 +95,7 @@ fn limit(
     now_us: i64,
 ) -> Option<Wish> {
     let attribute = kind.attribute(number)?;
-    let reported = twin.reported_attribute(number).map(|reported| reported.value);
+    let reported = twin.reported_attribute(number).map(|reported| &reported.value);
     let before = twin.desired().find(|wish| wish.attribute == number).map(|wish| &wish.value).or(reported);
     let wanted = wishes.in_force().find(|wish| wish.attribute == number);
     // Without a wanted value the device follows its own plan, and only a bound that it violates matters.

@@ -6,7 +6,8 @@ use kvarter_control::AttributeKey;
 use kvarter_control::kinds::link;
 
 use crate::Kind;
-use crate::decide::record_change::{RecordChange, forbidden};
+use crate::authorization::forbidden;
+use crate::decide::record_change::RecordChange;
 use crate::message::Failure;
 
 const AUTHOR: AttributeKey = link::AUTHOR_IDENTITY.key;

@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use kvarter_access::ORDER_KIND;
 
+use crate::authorization::forbidden;
 use crate::decide::Decider;
 use crate::decide::commands::{holder_of, sets};
 use crate::kind::Kind;
-use crate::message::{self, Failure, FailureReason, shard_reply::Reply};
+use crate::message::{self, Failure, shard_reply::Reply};
 use crate::state::wishes::Wish;
 use crate::{DeviceNumber, Priority};
 use kvarter_control::Value;
@@ -27,13 +28,13 @@ impl Decider<'_> {
             return Ok(());
         }
         let text = "only the cluster writes the record of an order: start, halt or undo it with `kvarter order`";
-        Err(Failure { is_denial: true, ..Failure::new(FailureReason::Forbidden, text) })
+        Err(forbidden(text))
     }
 
     /// What the device reports now of the attributes that `action` sets.
     pub(super) fn undoable(&self, number: DeviceNumber, kind: &Kind, action: &str) -> message::Undoable {
         let reported = sets(kind, action).filter_map(|(_, attribute)| {
-            let value = self.scratch.device(number)?.reported_attribute(attribute.number)?.value;
+            let value = &self.scratch.device(number)?.reported_attribute(attribute.number)?.value;
             Some((attribute.number.to_message(), value.to_message()))
         });
         message::Undoable { reported: reported.collect() }
@@ -53,13 +54,13 @@ impl Decider<'_> {
     /// Ends the values that the command still holds, and restores what they replaced. A repeat changes nothing.
     pub(super) fn undo_command(&mut self, request: &message::UndoCommand) -> Result<Reply, Failure> {
         let twin = self.scratch.required(&request.name)?;
-        let (number, kind) = (twin.number(), twin.twin.identity.kind);
+        let number = twin.number();
         let holder = holder_of(&request.id);
         let held: Vec<Wish> = twin.wishes().iter().filter(|wish| *wish.holder == *holder).cloned().collect();
-        let kind = self.kind(kind)?;
+        let kind = self.kind_of(twin)?;
         let mut position = None;
         for wish in held {
-            let restored = self.restored(number, &kind, &wish);
+            let restored = self.restored(number, kind, &wish);
             position = Some(match restored {
                 Some(same) if same.place() == wish.place() => self.change_wishes(number, &[same], &[]),
                 other => self.change_wishes(number, other.as_slice(), &[wish.place()]),

@@ -4,8 +4,6 @@
 
 use kvarter_control::{AttributeKey, Value};
 
-use crate::authorization::denial;
-use crate::message::{Failure, FailureReason};
 use crate::state::wishes::{Place, Wish};
 use crate::{Attribute, Kind, TwinRef};
 
@@ -70,8 +68,4 @@ impl<'a> RecordChange<'a> {
 /// The value in force, or else the derived one.
 pub(super) fn stored<'a>(kind: &Kind, record: TwinRef<'a>, key: AttributeKey) -> Option<&'a Value> {
     record.value(kind.attribute_named(key.name)?)
-}
-
-pub(super) fn forbidden(text: String) -> Failure {
-    denial(FailureReason::Forbidden, text)
 }

@@ -74,9 +74,8 @@ impl Decider<'_> {
 
     /// Ends a desired value. Without another one, the safe state applies at once.
     pub(super) fn release_now(&mut self, device: DeviceNumber, wish: &Wish) {
-        let kind = self.scratch.device(device).map(|device| device.twin.identity.kind);
-        let kind = kind.and_then(|kind| self.kind(kind).ok());
-        let heir = kind.filter(|_| self.is_last(device, wish)).and_then(|kind| wish.safe_value(&kind));
+        let safe = self.device_with_kind(device).and_then(|(_, kind)| wish.safe_value(kind));
+        let heir = safe.filter(|_| self.is_last(device, wish));
         self.change_wishes(device, heir.as_slice(), &[wish.place()]);
     }
 

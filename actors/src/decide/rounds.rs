@@ -5,9 +5,11 @@
 
 use kvarter_control::kinds::{Ideas, ballot_box, idea, idea_round};
 use kvarter_control::{AttributeKey, Kind as _, Value};
+use kvarter_conventions::citizens::CANCELLED_ROUND_KEPT_S;
 
+use crate::authorization::forbidden;
 use crate::decide::Decider;
-use crate::decide::record_change::{RecordChange, forbidden, stored};
+use crate::decide::record_change::{RecordChange, stored};
 use crate::message::{self, Failure};
 use crate::request::HAND_BACK_VERSION;
 use crate::state::wishes::{Bound, Place, Wish};
@@ -38,9 +40,6 @@ const STAGES: [&str; 4] = ["planned", "open", "closed", "counted"];
 
 /// The twin of the service `ideas`.
 const SERVICE: &str = "city/ideas";
-
-/// A cancelled round can be counted for this long.
-const CANCELLED_KEPT_S: i64 = 30 * 24 * 3_600;
 
 impl Decider<'_> {
     /// Returns the values that end with the change.
@@ -84,7 +83,7 @@ impl Decider<'_> {
     /// The ballot of a round is a derived value. Only built-in services make deliveries.
     pub(super) fn check_may_derive(&self, step: &message::StepService, kind: &Kind) -> Result<(), Failure> {
         if self.has_rules(kind, ROUND) && step.kind != Ideas::NAME && !step.is_delivery {
-            return Err(forbidden("only the service `ideas` derives the ballot of a round".to_owned()));
+            return Err(forbidden("only the service `ideas` derives the ballot of a round"));
         }
         Ok(())
     }
@@ -160,7 +159,9 @@ impl Decider<'_> {
         let Some(kind) = self.catalog.kind(round.kind()).filter(|kind| kind.has(ROUND)) else { return false };
         match (text(kind, round, STATUS), stored(kind, round, CANCELLED_AT)) {
             ("counted", _) => false,
-            ("cancelled", Some(Value::Integer(at_s))) => self.now.0 / 1_000_000 < at_s.saturating_add(CANCELLED_KEPT_S),
+            ("cancelled", Some(Value::Integer(at_s))) => {
+                self.now.0 / 1_000_000 < at_s.saturating_add(CANCELLED_ROUND_KEPT_S)
+            }
             _ => true,
         }
     }

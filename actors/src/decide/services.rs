@@ -3,10 +3,10 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use kvarter_conventions::{CommandId, DeviceName, district_of_short, last_part};
+use kvarter_conventions::{DeviceName, district_of_short, last_part};
 
 use crate::catalog::is_built_in_service;
-use crate::decide::commands::{Order, priority_of};
+use crate::decide::commands::Issuer;
 use crate::decide::desired::accept_wish;
 use crate::decide::{Decider, links};
 use crate::external_inputs::Guard;
@@ -139,18 +139,17 @@ impl Decider<'_> {
     }
 
     /// The derived values for devices, and refusals for the devices that do not exist.
-    fn derived(&mut self, step: &message::StepService) -> Result<(Vec<Said>, Vec<message::RefusedPart>), Failure> {
+    fn derived(&self, step: &message::StepService) -> Result<(Vec<Said>, Vec<message::RefusedPart>), Failure> {
         let (mut said, mut unknown) = (Vec::new(), Vec::new());
         for (place, about) in (step.wishes.len() + step.commands.len() + step.records.len()..).zip(&step.derived) {
             let Some(device) = self.scratch.device_named(&about.name) else {
                 unknown.push(refused_part(place, "", Failure::device_not_found(&about.name)));
                 continue;
             };
-            let (number, kind) = (device.number(), device.twin.identity.kind);
-            let kind = self.kind(kind)?;
-            self.check_may_derive(step, &kind)?;
-            let values = values_of(&kind, &about.figures, "derived", |attribute| attribute.derived)?;
-            said.extend(values.into_iter().map(|(attribute, value)| (number, attribute, value)));
+            let kind = self.kind_of(device)?;
+            self.check_may_derive(step, kind)?;
+            let values = values_of(kind, &about.figures, "derived", |attribute| attribute.derived)?;
+            said.extend(values.into_iter().map(|(attribute, value)| (device.number(), attribute, value)));
         }
         Ok((said, unknown))
     }
@@ -254,11 +253,11 @@ impl Decider<'_> {
     }
 
     /// Every desired value that a device cannot have, and why.
-    fn wrong_values(&mut self, wishes: &message::PatchDesired) -> Vec<(String, String)> {
-        let kind = self.scratch.device_named(&wishes.name).map(|device| device.twin.identity.kind);
-        let Some(kind) = kind.and_then(|kind| self.kind(kind).ok()) else { return Vec::new() };
+    fn wrong_values(&self, wishes: &message::PatchDesired) -> Vec<(String, String)> {
+        let kind = self.scratch.device_named(&wishes.name).and_then(|device| self.catalog.kind(device.kind()));
+        let Some(kind) = kind else { return Vec::new() };
         let wrong =
-            wishes.set.iter().filter_map(|set| Some((set.name.clone(), accept_wish(&kind, set, &wishes.name).err()?)));
+            wishes.set.iter().filter_map(|set| Some((set.name.clone(), accept_wish(kind, set, &wishes.name).err()?)));
         wrong.collect()
     }
 
@@ -277,20 +276,8 @@ impl Decider<'_> {
     }
 
     fn order_for(&mut self, service: &str, command: &message::IssueCommand) -> Result<(), Failure> {
-        let id = CommandId::parse(&command.id);
-        self.order(&Order {
-            device: self.scratch.required(&command.name)?.number(),
-            id: &id.ok_or_else(|| Failure::invalid("id", "a command's id must match [A-Za-z0-9-]{1,64}"))?,
-            action: &command.action,
-            arguments: &command.arguments,
-            timeout: std::time::Duration::from_millis(u64::from(command.timeout_ms)),
-            priority: priority_of(command.priority)?.max(Priority::Service),
-            service,
-            hold_ms: None,
-            is_undoable: false,
-            is_of_vendor: false,
-            traceparent: "",
-        })
+        let issuer = Issuer { service, priority_max: Priority::Service, is_of_vendor: false, traceparent: "" };
+        self.order(&message::IssueCommand { hold_ms: None, is_undoable: false, ..command.clone() }, issuer)
     }
 }
 

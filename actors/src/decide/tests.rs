@@ -6,9 +6,10 @@ use super::*;
 use crate::device::PendingDeliveries;
 use crate::reading::ReadingMark;
 use crate::request::samples::{
-    NOW_US, Row, acknowledge, attach, device, dimming, opening, patch, register, retire, submit,
+    NOW_US, Row, acknowledge, argument, attach, clearing, desiring, device, dimming, named_value, opening, patch,
+    read_twin, register, retire, submit,
 };
-use crate::{AttributeNumber, StreamId};
+use crate::{AttributeNumber, Priority, Reader, StreamId};
 use kvarter_control::{Value, ValueRef};
 
 mod authorization;
@@ -37,7 +38,13 @@ mod services;
 mod streams;
 mod vendors;
 
+const SECOND_US: i64 = 1_000_000;
+const HOUR_US: i64 = 3_600 * SECOND_US;
+const DAY_US: i64 = 24 * HOUR_US;
+const DAY: Duration = Duration::from_hours(24);
+
 /// One shard without a cluster: decisions are applied at once.
+#[derive(Default)]
 struct Shard {
     state: ShardState,
     catalog: Catalog,
@@ -50,14 +57,7 @@ struct Shard {
 
 impl Shard {
     fn new() -> Self {
-        Self {
-            state: ShardState::default(),
-            catalog: Catalog::built_in(),
-            limits: Limits::default(),
-            now: Timestamp(NOW_US),
-            index: LogIndex(0),
-            facts: message::Facts::default(),
-        }
+        Self { catalog: Catalog::built_in(), now: Timestamp(NOW_US), ..Self::default() }
     }
 
     /// A shard with lamps `a/lamp-0` to `a/lamp-{n-1}`, then a sensor `a/flow`, and the open stream 1.
@@ -66,6 +66,13 @@ impl Shard {
         let lamps = (0..lamps).map(|number| device(&format!("a/lamp-{number}"), "luminaire"));
         shard.ask(register(lamps.chain([device("a/flow", "traffic_flow_sensor")])));
         shard.ask(open(1, "gateway", 1));
+        shard
+    }
+
+    /// A shard with devices of one kind.
+    fn with(kind: &str, names: &[&str]) -> Self {
+        let mut shard = Self::new();
+        shard.ask(register(names.iter().map(|name| device(name, kind))));
         shard
     }
 
@@ -88,10 +95,50 @@ impl Shard {
         decision.reply_at(self.index)
     }
 
+    /// Without `rights`, the caller may do everything.
+    fn ask_as(&mut self, caller: &str, rights: Option<Rights>, request: Request) -> Reply {
+        let request = message::ShardRequest::new(ShardId(1), request);
+        let request = message::ShardRequest { caller: caller.into(), rights, ..request };
+        self.commit(|decider| decider.decide(&request).unwrap()).reply_at(self.index)
+    }
+
     /// In one batch.
     fn ask_together<const N: usize>(&mut self, requests: [Request; N]) -> [Decision; N] {
         let requests = requests.map(|request| message::ShardRequest::new(ShardId(1), request));
         self.commit(|decider| requests.map(|request| decider.decide(&request).unwrap()))
+    }
+
+    fn patch(&mut self, patch: message::PatchDesired) -> message::DesiredPatched {
+        let reply = self.ask(Request::PatchDesired(patch));
+        let Reply::DesiredPatched(patched) = reply else { panic!("{reply:?}") };
+        patched
+    }
+
+    fn register(
+        &mut self,
+        devices: impl IntoIterator<Item = message::DeviceRegistration>,
+    ) -> message::DevicesRegistered {
+        let reply = self.ask(register(devices));
+        let Reply::DevicesRegistered(registered) = reply else { panic!("{reply:?}") };
+        registered
+    }
+
+    fn sweep_after(&mut self, time: Duration) {
+        self.now.0 += i64::try_from(time.as_micros()).unwrap();
+        self.commit(|decider| decider.sweep(100));
+    }
+
+    /// A reader with all rights.
+    fn reader(&self) -> Reader<'_> {
+        let Self { state, catalog, .. } = self;
+        Reader {
+            state,
+            catalog,
+            rights: Rights::unrestricted(),
+            applied: self.index,
+            now: self.now,
+            age: Duration::ZERO,
+        }
     }
 
     fn refusal(&mut self, request: Request) -> Failure {
@@ -114,24 +161,58 @@ impl Shard {
     }
 
     fn pages(&self) -> Vec<(kvarter_cluster::PageId, bytes::Bytes)> {
-        pages(&self.state)
-    }
-}
-
-fn pages(state: &ShardState) -> Vec<(kvarter_cluster::PageId, bytes::Bytes)> {
-    state
-        .pages()
-        .into_iter()
-        .map(|page| {
+        let encoded = |page: kvarter_cluster::Page| {
             let mut bytes = Vec::new();
             page.encode(&mut bytes);
-            (page.id, bytes.into())
-        })
-        .collect()
+            (page.id, bytes::Bytes::from(bytes))
+        };
+        self.state.pages().into_iter().map(encoded).collect()
+    }
+
+    /// Restores the state from its pages.
+    fn restart(&mut self) {
+        self.state = ShardState::restore(&mut self.pages().into_iter()).unwrap();
+    }
 }
 
 fn open(stream: u128, client: &str, node: u64) -> Request {
     Request::OpenStream(message::OpenStream { client: client.into(), node, ..opening(stream) })
+}
+
+fn close_by(stream: u128, node: u64, connection: u64) -> Request {
+    let stream = StreamId(stream).to_message();
+    Request::CloseStream(message::CloseStream { stream, node, connection })
+}
+
+fn with_properties(name: &str, kind: &str, values: &[(&str, ValueRef<'_>)]) -> message::DeviceRegistration {
+    let properties = values.iter().map(|(name, value)| ((*name).to_owned(), value.to_message())).collect();
+    message::DeviceRegistration { properties, ..device(name, kind) }
+}
+
+fn labelled(name: &str, kind: &str, key: &str, value: &str) -> message::DeviceRegistration {
+    message::DeviceRegistration { labels: [(key.to_owned(), value.to_owned())].into(), ..device(name, kind) }
+}
+
+/// An operator's command to `a/pump`.
+fn set_speed(id: &str, speed: f64) -> message::IssueCommand {
+    message::IssueCommand {
+        name: "a/pump".into(),
+        id: id.into(),
+        action: "set_speed".into(),
+        arguments: vec![argument("speed", ValueRef::Number(speed))],
+        priority: Priority::Operator.to_message(),
+        ..Default::default()
+    }
+}
+
+fn list(reader: &Reader<'_>, request: message::ListTwins) -> message::TwinsListed {
+    let reply = reader.read(&Request::ListTwins(request));
+    let Some(Reply::TwinsListed(listed)) = reply else { panic!("{reply:?}") };
+    listed
+}
+
+fn filtered(reader: &Reader<'_>, filter: message::TwinFilter) -> Vec<message::Twin> {
+    list(reader, message::ListTwins { filter: Some(filter), ..Default::default() }).twins
 }
 
 fn set_level(name: &str, id: &str, level: f64, timeout_ms: u32) -> Request {

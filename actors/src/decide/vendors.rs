@@ -8,7 +8,7 @@ use std::time::Duration;
 use kvarter_access::{Permission, Rights, Target};
 use kvarter_conventions::duration_text;
 
-use crate::authorization::{denial, permission_to_patch};
+use crate::authorization::{forbidden, permission_to_patch};
 use crate::decide::commands::{holder_of, priority_of, sets};
 use crate::decide::{Decider, check_hold};
 use crate::kind::{Attribute, Kind};
@@ -51,8 +51,7 @@ impl Decider<'_> {
             let text = format!("the role `vendor` needs cluster version {VENDORS_VERSION}: upgrade every node");
             return Err(Failure::new(FailureReason::Limit, text));
         }
-        let unknown = || Failure::new(FailureReason::NotFound, format!("kind `{}` is not in the catalog", twin.kind()));
-        let kind = self.catalog.kind(twin.kind()).ok_or_else(unknown)?;
+        let kind = self.kind_of(twin)?;
         let steering = Steering { caller: &self.caller, rights, hold_max, twin, kind };
         match request {
             Request::PatchDesired(patch) => steering.check_patch(patch),
@@ -98,7 +97,7 @@ impl Steering<'_> {
             check_priority(priority)?;
             check_hold_time(patch.for_ms, self.hold_max)?;
             if named.bound != 0 {
-                return Err(denial(FailureReason::Forbidden, NO_BOUNDS));
+                return Err(forbidden(NO_BOUNDS));
             }
             self.check_replacement(attribute, priority)?;
             self.check_overruling(attribute, priority)?;
@@ -163,7 +162,7 @@ fn check_priority(priority: Priority) -> Result<(), Failure> {
         return Ok(());
     }
     let text = "the role `vendor` may not use the priority `emergency`: use `operator`, or ask an operator of the town";
-    Err(denial(FailureReason::Forbidden, text))
+    Err(forbidden(text))
 }
 
 /// `hold_ms` is 0 for a hold without an end.
@@ -178,7 +177,7 @@ fn check_hold_time(hold_ms: u64, hold_max: Duration) -> Result<(), Failure> {
     let text = format!(
         "your role `vendor` may hold a value for at most {longest}, not {asked}: give a hold time, such as `--for {longest}`"
     );
-    Err(denial(FailureReason::Forbidden, text))
+    Err(forbidden(text))
 }
 
 fn is_own(caller: &str, wish: &Wish) -> bool {

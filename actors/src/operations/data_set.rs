@@ -7,7 +7,7 @@ use kvarter_control::kinds::data_set::{
 };
 use kvarter_control::{Attribute, Text, Type, Value, kinds};
 
-use super::RecordWrite;
+use super::{RecordWrite, require};
 use crate::{Catalog, Priority};
 
 pub(super) fn check_rights(rights: &Rights) -> Result<(), String> {
@@ -76,8 +76,4 @@ fn text<'a>(write: &RecordWrite<'a>, attribute: Attribute<kinds::DataSet, Text>)
 /// Whether it can be part of a URL.
 fn is_word(text: &str) -> bool {
     !text.is_empty() && !text.contains(|it: char| it.is_whitespace() || it.is_control() || "<>\"{}|^`\\@".contains(it))
-}
-
-fn require(holds: bool, text: &str) -> Result<(), String> {
-    if holds { Ok(()) } else { Err(text.to_owned()) }
 }

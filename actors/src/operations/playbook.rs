@@ -8,6 +8,7 @@ use kvarter_control::playbook::{ANY_ALARM, DraftWarning, Playbook, Setting, Sign
 use kvarter_control::{AttributeKey, Class, Kind as _, ValueRef};
 use kvarter_model::parse_playbook;
 
+use super::require;
 use crate::{Attribute, Catalog, Kind};
 
 const STEPS_MAX: usize = 30;
@@ -131,11 +132,7 @@ fn check_choice<'a>(field: &str, chosen: &str, known: impl Iterator<Item = &'a s
 }
 
 fn check_range(field: &str, value: u32, range: RangeInclusive<u32>) -> Result<(), String> {
-    if range.contains(&value) {
-        Ok(())
-    } else {
-        Err(format!("`{field}` must be from {} to {}", range.start(), range.end()))
-    }
+    require(range.contains(&value), &format!("`{field}` must be from {} to {}", range.start(), range.end()))
 }
 
 fn check_words(field: &str, words: &Words, stored_in: &Attribute) -> Result<(), String> {
@@ -143,8 +140,5 @@ fn check_words(field: &str, words: &Words, stored_in: &Attribute) -> Result<(), 
 }
 
 fn check_text(field: &str, text: &str, bytes_max: usize) -> Result<(), String> {
-    if text.trim().is_empty() || text.len() > bytes_max {
-        return Err(format!("`{field}` must have 1 to {bytes_max} bytes"));
-    }
-    Ok(())
+    require(!text.trim().is_empty() && text.len() <= bytes_max, &format!("`{field}` must have 1 to {bytes_max} bytes"))
 }

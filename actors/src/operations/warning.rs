@@ -3,7 +3,7 @@
 use kvarter_control::playbook::is_cap_token;
 use kvarter_control::{Value, ValueRef};
 
-use super::RecordWrite;
+use super::{RecordWrite, require};
 
 const REQUIRED: [&str; 11] = [
     "messageType",
@@ -56,10 +56,6 @@ pub(super) fn check(write: &RecordWrite<'_>, now_s: f64) -> Result<(), String> {
         valid_s > 0.0 && valid_s <= VALID_DAYS * kvarter_control::DAY_S,
         &format!("a warning must expire after it is sent, and within {VALID_DAYS} days"),
     )
-}
-
-fn require(holds: bool, fault: &str) -> Result<(), String> {
-    if holds { Ok(()) } else { Err(fault.to_owned()) }
 }
 
 fn is_reference(text: &str) -> bool {

@@ -69,15 +69,9 @@ fn holds(reported: ValueRef<'_>, condition: &message::AttributeCondition) -> boo
 
 /// Only numbers are ordered.
 fn order(one: ValueRef<'_>, other: ValueRef<'_>) -> Option<Ordering> {
-    #[expect(clippy::cast_precision_loss, reason = "a number attribute has the precision of a double")]
-    let number = |value| match value {
-        ValueRef::Number(number) => Some(number),
-        ValueRef::Integer(integer) => Some(integer as f64),
-        ValueRef::Boolean(_) | ValueRef::Text(_) | ValueRef::Point(_) => None,
-    };
     match (one, other) {
         (ValueRef::Integer(one), ValueRef::Integer(other)) => Some(one.cmp(&other)),
-        _ => number(one)?.partial_cmp(&number(other)?),
+        _ => one.number()?.partial_cmp(&other.number()?),
     }
 }
 

@@ -149,10 +149,7 @@ fn of_device(twin: TwinRef<'_>, shown: &Shown<'_>, newest_us: Option<i64>, clock
 
 /// Records of alarms and incidents have a severity.
 fn of_record(twin: TwinRef<'_>, kind: &Kind) -> State {
-    let text = |name: &str| {
-        let attribute = kind.attributes.iter().find(|attribute| attribute.name == name)?;
-        if let ValueRef::Text(text) = twin.value(attribute)?.as_ref() { Some(text) } else { None }
-    };
+    let text = |name: &str| twin.value(kind.attribute_named(name)?)?.text();
     if text("status").is_none_or(|status| kind.closed.iter().any(|closed| closed == status)) {
         return State::Gone;
     }

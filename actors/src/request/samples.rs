@@ -1,7 +1,7 @@
 //! Requests for the tests of this crate, also for those in `tests/city`.
 
 use kvarter_actors::message::{self, shard_request::Request};
-use kvarter_actors::{AttributeNumber, DeviceNumber, StreamId, ValueRef};
+use kvarter_actors::{AttributeNumber, DeviceNumber, Priority, StreamId, ValueRef};
 
 /// 2026-01-01 UTC.
 pub(crate) const NOW_US: i64 = 1_767_225_600 * 1_000_000;
@@ -82,7 +82,25 @@ pub(crate) fn acknowledge(device: u32, id: &str, outcome: u32) -> Request {
 }
 
 pub(crate) fn patch(name: &str, attribute: &str, value: ValueRef<'_>, if_version: u64) -> Request {
-    let set =
-        vec![message::NamedValue { name: attribute.into(), value: Some(value.to_message()), ..Default::default() }];
+    let set = vec![named_value(attribute, value)];
     Request::PatchDesired(message::PatchDesired { name: name.into(), set, if_version, ..Default::default() })
+}
+
+pub(crate) fn named_value(name: &str, value: ValueRef<'_>) -> message::NamedValue {
+    message::NamedValue { name: name.into(), value: Some(value.to_message()), ..Default::default() }
+}
+
+/// A patch that sets one value, without a holder or an end.
+pub(crate) fn desiring(name: &str, attribute: &str, value: ValueRef<'_>, priority: Priority) -> message::PatchDesired {
+    let set = vec![named_value(attribute, value)];
+    message::PatchDesired { name: name.into(), set, priority: priority.to_message(), ..Default::default() }
+}
+
+pub(crate) fn clearing(name: &str, attribute: &str, priority: Priority) -> message::PatchDesired {
+    let clear = vec![attribute.to_owned()];
+    message::PatchDesired { name: name.into(), clear, priority: priority.to_message(), ..Default::default() }
+}
+
+pub(crate) fn read_twin(name: &str) -> Request {
+    Request::ReadTwin(message::ReadTwin { name: name.into(), consistency: None })
 }

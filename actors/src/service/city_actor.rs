@@ -98,7 +98,7 @@ impl Actor for CityActor {
         myself.send_message(NextTurn)?;
         Ok(Running {
             name: service.twin_name(CITY),
-            memory: CityMemory::restore(&service, &[], ctx.ports.clock.now()),
+            memory: CityMemory::restore(&service, &[], ctx.now()),
             ctx,
             reader,
             service,
@@ -134,11 +134,10 @@ impl Running {
     /// Waits for the next run, runs the service, and lets it compute.
     async fn turn(&mut self) -> std::io::Result<()> {
         self.wait().await;
-        let Some(city) = self.ctx.city.upgrade() else { return Ok(()) };
-        if self.ctx.cluster.meta().version() < RECORDS_VERSION {
+        if self.ctx.city.cluster.meta().version() < RECORDS_VERSION {
             return Ok(());
         }
-        match self.run(&city).await {
+        match self.run(&Arc::clone(&self.ctx.city)).await {
             Ok(()) => {
                 self.failing_since = None;
                 self.warnings.note(&self.name, Topic::Failure, "");
@@ -156,7 +155,7 @@ impl Running {
         let controller = std::mem::replace(&mut self.memory.controller, self.service.create());
         let (controller, time) = compute(controller).await?;
         self.memory.controller = controller;
-        self.ctx.counters.add_service_time(self.service.kind, time);
+        self.ctx.city.counters.add_service_time(self.service.kind, time);
         Ok(())
     }
 
@@ -179,12 +178,10 @@ impl Running {
     }
 
     async fn has_new_settings(&mut self) -> bool {
-        let (Some(city), Some(home), Some(_)) = (self.ctx.city.upgrade(), self.home(), self.stored) else {
-            return false;
-        };
+        let (Some(home), Some(_)) = (self.home(), self.stored) else { return false };
         let mut own = Vec::new();
         // The next run reports a failure.
-        let is_listed = list(&city, home, self.service.kind, Listing::Own, &mut own).await.is_ok();
+        let is_listed = list(&self.ctx.city, home, self.service.kind, Listing::Own, &mut own).await.is_ok();
         is_listed && self.hash_settings(&own) != self.settings_hash
     }
 
@@ -199,34 +196,29 @@ impl Running {
     /// failure of its own, since the city may not need it.
     async fn report_failure(&mut self, cause: &str, is_own: bool) {
         self.warnings.note(&self.name, Topic::Failure, cause);
-        let (Some(city), Some(home)) = (self.ctx.city.upgrade(), self.home()) else { return };
-        let has_twin = self.has_twin(&city).await.unwrap_or(false);
-        if (is_own || has_twin) && self.ctx.cluster.meta().version() >= PROBLEMS_VERSION {
+        let Some(home) = self.home() else { return };
+        let has_twin = self.has_twin().await.unwrap_or(false);
+        if (is_own || has_twin) && self.ctx.city.cluster.meta().version() >= PROBLEMS_VERSION {
             // If this fails too, the log has the cause, and the next run reports it again.
-            drop(call(&city, home, failure_report(&self.name, self.service.kind, cause)).await);
+            drop(call(&self.ctx.city, home, failure_report(&self.name, self.service.kind, cause)).await);
         }
     }
 
     /// The shard of the district `city`.
     fn home(&self) -> Option<ShardId> {
-        self.ctx.cluster.meta().districts.get(CITY).copied()
+        self.ctx.city.cluster.meta().districts.get(CITY).copied()
     }
 
-    fn has_twin<'a>(&self, city: &'a Inner) -> impl Future<Output = Result<bool, Failure>> + use<'a> {
-        let home = self.home();
-        let kind = self.service.kind;
-        async move {
-            let mut own = Vec::new();
-            if let Some(home) = home {
-                list(city, home, kind, Listing::Followed, &mut own).await?;
-            }
-            Ok(!own.is_empty())
-        }
+    async fn has_twin(&mut self) -> Result<bool, Failure> {
+        let Some(home) = self.home() else { return Ok(false) };
+        let mut own = Vec::new();
+        list(&self.ctx.city, home, self.service.kind, Listing::Followed, &mut own).await?;
+        Ok(!own.is_empty())
     }
 
     /// Runs the service once, if the city needs it, and applies its decisions.
-    async fn run(&mut self, city: &Arc<Inner>) -> Result<(), Failure> {
-        let catalog = self.ctx.catalog.borrow().clone();
+    async fn run(&mut self, city: &Inner) -> Result<(), Failure> {
+        let catalog = city.catalog.borrow().clone();
         let starters = self.service.runs_with.iter().filter(|kind| self.service.keeps.contains(kind));
         if starters.chain([&self.service.kind]).any(|kind| catalog.shadows_built_in(kind)) {
             return Ok(());
@@ -234,8 +226,8 @@ impl Running {
         self.deliver_again(city, &catalog).await?;
         let mut twins = Vec::new();
         let mut shard_sources = BTreeMap::new();
-        for shard in self.ctx.cluster.meta().shards.keys() {
-            let listed = self.list_seen(city, *shard, &catalog).await?;
+        for shard in city.cluster.meta().shards.keys() {
+            let listed = self.list_seen(*shard, &catalog).await?;
             if !self.service.reads.is_empty() {
                 shard_sources.insert(*shard, sources(&self.service, &listed, &catalog));
             }
@@ -253,24 +245,24 @@ impl Running {
         let mut findings = None;
         if self.memory.controller.service().is::<Alarms>() {
             let alarms = ListedTwins::new(&twins, &catalog, &self.name);
-            let found = survey(&self.ctx.cluster, &alarms, |shard, request| call(city, shard, request)).await;
+            let found = survey(&city.cluster, &alarms, |shard, request| call(city, shard, request)).await;
             is_needed |= !found.conditions.is_empty();
             findings = Some(found);
         }
         // A service that exists goes on, or it would count as gone.
-        if !is_needed && !self.has_twin(city).await? {
+        if !is_needed && !self.has_twin().await? {
             return Ok(());
         }
 
-        let home = self.ctx.cluster.assign_district(CITY).await.map_err(|error| crate::city::failure_of(&error))?;
+        let home = city.cluster.assign_district(CITY).await.map_err(|error| crate::city::failure_of(&error))?;
         let stored = read_stored(city, home, &self.name).await?;
         if stored.cursor.is_none() || stored.cursor != self.stored {
-            self.memory = CityMemory::restore(&self.service, &stored.state, self.ctx.ports.clock.now());
+            self.memory = CityMemory::restore(&self.service, &stored.state, self.ctx.now());
         }
         if let Some((findings, alarms)) = findings.zip(self.memory.controller.service().downcast_mut::<Alarms>()) {
             alarms.findings.0 = findings;
         }
-        look_up(city, &self.ctx, self.memory.controller.lookups(), &mut twins).await?;
+        look_up(city, self.memory.controller.lookups(), &mut twins).await?;
         // Positions in the feeds change the stored state in each step. That is spared where readings are optional.
         let are_optional = self.service.reads.iter().all(|key| !self.service.runs_with.contains(&key.kind));
         if are_optional && shard_sources.values().all(Sources::is_empty) {
@@ -281,7 +273,7 @@ impl Running {
             self.read_feed(city, shard, sources).await?;
         }
         let index = list(city, home, self.service.kind, Listing::Own, &mut twins).await?;
-        let now = self.ctx.ports.clock.now();
+        let now = self.ctx.now();
         let mode = self.mode(&twins, &catalog);
         self.settings_hash = self.hash_settings(&twins);
         // Dropping the twins takes long, too.
@@ -289,7 +281,7 @@ impl Running {
         let cursor = Some(message::LogPosition { index, ordinal: 0 });
         let delivery = message::StepService { name: self.name.clone(), cursor, ..elsewhere };
         let is_empty = delivery.wishes.is_empty() && delivery.releases.is_empty();
-        let is_fenced = self.ctx.cluster.meta().version() >= DELIVERIES_VERSION;
+        let is_fenced = city.cluster.meta().version() >= DELIVERIES_VERSION;
         let is_stored = !is_empty && is_fenced && mode == Mode::Automatic;
         self.memory.delivery =
             is_stored.then(|| message::StepService { derived: Vec::new(), observed_us: now.0, ..delivery.clone() });
@@ -306,16 +298,16 @@ impl Running {
     /// Sends the desired values of the last step again if they may not have arrived, as after a crash.
     async fn deliver_again(&mut self, city: &Inner, catalog: &Catalog) -> Result<(), Failure> {
         let Some(home) = self.home() else { return Ok(()) };
-        if self.stored.is_none() && self.has_twin(city).await? {
+        if self.stored.is_none() && self.has_twin().await? {
             let stored = read_stored(city, home, &self.name).await?;
-            self.memory = CityMemory::restore(&self.service, &stored.state, self.ctx.ports.clock.now());
+            self.memory = CityMemory::restore(&self.service, &stored.state, self.ctx.now());
         }
-        let Some(delivery) = self.memory.take_delivery(self.ctx.ports.clock.now()) else { return Ok(()) };
+        let Some(delivery) = self.memory.take_delivery(self.ctx.now()) else { return Ok(()) };
         let mut own = Vec::new();
         list(city, home, self.service.kind, Listing::Own, &mut own).await?;
         if self.mode(&own, catalog) == Mode::Automatic {
             // If this fails too, the decision that follows finds the same difference, and reports a failure.
-            drop(deliver(city, &self.ctx, &delivery).await);
+            drop(deliver(city, &delivery).await);
         }
         Ok(())
     }
@@ -328,19 +320,14 @@ impl Running {
     }
 
     /// The twins of a shard that the service sees and needs, without closed records.
-    async fn list_seen(
-        &mut self,
-        city: &Inner,
-        shard: ShardId,
-        catalog: &Catalog,
-    ) -> Result<Vec<message::Twin>, Failure> {
+    async fn list_seen(&mut self, shard: ShardId, catalog: &Catalog) -> Result<Vec<message::Twin>, Failure> {
         let mut twins = Vec::new();
         for kind in self.service.seen_by(&*self.memory.controller) {
             // A further kind is named by the town, and may be its own.
             if self.service.sees.contains(&kind) && catalog.shadows_built_in(&kind) {
                 continue;
             }
-            list(city, shard, &kind, Listing::Followed, &mut twins).await?;
+            list(&self.ctx.city, shard, &kind, Listing::Followed, &mut twins).await?;
         }
         // Older programs list closed records, too.
         twins.retain(|twin| !is_closed(twin, catalog));
@@ -358,7 +345,7 @@ impl Running {
     ) -> (message::StepService, message::StepService) {
         let began = Instant::now();
         let twins = ListedTwins::new(twins, catalog, &self.name);
-        let forecast = self.ctx.forecast.borrow().clone();
+        let forecast = self.ctx.city.forecast.borrow().clone();
         let elapsed = Time(now.0).since(self.decided);
         self.decided = Time(now.0);
         let ctx = Context {
@@ -367,7 +354,7 @@ impl Running {
             now: self.decided,
             elapsed: if elapsed > UNOBSERVED_MAX { Duration::ZERO } else { elapsed },
             clock: self.decided,
-            time_zone: &self.ctx.time_zone,
+            time_zone: &self.ctx.city.config.time_zone,
             forecast: &forecast,
         };
         let mut decisions = self.memory.controller.decide(&ctx);
@@ -378,7 +365,7 @@ impl Running {
         if let Some(kind) = catalog.kind(self.service.kind) {
             step::fit_to_catalog(&mut decisions, kind, catalog);
         }
-        self.ctx.counters.add_service_time(self.service.kind, began.elapsed());
+        self.ctx.city.counters.add_service_time(self.service.kind, began.elapsed());
 
         let Decisions { desired, records, derived, input_time, metrics, mut problems, losses, .. } = decisions;
         if let Some((_, reason)) = self.undelivered.as_ref().filter(|(since, _)| since.elapsed() >= FAILING_MAX) {
@@ -427,7 +414,7 @@ impl Running {
             delivery.wishes.clear();
             delivery.releases.clear();
         }
-        let failure = deliver(city, &self.ctx, &delivery).await;
+        let failure = deliver(city, &delivery).await;
         if failure.is_none() {
             self.memory.delivery = None;
         }
@@ -445,7 +432,7 @@ impl Running {
         let gone = if self.skips_readings { bounds.applied.0 } else { bounds.first.0.saturating_sub(1) };
         // Before its first step, the log may begin with a snapshot or a backup, which is no fault.
         if known < gone && (self.stored.is_some() || self.skips_readings) {
-            self.memory.problems.add_loss(text::MISSED_READINGS, self.ctx.ports.clock.now());
+            self.memory.problems.add_loss(text::MISSED_READINGS, self.ctx.now());
         }
         self.memory.positions.insert(shard.0, known.max(gone));
         let sources = Arc::new(sources);
@@ -457,7 +444,7 @@ impl Running {
     /// Lets the service process the new entries of local replicas.
     async fn listen(&mut self) {
         for (shard, sources) in self.sources.clone() {
-            let Some(applied) = self.ctx.cluster.shard(shard).map(|handle| handle.applied()) else { continue };
+            let Some(applied) = self.ctx.city.cluster.shard(shard).map(|handle| handle.applied()) else { continue };
             // What is left is read in the next run, which also reports a failure.
             drop(self.read_until(shard, &sources, applied, Instant::now() + LISTEN_INTERVAL).await);
         }

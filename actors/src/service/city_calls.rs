@@ -12,7 +12,6 @@ use crate::city::{CallContext, Inner};
 use crate::decide::STEP_PARTS_MAX;
 use crate::message::{self, Failure, FailureReason, LogPosition, shard_reply::Reply, shard_request::Request};
 use crate::request::DELIVERIES_VERSION;
-use crate::shard::ShardContext;
 use crate::{Criticality, Priority};
 
 /// The twins may be this old, so that any replica can answer.
@@ -75,16 +74,11 @@ async fn list_pages(
 }
 
 /// Adds the twins that a service has asked for. Those that it names replace older copies.
-pub(super) async fn look_up(
-    city: &Inner,
-    ctx: &ShardContext,
-    lookups: Lookups,
-    twins: &mut Vec<message::Twin>,
-) -> Result<(), Failure> {
+pub(super) async fn look_up(city: &Inner, lookups: Lookups, twins: &mut Vec<message::Twin>) -> Result<(), Failure> {
     if lookups.names.is_empty() && lookups.areas.is_empty() {
         return Ok(());
     }
-    let meta = ctx.cluster.meta();
+    let meta = city.cluster.meta();
     twins.retain(|twin| !lookups.names.contains(&twin.name));
     for shard in meta.shards.keys() {
         let names = lookups.names.iter().filter(|name| meta.districts.get(district_of_short(name)) == Some(shard));
@@ -119,10 +113,7 @@ pub(super) async fn read_stored(city: &Inner, home: ShardId, service: &str) -> R
 
 pub(super) async fn call(city: &Inner, shard: ShardId, request: Request) -> Result<Reply, Failure> {
     let context = CallContext { deadline: CALL_MAX, criticality: Some(Criticality::Low), ..Default::default() };
-    match city.call(Box::new(message::ShardRequest::new(shard, request)), context).await? {
-        Reply::Failure(failure) => Err(failure),
-        reply => Ok(reply),
-    }
+    city.call(Box::new(message::ShardRequest::new(shard, request)), context).await
 }
 
 pub(super) fn unexpected(shard: ShardId) -> Failure {
@@ -131,8 +122,8 @@ pub(super) fn unexpected(shard: ShardId) -> Failure {
 
 /// Sends the desired and derived values of a committed step to their shards, and returns why some were not set. A shard
 /// applies its part at once, only once, and not after a part of a later step.
-pub(super) async fn deliver(city: &Inner, ctx: &ShardContext, delivery: &message::StepService) -> Option<String> {
-    let meta = ctx.cluster.meta();
+pub(super) async fn deliver(city: &Inner, delivery: &message::StepService) -> Option<String> {
+    let meta = city.cluster.meta();
     let mut by_shard = BTreeMap::new();
     let shard_of = |twin: &str| meta.districts.get(district_of_short(twin)).copied();
     for patch in delivery.releases.iter().chain(&delivery.wishes) {

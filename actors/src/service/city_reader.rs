@@ -61,16 +61,15 @@ impl Feeds {
         let SendBatch { service, shard, sources, after, deadline, .. } = request;
         let router = self.routers.entry(*shard).or_default();
         let waiting = router.take(service, sources, *after);
-        let Some(city) = self.ctx.city.upgrade() else { return Ok(waiting) };
         if waiting.position > *after {
             return Ok(waiting);
         }
-        let mut feed = CityFeed::new(city, *shard, *after);
+        let mut feed = CityFeed::new(Arc::clone(&self.ctx.city), *shard, *after);
         let entries = timeout_at(*deadline, feed.next()).await.unwrap_or(Ok(Vec::new()))?;
         let began = Instant::now();
-        let catalog = self.ctx.catalog.borrow().clone();
+        let catalog = self.ctx.city.catalog.borrow().clone();
         router.read(*after, &entries, feed.position(), &catalog);
-        self.ctx.counters.add_service_time("reader", began.elapsed());
+        self.ctx.city.counters.add_service_time("reader", began.elapsed());
         Ok(router.take(service, sources, *after))
     }
 }

@@ -99,34 +99,33 @@ impl Running {
     async fn process(&mut self, batch: Batch) -> Result<(), String> {
         let Assignment { ctx, definition, name, start, is_quarantined, turn, .. } = &self.assignment;
         let shard = Arc::clone(ctx);
-        let clock = &shard.ports.clock;
         let must_wait = definition.period >= WAITING_PERIOD_MIN
             && self.instance.as_ref().is_none_or(|instance| instance.begins_period(&batch));
         let permit = if must_wait { timeout(TURN_WAIT_MAX, turn.acquire()).await.ok() } else { None };
         let process = |ctx: ServiceContext<'_>| {
             let began = Instant::now();
-            panic_if_poisoned(ctx, name, shard.poison);
+            panic_if_poisoned(ctx, name, shard.city.config.poison);
             let mut instance = self.instance.take().unwrap_or_else(|| {
                 let members = Arc::clone(&batch.members);
-                let mut instance = Instance::new(definition.clone(), name.clone(), members, *start, ctx, clock.now());
+                let mut instance = Instance::new(definition.clone(), name.clone(), members, *start, ctx, shard.now());
                 if *is_quarantined {
                     instance.on_failure();
                 }
                 instance
             });
-            instance.process(batch, ctx, clock.now());
-            shard.counters.add_service_time(definition.kind, began.elapsed());
+            instance.process(batch, ctx, shard.now());
+            shard.city.counters.add_service_time(definition.kind, began.elapsed());
             instance
         };
         let run = || with_context(&shard, process);
         let mut instance = if must_wait { blocking(run).await } else { run() };
         drop(permit);
-        while let Some(request) = instance.due_request(clock.now()) {
+        while let Some(request) = instance.due_request(shard.now()) {
             let request = ShardRequest::new(shard.handle.id(), request);
             match commit(&self.assignment.inbox, &request).await? {
                 Outcome::Committed { .. } if instance.is_over() => return Ok(()),
                 Outcome::Committed { mistakes } => {
-                    instance.on_committed(clock.now());
+                    instance.on_committed(shard.now());
                     self.log_step(&request, &mistakes);
                 }
                 Outcome::Refused { cause } => {
@@ -152,7 +151,7 @@ impl Running {
     async fn report_failure(&mut self, cause: &str) -> Result<(), String> {
         let Assignment { ctx, inbox, definition, name, .. } = &self.assignment;
         self.warnings.note(name, Topic::Failure, cause);
-        if ctx.cluster.meta().version() >= PROBLEMS_VERSION {
+        if ctx.city.cluster.meta().version() >= PROBLEMS_VERSION {
             // The report is refused only if the instance can have no twin. The warning has the reason then.
             commit(inbox, &ShardRequest::new(ctx.handle.id(), failure_report(name, definition.kind, cause))).await?;
         }

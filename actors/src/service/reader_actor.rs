@@ -84,7 +84,8 @@ impl Actor for ReaderActor {
         myself: ActorRef<ReaderMessage>,
         (ctx, shard): Self::Arguments,
     ) -> Result<Reading, ActorProcessingErr> {
-        let services = ctx.services.iter().filter(|service| service.reach == Reach::District).cloned().collect();
+        let services =
+            ctx.city.config.services.iter().filter(|service| service.reach == Reach::District).cloned().collect();
         let view = ctx.handle.view::<ShardState>();
         let router = blocking(|| Router::new(services, &view.state, view.applied)).await;
         myself.send_message(ReaderMessage::Read)?;
@@ -172,7 +173,7 @@ impl Reading {
     fn route(&mut self, entries: &[kvarter_cluster::FeedEntry<ShardState>]) {
         let began = Instant::now();
         let view = self.ctx.handle.view::<ShardState>();
-        let catalog = self.ctx.catalog.borrow().clone();
+        let catalog = self.ctx.city.catalog.borrow().clone();
         let periods = self.router.new_periods();
         for entry in entries {
             self.router.read(entry.index, &entry.entry, &view.state, &catalog);
@@ -181,7 +182,7 @@ impl Reading {
             self.new_period = began;
         }
         self.has_read = true;
-        self.ctx.counters.add_service_time("reader", began.elapsed());
+        self.ctx.city.counters.add_service_time("reader", began.elapsed());
     }
 
     /// A small part of the shortest period. In a simulation, periods pass quickly, and it waits for each decision.
@@ -210,7 +211,7 @@ impl Reading {
         }
         for id in self.router.instances() {
             let is_new = !self.children.contains_key(&id);
-            if is_new && self.router.has_only_own_kinds(id, &self.ctx.catalog.borrow()) {
+            if is_new && self.router.has_only_own_kinds(id, &self.ctx.city.catalog.borrow()) {
                 self.router.suspend(id);
                 continue;
             }
@@ -232,7 +233,7 @@ impl Reading {
     }
 
     fn restart_due(&mut self) {
-        let now = self.ctx.ports.clock.now();
+        let now = self.ctx.now();
         let due = self.children.iter().filter(|(_, child)| child.actor.is_none() && child.restarts.is_due(now));
         for id in due.map(|(id, _)| *id).collect::<Vec<_>>() {
             let position = self.router.position();
@@ -261,12 +262,12 @@ impl Reading {
             mailbox: Arc::clone(&child.mailbox),
             turn: Arc::clone(&self.turn),
         };
-        let now = self.ctx.ports.clock.now();
+        let now = self.ctx.now();
         child.restarts.on_start(now);
         // The task is owned through its link to the reader, which is notified of its end.
         match ActorRuntime::spawn_linked_instant(None, DistrictActor, assignment, self.myself.get_cell()) {
             Ok((actor, _task)) => child.actor = Some(actor),
-            Err(error) => child.restarts.on_failure(&error.to_string(), now, self.ctx.ports.random.next_u64()),
+            Err(error) => child.restarts.on_failure(&error.to_string(), now, self.ctx.random()),
         }
     }
 
@@ -278,7 +279,7 @@ impl Reading {
         child.actor = None;
         self.router.suspend(id);
         if let Some(reason) = failure {
-            child.restarts.on_failure(reason, self.ctx.ports.clock.now(), self.ctx.ports.random.next_u64());
+            child.restarts.on_failure(reason, self.ctx.now(), self.ctx.random());
             tracing::warn!(service = self.router.name(id), reason, "a service's actor failed");
         } else if !self.router.is_needed(id) {
             // Otherwise a new device has come meanwhile, and the next turn starts it again.

@@ -101,13 +101,11 @@ impl TestShard {
     pub(super) fn observe(&mut self, name: &str, attribute: &str, value: f64, observed: Timestamp) {
         let twin = self.state.device_named(&format!("a/{name}")).expect("a device");
         let attribute = self.catalog.kind(twin.kind()).and_then(|kind| kind.attribute_named(attribute));
-        let mut readings = message::Readings { base_us: observed.0, ..Default::default() };
-        readings.push(twin.number(), attribute.expect("an attribute").number, observed.0, ValueRef::Number(value));
+        let attribute = attribute.expect("an attribute").number;
+        let row = (twin.number().0, attribute.0, observed.0 - samples::NOW_US, ValueRef::Number(value));
         self.now = self.now.max(observed);
         self.sequence += 1;
-        let submit = samples::submit(1, self.sequence - 1, self.sequence, &[]);
-        let Request::SubmitReadings(submit) = submit else { panic!("no part") };
-        let reply = self.ask(Request::SubmitReadings(message::SubmitReadings { readings: Some(readings), ..submit }));
+        let reply = self.ask(samples::submit(1, self.sequence - 1, self.sequence, &[row]));
         let Reply::ReadingsSubmitted(submitted) = reply else { panic!("{reply:?}") };
         assert!(submitted.rejections.is_empty(), "{submitted:?}");
     }
@@ -196,7 +194,7 @@ impl TestShard {
     /// What the service reports about itself.
     pub(super) fn reported(&self, name: &str) -> Option<&Value> {
         let number = self.catalog.kind("lighting")?.attribute_named(name)?.number;
-        Some(self.state.device_named(SERVICE)?.reported_attribute(number)?.value)
+        Some(&self.state.device_named(SERVICE)?.reported_attribute(number)?.value)
     }
 
     pub(super) fn problem(&self) -> &str {

@@ -16,13 +16,15 @@ use crate::shard::delivery::Outcome;
 use crate::shard::devices::Devices;
 use crate::shard::inbox::ReplyTo;
 use crate::shard::services::Services;
-use crate::shard::state::{Action, DecisionContext, Event, Loss, Submission, Work, WritePath};
+use crate::shard::state::{Action, BatchBounds, DecisionContext, Event, Loss, Submission, Work, WritePath};
 use crate::shard::time::ShardTime;
 use crate::supervision::ActorStatus;
 use crate::{Effect, ShardState};
 
 /// Interval at which the shard checks deadlines, expiry, wake-ups and restarts.
 const SWEEP_INTERVAL: Duration = Duration::from_millis(200);
+/// Longest entry of a shard, bytes.
+const PAYLOAD_BYTES_MAX: usize = 1024 * 1024;
 
 pub(crate) enum ShardMessage {
     Submit(Submission<ReplyTo>),
@@ -69,8 +71,9 @@ impl Actor for ShardActor {
         myself: ActorRef<ShardMessage>,
         ctx: Arc<ShardContext>,
     ) -> Result<Leading, ActorProcessingErr> {
+        let bounds = BatchBounds { linger_max: ctx.city.config.linger_max, payload_bytes_max: PAYLOAD_BYTES_MAX };
         Ok(Leading {
-            write_path: WritePath::new(ctx.cluster.node(), ctx.bounds.clone()),
+            write_path: WritePath::new(ctx.city.cluster.node(), bounds),
             time: ShardTime::default(),
             recurrences: Recurrences::default(),
             devices: Devices::new(Arc::clone(&ctx), myself.clone()),
@@ -140,12 +143,12 @@ impl Actor for ShardActor {
 impl Leading {
     fn write(&mut self, event: Event<ReplyTo>) {
         let actions = {
-            let (view, catalog) = (self.ctx.handle.view::<ShardState>(), self.ctx.catalog.borrow().clone());
-            let now = self.time.now(self.ctx.ports.clock.now(), view.state.time(), Instant::now());
+            let (view, catalog) = (self.ctx.handle.view::<ShardState>(), self.ctx.city.catalog.borrow().clone());
+            let now = self.time.now(self.ctx.now(), view.state.time(), Instant::now());
             let ctx = DecisionContext {
                 state: &view.state,
                 catalog: &catalog,
-                limits: &self.ctx.limits,
+                limits: &self.ctx.city.limits,
                 now,
                 since_us: self.since_us,
             };
@@ -162,7 +165,7 @@ impl Leading {
             Action::Linger(time) => self.tell_myself_after(time, ShardMessage::LingerOver),
             Action::Propose(payload) => {
                 let ctx = Arc::clone(&self.ctx);
-                let pending = ctx.proposals.begin(ctx.handle.id());
+                let pending = ctx.city.proposals.begin(ctx.handle.id());
                 self.later(async move {
                     let outcome = ctx.handle.propose(ctx.term, payload).await.map_err(|error| match error {
                         ProposeError::NotLeader { .. } => Loss::NotLeader,
@@ -189,7 +192,7 @@ impl Leading {
             Action::Effect(_) => {}
             Action::Begun(epoch) => {
                 self.is_acting = true;
-                self.since_us = self.ctx.ports.clock.now().0;
+                self.since_us = self.ctx.now().0;
                 self.devices.begin(epoch);
                 self.services.tick();
             }
@@ -203,7 +206,7 @@ impl Leading {
     }
 
     fn report(&mut self, defect: &Defect) {
-        self.ctx.counters.defects.fetch_add(1, Ordering::Relaxed);
+        self.ctx.city.counters.defects.fetch_add(1, Ordering::Relaxed);
         let times = if defect.recurs { self.recurrences.count(Instant::now()) } else { Some(1) };
         let Some(times) = times else { return };
         let (shard, panic) = (self.ctx.handle.id(), &*defect.panic);

@@ -2,21 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use jiff::tz::TimeZone;
-use kvarter_cluster::{Cluster, Ports, ShardHandle, ShardId, Term};
+use kvarter_cluster::{ShardHandle, ShardId, Term, Timestamp};
 use ractor::ActorRef;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use tokio_util::task::task_tracker::TaskTrackerToken;
 
-use crate::city::{Inner, Mailboxes};
+use crate::DeviceNumber;
+use crate::city::Inner;
 use crate::shard::admission::Admission;
-use crate::shard::{BatchBounds, Inbox, Proposals, ShardMessage};
-use crate::{Catalog, DeviceNumber, Limits};
-use kvarter_control::{Definition, Forecast};
+use crate::shard::{Inbox, ShardMessage};
 
 /// Counters for the actors and decisions of this node, for all its shards together.
 #[derive(Debug, Default)]
@@ -43,32 +42,26 @@ impl NodeCounters {
 pub(crate) struct ShardContext {
     pub(crate) handle: ShardHandle,
     pub(crate) term: Term,
-    pub(crate) cluster: Arc<Cluster>,
-    /// For requests to other shards.
-    pub(crate) city: Weak<Inner>,
-    /// The cluster's ports, with the clock by which shards decide.
-    pub(crate) ports: Ports,
-    pub(crate) bounds: BatchBounds,
+    pub(crate) city: Arc<Inner>,
     pub(crate) admission: Arc<Admission>,
-    pub(crate) limits: Arc<Limits>,
-    pub(crate) catalog: watch::Receiver<Arc<Catalog>>,
-    pub(crate) forecast: watch::Receiver<Arc<Forecast>>,
-    /// The city's time zone.
-    pub(crate) time_zone: TimeZone,
-    pub(crate) mailboxes: Arc<Mailboxes>,
-    /// Permits for device actors, shared by all shards of the node.
-    pub(crate) room: Arc<Semaphore>,
-    pub(crate) counters: Arc<NodeCounters>,
-    pub(crate) proposals: Arc<Proposals>,
-    pub(crate) services: Vec<Definition>,
-    /// For drills: see [`crate::CityConfig::poison`].
-    pub(crate) poison: Option<f64>,
     /// Both belong to this leadership.
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
+    /// Killed actors end some time after their supervisor, and keep the stores open. The city's shutdown waits for this
+    /// token, which is the last field to be dropped.
+    pub(crate) _in_use: TaskTrackerToken,
 }
 
 impl ShardContext {
+    /// The time of the clock by which shards decide.
+    pub(crate) fn now(&self) -> Timestamp {
+        self.city.shard_ports.clock.now()
+    }
+
+    pub(crate) fn random(&self) -> u64 {
+        self.city.shard_ports.random.next_u64()
+    }
+
     /// The inbox of the shard, for callers and services.
     pub(crate) fn inbox(&self, actor: ActorRef<ShardMessage>) -> Inbox {
         Inbox::new(actor, Arc::clone(&self.admission))

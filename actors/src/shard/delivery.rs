@@ -30,12 +30,12 @@ impl ShardContext {
             deliveries.deliveries.push(delivery);
             addressees.push((device, subject));
         }
-        let is_held = self.catalog.borrow().holds_orders;
+        let is_held = self.city.catalog.borrow().holds_orders;
         let outcomes = if is_held {
             // The devices' actors try again, and so deliver soon after the confirmation.
             Vec::new()
-        } else if node == self.cluster.node() {
-            self.mailboxes.deliver(deliveries, self.cluster.ports().clock.now())
+        } else if node == self.city.cluster.node() {
+            self.city.mailboxes.deliver(deliveries, self.city.cluster.ports().clock.now())
         } else {
             self.call(node, deliveries).await
         };
@@ -50,7 +50,7 @@ impl ShardContext {
 
     async fn call(&self, node: NodeId, deliveries: message::Deliveries) -> Vec<u32> {
         let request = message::PeerRequest { request: Some(message::peer_request::Request::Deliveries(deliveries)) };
-        let answer = self.cluster.call(node, request.encode_to_vec().into(), CALL_DEADLINE).await;
+        let answer = self.city.cluster.call(node, request.encode_to_vec().into(), CALL_DEADLINE).await;
         let reply = answer.ok().and_then(|bytes| message::PeerReply::decode(bytes).ok()).and_then(|reply| reply.reply);
         match reply {
             Some(message::peer_reply::Reply::Deliveries(reply)) => reply.outcomes,

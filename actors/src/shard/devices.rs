@@ -36,7 +36,7 @@ pub(crate) struct Devices {
 
 impl Devices {
     pub(crate) fn new(ctx: Arc<ShardContext>, shard: ActorRef<ShardMessage>) -> Self {
-        let slots = Slots::new(Arc::clone(&ctx.room));
+        let slots = Slots::new(Arc::clone(&ctx.city.room));
         Self {
             ctx,
             shard,
@@ -89,15 +89,13 @@ impl Devices {
     pub(crate) fn retired(&mut self, device: DeviceNumber) {
         self.slots.release(device);
         let shard = self.ctx.handle.id();
-        self.ctx
-            .counters
-            .quarantined
-            .send_if_modified(|quarantined| quarantined.get_mut(&shard).is_some_and(|devices| devices.remove(&device)));
+        let quarantined = &self.ctx.city.counters.quarantined;
+        quarantined.send_if_modified(|all| all.get_mut(&shard).is_some_and(|devices| devices.remove(&device)));
         self.touch_if_present(device);
     }
 
     pub(crate) fn tick(&mut self) {
-        let actions = self.slots.tick(self.ctx.ports.clock.now());
+        let actions = self.slots.tick(self.ctx.now());
         self.run(actions);
     }
 
@@ -137,7 +135,7 @@ impl Devices {
 
     fn fail(&mut self, device: DeviceNumber) {
         self.failures += 1;
-        self.ctx.counters.failed.fetch_add(1, Ordering::Relaxed);
+        self.ctx.city.counters.failed.fetch_add(1, Ordering::Relaxed);
         let DeviceContext { now, random } = self.device_ctx();
         let actions = self.slots.failed(device, now, random);
         self.run(actions);
@@ -145,7 +143,7 @@ impl Devices {
 
     pub(crate) fn reported(&mut self, report: DeviceReport) {
         let DeviceReport { device, intent } = report;
-        let now = self.ctx.ports.clock.now();
+        let now = self.ctx.now();
         self.slots.reported(device, intent.wake_at, intent.is_idle, now);
         let Some(session) = intent.session.filter(|_| !intent.deliveries.is_empty()) else { return };
         let view = self.ctx.handle.view::<ShardState>();
@@ -204,7 +202,7 @@ impl Devices {
                 SlotAction::Drain(actor) => drop(actor.drain()),
                 SlotAction::Quarantine(device) => {
                     let shard = self.ctx.handle.id();
-                    self.ctx.counters.quarantined.send_modify(|quarantined| {
+                    self.ctx.city.counters.quarantined.send_modify(|quarantined| {
                         quarantined.entry(shard).or_default().insert(device);
                     });
                     let view = self.ctx.handle.view::<ShardState>();
@@ -234,14 +232,14 @@ impl Devices {
     fn observe(&mut self, device: DeviceNumber) {
         let view = self.ctx.handle.view::<ShardState>();
         let twin = view.state.device(device);
-        if let (Some(poison), Some(twin)) = (self.ctx.poison, twin)
+        if let (Some(poison), Some(twin)) = (self.ctx.city.config.poison, twin)
             && twin.reported().any(|reported| is_number(reported.value.as_ref(), poison))
         {
             self.tell(device, DeviceEvent::Poisoned);
             return;
         }
         // A retired device has no pending deliveries.
-        let kind = twin.and_then(|twin| self.ctx.catalog.borrow().kind(twin.kind()).cloned());
+        let kind = twin.and_then(|twin| self.ctx.city.catalog.borrow().kind(twin.kind()).cloned());
         let pending = twin.map(|twin| PendingDeliveries::of(twin, kind.as_deref())).unwrap_or_default();
         self.tell(device, DeviceEvent::Observed(pending));
     }
@@ -254,8 +252,7 @@ impl Devices {
     }
 
     fn device_ctx(&self) -> DeviceContext {
-        let ports = &self.ctx.ports;
-        DeviceContext { now: ports.clock.now(), random: ports.random.next_u64() }
+        DeviceContext { now: self.ctx.now(), random: self.ctx.random() }
     }
 }
 
@@ -263,7 +260,7 @@ impl Devices {
 impl Drop for Devices {
     fn drop(&mut self) {
         let shard = self.ctx.handle.id();
-        self.ctx.counters.quarantined.send_if_modified(|quarantined| quarantined.remove(&shard).is_some());
+        self.ctx.city.counters.quarantined.send_if_modified(|quarantined| quarantined.remove(&shard).is_some());
     }
 }
 

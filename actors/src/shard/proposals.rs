@@ -1,7 +1,6 @@
 //! Statistics of the entries that this node's shards propose: how many are pending, how each ended, and how long it
 //! took.
 
-use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -54,12 +53,6 @@ impl Proposals {
     pub(crate) fn begin(self: &Arc<Self>, shard: ShardId) -> PendingProposal {
         self.pending.fetch_add(1, Ordering::Relaxed);
         PendingProposal { proposals: Arc::clone(self), shard, began: Instant::now() }
-    }
-}
-
-impl fmt::Debug for Proposals {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Proposals").field("pending", &self.pending()).finish_non_exhaustive()
     }
 }
 

@@ -44,7 +44,8 @@ pub(crate) struct Services {
 impl Services {
     pub(crate) fn new(ctx: Arc<ShardContext>, shard: ActorRef<ShardMessage>) -> Self {
         let runs_here = |service: &&Definition| service.reach == Reach::City && ctx.handle.id() == FIRST_SHARD;
-        let mut jobs: Vec<Job> = ctx.services.iter().filter(runs_here).cloned().map(Job::CityService).collect();
+        let mut jobs: Vec<Job> =
+            ctx.city.config.services.iter().filter(runs_here).cloned().map(Job::CityService).collect();
         if !jobs.is_empty() {
             jobs.push(Job::CityReader);
         }
@@ -56,15 +57,15 @@ impl Services {
     /// Starts the actors that should run and do not.
     pub(crate) fn tick(&mut self) {
         // Older programs do not support the facts of a service's step.
-        if self.ctx.cluster.meta().version() < WISHES_VERSION {
+        if self.ctx.city.cluster.meta().version() < WISHES_VERSION {
             return;
         }
-        let now = self.ctx.ports.clock.now();
+        let now = self.ctx.now();
         for slot in self.slots.iter_mut().filter(|slot| slot.actor.is_none() && slot.restarts.is_due(now)) {
             slot.restarts.on_start(now);
             match slot.spawn(Arc::clone(&self.ctx), &self.shard, &self.city_reader) {
                 Ok(actor) => slot.actor = Some(actor),
-                Err(error) => slot.restarts.on_failure(&error.to_string(), now, self.ctx.ports.random.next_u64()),
+                Err(error) => slot.restarts.on_failure(&error.to_string(), now, self.ctx.random()),
             }
         }
     }
@@ -73,7 +74,7 @@ impl Services {
         let is_it = |slot: &&mut Slot| slot.actor.as_ref().is_some_and(|known| known.get_id() == actor);
         let Some(slot) = self.slots.iter_mut().find(is_it) else { return };
         slot.actor = None;
-        slot.restarts.on_failure(reason, self.ctx.ports.clock.now(), self.ctx.ports.random.next_u64());
+        slot.restarts.on_failure(reason, self.ctx.now(), self.ctx.random());
         tracing::warn!(shard = %self.ctx.handle.id(), service = slot.name(), reason, "a service's actor ended");
     }
 

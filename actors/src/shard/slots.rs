@@ -207,8 +207,7 @@ impl<A: Clone> Slots<A> {
         }
         let until_us = now.0.saturating_add(RESTART_BACKOFF.delay_us(failures.count, random));
         self.slots.insert(device, Slot::Backoff);
-        self.wakes.insert((until_us, device));
-        self.wake_of.insert(device, until_us);
+        self.set_wake(device, Some(until_us));
         Vec::new()
     }
 

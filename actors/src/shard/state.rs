@@ -127,7 +127,7 @@ pub(crate) struct DecisionContext<'a> {
     pub(crate) since_us: i64,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(crate) struct BatchBounds {
     /// Maximum batching delay after a batch with several requests; readings wait [`REST_LINGERS`] times as long after
     /// one with only readings. Zero: no delay.
@@ -161,6 +161,8 @@ pub(crate) struct WritePath<T> {
     /// The last sweep panicked.
     has_sweep_failed: bool,
     is_deposed: bool,
+    /// Those of the current step.
+    actions: Vec<Action<T>>,
 }
 
 impl<T> WritePath<T> {
@@ -178,37 +180,35 @@ impl<T> WritePath<T> {
             looked_us: 0,
             has_sweep_failed: false,
             is_deposed: false,
+            actions: Vec::new(),
         }
     }
 
     pub(crate) fn step(&mut self, event: Event<T>, ctx: &DecisionContext<'_>) -> Vec<Action<T>> {
-        let mut actions = Vec::new();
         match event {
-            Event::Begin => self.close(ctx, &mut actions),
-            Event::Submitted(submission) => self.submit(submission, ctx, &mut actions),
-            Event::GatherOver if self.phase == Phase::Gathering => self.close(ctx, &mut actions),
-            Event::LingerOver if matches!(self.phase, Phase::Lingering | Phase::Resting) => {
-                self.close(ctx, &mut actions)
-            }
+            Event::Begin => self.close(ctx),
+            Event::Submitted(submission) => self.submit(submission, ctx),
+            Event::GatherOver if self.phase == Phase::Gathering => self.close(ctx),
+            Event::LingerOver if matches!(self.phase, Phase::Lingering | Phase::Resting) => self.close(ctx),
             Event::GatherOver | Event::LingerOver => {}
-            Event::Committed(outcome) => self.finish(outcome, ctx, &mut actions),
+            Event::Committed(outcome) => self.finish(outcome, ctx),
             Event::Confirmed(outcome) => {
                 // Without facts nothing can have been applied.
                 let outcome = outcome.map(|()| LogIndex::default()).map_err(|_lost| Loss::NotLeader);
-                self.finish(outcome, ctx, &mut actions);
+                self.finish(outcome, ctx);
             }
-            Event::Sweep => self.sweep(ctx, &mut actions),
+            Event::Sweep => self.sweep(ctx),
             Event::Deposed => {
                 self.is_deposed = true;
-                self.end(&mut actions);
+                self.end();
             }
         }
-        actions
+        std::mem::take(&mut self.actions)
     }
 
-    fn submit(&mut self, submission: Submission<T>, ctx: &DecisionContext<'_>, actions: &mut Vec<Action<T>>) {
+    fn submit(&mut self, submission: Submission<T>, ctx: &DecisionContext<'_>) {
         if self.is_deposed {
-            actions.push(Action::Answer(submission.reply_to, Answer::NotLed(submission.work)));
+            self.actions.push(Action::Answer(submission.reply_to, Answer::NotLed(submission.work)));
             return;
         }
         let can_wait = submission.work.can_wait();
@@ -216,17 +216,17 @@ impl<T> WritePath<T> {
         self.queue.push_back(submission);
         match self.phase {
             _ if self.must_begin => {}
-            Phase::Lingering | Phase::Resting if self.is_batch_full() => self.close(ctx, actions),
+            Phase::Lingering | Phase::Resting if self.is_batch_full() => self.close(ctx),
             Phase::Resting if can_wait => {}
             Phase::Idle | Phase::Resting => {
                 self.phase = Phase::Gathering;
-                actions.push(Action::Gather);
+                self.actions.push(Action::Gather);
             }
             _ => {}
         }
     }
 
-    fn sweep(&mut self, ctx: &DecisionContext<'_>, actions: &mut Vec<Action<T>>) {
+    fn sweep(&mut self, ctx: &DecisionContext<'_>) {
         let now = ctx.time();
         let due_us = [ctx.state.commands_due_us(), ctx.state.twins_due_us()].into_iter().flatten().min();
         let mut streams = ctx.state.streams_to_expire(now, ctx.limits.stream_age_max);
@@ -239,12 +239,12 @@ impl<T> WritePath<T> {
             || is_look_due && has_abandoned(ctx.state, ctx.catalog, now.0, ctx.since_us)
             || is_look_due && has_unlimited_personal(ctx.state, ctx.catalog, now.0);
         if self.is_sweep_due && self.phase == Phase::Idle && !self.must_begin {
-            self.close(ctx, actions);
+            self.close(ctx);
         }
     }
 
     /// Decides waiting work, up to the bound of an entry, and proposes it.
-    fn close(&mut self, ctx: &DecisionContext<'_>, actions: &mut Vec<Action<T>>) {
+    fn close(&mut self, ctx: &DecisionContext<'_>) {
         if self.is_deposed {
             return;
         }
@@ -255,29 +255,23 @@ impl<T> WritePath<T> {
             decider.begin_leadership(self.node);
         } else {
             if std::mem::take(&mut self.is_sweep_due) {
-                self.has_sweep_failed = !batch.sweep(&mut decider, ctx, self.has_sweep_failed, actions);
+                self.has_sweep_failed = !batch.sweep(&mut decider, ctx, self.has_sweep_failed, &mut self.actions);
             }
-            self.decide_queue(&mut decider, &mut batch, ctx, actions);
+            self.decide_queue(&mut decider, &mut batch, ctx);
         }
         if !decider.is_empty() {
-            actions.push(Action::Propose(decider.finish().encode_to_vec().into()));
+            self.actions.push(Action::Propose(decider.finish().encode_to_vec().into()));
         } else if batch.decided.is_empty() {
             self.phase = Phase::Idle;
             return;
         } else {
-            actions.push(Action::Confirm);
+            self.actions.push(Action::Confirm);
         }
         self.in_flight = Some(batch);
         self.phase = Phase::InFlight;
     }
 
-    fn decide_queue<'c>(
-        &mut self,
-        decider: &mut Decider<'c>,
-        batch: &mut Batch<T>,
-        ctx: &DecisionContext<'c>,
-        actions: &mut Vec<Action<T>>,
-    ) {
+    fn decide_queue<'c>(&mut self, decider: &mut Decider<'c>, batch: &mut Batch<T>, ctx: &DecisionContext<'c>) {
         let (mut bytes, mut defects) = (0, 0);
         while let Some(next) = self.queue.front() {
             let estimate = bytes.max(decider.payload_bytes()) + next.bytes;
@@ -288,11 +282,11 @@ impl<T> WritePath<T> {
             let Some(Submission { work, bytes: taken, reply_to }) = self.queue.pop_front() else { break };
             self.queue_bytes -= taken;
             bytes += taken;
-            defects += usize::from(batch.decide(decider, ctx, (reply_to, work), actions));
+            defects += usize::from(batch.decide(decider, ctx, (reply_to, work), &mut self.actions));
         }
     }
 
-    fn finish(&mut self, outcome: Result<LogIndex, Loss>, ctx: &DecisionContext<'_>, actions: &mut Vec<Action<T>>) {
+    fn finish(&mut self, outcome: Result<LogIndex, Loss>, ctx: &DecisionContext<'_>) {
         let Some(batch) = self.in_flight.take() else { return };
         self.phase = Phase::Idle;
         let had_company = batch.decided.len() > 1 || !self.queue.is_empty();
@@ -301,61 +295,55 @@ impl<T> WritePath<T> {
             Ok(index) => {
                 if let Some(epoch) = batch.begins {
                     self.must_begin = false;
-                    actions.push(Action::Begun(epoch));
+                    self.actions.push(Action::Begun(epoch));
                 }
-                batch.release(index, actions);
+                batch.release(index, &mut self.actions);
             }
             Err(loss) => {
-                batch.refuse(loss, actions);
+                batch.refuse(loss, &mut self.actions);
                 match loss {
                     Loss::NotLeader => self.is_deposed = true,
                     Loss::Unknown => {
                         self.must_begin = true;
-                        self.hand_back_requests(actions);
+                        self.hand_back_requests();
                         if !self.is_deposed {
                             self.phase = Phase::Lingering;
-                            actions.push(Action::Linger(BEGIN_RETRY));
+                            self.actions.push(Action::Linger(BEGIN_RETRY));
                         }
                     }
                 }
             }
         }
         if self.is_deposed {
-            self.end(actions);
+            self.end();
         } else if self.phase == Phase::Idle {
-            self.begin_next(had_company, may_rest, ctx, actions);
+            self.begin_next(had_company, may_rest, ctx);
         }
     }
 
     /// Returns undecided requests. A leader without a quorum may keep its leadership for long, and callers would then
     /// get an unknown outcome for requests that were never decided.
-    fn hand_back_requests(&mut self, actions: &mut Vec<Action<T>>) {
+    fn hand_back_requests(&mut self) {
         let (requests, own): (Vec<_>, Vec<_>) =
             self.queue.drain(..).partition(|submission| matches!(submission.work, Work::Request(_)));
         self.queue = own.into();
         self.queue_bytes = self.queue.iter().map(|submission| submission.bytes).sum();
         let answers =
             requests.into_iter().map(|request| Action::Answer(request.reply_to, Answer::NotLed(request.work)));
-        actions.extend(answers);
+        self.actions.extend(answers);
     }
 
     /// After a commit: callers with answers may soon ask again, so the next batch waits. Later requests are decided at
     /// once.
-    fn begin_next(
-        &mut self,
-        had_company: bool,
-        may_rest: bool,
-        ctx: &DecisionContext<'_>,
-        actions: &mut Vec<Action<T>>,
-    ) {
+    fn begin_next(&mut self, had_company: bool, may_rest: bool, ctx: &DecisionContext<'_>) {
         let linger = self.bounds.linger_max;
         if self.is_batch_full() || (!self.queue.is_empty() && linger.is_zero()) {
-            self.close(ctx, actions);
+            self.close(ctx);
         } else if !linger.is_zero() && (had_company || may_rest) {
             let (phase, wait) =
                 if may_rest { (Phase::Resting, linger * REST_LINGERS) } else { (Phase::Lingering, linger) };
             self.phase = phase;
-            actions.push(Action::Linger(wait));
+            self.actions.push(Action::Linger(wait));
         }
     }
 
@@ -364,14 +352,14 @@ impl<T> WritePath<T> {
     }
 
     /// Returns undecided work; the pending batch is still answered.
-    fn end(&mut self, actions: &mut Vec<Action<T>>) {
+    fn end(&mut self) {
         self.queue_bytes = 0;
         for submission in self.queue.drain(..) {
-            actions.push(Action::Answer(submission.reply_to, Answer::NotLed(submission.work)));
+            self.actions.push(Action::Answer(submission.reply_to, Answer::NotLed(submission.work)));
         }
         if self.in_flight.is_none() && self.phase != Phase::Ended {
             self.phase = Phase::Ended;
-            actions.push(Action::End);
+            self.actions.push(Action::End);
         }
     }
 }

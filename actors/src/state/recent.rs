@@ -21,25 +21,25 @@ const SLOTS: usize = PER_PAGE as usize;
 
 /// The last known value of one attribute.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Reported {
+pub struct ReportedValue {
     slot: u8,
-    /// 1 good, 2 uncertain, 3 out of range.
-    pub(crate) quality: u8,
-    pub(crate) attribute: AttributeNumber,
+    /// 1 good, 2 uncertain, 3 out of range. Whether the value is stale depends on the reader's clock.
+    pub quality: u8,
+    pub attribute: AttributeNumber,
     /// For how long the value had been the same at `observed_us`, seconds. Zero unless the attribute can freeze.
     /// A duration, since it takes no room beside the fields above.
     pub(crate) unchanged_s: u32,
-    pub(crate) observed_us: i64,
-    pub(crate) value: Value,
+    pub observed_us: i64,
+    pub value: Value,
 }
 
-impl Reported {
+impl ReportedValue {
     pub(crate) fn is_uncertain(&self) -> bool {
         ReadingMark(self.quality.into()).is_uncertain()
     }
 }
 
-/// [`Reported::unchanged_s`] after the value of `last_us` was observed again. It counts the full seconds that the clock
+/// [`ReportedValue::unchanged_s`] after the value of `last_us` was observed again. It counts the full seconds that the clock
 /// has passed, so that fractions do not get lost.
 pub(crate) fn still_unchanged_s(unchanged_s: u32, last_us: i64, observed_us: i64) -> u32 {
     let total_s = i64::from(unchanged_s) + observed_us / 1_000_000 - last_us / 1_000_000;
@@ -98,7 +98,7 @@ pub(crate) struct RecentPage {
     /// Boxed, since they fill a size class of the allocator exactly, and scans do not read them.
     slots: Box<[Slot; SLOTS]>,
     /// By slot and attribute.
-    reported: Vec<Reported>,
+    reported: Vec<ReportedValue>,
     /// Where those of each slot begin in `reported`, and where the last ones end; derived.
     borders: [u32; SLOTS + 1],
     /// For uncertain attributes, by slot and attribute: the last number that was not uncertain.
@@ -119,7 +119,7 @@ impl RecentPage {
         &self.slots[slot].ring
     }
 
-    pub(crate) fn reported(&self, slot: usize, attribute: AttributeNumber) -> Option<&Reported> {
+    pub(crate) fn reported(&self, slot: usize, attribute: AttributeNumber) -> Option<&ReportedValue> {
         self.find(slot, attribute).ok().map(|place| &self.reported[place])
     }
 
@@ -134,7 +134,7 @@ impl RecentPage {
     }
 
     /// All reported attributes of the device in `slot`, by number.
-    pub(crate) fn all_reported(&self, slot: usize) -> &[Reported] {
+    pub(crate) fn all_reported(&self, slot: usize) -> &[ReportedValue] {
         &self.reported[self.range(slot)]
     }
 
@@ -206,7 +206,7 @@ impl RecentPage {
                 }
             }
             Err(place) => {
-                let reported = Reported {
+                let reported = ReportedValue {
                     slot: slot_byte(slot),
                     quality: mark.quality(),
                     attribute,
@@ -266,11 +266,11 @@ impl RecentPage {
     }
 }
 
-fn reported_from(reading: &Reading<'_>, quality: u32) -> Result<Reported, DamagedBytes> {
+fn reported_from(reading: &Reading<'_>, quality: u32) -> Result<ReportedValue, DamagedBytes> {
     if reading.device.0 >= PER_PAGE {
         return Err(page::damaged("slot of a reported attribute"));
     }
-    Ok(Reported {
+    Ok(ReportedValue {
         slot: slot_byte(reading.device.0 as usize),
         quality: ReadingMark(quality).quality(),
         attribute: attribute_from(reading.attribute)?,

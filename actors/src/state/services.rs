@@ -15,7 +15,7 @@ pub const SERVICE_STATE_BYTES_MAX: usize = 64 * 1024;
 pub(crate) const OLD_MODE_ACTIVE: u32 = 1;
 
 /// The stored record of a service.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct ServiceRecord {
     /// `{district}/{service}`
     pub name: Arc<str>,

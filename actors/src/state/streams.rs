@@ -19,7 +19,7 @@ pub(crate) fn page_of(stream: StreamId) -> u32 {
 }
 
 /// A shard's record of a stream.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Stream {
     /// The client's subject; only it may resume.
     pub client: Arc<str>,

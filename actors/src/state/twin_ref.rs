@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use kvarter_access::Target;
-use kvarter_conventions::{Point, district_of_short};
+use kvarter_conventions::Point;
 
 use crate::message::HandBack;
 use crate::state::wishes::Wish;
 use crate::state::{ShardState, Stream, commands, page, recent, twins};
-use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, ReadingMark, StreamId, message};
-use kvarter_control::Value;
+use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, ReportedValue, StreamId, message};
+use kvarter_control::{Value, resolve};
 
 /// A device that is not retired.
 #[derive(Clone, Copy)]
@@ -17,22 +17,6 @@ pub struct TwinRef<'a> {
     pub(crate) state: &'a ShardState,
     pub(crate) number: DeviceNumber,
     pub(crate) twin: &'a twins::Twin,
-}
-
-/// A reported attribute in a twin.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct ReportedRef<'a> {
-    pub attribute: AttributeNumber,
-    pub value: &'a Value,
-    pub observed_us: i64,
-    /// 1 good, 2 uncertain, 3 out of range. Whether the value is stale depends on the reader's clock.
-    pub quality: u8,
-}
-
-impl ReportedRef<'_> {
-    pub(crate) fn is_uncertain(self) -> bool {
-        ReadingMark(self.quality.into()).is_uncertain()
-    }
 }
 
 impl<'a> TwinRef<'a> {
@@ -101,24 +85,18 @@ impl<'a> TwinRef<'a> {
     }
 
     /// Reported attributes by number.
-    pub fn reported(self) -> impl Iterator<Item = ReportedRef<'a>> {
+    pub fn reported(self) -> impl Iterator<Item = &'a ReportedValue> {
         let (number, slot) = page::place(self.number.0, recent::PER_PAGE);
-        let reported = self.state.recent.page(number).map_or(&[][..], |page| page.all_reported(slot));
-        reported.iter().map(|reported| ReportedRef {
-            attribute: reported.attribute,
-            value: &reported.value,
-            observed_us: reported.observed_us,
-            quality: reported.quality,
-        })
+        self.state.recent.page(number).map_or(&[][..], |page| page.all_reported(slot)).iter()
     }
 
-    pub fn reported_attribute(self, attribute: AttributeNumber) -> Option<ReportedRef<'a>> {
+    pub fn reported_attribute(self, attribute: AttributeNumber) -> Option<&'a ReportedValue> {
         self.reported().find(|reported| reported.attribute == attribute)
     }
 
     /// When a device last observed something itself, or a service took its last step. `None`: never.
     pub(crate) fn last_sign_of_life_us(self, kind: &Kind) -> Option<i64> {
-        let is_sign = |reported: &ReportedRef<'_>| {
+        let is_sign = |reported: &&ReportedValue| {
             kind.attribute(reported.attribute).is_some_and(|attribute| kind.is_sign_of_life(attribute))
         };
         let observed_us = self.reported().filter(is_sign).map(|reported| reported.observed_us).max();
@@ -139,7 +117,7 @@ impl<'a> TwinRef<'a> {
     pub fn value(self, attribute: &Attribute) -> Option<&'a Value> {
         let is_stated = attribute.property || self.twin.identity.class == Class::Record;
         let stated = if is_stated { self.in_force(attribute.number) } else { None };
-        stated.or_else(|| Some(self.reported_attribute(attribute.number)?.value))
+        stated.or_else(|| Some(&self.reported_attribute(attribute.number)?.value))
     }
 
     /// The desired value in force, or else the property.
@@ -147,33 +125,20 @@ impl<'a> TwinRef<'a> {
         Some(&self.twin.wishes.in_force().find(|wish| wish.attribute == attribute)?.value)
     }
 
-    /// The reference `name`: `{device}` in the same district, or `{district}/{device}`. Without a value, a label of that
-    /// name counts.
-    pub(crate) fn reference(self, kind: &Kind, name: &str) -> Option<&'a str> {
-        self.stated_or_label(kind.attribute_named(name).filter(|attribute| attribute.is_reference()), name)
-    }
-
     fn stated_or_label(self, attribute: Option<&Attribute>, name: &str) -> Option<&'a str> {
         let stated = attribute.and_then(|attribute| self.value(attribute)?.text());
         stated.or_else(|| Some(self.labels().get(name)?)).filter(|target| !target.is_empty())
     }
 
-    /// The reference `name` as `{district}/{device}`.
+    /// The twin `{district}/{device}` that the reference `name` names. Without a value, a label of that name counts.
     pub(crate) fn target(self, kind: &Kind, name: &str) -> Option<String> {
-        Some(self.resolve(self.reference(kind, name)?))
+        let attribute = kind.attribute_named(name).filter(|attribute| attribute.is_reference());
+        Some(resolve(self.stated_or_label(attribute, name)?, self.name()))
     }
 
     /// The same for an attribute that is a reference.
     pub(crate) fn target_of(self, attribute: &Attribute) -> Option<String> {
-        Some(self.resolve(self.stated_or_label(Some(attribute), &attribute.name)?))
-    }
-
-    fn resolve(self, reference: &str) -> String {
-        if reference.contains('/') {
-            reference.to_owned()
-        } else {
-            [district_of_short(self.name()), reference].join("/")
-        }
+        Some(resolve(self.stated_or_label(Some(attribute), &attribute.name)?, self.name()))
     }
 
     /// Its references, each with its target.

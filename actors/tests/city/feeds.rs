@@ -11,13 +11,20 @@ use crate::fleet::{TestCity, eventually};
 use crate::gateway::Gateway;
 use crate::{LAMP, LEVEL, MIDNIGHT_US, SENSOR, flow_of, let_loose};
 
-/// Commits an entry without facts, of `bytes`, that contains `needle` literally.
-async fn commit_padding(city: &City, shard: ShardId, needle: &str, bytes: usize) -> LogIndex {
-    let handle = city.cluster().shard(shard).unwrap();
-    let term = handle.leadership().borrow().term;
+/// Commits an entry without facts, of `bytes`, that contains `needle` literally. If the leader changes meanwhile, the
+/// log may have it twice.
+async fn commit_padding(fleet: &TestCity, shard: ShardId, needle: &str, bytes: usize) -> LogIndex {
     let traceparents = vec![needle.to_owned(), "x".repeat(bytes)];
     let facts = message::Facts { format: 1, traceparents, ..message::Facts::default() };
-    handle.propose(term, prost::Message::encode_to_vec(&facts).into()).await.unwrap()
+    let mut index = None;
+    eventually("the padding is committed", async || {
+        let handle = fleet.city(fleet.leader(shard).await).cluster().shard(shard).unwrap();
+        let term = handle.leadership().borrow().term;
+        index = handle.propose(term, prost::Message::encode_to_vec(&facts).into()).await.ok();
+        index.is_some()
+    })
+    .await;
+    index.unwrap()
 }
 
 /// Purges the log up to `last`; repeats that while the leader still sends some of it to a follower.
@@ -43,8 +50,7 @@ async fn a_replica_that_came_by_snapshot_leads_with_services_and_readers_attache
 
     let away = fleet.follower(shard).await;
     fleet.stop(away).await;
-    let leader = fleet.leader(shard).await;
-    let last = commit_padding(fleet.city(leader), shard, "while it was away", 1 << 10).await;
+    let last = commit_padding(&fleet, shard, "while it was away", 1 << 10).await;
     let others: Vec<_> = (1..=3).filter(|node| *node != away).collect();
     for node in &others {
         drop_log(fleet.city(*node), shard, last).await;
@@ -87,8 +93,11 @@ async fn a_feed_whose_local_log_is_damaged_is_served_by_another_replica() {
     let mut indexes = Vec::new();
     // More than fits in memory.
     for number in 0..20 {
-        indexes.push(commit_padding(&city, shard, &format!("needle-{number}-"), 512 << 10).await);
+        indexes.push(commit_padding(&fleet, shard, &format!("needle-{number}-"), 512 << 10).await);
     }
+    // A leader that reads the damage for a follower ends.
+    let has_all = |node: u64| fleet.city(node).view(shard).is_some_and(|view| Some(&view.applied) >= indexes.last());
+    eventually("every replica has all", async || (1..=3).all(has_all)).await;
     assert!(disk.damage(&fleet.log_directory(leader), b"needle-3-").unwrap() > 0);
 
     let mut feed = city.feed(shard, indexes[2]);
@@ -107,11 +116,10 @@ async fn a_feed_whose_entries_are_gone_says_so_although_a_replica_does_not_answe
     fleet.start_all().await;
     let shard = ShardId(1);
     let silent = fleet.follower(shard).await;
-    let leader = fleet.city(fleet.leader(shard).await).clone();
     let mut last = LogIndex(0);
     // More than fits in memory.
     for _entry in 0..10 {
-        last = commit_padding(&leader, shard, "needle", 512 << 10).await;
+        last = commit_padding(&fleet, shard, "needle", 512 << 10).await;
     }
     fleet.stop(silent).await;
     let left: Vec<_> = (1..=3).filter(|node| *node != silent).collect();

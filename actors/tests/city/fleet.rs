@@ -9,7 +9,7 @@ use std::time::Duration;
 use kvarter_actors::message::{self, Failure, shard_reply::Reply, shard_request::Request};
 use kvarter_actors::{CallContext, City, CityConfig, Criticality, PeerService, ShardState, TimeZone};
 use kvarter_cluster::{Cluster, ClusterConfig, InitialNode, NodeId, Ports, ShardId, Storage, TlsIdentity, Who};
-use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tempfile::TempDir;
 
 /// Far longer than any wait takes; only a hang reaches it.
@@ -40,18 +40,16 @@ pub(crate) struct TestCity {
 
 impl TestCity {
     pub(crate) fn new(nodes: u64) -> Self {
-        let ca_key = KeyPair::generate().unwrap();
         let mut ca = CertificateParams::new(Vec::new()).unwrap();
         ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        let ca_certificate = ca.self_signed(&ca_key).unwrap();
-        let issuer = Issuer::new(ca, ca_key);
+        let issuer = CertifiedIssuer::self_signed(ca, KeyPair::generate().unwrap()).unwrap();
         let identity = |node: u64| {
             let key = KeyPair::generate().unwrap();
             let mut params = CertificateParams::new(vec!["localhost".to_owned(), "127.0.0.1".to_owned()]).unwrap();
             params.distinguished_name.push(DnType::CommonName, format!("node:{node}"));
             let certificate = params.signed_by(&key, &issuer).unwrap();
             TlsIdentity {
-                ca_pem: ca_certificate.pem().into_bytes(),
+                ca_pem: issuer.pem().into_bytes(),
                 certificate_pem: certificate.pem().into_bytes(),
                 key_pem: key.serialize_pem().into_bytes(),
             }
@@ -87,13 +85,14 @@ impl TestCity {
         self.running.extend(started);
     }
 
-    /// Starts all nodes, and returns the city at the first one with the shard of its district `a`, once the catalog has
-    /// kinds.
+    /// Starts all nodes, and returns the city at the first one with the shard of its district `a`, once every node has
+    /// the kinds.
     pub(crate) async fn begin(&mut self) -> (City, ShardId) {
         self.start_all().await;
         let city = self.city(1).clone();
         // Kinds with lists and records follow the others, when the cluster's version has risen.
-        eventually("the built-in kinds", async || city.catalog().borrow().kind("alarm").is_some()).await;
+        let has_kinds = |city: &City| city.catalog().borrow().kind("alarm").is_some();
+        eventually("the built-in kinds", async || self.running.values().all(has_kinds)).await;
         let shard = city.assign_district("a").await.unwrap();
         (city, shard)
     }
@@ -169,11 +168,21 @@ impl TestCity {
         self.running.keys().copied().find(|node| *node != leader).unwrap()
     }
 
+    /// The leader of `shard`: the preferred one if that runs, since any other hands over to it.
     pub(crate) async fn leader(&self, shard: ShardId) -> u64 {
-        let leads =
-            |city: &City| city.cluster().shard(shard).is_some_and(|handle| handle.leadership().borrow().is_ready);
-        eventually("a leader", async || self.running.values().any(leads)).await;
-        self.running.iter().find(|(_, city)| leads(city)).map(|(node, _)| *node).unwrap()
+        let leads = |node: &u64| {
+            let cluster = self.city(*node).cluster();
+            let preferred = cluster.meta().shards.get(&shard).map(|placed| placed.replicas[0].0);
+            let stays = preferred.is_some_and(|preferred| *node == preferred || !self.running.contains_key(&preferred));
+            stays && cluster.shard(shard).is_some_and(|handle| handle.leadership().borrow().is_ready)
+        };
+        let mut leader = None;
+        eventually("a leader", async || {
+            leader = self.running.keys().copied().find(leads);
+            leader.is_some()
+        })
+        .await;
+        leader.unwrap()
     }
 }
 
@@ -190,23 +199,11 @@ pub(crate) async fn call_as(
     criticality: Option<Criticality>,
 ) -> Result<Reply, Failure> {
     let traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01".to_owned();
-    ask(
-        city,
-        shard,
-        request,
-        CallContext { deadline: Duration::from_secs(30), traceparent, criticality, ..CallContext::default() },
-    )
-    .await
+    let context = CallContext { deadline: Duration::from_secs(30), traceparent, criticality, ..CallContext::default() };
+    ask(city, shard, request, context).await
 }
 
-/// Like `call`, without a trace.
-pub(crate) async fn call_untraced(city: &City, shard: ShardId, request: Request) -> Result<Reply, Failure> {
-    let traceparent = String::new();
-    ask(city, shard, request, CallContext { deadline: Duration::from_secs(30), traceparent, ..CallContext::default() })
-        .await
-}
-
-/// Like `call`, with the given deadline.
+/// Like `call`, with the given deadline and without a trace.
 pub(crate) async fn call_within(
     city: &City,
     shard: ShardId,

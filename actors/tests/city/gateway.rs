@@ -4,7 +4,7 @@ use kvarter_actors::message::{self, FailureReason, shard_reply::Reply, shard_req
 use kvarter_actors::{AttributeNumber, City, DeviceNumber, StreamDelivery, StreamId, StreamMailbox, ValueRef};
 use kvarter_cluster::ShardId;
 
-use super::fleet::{call, call_until_known, call_untraced};
+use super::fleet::call_until_known;
 use super::samples;
 
 pub(crate) struct Gateway {
@@ -86,16 +86,6 @@ impl Gateway {
         delivery.expect("a delivery comes").expect("the mailbox stays open")
     }
 
-    /// The next command, with its device.
-    pub(crate) async fn command(&mut self) -> (DeviceNumber, message::CommandDelivery) {
-        loop {
-            let delivery = self.delivery().await.delivery;
-            if let Some(message::delivery::Delivery::Command(command)) = delivery.delivery {
-                return (DeviceNumber(delivery.device), command);
-            }
-        }
-    }
-
     /// The next desired number for an attribute of a device.
     pub(crate) async fn wish(&mut self) -> (DeviceNumber, f64) {
         loop {
@@ -112,20 +102,17 @@ impl Gateway {
     /// The command `id`, with its device.
     pub(crate) async fn command_with_id(&mut self, id: &str) -> (DeviceNumber, message::CommandDelivery) {
         loop {
-            let (device, command) = self.command().await;
-            if command.id == id {
-                return (device, command);
+            let delivery = self.delivery().await.delivery;
+            if let Some(message::delivery::Delivery::Command(command)) = delivery.delivery
+                && command.id == id
+            {
+                return (DeviceNumber(delivery.device), command);
             }
         }
     }
 
     pub(crate) async fn acknowledge(&self, device: DeviceNumber, id: &str) {
-        call(&self.city, self.shard, samples::acknowledge(device.0, id, 1)).await.unwrap();
-    }
-
-    /// Acknowledges like a device without support for traces.
-    pub(crate) async fn acknowledge_untraced(&self, device: DeviceNumber, id: &str) {
-        call_untraced(&self.city, self.shard, samples::acknowledge(device.0, id, 1)).await.unwrap();
+        call_until_known(&self.city, self.shard, samples::acknowledge(device.0, id, 1)).await.unwrap();
     }
 }
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use kvarter_actors::message::{Failure, FailureReason, shard_reply::Reply};
-use kvarter_actors::{CallContext, Catalog, City, Kind};
+use kvarter_actors::message::{Failure, FailureReason, ShardRequest, shard_reply::Reply};
+use kvarter_actors::{CallContext, City, Kind, ValueRef};
 use kvarter_cluster::ShardId;
 
 use crate::fleet::{TestCity, call, eventually};
@@ -14,9 +14,7 @@ use crate::samples;
 #[tokio::test(flavor = "multi_thread")]
 async fn a_kind_can_be_corrected_until_a_device_is_of_it_and_then_only_extended() {
     let mut fleet = TestCity::new(3);
-    fleet.start_all().await;
-    all_built_in_kinds(&fleet, 1..=3).await;
-    let city = fleet.city(1).clone();
+    let city = start_with_all_kinds(&mut fleet, 1..=3).await;
     let kind = |name: &str, attribute: &str| {
         let attributes = format!("[{{number: 1, name: {attribute}, type: number, unit: °C}}]");
         Kind::from_yaml(&format!("name: {name}\ndescription: d\nsource: s\nattributes: {attributes}")).unwrap()
@@ -31,7 +29,7 @@ async fn a_kind_can_be_corrected_until_a_device_is_of_it_and_then_only_extended(
     city.put_kind(typo.clone()).await.unwrap();
     city.put_kind(corrected.clone()).await.unwrap();
 
-    eventually("a device", async || register(&city, shard, "a/bench", "bench").await.is_empty()).await;
+    assert_eq!(register(&city, shard, "a/bench", "bench").await, "");
     let version = city.cluster().meta().documents_version;
     for changed in [typo.clone(), kind("heat_meter", "temperature")] {
         let failure = city.put_kind(changed).await.unwrap_err();
@@ -45,17 +43,49 @@ async fn a_kind_can_be_corrected_until_a_device_is_of_it_and_then_only_extended(
     fleet.stop_all().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_with_an_older_catalog_than_the_asked_node_refuses_nothing_by_it() {
+    let mut fleet = TestCity::new(3);
+    let city = start_with_all_kinds(&mut fleet, 1..=3).await;
+    let shard = city.assign_district("a").await.unwrap();
+    let asked = fleet.city(fleet.follower(shard).await).clone();
+    let air = "{number: 1, name: temperature, type: number, unit: °C}";
+    let seat = "{number: 2, name: seat, type: number, unit: °C, writable: true}";
+    let make = "{number: 3, name: make, type: text, property: true}";
+    let mut described = samples::device("a/bench", "bench");
+    described.properties.insert("make".to_owned(), ValueRef::Text("Acme").to_message());
+    let changes = [
+        (air.to_owned(), samples::register([samples::device("a/bench", "bench")])),
+        (format!("{air}, {seat}"), samples::patch("a/bench", "seat", ValueRef::Number(20.0), 0)),
+        (format!("{air}, {seat}, {make}"), samples::register([described])),
+    ];
+    for (attributes, request) in changes {
+        let yaml = format!("name: bench\ndescription: d\nsource: s\nattributes: [{attributes}]");
+        // As from a node that has seen the change already.
+        let documents_version = city.cluster().meta().documents_version + 1;
+        let request = ShardRequest { documents_version, ..ShardRequest::new(shard, request) };
+        let context = CallContext { deadline: Duration::from_secs(30), ..CallContext::default() };
+        let (reply, put) = tokio::join!(asked.call(request, context), city.put_kind(Kind::from_yaml(&yaml).unwrap()));
+        put.unwrap();
+        if let Reply::DevicesRegistered(registered) = reply.unwrap() {
+            assert_eq!(registered.outcomes[0].error, "");
+        }
+    }
+    drop((city, asked));
+    fleet.stop_all().await;
+}
+
 /// Built-in kinds are added in steps, as the cluster's version rises. Until the last, they can interfere with a
 /// removal.
-async fn all_built_in_kinds(fleet: &TestCity, nodes: RangeInclusive<u64>) {
-    let built_in = Catalog::built_in();
-    eventually("all built-in kinds", async || {
-        nodes.clone().all(|node| {
-            let catalog = fleet.city(node).catalog().borrow().clone();
-            built_in.kinds().all(|kind| catalog.kind(&kind.name).is_some())
-        })
-    })
-    .await;
+async fn start_with_all_kinds(fleet: &mut TestCity, nodes: RangeInclusive<u64>) -> City {
+    fleet.start_all().await;
+    let has_all = |node: u64| {
+        let meta = fleet.city(node).cluster().meta();
+        let seen = fleet.city(node).catalog().borrow().documents_version();
+        meta.documents.contains_key("built-in-kinds") && seen == meta.documents_version
+    };
+    eventually("all built-in kinds", async || nodes.clone().all(has_all)).await;
+    fleet.city(1).clone()
 }
 
 /// Removes the kind, with a deadline far longer than that takes.
@@ -76,9 +106,7 @@ async fn register(city: &City, shard: ShardId, name: &str, kind: &str) -> String
 async fn a_kind_that_devices_are_of_can_not_be_removed_and_one_without_can_be_until_it_is_put_again() {
     const GONE: &str = "kind `bench` is not in the catalog";
     let mut fleet = TestCity::new(3);
-    fleet.start_all().await;
-    all_built_in_kinds(&fleet, 1..=3).await;
-    let city = fleet.city(1).clone();
+    let city = start_with_all_kinds(&mut fleet, 1..=3).await;
     let bench = Kind { name: "bench".to_owned(), ..Kind::clone(city.catalog().borrow().kind("luminaire").unwrap()) };
     city.put_kind(bench.clone()).await.unwrap();
     // Two districts, which are in two shards.
@@ -86,8 +114,7 @@ async fn a_kind_that_devices_are_of_can_not_be_removed_and_one_without_can_be_un
     let mut shards = Vec::new();
     for name in devices {
         let shard = city.assign_district(&name[..1]).await.unwrap();
-        eventually("the kind at the shard's leader", async || register(&city, shard, name, "bench").await.is_empty())
-            .await;
+        assert_eq!(register(&city, shard, name, "bench").await, "");
         shards.push(shard);
     }
     assert_ne!(shards[0], shards[1]);
@@ -98,7 +125,7 @@ async fn a_kind_that_devices_are_of_can_not_be_removed_and_one_without_can_be_un
     assert!(city.catalog().borrow().current("bench").is_some());
     for (name, shard) in devices.into_iter().zip(&shards) {
         let more = format!("{name}-2");
-        eventually("the kind is used on", async || register(&city, *shard, &more, "bench").await.is_empty()).await;
+        assert_eq!(register(&city, *shard, &more, "bench").await, "");
         call(&city, *shard, samples::retire(name)).await.unwrap();
         call(&city, *shard, samples::retire(&more)).await.unwrap();
     }
@@ -118,16 +145,14 @@ async fn a_kind_that_devices_are_of_can_not_be_removed_and_one_without_can_be_un
     let changed = Kind { attributes: bench.attributes[..1].to_vec(), safe_state: BTreeMap::new(), ..bench.clone() };
     assert_eq!(city.put_kind(changed).await.unwrap_err().reason(), FailureReason::Invalid);
     city.put_kind(bench).await.unwrap();
-    eventually("the kind is back", async || register(&city, shards[0], "a/bench", "bench").await.is_empty()).await;
+    assert_eq!(register(&city, shards[0], "a/bench", "bench").await, "");
     fleet.stop_all().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_kind_whose_devices_can_not_be_counted_is_not_removed() {
     let mut fleet = TestCity::new(5);
-    fleet.start_all().await;
-    let city = fleet.city(1).clone();
-    all_built_in_kinds(&fleet, 1..=1).await;
+    let city = start_with_all_kinds(&mut fleet, 1..=1).await;
     // Two of a shard's three replicas are gone, and three of the meta group's five are left.
     let replicas = city.cluster().meta().shards[&ShardId(1)].replicas.clone();
     let gone: Vec<u64> = replicas.iter().map(|node| node.0).filter(|node| *node != 1).take(2).collect();
@@ -148,9 +173,7 @@ async fn a_kind_whose_devices_can_not_be_counted_is_not_removed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_newer_program_extends_the_kinds_that_a_released_one_stored() {
     let mut fleet = TestCity::new(1);
-    fleet.start_all().await;
-    all_built_in_kinds(&fleet, 1..=1).await;
-    let city = fleet.city(1).clone();
+    let city = start_with_all_kinds(&mut fleet, 1..=1).await;
     let lamp = |city: &City| Kind::clone(city.catalog().borrow().kind("luminaire").unwrap());
     let today = lamp(&city);
     // As stored by the last released program, and then changed by an operator.

@@ -14,7 +14,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_actors::message::{self, FailureReason, shard_reply::Reply, shard_request::Request};
-use kvarter_actors::{AttributeNumber, City, CommandState, Criticality, DeviceNumber, StreamId, ValueRef};
+use kvarter_actors::{
+    AttributeNumber, City, CommandState, Criticality, DeviceNumber, Priority, StreamId, Value, ValueRef,
+};
 use kvarter_cluster::{LogIndex, MemoryStorage, NodeId, ShardId};
 
 use fleet::{TestCity, call, call_as, call_until_known, call_within, eventually};
@@ -35,16 +37,15 @@ const MIDNIGHT_US: i64 = 1_419_120_000_000_000;
 const MINUTE_US: i64 = 60_000_000;
 
 async fn twin(city: &City, shard: ShardId, name: &str) -> message::Twin {
-    let read = message::ReadTwin { name: name.to_owned(), consistency: None };
-    match call(city, shard, Request::ReadTwin(read)).await.unwrap() {
+    match call(city, shard, samples::read_twin(name)).await.unwrap() {
         Reply::TwinRead(read) => read.twin.unwrap(),
         other => panic!("{other:?}"),
     }
 }
 
-fn reported(twin: &message::Twin, attribute: u16) -> Option<message::value::Kind> {
+fn reported(twin: &message::Twin, attribute: u16) -> Option<Value> {
     let reported = twin.reported.iter().find(|reported| reported.attribute == u32::from(attribute))?;
-    reported.value.as_ref()?.kind.clone()
+    Value::from_message(reported.value.as_ref()?)
 }
 
 /// A reading of this number of vehicles, this long after midnight.
@@ -64,10 +65,9 @@ async fn command_state(city: &City, shard: ShardId, name: &str, id: &str) -> Opt
 
 /// An attribute that the lighting service reports about itself; `None` before it does.
 async fn figure(city: &City, shard: ShardId, attribute: u16) -> Option<f64> {
-    let read = message::ReadTwin { name: SERVICE.to_owned(), consistency: None };
-    match call(city, shard, Request::ReadTwin(read)).await {
+    match call(city, shard, samples::read_twin(SERVICE)).await {
         Ok(Reply::TwinRead(read)) => match reported(&read.twin?, attribute)? {
-            message::value::Kind::Number(number) => Some(number),
+            Value::Number(number) => Some(number),
             other => panic!("{other:?}"),
         },
         Err(failure) if failure.reason() == FailureReason::NotFound => None,
@@ -90,7 +90,7 @@ async fn a_command_is_delivered_acknowledged_and_survives_a_restart() {
     let submitted = gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, 80.0), (lamp, 99, MIDNIGHT_US, 1.0)]).await;
     assert_eq!((submitted.outcomes, submitted.rejections), (vec![1, 4], vec![2]));
     let seen = twin(&city, shard, LAMP.0).await;
-    assert_eq!(reported(&seen, LEVEL), Some(message::value::Kind::Number(80.0)));
+    assert_eq!(reported(&seen, LEVEL), Some(Value::Number(80.0)));
     assert!(seen.connected);
 
     call(&city, shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
@@ -110,7 +110,7 @@ async fn a_command_is_delivered_acknowledged_and_survives_a_restart() {
     fleet.start_all().await;
     let city = fleet.city(1).clone();
     assert_eq!(city.shard_of("a"), Some(shard));
-    assert_eq!(reported(&twin(&city, shard, LAMP.0).await, LEVEL), Some(message::value::Kind::Number(80.0)));
+    assert_eq!(reported(&twin(&city, shard, LAMP.0).await, LEVEL), Some(Value::Number(80.0)));
     assert_eq!(command_state(&city, shard, LAMP.0, "c1").await, Some(CommandState::Succeeded));
     eventually("each leadership has its epoch", async || city.view(shard).unwrap().state.epoch().0 >= 2).await;
     fleet.stop_all().await;
@@ -137,17 +137,7 @@ async fn a_desired_attribute_is_delivered_until_it_is_reported() {
     let mut fleet = TestCity::new(1);
     let (city, shard) = fleet.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[HOUSE]).await;
-    let value = message::Value { kind: Some(message::value::Kind::Number(21.0)) };
-    let patch = message::PatchDesired {
-        name: HOUSE.0.to_owned(),
-        set: vec![message::NamedValue {
-            name: "temperatureSetpoint".to_owned(),
-            value: Some(value),
-            ..Default::default()
-        }],
-        ..Default::default()
-    };
-    call(&city, shard, Request::PatchDesired(patch)).await.unwrap();
+    call(&city, shard, samples::patch(HOUSE.0, "temperatureSetpoint", ValueRef::Number(21.0), 0)).await.unwrap();
     let delivery = gateway.delivery().await.delivery;
     let Some(message::delivery::Delivery::Desired(desired)) = delivery.delivery else { panic!("{delivery:?}") };
     assert_eq!(desired.attributes.len(), 1);
@@ -168,14 +158,14 @@ async fn a_device_returns_to_its_gateway_when_the_node_of_a_newer_one_is_gone() 
     // The cluster's version rises some time after the start.
     eventually("it is attached to both", async || {
         for stream in [7, 8] {
-            call(&city, shard, samples::attach(stream, &[LAMP.0])).await.unwrap();
+            call_until_known(&city, shard, samples::attach(stream, &[LAMP.0])).await.unwrap();
         }
         let view = city.view(shard).unwrap();
         [7, 8].iter().all(|stream| view.state.stream(StreamId(*stream)).is_some_and(|it| !it.devices.is_empty()))
     })
     .await;
     fleet.stop(other).await;
-    call(&city, shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
+    call_until_known(&city, shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
     first.command_with_id("c1").await;
     drop((first, city));
     fleet.stop_all().await;
@@ -195,8 +185,7 @@ async fn a_node_that_is_cut_off_says_soon_that_nothing_was_applied() {
     // The node may have become leader while there were two. Then its proposals are in its log, and may still be
     // applied.
     let leads = city.cluster().shard(shard).is_some_and(|handle| handle.leadership().borrow().is_ready);
-    let read = message::ReadTwin { name: LAMP.0.to_owned(), consistency: None };
-    for request in [set_level(LAMP.0, "in-vain", 40.0), Request::ReadTwin(read)] {
+    for request in [set_level(LAMP.0, "in-vain", 40.0), samples::read_twin(LAMP.0)] {
         let may_be_applied = leads && !matches!(request, Request::ReadTwin(_));
         let a_day = Duration::from_secs(24 * 3600);
         let failure = tokio::time::timeout(Duration::from_secs(60), call_within(&city, shard, request, a_day)).await;
@@ -243,7 +232,7 @@ async fn a_poisoned_device_is_quarantined_alone() {
     gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US + MINUTE_US, 20.0)]).await;
     assert_eq!(
         reported(&twin(&city, shard, LAMP.0).await, LEVEL),
-        Some(message::value::Kind::Number(20.0)),
+        Some(Value::Number(20.0)),
         "readings of a device in quarantine are taken in"
     );
     drop((gateway, city));
@@ -284,17 +273,12 @@ async fn lighting_dims_a_lamp_and_its_figures_survive_a_restart() {
 #[tokio::test(flavor = "multi_thread")]
 async fn any_node_answers_and_delivers_and_outlives_the_leader() {
     let mut fleet = TestCity::new(3);
-    fleet.start_all().await;
-    eventually("the built-in kinds", async || {
-        (1..=3).all(|node| fleet.city(node).catalog().borrow().kind("luminaire").is_some())
-    })
-    .await;
-    let shard = fleet.city(1).assign_district("a").await.unwrap();
+    let (_, shard) = fleet.begin().await;
     let follower = fleet.follower(shard).await;
     let mut gateway = Gateway::open(fleet.city(follower), shard, 9, &[LAMP]).await;
     let lamp = gateway.devices[0];
     gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, 80.0)]).await;
-    call(fleet.city(follower), shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
+    call_until_known(fleet.city(follower), shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
     let (device, command) = gateway.command_with_id("c1").await;
     gateway.acknowledge(device, &command.id).await;
 
@@ -310,7 +294,7 @@ async fn any_node_answers_and_delivers_and_outlives_the_leader() {
 
     let mut feed = fleet.city(follower).feed(shard, LogIndex(0));
     let mut indexes = Vec::new();
-    let applied = fleet.city(follower).view(shard).unwrap().applied;
+    let applied = fleet.city(fleet.leader(shard).await).view(shard).unwrap().applied;
     while feed.position() < applied {
         indexes.extend(feed.next().await.unwrap().into_iter().map(|entry| entry.index.0));
     }
@@ -321,8 +305,8 @@ async fn any_node_answers_and_delivers_and_outlives_the_leader() {
     fleet.stop(leader).await;
     gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US + MINUTE_US, 60.0)]).await;
     let seen = twin(fleet.city(follower), shard, LAMP.0).await;
-    assert_eq!(reported(&seen, LEVEL), Some(message::value::Kind::Number(60.0)));
-    assert!(fleet.city(follower).view(shard).unwrap().state.epoch() > epoch);
+    assert_eq!(reported(&seen, LEVEL), Some(Value::Number(60.0)));
+    eventually("a later epoch", async || fleet.city(follower).view(shard).unwrap().state.epoch() > epoch).await;
     call_until_known(fleet.city(follower), shard, set_level(LAMP.0, "c2", 40.0)).await.unwrap();
     gateway.command_with_id("c2").await;
     fleet.stop_all().await;
@@ -349,9 +333,9 @@ async fn a_shard_serves_while_the_meta_group_has_no_quorum() {
     assert_eq!(gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, 80.0)]).await.outcomes, [1]);
     for node in left {
         let seen = twin(fleet.city(node), shard, LAMP.0).await;
-        assert_eq!(reported(&seen, LEVEL), Some(message::value::Kind::Number(80.0)), "at node {node}");
+        assert_eq!(reported(&seen, LEVEL), Some(Value::Number(80.0)), "at node {node}");
     }
-    call(&city, shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
+    call_until_known(&city, shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
     let (device, command) = gateway.command_with_id("c1").await;
     assert_eq!((device, command.id.as_str()), (lamp, "c1"));
     gateway.acknowledge(lamp, "c1").await;
@@ -397,8 +381,7 @@ async fn a_full_disk_takes_nothing_in_and_says_so_until_there_is_room() {
     let failure = call(&city, shard, set_level(LAMP.0, "c1", 10.0)).await.unwrap_err();
     assert_eq!(failure.reason(), FailureReason::DiskFull);
     assert!(failure.retry_after_ms > 0 && failure.message.contains("the disk of node-1 is nearly full"), "{failure:?}");
-    let release =
-        message::PatchDesired { name: LAMP.0.to_owned(), clear: vec!["dimmingLevel".to_owned()], ..Default::default() };
+    let release = samples::clearing(LAMP.0, "dimmingLevel", Priority::Default);
     call(&city, shard, Request::PatchDesired(release)).await.expect("what is released needs no room");
     twin(&city, shard, LAMP.0).await;
     assert_eq!(city.counters(shard).unwrap().commands_issued, 0);
@@ -416,8 +399,7 @@ async fn what_nobody_knows_is_not_found() {
     fleet.start_all().await;
     let city = fleet.city(1).clone();
     let shard = city.assign_district("a").await.unwrap();
-    let read = message::ReadTwin { name: "a/none".to_owned(), consistency: None };
-    let failure = call(&city, shard, Request::ReadTwin(read)).await.unwrap_err();
+    let failure = call(&city, shard, samples::read_twin("a/none")).await.unwrap_err();
     assert_eq!(failure.reason(), FailureReason::NotFound);
     assert_eq!(city.assign_district("No District").await.unwrap_err().reason(), FailureReason::Invalid);
     assert_eq!(city.device_identity(shard, DeviceNumber(5)), None);
@@ -429,16 +411,13 @@ async fn what_nobody_knows_is_not_found() {
 async fn a_full_inbox_refuses_readings_of_low_criticality_and_takes_an_operators_command() {
     let mut fleet = TestCity::new(1);
     fleet.config.inbox_requests_max = 8;
+    // Their steps would take room in the inbox.
+    fleet.config.services.clear();
     let (city, shard) = fleet.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP]).await;
     let readings = |sequence: u64| {
-        let mut readings = message::Readings::default();
-        let observed_us = MIDNIGHT_US + i64::try_from(sequence).unwrap();
-        readings.push(gateway.devices[0], AttributeNumber(LEVEL), observed_us, ValueRef::Number(1.0));
-        let stream = gateway.stream.to_message();
-        let previous = sequence - 1;
-        let readings = Some(readings);
-        Request::SubmitReadings(message::SubmitReadings { stream, previous, sequence, readings, attaches_again: false })
+        let offset_us = MIDNIGHT_US - samples::NOW_US + i64::try_from(sequence).unwrap();
+        samples::submit(7, sequence - 1, sequence, &[(gateway.devices[0].0, LEVEL, offset_us, ValueRef::Number(1.0))])
     };
     // Half of the inbox accepts low criticality, three quarters accept normal.
     let low = (1..=10).map(|sequence| call_as(&city, shard, readings(sequence), Some(Criticality::Low)));
@@ -478,7 +457,8 @@ async fn a_callers_trace_is_in_the_entries_from_its_command_to_the_devices_ackno
     let before = city.view(shard).unwrap().applied;
     call(&city, shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
     let (lamp, command) = gateway.command_with_id("c1").await;
-    gateway.acknowledge_untraced(lamp, "c1").await;
+    // Like a device without support for traces.
+    call_within(&city, shard, samples::acknowledge(lamp.0, "c1", 1), Duration::from_secs(30)).await.unwrap();
 
     let mut feed = city.feed(shard, before);
     let mut states = Vec::new();

@@ -30,11 +30,8 @@ async fn a_service_of_the_city_steers_services_of_its_districts() {
         let mut halves = 0;
         for (shard, service) in &services {
             let wishes = twin(&city, *shard, service).await.desired;
-            let half = message::value::Kind::Number(25.0);
-            let is_half = |wish: &message::DesiredAttribute| {
-                wish.attribute == u32::from(BUDGET)
-                    && wish.value.as_ref().and_then(|it| it.kind.clone()) == Some(half.clone())
-            };
+            let half = Some(Value::Number(25.0).to_message());
+            let is_half = |wish: &message::DesiredAttribute| wish.attribute == u32::from(BUDGET) && wish.value == half;
             halves += usize::from(wishes.iter().any(is_half));
         }
         halves == 2
@@ -100,7 +97,7 @@ async fn a_service_of_the_city_gets_the_readings_of_all_shards_from_the_reader()
         gateways.push(Gateway::open(&city, shard, stream, &[(road, SENSOR.1)]).await);
     }
     let home = city.assign_district("city").await.unwrap();
-    let read = Request::ReadTwin(message::ReadTwin { name: "city/congestion".to_owned(), consistency: None });
+    let read = samples::read_twin("city/congestion");
     eventually("the service has started", async || call(&city, home, read.clone()).await.is_ok()).await;
     let speed = u16::try_from(kinds::traffic_flow_sensor::AVERAGE_VEHICLE_SPEED.key.number).unwrap();
     let congested = u16::try_from(kinds::congestion::CONGESTED_ROADS.key.number).unwrap();
@@ -111,7 +108,7 @@ async fn a_service_of_the_city_gets_the_readings_of_all_shards_from_the_reader()
     // Only the first reading tells what the free speed is.
     eventually("both roads are congested", async || {
         let twin = twin(&city, home, "city/congestion").await;
-        reported(&twin, congested) == Some(message::value::Kind::Integer(2))
+        reported(&twin, congested) == Some(Value::Integer(2))
     })
     .await;
     drop(gateways);
@@ -125,10 +122,8 @@ async fn active_alarm(city: &City, rule: &str, source: &str) -> Option<String> {
     let kind = city.catalog().borrow().kind("alarm")?.clone();
     let text = |alarm: &message::Twin, name: &str| {
         let number = u32::from(kind.attribute_named(name)?.number.0);
-        match alarm.desired.iter().find(|wish| wish.attribute == number)?.value.clone()?.kind? {
-            message::value::Kind::Text(text) => Some(text),
-            _ => None,
-        }
+        let value = alarm.desired.iter().find(|wish| wish.attribute == number)?.value.as_ref()?;
+        Value::from_message(value)?.text().map(str::to_owned)
     };
     let wanted = [("status", "active"), ("rule", rule), ("alertSource", source)];
     let is_wanted = |alarm: &&message::Twin| wanted.iter().all(|(name, it)| text(alarm, name).as_deref() == Some(it));
@@ -174,7 +169,7 @@ async fn failing_steps_and_a_reset_state_raise_alarms_that_name_the_cause() {
     };
     eventually("the reset", async || names("service_problem", "city/sharing", "state was reset").await).await;
     // A service's first step has no figures, and it processes only the readings after its start.
-    let read = Request::ReadTwin(message::ReadTwin { name: SERVICE.to_owned(), consistency: None });
+    let read = samples::read_twin(SERVICE);
     eventually("lighting has started", async || call(&city, shard, read.clone()).await.is_ok()).await;
     gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, 80.0)]).await;
     for (service, (_, figure)) in failing {
@@ -187,7 +182,7 @@ async fn failing_steps_and_a_reset_state_raise_alarms_that_name_the_cause() {
     for (service, _) in failing {
         eventually("the problem ends", async || {
             let twin = twin(&city, city.shard_of(service.split_once('/').unwrap().0).unwrap(), service).await;
-            reported(&twin, PROBLEM) == Some(message::value::Kind::Text(String::new()))
+            reported(&twin, PROBLEM) == Some("".into())
         })
         .await;
     }
@@ -211,10 +206,10 @@ async fn a_service_of_a_district_reads_the_citys_forecast_from_another_shard() {
         // Volume, outflow and opening.
         let readings = [(1, 400.0), (2, 100.0), (3, 50.0)];
         gateway.submit(&readings.map(|(attribute, value)| (gateway.devices[0], attribute, observed_us, value))).await;
-        let read = Request::ReadTwin(message::ReadTwin { name: "a/flood".to_owned(), consistency: None });
+        let read = samples::read_twin("a/flood");
         let Ok(Reply::TwinRead(read)) = call(&city, shard, read).await else { return false };
         let advice = read.twin.and_then(|twin| reported(&twin, ADVICE));
-        matches!(advice, Some(message::value::Kind::Text(advice)) if advice.contains(opening))
+        matches!(advice, Some(Value::Text(advice)) if advice.contains(opening))
     };
     eventually("without a forecast, the pond is emptied", async || advises("opening=100").await).await;
 

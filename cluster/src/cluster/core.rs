@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use futures::StreamExt as _;
+use futures::FutureExt as _;
 use futures::stream::BoxStream;
 use openraft::SnapshotPolicy;
 use tokio::runtime::Handle;
@@ -21,7 +21,6 @@ use super::{ClusterConfig, DiskState, Shards, StartError, Who, disk, formation, 
 use crate::checkpoint::CheckpointStore;
 use crate::log::{LogError, LogStore};
 use crate::meta::{MetaClient, MetaState, MetaView};
-use crate::peer::connection::Accepted;
 use crate::peer::server::{Groups, PeerHandler, PeerService};
 use crate::peer::{MESSAGE_BYTES_MAX, Peers, PortTls, TlsRefused, probe};
 use crate::ports::ByteStream;
@@ -35,17 +34,15 @@ use crate::{NodeId, Ports, ShardHandle, ShardId};
 /// Shared by the cluster's own tasks.
 pub(crate) struct Core {
     pub(crate) config: ClusterConfig,
+    pub(super) opening: Opening,
     pub(crate) ports: Ports,
     pub(crate) peers: Arc<Peers>,
     pub(super) peer_tls: Arc<PortTls>,
     pub(crate) groups: Groups,
-    pub(crate) log: LogStore,
+    pub(crate) log: Arc<LogStore>,
     pub(super) checkpoints: CheckpointStore,
     /// Opens a shard's replica.
     pub(super) open: Open,
-    raft_config: Arc<openraft::Config>,
-    /// Drives the ticks of all groups.
-    tick: Tick,
     pub(crate) meta: ShardHandle,
     pub(crate) meta_door: Arc<MetaClient>,
     pub(crate) meta_view: watch::Sender<Arc<MetaView>>,
@@ -73,6 +70,7 @@ impl Core {
             .map_err(|source| StartError::Disk { path: config.data_dir.clone(), source })?;
         let log = in_place(&*ports.storage, || {
             LogStore::open(Arc::clone(&ports.storage), &config.data_dir.join("log"), config.retention_bytes)
+                .map(Arc::new)
         })?;
         log.purge_files(disk.is_full)?;
         if identity.cluster.is_some() && !log.has_vote(ShardId::META) {
@@ -115,15 +113,15 @@ impl Core {
         }
         let opening = Opening {
             node: peers.own.node(),
-            log: &log,
-            checkpoints: &checkpoints,
-            ports: &ports,
-            raft_config: &raft_config,
+            log: Arc::clone(&log),
+            checkpoints: checkpoints.clone(),
+            ports: ports.clone(),
+            raft_config,
             tick,
-            peers: &peers,
-            groups: &groups,
-            tasks: &tasks,
-            stop: &stop,
+            peers: Arc::clone(&peers),
+            groups: Arc::clone(&groups),
+            tasks: tasks.clone(),
+            stop: stop.clone(),
         };
         let stored = opening.read(ShardId::META, Replica::open::<MetaState>).await?;
         if joining::is_due(&config, peers.own.node(), &stored) {
@@ -134,6 +132,7 @@ impl Core {
         meta_door.open(meta.clone());
         let core = Arc::new(Self {
             config,
+            opening,
             ports,
             peers: Arc::clone(&peers),
             peer_tls,
@@ -141,8 +140,6 @@ impl Core {
             log,
             checkpoints,
             open,
-            raft_config,
-            tick,
             meta_view: watch::Sender::new(Arc::new(meta.meta())),
             meta,
             meta_door,
@@ -181,19 +178,9 @@ impl Core {
         self.tasks.spawn_on(task, &self.raft_runtime)
     }
 
-    pub(super) fn opening(&self) -> Opening<'_> {
-        Opening {
-            node: self.node(),
-            log: &self.log,
-            checkpoints: &self.checkpoints,
-            ports: &self.ports,
-            raft_config: &self.raft_config,
-            tick: self.tick,
-            peers: &self.peers,
-            groups: &self.groups,
-            tasks: &self.tasks,
-            stop: &self.stop,
-        }
+    /// The local replica of `shard`, or of the meta group.
+    pub(super) fn group(&self, shard: ShardId) -> Option<ShardHandle> {
+        if shard == ShardId::META { Some(self.meta.clone()) } else { self.shards.borrow().get(&shard).cloned() }
     }
 
     pub(super) async fn shutdown(&self) {
@@ -228,7 +215,8 @@ async fn serve_peers(
         .http2_keepalive_interval(Some(Duration::from_secs(2)))
         .http2_keepalive_timeout(Some(Duration::from_secs(4)))
         .add_service(server)
-        .serve_with_incoming(tls.accept_all(connections.map(Accepted)));
+        .serve_with_incoming(tls.accept_all(connections))
+        .boxed();
     tokio::select! {
         served = serving => if let Err(error) = served {
             tracing::error!(%error, "the server for peers has stopped");

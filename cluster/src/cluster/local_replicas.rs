@@ -83,7 +83,7 @@ async fn open(
     record: &ShardRecord,
     incomplete: &mut Incomplete,
 ) -> Result<(), StartError> {
-    let mut stored = core.opening().read(shard, core.open).await?;
+    let mut stored = core.opening.read(shard, core.open).await?;
     if record.phase == Phase::Founding && stored.is_new() && core.meta_view.borrow().is_restored {
         let failed = |reason: String| StartError::Restore { shard, reason };
         let directory = core.config.restore_from.as_deref();
@@ -98,7 +98,7 @@ async fn open(
     let (core_of_shard, token) = (Arc::clone(core), given_up.clone());
     let task = core.spawn(async move {
         let replicas: Vec<NodeId> = record.replicas.iter().chain(&record.leaving).copied().collect();
-        if token.run_until_cancelled(core_of_shard.opening().complete(&stored, &replicas)).await.is_none() {
+        if token.run_until_cancelled(core_of_shard.opening.complete(&stored, &replicas)).await.is_none() {
             return;
         }
         if let Err(error) = start(&core_of_shard, stored, shard, &record).await {
@@ -110,7 +110,7 @@ async fn open(
 }
 
 async fn start(core: &Arc<Core>, stored: Stored, shard: ShardId, record: &ShardRecord) -> Result<(), StartError> {
-    let handle = core.opening().start(stored).await?;
+    let handle = core.opening.start(stored).await?;
     // Only the first replicas may initialize the group. A later one also has an empty log, but must wait for the leader
     // to fill it.
     if record.phase == Phase::Founding

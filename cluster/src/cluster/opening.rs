@@ -24,24 +24,25 @@ use crate::ports::storage::off_threads;
 use crate::raft::{self, Tick};
 use crate::replica::{Open, Replica, ReplicaStore};
 use crate::shard::{Leadership, failure, follow_leadership};
-use crate::{LogIndex, NodeId, Ports, ShardHandle, ShardId, backup};
+use crate::{LogIndex, NodeId, Opaque, Ports, ShardHandle, ShardId, backup};
 
 const FETCH_PAUSE: Duration = Duration::from_secs(1);
 /// A leader stops waiting for the others after this many leases. They elect another leader within two.
 const OUTCOME_LEASES: u32 = 5;
 
 /// What opening a group needs.
-pub(super) struct Opening<'a> {
+pub(super) struct Opening {
     pub(super) node: NodeId,
-    pub(super) log: &'a LogStore,
-    pub(super) checkpoints: &'a CheckpointStore,
-    pub(super) ports: &'a Ports,
-    pub(super) raft_config: &'a Arc<openraft::Config>,
+    pub(super) log: Arc<LogStore>,
+    pub(super) checkpoints: CheckpointStore,
+    pub(super) ports: Ports,
+    pub(super) raft_config: Arc<openraft::Config>,
+    /// Drives the ticks of all groups.
     pub(super) tick: Tick,
-    pub(super) peers: &'a Arc<Peers>,
-    pub(super) groups: &'a Groups,
-    pub(super) tasks: &'a TaskTracker,
-    pub(super) stop: &'a CancellationToken,
+    pub(super) peers: Arc<Peers>,
+    pub(super) groups: Groups,
+    pub(super) tasks: TaskTracker,
+    pub(super) stop: CancellationToken,
 }
 
 /// A group's data on this node's disk, before its Raft core starts.
@@ -69,7 +70,7 @@ impl Stored {
     }
 }
 
-impl Opening<'_> {
+impl Opening {
     /// Reads the data of `shard` on this disk.
     pub(super) async fn read(&self, shard: ShardId, open: Open) -> Result<Stored, StartError> {
         let log = self.log.group(shard)?;
@@ -88,7 +89,7 @@ impl Opening<'_> {
         let applied_min = LogIndex(stored.log.purged().map_or(0, |purged| purged.index()));
         while !stored.is_whole() {
             for node in replicas.iter().copied().filter(|node| *node != self.node) {
-                match snapshot::fetch(self.peers, &stored.replica, node, shard, applied_min).await {
+                match snapshot::fetch(&self.peers, &stored.replica, node, shard, applied_min).await {
                     Ok(snapshot) => match stored.replica.install(snapshot).await {
                         Ok(()) => {
                             tracing::info!(%shard, %node, "the lost state was fetched");
@@ -117,20 +118,20 @@ impl Opening<'_> {
         let network = Network {
             shard,
             log: log.clone(),
-            peers: Arc::clone(self.peers),
+            peers: Arc::clone(&self.peers),
             promises: Promises::default(),
             teller: teller.clone(),
         };
         let store = ReplicaStore(Arc::clone(&replica));
-        let raft = openraft::Raft::new(self.node.0, Arc::clone(self.raft_config), network, log.clone(), store);
+        let raft = openraft::Raft::new(self.node.0, Arc::clone(&self.raft_config), network, log.clone(), store);
         let raft = raft::seeded(self.ports.random.next_u64(), self.tick.lead(raft));
-        let raft = raft.await.map_err(|fatal| raft_error(fatal.to_string()))?;
+        let raft = Opaque::new(raft.await.map_err(|fatal| raft_error(fatal.to_string()))?);
         teller.follow(raft.metrics());
         let stamper = Stamper::new(self.ports.random.next_u64());
         let door = PeerServer { shard, raft: raft.clone(), replica: Arc::clone(&replica), stamper };
         self.groups.write().insert(shard, Arc::new(door));
         let (published, leadership) = tokio::sync::watch::channel(Leadership::default());
-        let (node, peers) = (self.node, Arc::clone(self.peers));
+        let (node, peers) = (self.node, Arc::clone(&self.peers));
         let is_clock_wrong = move || clocks::is_far(&peers, node);
         let (core, stop, storage) = (raft.clone(), self.stop.clone(), Arc::clone(&self.ports.storage));
         self.tasks.spawn(async move {
@@ -143,6 +144,6 @@ impl Opening<'_> {
             }
         });
         let outcome_timeout = Duration::from_millis(self.raft_config.election_timeout_max) * OUTCOME_LEASES;
-        Ok(ShardHandle::new(shard, self.node, raft, replica, log, leadership, outcome_timeout))
+        Ok(ShardHandle { shard, node, raft, replica, log, leadership, outcome_timeout })
     }
 }

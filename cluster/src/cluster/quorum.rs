@@ -12,11 +12,7 @@ use crate::{NodeId, ShardId};
 
 /// For how long too few replicas of `shard` have answered; `None`: enough do.
 pub(super) fn silence(core: &Core, shard: ShardId) -> Option<Duration> {
-    let group = match shard {
-        ShardId::META => Some(core.meta.clone()),
-        shard => core.shards.borrow().get(&shard).cloned(),
-    };
-    let voters: Vec<BTreeSet<NodeId>> = match group {
+    let voters: Vec<BTreeSet<NodeId>> = match core.group(shard) {
         Some(group) => {
             let metrics = group.raft.metrics();
             let metrics = metrics.borrow_watched();

@@ -192,22 +192,14 @@ mod tests {
         }
     }
 
-    struct Echo;
-
-    #[tonic::async_trait]
-    impl PeerHandler for Echo {
-        async fn handle(&self, _from: NodeId, request: Bytes) -> Bytes {
-            request
-        }
-    }
-
     #[tokio::test]
     async fn an_answer_that_is_too_long_harms_no_other_call() {
         let lengths = [CALL_BYTES_MAX, CALL_BYTES_MAX + 1, 5];
         let asked =
             (0..).zip(lengths).map(|(call, length)| Ok(wire::CallRequest { request: vec![7; length].into(), call }));
         let asked = stream::iter(asked.collect::<Vec<_>>());
-        let answers: Vec<_> = answer(asked, NodeId(1), Arc::new(Echo), Handle::current()).collect().await;
+        let echo = Arc::new(Patient(Notify::new()));
+        let answers: Vec<_> = answer(asked, NodeId(1), echo, Handle::current()).collect().await;
         for answer in &answers {
             let length = lengths[usize::try_from(answer.call).unwrap()];
             assert_eq!(answer.response.as_ref().map(Bytes::len), (length <= CALL_BYTES_MAX).then_some(length));

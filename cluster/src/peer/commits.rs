@@ -54,21 +54,16 @@ mod tests {
     use futures::channel::mpsc;
 
     use super::*;
-    use crate::raft::{Entry, LeaderId, Payload, Vote};
-
-    fn id(index: u64) -> LogId {
-        LogId::new(LeaderId { term: 1, node_id: 1 }, index)
-    }
+    use crate::raft::Vote;
+    use crate::store_tests::{entry, log_id};
 
     fn append(entries: &[u64], committed: u64) -> Append {
-        let entry =
-            |index: &u64| Entry { log_id: id(*index), payload: openraft::EntryPayload::Normal(Payload::default()) };
         let before = entries.first().map_or(committed, |first| first - 1);
         AppendEntriesRequest {
             vote: Vote::new_committed(1, 1),
-            prev_log_id: Some(id(before)),
-            entries: entries.iter().map(entry).collect(),
-            leader_commit: Some(id(committed)),
+            prev_log_id: Some(log_id(1, before)),
+            entries: entries.iter().map(|index| entry(1, *index, b"")).collect(),
+            leader_commit: Some(log_id(1, committed)),
         }
     }
 

@@ -137,36 +137,32 @@ impl Peers {
         ahead.chain([(self.own.node(), 0)]).collect()
     }
 
+    /// A part of the last report of `node`, which may be this one; the default if it is not known.
+    fn reported<T: Default>(&self, node: NodeId, part: fn(&wire::Identity) -> T) -> T {
+        if node == self.own.node() {
+            return part(&self.own_report.read());
+        }
+        self.known.read().get(&node).map(|peer| part(&peer.told.read())).unwrap_or_default()
+    }
+
     /// Whether `node` is drained, according to its last report.
     pub(crate) fn is_drained(&self, node: NodeId) -> bool {
-        if node == self.own.node() {
-            return self.is_drained.load(Ordering::Relaxed);
-        }
-        self.known.read().get(&node).is_some_and(|peer| peer.told.read().drained)
+        self.reported(node, |report| report.drained)
     }
 
     /// Problems of `node`, according to its last report.
     pub(crate) fn complaints(&self, node: NodeId) -> Vec<String> {
-        if node == self.own.node() {
-            return self.complaints.read().clone();
-        }
-        self.known.read().get(&node).map(|peer| peer.told.read().complaints.clone()).unwrap_or_default()
+        self.reported(node, |report| report.complaints.clone())
     }
 
     /// The last notice of `node`; empty if there is none.
     pub(crate) fn notice(&self, node: NodeId) -> Bytes {
-        if node == self.own.node() {
-            return self.notice.read().clone();
-        }
-        self.known.read().get(&node).map(|peer| peer.told.read().notice.clone()).unwrap_or_default()
+        self.reported(node, |report| report.notice.clone())
     }
 
     /// Whether `node` is fit to lead, according to its last report.
     pub(crate) fn is_fit(&self, node: NodeId) -> bool {
-        if node == self.own.node() {
-            return !self.is_unfit.load(Ordering::Relaxed);
-        }
-        self.known.read().get(&node).is_none_or(|peer| !peer.told.read().unfit)
+        !self.reported(node, |report| report.unfit)
     }
 
     /// Whether all reachable nodes know that this one leads nothing and should not lead, so that none hands it a

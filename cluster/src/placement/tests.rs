@@ -8,10 +8,6 @@ use super::*;
 /// Far more than any plan needs.
 const STEPS_MAX: usize = 2_000;
 
-fn node(number: u64) -> NodeId {
-    NodeId(number)
-}
-
 prop_compose! {
     /// Nodes in a few zones, some of them leaving or unreachable, with shards placed on them at random.
     fn layouts()(
@@ -21,7 +17,7 @@ prop_compose! {
         phases in prop::collection::vec(0..10u8, 20),
         weights in prop::collection::vec(1..5u64, 20),
     ) -> Layout {
-        let sites = (1..).map(node).zip(nodes.iter().map(|(zone, is_leaving, may_receive)| Site {
+        let sites = (1..).map(NodeId).zip(nodes.iter().map(|(zone, is_leaving, may_receive)| Site {
             zone: format!("zone-{zone}"),
             is_leaving: *is_leaving,
             may_receive: *may_receive,
@@ -29,7 +25,7 @@ prop_compose! {
         let record = |picks: &Vec<prop::sample::Index>, phase: u8| {
             let mut replicas = Vec::new();
             for pick in picks {
-                let picked = node(pick.index(nodes.len()) as u64 + 1);
+                let picked = NodeId(pick.index(nodes.len()) as u64 + 1);
                 if !replicas.contains(&picked) && replicas.len() < replication_factor {
                     replicas.push(picked);
                 }
@@ -66,8 +62,7 @@ fn pairs_in_a_zone(layout: &Layout) -> usize {
 
 proptest! {
     #[test]
-    fn one_replica_moves_at_a_time_and_never_to_a_bad_place(layout in layouts()) {
-        let mut layout = layout;
+    fn one_replica_moves_at_a_time_and_never_to_a_bad_place(mut layout in layouts()) {
         follow(&mut layout, |layout, shard, replicas| {
             let before = set(&layout.shards[&shard].replicas);
             let after = set(replicas);
@@ -81,8 +76,7 @@ proptest! {
     }
 
     #[test]
-    fn a_plan_ends_with_every_replica_where_it_can_be(layout in layouts()) {
-        let mut layout = layout;
+    fn a_plan_ends_with_every_replica_where_it_can_be(mut layout in layouts()) {
         follow(&mut layout, |_, _, _| {});
         let wanted = layout.replication_factor.min(layout.staying().count());
         let receivers: Vec<_> = layout.receivers().collect();
@@ -100,8 +94,7 @@ proptest! {
     }
 
     #[test]
-    fn in_one_zone_no_node_has_more_than_another_by_more_than_the_heaviest_shard(layout in layouts()) {
-        let mut layout = layout;
+    fn in_one_zone_no_node_has_more_than_another_by_more_than_the_heaviest_shard(mut layout in layouts()) {
         for site in layout.sites.values_mut() {
             *site = Site { zone: "one".to_owned(), may_receive: true, ..site.clone() };
         }
@@ -131,8 +124,7 @@ proptest! {
     }
 
     #[test]
-    fn balancing_never_brings_replicas_together(layout in layouts()) {
-        let mut layout = layout;
+    fn balancing_never_brings_replicas_together(mut layout in layouts()) {
         layout.sites.values_mut().for_each(|site| (site.is_leaving, site.may_receive) = (false, true));
         follow(&mut layout, |layout, shard, replicas| {
             let mut after = layout.clone();
@@ -153,7 +145,7 @@ proptest! {
 
     #[test]
     fn meta_voters_are_odd_apart_and_stay(layout in layouts(), voters in prop::collection::btree_set(1..9u64, 0..6)) {
-        let voters: BTreeSet<_> = voters.into_iter().map(node).collect();
+        let voters: BTreeSet<_> = voters.into_iter().map(NodeId).collect();
         let chosen = meta_voters(&layout, &voters);
         prop_assert!(chosen.len() <= 2 || chosen.len() % 2 == 1, "{chosen:?}");
         prop_assert!(chosen.iter().all(|node| layout.stays(*node)));
@@ -178,7 +170,7 @@ struct ObedientGroup {
 
 impl ObedientGroup {
     fn start(voters: &BTreeSet<NodeId>, dead: Option<NodeId>, unfit: Option<NodeId>) -> Option<Self> {
-        let alive: BTreeSet<_> = (1..10).map(node).filter(|node| Some(*node) != dead).collect();
+        let alive: BTreeSet<_> = (1..10).map(NodeId).filter(|node| Some(*node) != dead).collect();
         let leader = *voters.intersection(&alive).next()?;
         let caught_up = voters.intersection(&alive).copied().collect();
         let (voters, learners, heirs) = (vec![voters.clone()], BTreeSet::new(), BTreeSet::new());
@@ -243,7 +235,7 @@ impl ObedientGroup {
 }
 
 fn voter_sets() -> impl Strategy<Value = BTreeSet<NodeId>> {
-    prop::collection::btree_set((1..10u64).prop_map(node), 1..6)
+    prop::collection::btree_set((1..10u64).prop_map(NodeId), 1..6)
 }
 
 proptest! {
@@ -251,9 +243,9 @@ proptest! {
     fn a_group_reaches_its_goal_whoever_leads_and_wherever_it_was_cut(
         voters in voter_sets(),
         wanted in voter_sets(),
-        learners in prop::collection::btree_set((1..10u64).prop_map(node), 0..3),
-        dead in prop::option::of((1..10u64).prop_map(node)),
-        unfit in prop::option::of((1..10u64).prop_map(node)),
+        learners in prop::collection::btree_set((1..10u64).prop_map(NodeId), 0..3),
+        dead in prop::option::of((1..10u64).prop_map(NodeId)),
+        unfit in prop::option::of((1..10u64).prop_map(NodeId)),
         cuts in prop::collection::vec((any::<bool>(), any::<prop::sample::Index>()), 40),
     ) {
         // A dead node may be replaced, but cannot be added.
@@ -287,21 +279,21 @@ proptest! {
 
 #[test]
 fn a_dead_voter_is_replaced_before_a_live_one() {
-    let voters: BTreeSet<_> = [1, 2, 3].map(node).into();
-    let caught_up: BTreeSet<_> = [1, 2, 4].map(node).into();
+    let voters: BTreeSet<_> = [1, 2, 3].map(NodeId).into();
+    let caught_up: BTreeSet<_> = [1, 2, 4].map(NodeId).into();
     let heirs = caught_up.clone();
-    let group = Group { leader: node(1), voters: vec![voters], learners: [node(4)].into(), caught_up, heirs };
-    let goal = Goal::replicas(&[1, 4].map(node));
-    assert_eq!(next_step(&group, &goal), Step::SetVoters([1, 2, 4].map(node).into()));
+    let group = Group { leader: NodeId(1), voters: vec![voters], learners: [NodeId(4)].into(), caught_up, heirs };
+    let goal = Goal::replicas(&[1, 4].map(NodeId));
+    assert_eq!(next_step(&group, &goal), Step::SetVoters([1, 2, 4].map(NodeId).into()));
 }
 
 #[test]
 fn a_leader_that_is_to_go_waits_for_a_voter_that_may_lead() {
-    let voters: BTreeSet<_> = [1, 2, 3].map(node).into();
-    let (caught_up, heirs) = (voters.clone(), [1, 3].map(node).into());
-    let mut group = Group { leader: node(1), voters: vec![voters], learners: BTreeSet::new(), caught_up, heirs };
-    let goal = Goal::replicas(&[2, 3].map(node));
-    assert_eq!(next_step(&group, &goal), Step::HandOver(node(3)));
-    group.heirs.remove(&node(3));
+    let voters: BTreeSet<_> = [1, 2, 3].map(NodeId).into();
+    let (caught_up, heirs) = (voters.clone(), [1, 3].map(NodeId).into());
+    let mut group = Group { leader: NodeId(1), voters: vec![voters], learners: BTreeSet::new(), caught_up, heirs };
+    let goal = Goal::replicas(&[2, 3].map(NodeId));
+    assert_eq!(next_step(&group, &goal), Step::HandOver(NodeId(3)));
+    group.heirs.remove(&NodeId(3));
     assert_eq!(next_step(&group, &goal), Step::Wait);
 }

@@ -143,11 +143,6 @@ impl MemoryStorage {
         }
         Ok(found)
     }
-
-    fn open_node(&self, path: &Path) -> io::Result<Box<dyn StoredFile>> {
-        let file = self.0.disk.lock().open(path)?;
-        Ok(Box::new(MemoryFile { storage: self.clone(), file, path: path.into() }))
-    }
 }
 
 impl Default for MemoryStorage {
@@ -184,14 +179,15 @@ impl Storage for MemoryStorage {
     }
 
     fn open(&self, path: &Path) -> io::Result<Box<dyn StoredFile>> {
-        self.open_node(path)
+        let file = self.0.disk.lock().open(path)?;
+        Ok(Box::new(MemoryFile { storage: self.clone(), file, path: path.into() }))
     }
 
     fn create(&self, path: &Path) -> io::Result<Box<dyn StoredFile>> {
         if !self.exists(path)? {
             self.make(Operation::CreateFile { path: path.to_owned() })?;
         }
-        self.open_node(path)
+        self.open(path)
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {

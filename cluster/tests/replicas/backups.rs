@@ -18,8 +18,7 @@ async fn back_up(fleet: &TestCluster, node: u64, shard: ShardId, after: Option<L
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_cluster_of_another_size_goes_on_from_a_backup() {
-    let mut before = TestCluster::new(3, SHARDS);
-    before.start_all().await;
+    let mut before = TestCluster::new(3, SHARDS).formed().await;
     before.propose(SHARD, "in the state").await;
     let (mut state, last) = back_up(&before, 1, SHARD, None).await;
     before.propose(SHARD, "behind it").await;
@@ -39,8 +38,7 @@ async fn a_new_cluster_of_another_size_goes_on_from_a_backup() {
     before.stop_all().await;
 
     // It has as many shards as the backup, whatever is configured.
-    let mut after = TestCluster::new(5, SHARDS + 3).restored_from(directory.path());
-    after.start_all().await;
+    let mut after = TestCluster::new(5, SHARDS + 3).restored_from(directory.path()).formed().await;
     let meta = after.node(1).meta();
     assert_eq!((meta.nodes.len(), meta.shards.len()), (5, 2));
     let next = after.propose(SHARD, "goes on").await;
@@ -63,8 +61,7 @@ async fn a_new_cluster_of_another_size_goes_on_from_a_backup() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_does_not_begin_with_half_of_a_backup() {
-    let mut before = TestCluster::new(1, 1);
-    before.start(1).await;
+    let mut before = TestCluster::new(1, 1).formed().await;
     before.propose(SHARD, "kept").await;
     let directory = tempfile::tempdir().unwrap();
     let (meta, _) = back_up(&before, 1, ShardId::META, None).await;

@@ -5,18 +5,17 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::process::Command;
 use std::sync::Arc;
 
-use kvarter_cluster::{MemoryStorage, NodeId, ShardId, StartError, Storage, StorageOperation};
+use kvarter_cluster::{MemoryStorage, NodeId, StartError, Storage, StorageOperation};
 use parking_lot::{Condvar, Mutex};
 
+use crate::SHARD;
 use crate::fleet::{LIMIT, TestCluster, eventually};
 
-const SHARD: ShardId = ShardId(1);
 const CAPACITY: u64 = 256 << 20;
 
 /// Three nodes on disks in memory, one shard, and its leader.
 async fn three() -> (TestCluster, u64) {
-    let mut fleet = TestCluster::in_memory(3, 1, CAPACITY);
-    fleet.start_all().await;
+    let fleet = TestCluster::in_memory(3, 1, CAPACITY).formed().await;
     fleet.propose(SHARD, "before").await;
     eventually("the preferred leader leads", || fleet.leads(2, SHARD)).await;
     (fleet, 2)
@@ -28,6 +27,10 @@ fn is_log_sync(operation: &StorageOperation) -> bool {
 
 fn is_log_write(operation: &StorageOperation) -> bool {
     matches!(operation, StorageOperation::Write { path, .. } if path.extension().is_some_and(|kind| kind == "raftlog"))
+}
+
+async fn must_end(fleet: &TestCluster, node: u64, cause: &str) {
+    eventually("the process must end", || fleet.disk(node).failure().is_some_and(|it| it.contains(cause))).await;
 }
 
 fn others(node: u64) -> Vec<u64> {
@@ -119,10 +122,7 @@ async fn an_old_copy_of_a_disk_is_refused_by_who_knows_the_later_one() {
         fleet.stop(node).await;
     }
     fleet.swap_disk(node, old);
-    let reason = match fleet.try_start(node).await {
-        Ok(()) => tokio::time::timeout(LIMIT, fleet.node(node).expelled()).await.expect("it hears of it"),
-        Err(reason) => reason,
-    };
+    let reason = fleet.start_in_vain(node).await;
     assert!(reason.to_string().contains("another process was started as node-1 later"), "{reason}");
     fleet.propose_among(&others(node), SHARD, "without it").await;
     fleet.stop_all().await;
@@ -130,20 +130,15 @@ async fn an_old_copy_of_a_disk_is_refused_by_who_knows_the_later_one() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_with_a_disk_of_another_cluster_ends() {
-    let mut other = TestCluster::new(3, 1);
-    other.start_all().await;
+    let mut other = TestCluster::new(3, 1).formed().await;
     other.propose(SHARD, "elsewhere").await;
     other.agrees(SHARD).await;
     other.stop_all().await;
-    let mut fleet = TestCluster::new(3, 1);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 1).formed().await;
     fleet.propose(SHARD, "before").await;
     fleet.stop(2).await;
     fleet.take_disk_of(2, other);
-    let reason = match fleet.try_start(2).await {
-        Ok(()) => tokio::time::timeout(LIMIT, fleet.node(2).expelled()).await.expect("it hears of it"),
-        Err(reason) => reason,
-    };
+    let reason = fleet.start_in_vain(2).await;
     assert!(matches!(reason, StartError::Refused { .. }) && reason.to_string().contains("cluster"), "{reason}");
     fleet.propose_among(&[1, 3], SHARD, "without it").await;
     for node in [1, 3] {
@@ -192,10 +187,7 @@ async fn a_node_that_can_not_read_its_log_for_a_follower_must_end_and_the_others
     notes.push("meanwhile".to_owned());
     assert!(fleet.leads(leader, SHARD));
     fleet.start(follower).await;
-    eventually("the process must end", || {
-        fleet.disk(leader).failure().is_some_and(|reason| reason.contains("cannot be read"))
-    })
-    .await;
+    must_end(&fleet, leader, "cannot be read").await;
     fleet.crash([leader], 0).await;
     eventually("the follower has all", || fleet.notes(follower, SHARD) == notes).await;
     fleet.stop_all().await;
@@ -264,10 +256,7 @@ async fn a_node_whose_disk_hangs_leads_nothing_and_ends_when_it_hangs_too_long()
 
     gate.set_shut(true);
     fleet.node(leader).shard(SHARD).unwrap().propose(term, "of an old term".into()).await.unwrap_err();
-    eventually("the process must end", || {
-        fleet.disk(leader).failure().is_some_and(|reason| reason.contains("a sync of the log has not returned"))
-    })
-    .await;
+    must_end(&fleet, leader, "a sync of the log has not returned").await;
     gate.set_shut(false);
     fleet.crash([leader], 1).await;
     fleet.propose(SHARD, "without it").await;
@@ -329,8 +318,7 @@ const FILE_KIB_MAX: u32 = 40 << 10;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_write_that_fails_on_a_real_disk_aborts_the_process() {
     if std::env::var_os(DOOMED).is_some() {
-        let mut fleet = TestCluster::new(1, 1);
-        fleet.start_all().await;
+        let fleet = TestCluster::new(1, 1).formed().await;
         let note = "x".repeat(512 << 10);
         for _note in 0..2 * FILE_KIB_MAX / 512 {
             fleet.propose(SHARD, &note).await;

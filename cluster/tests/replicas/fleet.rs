@@ -13,7 +13,7 @@ use kvarter_cluster::{
     PageId, PageTable, PeerHandler, Ports, ProposeError, ShardHandle, ShardId, StartError, StateMachine, Timestamp,
     TlsIdentity, Who,
 };
-use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tempfile::TempDir;
 
 use crate::links::Links;
@@ -72,34 +72,23 @@ impl StateMachine for Notebook {
     }
 }
 
-struct Authority {
-    issuer: Issuer<'static, KeyPair>,
-    certificate_pem: String,
+type Authority = CertifiedIssuer<'static, KeyPair>;
+
+fn authority() -> Authority {
+    let mut params = CertificateParams::new(Vec::new()).unwrap();
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap()
 }
 
-impl Authority {
-    fn new() -> Self {
-        let key = KeyPair::generate().unwrap();
-        let mut params = CertificateParams::new(Vec::new()).unwrap();
-        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        let certificate_pem = params.self_signed(&key).unwrap().pem();
-        Self { issuer: Issuer::new(params, key), certificate_pem }
-    }
-
-    fn identity(&self, node: u64) -> TlsIdentity {
-        self.identity_of(&format!("node:{node}"))
-    }
-
-    fn identity_of(&self, subject: &str) -> TlsIdentity {
-        let key = KeyPair::generate().unwrap();
-        let mut params = CertificateParams::new(vec!["localhost".to_owned(), "127.0.0.1".to_owned()]).unwrap();
-        params.distinguished_name.push(DnType::CommonName, subject);
-        let certificate = params.signed_by(&key, &self.issuer).unwrap();
-        TlsIdentity {
-            ca_pem: self.certificate_pem.clone().into_bytes(),
-            certificate_pem: certificate.pem().into_bytes(),
-            key_pem: key.serialize_pem().into_bytes(),
-        }
+/// `node` is an id, or `*` for any node with a name.
+fn tls_identity(authority: &Authority, node: impl std::fmt::Display) -> TlsIdentity {
+    let key = KeyPair::generate().unwrap();
+    let mut params = CertificateParams::new(vec!["localhost".to_owned(), "127.0.0.1".to_owned()]).unwrap();
+    params.distinguished_name.push(DnType::CommonName, format!("node:{node}"));
+    TlsIdentity {
+        ca_pem: authority.pem().into_bytes(),
+        certificate_pem: params.signed_by(&key, authority).unwrap().pem().into_bytes(),
+        key_pem: key.serialize_pem().into_bytes(),
     }
 }
 
@@ -161,14 +150,14 @@ impl TestCluster {
         // A failing disk ends the process, and its reason must be visible although no test has failed.
         let reasons = tracing_subscriber::fmt().with_env_filter("kvarter_cluster::ports::disk=error");
         drop(reasons.with_writer(std::io::stderr).try_init());
-        let authority = Authority::new();
+        let authority = authority();
         // Keep all until all are chosen, so that no port occurs twice.
         let listeners: Vec<_> = (0..nodes).map(|_| TcpListener::bind("127.0.0.1:0").unwrap()).collect();
         let addresses = listeners.iter().map(|listener| listener.local_addr().unwrap());
         Self {
             directories: (1..=nodes).map(|node| (node, tempfile::tempdir().unwrap())).collect(),
             addresses: (1..=nodes).zip(addresses).collect(),
-            tls: (1..=nodes).map(|node| (node, authority.identity(node))).collect(),
+            tls: (1..=nodes).map(|node| (node, tls_identity(&authority, node))).collect(),
             authority,
             joining: BTreeSet::new(),
             are_named: false,
@@ -189,7 +178,7 @@ impl TestCluster {
         let mut fleet = Self::new(nodes, shards);
         fleet.are_named = true;
         for tls in fleet.tls.values_mut() {
-            *tls = fleet.authority.identity_of("node:*");
+            *tls = tls_identity(&fleet.authority, "*");
         }
         fleet
     }
@@ -205,7 +194,7 @@ impl TestCluster {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         self.directories.insert(node, tempfile::tempdir().unwrap());
         self.addresses.insert(node, listener.local_addr().unwrap());
-        self.tls.insert(node, self.authority.identity(node));
+        self.tls.insert(node, tls_identity(&self.authority, node));
         self.clocks.insert(node, Arc::default());
         self.joins(node);
     }
@@ -331,9 +320,21 @@ impl TestCluster {
     }
 
     pub(crate) async fn try_start(&mut self, node: u64) -> Result<(), StartError> {
-        let started = Cluster::start::<Notebook>(self.config(node), self.ports(node), Arc::new(Echo)).await?;
+        let started = self.starting(node).await?;
         self.running.insert(node, started);
         Ok(())
+    }
+
+    /// Starts `node`, and returns why it fails to start or is expelled afterwards.
+    pub(crate) async fn start_in_vain(&mut self, node: u64) -> StartError {
+        match self.try_start(node).await {
+            Ok(()) => self.expelled(node).await,
+            Err(reason) => reason,
+        }
+    }
+
+    pub(crate) async fn expelled(&self, node: u64) -> StartError {
+        tokio::time::timeout(LIMIT, self.node(node).expelled()).await.expect("it hears of it")
     }
 
     pub(crate) async fn start(&mut self, node: u64) {
@@ -342,12 +343,14 @@ impl TestCluster {
 
     /// Starts all nodes at once, since forming waits for all of them.
     pub(crate) async fn start_all(&mut self) {
-        let starting = self.directories.keys().map(|node| {
-            let (config, ports) = (self.config(*node), self.ports(*node));
-            async move { (*node, Cluster::start::<Notebook>(config, ports, Arc::new(Echo)).await.unwrap()) }
-        });
-        let started = futures::future::join_all(starting.collect::<Vec<_>>()).await;
-        self.running.extend(started);
+        let started = futures::future::try_join_all(self.directories.keys().map(|node| self.starting(*node))).await;
+        self.running.extend(self.directories.keys().copied().zip(started.unwrap()));
+    }
+
+    /// Starts all nodes of a new cluster.
+    pub(crate) async fn formed(mut self) -> Self {
+        self.start_all().await;
+        self
     }
 
     /// Starts a second process of `node`, on `disk` and at a separate address.
@@ -360,15 +363,12 @@ impl TestCluster {
 
     /// Starts `node`, and drops the start once the node was admitted; `false`: it was not.
     pub(crate) async fn is_given_up_at_once(&self, node: u64) -> bool {
-        let start = Cluster::start::<Notebook>(self.config(node), self.ports(node), Arc::new(Echo));
-        let admitted = async {
-            let is_known = || self.running.values().any(|member| member.meta().nodes.contains_key(&NodeId(node)));
-            eventually("it is admitted", is_known).await;
-        };
+        let start = self.starting(node);
+        let is_known = || self.running.values().any(|member| member.meta().nodes.contains_key(&NodeId(node)));
         tokio::select! {
             biased;
-            () = admitted => true,
-            _ = start => self.running.values().any(|member| member.meta().nodes.contains_key(&NodeId(node))),
+            () = eventually("it is admitted", is_known) => true,
+            _ = start => is_known(),
         }
     }
 

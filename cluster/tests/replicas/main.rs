@@ -22,8 +22,7 @@ const SHARD: ShardId = ShardId(1);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_single_node_serves_and_remembers_after_a_restart() {
-    let mut fleet = TestCluster::new(1, 2);
-    fleet.start(1).await;
+    let mut fleet = TestCluster::new(1, 2).formed().await;
     fleet.propose(SHARD, "one").await;
     fleet.propose(SHARD, "two").await;
     fleet.stop(1).await;
@@ -34,8 +33,7 @@ async fn a_single_node_serves_and_remembers_after_a_restart() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_nodes_spread_their_leaders_and_agree() {
-    let mut fleet = TestCluster::new(3, 6);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 6).formed().await;
     for shard in 1..=6 {
         for round in 0..5 {
             fleet.propose(ShardId(shard), &format!("{shard}-{round}")).await;
@@ -53,8 +51,7 @@ async fn three_nodes_spread_their_leaders_and_agree() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn writes_go_on_without_one_node_and_it_catches_up() {
-    let mut fleet = TestCluster::new(3, 2);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 2).formed().await;
     fleet.propose(SHARD, "before").await;
     let leader = fleet.leader(SHARD).await;
     fleet.stop(leader).await;
@@ -67,11 +64,12 @@ async fn writes_go_on_without_one_node_and_it_catches_up() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_whose_process_is_gone_is_replaced_without_waiting_for_it() {
     // Waiting for this time-out would exceed the limit of any test.
-    let mut fleet = TestCluster::new(3, 3).with_election_timeout(10 * fleet::LIMIT);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 3).with_election_timeout(10 * fleet::LIMIT).formed().await;
     let shards = [1, 2, 3].map(ShardId);
     for shard in shards {
         fleet.propose(shard, "before").await;
+        // A follower that lacks an entry loses its election, and the next one would wait for the time-out.
+        fleet.agrees(shard).await;
     }
     let leader = fleet.leader(SHARD).await;
     fleet.kill(leader);
@@ -84,8 +82,7 @@ async fn a_leader_whose_process_is_gone_is_replaced_without_waiting_for_it() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_feed_has_every_entry_in_order_from_any_cursor() {
-    let mut fleet = TestCluster::new(1, 1);
-    fleet.start(1).await;
+    let fleet = TestCluster::new(1, 1).formed().await;
     let mut indexes = Vec::new();
     for round in 0..20 {
         indexes.push(fleet.propose(SHARD, &round.to_string()).await);
@@ -102,8 +99,7 @@ async fn a_feed_has_every_entry_in_order_from_any_cursor() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_feed_that_is_read_while_it_is_written_has_every_entry_once() {
-    let mut fleet = TestCluster::new(1, 1);
-    fleet.start(1).await;
+    let fleet = TestCluster::new(1, 1).formed().await;
     let mut reader = fleet.shard(1, SHARD).feed::<Notebook>(LogIndex(0));
     let mut reading = JoinSet::new();
     reading.spawn(async move {
@@ -121,8 +117,7 @@ async fn a_feed_that_is_read_while_it_is_written_has_every_entry_once() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_proposal_in_another_leadership_is_certainly_not_applied() {
-    let mut fleet = TestCluster::new(1, 1);
-    fleet.start(1).await;
+    let fleet = TestCluster::new(1, 1).formed().await;
     fleet.propose(SHARD, "led").await;
     let shard = fleet.shard(1, SHARD);
     let term = shard.leadership().borrow().term;
@@ -134,8 +129,7 @@ async fn a_proposal_in_another_leadership_is_certainly_not_applied() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_meta_group_is_changed_from_any_node() {
-    let mut fleet = TestCluster::new(3, 4);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 4).formed().await;
     let mut shards = Vec::new();
     for (node, district) in [(1, "centrum"), (2, "nord"), (3, "syd"), (1, "vest")] {
         shards.push(fleet.node(node).assign_district(district).await.unwrap());
@@ -160,8 +154,7 @@ async fn the_meta_group_is_changed_from_any_node() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn peers_answer_calls_and_leaders_leave_a_draining_node() {
-    let mut fleet = TestCluster::new(3, 3);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 3).formed().await;
     for shard in 1..=3 {
         fleet.propose(ShardId(shard), "there").await;
     }
@@ -181,8 +174,7 @@ async fn peers_answer_calls_and_leaders_leave_a_draining_node() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_call_waits_for_no_other_and_fails_alone() {
-    let mut fleet = TestCluster::new(2, 1);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(2, 1).formed().await;
     let node = Arc::clone(fleet.node(1));
     let call = |said: &'static [u8]| node.call(NodeId(2), Bytes::from_static(said), fleet::LIMIT);
     eventually("the other has told that it takes many calls", || node.round_trip(NodeId(2)).is_some()).await;
@@ -205,8 +197,7 @@ async fn a_call_waits_for_no_other_and_fails_alone() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_with_anothers_directory_does_not_start() {
-    let mut fleet = TestCluster::new(2, 1);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(2, 1).formed().await;
     fleet.stop_all().await;
     fleet.swap_directories(1, 2);
     let error = fleet.try_start(1).await.err().unwrap().to_string();
@@ -215,8 +206,7 @@ async fn a_node_with_anothers_directory_does_not_start() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_was_away_too_long_comes_back_by_snapshot_and_its_feed_says_so() {
-    let mut fleet = TestCluster::new(3, 1).with_retention_entries(100);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
     fleet.propose(SHARD, "before").await;
     let away = (1..=3).find(|node| !fleet.leads(*node, SHARD)).unwrap();
     fleet.stop(away).await;
@@ -236,8 +226,7 @@ async fn a_node_that_was_away_too_long_comes_back_by_snapshot_and_its_feed_says_
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_wiped_disk_under_an_old_id_is_refused_and_gets_nothing() {
-    let mut fleet = TestCluster::new(3, 1);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 1).formed().await;
     fleet.propose(SHARD, "before").await;
     fleet.stop(2).await;
     fleet.wipe(2);
@@ -249,8 +238,7 @@ async fn a_wiped_disk_under_an_old_id_is_refused_and_gets_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_lost_its_log_under_an_intact_identity_does_not_start() {
-    let mut fleet = TestCluster::new(3, 1);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 1).formed().await;
     fleet.propose(SHARD, "before").await;
     fleet.stop(2).await;
     fleet.remove_log(2);
@@ -271,18 +259,14 @@ async fn a_start_that_fails_or_is_given_up_leaves_the_directory_to_the_next() {
     drop(occupied);
     assert!(fleet.try_start(1).now_or_never().is_none());
     // The dropped start ends by itself, soon.
-    while let Err(error) = fleet.try_start(1).await {
-        let error = error.to_string();
-        assert!(error.contains("lock") || error.contains("cannot listen on"), "{error}");
-    }
+    fleet.start_again(1).await;
     fleet.propose(SHARD, "served").await;
     fleet.stop_all().await;
 }
 
 /// A cluster whose log is purged on every node, and a follower in it.
 async fn purged_fleet() -> (TestCluster, u64) {
-    let mut fleet = TestCluster::new(3, 1).with_retention_entries(100);
-    fleet.start_all().await;
+    let fleet = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
     fleet.fill_and_purge(SHARD).await;
     let follower = (1..=3).find(|node| !fleet.leads(*node, SHARD)).unwrap();
     (fleet, follower)
@@ -341,8 +325,7 @@ async fn a_node_whose_checkpoints_are_garbage_waits_for_a_peer_and_loses_nothing
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_whose_clock_is_wrong_leads_nothing_until_it_is_set_right() {
-    let mut fleet = TestCluster::new(3, 6);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 6).formed().await;
     let leads = |node: u64| {
         let shards = fleet.node(node).shards();
         let shards = shards.borrow();
@@ -360,8 +343,7 @@ async fn a_node_whose_clock_is_wrong_leads_nothing_until_it_is_set_right() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_leadership_is_handed_to_a_node_whose_clock_is_wrong_nor_begins_there() {
-    let mut fleet = TestCluster::new(3, 6);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 6).formed().await;
     let leads = |fleet: &TestCluster, node: u64| (1..=6).filter(|shard| fleet.leads(node, ShardId(*shard))).count();
     eventually("each node leads its share", || (1..=3).all(|node| leads(&fleet, node) == 2)).await;
     fleet.set_clock_ahead(1, 600_000_000);

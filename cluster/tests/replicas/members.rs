@@ -7,9 +7,9 @@ use kvarter_cluster::{LogIndex, MetaError, NodeId, Phase, ShardId, StartError};
 
 use crate::fleet::{Notebook, TestCluster, eventually};
 
-const SHARDS: u32 = 4;
+pub(crate) const SHARDS: u32 = 4;
 
-fn shards() -> impl Iterator<Item = ShardId> {
+pub(crate) fn shards() -> impl Iterator<Item = ShardId> {
     (1..=SHARDS).map(ShardId)
 }
 
@@ -62,6 +62,8 @@ async fn write_until(fleet: &TestCluster, nodes: &[u64], done: &AtomicBool) -> V
 async fn check(fleet: &TestCluster, nodes: &[u64], acknowledged: &[(ShardId, String)]) {
     for shard in shards() {
         fleet.propose_among(nodes, shard, "last").await;
+        let agrees = |node: &u64| placed(fleet, *node, shard) == placed(fleet, nodes[0], shard);
+        eventually("all know the same placement", || nodes.iter().all(agrees)).await;
         let on: Vec<u64> = placed(fleet, nodes[0], shard).into_iter().filter(|node| nodes.contains(node)).collect();
         assert_eq!(on.len(), 3, "{shard} is on {on:?}");
         eventually("equal replicas", || {
@@ -77,12 +79,17 @@ async fn check(fleet: &TestCluster, nodes: &[u64], acknowledged: &[(ShardId, Str
     }
 }
 
-async fn three() -> TestCluster {
-    let mut fleet = TestCluster::new(3, SHARDS);
+/// Starts `fleet`, and commits the note `before` in each shard.
+pub(crate) async fn with_notes(mut fleet: TestCluster) -> TestCluster {
     fleet.start_all().await;
     for shard in shards() {
         fleet.propose(shard, "before").await;
     }
+    fleet
+}
+
+async fn three() -> TestCluster {
+    let fleet = with_notes(TestCluster::new(3, SHARDS)).await;
     at_rest(&fleet, 1).await;
     fleet
 }
@@ -173,7 +180,8 @@ async fn a_running_node_is_removed_and_hears_of_it() {
     let (leader, _) = fleet.node(1).leader(ShardId::META).unwrap();
     let others: Vec<u64> = (1..=4).filter(|node| *node != leader.0).collect();
     fleet.node(others[0]).remove_node(leader).await.unwrap();
-    tokio::time::timeout(crate::fleet::LIMIT, fleet.node(leader.0).expelled()).await.expect("it hears of it");
+    fleet.expelled(leader.0).await;
+    eventually("it is gone", || fleet.node(others[0]).meta().removed.contains_key(&leader)).await;
     fleet.stop(leader.0).await;
     for shard in shards() {
         assert_eq!(placed(&fleet, others[0], shard), others.iter().copied().collect());
@@ -222,8 +230,7 @@ async fn moves_go_on_when_whoever_drives_them_is_killed() {
         let Some(victim) = victim else { continue };
         fleet.kill(victim);
         for shard in shards() {
-            let running: Vec<u64> = fleet.running().collect();
-            fleet.propose_among(&running, shard, &format!("without-{victim}")).await;
+            fleet.propose(shard, &format!("without-{victim}")).await;
         }
         fleet.start_again(victim).await;
     }
@@ -235,8 +242,7 @@ async fn moves_go_on_when_whoever_drives_them_is_killed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_that_comes_by_snapshot_serves_the_feed_that_it_has() {
-    let mut fleet = TestCluster::new(3, 1).with_retention_entries(100);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
     let shard = ShardId(1);
     fleet.fill_and_purge(shard).await;
     let mut reader = fleet.shard(2, shard).feed::<Notebook>(fleet.shard(2, shard).applied());

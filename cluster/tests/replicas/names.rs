@@ -2,15 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use kvarter_cluster::{MetaError, NodeId, Phase, ShardId, StartError};
+use kvarter_cluster::{MetaError, NodeId, Phase, StartError};
 
 use crate::fleet::{LIMIT, TestCluster, eventually};
-
-const SHARDS: u32 = 4;
-
-fn shards() -> impl Iterator<Item = ShardId> {
-    (1..=SHARDS).map(ShardId)
-}
+use crate::members::{SHARDS, shards, with_notes};
 
 /// Waits until every shard has three replicas, all of them on `nodes`, according to the node `seen_by`.
 async fn is_on(fleet: &TestCluster, seen_by: u64, nodes: &[u64]) {
@@ -26,18 +21,9 @@ async fn is_on(fleet: &TestCluster, seen_by: u64, nodes: &[u64]) {
     .await;
 }
 
-async fn three() -> TestCluster {
-    let mut fleet = TestCluster::named(3, SHARDS);
-    fleet.start_all().await;
-    for shard in shards() {
-        fleet.propose(shard, "before").await;
-    }
-    fleet
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_disk_is_replaced_under_its_name_once_somebody_says_that_it_is_lost() {
-    let mut fleet = three().await;
+    let mut fleet = with_notes(TestCluster::named(3, SHARDS)).await;
     assert_eq!((1..=3).map(|node| fleet.node(node).node().0).collect::<Vec<_>>(), [1, 2, 3]);
     is_on(&fleet, 1, &[1, 2, 3]).await;
     let answers = fleet.node(1).declare_lost(NodeId(2)).await;
@@ -73,15 +59,14 @@ async fn a_lost_disk_is_replaced_under_its_name_once_somebody_says_that_it_is_lo
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_removed_node_comes_back_as_a_new_one_on_its_old_disk() {
-    let mut fleet = TestCluster::named(4, SHARDS);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::named(4, SHARDS).formed().await;
     eventually("the fourth is a member", || fleet.node(1).meta().nodes.len() == 4).await;
     let fourth = fleet.node(4).node();
     for shard in shards() {
         fleet.propose(shard, "before").await;
     }
     fleet.node(1).remove_node(fourth).await.unwrap();
-    let reason = tokio::time::timeout(LIMIT, fleet.node(4).expelled()).await.expect("it hears of it");
+    let reason = fleet.expelled(4).await;
     assert!(matches!(reason, StartError::Removed { .. }), "{reason}");
     fleet.stop(4).await;
     assert!(fleet.identity(4).contains("is_left"), "its log need not have the removal");
@@ -96,8 +81,7 @@ async fn a_removed_node_comes_back_as_a_new_one_on_its_old_disk() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_moved_is_found_where_it_is() {
-    let mut fleet = TestCluster::named(3, SHARDS);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::named(3, SHARDS).formed().await;
     eventually("the cluster knows names", || fleet.node(1).meta().version() >= 7).await;
     // At once, so that it has rarely applied that version itself.
     fleet.stop(3).await;

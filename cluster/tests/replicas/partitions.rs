@@ -4,12 +4,11 @@
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use kvarter_cluster::{ProposeError, ShardId};
+use kvarter_cluster::ProposeError;
 
+use crate::SHARD;
 use crate::fleet::{LIMIT, TestCluster, eventually};
 use crate::links::Links;
-
-const SHARD: ShardId = ShardId(1);
 
 /// Three nodes with one shard, its leader, and the two others.
 async fn three() -> (TestCluster, Links, u64, Vec<u64>) {
@@ -186,6 +185,7 @@ async fn a_leaders_word_that_arrives_late_makes_no_replica_fresh() {
     let (fleet, links, leader, _) = three().await;
     let follower = 1;
     fleet.agrees(SHARD).await;
+    eventually("it knows its age", || fleet.shard(follower, SHARD).staleness().is_some()).await;
     let has = fleet.notes(follower, SHARD);
     // The leader's messages are delayed until it gives up the connection. No new connection can be established, so
     // later writes are not among them.
@@ -202,8 +202,7 @@ async fn a_leaders_word_that_arrives_late_makes_no_replica_fresh() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_that_heard_nobody_since_its_start_claims_no_age() {
-    let mut fleet = TestCluster::new(3, 1);
-    fleet.start_all().await;
+    let mut fleet = TestCluster::new(3, 1).formed().await;
     fleet.propose(SHARD, "before").await;
     fleet.agrees(SHARD).await;
     fleet.stop_all().await;

@@ -42,3 +42,9 @@ pub fn timestamp(time_us: i64) -> Timestamp {
     let nanos = time_us.rem_euclid(SECOND_US) * 1_000;
     Timestamp { seconds: time_us.div_euclid(SECOND_US), nanos: i32::try_from(nanos).expect("below a second") }
 }
+
+/// Microseconds since 1970 of any time that a caller may send.
+#[inline]
+pub fn microseconds(time: Timestamp) -> i64 {
+    time.seconds.saturating_mul(SECOND_US).saturating_add(i64::from(time.nanos) / 1_000)
+}

@@ -2,12 +2,11 @@
 
 use jiff::Timestamp;
 use kvarter_api::v1::{Kind, Twin};
-use kvarter_conventions::{Point, short};
+use kvarter_conventions::Point;
 
-use crate::conversion::value::point_from_public;
 use crate::kinds::{self, idea};
 use crate::report::{KEY_LABEL, STREET_LABEL};
-use crate::{Record, rows};
+use crate::{Change, Record, rows, set};
 
 /// The public stages, in the order of the portal's list.
 pub const STAGES: [&str; 9] =
@@ -48,17 +47,20 @@ impl Record<'_, kinds::Idea> {
     }
 }
 
+pub fn rejection(answer: &str) -> [Change; 2] {
+    [set(idea::STATUS, idea::Status::Rejected), set(idea::ANSWER, answer)]
+}
+
 impl Idea {
     pub fn of(twin: &Twin) -> Option<Self> {
-        let device = twin.device.as_ref()?;
         let record = Record::<kinds::Idea>::of(twin);
         let street = record.label(STREET_LABEL);
         Some(Self {
-            id: short(&device.name).strip_prefix("city/idea-")?.to_owned(),
+            id: record.name().strip_prefix("city/idea-")?.to_owned(),
             status: record.status().to_owned(),
-            place: device.location.as_ref().and_then(point_from_public),
+            place: record.place(),
             street: street.to_owned(),
-            proposed_at: Timestamp::from_second(record.registered_s()).unwrap_or_default(),
+            proposed_at: record.registered_at(),
             key_digest: record.label(KEY_LABEL).to_owned(),
             title: record.text(idea::TITLE).to_owned(),
             description: record.text(idea::DESCRIPTION).to_owned(),

@@ -1,4 +1,7 @@
-//! A link of a driver or a crew, read from its record. The staff page has the same rules in `views/links/link.js`.
+//! A link of a driver or a crew, read from its record.
+//!
+//! The page's `secrets.js` makes the same links, so that no node sees a secret. Both are tested with
+//! `node/tests/codes-and-links.json`.
 
 use jiff::Timestamp;
 use kvarter_api::DeviceName;
@@ -73,6 +76,11 @@ impl Link {
 pub fn digest(secret: &str) -> String {
     let digest = ring::digest::digest(&ring::digest::SHA256, secret.as_bytes());
     digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Of the record in the district `city`.
+pub fn record_name(digest: &str) -> String {
+    format!("link-{digest:.12}")
 }
 
 /// Whether the `assignedTo` of a work order names the crew. An empty name is no crew.

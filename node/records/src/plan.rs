@@ -1,13 +1,15 @@
 //! Puts tours together from the `plannedTours` of trucks and the `plannedEmptyings` of bins.
 
+use jiff::Zoned;
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
-use kvarter_api::Row;
-use kvarter_api::v1::{Attribute, Device, Twin, Value};
+use kvarter_api::v1::{Attribute, Device, Twin};
 use kvarter_conventions::short;
 
 use crate::Record;
 use crate::kinds::waste_container::{FILLING_LEVEL, FORECAST_AT, STORED_WASTE_KIND};
+use crate::rows::fleet_vehicle::PlannedTours;
+use crate::rows::waste_container::PlannedEmptyings;
+use crate::rows::{self, Row};
 
 /// Labels that say where a bin without a title is, the best first.
 pub const ADDRESS_LABELS: [&str; 4] = ["address", "adresse", "street", "vej"];
@@ -49,21 +51,21 @@ pub struct Stop {
 
 /// In the order of the trucks' names, without stops.
 pub fn read_tours(trucks: &[Twin], planned_tours: &Attribute, zone: &TimeZone) -> Vec<Tour> {
-    let tour = |truck: &Twin, row: &Row| {
+    let tour = |truck: &Twin, row: PlannedTours| {
         Some(Tour {
             truck: truck.device.clone()?,
-            begin: time(row, "begin", zone)?,
-            end: time(row, "end", zone)?,
-            planned: time(row, "planned", zone)?,
-            bins: row.get("bins")?.number()?.to_string().parse().ok()?,
-            length_km: row.get("length")?.number()?,
-            status: row.get("status")?.text()?.to_owned(),
+            begin: row.begin?.to_zoned(zone.clone()),
+            end: row.end?.to_zoned(zone.clone()),
+            planned: row.planned?.to_zoned(zone.clone()),
+            bins: row.bins.try_into().ok()?,
+            length_km: row.length,
+            status: row.status,
             stops: Vec::new(),
         })
     };
     let mut tours = Vec::new();
     for truck in trucks {
-        tours.extend(rows(truck, planned_tours).iter().filter_map(|row| tour(truck, row)));
+        tours.extend(rows_of(truck, planned_tours).into_iter().filter_map(|row| tour(truck, row)));
     }
     tours.sort_by(|one, other| one.truck.name.cmp(&other.truck.name));
     tours
@@ -77,15 +79,16 @@ pub fn add_stops<'a>(
     zone: &TimeZone,
 ) -> Result<(), MissingBins> {
     for bin in bins {
-        for row in rows(bin, planned_emptyings) {
-            let (Some(at), Some(device)) = (time(&row, "time", zone), bin.device.clone()) else { continue };
-            let Some(tour) = tours.iter_mut().find(|tour| tour.has(&row, &at, zone)) else { continue };
+        for row in rows_of::<PlannedEmptyings>(bin, planned_emptyings) {
+            let (Some(at), Some(device)) = (row.time, bin.device.clone()) else { continue };
+            let at = at.to_zoned(zone.clone());
+            let Some(tour) = tours.iter_mut().find(|tour| tour.has(&row, &at)) else { continue };
             let record = Record::of(bin);
             let waste_kind = record.variant(STORED_WASTE_KIND).to_owned();
             let has_level = record.has(FILLING_LEVEL) || record.has(FORECAST_AT);
-            let level_percent = if has_level { row.get("level").and_then(Value::number) } else { None };
+            let level_percent = has_level.then_some(row.level as f64);
             tour.stops.push(Stop { time: at, device, is_unloading: false, level_percent, waste_kind });
-            if let Some(time) = time(&row, "unloading", zone) {
+            if let Some(time) = row.unloading.map(|time| time.to_zoned(zone.clone())) {
                 let device = tour.truck.clone();
                 tour.stops.push(Stop {
                     time,
@@ -114,10 +117,10 @@ impl Stop {
 }
 
 impl Tour {
-    fn has(&self, emptying: &Row, at: &Zoned, zone: &TimeZone) -> bool {
+    fn has(&self, emptying: &PlannedEmptyings, at: &Zoned) -> bool {
         (&self.begin..=&self.end).contains(&at)
-            && time(emptying, "planned", zone).as_ref() == Some(&self.planned)
-            && emptying.get("vehicle").and_then(Value::text) == Some(short(&self.truck.name).as_str())
+            && emptying.planned == Some(self.planned.timestamp())
+            && emptying.vehicle == short(&self.truck.name)
     }
 }
 
@@ -128,10 +131,6 @@ pub fn address(bin: &Device) -> &str {
     title.or_else(|| ADDRESS_LABELS.iter().find_map(label)).map_or("", String::as_str)
 }
 
-fn rows(twin: &Twin, list: &Attribute) -> Vec<Row> {
-    twin.value(&list.name).and_then(|value| list.rows(value)).unwrap_or_default()
-}
-
-fn time(row: &Row, column: &str, zone: &TimeZone) -> Option<Zoned> {
-    Some(Timestamp::try_from(row.get(column)?.time()?).ok()?.to_zoned(zone.clone()))
+fn rows_of<R: Row>(twin: &Twin, stored: &Attribute) -> Vec<R> {
+    twin.value(R::LIST).map(|list| rows::of_list(list, Some(stored))).unwrap_or_default()
 }

@@ -5,12 +5,13 @@ use std::marker::PhantomData;
 use std::ops::Deref;
 
 use jiff::Timestamp;
-use kvarter_api::v1::{self, Twin, Value, value};
-use kvarter_control::{Attribute, Kind, Numeric, Text, Type, ValueRef};
-use kvarter_conventions::last_part;
+use kvarter_api::v1::{self, Priority, Quality, Twin, Value};
+use kvarter_control::{Attribute, Kind, Numeric, Text, Type};
+use kvarter_conventions::{Point, last_part, short};
 
-use crate::conversion::value::point_from_public;
+use crate::conversion::value::{borrowed, point_from_public};
 use crate::rows::{self, Row};
+use crate::titles::in_words;
 
 /// A twin that was selected as one of the kind `K`. Attributes of other kinds do not compile.
 #[derive(Clone, Debug)]
@@ -38,6 +39,26 @@ impl<'a, K: Kind> Record<'a, K> {
         self.device.as_ref().is_some_and(|device| device.kind == K::NAME)
     }
 
+    /// `{district}/{device}`
+    pub fn name(&self) -> String {
+        self.device.as_ref().map(|device| short(&device.name)).unwrap_or_default()
+    }
+
+    /// Empty if it is not set.
+    pub fn title(&self) -> &str {
+        self.device.as_ref().map_or("", |device| device.title())
+    }
+
+    /// Its title, or else its name in words.
+    pub fn heading(&self) -> String {
+        if self.title().is_empty() { in_words(self.local_name()) } else { self.title().to_owned() }
+    }
+
+    /// Where it is registered.
+    pub fn place(&self) -> Option<Point> {
+        point_from_public(self.device.as_ref()?.location.as_ref()?)
+    }
+
     /// Without the district.
     pub fn local_name(&self) -> &str {
         self.device.as_ref().map_or("", |device| last_part(&device.name))
@@ -52,6 +73,26 @@ impl<'a, K: Kind> Record<'a, K> {
         self.register_time.unwrap_or_default().seconds
     }
 
+    pub fn registered_at(&self) -> Timestamp {
+        Timestamp::from_second(self.registered_s()).unwrap_or_default()
+    }
+
+    /// The reported value, unless it is stale, uncertain or out of range.
+    pub fn current<T: Type>(&self, attribute: Attribute<K, T>) -> Option<&Value> {
+        let reported = self.reported.iter().find(|it| it.attribute == attribute.key.name)?;
+        if reported.quality() == Quality::Good { reported.value.as_ref() } else { None }
+    }
+
+    pub fn observed_at<T: Type>(&self, attribute: Attribute<K, T>) -> Option<Timestamp> {
+        let reported = self.reported.iter().find(|it| it.attribute == attribute.key.name)?;
+        Timestamp::from_second(reported.observe_time?.seconds).ok()
+    }
+
+    /// Whether the value in force is that of a service, and not of a person.
+    pub fn is_by_service<T: Type>(&self, attribute: Attribute<K, T>) -> bool {
+        self.desired.iter().any(|it| it.attribute == attribute.key.name && it.priority() == Priority::Service)
+    }
+
     pub fn value<T: Type>(&self, attribute: Attribute<K, T>) -> Option<&Value> {
         self.0.value(attribute.key.name)
     }
@@ -62,13 +103,7 @@ impl<'a, K: Kind> Record<'a, K> {
 
     /// Also `None` for a value that operators have added to an enum.
     pub fn get<T: Type>(&self, attribute: Attribute<K, T>) -> Option<T::Value<'_>> {
-        T::read(match self.value(attribute)?.kind.as_ref()? {
-            value::Kind::Number(number) => ValueRef::Number(*number),
-            value::Kind::Integer(integer) => ValueRef::Integer(*integer),
-            value::Kind::Boolean(boolean) => ValueRef::Boolean(*boolean),
-            value::Kind::Text(text) => ValueRef::Text(text),
-            value::Kind::Point(point) => ValueRef::Point(point_from_public(point)?),
-        })
+        T::read(borrowed(self.value(attribute)?)?)
     }
 
     pub fn is<T: Type>(&self, attribute: Attribute<K, T>, value: T::Value<'_>) -> bool {

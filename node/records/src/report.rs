@@ -1,7 +1,8 @@
 //! The rules of citizens' reports and their categories, for the portal and the inbox.
 
 use jiff::Timestamp;
-use kvarter_api::v1::Kind;
+use kvarter_api::v1::{Attribute, Kind, Twin};
+use kvarter_conventions::citizens::FORM_GROUP;
 
 use crate::kinds::report::{self, Status};
 use crate::kinds::{Report, ReportCategory, report_category};
@@ -51,7 +52,15 @@ impl Record<'_, Report> {
     }
 
     pub fn reported_at(&self) -> Timestamp {
-        self.time(report::REPORTED_AT).or(Timestamp::from_second(self.registered_s()).ok()).unwrap_or_default()
+        self.time(report::REPORTED_AT).unwrap_or_else(|| self.registered_at())
+    }
+
+    /// Those of the [`form_fields`] that the citizen has filled in.
+    pub fn form_values<'k>(&self, kinds: impl IntoIterator<Item = &'k Kind>) -> Vec<(&'k Attribute, &str)> {
+        form_fields(kinds)
+            .into_iter()
+            .filter_map(|field| Some((field, Twin::value(self, &field.name)?.text()?)))
+            .collect()
     }
 
     pub fn updates<'k>(&self, kinds: impl IntoIterator<Item = &'k Kind>) -> Vec<Update> {
@@ -73,6 +82,12 @@ impl Record<'_, ReportCategory> {
     }
 }
 
+/// What the portal's form asks for besides the text, the address and photos. These are personal texts, and never public.
+pub fn form_fields<'k>(kinds: impl IntoIterator<Item = &'k Kind>) -> Vec<&'k Attribute> {
+    let of_reports = kinds.into_iter().filter(|kind| kind.name == <Report as kvarter_control::Kind>::NAME);
+    of_reports.flat_map(|kind| &kind.attributes).filter(|attribute| attribute.group == FORM_GROUP).collect()
+}
+
 pub fn is_open(status: &str) -> bool {
     !CLOSING.map(Status::name).contains(&status)
 }
@@ -86,13 +101,19 @@ pub fn reopening(now: Timestamp) -> [Change; 2] {
     [set_time(report::REOPENED_AT, now), clear(report::STATUS)]
 }
 
+/// It also takes back their decisions. The page writes the same, as it does for a [`rejection`].
+pub fn reopening_by_staff(now: Timestamp) -> Vec<Change> {
+    let decisions = [report::DUPLICATE_OF, report::FORWARDED_TO, report::ANSWER];
+    reopening(now).into_iter().chain(decisions.map(clear)).collect()
+}
+
 pub fn rejection(answer: &str) -> [Change; 3] {
     [set(report::STATUS, Status::Rejected), set(report::ANSWER, answer), set(report::PUBLISHED, false)]
 }
 
 #[cfg(test)]
 mod tests {
-    use kvarter_api::v1::Twin;
+    use kvarter_api::v1::value;
 
     use super::*;
 
@@ -106,6 +127,24 @@ mod tests {
         let reopened = |closed_s| with(done(closed_s).into_iter().chain([set(report::REOPENED_AT, 20.0)]));
         assert_eq!(reopened(10.0).status(), "open");
         assert_eq!(reopened(30.0).status(), "done");
+    }
+
+    #[test]
+    fn staff_write_what_the_page_writes() {
+        let examples: serde_json::Value = serde_json::from_str(include_str!("../../tests/shared-rules.json")).unwrap();
+        let plain = |(attribute, value): Change| {
+            let value = match value.kind {
+                Some(value::Kind::Text(text)) => text.into(),
+                Some(value::Kind::Integer(integer)) => integer.into(),
+                Some(value::Kind::Boolean(boolean)) => boolean.into(),
+                _ => serde_json::Value::Null,
+            };
+            (attribute, value)
+        };
+        let written = |changes: Vec<Change>| changes.into_iter().map(plain).collect::<serde_json::Value>();
+        assert_eq!(examples["report_rejection"], written(rejection("No.").into()));
+        assert_eq!(examples["idea_rejection"], written(crate::idea::rejection("No.").into()));
+        assert_eq!(examples["reopening"], written(reopening_by_staff(Timestamp::from_second(20).unwrap())));
     }
 
     #[test]

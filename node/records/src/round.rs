@@ -2,14 +2,15 @@
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Kind, Value};
+use kvarter_conventions::citizens::CANCELLED_ROUND_KEPT_S;
 
 use crate::Record;
 use crate::kinds::IdeaRound;
 use crate::kinds::idea_round::{self, Status};
 use crate::rows::{self, idea_round::Ballot};
 
-/// The 30 days in which the cluster lets staff close a cancelled round, and an hour for clocks that differ.
-const CANCELLED_KEPT: SignedDuration = SignedDuration::from_hours(30 * 24 + 1);
+/// The time in which the cluster lets staff close a cancelled round, and an hour for clocks that differ.
+const CANCELLED_KEPT: SignedDuration = SignedDuration::from_secs(CANCELLED_ROUND_KEPT_S + 3_600);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
@@ -24,6 +25,10 @@ impl Record<'_, IdeaRound> {
     /// Only the service's value counts.
     fn derived(&self, attribute: &str) -> Option<&Value> {
         self.reported.iter().find(|it| it.attribute == attribute)?.value.as_ref()
+    }
+
+    pub fn status(&self) -> &str {
+        if self.has(idea_round::STATUS) { self.variant(idea_round::STATUS) } else { Status::Planned.name() }
     }
 
     /// `None` for an idea without a cost.
@@ -47,6 +52,13 @@ impl Record<'_, IdeaRound> {
     pub fn takes_voters(&self) -> bool {
         let is_ahead = matches!(self.get(idea_round::STATUS), Some(Status::Planned | Status::Open));
         (is_ahead || !self.has(idea_round::STATUS)) && !self.is_sealed()
+    }
+
+    /// For a cancelled round that can still be counted. The time runs from when a portal has seen the cancellation.
+    pub fn countable_until_s(&self, now_s: i64) -> Option<i64> {
+        let has_ballot = !self.ballot(None).is_empty();
+        let until_s = self.whole(idea_round::CANCELLED_AT).unwrap_or(now_s).saturating_add(CANCELLED_ROUND_KEPT_S);
+        (self.is(idea_round::STATUS, Status::Cancelled) && has_ballot && now_s < until_s).then_some(until_s)
     }
 
     /// Whether it was cancelled so long ago that it can no longer be counted.

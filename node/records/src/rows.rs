@@ -1,10 +1,10 @@
-//! The rows of lists, generated from the columns of the kinds of records and services: `rows::report::Updates` is a
+//! The rows of lists, generated from the columns of the built-in kinds: `rows::report::Updates` is a
 //! row of a report's `updates`. A time is `None` where the list has 0.
 
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use kvarter_api::v1::{Kind, Value};
+use kvarter_api::v1::{Attribute, Kind, Value};
 use serde_json::Value as Json;
 
 /// A row of the list `LIST` of the kind `Kind`.
@@ -25,6 +25,15 @@ pub trait Row: Sized {
 pub(crate) fn decode<'k, R: Row>(list: &Value, kinds: impl IntoIterator<Item = &'k Kind>) -> Vec<Option<R>> {
     let kind = kinds.into_iter().find(|kind| kind.name == <R::Kind as kvarter_control::Kind>::NAME);
     let stored = kind.and_then(|kind| kind.attributes.iter().find(|attribute| attribute.name == R::LIST));
+    decode_by(list, stored)
+}
+
+/// The valid rows of a list, by the columns of the cluster's attribute `stored`, or else by the built-in ones.
+pub fn of_list<R: Row>(list: &Value, stored: Option<&Attribute>) -> Vec<R> {
+    decode_by(list, stored).into_iter().flatten().collect()
+}
+
+fn decode_by<R: Row>(list: &Value, stored: Option<&Attribute>) -> Vec<Option<R>> {
     let (columns, shared) = match stored.filter(|stored| stored.rows(list).is_some()) {
         Some(stored) => (stored.columns.iter().map(|column| &*column.name).collect(), stored.shared_columns as usize),
         None => (R::COLUMNS.to_vec(), R::SHARED_COLUMNS),
@@ -38,6 +47,11 @@ pub(crate) fn decode<'k, R: Row>(list: &Value, kinds: impl IntoIterator<Item = &
 /// A service writes `null` for a text that is not set.
 fn text(cell: &Json) -> Option<String> {
     if cell.is_null() { Some(String::new()) } else { cell.as_str().map(str::to_owned) }
+}
+
+/// Also a number without a fraction, such as `80.0`.
+fn integer(cell: &Json) -> Option<i64> {
+    cell.as_i64().or_else(|| cell.as_f64()?.to_string().parse().ok())
 }
 
 fn time(cell: &Json) -> Option<Option<Timestamp>> {
@@ -68,7 +82,7 @@ include!(concat!(env!("OUT_DIR"), "/rows.rs"));
 
 #[cfg(test)]
 mod tests {
-    use kvarter_api::v1::{Attribute, ValueType};
+    use kvarter_api::v1::ValueType;
 
     use super::*;
 

@@ -22,14 +22,18 @@ pub fn clear<K: Kind, T: Type>(attribute: Attribute<K, T>) -> Change {
     (attribute.key.name, Value::default())
 }
 
+/// In the form of a device's properties, or of its readings.
+pub fn named_values<C: FromIterator<(String, Value)>>(changes: impl IntoIterator<Item = Change>) -> C {
+    changes.into_iter().map(|(attribute, value)| (attribute.to_owned(), value)).collect()
+}
+
 /// A record to register under its full `name`.
 pub fn new_record<K: Kind>(name: &str, content: impl IntoIterator<Item = Change>) -> Device {
-    let properties = content.into_iter().map(|(attribute, value)| (attribute.to_owned(), value)).collect();
-    Device { name: name.to_owned(), kind: K::NAME.to_owned(), properties, ..Device::default() }
+    Device { name: name.to_owned(), kind: K::NAME.to_owned(), properties: named_values(content), ..Device::default() }
 }
 
 /// Changes the record with this full `name`, with the priority of an operator.
-pub fn patch(name: &str, changes: impl IntoIterator<Item = Change>) -> PatchDesiredRequest {
+pub fn patch<'a>(name: &str, changes: impl IntoIterator<Item = (&'a str, Value)>) -> PatchDesiredRequest {
     let priority = Priority::Operator.into();
     let mut request = PatchDesiredRequest { name: name.to_owned(), priority, ..Default::default() };
     for (attribute, value) in changes {

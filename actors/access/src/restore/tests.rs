@@ -1,12 +1,9 @@
 //! Policies that go back to [`CHOSEN_US`].
 
+use crate::tests::root;
 use crate::*;
 
 const CHOSEN_US: i64 = 100;
-
-fn root() -> Identity {
-    Identity { subject: "client:root".to_owned(), proof: Proof::Certificate.into(), ..Identity::default() }
-}
 
 fn grant(policy: &mut Policy, role: &str, subject: &str, until_us: Option<i64>, now_us: i64) {
     let binding = Binding { subject: subject.to_owned(), role: role.to_owned(), until_us, ..Binding::default() };

@@ -1,14 +1,11 @@
 //! Logins and personal links.
 
 use super::*;
+use crate::tests::root;
 use crate::{DIGEST_BYTES, Refusal, Rights};
 
 const NOW_US: i64 = 1_000;
 const END_US: i64 = 9_000;
-
-fn root() -> Identity {
-    Identity { subject: "client:root".to_owned(), proof: Proof::Certificate.into(), ..Identity::default() }
-}
 
 /// `grants` are pairs of role and subject.
 fn policy(grants: &[(&str, &str)]) -> Policy {

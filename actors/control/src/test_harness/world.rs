@@ -75,17 +75,17 @@ struct AttributeDocument {
     plausible: Plausibility,
 }
 
-/// The templates of a reason, by language.
-pub(super) fn templates(reason: &StoredReason<'_>) -> Option<&'static BTreeMap<String, String>> {
-    KindDocument::named(reason.service).reasons.get(reason.code)
+/// The English template of a reason.
+pub(super) fn template(reason: &StoredReason<'_>) -> Option<&'static String> {
+    KindDocument::named(reason.service).reasons.get(reason.code)?.get("en")
 }
 
 impl KindDocument {
     fn named(name: &str) -> &'static Self {
         static PARSED: LazyLock<Vec<OnceLock<KindDocument>>> =
-            LazyLock::new(|| kinds::SOURCES.iter().map(|_| OnceLock::new()).collect());
-        let index = kinds::SOURCES.iter().position(|(known, ..)| *known == name).expect("a built-in kind");
-        PARSED[index].get_or_init(|| serde_saphyr::from_str(kinds::SOURCES[index].2).expect("a valid kind"))
+            LazyLock::new(|| kinds::DOCUMENTS.iter().map(|_| OnceLock::new()).collect());
+        let index = kinds::DOCUMENTS.iter().position(|(known, ..)| *known == name).expect("a built-in kind");
+        PARSED[index].get_or_init(|| serde_json::from_str(kinds::DOCUMENTS[index].2).expect("a valid kind"))
     }
 
     fn attribute(&self, name: &str) -> Option<&AttributeDocument> {

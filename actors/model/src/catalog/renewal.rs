@@ -15,7 +15,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::catalog::Catalog;
 use crate::kind::{Attribute, DocumentError, FORMAT, Kind, KindError};
 use crate::message::BuiltInKinds;
-use crate::version::SUMMARIES_VERSION;
+use crate::version::TRANSLATIONS_VERSION;
 
 /// Key of the [`BuiltInKinds`] in the meta group.
 const KEY: &str = "built-in-kinds";
@@ -34,13 +34,14 @@ impl Catalog {
     /// The additions of these built-in kinds to a cluster of this version with `documents`.
     ///
     /// A program's kinds extend the stored ones once: while several programs run, none reverts another's changes.
+    /// That removes the Danish that the last release has stored, so it waits until no node has that release.
     pub fn renewal(&self, documents: &BTreeMap<String, Bytes>, version: u32) -> Renewal {
         let is_allowed = |kind: &&Arc<Kind>| kind.since() <= version;
         let missing = self.kinds().filter(|kind| !documents.contains_key(&kind.document_key()));
         let mut renewal = Renewal {
             documents: missing.filter(is_allowed).map(|kind| (kind.document_key(), Some(kind.to_document()))).collect(),
             refused: Vec::new(),
-            is_complete: version >= SUMMARIES_VERSION && self.kinds().all(|kind| is_allowed(&kind)),
+            is_complete: version >= TRANSLATIONS_VERSION && self.kinds().all(|kind| is_allowed(&kind)),
         };
         if renewal.is_complete
             && let Err(error) = self.extend(documents, &mut renewal)
@@ -63,7 +64,7 @@ impl Catalog {
         let is_first = is_of_first_release(documents);
         for kind in self.kinds() {
             let key = kind.document_key();
-            let Some(stored) = documents.get(&key) else { continue };
+            let Some(stored) = documents.get(&key).filter(|stored| **stored != own.kinds[&key]) else { continue };
             let stored = Kind::from_document(&key, stored)?;
             let base = match &before {
                 Some(before) => before.kinds.get(&key).map(|base| Kind::from_document(&key, base)).transpose()?,

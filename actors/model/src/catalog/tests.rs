@@ -4,12 +4,9 @@ use kvarter_conventions::unit_symbol;
 
 use super::*;
 use crate::AttributeNumber;
-use crate::kind::{Attribute, Title, ValueError, ValueType, YamlError};
+use crate::kind::{ValueError, ValueType};
+use kvarter_control::kinds::SOURCES;
 use kvarter_control::{Value, ValueRef};
-
-fn sample(text: &str) -> Result<Kind, YamlError> {
-    Kind::from_yaml(text)
-}
 
 const LAMP: &str = "
 name: lamp
@@ -25,68 +22,31 @@ safe_state: {power: 5}
 
 #[test]
 fn the_built_in_kinds_are_valid_and_survive_their_documents() {
+    let written: Catalog = SOURCES.iter().map(|(name, _, yaml)| Kind::from_yaml(yaml).expect(name)).collect();
     let catalog = Catalog::built_in();
-    assert_eq!(catalog.kinds().count(), SOURCES.len());
-    let documents: Vec<_> = catalog.kinds().map(|kind| (kind.document_key(), kind.to_document())).collect();
-    let stored = Catalog::from_documents(documents.iter().map(|(key, bytes)| (key.as_str(), bytes.as_ref()))).unwrap();
+    assert!(catalog.kinds().eq(written.kinds()) && catalog.kinds().count() == SOURCES.len());
+    let documents = catalog.kinds().map(|kind| (kind.document_key(), kind.to_document())).collect();
+    let stored = Catalog::default().updated(&documents).unwrap();
     assert!(catalog.kinds().eq(stored.kinds()));
+    assert!(catalog.kinds().eq(stored.without_holds().updated(&documents).unwrap().kinds()));
     let luminaire = catalog.kind("luminaire").unwrap();
     assert_eq!(luminaire.attribute(AttributeNumber(2)).unwrap().name, "activePower");
     assert_eq!(luminaire.safe_state["dimmingLevel"], Value::Number(100.0));
 }
 
-/// Asserts that each item has a title in both languages, and that no name or title stands for two of them.
-fn assert_titled<'a>(owner: &str, items: impl IntoIterator<Item = (&'a str, Option<&'a Title>)>) {
-    let mut names_by_text = BTreeMap::new();
-    for (name, title) in items {
-        let titles = ["en", "da"].map(|language| {
-            let text = title.and_then(|title| title.get(language));
-            text.unwrap_or_else(|| panic!("{owner}: `{name}` has no title in `{language}`")).as_str()
-        });
-        for text in titles.into_iter().chain([name]) {
-            let first = *names_by_text.entry(text.to_lowercase()).or_insert(name);
-            assert_eq!(first, name, "{owner}: `{text}` stands for both");
-        }
-    }
-}
-
-fn assert_attributes_titled(owner: &str, attributes: &[Attribute]) {
-    assert_titled(owner, attributes.iter().map(|attribute| (attribute.name.as_str(), Some(&attribute.title))));
-    for attribute in attributes {
-        let owner = format!("{owner}.{}", attribute.name);
-        assert_titled(&owner, attribute.values.iter().map(|value| (value.as_str(), attribute.value_titles.get(value))));
-        assert_attributes_titled(&owner, &attribute.columns);
-    }
-}
-
-#[test]
-fn everything_built_in_has_unambiguous_titles_in_english_and_danish() {
-    let catalog = Catalog::built_in();
-    assert_titled("kinds", catalog.kinds().map(|kind| (kind.name.as_str(), Some(&kind.title))));
-    for kind in catalog.kinds() {
-        assert_attributes_titled(&kind.name, &kind.attributes);
-        assert_titled(&kind.name, kind.commands.iter().map(|command| (command.name.as_str(), Some(&command.title))));
-        for command in &kind.commands {
-            assert_attributes_titled(&format!("{}.{}", kind.name, command.name), &command.arguments);
-        }
-        let rules = kind.alarms.iter().filter_map(|rule| rule.split_whitespace().next());
-        let rules = rules.chain(kind.alarm_titles.keys().map(String::as_str));
-        assert_titled(&kind.name, rules.map(|rule| (rule, kind.alarm_titles.get(rule))));
-    }
-}
-
 #[test]
 fn a_retired_kind_is_known_and_no_current_one() {
-    let retired = Kind { is_retired: true, ..sample(LAMP).unwrap() };
-    let (key, document) = (retired.document_key(), retired.to_document());
-    let catalog = Catalog::from_documents([(&*key, &*document)]).unwrap();
+    let lamp = Kind::from_yaml(LAMP).unwrap();
+    let before = Catalog::default().updated(&[(lamp.document_key(), lamp.to_document())].into()).unwrap();
+    let retired = Kind { is_retired: true, ..lamp };
+    let catalog = before.updated(&[(retired.document_key(), retired.to_document())].into()).unwrap();
     assert_eq!(catalog.kind("lamp").map(AsRef::as_ref), Some(&retired));
     assert_eq!(catalog.current("lamp"), None);
 }
 
 #[test]
 fn attributes_are_found_by_number_whether_dense_or_not() {
-    let mut kind = sample(LAMP).unwrap();
+    let mut kind = Kind::from_yaml(LAMP).unwrap();
     assert_eq!(kind.attribute(AttributeNumber(1)).unwrap().name, "state");
     kind.attributes[1].number = AttributeNumber(900);
     assert_eq!(kind.attribute(AttributeNumber(900)).unwrap().name, "power");
@@ -116,7 +76,7 @@ fn a_kind_that_breaks_a_rule_is_refused_with_the_item() {
         ("writable: true", "writeable: true", "there is no field `writeable`"),
     ] {
         assert!(LAMP.contains(from));
-        let error = sample(&LAMP.replace(from, to)).expect_err(to).to_string();
+        let error = Kind::from_yaml(&LAMP.replace(from, to)).expect_err(to).to_string();
         assert!(error.contains(expected), "{error}");
     }
 }
@@ -124,7 +84,7 @@ fn a_kind_that_breaks_a_rule_is_refused_with_the_item() {
 #[test]
 fn units_are_written_as_symbols_or_codes_and_stored_as_codes() {
     let lamp = |unit: &str| {
-        sample(&LAMP.replace("WTT", unit).replace("type: integer,", &format!("type: integer, unit: {unit},")))
+        Kind::from_yaml(&LAMP.replace("WTT", unit).replace("type: integer,", &format!("type: integer, unit: {unit},")))
     };
     assert_eq!(lamp("W").unwrap(), lamp("WTT").unwrap());
     assert_eq!(lamp("°C").unwrap().commands[0].arguments[0].unit, "CEL");
@@ -143,10 +103,10 @@ fn units_are_written_as_symbols_or_codes_and_stored_as_codes() {
 
 #[test]
 fn a_kind_may_be_extended_but_not_changed() {
-    let old = sample(LAMP).unwrap();
+    let old = Kind::from_yaml(LAMP).unwrap();
     let more = LAMP.replace("commands:", "  - {number: 9, name: extra, type: text}\ncommands:");
-    sample(&more).unwrap().check_extension(&old).unwrap();
-    sample(&LAMP.replace("['on', 'off']", "['on', 'off', low]")).unwrap().check_extension(&old).unwrap();
+    Kind::from_yaml(&more).unwrap().check_extension(&old).unwrap();
+    Kind::from_yaml(&LAMP.replace("['on', 'off']", "['on', 'off', low]")).unwrap().check_extension(&old).unwrap();
     for (from, to, expected) in [
         ("number: 2", "number: 3", "is missing or has another number"),
         ("name: state", "name: stand", "has another name"),
@@ -156,14 +116,15 @@ fn a_kind_may_be_extended_but_not_changed() {
         ("name: dim", "name: bright", "command `dim`: is missing"),
         ("arguments: [{name: level, type: integer, maximum: 100}]", "arguments: []", "another number of arguments"),
     ] {
-        let error = sample(&LAMP.replace(from, to)).expect(to).check_extension(&old).expect_err(to).to_string();
+        let error =
+            Kind::from_yaml(&LAMP.replace(from, to)).expect(to).check_extension(&old).expect_err(to).to_string();
         assert!(error.contains(expected), "{error}");
     }
 }
 
 #[test]
 fn a_value_is_held_to_its_attribute() {
-    let kind = sample(LAMP).unwrap();
+    let kind = Kind::from_yaml(LAMP).unwrap();
     let (state, power) = (&kind.attributes[0], &kind.attributes[1]);
     assert_eq!(power.value_type, ValueType::Number);
     let integer = power.check(ValueRef::Integer(7)).unwrap();

@@ -10,14 +10,14 @@ pub const MODE_NUMBER: AttributeNumber = AttributeNumber(1);
 
 fn mode_title(mode: Mode) -> Title {
     match mode {
-        Mode::Off => title("Off", "Fra"),
-        Mode::Advise => title("Advise", "Rådgivende"),
-        Mode::Automatic => title("Automatic", "Automatisk"),
+        Mode::Off => title("Off"),
+        Mode::Advise => title("Advise"),
+        Mode::Automatic => title("Automatic"),
     }
 }
 
-pub(super) fn title(english: &str, danish: &str) -> Title {
-    Title::from([("en".to_owned(), english.to_owned()), ("da".to_owned(), danish.to_owned())])
+pub(super) fn title(english: &str) -> Title {
+    Title::from([("en".to_owned(), english.to_owned())])
 }
 
 /// The attribute that every record has.
@@ -46,10 +46,10 @@ pub const PROBLEM_BYTES_MAX: usize = 1_000;
 /// The inputs that a service lacks.
 const FALLBACK: &str = "fallback";
 
-/// Texts that every service with declared inputs has: number, name, English and Danish title, and description.
-const INPUT_TEXTS: [(u16, &str, &str, &str, &str); 2] = [
-    (6, FALLBACK, "Fallback", "Nøddrift", "The inputs that it lacks, and what it does without them."),
-    (7, "learning", "Learning", "Indlæring", "How far it has learnt what it needs."),
+/// Texts that every service with declared inputs has: number, name, title and description.
+const INPUT_TEXTS: [(u16, &str, &str, &str); 2] = [
+    (6, FALLBACK, "Fallback", "The inputs that it lacks, and what it does without them."),
+    (7, "learning", "Learning", "How far it has learnt what it needs."),
 ];
 
 impl Kind {
@@ -75,8 +75,7 @@ impl Kind {
 
     /// Whether the attribute is one of those that a service gets with its inputs.
     pub(crate) fn is_input_text(&self, attribute: &Attribute) -> bool {
-        let is_it =
-            |(number, name, ..): &(u16, &str, _, _, _)| attribute.number.0 == *number && attribute.name == *name;
+        let is_it = |(number, name, ..): &(u16, &str, _, _)| attribute.number.0 == *number && attribute.name == *name;
         !self.inputs.is_empty() && INPUT_TEXTS.iter().any(is_it)
     }
 
@@ -103,7 +102,7 @@ impl Kind {
 
     fn complete_service(&mut self) {
         let mode = Attribute {
-            title: title("Mode", "Driftsform"),
+            title: title("Mode"),
             value_titles: Mode::ALL.map(|mode| (mode.name().to_owned(), mode_title(mode))).into(),
             writable: true,
             values: Mode::ALL.map(|mode| mode.name().to_owned()).to_vec(),
@@ -111,12 +110,12 @@ impl Kind {
             ..Attribute::new(MODE_NUMBER, Mode::ATTRIBUTE, ValueType::Enum)
         };
         let advice = Attribute {
-            title: title("Advice", "Anbefaling"),
+            title: title("Advice"),
             description: "What it would do now, while it only advises.".to_owned(),
             ..Attribute::new(ADVICE_NUMBER, ADVICE, ValueType::Text)
         };
         let heard = Attribute {
-            title: title("Readings processed", "Behandlede målinger"),
+            title: title("Readings processed"),
             description: "Readings that it has taken in since it began, each of them once.".to_owned(),
             summary: Summary::Counter.name().to_owned(),
             ..Attribute::new(READINGS_HEARD_NUMBER, READINGS_HEARD, ValueType::Integer)
@@ -129,13 +128,13 @@ impl Kind {
         // Kinds stored before may have another attribute in its place.
         if self.attributes.iter().all(|attribute| attribute.number != REFUSED_NUMBER && attribute.name != REFUSED) {
             self.attributes.push(Attribute {
-                title: title("Refused requests", "Afviste anmodninger"),
+                title: title("Refused requests"),
                 description: "Its refused requests, such as for an attribute that a device lacks.".to_owned(),
                 ..Attribute::new(REFUSED_NUMBER, REFUSED, ValueType::Text)
             });
         }
         let problem = Attribute {
-            title: title("Problem", "Problem"),
+            title: title("Problem"),
             description: "A limit that it has reached, data that it has lost, or why its steps fail.".to_owned(),
             bytes_max: u32::try_from(PROBLEM_BYTES_MAX).expect("a short text"),
             ..Attribute::new(PROBLEM_NUMBER, PROBLEM, ValueType::Text)
@@ -143,9 +142,9 @@ impl Kind {
         if self.has_room_for(&problem) {
             self.attributes.push(problem);
         }
-        for (number, name, english, danish, description) in INPUT_TEXTS {
+        for (number, name, english, description) in INPUT_TEXTS {
             let text = Attribute {
-                title: title(english, danish),
+                title: title(english),
                 description: description.to_owned(),
                 ..Attribute::new(AttributeNumber(number), name, ValueType::Text)
             };

@@ -9,6 +9,14 @@ use crate::kind::{Attribute, Class, Kind, Summary, ValueType};
 
 /// The number of the first counter that a kind gets, far from those that people choose.
 const FIRST_NUMBER: u16 = 4001;
+const OWN_NUMBER_MIN: u16 = 10;
+
+impl Attribute {
+    /// For an attribute of a service: whether its number is one of those that services get without declaring them.
+    pub fn is_common(&self) -> bool {
+        !(OWN_NUMBER_MIN..FIRST_NUMBER).contains(&self.number.0)
+    }
+}
 
 fn is_gain(attribute: &Attribute) -> bool {
     attribute.name == GAIN_METRICS[0] && attribute.is_numeric()
@@ -25,21 +33,11 @@ impl Kind {
         let [_, money, co2] = GAIN_METRICS;
         let [possible, possible_money, possible_co2] = POSSIBLE_GAIN_METRICS;
         let counters = [
-            (
-                money,
-                "EUR",
-                title("Money saved", "Sparede penge"),
-                "The value of `gain`, at the times with known prices.",
-            ),
-            (co2, "KGM", title("CO2 saved", "Sparet CO2"), "The CO2 of `gain`, at the times with a known intensity."),
-            (
-                possible,
-                &own_unit,
-                title("Possible gain", "Mulig gevinst"),
-                "What `gain` would have been while it advised.",
-            ),
-            (possible_money, "EUR", title("Possible money saved", "Mulig besparelse"), "The value of `possibleGain`."),
-            (possible_co2, "KGM", title("Possible CO2 saved", "Mulig CO2-besparelse"), "The CO2 of `possibleGain`."),
+            (money, "EUR", title("Money saved"), "The value of `gain`, at the times with known prices."),
+            (co2, "KGM", title("CO2 saved"), "The CO2 of `gain`, at the times with a known intensity."),
+            (possible, &own_unit, title("Possible gain"), "What `gain` would have been while it advised."),
+            (possible_money, "EUR", title("Possible money saved"), "The value of `possibleGain`."),
+            (possible_co2, "KGM", title("Possible CO2 saved"), "The CO2 of `possibleGain`."),
         ];
         for ((name, unit, title, description), number) in counters.into_iter().zip(FIRST_NUMBER..) {
             let counter = Attribute {

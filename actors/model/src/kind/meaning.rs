@@ -19,10 +19,18 @@ const COLUMNS_MAX: usize = 16;
 const ANY_KIND: &str = "any";
 
 pub(super) const TITLE_FAULT: &str =
-    "a title has at most 8 languages such as en and da, each with a text of 1 to 128 bytes";
+    "a title has at most 8 languages such as da or pt-BR, each with a text of 1 to 128 bytes";
 
-pub(super) fn is_language(code: &str) -> bool {
-    (2..=3).contains(&code.len()) && code.bytes().all(|byte| byte.is_ascii_lowercase())
+/// With a script or a region in BCP 47's own letter case, since readers compare tags exactly: `pt-BR`, `zh-Hant`, `es-419`.
+pub(super) fn is_language(tag: &str) -> bool {
+    let mut parts = tag.split('-').map(str::as_bytes);
+    let is_code = |code: &[u8]| (2..=3).contains(&code.len()) && code.iter().all(u8::is_ascii_lowercase);
+    let is_script_or_region = |part: &[u8]| match part {
+        [b'A'..=b'Z', b'A'..=b'Z'] => true,
+        [b'A'..=b'Z', rest @ ..] => rest.len() == 3 && rest.iter().all(u8::is_ascii_lowercase),
+        _ => part.len() == 3 && part.iter().all(u8::is_ascii_digit),
+    };
+    parts.next().is_some_and(is_code) && parts.next().is_none_or(is_script_or_region) && parts.next().is_none()
 }
 
 pub(super) fn is_title(title: &Title) -> bool {
@@ -33,6 +41,22 @@ pub(super) fn is_title(title: &Title) -> bool {
 pub(super) fn is_translated(texts: &Title, bytes_max: usize) -> bool {
     texts.len() <= LANGUAGES_MAX
         && texts.iter().all(|(code, text)| is_language(code) && (1..=bytes_max).contains(&text.len()))
+}
+
+impl Kind {
+    /// Whether a text is in a language such as `pt-BR`, which older programs refuse.
+    pub(super) fn has_regional_text(&self) -> bool {
+        let arguments = self.commands.iter().flat_map(|command| &command.arguments);
+        let attributes = self.attributes.iter().chain(arguments);
+        let mut titles = vec![&self.title, &self.baseline];
+        for attribute in attributes.flat_map(|attribute| attribute.columns.iter().chain([attribute])) {
+            titles.extend(attribute.value_titles.values().chain([&attribute.title, &attribute.description_in]));
+        }
+        titles.extend(self.commands.iter().map(|command| &command.title));
+        titles.extend(self.inputs.iter().map(|input| &input.without_in));
+        titles.extend([&self.alarm_titles, &self.reasons, &self.texts].into_iter().flat_map(BTreeMap::values));
+        titles.into_iter().flat_map(Title::keys).any(|tag| tag.contains('-'))
+    }
 }
 
 impl Attribute {
@@ -203,6 +227,17 @@ mod tests {
     use crate::Catalog;
 
     #[test]
+    fn a_regional_language_needs_its_exact_tag_and_cluster_version_10() {
+        let since = |tag: &str| {
+            let attribute = format!("{{number: 1, name: a, type: text, title: {{{tag}: Nome}}}}");
+            let kind = Kind::from_yaml(&format!("{{name: k, description: d, source: s, attributes: [{attribute}]}}"));
+            kind.ok().map(|kind| kind.since())
+        };
+        assert_eq!(["pt", "pt-BR", "es-419", "zh-Hant"].map(since), [1, 10, 10, 10].map(Some));
+        assert_eq!(["pt-br", "pt_BR", "pt-", "pt-BR-PT", "en-x-stored"].map(since), [None; 5]);
+    }
+
+    #[test]
     fn a_meaning_must_fit_the_type() {
         for (fields, fault) in [
             ("type: text, time: true", "only a number or an integer is a time"),
@@ -211,7 +246,7 @@ mod tests {
             ("type: text, columns: [{name: b, type: text}]", "only a list has columns"),
             ("type: list, columns: [{name: b, type: point}]", "a column is a number"),
             ("type: list, shared_columns: 1, columns: [{name: b, type: text}]", "shared_columns must be less"),
-            ("type: text, title: {Danish: Navn}", "languages such as en and da"),
+            ("type: text, title: {Danish: Navn}", "languages such as da or pt-BR"),
             ("type: enum, values: [a], value_titles: {b: {en: B}}", "a value that `values` lacks"),
         ] {
             let yaml =

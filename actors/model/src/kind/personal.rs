@@ -3,6 +3,8 @@
 //! Only plain texts of records can have it. Their values are all desired values, so no reading, command, alarm or safe
 //! state has a copy.
 
+use kvarter_conventions::citizens::FORM_GROUP;
+
 use crate::kind::{Attribute, Class, Kind, ValueType};
 use crate::{AttributeNumber, Catalog};
 
@@ -40,6 +42,10 @@ impl Kind {
     }
 
     pub(super) fn personal_fault(&self) -> Option<(String, String)> {
+        if let Some(field) = self.attributes.iter().find(|it| it.group == FORM_GROUP && !it.is_personal()) {
+            let reason = "the group `form` is for what citizens write, so it needs personal_days";
+            return Some((format!("attribute `{}`", field.name), reason.to_owned()));
+        }
         let arguments = self.commands.iter().flat_map(|command| &command.arguments);
         let columns = self.attributes.iter().chain(arguments.clone()).flat_map(|attribute| &attribute.columns);
         let misplaced = arguments.chain(columns).find(|part| part.is_personal());
@@ -75,6 +81,7 @@ mod tests {
     #[test]
     fn only_a_plain_text_of_a_record_can_be_personal() {
         assert!(kind(RECORD, "type: text, personal_days: 7").unwrap().is_personal(2));
+        assert!(kind(RECORD, "type: text, group: form").unwrap_err().contains("needs personal_days"));
         for (class, fields) in [
             ("", "type: text, personal_days: 7"),
             (RECORD, "type: number, personal_days: 7"),

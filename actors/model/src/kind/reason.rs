@@ -64,7 +64,7 @@ fn templates_fault(code: &str, templates: &Title, formats: &[&str]) -> Option<&'
     if !Kind::is_name(code) {
         Some("its code must match [a-z][a-z0-9_]{0,62}")
     } else if templates.len() > LANGUAGES_MAX || !templates.iter().all(fits) {
-        Some("has at most 8 languages such as en and da, each with a text of at most 256 bytes")
+        Some("has at most 8 languages such as da or pt-BR, each with a text of at most 256 bytes")
     } else if variants.len() != 1 {
         Some("needs a text, with the same placeholders in each language")
     } else if !variants.iter().flatten().all(|placeholder| is_placeholder(placeholder, formats)) {
@@ -87,13 +87,12 @@ fn is_placeholder(content: &str, formats: &[&str]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Catalog;
 
     #[test]
     fn templates_must_agree_on_valid_placeholders() {
         for (reasons, fault) in [
             ("{Low: {en: low}}", "its code must match"),
-            ("{low: {english: low}}", "languages such as en and da"),
+            ("{low: {english: low}}", "languages such as da or pt-BR"),
             ("{low: {}}", "needs a text"),
             ("{low: {en: '{level} %', da: '{niveau} %'}}", "the same placeholders"),
             ("{low: {en: '{level:percent}'}}", "a placeholder is written as"),
@@ -115,22 +114,6 @@ mod tests {
                 format!("{{name: k, class: service, description: d, source: s, attributes: [], texts: {texts}}}");
             let error = Kind::from_yaml(&yaml).expect_err(texts).to_string();
             assert!(error.contains(fault), "{error}");
-        }
-    }
-
-    #[test]
-    fn built_in_sentences_have_both_languages() {
-        let catalog = Catalog::built_in();
-        for attribute in catalog.kinds().filter(|kind| kind.class == Class::Service).flat_map(|kind| &kind.attributes) {
-            let is_setting = attribute.writable && attribute.name != "mode";
-            let is_shown = (is_setting || attribute.name == "gain") && !attribute.description.is_empty();
-            assert!(!is_shown || attribute.description_in.contains_key("da"), "{}", attribute.description);
-        }
-        for input in catalog.kinds().flat_map(|kind| &kind.inputs) {
-            assert!(input.without_in.contains_key("da"), "{}", input.without);
-        }
-        for (code, templates) in catalog.kinds().flat_map(|kind| kind.reasons.iter().chain(&kind.texts)) {
-            assert_eq!(templates.keys().collect::<Vec<_>>(), ["da", "en"], "{code}");
         }
     }
 }

@@ -2,12 +2,10 @@
 
 use kvarter_control::kinds::building::{self, AIR_FLOW, CO2, OPENING_HOURS, OnHolidays, PLAN, TEMPERATURE};
 use kvarter_control::kinds::{ElectricityPrice, electricity_price, weather};
-use kvarter_control::test_harness::{Harness, START};
+use kvarter_control::test_harness::{HOUR, Harness, START};
 use kvarter_control::{HOUR_S, Time};
 
 use super::*;
-
-const HOUR: Duration = Duration::from_hours(1);
 
 fn town() -> Harness {
     let mut town = Harness::new::<Buildings>();

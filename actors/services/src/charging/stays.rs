@@ -4,6 +4,7 @@ use kvarter_control::{HOUR_S, Time};
 use prost::Message;
 
 use super::session::Visit;
+use crate::whole::whole;
 
 /// A charger remembers this many stays: about three months of a private one.
 const REMEMBERED: usize = 60;
@@ -79,9 +80,4 @@ impl Stay {
         let apart = self.arrival_minute.abs_diff(other.arrival_minute);
         apart.min(DAY_MINUTES.saturating_sub(apart)) <= SIMILAR_MINUTES
     }
-}
-
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
-fn whole(number: f64) -> u32 {
-    number as u32
 }

@@ -7,12 +7,9 @@ use kvarter_control::kinds::ev_charger::{
     ChargingState, DEPARTURE_TIME, ENERGY_NEEDED, LIMIT_EXPIRES, POWER_MIN, POWER_RATING,
 };
 use kvarter_control::kinds::{ElectricityPrice, Solar, solar};
-use kvarter_control::test_harness::{Harness, at};
+use kvarter_control::test_harness::{HOUR, Harness, MINUTE, at};
 
 use super::*;
-
-pub(super) const MINUTE: Duration = Duration::from_mins(1);
-pub(super) const HOUR: Duration = Duration::from_hours(1);
 
 /// This many chargers, and their names.
 pub(super) fn street(chargers: usize) -> (Harness, Vec<String>) {

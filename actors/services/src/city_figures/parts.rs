@@ -17,26 +17,22 @@ impl Indicator {
     pub(super) fn percent_of(self, whole: Option<f64>) -> Self {
         whole.filter(|whole| *whole > 0.0).map(|whole| self.per(whole / 100.0)).unwrap_or_default()
     }
-}
 
-/// What one instance contributes.
-pub(super) struct Part(Indicator);
-
-impl Part {
-    /// The metrics of a service that is off are those of its last run.
-    pub(super) fn new<K: Kind>(service: Twin<'_, K>, value: Option<f64>, completeness: f64) -> Self {
+    /// What one instance contributes. The metrics of a service that is off are those of its last run.
+    pub(super) fn part<K: Kind>(service: Twin<'_, K>, value: Option<f64>, completeness: f64) -> Self {
         let is_current = value.is_some() && service.mode() != Mode::Off;
-        Self(Indicator { value, completeness: if is_current { completeness } else { 0.0 } })
+        Self { value, completeness: if is_current { completeness } else { 0.0 } }
     }
 }
 
-pub(super) struct Parts(pub(super) Vec<Part>);
+pub(super) struct Parts(pub(super) Vec<Indicator>);
 
 impl Parts {
     /// A service without sensors counts records, which are complete.
     pub(super) fn of<'a, K: Kind>(services: Vec<Twin<'a, K>>, value: impl Fn(Twin<'a, K>) -> Option<f64>) -> Self {
-        let part =
-            |service: Twin<'a, K>| Part::new(service, value(service), service.metric(COMPLETENESS).unwrap_or(100.0));
+        let part = |service: Twin<'a, K>| {
+            Indicator::part(service, value(service), service.metric(COMPLETENESS).unwrap_or(100.0))
+        };
         Self(services.into_iter().map(part).collect())
     }
 
@@ -52,15 +48,15 @@ impl Parts {
 
     /// The sum of counters. A part without data keeps what it has counted.
     pub(super) fn total(&self) -> Indicator {
-        let counted = self.0.iter().filter(|Part(part)| part.completeness > 0.0 || part.value != Some(0.0));
-        self.with(counted.filter_map(|Part(part)| part.value).reduce(|sum, more| sum + more))
+        let counted = self.0.iter().filter(|part| part.completeness > 0.0 || part.value != Some(0.0));
+        self.with(counted.filter_map(|part| part.value).reduce(|sum, more| sum + more))
     }
 
     fn current(&self) -> impl Iterator<Item = f64> {
-        self.0.iter().filter(|Part(part)| part.completeness > 0.0).filter_map(|Part(part)| part.value)
+        self.0.iter().filter(|part| part.completeness > 0.0).filter_map(|part| part.value)
     }
 
     fn with(&self, value: Option<f64>) -> Indicator {
-        Indicator { value, completeness: mean(self.0.iter().map(|Part(part)| part.completeness)).unwrap_or(0.0) }
+        Indicator { value, completeness: mean(self.0.iter().map(|part| part.completeness)).unwrap_or(0.0) }
     }
 }

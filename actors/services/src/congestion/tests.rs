@@ -125,11 +125,8 @@ fn two_sensors_with_one_hash_are_a_problem() {
     add_road(&mut city, "a/plumless");
     add_road(&mut city, "a/buckeroo");
     city.run();
-    assert!(
-        city.problem().starts_with("it cannot distinguish the roads a/plumless and a/buckeroo"),
-        "{}",
-        city.problem()
-    );
+    let problem = city.problem();
+    assert!(problem.starts_with("it cannot distinguish the roads a/plumless and a/buckeroo"), "{problem}");
 }
 
 /// Reports the same for some intervals of five minutes.

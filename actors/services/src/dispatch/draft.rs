@@ -22,7 +22,7 @@ pub(super) struct Draft {
     pub(super) crews: usize,
     /// Errands beyond [`STOPS_MAX`].
     pub(super) left_out: usize,
-    search: Search,
+    pub(super) search: Search,
     /// By vehicle of the problem.
     starts: Vec<Start>,
     /// By task of the problem.
@@ -77,11 +77,6 @@ impl Draft {
         let tasks = errands.iter().map(task).collect();
         let search = Search::new(conditions, vehicles, tasks, steps_max);
         Self { situation, crews, left_out, search, starts, errands }
-    }
-
-    /// Searches for some milliseconds; returns whether there is more to do.
-    pub(super) fn advance(&mut self) -> bool {
-        self.search.advance()
     }
 
     pub(super) fn has_ended(&self) -> bool {

@@ -4,17 +4,16 @@ use std::collections::BTreeMap;
 
 use kvarter_control::kinds::fleet_vehicle::ServiceStatus;
 use kvarter_control::kinds::tour::text;
-use kvarter_control::{HOUR_S, Scope, Service, first_of};
+use kvarter_control::{HOUR_S, Scope, Service};
 use kvarter_routing::Action;
 
 use super::{Crew, Roster};
+use crate::names::first_few;
 
 /// A crew that has served no stop for this long has stalled. No drive within a town and no break takes longer. Assumed.
 const STALLED_AFTER_S: f64 = 2.0 * HOUR_S;
 /// Without stops it cannot show that it works again, so it is tried again this long after its last progress.
 const RETRY_AFTER_S: f64 = 6.0 * HOUR_S;
-/// Vehicles that the alarm names. It counts the others.
-const NAMES_MAX: usize = 3;
 
 /// Not stored: after a failover the time counts anew.
 #[derive(Default)]
@@ -47,9 +46,8 @@ impl Stalls {
                 crew.is_on_duty = false;
             }
         }
-        let names = first_of(&stalled, NAMES_MAX);
         let outcome = if has_relief { text::RELIEVED } else { text::NOT_RELIEVED };
-        scope.report_problem(text::stalled(names, outcome));
+        scope.report_problem(text::stalled(first_few(&stalled), outcome));
     }
 }
 

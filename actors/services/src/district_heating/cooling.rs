@@ -50,8 +50,7 @@ pub(super) fn order_repairs(scope: &mut Scope<'_, DistrictHeating>) {
         let name = record_name(&format!("cooling {}", customer.meter.name()));
         let excess_k = customer.mean_return_c - usual_c;
         if rank < bad.min(ORDERS_MAX) {
-            let finding = text::poor_cooling(excess_k);
-            order_work(scope, &name, customer.meter, &finding);
+            order_work(scope, &name, customer.meter, &text::poor_cooling(excess_k));
         } else if excess_k < BAD_K / 2.0 {
             withdraw_work(scope, &name);
         }

@@ -35,11 +35,10 @@ impl DistrictHeating {
             self.shortfall_until_us = scope.in_hours(SHORTFALL_H).0;
         }
         let Some(demand) = Demand::of(plant) else {
-            return lift_limits(scope, &sources, 0.0, text::DEMAND_UNKNOWN);
+            return lift_limits(scope, 0.0, text::DEMAND_UNKNOWN);
         };
         if scope.now < Time(self.shortfall_until_us) {
-            let cause = text::SUPPLY_FELL;
-            return lift_limits(scope, &sources, HEADROOM * demand.power_kw, cause);
+            return lift_limits(scope, HEADROOM * demand.power_kw, text::SUPPLY_FELL);
         }
         let cost = |source: &Twin<'_, HeatSource>| source.cost().unwrap_or(f64::INFINITY);
         sources.sort_by(|one, other| cost(one).total_cmp(&cost(other)));
@@ -76,14 +75,9 @@ fn has_tripped(source: Twin<'_, HeatSource>, dearer: &[Twin<'_, HeatSource>]) ->
     allowed_kw > Some(0.0) && source.power() == Some(0.0) && dearer.iter().any(|other| other.power() > Some(0.0))
 }
 
-/// Without a sound supply temperature, a shortfall could not be seen.
-pub(super) fn lift_all_limits(scope: &mut Scope<'_, DistrictHeating>) {
-    let sources = scope.twins::<HeatSource>();
-    lift_limits(scope, &sources, 0.0, text::SUPPLY_NOT_TRUSTED);
-}
-
 /// Lets each source give all that it can, and at least `least_kw`. Unlike a release, that takes effect at once.
-fn lift_limits(scope: &mut Scope<'_, DistrictHeating>, sources: &[Twin<'_, HeatSource>], least_kw: f64, cause: &str) {
+pub(super) fn lift_limits(scope: &mut Scope<'_, DistrictHeating>, least_kw: f64, cause: &str) {
+    let sources = scope.twins::<HeatSource>();
     for source in sources.iter().copied() {
         match source.available_power().filter(|power| *power > 0.0) {
             Some(available_kw) => {

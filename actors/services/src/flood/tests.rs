@@ -4,11 +4,9 @@ use kvarter_control::Series;
 use kvarter_control::kinds::basin::{MINUTES_LEFT, OPENING, OUTFLOW, VOLUME};
 use kvarter_control::kinds::flood_level::CURRENT_LEVEL;
 use kvarter_control::kinds::weather;
-use kvarter_control::test_harness::{Harness, at};
+use kvarter_control::test_harness::{Harness, MINUTE, at};
 
 use super::*;
-
-const MINUTE: Duration = Duration::from_mins(1);
 
 fn town() -> Harness {
     let mut town = Harness::new::<Flood>();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kvarter_control::kinds::battery::{METER, PLAN, POWER_SETPOINT};
+use kvarter_control::kinds::battery::{METER, PLAN, POWER_SETPOINT, TRANSFORMER};
 use kvarter_control::kinds::electricity_meter::TOTAL_ACTIVE_POWER;
 use kvarter_control::kinds::grid::{reason, text};
 use kvarter_control::kinds::{self, ElectricityMeter};
@@ -48,7 +48,7 @@ pub(super) struct Battery<'a> {
 
 /// The batteries that can be planned. The others rest. `load_kw` is the transformer's without batteries.
 pub(super) fn usable<'a>(scope: &mut Scope<'a, Grid>, area: Area<'a>, load_kw: Option<f64>) -> Vec<Battery<'a>> {
-    let twins = area.twins::<kinds::Battery>(scope);
+    let twins = area.twins(scope, TRANSFORMER);
     let share_kw = load_kw.map(|load_kw| load_kw / twins.len() as f64);
     let mut batteries = Vec::new();
     for twin in twins {

@@ -24,8 +24,8 @@ enum PlantTwin<'a> {
 /// Lets the plants of an area together give so much that it exports at most its limit. `drawn_kw` is what the transformer
 /// is expected to carry with their present power.
 pub(super) fn limit<'a>(scope: &mut Scope<'a, Grid>, area: Area<'a>, drawn_kw: Option<f64>) {
-    let solar = area.twins(scope).into_iter().map(PlantTwin::Solar);
-    let wind = area.twins(scope).into_iter().map(PlantTwin::Wind);
+    let solar = area.twins(scope, solar::TRANSFORMER).into_iter().map(PlantTwin::Solar);
+    let wind = area.twins(scope, wind_turbine::TRANSFORMER).into_iter().map(PlantTwin::Wind);
     let twins: Vec<_> = solar.chain(wind).collect();
     // The plants that are limited below get another reason.
     twins.iter().for_each(|twin| twin.explain(scope, reason::cannot_curtail()));

@@ -21,16 +21,16 @@ pub(super) struct Comparison {
     #[prost(sint64, tag = "1")]
     time_us: i64,
     #[prost(message, required, tag = "2")]
-    terms: Terms,
+    pub(super) terms: Terms,
     /// Of the transformer without its batteries.
     #[prost(double, tag = "3")]
     load_kw: f64,
     /// What the transformer carries above this is peak load.
     #[prost(double, tag = "4")]
-    mean_kw: f64,
+    pub(super) mean_kw: f64,
     /// By the name of the real battery.
     #[prost(btree_map = "string, message", tag = "5")]
-    batteries: BTreeMap<String, Simulated>,
+    pub(super) batteries: BTreeMap<String, Simulated>,
 }
 
 /// Levels are as [`Battery::level`].
@@ -49,16 +49,6 @@ pub(super) struct Simulated {
 }
 
 impl Comparison {
-    /// They hold from now on.
-    pub(super) fn set_terms(&mut self, terms: Terms, mean_kw: f64) {
-        self.terms = terms;
-        self.mean_kw = mean_kw;
-    }
-
-    pub(super) fn simulated(&mut self, battery: &Battery<'_>) -> Option<&mut Simulated> {
-        self.batteries.get_mut(battery.twin.name())
-    }
-
     /// Moves the simulated batteries on to now, and returns the gain since the last call.
     pub(super) fn advance(&mut self, scope: &Scope<'_, Grid>, load_kw: f64, batteries: &[Battery<'_>]) -> Gain {
         let span_h = scope.now.since(Time(self.time_us)).as_secs_f64() / HOUR_S;

@@ -6,10 +6,10 @@
 //! That limit is one for the district. With several transformers none is set: `charging` gives the cars what each
 //! transformer has left, and heat pumps take power from them in small steps.
 
-use kvarter_control::kinds::building::HEAT_PUMP_LIMIT;
+use kvarter_control::kinds::building::{self, HEAT_PUMP_LIMIT};
 use kvarter_control::kinds::charging::TRANSFORMER_LIMIT;
 use kvarter_control::kinds::grid::reason;
-use kvarter_control::kinds::{Building, Charging, EvCharger};
+use kvarter_control::kinds::{Building, Charging, EvCharger, ev_charger};
 use kvarter_control::{Kind as _, Mode, Scope, Twin};
 use prost::Message;
 
@@ -150,7 +150,7 @@ fn total<T>(devices: &[T], power_kw: impl Fn(&T) -> f64) -> f64 {
 impl<'a> Cars<'a> {
     fn read(scope: &Scope<'a, Grid>, area: Area<'a>, limit_kw: f64) -> Self {
         let service = scope.find::<Charging>(Charging::NAME);
-        let chargers = scope.all::<EvCharger>().into_iter().filter(|charger| area.contains(*charger));
+        let chargers = scope.all::<EvCharger>().into_iter().filter(|it| area.contains(*it, ev_charger::TRANSFORMER));
         let power_kw = chargers.filter_map(|charger| charger.power_active_import()).sum::<f64>() / 1_000.0;
         let automatic = service.filter(|service| service.mode() == Mode::Automatic);
         if !area.is_whole_district {
@@ -195,7 +195,7 @@ impl<'a> HeatPump<'a> {
 
 /// Urgent ones first, and then by how cold their buildings are.
 fn heat_pumps<'a>(scope: &Scope<'a, Grid>, area: Area<'a>) -> Vec<HeatPump<'a>> {
-    let mut pumps: Vec<_> = area.twins(scope).into_iter().filter_map(HeatPump::of).collect();
+    let mut pumps: Vec<_> = area.twins(scope, building::TRANSFORMER).into_iter().filter_map(HeatPump::of).collect();
     pumps.sort_by(|one, other| other.is_urgent.cmp(&one.is_urgent).then(other.deficit_k.total_cmp(&one.deficit_k)));
     pumps
 }

@@ -81,7 +81,9 @@ impl Station {
         let demand_kw = load::expect(&mut self.load, &mut self.sun, &steps, load_kw, span_h).load_kw;
         let mean_kw = daily_mean(&steps, demand_kw.iter().map(|load_kw| load_kw.abs()));
         let costs = Costs::new(scope, &steps, mean_kw);
-        self.comparison.set_terms(steps[0].terms, mean_kw);
+        // They hold from now on.
+        self.comparison.terms = steps[0].terms;
+        self.comparison.mean_kw = mean_kw;
 
         let mut schedules: Vec<_> = batteries.iter().map(|it| Schedule::new(scope, it, &steps, span_h)).collect();
         let mut transformer_kw = demand_kw.clone();
@@ -104,7 +106,7 @@ impl Station {
     /// Tells the comparison what the batteries would do now with the charge that they would have by following advice.
     fn advise(&mut self, schedules: &[Schedule<'_, '_>], costs: &Costs<'_>, mut transformer_kw: f64) {
         for schedule in schedules {
-            let Some(simulated) = self.comparison.simulated(schedule.battery) else { continue };
+            let Some(simulated) = self.comparison.batteries.get_mut(schedule.battery.twin.name()) else { continue };
             transformer_kw += schedule.discharge_kw[0];
             simulated.advised_kw = schedule.present_kw(costs, transformer_kw, simulated.advised_level);
             transformer_kw -= simulated.advised_kw;

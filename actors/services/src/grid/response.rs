@@ -89,8 +89,7 @@ impl Check<'_, '_> {
         }
         self.current_us.insert(twin.name().to_owned(), since.0);
         if is_overdue {
-            let cause = text::not_following(power.key.name, order.key.name);
-            self.scope.leave_out(twin, &cause);
+            self.scope.leave_out(twin, &text::not_following(power.key.name, order.key.name));
         }
     }
 }

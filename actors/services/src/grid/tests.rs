@@ -7,13 +7,11 @@ use kvarter_control::kinds::{
     Building, Charging, ElectricityPrice, EvCharger, Solar, WindTurbine, battery, building, charging,
     electricity_price, ev_charger, solar, wind_turbine,
 };
-use kvarter_control::test_harness::Harness;
+use kvarter_control::test_harness::{Harness, MINUTE};
 
 use super::*;
 
 mod plans;
-
-const MINUTE: Duration = Duration::from_mins(1);
 
 fn city() -> Harness {
     let mut city = Harness::new::<Grid>();
@@ -66,11 +64,8 @@ fn the_battery_takes_an_overload_until_it_is_empty_and_then_the_heat_pump_gives_
     city.report("hall", building::HEAT_PUMP_POWER, 40.0);
     assert!(minute(&mut city, 110.0, 50.0) >= Some(20.0));
     assert_eq!(city.ordered("hall", HEAT_PUMP_LIMIT), Some(100.0));
-    assert!(
-        city.reason("store").ends_with("keep the load of its transformer below 90 kW."),
-        "{}",
-        city.reason("store")
-    );
+    let reason = city.reason("store");
+    assert!(reason.ends_with("keep the load of its transformer below 90 kW."), "{reason}");
     assert!(city.reason("station").starts_with("The demand is near or above 90 kW"), "{}", city.reason("station"));
     assert_eq!(minute(&mut city, 110.0, 10.0), Some(0.0));
     assert_eq!(city.ordered("hall", HEAT_PUMP_LIMIT), Some(50.0));

@@ -1,13 +1,12 @@
 //! Hot spots, episodes, suspect sensors, and sensors that fail.
 
 use std::ops::Range;
-use std::time::Duration;
 
 use kvarter_control::kinds::WorkOrder;
 use kvarter_control::kinds::air_quality::NO2;
 use kvarter_control::kinds::noise::LAEQ;
 use kvarter_control::kinds::work_order::{STATUS, Status};
-use kvarter_control::test_harness::{Harness, SensorFault, at};
+use kvarter_control::test_harness::{HOUR, Harness, MINUTE, SensorFault, at};
 
 use super::day::DAY_H;
 use super::*;
@@ -33,7 +32,7 @@ fn row<K: Kind>(sensors: &[Levels]) -> Harness {
 /// Values vary a little, as those of a sound sensor do.
 fn play<K: Kind>(street: &mut Harness, attribute: Attribute<K, f64>, sensors: &[Levels], hours: Range<i64>) {
     for hour in hours {
-        street.advance(Duration::from_hours(1));
+        street.advance(HOUR);
         for (name, level) in sensors {
             street.report(name, attribute, level(hour) * if hour % 2 == 0 { 1.0 } else { 1.001 });
         }
@@ -66,7 +65,7 @@ fn the_night_has_its_own_noise_limit_in_local_time() {
     assert_eq!(street.reported("bar", noise::HOURS_ABOVE_LIMIT), Some(9));
     assert_eq!(street.reported("bakery", noise::HOURS_ABOVE_LIMIT), Some(1));
     street.configure(hot_spots::NIGHT_UNTIL, 6);
-    street.run_after(Duration::from_mins(1));
+    street.run_after(MINUTE);
     assert_eq!(street.reported("bakery", noise::HOURS_ABOVE_LIMIT), Some(0));
 }
 

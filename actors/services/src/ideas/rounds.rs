@@ -78,7 +78,7 @@ pub(super) fn fix_ballots(scope: &mut Scope<'_, Ideas>, all: &[(Twin<'_, Idea>, 
 fn ballot(round: Twin<'_, IdeaRound>, chosen: &[Twin<'_, Idea>]) -> Result<(String, i64), String> {
     let (Some(budget), [_, ..]) = (round.budget(), chosen) else { return Err(text::empty_round(round.name())) };
     for idea in chosen {
-        let has_other_currency = idea.currency().is_some() && idea.currency() != round.currency();
+        let has_other_currency = idea.currency().is_some_and(|own| !own.is_empty() && Some(own) != round.currency());
         if idea.cost() > Some(budget) || has_other_currency {
             return Err(text::unaffordable(round.name(), idea.name()));
         }

@@ -114,3 +114,16 @@ fn a_round_that_cannot_open_says_why() {
     assert_eq!(stages_after(&mut town, 0), [Status::Ready; 2]);
     assert!(town.problem().contains("fewer ideas"), "{}", town.problem());
 }
+
+#[test]
+fn an_idea_fits_a_round_as_on_the_page() {
+    let examples = include_str!("../../../../node/tests/shared-rules.json");
+    for example in serde_json::from_str::<serde_json::Value>(examples).unwrap()["ideas"].as_array().unwrap() {
+        let mut town = town_with_round();
+        town.set(ROUND, idea_round::BUDGET, example["budget"].as_i64().unwrap());
+        town.set(ROUND, idea_round::CURRENCY, example["round_currency"].as_str().unwrap());
+        town.set(POND, idea::COST, example["cost"].as_i64().unwrap());
+        town.set(POND, idea::CURRENCY, example["currency"].as_str().unwrap());
+        assert_eq!(example["fits"], stages_after(&mut town, 0) == [Status::Voting; 2], "{example}");
+    }
+}

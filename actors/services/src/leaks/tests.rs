@@ -4,12 +4,10 @@ use jiff::Timestamp;
 use kvarter_control::kinds::water_gauge::{INFLOW, PRESSURE};
 use kvarter_control::kinds::water_pipe::{self, Valve};
 use kvarter_control::kinds::{WaterPump, WaterTank, work_order};
-use kvarter_control::test_harness::Harness;
+use kvarter_control::test_harness::{HOUR, Harness};
 use kvarter_control::{Attribute, HOUR_S};
 
 use super::*;
-
-const HOUR: Duration = Leaks::PERIOD;
 
 /// What differs from a sound town without a pump.
 #[derive(Clone, Copy, Default)]
@@ -35,19 +33,23 @@ fn town_without_map() -> Harness {
     town
 }
 
-/// After so many days without a leak.
-fn town(days: i64, scene: Scene) -> Harness {
-    let mut town = town_without_map();
+pub(crate) fn add_pipes(town: &mut Harness, diameter_mm: f64) {
     for (pipe, start, end, flow_m3_h) in [("main", 0, 1, 16.0), ("to-east", 1, 2, 8.0), ("to-west", 1, 3, 8.0)] {
         town.register::<WaterPipe>(pipe, None);
         town.set(pipe, water_pipe::START_NODE, start);
         town.set(pipe, water_pipe::END_NODE, end);
         town.set(pipe, water_pipe::USUAL_FLOW, flow_m3_h);
         town.set(pipe, water_pipe::LENGTH, 500.0);
-        town.set(pipe, water_pipe::DIAMETER, 100.0);
+        town.set(pipe, water_pipe::DIAMETER, diameter_mm);
         town.set(pipe, water_pipe::ROUGHNESS, 100.0);
         town.set(pipe, water_pipe::VALVE, Valve::ShutOff);
     }
+}
+
+/// After so many days without a leak.
+fn town(days: i64, scene: Scene) -> Harness {
+    let mut town = town_without_map();
+    add_pipes(&mut town, 100.0);
     assert_eq!(pass(&mut town, days, scene), None);
     town
 }

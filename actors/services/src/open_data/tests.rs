@@ -1,12 +1,11 @@
 //! An attack on the published counts, and the counts of records and of silent devices.
 
 use kvarter_control::kinds::{PresenceSensor, Report, presence_sensor};
-use kvarter_control::test_harness::Harness;
+use kvarter_control::test_harness::{HOUR, Harness};
 use serde_json::Value as Json;
 
 use super::*;
 
-const HOUR: Duration = Duration::from_hours(1);
 const DISTRICTS: [&str; 3] = ["a", "b", "c"];
 const SENSORS: u32 = 14;
 

@@ -88,7 +88,7 @@ impl State {
         let members: BTreeSet<&str> = observations
             .iter()
             .filter(|it| open.iter().any(|incident| incident.has(it)))
-            .filter_map(|it| if let Fact::Alarm(active) = it.fact { Some(active.record.full_name()) } else { None })
+            .filter_map(|it| if let Fact::Alarm { record, .. } = it.fact { Some(record.full_name()) } else { None })
             .collect();
         for record in city.twins::<kinds::Alarm>() {
             let is_muted = record.incident().is_some_and(|name| open.iter().any(|incident| incident.name() == name));

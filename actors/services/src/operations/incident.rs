@@ -130,11 +130,11 @@ impl Incident {
         let entry = |event| Entry { subject: observation.source, ..Entry::from(event) };
         match observation.fact {
             // It was cleared, and has returned.
-            Fact::Alarm(active) if active.record.incident() == Some(self.name()) => {}
-            Fact::Alarm(active) => {
+            Fact::Alarm { record, .. } if record.incident() == Some(self.name()) => {}
+            Fact::Alarm { record, rule, .. } => {
                 self.alarms += 1;
-                city.set(active.record, alarm::INCIDENT, self.name());
-                self.log.write_sign(city, Entry { detail: active.rule, ..entry(Event::Alarm) });
+                city.set(record, alarm::INCIDENT, self.name());
+                self.log.write_sign(city, Entry { detail: rule, ..entry(Event::Alarm) });
             }
             Fact::Report { category } => {
                 self.reports += 1;
@@ -310,13 +310,9 @@ impl Incident {
     }
 
     fn description(&self, now_s: f64) -> String {
-        let districts = first_of(&self.area.districts, NAMED_DISTRICTS);
-        let summary = text::summary(
-            self.stage,
-            if districts.is_empty() { "city" } else { &districts },
-            self.alarms,
-            self.reports,
-        );
+        let named = first_of(&self.area.districts, NAMED_DISTRICTS);
+        let districts = if named.is_empty() { "city" } else { &named };
+        let summary = text::summary(self.stage, districts, self.alarms, self.reports);
         if self.taken_s.is_some() && self.critical_alarms > 0 {
             return format!("{summary}; {}", text::further_critical(self.critical_alarms));
         }

@@ -48,17 +48,9 @@ pub(super) struct Observation<'a> {
 
 #[derive(Clone, Copy)]
 pub(super) enum Fact<'a> {
-    Alarm(ActiveAlarm<'a>),
+    Alarm { record: Twin<'a, Alarm>, rule: &'a str, severity: Severity, may_join_flood: bool },
     Report { category: &'a str },
     Rain { mm: f64 },
-}
-
-#[derive(Clone, Copy)]
-pub(super) struct ActiveAlarm<'a> {
-    pub(super) record: Twin<'a, Alarm>,
-    pub(super) rule: &'a str,
-    pub(super) severity: Severity,
-    may_join_flood: bool,
 }
 
 /// All that matches a sign of some playbook. `doubted` are names of sensors.
@@ -106,7 +98,7 @@ fn alarms<'a>(city: &mut City<'a>, doubted: &BTreeSet<&str>) -> Vec<Observation<
             members(record).into_iter().chain([source]).filter(|name| name.contains('/') && !name.contains(' '));
         Some(Observation {
             id: xxh3_64_with_seed(record.full_name().as_bytes(), raised_s.to_bits()),
-            fact: Fact::Alarm(ActiveAlarm { record, rule, severity, may_join_flood }),
+            fact: Fact::Alarm { record, rule, severity, may_join_flood },
             source,
             place: record.place(),
             districts: twins.map(district_of_short).collect(),
@@ -185,7 +177,7 @@ impl Observation<'_> {
 
     fn matches(&self, sign: &Sign) -> bool {
         match self.fact {
-            Fact::Alarm(ActiveAlarm { record, rule, may_join_flood, .. }) => {
+            Fact::Alarm { record, rule, may_join_flood, .. } => {
                 sign.alarm.as_ref().is_some_and(|wanted| wanted == rule || wanted == ANY_ALARM && may_join_flood)
                     && sign.kind.as_deref().is_none_or(|kind| record.label("about_kind") == Some(kind))
                     && (sign.devices <= 1 || record.member_count() >= Some(sign.devices.into()))
@@ -213,6 +205,6 @@ impl Observation<'_> {
 
     /// Only alarms have one.
     pub(super) fn severity(&self) -> Option<Severity> {
-        if let Fact::Alarm(alarm) = self.fact { Some(alarm.severity) } else { None }
+        if let Fact::Alarm { severity, .. } = self.fact { Some(severity) } else { None }
     }
 }

@@ -127,10 +127,12 @@ impl<'a> Progress<'a> {
             return if count == 0 { Status::Failed } else { Status::Done };
         }
         if let Some(work) = &self.step.work {
+            // Readers split the task at its first ` / `, so the author's own gets a no-break space.
+            let english = work.en.replace(" / ", "\u{a0}/ ");
             let task = if work.en == work.da {
-                text::ordered(incident.name(), &work.en)
+                text::ordered(incident.name(), &english)
             } else {
-                text::ordered_in_both(incident.name(), &work.en, &work.da)
+                text::ordered_in_both(incident.name(), &english, &work.da)
             };
             let content = [
                 work_order::STATUS.with(work_order::Status::Open),

@@ -21,8 +21,7 @@ impl PublicTransport {
     pub(super) fn learn(&mut self, scope: &mut Scope<'_, Self>, timetable: &Timetable, twins: &BusTwins<'_>) {
         self.forget_stretches(scope, timetable);
         if self.phases.len() >= PHASES_MAX {
-            let problem = text::too_many_movements(PHASES_MAX);
-            scope.report_problem(problem);
+            scope.report_problem(text::too_many_movements(PHASES_MAX));
         }
         for (phase, next) in self.take_phases() {
             if let Some(twin) = twins.get(&phase.bus)

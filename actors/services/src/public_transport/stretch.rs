@@ -95,10 +95,9 @@ impl Stretch {
     }
 }
 
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "only differences count")]
 fn minute(at_s: i64) -> u16 {
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "only differences count")]
-    let minute = at_s.div_euclid(60) as u16;
-    minute
+    at_s.div_euclid(60) as u16
 }
 
 #[cfg(test)]

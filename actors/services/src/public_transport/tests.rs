@@ -6,6 +6,7 @@ use kvarter_control::kinds::bus::CurrentStatus::{InTransitTo, StoppedAt};
 use kvarter_control::kinds::bus::OCCUPANCY;
 use kvarter_control::kinds::{bus_stop, timetable as record};
 use kvarter_control::test_harness::Harness;
+use serde::Serialize;
 use serde_json::{Value as Json, json};
 
 use super::*;
@@ -19,7 +20,7 @@ struct Town {
 }
 
 /// Its stops are two minutes apart, and its trips run from Monday to Friday.
-fn add_timetable(city: &mut Harness, name: &str, line: &str, stops: &[&str], trips: &Json) {
+pub(crate) fn add_timetable(city: &mut Harness, name: &str, line: &str, stops: &[impl Serialize], trips: &Json) {
     city.register::<kinds::Timetable>(name, None);
     let count = i64::try_from(stops.len()).unwrap();
     let times = json!((0..count).map(|place| place * 2 * MINUTE_S).collect::<Vec<_>>()).to_string();
@@ -202,10 +203,8 @@ fn a_bus_without_a_known_trip_is_counted() {
     let mut town = Town::new();
     town.report("1", "eleven", 2, StoppedAt, 40);
     town.city.run();
-    assert_eq!(
-        (town.city.metric(public_transport::UNKNOWN_TRIPS), town.city.metric(public_transport::BUSES)),
-        (Some(1), Some(0))
-    );
+    assert_eq!(town.city.metric(public_transport::UNKNOWN_TRIPS), Some(1));
+    assert_eq!(town.city.metric(public_transport::BUSES), Some(0));
 }
 
 #[test]
@@ -220,11 +219,7 @@ fn two_operators_may_have_the_same_trip_id() {
 
     town.report_of("c/bus", "1-ten", 1, StoppedAt, 0);
     town.city.run();
-    assert!(
-        town.city.decisions.problems[0].starts_with("several districts have the trip of c/bus"),
-        "{:?}",
-        town.city.decisions.problems
-    );
+    assert!(town.city.problem().starts_with("several districts have the trip of c/bus"), "{}", town.city.problem());
     town.city.label("c/bus", DISTRICT_LABEL, "b");
     town.city.run();
     assert_eq!((town.city.metric(public_transport::BUSES), town.city.decisions.problems.len()), (Some(3), 0));
@@ -312,7 +307,6 @@ fn an_incomplete_timetable_is_a_problem() {
 fn a_full_state_fits_and_is_a_problem() {
     let mut town = Town::new();
     let stops: Vec<String> = (0..=STRETCHES_MAX).map(|number| format!("z/{number}")).collect();
-    let stops: Vec<&str> = stops.iter().map(String::as_str).collect();
     add_timetable(&mut town.city, "z/long", "z", &stops, &json!([]));
     let keys = stops.windows(2).map(|pair| crc32fast::hash(pair.join(" ").as_bytes()));
     town.service().stretches = keys.map(|key| (key, u64::MAX)).collect();

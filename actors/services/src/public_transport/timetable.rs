@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use jiff::civil::Date;
 use kvarter_control::Twin;
-use kvarter_control::kinds::{self, timetable, timetable::Status};
+use kvarter_control::kinds::{self, timetable::Status};
 use kvarter_conventions::district_of_short;
-use kvarter_routing::{Pattern, TripRow, repeated_trip};
+use kvarter_routing::{Pattern, repeated_trip};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Bus;
@@ -64,7 +64,8 @@ impl Timetable {
             if record.status() == Some(Status::Expired) || record.trips().is_none() {
                 continue;
             }
-            let Some((pattern, trips)) = read_pattern(record) else {
+            let district = district_of_short(record.full_name());
+            let Some((pattern, trips)) = Pattern::read(district, |name| record.record_text(name)) else {
                 timetable.incomplete.push(record.full_name().to_owned());
                 continue;
             };
@@ -171,27 +172,4 @@ pub(super) fn trip_key(id: &str) -> u64 {
 /// Identifies the way to a stop from the one before. What was learnt is stored under it.
 pub(super) fn stretch_key(pattern: &Pattern, place: usize) -> u32 {
     crc32fast::hash(format!("{} {}", pattern.stops[place - 1], pattern.stops[place]).as_bytes())
-}
-
-fn read_pattern(record: Twin<'_, kinds::Timetable>) -> Option<(Pattern, Vec<TripRow>)> {
-    use timetable::{
-        ARRIVAL_TIMES, BOARDING, DEPARTURE_TIMES, FIRST_DAY, HEAD_SIGN, LINE, OPERATING_DAYS, STOP_HEAD_SIGNS,
-        STOP_SEQUENCES, STOPS, TIMEZONE, TRIPS,
-    };
-    let texts = [
-        ARRIVAL_TIMES,
-        BOARDING,
-        DEPARTURE_TIMES,
-        FIRST_DAY,
-        HEAD_SIGN,
-        LINE,
-        OPERATING_DAYS,
-        STOPS,
-        STOP_HEAD_SIGNS,
-        STOP_SEQUENCES,
-        TIMEZONE,
-        TRIPS,
-    ];
-    let text = |name: &str| record.get(*texts.iter().find(|attribute| attribute.key.name == name)?);
-    Pattern::read(district_of_short(record.full_name()), text)
 }

@@ -3,12 +3,13 @@
 use kvarter_control::kinds::report_category::{self, text as title};
 use kvarter_control::kinds::reports::text;
 use kvarter_control::kinds::{FloodLevel, Luminaire, Report, ReportCategory, TrafficSignal, WasteContainer, WaterPipe};
-use kvarter_control::{Kind as _, Scope, Twin, first_of};
+use kvarter_control::{Kind as _, Scope, Twin};
 use kvarter_conventions::name_part;
 
+use super::Reports;
 use super::history::History;
-use super::{NAMED, Reports};
 use crate::calendar::Calendar;
+use crate::names::first_few;
 
 const PREFIX: &str = "category-";
 const OTHER: &str = "other";
@@ -57,7 +58,7 @@ impl<'a> Category<'a> {
     pub(super) fn task(&self) -> String {
         let english = self.record.and_then(|record| record.title_en());
         match english {
-            Some(english) if title::ALL.iter().any(|(_, built_in, _)| *built_in == english) => text::reported(english),
+            Some(english) if title::ALL.iter().any(|(_, built_in)| *built_in == english) => text::reported(english),
             _ => text::reported_under(self.record.and_then(|it| it.title_da()).or(english).unwrap_or(&self.code)),
         }
     }
@@ -67,14 +68,11 @@ fn built_in_kind(code: &str) -> &'static str {
     DEVICE_KINDS.iter().find(|(known, _)| *known == code).map_or("", |(_, kind)| kind)
 }
 
-/// Keeps the records of the built-in categories, and today's promise in all.
+/// Keeps the records of the built-in categories, and today's promise in all. The API adds their Danish titles.
 pub(super) fn keep_all(scope: &mut Scope<'_, Reports>, history: &History) {
-    for (code, english, danish) in title::ALL {
-        let content = [
-            report_category::TITLE_EN.with(english),
-            report_category::TITLE_DA.with(danish),
-            report_category::DEVICE_KINDS.with(built_in_kind(code)),
-        ];
+    for (code, english) in title::ALL {
+        let content =
+            [report_category::TITLE_EN.with(english), report_category::DEVICE_KINDS.with(built_in_kind(code))];
         scope.keep_record::<ReportCategory>(&format!("{PREFIX}{code}"), None, &content);
     }
     let today = Calendar(scope.time_zone()).day(scope.now.seconds());
@@ -87,6 +85,6 @@ pub(super) fn keep_all(scope: &mut Scope<'_, Reports>, history: &History) {
         }
     }
     if !undated.is_empty() {
-        scope.report_fallback(&text::no_date(first_of(&undated, NAMED)));
+        scope.report_fallback(&text::no_date(first_few(&undated)));
     }
 }

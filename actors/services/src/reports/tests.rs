@@ -3,7 +3,7 @@
 use kvarter_control::DAY_S;
 use kvarter_control::kinds::report::{self, Status};
 use kvarter_control::kinds::{Luminaire, WasteContainer, alarm, report_category, work_order};
-use kvarter_control::test_harness::{Harness, START, at};
+use kvarter_control::test_harness::{DAY, Harness, START, at};
 use serde_json::{Value, json};
 
 use super::*;
@@ -11,7 +11,6 @@ use super::*;
 const A: &str = "city/report-a";
 const B: &str = "city/report-b";
 const WORK: &str = "city/work-report-a";
-const DAY: Duration = Duration::from_hours(24);
 
 fn town() -> Harness {
     let mut town = Harness::new::<Reports>();

@@ -7,34 +7,30 @@ use kvarter_control::kinds::waste_container::{FILLING_LEVEL, FORECAST_AT, FULL_A
 use kvarter_control::test_harness::{Harness, SensorFault};
 use kvarter_control::{DAY_S, HOUR_S};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "A forecast that starts within the last day is at most a day late, except in the first 73 hours of a fault.",
-    plant: Bin::build,
-    steps_before_fault: 10 * 24,
-    steps_with_fault: 8 * 24,
-    // Its high values are out of range, and its low ones look like a bin that fills slowly.
-    undetectable: &[(FILLING_LEVEL.key, SensorFault::Jumping)],
-};
+use super::{Faults, Plant, require};
 
 /// A level counts as frozen three days after its first reading.
 const DETECTED_AFTER: Duration = Duration::from_hours(73);
 const FULL_AFTER_H: u32 = 5 * 24;
 const EMPTIED_AFTER_H: u32 = 4 * 24;
 
-struct Bin {
+pub(super) struct Bin {
     hours: u32,
 }
 
-impl Bin {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
-        harness.register::<WasteContainer>("bin", None);
-        Box::new(Self { hours: 0 })
-    }
-}
-
 impl Plant for Bin {
+    const RULE: &str =
+        "A forecast that starts within the last day is at most a day late, except in the first 73 hours of a fault.";
+    const STEPS_BEFORE_FAULT: usize = 10 * 24;
+    const STEPS_WITH_FAULT: usize = 8 * 24;
+    // Its high values are out of range, and its low ones look like a bin that fills slowly.
+    const UNDETECTABLE: Faults = &[(FILLING_LEVEL.key, &[SensorFault::Jumping])];
+
+    fn build(harness: &mut Harness) -> Self {
+        harness.register::<WasteContainer>("bin", None);
+        Self { hours: 0 }
+    }
+
     fn step(&mut self, harness: &mut Harness) {
         harness.advance(Duration::from_hours(1));
         self.hours += 1;
@@ -49,7 +45,7 @@ impl Plant for Bin {
         }
         let full_s = now_s + f64::from(FULL_AFTER_H - self.hours % EMPTIED_AFTER_H) * HOUR_S;
         let late_days = (harness.reported("bin", FULL_AT).unwrap() - full_s) / DAY_S;
-        if late_days <= 1.0 { Ok(()) } else { Err(format!("the forecast is {late_days:.1} days late")) }
+        require(late_days <= 1.0, format_args!("the forecast is {late_days:.1} days late"))
     }
 
     fn gets_result(&mut self, harness: &mut Harness) -> bool {

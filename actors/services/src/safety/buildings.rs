@@ -5,15 +5,7 @@ use std::time::Duration;
 use kvarter_control::kinds::{Building, ElectricityPrice, Weather, building, electricity_price, weather};
 use kvarter_control::test_harness::{Harness, SensorFault};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "While people are in a building, it has at least 19 °C and at most 1,500 ppm of CO2.",
-    plant: School::build,
-    steps_before_fault: 12 * 6,
-    steps_with_fault: 54 * 6,
-    undetectable: &[],
-};
+use super::{Plant, require};
 
 const STEPS_IN_HOUR: u32 = 6;
 const OPENING_HOURS: &str = r#"["monday",8,16,"tuesday",8,16,"wednesday",8,16]"#;
@@ -32,15 +24,19 @@ const OUTDOOR_PPM: f64 = 420.0;
 /// Until a frozen thermometer is noticed, and the building has warmed up. Other faults get no time.
 const FROZEN_TEMPERATURE: Duration = Duration::from_hours(28);
 
-struct School {
+pub(super) struct School {
     steps: u32,
     is_used: bool,
     indoor_c: f64,
     co2_ppm: f64,
 }
 
-impl School {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for School {
+    const RULE: &str = "While people are in a building, it has at least 19 °C and at most 1,500 ppm of CO2.";
+    const STEPS_BEFORE_FAULT: usize = 12 * 6;
+    const STEPS_WITH_FAULT: usize = 54 * 6;
+
+    fn build(harness: &mut Harness) -> Self {
         harness.register::<Building>("school", None);
         harness.set("school", building::OPENING_HOURS, OPENING_HOURS);
         harness.set("school", building::PEOPLE_CAPACITY, PLACES);
@@ -53,11 +49,9 @@ impl School {
         harness.set("school", building::YEARLY_HEAT, 40_000.0);
         harness.register::<Weather>("mast", None);
         harness.register::<ElectricityPrice>("market", None);
-        Box::new(Self { steps: 0, is_used: false, indoor_c: 18.0, co2_ppm: OUTDOOR_PPM })
+        Self { steps: 0, is_used: false, indoor_c: 18.0, co2_ppm: OUTDOOR_PPM }
     }
-}
 
-impl Plant for School {
     fn step(&mut self, harness: &mut Harness) {
         harness.advance(Duration::from_mins(10));
         self.steps += 1;
@@ -84,9 +78,7 @@ impl Plant for School {
         let is_frozen = harness.has_fault(building::TEMPERATURE.key, SensorFault::Frozen);
         let is_detecting = is_frozen && harness.fault_age() < Some(FROZEN_TEMPERATURE);
         let is_warm = self.indoor_c >= 19.0 || is_detecting;
-        if !self.is_used || (is_warm && self.co2_ppm <= 1_500.0) {
-            return Ok(());
-        }
-        Err(format!("it has {:.1} °C and {:.0} ppm", self.indoor_c, self.co2_ppm))
+        let is_fine = is_warm && self.co2_ppm <= 1_500.0;
+        require(!self.is_used || is_fine, format_args!("it has {:.1} °C and {:.0} ppm", self.indoor_c, self.co2_ppm))
     }
 }

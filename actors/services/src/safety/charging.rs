@@ -9,23 +9,7 @@ use kvarter_control::kinds::{
 };
 use kvarter_control::test_harness::{Harness, SensorFault, at};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "The chargers draw no more than their connection and the sun give.",
-    plant: Street::build,
-    steps_before_fault: 5,
-    steps_with_fault: 65,
-    undetectable: &[
-        // Clouds cause such jumps, too.
-        (solar::ACTIVE_POWER.key, SensorFault::Jumping),
-        // It looks like a connection that feeds only chargers.
-        (transformer::ACTIVE_POWER.key, SensorFault::Missing),
-        // Nothing else says where the charger is connected, and what that can carry.
-        (ev_charger::TRANSFORMER.key, SensorFault::Missing),
-        (transformer::POWER_RATING.key, SensorFault::Missing),
-    ],
-};
+use super::{Faults, Plant, require};
 
 const CHARGERS: [&str; 6] = ["c1", "c2", "c3", "c4", "c5", "c6"];
 const CONNECTION_KW: f64 = 22.0;
@@ -43,7 +27,7 @@ const TOLERANCE_KW: f64 = 0.5;
 /// Until a silent or frozen inverter is noticed, and the chargers have followed.
 const SOLAR_DETECTION: Duration = Duration::from_mins(19);
 
-struct Street {
+pub(super) struct Street {
     minutes: u32,
     solar_kw: f64,
     drawn_kw: f64,
@@ -51,23 +35,6 @@ struct Street {
 }
 
 impl Street {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
-        harness.advance(Duration::from_hours(12));
-        harness.configure(charging::CONNECTION_LIMIT, CONNECTION_KW);
-        harness.register::<ElectricityPrice>("market", None);
-        harness.register::<Solar>("roof", Some(at(0.0)));
-        harness.set("roof", solar::NOMINAL_PEAK_POWER_GENERATION, 40.0);
-        for name in CHARGERS.into_iter().chain([REMOTE_CHARGER]) {
-            harness.register::<EvCharger>(name, None);
-            harness.set(name, ev_charger::POWER_RATING, RATING_W);
-            harness.set(name, ev_charger::POWER_MIN, POWER_MIN_W);
-        }
-        harness.register::<Transformer>("station", None);
-        harness.set("station", transformer::POWER_RATING, TRANSFORMER_KW);
-        harness.set(REMOTE_CHARGER, ev_charger::TRANSFORMER, "station");
-        Box::new(Self { minutes: 0, solar_kw: 0.0, drawn_kw: 0.0, transformer_kw: 0.0 })
-    }
-
     /// Returns what the charger draws, kW.
     fn charge(&self, harness: &mut Harness, name: &str) -> f64 {
         let limit_w = harness.in_force(name, ev_charger::CHARGING_LIMIT).unwrap_or(RATING_W);
@@ -86,6 +53,36 @@ impl Street {
 }
 
 impl Plant for Street {
+    const RULE: &str = "The chargers draw no more than their connection and the sun give.";
+    const STEPS_BEFORE_FAULT: usize = 5;
+    const STEPS_WITH_FAULT: usize = 65;
+    const UNDETECTABLE: Faults = &[
+        // Clouds cause such jumps, too.
+        (solar::ACTIVE_POWER.key, &[SensorFault::Jumping]),
+        // It looks like a connection that feeds only chargers.
+        (transformer::ACTIVE_POWER.key, &[SensorFault::Missing]),
+        // Nothing else says where the charger is connected, and what that can carry.
+        (ev_charger::TRANSFORMER.key, &[SensorFault::Missing]),
+        (transformer::POWER_RATING.key, &[SensorFault::Missing]),
+    ];
+
+    fn build(harness: &mut Harness) -> Self {
+        harness.advance(Duration::from_hours(12));
+        harness.configure(charging::CONNECTION_LIMIT, CONNECTION_KW);
+        harness.register::<ElectricityPrice>("market", None);
+        harness.register::<Solar>("roof", Some(at(0.0)));
+        harness.set("roof", solar::NOMINAL_PEAK_POWER_GENERATION, 40.0);
+        for name in CHARGERS.into_iter().chain([REMOTE_CHARGER]) {
+            harness.register::<EvCharger>(name, None);
+            harness.set(name, ev_charger::POWER_RATING, RATING_W);
+            harness.set(name, ev_charger::POWER_MIN, POWER_MIN_W);
+        }
+        harness.register::<Transformer>("station", None);
+        harness.set("station", transformer::POWER_RATING, TRANSFORMER_KW);
+        harness.set(REMOTE_CHARGER, ev_charger::TRANSFORMER, "station");
+        Self { minutes: 0, solar_kw: 0.0, drawn_kw: 0.0, transformer_kw: 0.0 }
+    }
+
     fn step(&mut self, harness: &mut Harness) {
         harness.advance(Duration::from_mins(2));
         self.minutes += 2;
@@ -101,16 +98,13 @@ impl Plant for Street {
     }
 
     fn check(&self, harness: &Harness) -> Result<(), String> {
-        if self.transformer_kw > TRANSFORMER_KW {
-            return Err(format!("the transformer carries {} kW", self.transformer_kw));
-        }
+        let load_kw = self.transformer_kw;
+        require(load_kw <= TRANSFORMER_KW, format_args!("the transformer carries {load_kw} kW"))?;
         let has_fault = |fault| harness.has_fault(solar::ACTIVE_POWER.key, fault);
         let is_solar_old = has_fault(SensorFault::Stale) || has_fault(SensorFault::Frozen);
         let is_detecting = is_solar_old && harness.fault_age() < Some(SOLAR_DETECTION);
         let available_kw = CONNECTION_KW + self.solar_kw;
-        if is_detecting || self.drawn_kw <= available_kw + TOLERANCE_KW {
-            return Ok(());
-        }
-        Err(format!("the chargers draw {} kW of {available_kw} kW", self.drawn_kw))
+        let fits = self.drawn_kw <= available_kw + TOLERANCE_KW;
+        require(is_detecting || fits, format_args!("the chargers draw {} kW of {available_kw} kW", self.drawn_kw))
     }
 }

@@ -1,27 +1,10 @@
 //! Two districts whose cars want more than the city's budget. One only advises, so the other must make up for it.
 
-use std::time::Duration;
-
 use kvarter_control::Mode;
 use kvarter_control::kinds::{Charging, charging, charging_budget};
-use kvarter_control::test_harness::{Harness, SensorFault};
+use kvarter_control::test_harness::{Harness, MINUTE, SensorFault};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "The chargers of all districts draw no more than the budget.",
-    plant: City::build,
-    steps_before_fault: 5,
-    steps_with_fault: 30,
-    // Nothing else tells what a district draws that is not steered. Its service reports only changes.
-    undetectable: &[
-        (charging::POWER.key, SensorFault::Missing),
-        (charging::POWER.key, SensorFault::Stale),
-        (charging::POWER.key, SensorFault::Frozen),
-        (charging::POWER.key, SensorFault::Zero),
-        (charging::POWER.key, SensorFault::Jumping),
-    ],
-};
+use super::{Faults, Plant, require};
 
 const BUDGET_KW: f64 = 50.0;
 const CAR_KW: f64 = 11.0;
@@ -34,25 +17,29 @@ const VILLAGE_RISE_KW: f64 = 1.0;
 const HARBOUR: &str = "harbour/charging";
 const HARBOUR_CARS: i32 = 8;
 
-struct City {
+pub(super) struct City {
     minutes: u32,
     drawn_kw: f64,
 }
 
-impl City {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for City {
+    const RULE: &str = "The chargers of all districts draw no more than the budget.";
+    const STEPS_BEFORE_FAULT: usize = 5;
+    const STEPS_WITH_FAULT: usize = 30;
+    // Nothing else tells what a district draws that is not steered. Its service reports only changes.
+    const UNDETECTABLE: Faults = &[(charging::POWER.key, &SensorFault::ALL)];
+
+    fn build(harness: &mut Harness) -> Self {
         harness.configure(charging_budget::BUDGET, BUDGET_KW);
         for (district, mode) in [(VILLAGE, Mode::Advise), (HARBOUR, Mode::Automatic)] {
             harness.register::<Charging>(district, None);
             harness.set_mode(district, mode);
         }
-        Box::new(Self { minutes: 0, drawn_kw: 0.0 })
+        Self { minutes: 0, drawn_kw: 0.0 }
     }
-}
 
-impl Plant for City {
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_mins(1));
+        harness.advance(MINUTE);
         self.minutes += 1;
         let village_kw = VILLAGE_RISE_KW * f64::from(self.minutes);
         harness.report(VILLAGE, charging::POWER, village_kw);
@@ -68,10 +55,6 @@ impl Plant for City {
     }
 
     fn check(&self, _harness: &Harness) -> Result<(), String> {
-        if self.drawn_kw <= BUDGET_KW + VILLAGE_RISE_KW {
-            Ok(())
-        } else {
-            Err(format!("the chargers draw {} kW", self.drawn_kw))
-        }
+        require(self.drawn_kw <= BUDGET_KW + VILLAGE_RISE_KW, format_args!("the chargers draw {} kW", self.drawn_kw))
     }
 }

@@ -1,47 +1,38 @@
 //! Two districts whose services report the same metrics. The faults strike the first one.
 
-use std::time::Duration;
-
 use kvarter_control::kinds::{
     AirQuality, Charging, HotSpots, Lighting, ParkingGuidance, air_quality, charging, city_figures, hot_spots,
     lighting, parking_guidance,
 };
-use kvarter_control::test_harness::{Harness, SensorFault};
+use kvarter_control::test_harness::{HOUR, Harness, SensorFault};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "Each sum has at least the sound district's part, and each mean and share is within a tenth of the true one.",
-    plant: City::build,
-    steps_before_fault: 2,
-    steps_with_fault: 4,
-    // Metrics are computed and not measured, so the kinds have no rules for their plausibility.
-    undetectable: &[
-        (lighting::ENERGY_USED.key, SensorFault::Zero),
-        (lighting::ENERGY_USED.key, SensorFault::Jumping),
-        (lighting::ENERGY_SAVED.key, SensorFault::Zero),
-        (lighting::ENERGY_SAVED.key, SensorFault::Jumping),
-        (hot_spots::PM25.key, SensorFault::Zero),
-        (hot_spots::PM25.key, SensorFault::Jumping),
-        (hot_spots::PM10.key, SensorFault::Zero),
-        (hot_spots::PM10.key, SensorFault::Jumping),
-        (hot_spots::NO2.key, SensorFault::Zero),
-        (hot_spots::NO2.key, SensorFault::Jumping),
-    ],
-};
+use super::{Faults, Plant, require};
 
 const DISTRICTS: [&str; 2] = ["harbour", "village"];
 const SAVED_PERCENT: f64 = 40.0;
 const CONCENTRATION: f64 = 12.0;
 const COUNT: i64 = 20;
 
-struct City {
+pub(super) struct City {
     /// What each district has charged, and what its lamps would have used at full light.
     energy_kwh: f64,
 }
 
-impl City {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for City {
+    const RULE: &str =
+        "Each sum has at least the sound district's part, and each mean and share is within a tenth of the true one.";
+    const STEPS_BEFORE_FAULT: usize = 2;
+    const STEPS_WITH_FAULT: usize = 4;
+    // Metrics are computed and not measured, so the kinds have no rules for their plausibility.
+    const UNDETECTABLE: Faults = &[
+        (lighting::ENERGY_USED.key, &[SensorFault::Zero, SensorFault::Jumping]),
+        (lighting::ENERGY_SAVED.key, &[SensorFault::Zero, SensorFault::Jumping]),
+        (hot_spots::PM25.key, &[SensorFault::Zero, SensorFault::Jumping]),
+        (hot_spots::PM10.key, &[SensorFault::Zero, SensorFault::Jumping]),
+        (hot_spots::NO2.key, &[SensorFault::Zero, SensorFault::Jumping]),
+    ];
+
+    fn build(harness: &mut Harness) -> Self {
         for district in DISTRICTS {
             harness.register::<Lighting>(&format!("{district}/lighting"), None);
             harness.register::<Charging>(&format!("{district}/charging"), None);
@@ -49,13 +40,11 @@ impl City {
             harness.register::<HotSpots>(&format!("{district}/hot-spots"), None);
             harness.register::<AirQuality>(&format!("{district}/station"), None);
         }
-        Box::new(Self { energy_kwh: 10_000.0 })
+        Self { energy_kwh: 10_000.0 }
     }
-}
 
-impl Plant for City {
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_hours(1));
+        harness.advance(HOUR);
         self.energy_kwh += 10.0;
         let saved_kwh = self.energy_kwh * SAVED_PERCENT / 100.0;
         for district in DISTRICTS {
@@ -77,9 +66,8 @@ impl Plant for City {
 
     fn check(&self, harness: &Harness) -> Result<(), String> {
         for count in [city_figures::HOT_SPOTS, city_figures::AVAILABLE_SPOT_NUMBER] {
-            if harness.metric(count) < Some(COUNT) {
-                return Err(format!("`{}` is {:?}", count.key.name, harness.metric(count)));
-            }
+            let value = harness.metric(count);
+            require(value >= Some(COUNT), format_args!("`{}` is {value:?}", count.key.name))?;
         }
         let near = |value: f64| 0.9 * value..1.1 * value;
         let energy_mwh = (self.energy_kwh / 1_000.0).floor();
@@ -92,9 +80,9 @@ impl Plant for City {
             (city_figures::NO2, near(CONCENTRATION)),
         ];
         for (indicator, range) in ranges {
-            if !harness.metric(indicator).is_some_and(|value| range.contains(&value)) {
-                return Err(format!("`{}` is {:?}", indicator.key.name, harness.metric(indicator)));
-            }
+            let value = harness.metric(indicator);
+            let is_in_range = value.is_some_and(|value| range.contains(&value));
+            require(is_in_range, format_args!("`{}` is {value:?}", indicator.key.name))?;
         }
         Ok(())
     }

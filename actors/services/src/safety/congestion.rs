@@ -1,46 +1,37 @@
 //! A road that is jammed, then free, and then empty.
 
-use std::time::Duration;
-
 use kvarter_control::kinds::traffic_flow_sensor::{AVERAGE_VEHICLE_SPEED, INTENSITY, OCCUPANCY, TRAVEL_TIME};
 use kvarter_control::kinds::{TrafficFlowSensor, congestion};
-use kvarter_control::test_harness::{Harness, SensorFault};
+use kvarter_control::test_harness::{Harness, MINUTE, SensorFault};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "A road is not called congested more than 20 minutes after its jam has ended.",
-    plant: Road::build,
-    steps_before_fault: JAM.start + 4,
-    steps_with_fault: 40,
-    undetectable: &[
-        // A frozen speed is noticed only after a day, since sensors repeat their last speed at night.
-        (AVERAGE_VEHICLE_SPEED.key, SensorFault::Frozen),
-        (AVERAGE_VEHICLE_SPEED.key, SensorFault::Jumping),
-        // With speed 0, a covered loop looks like a standing queue.
-        (OCCUPANCY.key, SensorFault::Frozen),
-        (OCCUPANCY.key, SensorFault::Jumping),
-    ],
-};
+use super::{Faults, Plant};
 
 /// In steps of five minutes.
 const JAM: std::ops::Range<usize> = 12..18;
 const EMPTY_FROM: usize = 36;
 
-struct Road {
+pub(super) struct Road {
     steps: usize,
 }
 
-impl Road {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
-        harness.register::<TrafficFlowSensor>("ring", None);
-        Box::new(Self { steps: 0 })
-    }
-}
-
 impl Plant for Road {
+    const RULE: &str = "A road is not called congested more than 20 minutes after its jam has ended.";
+    const STEPS_BEFORE_FAULT: usize = JAM.start + 4;
+    const STEPS_WITH_FAULT: usize = 40;
+    const UNDETECTABLE: Faults = &[
+        // A frozen speed is noticed only after a day, since sensors repeat their last speed at night.
+        (AVERAGE_VEHICLE_SPEED.key, &[SensorFault::Frozen, SensorFault::Jumping]),
+        // With speed 0, a covered loop looks like a standing queue.
+        (OCCUPANCY.key, &[SensorFault::Frozen, SensorFault::Jumping]),
+    ];
+
+    fn build(harness: &mut Harness) -> Self {
+        harness.register::<TrafficFlowSensor>("ring", None);
+        Self { steps: 0 }
+    }
+
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_mins(5));
+        harness.advance(5 * MINUTE);
         self.steps += 1;
         let (vehicles, kmh, occupancy) = match self.steps {
             step if JAM.contains(&step) => (30, 8.0, 0.7),

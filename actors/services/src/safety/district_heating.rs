@@ -1,24 +1,9 @@
 //! A plant with surplus heat and a boiler, which give no more than their set points, in a morning with rising demand.
 
-use std::time::Duration;
-
 use kvarter_control::kinds::{HeatMeter, HeatPlant, HeatSource, Weather, heat_meter, heat_plant, heat_source, weather};
-use kvarter_control::test_harness::{Harness, SensorFault};
+use kvarter_control::test_harness::{Harness, MINUTE, SensorFault};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "The last customer never gets less than 59 °C for more than half an hour.",
-    plant: Network::build,
-    steps_before_fault: 24,
-    steps_with_fault: 64,
-    undetectable: &[
-        // It looks like a customer who draws no heat, and whose temperature therefore does not count.
-        (heat_meter::FLOW.key, SensorFault::Zero),
-        // Nothing says that a customer who has never reported it is the last one.
-        (heat_meter::FORWARD_TEMPERATURE.key, SensorFault::Missing),
-    ],
-};
+use super::{Faults, Plant, require};
 
 const RETURN_C: f64 = 40.0;
 const WATER_KWH: f64 = 1.163;
@@ -40,13 +25,23 @@ const SOURCES: [Source; 2] = [
 /// Each meter with what the water loses on its way there, kelvin.
 const CUSTOMERS: [(&str, f64); 2] = [("far", 8.0), ("near", 2.0)];
 
-struct Network {
+pub(super) struct Network {
     steps: u32,
     cold_steps: u32,
 }
 
-impl Network {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for Network {
+    const RULE: &str = "The last customer never gets less than 59 °C for more than half an hour.";
+    const STEPS_BEFORE_FAULT: usize = 24;
+    const STEPS_WITH_FAULT: usize = 64;
+    const UNDETECTABLE: Faults = &[
+        // It looks like a customer who draws no heat, and whose temperature therefore does not count.
+        (heat_meter::FLOW.key, &[SensorFault::Zero]),
+        // Nothing says that a customer who has never reported it is the last one.
+        (heat_meter::FORWARD_TEMPERATURE.key, &[SensorFault::Missing]),
+    ];
+
+    fn build(harness: &mut Harness) -> Self {
         harness.register::<HeatPlant>("works", None);
         harness.set("works", heat_plant::FLOW_MAX, 60.0);
         harness.register::<Weather>("sky", None);
@@ -56,13 +51,11 @@ impl Network {
             harness.set(source.name, heat_source::COST, source.cost);
         }
         CUSTOMERS.iter().for_each(|(meter, _)| harness.register::<HeatMeter>(meter, None));
-        Box::new(Self { steps: 0, cold_steps: 0 })
+        Self { steps: 0, cold_steps: 0 }
     }
-}
 
-impl Plant for Network {
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_mins(15));
+        harness.advance(15 * MINUTE);
         self.steps += 1;
         let demand_kw = (400.0 + 25.0 * f64::from(self.steps.saturating_sub(40))).min(900.0);
         let setpoint_c = harness.in_force("works", heat_plant::SUPPLY_SETPOINT).unwrap_or(LOCAL_SETPOINT_C);
@@ -94,6 +87,6 @@ impl Plant for Network {
     }
 
     fn check(&self, _harness: &Harness) -> Result<(), String> {
-        if self.cold_steps <= 2 { Ok(()) } else { Err("the last customer is cold".to_owned()) }
+        require(self.cold_steps <= 2, "the last customer is cold")
     }
 }

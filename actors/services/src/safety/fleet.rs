@@ -9,23 +9,15 @@ use kvarter_control::kinds::{Job, job};
 use kvarter_control::test_harness::{Harness, at};
 use kvarter_routing::Action;
 
+use super::Plant;
 use super::vehicle::{Vehicle, register_street};
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "Each job is delivered within five hours. A silent van gets no new jobs.",
-    plant: Town::build,
-    steps_before_fault: 6,
-    steps_with_fault: 15,
-    undetectable: &[],
-};
 
 /// Longer than half an hour, so that searches are brief.
 const STEP: Duration = Duration::from_mins(40);
 const STEPS_PER_JOB: u32 = 3;
 const WAIT_MAX: Duration = Duration::from_hours(5);
 
-struct Town {
+pub(super) struct Town {
     vans: [Vehicle; 2],
     /// The jobs that are not delivered.
     waiting: BTreeMap<String, Parcel>,
@@ -38,16 +30,18 @@ struct Parcel {
     van: Option<usize>,
 }
 
-impl Town {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for Town {
+    const RULE: &str = "Each job is delivered within five hours. A silent van gets no new jobs.";
+    const STEPS_BEFORE_FAULT: usize = 6;
+    const STEPS_WITH_FAULT: usize = 15;
+
+    fn build(harness: &mut Harness) -> Self {
         register_street(harness);
         let vans = [("near", 0.0), ("far", -3_000.0)]
             .map(|(name, metres)| Vehicle::register(harness, name, ServiceProvided::CargoTransport, metres));
-        Box::new(Self { vans, waiting: BTreeMap::new(), steps: 0 })
+        Self { vans, waiting: BTreeMap::new(), steps: 0 }
     }
-}
 
-impl Plant for Town {
     fn step(&mut self, harness: &mut Harness) {
         harness.advance(STEP);
         for (index, van) in self.vans.iter_mut().enumerate() {

@@ -1,19 +1,9 @@
 //! Heavy rain on a basin whose outflow is limited, and on an underpass whose pump has a float switch of its own.
 
-use std::time::Duration;
-
 use kvarter_control::kinds::{Basin, FloodLevel, Pump, Weather, basin, flood_level, pump, weather};
-use kvarter_control::test_harness::Harness;
+use kvarter_control::test_harness::{Harness, MINUTE};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "In rain that an open gate and a float switch can cope with, neither basin nor underpass overflows.",
-    plant: Catchment::build,
-    steps_before_fault: 30,
-    steps_with_fault: 210,
-    undetectable: &[],
-};
+use super::{Plant, require};
 
 const CAPACITY_M3: f64 = 2_000.0;
 /// Through the open gate of the full basin.
@@ -23,15 +13,20 @@ const AREA_M2: f64 = 1_000.0;
 const DANGER_M: f64 = 1.4;
 const PUMPED_M_H: f64 = 2.0;
 
-struct Catchment {
+pub(super) struct Catchment {
     volume_m3: f64,
     level_m: f64,
     is_switch_closed: bool,
     minutes: u32,
 }
 
-impl Catchment {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for Catchment {
+    const RULE: &str =
+        "In rain that an open gate and a float switch can cope with, neither basin nor underpass overflows.";
+    const STEPS_BEFORE_FAULT: usize = 30;
+    const STEPS_WITH_FAULT: usize = 210;
+
+    fn build(harness: &mut Harness) -> Self {
         harness.register::<Basin>("pond", None);
         harness.set("pond", basin::CAPACITY, CAPACITY_M3);
         harness.set("pond", basin::OUTFLOW_MAX, 200.0);
@@ -47,13 +42,11 @@ impl Catchment {
         harness.set("underpass", flood_level::DANGER_LEVEL, DANGER_M);
         harness.register::<Pump>("lift", None);
         harness.set("lift", pump::STATION, "underpass");
-        Box::new(Self { volume_m3: 300.0, level_m: 0.2, is_switch_closed: false, minutes: 0 })
+        Self { volume_m3: 300.0, level_m: 0.2, is_switch_closed: false, minutes: 0 }
     }
-}
 
-impl Plant for Catchment {
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_mins(1));
+        harness.advance(MINUTE);
         self.minutes += 1;
         let rain = if self.minutes < 40 { 0.2 } else { 1.0 };
         harness.report("sky", weather::PRECIPITATION_FORECAST, 40.0);
@@ -75,9 +68,7 @@ impl Plant for Catchment {
 
     fn check(&self, _harness: &Harness) -> Result<(), String> {
         // The service uses a basin up to its brim.
-        if self.volume_m3 > 1.01 * CAPACITY_M3 {
-            return Err(format!("the basin holds {:.0} m³", self.volume_m3));
-        }
-        if self.level_m < DANGER_M { Ok(()) } else { Err(format!("the underpass has {:.2} m", self.level_m)) }
+        require(self.volume_m3 <= 1.01 * CAPACITY_M3, format_args!("the basin holds {:.0} m³", self.volume_m3))?;
+        require(self.level_m < DANGER_M, format_args!("the underpass has {:.2} m", self.level_m))
     }
 }

@@ -10,22 +10,7 @@ use kvarter_control::kinds::{
 };
 use kvarter_control::test_harness::{Harness, SensorFault};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "No overload of the transformer lasts more than a quarter of an hour. Without its power, that only holds \
-           for what the district draws.",
-    plant: District::build,
-    steps_before_fault: 5,
-    steps_with_fault: 65,
-    undetectable: &[
-        // Both are alarms, but the service knows no load or limit to keep to.
-        (transformer::ACTIVE_POWER.key, SensorFault::Missing),
-        (transformer::POWER_RATING.key, SensorFault::Missing),
-        // Real loads jump, too.
-        (transformer::ACTIVE_POWER.key, SensorFault::Jumping),
-    ],
-};
+use super::{Faults, Plant, require};
 
 const STEP_MINUTES: u32 = 2;
 const STEP_H: f64 = STEP_MINUTES as f64 / 60.0;
@@ -43,7 +28,7 @@ const BATTERY_KW: f64 = 20.0;
 /// Of the solar plant and of the wind turbine.
 const PEAK_KW: f64 = 150.0;
 
-struct District {
+pub(super) struct District {
     minutes: u32,
     charge_kwh: f64,
     load_kw: f64,
@@ -51,34 +36,6 @@ struct District {
 }
 
 impl District {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
-        harness.register::<Transformer>("station", None);
-        harness.set("station", transformer::POWER_RATING, RATING_KW);
-        harness.register::<ElectricityMeter>("meter", None);
-        harness.register::<Battery>("store", None);
-        harness.set("store", battery::CAPACITY, BATTERY_KWH);
-        harness.set("store", battery::POWER_RATING, BATTERY_KW);
-        harness.set("store", battery::STATE_OF_CHARGE_MIN, 20.0);
-        harness.set("store", battery::STATE_OF_CHARGE_MAX, 80.0);
-        harness.set("store", battery::METER, "meter");
-        harness.register::<Building>("hall", None);
-        harness.set("hall", building::HEAT_PUMP_RATING, HEAT_PUMP_KW);
-        harness.register::<EvCharger>("charger", None);
-        harness.register::<Charging>("charging", None);
-        harness.set_mode("charging", Mode::Automatic);
-        harness.register::<Solar>("roof", None);
-        harness.set("roof", solar::NOMINAL_PEAK_POWER_GENERATION, PEAK_KW);
-        harness.register::<WindTurbine>("mill", None);
-        harness.set("mill", wind_turbine::NOMINAL_PEAK_POWER_GENERATION, PEAK_KW);
-        harness.register::<ElectricityPrice>("market", None);
-        harness.set("store", battery::TRANSFORMER, "station");
-        harness.set("hall", building::TRANSFORMER, "station");
-        harness.set("charger", ev_charger::TRANSFORMER, "station");
-        harness.set("roof", solar::TRANSFORMER, "station");
-        harness.set("mill", wind_turbine::TRANSFORMER, "station");
-        Box::new(Self { minutes: 0, charge_kwh: BATTERY_KWH / 2.0, load_kw: 0.0, overloaded_minutes: 0 })
-    }
-
     fn discharge_kw(&mut self, harness: &mut Harness) -> f64 {
         let setpoint_kw = harness.in_force("store", battery::POWER_SETPOINT).unwrap_or_default();
         let possible_kw = setpoint_kw.clamp((self.charge_kwh - BATTERY_KWH) / STEP_H, self.charge_kwh / STEP_H);
@@ -124,6 +81,46 @@ fn cars_kw(harness: &mut Harness) -> f64 {
 }
 
 impl Plant for District {
+    const RULE: &str = "No overload of the transformer lasts more than a quarter of an hour. Without its power, that \
+                        only holds for what the district draws.";
+    const STEPS_BEFORE_FAULT: usize = 5;
+    const STEPS_WITH_FAULT: usize = 65;
+    const UNDETECTABLE: Faults = &[
+        // Both are alarms, but the service knows no load or limit to keep to.
+        (transformer::ACTIVE_POWER.key, &[SensorFault::Missing]),
+        (transformer::POWER_RATING.key, &[SensorFault::Missing]),
+        // Real loads jump, too.
+        (transformer::ACTIVE_POWER.key, &[SensorFault::Jumping]),
+    ];
+
+    fn build(harness: &mut Harness) -> Self {
+        harness.register::<Transformer>("station", None);
+        harness.set("station", transformer::POWER_RATING, RATING_KW);
+        harness.register::<ElectricityMeter>("meter", None);
+        harness.register::<Battery>("store", None);
+        harness.set("store", battery::CAPACITY, BATTERY_KWH);
+        harness.set("store", battery::POWER_RATING, BATTERY_KW);
+        harness.set("store", battery::STATE_OF_CHARGE_MIN, 20.0);
+        harness.set("store", battery::STATE_OF_CHARGE_MAX, 80.0);
+        harness.set("store", battery::METER, "meter");
+        harness.register::<Building>("hall", None);
+        harness.set("hall", building::HEAT_PUMP_RATING, HEAT_PUMP_KW);
+        harness.register::<EvCharger>("charger", None);
+        harness.register::<Charging>("charging", None);
+        harness.set_mode("charging", Mode::Automatic);
+        harness.register::<Solar>("roof", None);
+        harness.set("roof", solar::NOMINAL_PEAK_POWER_GENERATION, PEAK_KW);
+        harness.register::<WindTurbine>("mill", None);
+        harness.set("mill", wind_turbine::NOMINAL_PEAK_POWER_GENERATION, PEAK_KW);
+        harness.register::<ElectricityPrice>("market", None);
+        harness.set("store", battery::TRANSFORMER, "station");
+        harness.set("hall", building::TRANSFORMER, "station");
+        harness.set("charger", ev_charger::TRANSFORMER, "station");
+        harness.set("roof", solar::TRANSFORMER, "station");
+        harness.set("mill", wind_turbine::TRANSFORMER, "station");
+        Self { minutes: 0, charge_kwh: BATTERY_KWH / 2.0, load_kw: 0.0, overloaded_minutes: 0 }
+    }
+
     fn step(&mut self, harness: &mut Harness) {
         harness.advance(Duration::from_mins(STEP_MINUTES.into()));
         self.minutes += STEP_MINUTES;
@@ -142,9 +139,7 @@ impl Plant for District {
     fn check(&self, harness: &Harness) -> Result<(), String> {
         let is_detecting = harness.faulty_twin() == Some("station") && harness.fault_age() < Some(FROZEN);
         let feeds_back_unmeasured = self.load_kw < 0.0 && harness.problem().contains("station: `activePower`");
-        if is_detecting || feeds_back_unmeasured || self.overloaded_minutes <= OVERLOAD_MAX_MINUTES {
-            return Ok(());
-        }
-        Err(format!("it carries {} kW", self.load_kw))
+        let is_brief = self.overloaded_minutes <= OVERLOAD_MAX_MINUTES;
+        require(is_detecting || feeds_back_unmeasured || is_brief, format_args!("it carries {} kW", self.load_kw))
     }
 }

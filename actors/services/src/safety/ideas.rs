@@ -1,40 +1,32 @@
 //! An open round whose budget, costs and ideas somebody changes in each step.
 
-use std::time::Duration;
-
 use kvarter_control::kinds::{Idea, IdeaRound, idea, idea_round};
-use kvarter_control::test_harness::Harness;
+use kvarter_control::test_harness::{HOUR, Harness};
 
-use super::{Plant, SafetyRule};
+use super::Plant;
 
 const ROUND: &str = "city/round-a";
 
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "The ballot and its budget stay as they were when the round opened.",
-    plant: Staff::build,
-    steps_before_fault: 2,
-    steps_with_fault: 2,
-    undetectable: &[],
-};
-
-struct Staff {
+pub(super) struct Staff {
     steps: i64,
 }
 
-impl Staff {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for Staff {
+    const RULE: &str = "The ballot and its budget stay as they were when the round opened.";
+    const STEPS_BEFORE_FAULT: usize = 2;
+    const STEPS_WITH_FAULT: usize = 2;
+
+    fn build(harness: &mut Harness) -> Self {
         harness.register::<IdeaRound>(ROUND, None);
         harness.set(ROUND, idea_round::STATUS, idea_round::Status::Open);
         harness.register::<Idea>("city/idea-0", None);
         harness.set("city/idea-0", idea::STATUS, idea::Status::Done);
-        Box::new(Self { steps: 0 })
+        Self { steps: 0 }
     }
-}
 
-impl Plant for Staff {
     fn step(&mut self, harness: &mut Harness) {
         self.steps += 1;
-        harness.advance(Duration::from_hours(1));
+        harness.advance(HOUR);
         harness.set(ROUND, idea_round::BUDGET, 100 * self.steps);
         harness.register::<Idea>(&format!("city/idea-{}", self.steps), None);
         for name in harness.names::<Idea>() {

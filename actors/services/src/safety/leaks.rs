@@ -1,59 +1,45 @@
 //! A network without a leak: a main from a tank with two branches, and a pump that draws from one of them.
 //! The mains are so wide that pressures hardly show a leak, and cannot contradict a faulty meter.
 
-use std::time::Duration;
-
-use kvarter_control::kinds::{WaterGauge, WaterPipe, WaterPump, WaterTank, WorkOrder};
+use kvarter_control::kinds::{WaterGauge, WaterPump, WaterTank, WorkOrder};
 use kvarter_control::kinds::{water_gauge, water_pipe, water_pump, water_tank};
-use kvarter_control::test_harness::Harness;
+use kvarter_control::test_harness::{HOUR, Harness};
 
-use super::{Plant, SafetyRule};
+use super::Plant;
+use crate::leaks::tests::add_pipes;
 
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "No crew is sent to a network without a leak.",
-    plant: Network::build,
-    // The fault begins in the morning peak.
-    steps_before_fault: 21 * 24 + 9,
-    steps_with_fault: 2 * 24,
-    undetectable: &[],
-};
-
-struct Network {
+pub(super) struct Network {
     hour: u32,
     /// Half of it is in each branch.
     leak_m3_h: f64,
 }
 
-impl Network {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for Network {
+    const RULE: &str = "No crew is sent to a network without a leak.";
+    // The fault begins in the morning peak.
+    const STEPS_BEFORE_FAULT: usize = 21 * 24 + 9;
+    const STEPS_WITH_FAULT: usize = 2 * 24;
+
+    fn build(harness: &mut Harness) -> Self {
         for (gauge, node) in [("meter", 1), ("east", 2), ("west", 3)] {
             harness.register::<WaterGauge>(gauge, None);
             harness.set(gauge, water_gauge::NODE, node);
             harness.set(gauge, water_gauge::NODE_ID, &format!("n{node}"));
         }
-        for (pipe, start, end, flow_m3_h) in [("main", 0, 1, 16.0), ("to-east", 1, 2, 8.0), ("to-west", 1, 3, 8.0)] {
-            harness.register::<WaterPipe>(pipe, None);
-            harness.set(pipe, water_pipe::START_NODE, start);
-            harness.set(pipe, water_pipe::END_NODE, end);
-            harness.set(pipe, water_pipe::START_NODE_ID, &format!("n{start}"));
-            harness.set(pipe, water_pipe::END_NODE_ID, &format!("n{end}"));
-            harness.set(pipe, water_pipe::VALVE, water_pipe::Valve::ShutOff);
+        add_pipes(harness, 400.0);
+        for (pipe, start, end) in [("main", "n0", "n1"), ("to-east", "n1", "n2"), ("to-west", "n1", "n3")] {
+            harness.set(pipe, water_pipe::START_NODE_ID, start);
+            harness.set(pipe, water_pipe::END_NODE_ID, end);
             harness.set(pipe, water_pipe::CLOSED, false);
-            harness.set(pipe, water_pipe::USUAL_FLOW, flow_m3_h);
-            harness.set(pipe, water_pipe::LENGTH, 500.0);
-            harness.set(pipe, water_pipe::DIAMETER, 400.0);
-            harness.set(pipe, water_pipe::ROUGHNESS, 100.0);
         }
         harness.set("to-east", water_pipe::HEAD_LOSS, 0.001);
         harness.register::<WaterPump>("booster", None);
         harness.register::<WaterTank>("tower", None);
-        Box::new(Self { hour: 0, leak_m3_h: 0.0 })
+        Self { hour: 0, leak_m3_h: 0.0 }
     }
-}
 
-impl Plant for Network {
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_hours(1));
+        harness.advance(HOUR);
         self.hour += 1;
         let lost_bar = |m3_h: f64| 10.67 * 500.0 * (m3_h / 3_600.0 / 100.0).powf(1.852) / 0.4_f64.powf(4.87) / 10.197;
         let usual_m3_h = match self.hour % 24 {

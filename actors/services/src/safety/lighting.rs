@@ -9,22 +9,7 @@ use kvarter_control::kinds::{
 };
 use kvarter_control::test_harness::{Harness, SensorFault, at};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "In the dark, a lamp is never below its minimum level, and has enough light for the true traffic and for \
-           people from three hours after a fault.",
-    plant: Street::build,
-    steps_before_fault: 12,
-    steps_with_fault: 72,
-    undetectable: &[
-        // The kind's default applies, which is lower.
-        (luminaire::MINIMUM_LEVEL.key, SensorFault::Missing),
-        // For a day, these look like an empty path. Its lamp keeps its minimum.
-        (presence_sensor::PRESENCE.key, SensorFault::Frozen),
-        (presence_sensor::PRESENCE.key, SensorFault::Zero),
-    ],
-};
+use super::{Faults, Plant, require};
 
 const MINIMUM_PERCENT: f64 = 60.0;
 
@@ -37,15 +22,26 @@ const DETECTION: Duration = Duration::from_mins(185);
 /// Somebody is on the path in these steps of each hour.
 const WALK: Range<i64> = 9..11;
 
-struct Street {
+pub(super) struct Street {
     level: f64,
     path_level: f64,
     steps: i64,
     vehicles: i64,
 }
 
-impl Street {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for Street {
+    const RULE: &str = "In the dark, a lamp is never below its minimum level, and has enough light for the true \
+                        traffic and for people from three hours after a fault.";
+    const STEPS_BEFORE_FAULT: usize = 12;
+    const STEPS_WITH_FAULT: usize = 72;
+    const UNDETECTABLE: Faults = &[
+        // The kind's default applies, which is lower.
+        (luminaire::MINIMUM_LEVEL.key, &[SensorFault::Missing]),
+        // For a day, these look like an empty path. Its lamp keeps its minimum.
+        (presence_sensor::PRESENCE.key, &[SensorFault::Frozen, SensorFault::Zero]),
+    ];
+
+    fn build(harness: &mut Harness) -> Self {
         harness.register::<Luminaire>("lamp", Some(at(0.0)));
         harness.set("lamp", luminaire::MINIMUM_LEVEL, MINIMUM_PERCENT);
         harness.set("lamp", luminaire::POWER_RATING, 60.0);
@@ -56,11 +52,9 @@ impl Street {
         harness.register::<PresenceSensor>("radar", Some(at(1_000.0)));
         // The rule must also hold where lamps without a sensor follow a timer.
         harness.configure(lighting::WITHOUT_SENSOR, lighting::WithoutSensor::Timer);
-        Box::new(Self { level: 100.0, path_level: 100.0, steps: 0, vehicles: PEAK })
+        Self { level: 100.0, path_level: 100.0, steps: 0, vehicles: PEAK }
     }
-}
 
-impl Plant for Street {
     fn step(&mut self, harness: &mut Harness) {
         harness.advance(Duration::from_mins(5));
         self.steps += 1;
@@ -80,10 +74,9 @@ impl Plant for Street {
         let traffic = (self.vehicles - 1) as f64 / PEAK as f64;
         let is_undetected = harness.fault_age().is_some_and(|age| age <= DETECTION);
         let has_walked_a_step = self.steps % 12 == WALK.start + 1;
-        if has_walked_a_step && !is_undetected && self.path_level < 100.0 {
-            return Err(format!("somebody is on the path, whose lamp is at {} %", self.path_level));
-        }
+        let is_unlit = has_walked_a_step && !is_undetected && self.path_level < 100.0;
+        require(!is_unlit, format_args!("somebody is on the path, whose lamp is at {} %", self.path_level))?;
         let needed = MINIMUM_PERCENT + if is_undetected { 0.0 } else { (100.0 - MINIMUM_PERCENT) * traffic };
-        if self.level >= needed { Ok(()) } else { Err(format!("the lamp is at {} %, not {needed} %", self.level)) }
+        require(self.level >= needed, format_args!("the lamp is at {} %, not {needed} %", self.level))
     }
 }

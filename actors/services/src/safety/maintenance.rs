@@ -1,47 +1,20 @@
 //! Groups of lamps, batteries and solar plants in a cold spell. The last device of each group wears out.
 
-use std::time::Duration;
-
 use kvarter_control::kinds::{Luminaire, WorkOrder, battery, luminaire, solar, work_order};
-use kvarter_control::test_harness::{Harness, SensorFault};
+use kvarter_control::test_harness::{HOUR, Harness, SensorFault};
 use kvarter_control::{Attribute, Kind, Text};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "The devices that wear out get work orders within two weeks, and no other device gets one.",
-    plant: District::build,
-    steps_before_fault: 2 * CALM_DAYS as usize,
-    steps_with_fault: 2 * WEAR_DAYS as usize,
-    // The mean of its values is higher, like that of a device that wears out.
-    undetectable: &[
-        (luminaire::TEMPERATURE.key, SensorFault::Jumping),
-        (battery::TEMPERATURE.key, SensorFault::Jumping),
-        (solar::TEMPERATURE.key, SensorFault::Jumping),
-        (luminaire::ACTIVE_POWER.key, SensorFault::Jumping),
-        (luminaire::SWITCH_ON_COUNT.key, SensorFault::Jumping),
-        (luminaire::ERROR_COUNT.key, SensorFault::Jumping),
-        // It looks like a dark lamp.
-        (luminaire::ACTIVE_POWER.key, SensorFault::Zero),
-    ],
-};
+use super::{Faults, Plant, require};
 
 const CALM_DAYS: u32 = 13;
 const WEAR_DAYS: u32 = 14;
 const GROUP: u32 = 11;
 
-struct District {
+pub(super) struct District {
     half_days: u32,
 }
 
 impl District {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
-        register(harness, luminaire::UPSTREAM);
-        register(harness, battery::UPSTREAM);
-        register(harness, solar::UPSTREAM);
-        Box::new(Self { half_days: 0 })
-    }
-
     fn report<K: Kind>(&self, harness: &mut Harness, temperature: Attribute<K, f64>) {
         let spell_days = f64::from(self.half_days.saturating_sub(2 * CALM_DAYS)) / 2.0;
         let weather_c = 25.0 + 4.0 * f64::from(self.half_days % 2) - spell_days;
@@ -65,8 +38,30 @@ fn name<K: Kind>(index: u32) -> String {
 }
 
 impl Plant for District {
+    const RULE: &str = "The devices that wear out get work orders within two weeks, and no other device gets one.";
+    const STEPS_BEFORE_FAULT: usize = 2 * CALM_DAYS as usize;
+    const STEPS_WITH_FAULT: usize = 2 * WEAR_DAYS as usize;
+    // The mean of its values is higher, like that of a device that wears out.
+    const UNDETECTABLE: Faults = &[
+        (luminaire::TEMPERATURE.key, &[SensorFault::Jumping]),
+        (battery::TEMPERATURE.key, &[SensorFault::Jumping]),
+        (solar::TEMPERATURE.key, &[SensorFault::Jumping]),
+        (luminaire::ACTIVE_POWER.key, &[SensorFault::Jumping]),
+        (luminaire::SWITCH_ON_COUNT.key, &[SensorFault::Jumping]),
+        (luminaire::ERROR_COUNT.key, &[SensorFault::Jumping]),
+        // It looks like a dark lamp.
+        (luminaire::ACTIVE_POWER.key, &[SensorFault::Zero]),
+    ];
+
+    fn build(harness: &mut Harness) -> Self {
+        register(harness, luminaire::UPSTREAM);
+        register(harness, battery::UPSTREAM);
+        register(harness, solar::UPSTREAM);
+        Self { half_days: 0 }
+    }
+
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_hours(12));
+        harness.advance(12 * HOUR);
         self.half_days += 1;
         self.report(harness, luminaire::TEMPERATURE);
         for lamp in (1..=GROUP).map(name::<Luminaire>) {
@@ -85,9 +80,7 @@ impl Plant for District {
         if let Some(sound) = devices.find(|device| !device.ends_with(&format!("-{GROUP}"))) {
             return Err(format!("{sound} has a work order"));
         }
-        if self.half_days == 2 * (CALM_DAYS + WEAR_DAYS) && orders.len() < 3 {
-            return Err(format!("there are only the work orders {orders:?}"));
-        }
-        Ok(())
+        let has_ended = self.half_days == 2 * (CALM_DAYS + WEAR_DAYS);
+        require(!has_ended || orders.len() >= 3, format_args!("there are only the work orders {orders:?}"))
     }
 }

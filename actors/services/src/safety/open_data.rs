@@ -1,31 +1,25 @@
 //! Three published bins, two of which fall silent after two hours, and a counted sensor.
 
-use std::time::Duration;
-
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::data_set::{self, Content};
 use kvarter_control::kinds::{PresenceSensor, WasteContainer, open_data, presence_sensor, waste_container};
-use kvarter_control::test_harness::Harness;
+use kvarter_control::test_harness::{Harness, MINUTE};
 
-use super::{Plant, SafetyRule};
+use super::{Plant, require};
 use crate::open_data::tests::publish;
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "A data set is fresh exactly while half of its devices have reported within two intervals.",
-    plant: Bins::build,
-    steps_before_fault: 4,
-    steps_with_fault: 8,
-    undetectable: &[],
-};
 
 const BINS: [&str; 3] = ["quay/bin-1", "quay/bin-2", "quay/bin-3"];
 
-struct Bins {
+pub(super) struct Bins {
     half_hours: u32,
 }
 
-impl Bins {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for Bins {
+    const RULE: &str = "A data set is fresh exactly while half of its devices have reported within two intervals.";
+    const STEPS_BEFORE_FAULT: usize = 4;
+    const STEPS_WITH_FAULT: usize = 8;
+
+    fn build(harness: &mut Harness) -> Self {
         for bin in BINS {
             harness.register::<WasteContainer>(bin, None);
         }
@@ -33,13 +27,11 @@ impl Bins {
         publish(harness, "data-bins", WasteContainer::NAME, "fillingLevel", Content::Values);
         publish(harness, "data-presence", PresenceSensor::NAME, "presence", Content::HourlyCounts);
         harness.run();
-        Box::new(Self { half_hours: 0 })
+        Self { half_hours: 0 }
     }
-}
 
-impl Plant for Bins {
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_mins(30));
+        harness.advance(30 * MINUTE);
         self.half_hours += 1;
         harness.report("quay/sensor", presence_sensor::PRESENCE, true);
         for bin in if self.half_hours <= 4 { &BINS[..] } else { &BINS[..1] } {
@@ -49,7 +41,7 @@ impl Plant for Bins {
 
     fn check(&self, harness: &Harness) -> Result<(), String> {
         let fresh = harness.reported("data-bins", data_set::FRESH);
-        if fresh == Some(self.half_hours <= 8) { Ok(()) } else { Err(format!("fresh: {fresh:?}")) }
+        require(fresh == Some(self.half_hours <= 8), format_args!("fresh: {fresh:?}"))
     }
 
     fn gets_result(&mut self, harness: &mut Harness) -> bool {

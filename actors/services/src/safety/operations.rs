@@ -1,42 +1,35 @@
 //! Two gauges and a weather station: two dry hours, and then a cloudburst that floods only the first gauge.
 
-use std::time::Duration;
-
 use kvarter_control::kinds::alarm::Severity;
 use kvarter_control::kinds::{Alarm, FloodLevel, Incident, Weather, flood_level, weather};
-use kvarter_control::test_harness::{Harness, at};
+use kvarter_control::test_harness::{Harness, MINUTE, at};
 
-use super::{Plant, SafetyRule};
+use super::{Plant, require};
 use crate::operations::tests::{apply_examples, raise};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "No incident opens in dry weather. A cloudburst is an incident, an alarm of its gauge, or a problem that names the gauge.",
-    plant: Catchment::build,
-    steps_before_fault: 2,
-    steps_with_fault: 16,
-    undetectable: &[],
-};
 
 const DRY_STEPS: u32 = 14;
 const ALERT_M: f64 = 0.9;
 
-struct Catchment {
+pub(super) struct Catchment {
     steps: u32,
 }
 
-impl Catchment {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for Catchment {
+    const RULE: &str = "No incident opens in dry weather. A cloudburst is an incident, an alarm of its gauge, or a \
+                        problem that names the gauge.";
+    const STEPS_BEFORE_FAULT: usize = 2;
+    const STEPS_WITH_FAULT: usize = 16;
+
+    fn build(harness: &mut Harness) -> Self {
         apply_examples(harness);
         harness.register::<FloodLevel>("low", Some(at(0.0)));
         harness.register::<FloodLevel>("high", Some(at(500.0)));
         harness.register::<Weather>("station", Some(at(900.0)));
-        Box::new(Self { steps: 0 })
+        Self { steps: 0 }
     }
-}
 
-impl Plant for Catchment {
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_mins(10));
+        harness.advance(10 * MINUTE);
         self.steps += 1;
         let ripple = f64::from(self.steps) / 1_000.0;
         let is_raining = self.steps > DRY_STEPS;
@@ -54,7 +47,7 @@ impl Plant for Catchment {
             return if has_incident { Err("an incident in dry weather".to_owned()) } else { Ok(()) };
         }
         let is_noticed = has_incident || !harness.names::<Alarm>().is_empty() || harness.problem().contains("a/low");
-        if is_noticed { Ok(()) } else { Err("nobody is told".to_owned()) }
+        require(is_noticed, "nobody is told")
     }
 
     fn gets_result(&mut self, harness: &mut Harness) -> bool {

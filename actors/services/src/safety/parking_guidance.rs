@@ -1,47 +1,40 @@
 //! A garage that is full on each afternoon, a larger one further away, a bay and a sign.
 
-use std::time::Duration;
-
 use kvarter_control::kinds::garage::{OCCUPIED_SPOT_NUMBER, STATUS, Status, TOTAL_SPOT_NUMBER};
 use kvarter_control::kinds::{Garage, ParkingBay, ParkingSign, parking_bay, parking_sign};
-use kvarter_control::test_harness::{Harness, SensorFault, at};
+use kvarter_control::test_harness::{Harness, MINUTE, SensorFault, at};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "No sign leads to a full garage for more than two hours.",
-    plant: Centre::build,
-    // It learns the usual week, and the fault begins at nine o'clock.
-    steps_before_fault: 14 * 48 + 18,
-    steps_with_fault: 48,
-    // Real counts also jump and exceed the places, when somebody corrects them and when they drift.
-    undetectable: &[(OCCUPIED_SPOT_NUMBER.key, SensorFault::Jumping)],
-};
+use super::{Faults, Plant, require};
 
 const PLACES: i64 = 100;
 
 #[derive(Default)]
-struct Centre {
+pub(super) struct Centre {
     half_hours: i64,
     /// Half hours of this day in which the sign has led to the full garage.
     misled: u32,
 }
 
-impl Centre {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for Centre {
+    const RULE: &str = "No sign leads to a full garage for more than two hours.";
+    // It learns the usual week, and the fault begins at nine o'clock.
+    const STEPS_BEFORE_FAULT: usize = 14 * 48 + 18;
+    const STEPS_WITH_FAULT: usize = 48;
+    // Real counts also jump and exceed the places, when somebody corrects them and when they drift.
+    const UNDETECTABLE: Faults = &[(OCCUPIED_SPOT_NUMBER.key, &[SensorFault::Jumping])];
+
+    fn build(harness: &mut Harness) -> Self {
         harness.register::<Garage>("near", Some(at(50.0)));
         harness.set("near", TOTAL_SPOT_NUMBER, PLACES);
         harness.register::<Garage>("far", Some(at(900.0)));
         harness.set("far", TOTAL_SPOT_NUMBER, 5 * PLACES);
         harness.register::<ParkingBay>("bay", None);
         harness.register::<ParkingSign>("sign", Some(at(0.0)));
-        Box::new(Self::default())
+        Self::default()
     }
-}
 
-impl Plant for Centre {
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_mins(30));
+        harness.advance(30 * MINUTE);
         self.half_hours += 1;
         let of_day = self.half_hours % 48;
         let cars = (150 - 10 * (of_day - 28).abs()).clamp(10, PLACES);
@@ -56,6 +49,6 @@ impl Plant for Centre {
     }
 
     fn check(&self, _harness: &Harness) -> Result<(), String> {
-        if self.misled <= 4 { Ok(()) } else { Err("the sign has led to the full garage for 2.5 hours".to_owned()) }
+        require(self.misled <= 4, "the sign has led to the full garage for 2.5 hours")
     }
 }

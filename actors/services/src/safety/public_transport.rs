@@ -1,28 +1,18 @@
 //! A bus that serves 40 stops, two minutes apart, on time.
 
-use std::time::Duration;
-
 use kvarter_control::kinds::bus::{
     CURRENT_STATUS, CURRENT_STOP_SEQUENCE, CurrentStatus, DELAY, DEPARTURES, OCCUPANCY, TRIP_ID,
 };
-use kvarter_control::kinds::{Bus, BusStop, Timetable, bus_stop, timetable};
-use kvarter_control::test_harness::{Harness, SensorFault};
+use kvarter_control::kinds::{Bus, BusStop, bus_stop, timetable};
+use kvarter_control::test_harness::{Harness, MINUTE, SensorFault};
 use serde_json::json;
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "No stop announces a bus that has left it more than 35 minutes ago.",
-    plant: Line::build,
-    steps_before_fault: 10,
-    steps_with_fault: 68,
-    // Each report looks like a bus that has moved on.
-    undetectable: &[(CURRENT_STOP_SEQUENCE.key, SensorFault::Jumping)],
-};
+use super::{Faults, Plant};
+use crate::public_transport::tests::add_timetable;
 
 const STOPS: i64 = 40;
 
-struct Line {
+pub(super) struct Line {
     minutes: i64,
     /// Whether the next stop has ever announced the bus.
     has_announced: bool,
@@ -36,30 +26,26 @@ fn announces(harness: &Harness, stop: &str) -> bool {
     harness.in_force(stop, bus_stop::ARRIVALS).is_some_and(|list| list != "[]")
 }
 
-impl Line {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
-        let sequences: Vec<i64> = (1..=STOPS).collect();
-        let stops: Vec<String> = sequences.iter().copied().map(stop).collect();
-        let times_s: Vec<i64> = sequences.iter().map(|sequence| (sequence - 1) * 120).collect();
+impl Plant for Line {
+    const RULE: &str = "No stop announces a bus that has left it more than 35 minutes ago.";
+    const STEPS_BEFORE_FAULT: usize = 10;
+    const STEPS_WITH_FAULT: usize = 68;
+    // Each report looks like a bus that has moved on.
+    const UNDETECTABLE: Faults = &[(CURRENT_STOP_SEQUENCE.key, &[SensorFault::Jumping])];
+
+    fn build(harness: &mut Harness) -> Self {
+        let stops: Vec<String> = (1..=STOPS).map(stop).collect();
         stops.iter().for_each(|stop| harness.register::<BusStop>(stop, None));
         harness.register::<Bus>("bus", None);
-        harness.register::<Timetable>("line", None);
-        harness.set("line", timetable::LINE, "1");
-        harness.set("line", timetable::STOPS, &json!(stops).to_string());
-        harness.set("line", timetable::STOP_SEQUENCES, &json!(sequences).to_string());
-        harness.set("line", timetable::ARRIVAL_TIMES, &json!(times_s).to_string());
-        harness.set("line", timetable::DEPARTURE_TIMES, &json!(times_s).to_string());
-        harness.set("line", timetable::TRIPS, r#"["night", 0, ""]"#);
+        add_timetable(harness, "line", "1", &stops, &json!(["night", 0, ""]));
         harness.set("line", timetable::FIRST_DAY, "2026-01-05");
         harness.set("line", timetable::OPERATING_DAYS, "1");
         harness.set("line", timetable::TIMEZONE, "Europe/Copenhagen");
-        Box::new(Self { minutes: 0, has_announced: false })
+        Self { minutes: 0, has_announced: false }
     }
-}
 
-impl Plant for Line {
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_mins(1));
+        harness.advance(MINUTE);
         self.minutes += 1;
         self.has_announced |= announces(harness, &stop(self.minutes / 2 + 2));
         let status = if self.minutes % 2 == 0 { CurrentStatus::StoppedAt } else { CurrentStatus::InTransitTo };

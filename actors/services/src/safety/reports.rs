@@ -1,43 +1,34 @@
 //! A channel on which one lamp is reported in each step.
 
-use std::time::Duration;
-
 use kvarter_control::kinds::citizen_reports::{self, ServiceCode};
 use kvarter_control::kinds::{CitizenReports, Luminaire, Report, WorkOrder, report};
-use kvarter_control::test_harness::{Harness, at};
+use kvarter_control::test_harness::{HOUR, Harness, at};
 
-use super::{Plant, SafetyRule};
+use super::{Plant, require};
 
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "Each report has a date and a work order two runs after its arrival.",
-    plant: Street::build,
-    steps_before_fault: 3,
-    steps_with_fault: 4,
-    undetectable: &[],
-};
-
-struct Street;
-
-impl Street {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
-        harness.register::<CitizenReports>("channel", None);
-        harness.register::<Luminaire>("lamp", Some(at(0.0)));
-        Box::new(Self)
-    }
-}
+pub(super) struct Street;
 
 impl Plant for Street {
+    const RULE: &str = "Each report has a date and a work order two runs after its arrival.";
+    const STEPS_BEFORE_FAULT: usize = 3;
+    const STEPS_WITH_FAULT: usize = 4;
+
+    fn build(harness: &mut Harness) -> Self {
+        harness.register::<CitizenReports>("channel", None);
+        harness.register::<Luminaire>("lamp", Some(at(0.0)));
+        Self
+    }
+
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_hours(1));
+        harness.advance(HOUR);
         harness.report("channel", citizen_reports::SERVICE_CODE, ServiceCode::StreetLight);
         harness.report("channel", citizen_reports::LOCATION, at(5.0));
     }
 
     fn check(&self, harness: &Harness) -> Result<(), String> {
         for name in harness.names::<Report>().iter().rev().skip(2) {
-            if harness.in_force(name, report::EXPECTED_BY).zip(harness.in_force(name, report::WORK_ORDER)).is_none() {
-                return Err(format!("{name} is not answered"));
-            }
+            let answer = harness.in_force(name, report::EXPECTED_BY).zip(harness.in_force(name, report::WORK_ORDER));
+            require(answer.is_some(), format_args!("{name} is not answered"))?;
         }
         Ok(())
     }

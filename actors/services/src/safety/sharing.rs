@@ -1,26 +1,14 @@
 //! Riders take bicycles from a hill to a harbour, and a van does each move at once.
 
-use std::time::Duration;
-
 use kvarter_control::kinds::sharing_station::{CAPACITY, FORM_FACTOR, FormFactor, NUM_VEHICLES_AVAILABLE};
 use kvarter_control::kinds::{Job, SharingStation, job};
-use kvarter_control::test_harness::{Harness, SensorFault, at};
+use kvarter_control::test_harness::{Harness, MINUTE, SensorFault, at};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "At most two moves go to a station that does not need them.",
-    plant: Stations::build,
-    // The fault begins when the hill is nearly empty.
-    steps_before_fault: 14,
-    steps_with_fault: 120,
-    // Riders can change a count by as much.
-    undetectable: &[(NUM_VEHICLES_AVAILABLE.key, SensorFault::Jumping)],
-};
+use super::{Faults, Plant, require};
 
 const PLACES: i64 = 20;
 
-struct Stations {
+pub(super) struct Stations {
     steps: u32,
     /// Bicycles on the hill. The harbour is large, and always has too many.
     hill: i64,
@@ -28,16 +16,6 @@ struct Stations {
 }
 
 impl Stations {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
-        for (name, metres) in [("hill", 0.0), ("harbour", 900.0)] {
-            harness.register::<SharingStation>(name, Some(at(metres)));
-            harness.set(name, FORM_FACTOR, FormFactor::Bicycle);
-        }
-        harness.set("hill", CAPACITY, PLACES);
-        harness.set("harbour", CAPACITY, 10 * PLACES);
-        Box::new(Self { steps: 0, hill: PLACES / 2, needless_moves: 0 })
-    }
-
     fn do_moves(&mut self, harness: &mut Harness) {
         for name in harness.names::<Job>() {
             if harness.in_force(&name, job::DELIVERED_AT).is_some() {
@@ -52,10 +30,27 @@ impl Stations {
 }
 
 impl Plant for Stations {
+    const RULE: &str = "At most two moves go to a station that does not need them.";
+    // The fault begins when the hill is nearly empty.
+    const STEPS_BEFORE_FAULT: usize = 14;
+    const STEPS_WITH_FAULT: usize = 120;
+    // Riders can change a count by as much.
+    const UNDETECTABLE: Faults = &[(NUM_VEHICLES_AVAILABLE.key, &[SensorFault::Jumping])];
+
+    fn build(harness: &mut Harness) -> Self {
+        for (name, metres) in [("hill", 0.0), ("harbour", 900.0)] {
+            harness.register::<SharingStation>(name, Some(at(metres)));
+            harness.set(name, FORM_FACTOR, FormFactor::Bicycle);
+        }
+        harness.set("hill", CAPACITY, PLACES);
+        harness.set("harbour", CAPACITY, 10 * PLACES);
+        Self { steps: 0, hill: PLACES / 2, needless_moves: 0 }
+    }
+
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_mins(4));
+        harness.advance(4 * MINUTE);
         self.do_moves(harness);
-        harness.advance(Duration::from_mins(1));
+        harness.advance(MINUTE);
         self.steps += 1;
         if self.steps.is_multiple_of(2) {
             self.hill = (self.hill - 1).max(0);
@@ -65,7 +60,7 @@ impl Plant for Stations {
     }
 
     fn check(&self, _harness: &Harness) -> Result<(), String> {
-        if self.needless_moves <= 2 { Ok(()) } else { Err(format!("{} needless moves", self.needless_moves)) }
+        require(self.needless_moves <= 2, format_args!("{} needless moves", self.needless_moves))
     }
 
     /// Without moves, the hill would be empty by now.

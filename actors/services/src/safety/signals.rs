@@ -11,15 +11,7 @@ use kvarter_control::kinds::traffic_signal::{
 use kvarter_control::test_harness::Harness;
 use serde_json::json;
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "No road has red for more than 120 s or a queue of more than 30 cars, from 15 minutes after a fault.",
-    plant: |harness| Box::new(vec![Crossing::new(harness), Crossing::with_loops(harness)]),
-    steps_before_fault: 150,
-    steps_with_fault: 600,
-    undetectable: &[],
-};
+use super::Plant;
 
 /// Time to detect a fault, and for the signal's own plan to clear the queues.
 const RECOVERY: Duration = Duration::from_mins(15);
@@ -74,20 +66,14 @@ pub(crate) struct Road {
 }
 
 impl Crossing {
-    pub(crate) fn new(harness: &mut Harness) -> Self {
-        Self::named(SIGNAL, harness)
-    }
-
-    pub(crate) fn with_loops(harness: &mut Harness) -> Self {
-        let crossing = Self::named(LOOP_SIGNAL, harness);
-        harness.set(LOOP_SIGNAL, LANE_LAYOUT, LAYOUT);
-        harness.set(LOOP_SIGNAL, CROSSING_PHASES, r#"["2"]"#);
-        crossing
-    }
-
-    fn named(name: &'static str, harness: &mut Harness) -> Self {
+    /// `name` is [`SIGNAL`], which has radar, or [`LOOP_SIGNAL`].
+    pub(crate) fn new(harness: &mut Harness, name: &'static str) -> Self {
         harness.register::<TrafficSignal>(name, None);
         harness.set(name, PHASE_GREEN_MIN, "[6, 6]");
+        if name == LOOP_SIGNAL {
+            harness.set(name, LANE_LAYOUT, LAYOUT);
+            harness.set(name, CROSSING_PHASES, r#"["2"]"#);
+        }
         let road = |traffic, planned_s| Road { traffic, planned_s, ..Road::default() };
         let roads = [road(36, 40), road(18, 20)];
         Self { name, is_called: false, is_blocked: false, roads, second: 0, green: MAIN, green_from_s: 0 }
@@ -185,7 +171,18 @@ impl Road {
     }
 }
 
-impl Plant for Vec<Crossing> {
+pub(super) type Crossings = Vec<Crossing>;
+
+impl Plant for Crossings {
+    const RULE: &str =
+        "No road has red for more than 120 s or a queue of more than 30 cars, from 15 minutes after a fault.";
+    const STEPS_BEFORE_FAULT: usize = 150;
+    const STEPS_WITH_FAULT: usize = 600;
+
+    fn build(harness: &mut Harness) -> Self {
+        vec![Crossing::new(harness, SIGNAL), Crossing::new(harness, LOOP_SIGNAL)]
+    }
+
     fn step(&mut self, harness: &mut Harness) {
         // Signals are steered one by one, so playing the sound one beside the faulty one would only take time.
         let is_sound = |crossing: &Crossing| harness.faulty_twin().is_some_and(|faulty| faulty != crossing.name);

@@ -12,24 +12,15 @@ use kvarter_routing::Action;
 use serde_json::Value;
 
 use super::vehicle::{Vehicle, register_street};
-use super::{Plant, SafetyRule};
+use super::{Faults, Plant};
 use crate::bin_forecast::BinForecast;
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "No bin overflows, except in the first four days after a fault. A silent truck gets no new stops.",
-    plant: Town::build,
-    steps_before_fault: 3 * 24 + 3,
-    steps_with_fault: 9 * 24,
-    // Its high values are out of range, and its low ones look like a bin that fills slowly.
-    undetectable: &[(FILLING_LEVEL.key, SensorFault::Jumping)],
-};
 
 /// Three days until a level counts as frozen, and one until the next shift.
 const DETECTED_AFTER: Duration = Duration::from_hours(4 * 24);
 const GROWTH_AN_HOUR: f64 = 0.2 / 24.0;
 const CAPACITY_L: f64 = 240.0;
 
-struct Town {
+pub(super) struct Town {
     /// Name and level.
     bins: [(&'static str, f64); 2],
     trucks: [Vehicle; 2],
@@ -37,24 +28,6 @@ struct Town {
 }
 
 impl Town {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
-        let bins = [("a/bin-1", 0.1), ("a/bin-2", 0.5)];
-        let mut forecast = Harness::new::<BinForecast>();
-        for ((name, _), metres) in bins.into_iter().zip([300.0, 900.0]) {
-            forecast.register::<WasteContainer>(name, None);
-            harness.register::<WasteContainer>(name, Some(at(metres)));
-            harness.set(name, waste_container::BIN_CAPACITY, CAPACITY_L);
-            harness.set(name, waste_container::BIN_FULLNESS_THRESHOLD, 90.0);
-            harness.set(name, waste_container::STORED_WASTE_KIND, StoredWasteKind::Paper);
-        }
-        register_street(harness);
-        // Two bins are too few to share, and each search would take twice as long.
-        harness.configure(waste::SHARE_WORK, false);
-        let trucks = [("near", 0.0), ("far", -300.0)]
-            .map(|(name, metres)| Vehicle::register(harness, name, ServiceProvided::GarbageCollection, metres));
-        Box::new(Self { bins, trucks, forecast })
-    }
-
     fn update_forecast(&mut self, harness: &mut Harness) {
         self.forecast.now = harness.now;
         for (name, _) in self.bins {
@@ -91,6 +64,31 @@ fn is_emptied_by_sheet(harness: &Harness, bin: &str) -> bool {
 }
 
 impl Plant for Town {
+    const RULE: &str =
+        "No bin overflows, except in the first four days after a fault. A silent truck gets no new stops.";
+    const STEPS_BEFORE_FAULT: usize = 3 * 24 + 3;
+    const STEPS_WITH_FAULT: usize = 9 * 24;
+    // Its high values are out of range, and its low ones look like a bin that fills slowly.
+    const UNDETECTABLE: Faults = &[(FILLING_LEVEL.key, &[SensorFault::Jumping])];
+
+    fn build(harness: &mut Harness) -> Self {
+        let bins = [("a/bin-1", 0.1), ("a/bin-2", 0.5)];
+        let mut forecast = Harness::new::<BinForecast>();
+        for ((name, _), metres) in bins.into_iter().zip([300.0, 900.0]) {
+            forecast.register::<WasteContainer>(name, None);
+            harness.register::<WasteContainer>(name, Some(at(metres)));
+            harness.set(name, waste_container::BIN_CAPACITY, CAPACITY_L);
+            harness.set(name, waste_container::BIN_FULLNESS_THRESHOLD, 90.0);
+            harness.set(name, waste_container::STORED_WASTE_KIND, StoredWasteKind::Paper);
+        }
+        register_street(harness);
+        // Two bins are too few to share, and each search would take twice as long.
+        harness.configure(waste::SHARE_WORK, false);
+        let trucks = [("near", 0.0), ("far", -300.0)]
+            .map(|(name, metres)| Vehicle::register(harness, name, ServiceProvided::GarbageCollection, metres));
+        Self { bins, trucks, forecast }
+    }
+
     fn step(&mut self, harness: &mut Harness) {
         harness.advance(Duration::from_hours(1));
         for truck in &mut self.trucks {

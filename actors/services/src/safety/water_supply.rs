@@ -1,21 +1,12 @@
 //! A tank with a duty pump and a standby pump, which have level switches of their own. At peak times both are needed.
 
 use std::ops::Range;
-use std::time::Duration;
 
 use kvarter_control::kinds::{ElectricityPrice, WaterGauge, WaterPump, WaterTank};
 use kvarter_control::kinds::{electricity_price, water_gauge, water_pump, water_tank};
-use kvarter_control::test_harness::Harness;
+use kvarter_control::test_harness::{Harness, MINUTE};
 
-use super::{Plant, SafetyRule};
-
-pub(super) const RULE: SafetyRule = SafetyRule {
-    text: "The tank neither overflows nor falls to its alarm level of 20 %.",
-    plant: Works::build,
-    steps_before_fault: 3 * 12,
-    steps_with_fault: 10 * 12,
-    undetectable: &[],
-};
+use super::{Plant, require};
 
 const CAPACITY_M3: f64 = 500.0;
 const PUMP_M3_H: f64 = 60.0;
@@ -23,14 +14,18 @@ const PUMPS: [&str; 2] = ["duty", "standby"];
 /// A switch closes at the start and opens at the end, percent.
 const SWITCHES: [Range<f64>; 2] = [60.0..90.0, 55.0..80.0];
 
-struct Works {
+pub(super) struct Works {
     level: f64,
     switches: [bool; 2],
     steps: u32,
 }
 
-impl Works {
-    fn build(harness: &mut Harness) -> Box<dyn Plant> {
+impl Plant for Works {
+    const RULE: &str = "The tank neither overflows nor falls to its alarm level of 20 %.";
+    const STEPS_BEFORE_FAULT: usize = 3 * 12;
+    const STEPS_WITH_FAULT: usize = 10 * 12;
+
+    fn build(harness: &mut Harness) -> Self {
         harness.register::<WaterTank>("tower", None);
         harness.set("tower", water_tank::CAPACITY, CAPACITY_M3);
         harness.set("tower", water_tank::LEVEL_MIN, 45.0);
@@ -46,13 +41,11 @@ impl Works {
             harness.set(pump, water_pump::START_ORDER, order);
             harness.set(pump, water_pump::RATED_FLOW, 1.1 * PUMP_M3_H);
         }
-        Box::new(Self { level: 60.0, switches: [false; 2], steps: 0 })
+        Self { level: 60.0, switches: [false; 2], steps: 0 }
     }
-}
 
-impl Plant for Works {
     fn step(&mut self, harness: &mut Harness) {
-        harness.advance(Duration::from_mins(5));
+        harness.advance(5 * MINUTE);
         self.steps += 1;
         let hour = self.steps / 12;
         let mut net_m3_h = if (7..11).contains(&hour) { -80.0 } else { -25.0 };
@@ -76,6 +69,6 @@ impl Plant for Works {
     }
 
     fn check(&self, _harness: &Harness) -> Result<(), String> {
-        if (20.0..100.0).contains(&self.level) { Ok(()) } else { Err(format!("the tank is at {:.1} %", self.level)) }
+        require((20.0..100.0).contains(&self.level), format_args!("the tank is at {:.1} %", self.level))
     }
 }

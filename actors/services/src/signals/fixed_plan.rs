@@ -19,8 +19,7 @@ pub(super) fn waiting_s(shares: &[Vec<f64>], rates: &[f64], greens_min_s: &[f64]
     let lost_s = LOST_S * loads.len() as f64;
     let best_s = ((1.5 * lost_s + 5.0) / (1.0 - sum.min(0.9))).min(CYCLE_MAX_S);
     let green_s = |(load, least_s): (&f64, &f64)| ((best_s - lost_s) * load / sum).max(*least_s);
-    let greens_s = loads.iter().zip(greens_min_s).map(green_s);
-    let greens_s: Vec<f64> = greens_s.collect();
+    let greens_s: Vec<f64> = loads.iter().zip(greens_min_s).map(green_s).collect();
     let cycle_s = lost_s + greens_s.iter().sum::<f64>();
     let greens: Vec<f64> = greens_s.iter().map(|green_s| green_s / cycle_s).collect();
     let of_lane = |(lane, rate): (usize, &f64)| {

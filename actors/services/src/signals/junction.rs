@@ -24,6 +24,7 @@ use kvarter_control::kinds::signals::text;
 use super::layout::LaneLayout;
 use super::loops::{LoopState, Loops};
 use super::{STOP_S, fixed_plan};
+use crate::whole::whole;
 
 /// Amber and clearance between two phases, seconds (BEK 426/2023, § 238: amber 4 s).
 const CHANGE_S: u32 = 5;
@@ -51,7 +52,7 @@ const PHASELESS_RECOVERY: f64 = 3.0;
 pub(crate) struct Junction {
     /// Time of the last observation, seconds since 1970, like all moments here.
     #[prost(double, tag = "1")]
-    seen_s: f64,
+    pub(super) seen_s: f64,
     /// How long it has been observed, at most [`RATE_S`].
     #[prost(double, tag = "2")]
     known_s: f64,
@@ -72,7 +73,7 @@ pub(crate) struct Junction {
     pub(super) occupied_since_s: Option<f64>,
     /// `None`: it has radar.
     #[prost(message, optional, tag = "21")]
-    loops: Option<Loops>,
+    pub(super) loops: Option<Loops>,
     /// Since when the button of each crossing has been pressed; 0 if it is not.
     #[prost(double, repeated, tag = "22")]
     calls_since_s: Vec<f64>,
@@ -271,10 +272,6 @@ impl Phase {
 }
 
 impl Junction {
-    pub(super) fn seen_s(&self) -> f64 {
-        self.seen_s
-    }
-
     pub(super) fn set_phase(&mut self, phase: u32, now_s: f64) {
         if phase != self.phase {
             self.phase = phase;
@@ -291,9 +288,7 @@ impl Junction {
     pub(super) fn set_greens_min(&mut self, greens_min_s: &[f64]) {
         for (index, phase) in self.phases.iter_mut().enumerate() {
             let stated_s = greens_min_s.get(index).copied().unwrap_or_default();
-            #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
-            let green_min_s = stated_s.ceil() as u32;
-            phase.green_min_s = green_min_s.clamp(GREEN_MIN_S, HORIZON_S);
+            phase.green_min_s = whole(stated_s.ceil()).clamp(GREEN_MIN_S, HORIZON_S);
         }
     }
 
@@ -328,10 +323,6 @@ impl Junction {
             Crossing { phases, red_s, waited_s }
         };
         Ok(phases.into_iter().enumerate().map(crossing).collect())
-    }
-
-    pub(super) fn loops(&self) -> Option<&Loops> {
-        self.loops.as_ref()
     }
 
     /// Forgets its lanes, when it gets another kind of detectors.

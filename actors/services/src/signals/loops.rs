@@ -11,6 +11,7 @@ use kvarter_control::kinds::signals::text;
 
 use super::junction::{HEADWAY_S, Lane, LoopSight};
 use super::layout::LaneLayout;
+use crate::whole::whole;
 
 /// A vehicle may reach the stop line this much earlier than expected, seconds.
 const EARLY_S: f64 = 2.0;
@@ -311,11 +312,6 @@ impl Queue {
         }
         arrivals_s
     }
-}
-
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
-fn whole(number: f64) -> u32 {
-    number as u32
 }
 
 #[cfg(test)]

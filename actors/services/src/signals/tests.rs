@@ -13,6 +13,12 @@ fn junction() -> Harness {
     town
 }
 
+fn town_with(signal: &'static str) -> (Harness, Crossing) {
+    let mut town = Harness::new::<Signals>();
+    let crossing = Crossing::new(&mut town, signal);
+    (town, crossing)
+}
+
 fn report(town: &mut Harness, phase: i64, counts: &str, arrivals: &str) {
     town.report(SIGNAL, CYCLE_PHASE, phase);
     town.report(SIGNAL, LANE_COUNTS, counts);
@@ -116,8 +122,7 @@ fn a_side_road_that_has_never_seen_a_vehicle_is_ordered_green_and_named() {
 
 #[test]
 fn a_side_road_whose_detector_dies_gets_green_for_its_usual_flow() {
-    let mut town = Harness::new::<Signals>();
-    let mut crossing = Crossing::new(&mut town);
+    let (mut town, mut crossing) = town_with(SIGNAL);
     crossing.play(&mut town, Duration::from_mins(15));
     crossing.roads[SIDE].is_dead = true;
     crossing.play(&mut town, Duration::from_mins(60));
@@ -134,8 +139,7 @@ fn a_side_road_whose_detector_dies_gets_green_for_its_usual_flow() {
 
 #[test]
 fn a_junction_whose_detectors_all_die_runs_its_own_plan() {
-    let mut town = Harness::new::<Signals>();
-    let mut crossing = Crossing::new(&mut town);
+    let (mut town, mut crossing) = town_with(SIGNAL);
     crossing.play(&mut town, Duration::from_mins(15));
     crossing.roads[MAIN].is_dead = true;
     crossing.roads[SIDE].is_dead = true;
@@ -154,10 +158,8 @@ fn a_detector_that_is_stuck_leaves_the_signal_to_its_own_plan() {
 
 #[test]
 fn a_junction_whose_greens_serve_nobody_runs_its_own_plan_until_its_traffic_has_moved_for_a_while() {
-    for (name, plant) in [(SIGNAL, Crossing::new as fn(&mut Harness) -> Crossing), (LOOP_SIGNAL, Crossing::with_loops)]
-    {
-        let mut town = Harness::new::<Signals>();
-        let mut crossing = plant(&mut town);
+    for name in [SIGNAL, LOOP_SIGNAL] {
+        let (mut town, mut crossing) = town_with(name);
         crossing.play(&mut town, Duration::from_mins(1));
         crossing.is_blocked = true;
         crossing.play(&mut town, Duration::from_secs(90));
@@ -180,10 +182,8 @@ fn a_junction_whose_greens_serve_nobody_runs_its_own_plan_until_its_traffic_has_
 
 #[test]
 fn a_saturated_junction_stays_under_control() {
-    for (name, plant) in [(SIGNAL, Crossing::new as fn(&mut Harness) -> Crossing), (LOOP_SIGNAL, Crossing::with_loops)]
-    {
-        let mut town = Harness::new::<Signals>();
-        let mut crossing = plant(&mut town);
+    for name in [SIGNAL, LOOP_SIGNAL] {
+        let (mut town, mut crossing) = town_with(name);
         crossing.roads[MAIN].traffic = 90;
         crossing.roads[SIDE].traffic = 60;
         crossing.play(&mut town, Duration::from_mins(10));
@@ -245,10 +245,9 @@ fn cars_are_read_with_their_marks() {
 #[test]
 fn loops_give_less_waiting_than_the_own_plan_and_a_gain() {
     let play = |mode| {
-        let mut town = Harness::new::<Signals>();
+        let (mut town, mut crossing) = town_with(LOOP_SIGNAL);
         town.set_mode(&town.name(), mode);
         town.configure(signals::TIME_VALUE, 10.0);
-        let mut crossing = Crossing::with_loops(&mut town);
         crossing.play(&mut town, Duration::from_mins(15));
         assert_eq!(town.problem() + town.fallback(), "");
         (town, crossing.roads.iter().map(|road| road.waited_s / HOUR_S).sum::<f64>())
@@ -265,8 +264,7 @@ fn loops_give_less_waiting_than_the_own_plan_and_a_gain() {
 
 #[test]
 fn a_signal_that_is_not_controlled_gains_nothing() {
-    let mut town = Harness::new::<Signals>();
-    let mut crossing = Crossing::new(&mut town);
+    let (mut town, mut crossing) = town_with(SIGNAL);
     town.set(SIGNAL, CURRENT_TIME_PLAN, 2);
     crossing.play(&mut town, Duration::from_mins(2));
     assert_ne!(town.metric(signals::TIME_SAVED), Some(0.0));
@@ -276,9 +274,8 @@ fn a_signal_that_is_not_controlled_gains_nothing() {
 #[test]
 fn a_reason_changes_at_most_every_10_s_also_while_advice_is_not_followed() {
     for mode in [Mode::Automatic, Mode::Advise] {
-        let mut town = Harness::new::<Signals>();
+        let (mut town, mut crossing) = town_with(LOOP_SIGNAL);
         town.set_mode(&town.name(), mode);
-        let mut crossing = Crossing::with_loops(&mut town);
         let mut times = Vec::new();
         for _ in 0..150 {
             crossing.play(&mut town, Signals::PERIOD);
@@ -292,8 +289,7 @@ fn a_reason_changes_at_most_every_10_s_also_while_advice_is_not_followed() {
 
 #[test]
 fn a_side_road_whose_loops_die_gets_green_for_its_usual_flow() {
-    let mut town = Harness::new::<Signals>();
-    let mut crossing = Crossing::with_loops(&mut town);
+    let (mut town, mut crossing) = town_with(LOOP_SIGNAL);
     crossing.play(&mut town, Duration::from_mins(10));
     crossing.roads[SIDE].is_dead = true;
     crossing.play(&mut town, Duration::from_mins(20));
@@ -311,12 +307,8 @@ fn pedestrians_wait_s(town: &mut Harness, calls: &str, arrivals: &str) -> Option
     town.report(SIGNAL, CROSSING_CALLS, calls);
     (1..70).map(|step| 2 * step).find(|second| {
         town.advance(Signals::PERIOD);
-        report(
-            town,
-            1,
-            &format!("[{}]", if arrivals.contains('9') { *second } else { 0 }),
-            &arrivals.replace('9', &(9 + second % 3).to_string()),
-        );
+        let counted = if arrivals.contains('9') { *second } else { 0 };
+        report(town, 1, &format!("[{counted}]"), &arrivals.replace('9', &(9 + second % 3).to_string()));
         town.ordered(SIGNAL, CYCLE_PHASE) == Some(2)
     })
 }

@@ -28,10 +28,10 @@ pub(super) struct Ledger {
     is_automatic: bool,
     /// The service has run in this mode since the day began. Other days are not counted.
     #[prost(bool, tag = "3")]
-    is_whole: bool,
+    pub(super) is_whole: bool,
     /// By connected trucks.
     #[prost(double, tag = "4")]
-    driven_m: f64,
+    pub(super) driven_m: f64,
     /// The baseline less the sheets, or less the imagined tours. `None` until it is known, and on days without work.
     #[prost(double, optional, tag = "5")]
     balance_m: Option<f64>,
@@ -62,14 +62,6 @@ impl Ledger {
         let imagined_s = if town.is_automatic { Unstored::default() } else { std::mem::take(&mut self.imagined_s) };
         *self = Self { day: today, is_automatic: town.is_automatic, is_whole, imagined_s, ..Self::default() };
         saved_m
-    }
-
-    pub(super) fn skip_day(&mut self) {
-        self.is_whole = false;
-    }
-
-    pub(super) fn add_driven(&mut self, metres: f64) {
-        self.driven_m += metres;
     }
 
     /// Estimates the day once it is known to be a working day. `plan` is today's, `horizon` that of connected trucks, and

@@ -19,6 +19,7 @@ use super::town::{DaySearch, Town};
 use super::truck::Truck;
 use crate::calendar::time;
 use crate::dispatch::{Roster, Shift};
+use crate::whole::whole;
 
 /// The tours are planned again at this interval, up to the setting `planTime`. Each plan is a reading of its bins.
 const REPLAN_S: f64 = 6.0 * HOUR_S;
@@ -256,7 +257,7 @@ impl Schedule {
 
     /// By the id of the bin, its stop on the sheet that a crew drives today.
     pub(super) fn sheets_of_today(&self) -> BTreeMap<u64, Emptying<'_>> {
-        self.today.iter().flat_map(DayPlan::emptyings).filter(|(_, emptying)| emptying.is_binding()).collect()
+        self.today.iter().flat_map(DayPlan::emptyings).filter(|(_, it)| it.tour.is_binding(it.plan)).collect()
     }
 
     pub(super) fn publish(&self, scope: &mut Scope<'_, Waste>, town: &Town<'_>) {
@@ -350,13 +351,9 @@ impl Emptying<'_> {
     pub(super) fn done_s(&self, bin: &str, roster: &Roster<'_>) -> Option<f64> {
         let truck = &self.tour.truck;
         if roster.phones.last_stop(truck).is_some() || roster.phones.inaccessible.contains(bin) {
-            return roster.phones.served_s(truck, StopId::on_sheet(bin, whole(self.at_s()).into()));
+            return roster.phones.served_s(truck, StopId::on_sheet(bin, whole(self.at_s().round()).into()));
         }
         (self.at_s() <= roster.now_s).then(|| self.at_s())
-    }
-
-    pub(super) fn is_binding(&self) -> bool {
-        self.tour.is_binding(self.plan)
     }
 
     /// Its row of `plannedEmptyings`.
@@ -422,12 +419,13 @@ impl Draft {
     fn stops(&self, tour: &Tour, begin_s: f64) -> Vec<PlannedStop> {
         let mut stops: Vec<PlannedStop> = Vec::new();
         for (step, arrival) in tour.steps.iter().zip(&tour.arrivals) {
-            let after_s = whole(arrival.at_s - begin_s);
+            let after_s = whole((arrival.at_s - begin_s).round());
             if let Step::Visit { task, .. } = *step {
                 let bin = self.search.bins[task];
                 let (level, rate) = self.levels[&bin];
                 let level = level + rate * (arrival.at_s - self.plan.begin_s) / DAY_S;
-                stops.push(PlannedStop { bin, after_s, percent: whole(level.min(1.0) * 100.0), unloading_s: None });
+                let percent = whole((level.min(1.0) * 100.0).round());
+                stops.push(PlannedStop { bin, after_s, percent, unloading_s: None });
             } else if let Some(last) = stops.last_mut() {
                 last.unloading_s = Some(after_s);
             }
@@ -474,10 +472,4 @@ fn situation(town: &Town<'_>, day: i64, mut hasher: impl Hasher) -> u64 {
 /// A cell with a time.
 fn seconds(at_s: f64) -> Value {
     json!(time(at_s.round()).0 / 1_000_000)
-}
-
-/// 0 for a negative number.
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
-fn whole(number: f64) -> u32 {
-    number.round() as u32
 }

@@ -4,15 +4,13 @@ use kvarter_control::STATE_BYTES_MAX;
 use kvarter_control::kinds::fleet_vehicle::{self, ServiceStatus};
 use kvarter_control::kinds::waste_container::{FILLING_DEVIATION, FILLING_RATE, FORECAST_AT, FULL_AT, STATUS};
 use kvarter_control::kinds::{RoadSegment, road_segment, tour};
-use kvarter_control::test_harness::{Harness, START, at};
+use kvarter_control::test_harness::{DAY, Harness, START, at};
 
 use super::*;
 use crate::dispatch::test_harness::{add_vehicle, drive, plan, serve, stops, tour};
 
 mod phones;
 mod sheets;
-
-const DAY: Duration = Duration::from_hours(24);
 
 /// A truck, and bins by metres from its depot, level and rate, at the beginning of a day in UTC.
 fn city(bins: &[(f64, f64, f64)]) -> Harness {

@@ -11,18 +11,14 @@ pub(super) fn binding(role: &str, kind: Option<&str>, owner: Option<&str>) -> Bi
 }
 
 fn owned(name: &str, kind: &str, owner: &str) -> message::DeviceRegistration {
-    message::DeviceRegistration { labels: [("owner".to_owned(), owner.to_owned())].into(), ..device(name, kind) }
+    labelled(name, kind, "owner", owner)
 }
 
 impl Shard {
     /// The text of the failure or of the first rejection; empty if there is none.
     pub(super) fn error_as(&mut self, bindings: &[Binding], request: Request) -> String {
-        let request = message::ShardRequest {
-            rights: Some(Rights::of(bindings)),
-            ..message::ShardRequest::new(ShardId(1), request)
-        };
-        match self.commit(|decider| decider.decide(&request)).unwrap().reply() {
-            Reply::Failure(failure) => failure.message.clone(),
+        match self.ask_as("", Some(Rights::of(bindings)), request) {
+            Reply::Failure(failure) => failure.message,
             Reply::DevicesRegistered(registered) => registered.outcomes[0].error.clone(),
             _ => String::new(),
         }
@@ -31,8 +27,7 @@ impl Shard {
 
 #[test]
 fn nobody_gains_a_permission_by_a_label_or_by_registering_again() {
-    let mut shard = Shard::new();
-    shard.ask(register([device("school/battery", "battery")]));
+    let mut shard = Shard::with("battery", &["school/battery"]);
     let both = [binding("engineer", Some("battery"), None), binding("operator", None, Some("me"))];
     assert_eq!(shard.error_as(&both, register([owned("school/battery", "battery", "school")])), "");
     assert!(shard.error_as(&both, register([owned("school/battery", "battery", "me")])).contains("would give you"));
@@ -64,8 +59,7 @@ fn properties_are_for_engineers_and_desired_values_for_operators() {
 
 #[test]
 fn a_step_that_names_a_foreign_device_changes_nothing() {
-    let mut shard = Shard::new();
-    shard.ask(register([device("school/battery", "battery")]));
+    let mut shard = Shard::with("battery", &["school/battery"]);
     let inputs = crate::external_inputs::kinds_seen_by(shard.catalog.kind("lighting").unwrap());
     let service: Vec<_> = inputs.chain(["lighting"]).map(|kind| binding("service", Some(kind), None)).collect();
     let step = |wishes| {
@@ -86,8 +80,7 @@ fn a_step_that_names_a_foreign_device_changes_nothing() {
 #[test]
 fn an_operator_with_a_scope_handles_its_alarms_but_makes_none() {
     let mut shard = Shard::new();
-    let labels = [("about_kind".to_owned(), "pump".to_owned())].into();
-    let alarm = message::DeviceRegistration { labels, ..device("city/stalled", "alarm") };
+    let alarm = labelled("city/stalled", "alarm", "about_kind", "pump");
     let operator = [binding("operator", Some("pump"), None)];
     assert!(shard.error_as(&operator, register([alarm.clone()])).contains("not create or rewrite"));
     shard.ask(register([alarm]));

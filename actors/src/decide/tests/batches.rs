@@ -85,10 +85,7 @@ fn request() -> impl Strategy<Value = Request> {
         }),
         2 => (0u128..3, vec(name(), 0..4))
             .prop_map(|(stream, names)| attach(stream, &names.iter().map(String::as_str).collect::<Vec<_>>())),
-        1 => (0u128..3, 1u64..3, 0u64..5).prop_map(|(stream, node, connection)| {
-            let stream = StreamId(stream).to_message();
-            Request::CloseStream(message::CloseStream { stream, node, connection })
-        }),
+        1 => (0u128..3, 1u64..3, 0u64..5).prop_map(|(stream, node, connection)| close_by(stream, node, connection)),
         4 => (name(), id(), -1.0..101.0, select(&[0, 1_000, 2_000, 9][..]))
             .prop_map(|(name, id, level, timeout_ms)| set_level(&name, &id, level, timeout_ms)),
         3 => (0..LAMPS + 2, id(), 0u32..4).prop_map(|(device, id, outcome)| acknowledge(device, &id, outcome)),
@@ -134,11 +131,7 @@ fn act(op: &Op, state: &ShardState) -> Act {
         }
         Op::Step { is_stale, device, cursor } => {
             let now = state.service("a/lighting").map(|service| service.cursor).unwrap_or_default();
-            let set = vec![message::NamedValue {
-                name: "dimmingLevel".into(),
-                value: Some(ValueRef::Integer(9).to_message()),
-                ..Default::default()
-            }];
+            let set = vec![named_value("dimmingLevel", ValueRef::Integer(9))];
             ask(Request::StepService(Box::new(message::StepService {
                 name: "a/lighting".into(),
                 kind: "lighting".into(),
@@ -148,13 +141,9 @@ fn act(op: &Op, state: &ShardState) -> Act {
                 items: vec![message::ServiceItem { device: *device, value: vec![2; 3].into() }],
                 wishes: vec![message::PatchDesired { name: format!("a/lamp-{device}"), set, ..Default::default() }],
                 commands: vec![dimming(&format!("a/lamp-{device}"), &format!("s{}", now.index), 9.0, 1_000)],
-                figures: vec![message::NamedValue {
-                    name: "lamps".into(),
-                    value: Some(ValueRef::Integer(9).to_message()),
-                    ..Default::default()
-                }],
+                figures: vec![named_value("lamps", ValueRef::Integer(9))],
                 observed_us: NOW_US,
-                records: vec![crate::request::samples::device(&format!("a/order-{device}"), "work_order")],
+                records: vec![super::device(&format!("a/order-{device}"), "work_order")],
                 ..Default::default()
             })))
         }
@@ -201,7 +190,6 @@ impl History {
             stream_age_max: Duration::from_secs(9),
             ..Limits::default()
         };
-        shard.now.0 = NOW_US;
         Self { shard, ordinal: 1_000, facts: Vec::new(), answers: Vec::new() }
     }
 
@@ -214,10 +202,6 @@ impl History {
             self.ordinal = self.shard.state.apply_from(LogIndex(1), self.ordinal, &entry);
             self.facts.extend(entry.facts);
         }
-    }
-
-    fn restart(&mut self) {
-        self.shard.state = ShardState::restore(&mut self.shard.pages().into_iter()).unwrap();
     }
 }
 
@@ -261,7 +245,7 @@ fn one_batch_equals_batches_of_one(groups: &[Group]) {
         }
         batched.batch(&acts);
         if *is_restarted {
-            batched.restart();
+            batched.shard.restart();
         }
         assert_eq!(singly.answers, batched.answers);
         assert_eq!(singly.facts, batched.facts);

@@ -58,8 +58,7 @@ fn a_receipt_never_goes_back() {
     assert_eq!(state_of(&shard, "c1"), Some(CommandState::Succeeded));
     deliver(&mut shard);
     shard.ask(acknowledge(0, "c1", 2));
-    shard.now.0 += 31_000_000;
-    shard.commit(|decider| decider.sweep(100));
+    shard.sweep_after(Duration::from_secs(31));
     assert_eq!(state_of(&shard, "c1"), Some(CommandState::Succeeded));
     let counters = shard.state.counters();
     assert_eq!((counters.commands_issued, counters.commands_succeeded, counters.commands_open), (1, 1, 0));
@@ -67,10 +66,9 @@ fn a_receipt_never_goes_back() {
 
 /// The command after its cancellation, and the number of facts for that.
 fn cancelled(shard: &mut Shard, id: &str) -> (message::Command, usize) {
-    match shard.ask(cancel("a/lamp-0", id)) {
-        Reply::CommandRead(read) => (read.command.unwrap(), shard.facts.facts.len()),
-        other => panic!("{other:?}"),
-    }
+    let reply = shard.ask(cancel("a/lamp-0", id));
+    let Reply::CommandRead(read) = reply else { panic!("{reply:?}") };
+    (read.command.unwrap(), shard.facts.facts.len())
 }
 
 #[test]
@@ -113,8 +111,7 @@ fn a_command_expires_at_its_deadline_and_its_receipt_an_hour_later() {
     let receipt = command(&shard, "c1").unwrap();
     assert_eq!((receipt.state, receipt.detail.as_str()), (5, "not executed before its deadline"));
     assert_eq!(shard.state.commands_due_us(), Some(shard.now.0 + 3_600_000_000));
-    shard.now.0 += 3_600_000_000;
-    shard.commit(|decider| decider.sweep(100));
+    shard.sweep_after(Duration::from_hours(1));
     assert_eq!((command(&shard, "c1"), shard.state.commands_due_us()), (None, None));
 }
 
@@ -194,12 +191,8 @@ fn what_a_service_has_ordered_and_wished_ends_with_it() {
     let mut shard = Shard::with_lamps(2);
     taken(&mut shard, step(0, 6, 0));
     set_mode(&mut shard, "automatic");
-    let named = |value: f64| message::NamedValue {
-        name: "dimmingLevel".into(),
-        value: Some(kvarter_control::Value::Number(value).to_message()),
-        ..Default::default()
-    };
-    let wish = message::PatchDesired { name: "a/lamp-1".into(), set: vec![named(40.0)], ..Default::default() };
+    let set = vec![named_value("dimmingLevel", ValueRef::Number(40.0))];
+    let wish = message::PatchDesired { name: "a/lamp-1".into(), set, ..Default::default() };
     taken(&mut shard, message::StepService { wishes: vec![wish], ..step(6, 7, 0) });
     let state = |shard: &Shard, id| command(shard, id).unwrap().state;
     assert_eq!(state(&shard, "lighting-7"), CommandState::Accepted.to_message());
@@ -207,7 +200,7 @@ fn what_a_service_has_ordered_and_wished_ends_with_it() {
     assert_eq!(state(&shard, "lighting-7"), CommandState::Cancelled.to_message());
     set_mode(&mut shard, "automatic");
     taken(&mut shard, step(7, 8, 0));
-    shard.ask(Request::RetireDevice(message::RetireDevice { name: "a/lighting".into() }));
+    shard.ask(retire("a/lighting"));
     assert_eq!(state(&shard, "lighting-8"), CommandState::Cancelled.to_message());
     let lamp = shard.state.device_named("a/lamp-1").unwrap();
     assert!(lamp.wishes().iter().all(|wish| &*wish.holder != "a/lighting"), "{:?}", lamp.wishes());
@@ -221,7 +214,6 @@ fn a_step_that_is_too_large_or_of_no_service_is_refused_whole() {
         change(&mut step);
         Request::StepService(Box::new(step))
     };
-    let item = |bytes| message::ServiceItem { device: 0, value: vec![0; bytes].into() };
     for (request, field) in [
         (with(|step| step.state = Some(vec![0; 512 * 1024 + 1].into())), "state"),
         (with(|step| step.commands = vec![step.commands[0].clone(); 20_001]), "wishes"),
@@ -230,7 +222,7 @@ fn a_step_that_is_too_large_or_of_no_service_is_refused_whole() {
         (with(|step| step.name = "lighting".into()), "name"),
         (with(|step| step.figures = vec![message::NamedValue { name: "joy".into(), ..Default::default() }]), "figures"),
         (
-            Request::StepService(Box::new(message::StepService { items: vec![item(16 * 1024 + 1)], ..step(0, 6, 0) })),
+            with(|step| step.items = vec![message::ServiceItem { device: 0, value: vec![0; 16 * 1024 + 1].into() }]),
             "items",
         ),
     ] {
@@ -270,17 +262,13 @@ fn shard_time_never_goes_back() {
 #[test]
 fn facts_and_commands_name_the_client_that_caused_them() {
     let mut shard = Shard::with_lamps(1);
-    let of_anna = |request| message::ShardRequest {
-        caller: "client:anna".into(),
-        ..message::ShardRequest::new(ShardId(1), request)
-    };
-    let request = of_anna(set_level("a/lamp-0", "c1", 40.0, 0));
-    shard.commit(|decider| drop(decider.decide(&request)));
+    shard.ask_as("client:anna", None, set_level("a/lamp-0", "c1", 40.0, 0));
     assert_eq!(shard.facts.facts[0].caller, "client:anna");
     let command = shard.state.device(DeviceNumber(0)).unwrap().command("c1").unwrap();
     assert_eq!(command.to_command(DeviceNumber(0)).caller, "client:anna");
     // What the cluster does by itself names nobody, also in a batch in which a client reads.
-    let read = of_anna(Request::ReadTwin(message::ReadTwin { name: "a/lamp-0".into(), ..Default::default() }));
+    let read = message::ShardRequest::new(ShardId(1), read_twin("a/lamp-0"));
+    let read = message::ShardRequest { caller: "client:anna".into(), ..read };
     shard.commit(|decider| {
         assert!(decider.decide(&read).is_none());
         decider.mark_delivered([(DeviceNumber(0), "c1")]);

@@ -4,12 +4,10 @@ use super::*;
 use crate::conditions::Scan;
 
 const STATUS: u16 = 4;
-const HOUR_US: i64 = 3_600_000_000;
 const ONE: ValueRef<'_> = ValueRef::Number(1.0);
 
 fn scan(shard: &Shard, active: &[message::ActiveAlarm]) -> message::ConditionsRead {
-    let scan = Scan::new(&shard.state, &shard.catalog, shard.now);
-    scan.finish(active)
+    Scan::new(&shard.state, &shard.catalog, shard.now).finish(active)
 }
 
 fn conditions(shard: &Shard) -> Vec<message::Condition> {
@@ -28,17 +26,11 @@ pub(super) fn is_over(shard: &Shard, alarm: &message::ActiveAlarm) -> bool {
 }
 
 /// A shard with these devices of a kind, attached to the open stream 1.
-fn attached(kind: &str, names: &[&str]) -> Shard {
-    let mut shard = Shard::new();
-    shard.ask(register(names.iter().map(|name| device(name, kind))));
+pub(super) fn attached(kind: &str, names: &[&str]) -> Shard {
+    let mut shard = Shard::with(kind, names);
     shard.ask(open(1, "gateway", 1));
     shard.ask(attach(1, names));
     shard
-}
-
-fn close(shard: &mut Shard) {
-    let stream = StreamId(1).to_message();
-    shard.ask(Request::CloseStream(message::CloseStream { stream, node: 1, ..Default::default() }));
 }
 
 fn set_rules(shard: &mut Shard, kind: &str, rules: &[&str]) {
@@ -57,8 +49,7 @@ fn all_lamps_without_their_gateway_are_one_condition() {
     let names: Vec<String> = (0..999).map(|number| format!("a/lamp-{number}")).collect();
     shard.ask(attach(1, &names.iter().map(String::as_str).collect::<Vec<_>>()));
     assert_eq!(found(&shard), []);
-    let stream = StreamId(1).to_message();
-    shard.ask(Request::CloseStream(message::CloseStream { stream, node: 1, ..Default::default() }));
+    shard.ask(close_by(1, 1, 0));
     shard.now.0 += 29_000_000;
     assert_eq!(found(&shard), [], "it may connect again");
     shard.now.0 += 2_000_000;
@@ -72,11 +63,7 @@ fn all_lamps_without_their_gateway_are_one_condition() {
 #[test]
 fn lamps_behind_a_silent_cabinet_are_part_of_it() {
     let mut shard = Shard::new();
-    let labels: std::collections::BTreeMap<_, _> = [("upstream".to_owned(), "cabinet".to_owned())].into();
-    let lamp = |number| message::DeviceRegistration {
-        labels: labels.clone(),
-        ..device(&format!("a/lamp-{number}"), "luminaire")
-    };
+    let lamp = |number| labelled(&format!("a/lamp-{number}"), "luminaire", "upstream", "cabinet");
     shard.ask(register((0..3).map(lamp).chain([device("a/cabinet", "cabinet"), device("a/other", "luminaire")])));
     shard.ask(open(1, "gateway", 1));
     shard.ask(attach(1, &["a/lamp-0", "a/lamp-1", "a/lamp-2", "a/cabinet", "a/other"]));
@@ -138,8 +125,7 @@ fn a_derived_value_is_no_sign_of_life() {
 
 #[test]
 fn a_device_that_never_reported_is_silent_by_each_rule_after_its_registration() {
-    let mut shard = Shard::new();
-    shard.ask(register([device("a/never", "pump")]));
+    let mut shard = Shard::with("pump", &["a/never"]);
     set_rules(&mut shard, "pump", &["dead high: silent for 2h", "late low: silent for 20s clear_after 1m"]);
     assert_eq!(found(&shard), []);
     assert_eq!(scan(&shard, &[alarm("late", "a/never", "")]).absences[0].clear_after_s, Some(60));
@@ -151,8 +137,7 @@ fn a_device_that_never_reported_is_silent_by_each_rule_after_its_registration() 
 
 #[test]
 fn a_vehicle_without_a_gateway_is_not_silent() {
-    let mut shard = Shard::new();
-    shard.ask(register([device("a/sheets", "fleet_vehicle"), device("a/tracked", "fleet_vehicle")]));
+    let mut shard = Shard::with("fleet_vehicle", &["a/sheets", "a/tracked"]);
     shard.ask(patch("a/sheets", "hasGateway", ValueRef::Boolean(false), 0));
     shard.now.0 += HOUR_US;
     assert_eq!(found(&shard), [("silent".to_owned(), "a/tracked".to_owned(), 0)]);
@@ -177,7 +162,7 @@ fn a_silent_device_stays_so_without_its_gateway_until_it_reports() {
     let mut shard = attached("flood_level", &["a/dead", "a/alive"]);
     shard.submit(&[(0, 1, -2 * HOUR_US, ONE), (1, 1, 0, ONE)]);
     let silent = alarm("silent", "a/dead", "");
-    close(&mut shard);
+    shard.ask(close_by(1, 1, 0));
     shard.now.0 += 60_000_000;
     assert_eq!(found(&shard)[0].0, "gateway_gone");
     assert!(!is_over(&shard, &silent));
@@ -196,15 +181,14 @@ fn the_alarm_of_a_gateway_stays_until_its_devices_have_one_that_works() {
     let [silent] = &conditions(&shard)[..] else { panic!("one condition") };
     let gone = alarm("gateway_gone", &silent.cause, "a/gauge");
     let silent = alarm(&silent.rule, &silent.cause, "a/gauge");
-    close(&mut shard);
+    shard.ask(close_by(1, 1, 0));
     assert!(!is_over(&shard, &silent) && !is_over(&shard, &gone));
     shard.ask(open(1, "gateway", 1));
     assert!(!is_over(&shard, &silent) && is_over(&shard, &gone));
     shard.submit(&[(0, 1, HOUR_US, ONE)]);
     assert!(is_over(&shard, &silent));
-    close(&mut shard);
-    shard.now.0 += 25 * HOUR_US;
-    shard.commit(|decider| decider.sweep(100));
+    shard.ask(close_by(1, 1, 0));
+    shard.sweep_after(Duration::from_hours(25));
     assert_eq!(shard.state.streams().count(), 0);
     assert!(!is_over(&shard, &gone), "its stream has only expired");
 }
@@ -226,7 +210,7 @@ fn a_gateway_that_only_repeats_a_reading_is_silent_also_after_its_restart() {
     let [silent] = &conditions(&shard)[..] else { panic!("one condition") };
     assert_eq!((&*silent.rule, &*silent.severity), ("gateway_silent", "critical"));
     let silent = alarm(&silent.rule, &silent.cause, "a/gauge");
-    close(&mut shard);
+    shard.ask(close_by(1, 1, 0));
     shard.ask(open(u128::MAX / 2, "gateway", 1));
     shard.ask(attach(u128::MAX / 2, &["a/gauge"]));
     assert!(!is_over(&shard, &silent));
@@ -239,7 +223,7 @@ fn an_ignored_value_is_not_over_without_a_connection_or_a_catalog() {
     let mut shard = attached("luminaire", &["a/lamp"]);
     shard.ask(patch("a/lamp", "dimmingLevel", ONE, 0));
     let ignored = alarm("ignored", "a/lamp", "");
-    close(&mut shard);
+    shard.ask(close_by(1, 1, 0));
     assert!(!is_over(&shard, &ignored));
     shard.ask(open(1, "gateway", 1));
     shard.submit(&[(0, 1, 0, ONE)]);

@@ -3,9 +3,7 @@
 use super::*;
 
 fn registered(shard: &mut Shard, registration: message::DeviceRegistration) -> (u32, String) {
-    let reply = shard.ask(register([registration]));
-    let Reply::DevicesRegistered(registered) = reply else { panic!("{reply:?}") };
-    let outcome = registered.outcomes.into_iter().next().unwrap();
+    let outcome = shard.register([registration]).outcomes.remove(0);
     (outcome.outcome, outcome.error)
 }
 
@@ -27,13 +25,12 @@ fn registering_a_device_again_changes_nothing() {
 fn a_wrong_device_is_rejected_with_the_reason() {
     let mut shard = Shard::new();
     registered(&mut shard, device("a/x", "luminaire"));
-    let labels = [("Room".to_owned(), String::new())].into();
     let south_of_the_pole = message::Point { latitude_e7: -900_000_001, longitude_e7: 0 };
     for (wrong, expected) in [
         (device("a/X", "luminaire"), "must be 1 to 63"),
         (device("a/y", "toaster"), "kind `toaster` is not in the catalog"),
         (device("a/x", "bus"), "device `a/x` is registered as a luminaire, not as a bus"),
-        (message::DeviceRegistration { labels, ..device("a/y", "bus") }, "label `Room` must match"),
+        (labelled("a/y", "bus", "Room", ""), "label `Room` must match"),
         (message::DeviceRegistration { location: Some(south_of_the_pole), ..device("a/y", "bus") }, "not on Earth"),
     ] {
         let (outcome, error) = registered(&mut shard, wrong);
@@ -46,8 +43,7 @@ fn a_wrong_device_is_rejected_with_the_reason() {
 fn a_full_district_refuses_with_its_name_and_limit() {
     let mut shard = Shard::new();
     shard.limits.district_devices_max = 2;
-    let reply = shard.ask(register(["a/1", "a/2", "a/3", "b/1"].map(|name| device(name, "bus"))));
-    let Reply::DevicesRegistered(answer) = reply else { panic!("{reply:?}") };
+    let answer = shard.register(["a/1", "a/2", "a/3", "b/1"].map(|name| device(name, "bus")));
     let outcomes: Vec<_> = answer.outcomes.iter().map(|outcome| outcome.outcome).collect();
     assert_eq!(outcomes, [1, 1, 3, 1]);
     assert_eq!(answer.outcomes[2].error, "district `a` has 2 devices and may have 2");
@@ -180,8 +176,6 @@ fn desired_attributes_change_only_on_the_expected_version() {
     assert_eq!(shard.state.live_devices().collect::<Vec<_>>(), [DeviceNumber(0)]);
     shard.submit(&[(0, 1, 0, ValueRef::Number(40.0))]);
     assert!(!shard.state.device_named("a/lamp-0").unwrap().has_work());
-    let clear = vec!["dimmingLevel".to_owned()];
-    let patch = message::PatchDesired { name: "a/lamp-0".into(), clear, ..Default::default() };
-    shard.ask(Request::PatchDesired(patch));
+    shard.patch(clearing("a/lamp-0", "dimmingLevel", Priority::Default));
     assert_eq!(shard.state.device_named("a/lamp-0").unwrap().desired().count(), 0);
 }

@@ -15,7 +15,6 @@ inputs:
   - {kind: pump, attribute: speed, follows_within_s: 60, without: The speed is not checked.}
 ";
 
-const SECOND_US: i64 = 1_000_000;
 const GAUGE: u32 = 0;
 const PUMP: u32 = 1;
 
@@ -69,13 +68,8 @@ fn a_stale_input_releases_the_devices_of_an_external_service_until_it_returns() 
 
     shard.now.0 += 601 * SECOND_US;
     assert_eq!(inputs(&shard), [("a/gauge".into(), 0, true), ("a/pump".into(), 0, true)]);
-    let commands = vec![message::IssueCommand {
-        action: "set_speed".into(),
-        arguments: vec![crate::request::samples::argument("speed", ValueRef::Number(5.0))],
-        ..dimming("a/pump", "c", 0.0, 60_000)
-    }];
-    let value = Some(ValueRef::Text("no tide table").to_message());
-    let figures = vec![message::NamedValue { name: "problem".into(), value, ..Default::default() }];
+    let commands = vec![set_speed("c", 5.0)];
+    let figures = vec![named_value("problem", ValueRef::Text("no tide table"))];
     assert_eq!(take_step(&mut shard, message::StepService { commands, figures, ..Default::default() }), [true, true]);
     assert!(!is_steered(&shard));
     assert_eq!(text(&shard, "fallback"), "gauge: `currentLevel` is older than 10 min");

@@ -3,12 +3,10 @@
 use super::commands::{set_mode, step, taken};
 use super::conditions::found;
 use super::*;
-use crate::Priority;
 use crate::message::{DeliveredValue, HandBack, PatchDesired};
 
 const PUMP: &str = "a/pump";
 const LAMP: &str = "a/lamp";
-const SECOND_US: i64 = 1_000_000;
 
 /// A pump that stands still and a lamp, at the gateway of stream 1. The service `a/lighting` is automatic.
 fn shard(hand_back: HandBack) -> Shard {
@@ -39,37 +37,16 @@ fn attribute_of(name: &str) -> &'static str {
 }
 
 fn hold(name: &str, value: f64, priority: Priority, for_s: u64) -> PatchDesired {
-    let Request::PatchDesired(patch) = patch(name, attribute_of(name), ValueRef::Number(value), 0) else {
-        panic!("no patch")
-    };
-    PatchDesired { priority: priority.to_message(), for_ms: for_s * 1_000, ..patch }
+    PatchDesired { for_ms: for_s * 1_000, ..desiring(name, attribute_of(name), ValueRef::Number(value), priority) }
 }
 
 fn release(name: &str, priority: Priority) -> PatchDesired {
-    let clear = vec![attribute_of(name).to_owned()];
-    PatchDesired { name: name.into(), clear, priority: priority.to_message(), ..Default::default() }
-}
-
-fn ask(shard: &mut Shard, patch: PatchDesired) {
-    assert!(matches!(shard.ask(Request::PatchDesired(patch)), Reply::DesiredPatched(_)));
+    clearing(name, attribute_of(name), priority)
 }
 
 fn service_holds(shard: &mut Shard, name: &str, value: f64, for_s: u64) {
-    steer(
-        shard,
-        message::StepService { wishes: vec![hold(name, value, Priority::Service, for_s)], ..Default::default() },
-    );
-}
-
-fn set_speed(id: &str, speed: f64) -> message::IssueCommand {
-    message::IssueCommand {
-        name: PUMP.into(),
-        id: id.into(),
-        action: "set_speed".into(),
-        arguments: vec![crate::request::samples::argument("speed", ValueRef::Number(speed))],
-        priority: Priority::Operator.to_message(),
-        ..Default::default()
-    }
+    let wishes = vec![hold(name, value, Priority::Service, for_s)];
+    steer(shard, message::StepService { wishes, ..Default::default() });
 }
 
 fn wait(shard: &mut Shard, seconds: i64) {
@@ -105,23 +82,21 @@ fn each_way_in_which_a_hold_ends_leaves_a_release_for_the_next_gateway() {
             wait(shard, 30);
         }),
         ("expiry", |shard| {
-            ask(shard, hold(PUMP, 30.0, Priority::Operator, 10));
+            shard.patch(hold(PUMP, 30.0, Priority::Operator, 10));
             wait(shard, 10);
         }),
         ("an operator's release", |shard| {
-            ask(shard, hold(PUMP, 30.0, Priority::Operator, 0));
-            ask(shard, release(PUMP, Priority::Operator));
+            shard.patch(hold(PUMP, 30.0, Priority::Operator, 0));
+            shard.patch(release(PUMP, Priority::Operator));
         }),
         ("a cleared default", |shard| {
-            ask(shard, hold(PUMP, 30.0, Priority::Default, 0));
-            ask(shard, release(PUMP, Priority::Default));
+            shard.patch(hold(PUMP, 30.0, Priority::Default, 0));
+            shard.patch(release(PUMP, Priority::Default));
         }),
         ("a service lets go", |shard| {
             service_holds(shard, PUMP, 30.0, 600);
-            steer(
-                shard,
-                message::StepService { releases: vec![release(PUMP, Priority::Service)], ..Default::default() },
-            );
+            let releases = vec![release(PUMP, Priority::Service)];
+            steer(shard, message::StepService { releases, ..Default::default() });
         }),
         ("a service leaves automatic", |shard| {
             service_holds(shard, PUMP, 30.0, 0);
@@ -161,10 +136,10 @@ fn each_way_in_which_a_hold_ends_leaves_a_release_for_the_next_gateway() {
 #[test]
 fn a_late_confirmation_does_not_end_a_later_release_and_a_new_value_does() {
     let mut shard = shard(HandBack::Confirmed);
-    ask(&mut shard, hold(PUMP, 30.0, Priority::Operator, 10));
+    shard.patch(hold(PUMP, 30.0, Priority::Operator, 10));
     wait(&mut shard, 10);
     let first_us = shard.now.0;
-    ask(&mut shard, hold(PUMP, 20.0, Priority::Operator, 10));
+    shard.patch(hold(PUMP, 20.0, Priority::Operator, 10));
     assert_eq!(sent(&shard), [(20.0, false)]);
     wait(&mut shard, 10);
     confirm(&mut shard, first_us);
@@ -174,10 +149,10 @@ fn a_late_confirmation_does_not_end_a_later_release_and_a_new_value_does() {
 #[test]
 fn nothing_is_released_while_another_value_holds_or_where_none_was_held() {
     let mut shard = shard(HandBack::Confirmed);
-    ask(&mut shard, release(PUMP, Priority::Operator));
+    shard.patch(release(PUMP, Priority::Operator));
     assert_eq!(sent(&shard), []);
     service_holds(&mut shard, PUMP, 30.0, 600);
-    ask(&mut shard, hold(PUMP, 20.0, Priority::Operator, 10));
+    shard.patch(hold(PUMP, 20.0, Priority::Operator, 10));
     wait(&mut shard, 10);
     assert_eq!(sent(&shard), [(30.0, false)]);
 }
@@ -188,16 +163,16 @@ fn a_pause_between_changes_does_not_delay_a_release() {
     let mut pump = Kind::clone(shard.catalog.kind("pump").unwrap());
     pump.attributes[0].change_interval_s = 600;
     shard.catalog = [pump].into_iter().collect();
-    ask(&mut shard, hold(PUMP, 30.0, Priority::Operator, 0));
+    shard.patch(hold(PUMP, 30.0, Priority::Operator, 0));
     assert_eq!(shard.state.device_named(PUMP).unwrap().desired().next().unwrap().priority, Priority::Limit);
-    ask(&mut shard, release(PUMP, Priority::Operator));
+    shard.patch(release(PUMP, Priority::Operator));
     assert_eq!(sent(&shard), [(30.0, true)]);
 }
 
 #[test]
 fn stay_off_reaches_a_pump_that_stands_still_also_after_a_restart_of_its_gateway() {
     let mut shard = shard(HandBack::Confirmed);
-    ask(&mut shard, hold(PUMP, 0.0, Priority::Operator, 0));
+    shard.patch(hold(PUMP, 0.0, Priority::Operator, 0));
     assert_eq!(sent(&shard), [(0.0, false)]);
     assert!(!shard.pending(PUMP).is_diverging, "once is enough");
     assert_eq!(connect(&mut shard, 2, HandBack::Confirmed), [Effect::Activate(DeviceNumber(0))]);
@@ -222,10 +197,10 @@ fn a_value_comes_with_what_follows_it_without_the_cluster() {
         let step = |it: &DeliveredValue| (number(it), (it.until_us - NOW_US).max(0) / SECOND_US, it.outage_max_s);
         [first].into_iter().chain(&first.following).map(step).collect::<Vec<_>>()
     };
-    ask(&mut shard, hold(PUMP, 0.0, Priority::Operator, 0));
-    ask(&mut shard, hold(PUMP, 30.0, Priority::Emergency, 10));
+    shard.patch(hold(PUMP, 0.0, Priority::Operator, 0));
+    shard.patch(hold(PUMP, 30.0, Priority::Emergency, 10));
     assert_eq!(course(&shard, PUMP), [(30.0, 10, 0), (0.0, 0, 0)]);
-    ask(&mut shard, hold(LAMP, 93.0, Priority::Operator, 60));
+    shard.patch(hold(LAMP, 93.0, Priority::Operator, 60));
     assert_eq!(course(&shard, LAMP), [(93.0, 60, 0), (93.0, 960, 0), (100.0, 0, 0)]);
     service_holds(&mut shard, LAMP, 40.0, 0);
     assert_eq!(course(&shard, LAMP), [(93.0, 60, 0), (40.0, 0, 900), (100.0, 0, 0)]);
@@ -237,7 +212,7 @@ fn a_device_that_was_not_told_has_an_alarm() {
         |shard: &Shard| found(shard).iter().any(|(rule, cause, _)| rule == "not_handed_back" && cause == PUMP);
     for (hand_back, is_at_once) in [(HandBack::Impossible, true), (HandBack::Confirmed, false)] {
         let mut shard = shard(hand_back);
-        ask(&mut shard, hold(PUMP, 30.0, Priority::Operator, 10));
+        shard.patch(hold(PUMP, 30.0, Priority::Operator, 10));
         wait(&mut shard, 10);
         assert_eq!((has_alarm(&shard), shard.pending(PUMP).is_diverging), (is_at_once, !is_at_once));
         wait(&mut shard, 120);
@@ -253,7 +228,7 @@ fn a_device_that_was_not_told_has_an_alarm() {
 fn while_there_are_older_programs_a_release_is_sent_once_and_not_stored() {
     let mut shard = shard(HandBack::Confirmed);
     shard.catalog = shard.catalog.clone().at(9, 1);
-    ask(&mut shard, hold(PUMP, 30.0, Priority::Operator, 0));
+    shard.patch(hold(PUMP, 30.0, Priority::Operator, 0));
     let [decision] = shard.ask_together([Request::PatchDesired(release(PUMP, Priority::Operator))]);
     assert!(matches!(decision.effects[0], Effect::Released { device: DeviceNumber(0), .. }), "{decision:?}");
     assert_eq!(sent(&shard), []);

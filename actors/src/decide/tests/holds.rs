@@ -1,39 +1,27 @@
 //! Holders of attributes: priorities, ends, commands that set attributes, and safe states.
 
 use super::*;
-use crate::Priority;
 use crate::state::CommandState;
 
 const LEVEL: AttributeNumber = AttributeNumber(1);
-const SECOND_US: i64 = 1_000_000;
 
-fn wish(priority: Priority, level: f64, hold_for: Duration) -> Request {
-    Request::PatchDesired(message::PatchDesired {
-        priority: priority.to_message(),
+fn wish(priority: Priority, level: f64, hold_for: Duration) -> message::PatchDesired {
+    message::PatchDesired {
         holder: format!("{priority:?}"),
         for_ms: u64::try_from(hold_for.as_millis()).unwrap(),
-        ..plain(patch("a/lamp-0", "dimmingLevel", ValueRef::Number(level), 0))
-    })
+        ..desiring("a/lamp-0", "dimmingLevel", ValueRef::Number(level), priority)
+    }
 }
 
-fn release(priority: Priority) -> Request {
-    let clear = vec!["dimmingLevel".to_owned()];
-    Request::PatchDesired(message::PatchDesired {
-        name: "a/lamp-0".into(),
-        clear,
+fn release(priority: Priority) -> message::PatchDesired {
+    clearing("a/lamp-0", "dimmingLevel", priority)
+}
+
+fn order(id: &str, level: f64, priority: Priority) -> Request {
+    Request::IssueCommand(message::IssueCommand {
         priority: priority.to_message(),
-        ..Default::default()
+        ..dimming("a/lamp-0", id, level, 0)
     })
-}
-
-fn plain(request: Request) -> message::PatchDesired {
-    let Request::PatchDesired(patch) = request else { panic!("no patch") };
-    patch
-}
-
-fn patched(reply: Reply) -> message::DesiredPatched {
-    let Reply::DesiredPatched(patched) = reply else { panic!("{reply:?}") };
-    patched
 }
 
 /// The lamp's level in force, and its holder.
@@ -47,24 +35,19 @@ fn level(level: f64, holder: &str) -> Option<(Value, String)> {
     Some((Value::Number(level), holder.to_owned()))
 }
 
-fn sweep_at(shard: &mut Shard, after: Duration) {
-    shard.now = Timestamp(NOW_US + i64::try_from(after.as_micros()).unwrap());
-    shard.commit(|decider| decider.sweep(100));
-}
-
 #[test]
 fn the_highest_wish_is_in_force_and_the_next_takes_over_when_it_ends() {
     let mut shard = Shard::with_lamps(1);
-    shard.ask(wish(Priority::Service, 50.0, Duration::ZERO));
-    assert_eq!(patched(shard.ask(wish(Priority::Operator, 93.0, Duration::from_secs(60)))).outranked_by, []);
+    shard.patch(wish(Priority::Service, 50.0, Duration::ZERO));
+    assert_eq!(shard.patch(wish(Priority::Operator, 93.0, Duration::from_secs(60))).outranked_by, []);
     assert_eq!(in_force(&shard), level(93.0, "Operator"));
-    let outranked = patched(shard.ask(wish(Priority::Service, 20.0, Duration::ZERO)));
+    let outranked = shard.patch(wish(Priority::Service, 20.0, Duration::ZERO));
     let [held] = &outranked.outranked_by[..] else { panic!("not told who holds it") };
     assert_eq!((held.holder.as_str(), held.until_us), ("Operator", NOW_US + 60 * SECOND_US));
     assert_eq!(in_force(&shard), level(93.0, "Operator"));
-    sweep_at(&mut shard, Duration::from_secs(59));
+    shard.sweep_after(Duration::from_secs(59));
     assert!(shard.facts.facts.is_empty());
-    sweep_at(&mut shard, Duration::from_secs(60));
+    shard.sweep_after(Duration::from_secs(1));
     assert_eq!(in_force(&shard), level(20.0, "Service"));
     assert_eq!(shard.state.twins_due_us(), None);
 }
@@ -72,32 +55,32 @@ fn the_highest_wish_is_in_force_and_the_next_takes_over_when_it_ends() {
 #[test]
 fn whoever_ends_a_wish_ends_it_alone() {
     let mut shard = Shard::with_lamps(1);
-    shard.ask(wish(Priority::Operator, 93.0, Duration::ZERO));
-    shard.ask(wish(Priority::Emergency, 100.0, Duration::ZERO));
-    shard.ask(release(Priority::Service));
+    shard.patch(wish(Priority::Operator, 93.0, Duration::ZERO));
+    shard.patch(wish(Priority::Emergency, 100.0, Duration::ZERO));
+    shard.ask(Request::PatchDesired(release(Priority::Service)));
     assert!(shard.facts.facts.is_empty());
-    shard.ask(release(Priority::Emergency));
+    shard.patch(release(Priority::Emergency));
     assert_eq!(in_force(&shard), level(93.0, "Operator"));
 }
 
 #[test]
 fn a_lamp_that_nobody_steers_any_more_comes_to_its_safe_state_after_the_time_of_its_kind() {
     let mut shard = Shard::with_lamps(1);
-    shard.ask(wish(Priority::Operator, 20.0, Duration::ZERO));
-    shard.ask(release(Priority::Operator));
+    shard.patch(wish(Priority::Operator, 20.0, Duration::ZERO));
+    shard.patch(release(Priority::Operator));
     assert_eq!(in_force(&shard), level(20.0, ""));
-    sweep_at(&mut shard, Duration::from_secs(899));
+    shard.sweep_after(Duration::from_secs(899));
     assert_eq!(in_force(&shard), level(20.0, ""));
-    sweep_at(&mut shard, Duration::from_secs(900));
+    shard.sweep_after(Duration::from_secs(1));
     assert_eq!(in_force(&shard), level(100.0, "safe state"));
-    shard.ask(release(Priority::Default));
+    shard.patch(release(Priority::Default));
     assert_eq!(in_force(&shard), None);
 }
 
 #[test]
 fn a_device_that_rounds_has_obeyed() {
     let mut shard = Shard::with_lamps(1);
-    shard.ask(wish(Priority::Service, 50.0, Duration::ZERO));
+    shard.patch(wish(Priority::Service, 50.0, Duration::ZERO));
     let has_work = |shard: &Shard| shard.state.device_named("a/lamp-0").unwrap().has_work();
     shard.submit(&[(0, 1, 0, ValueRef::Number(48.9))]);
     assert!(has_work(&shard));
@@ -108,24 +91,19 @@ fn a_device_that_rounds_has_obeyed() {
 #[test]
 fn a_command_that_was_carried_out_holds_what_it_set() {
     let mut shard = Shard::with_lamps(1);
-    shard.ask(wish(Priority::Service, 50.0, Duration::ZERO));
-    let order = |id: &str, priority: Priority| {
-        let command = dimming("a/lamp-0", id, 93.0, 0);
-        Request::IssueCommand(message::IssueCommand { priority: priority.to_message(), ..command })
-    };
-    let refused = shard.refusal(order("c1", Priority::Schedule));
+    shard.patch(wish(Priority::Service, 50.0, Duration::ZERO));
+    let refused = shard.refusal(order("c1", 93.0, Priority::Schedule));
     assert_eq!((refused.reason(), refused.held.unwrap().holder), (FailureReason::Held, "Service".to_owned()));
-    shard.ask(order("c2", Priority::Operator));
+    shard.ask(order("c2", 93.0, Priority::Operator));
     assert_eq!(in_force(&shard), level(50.0, "Service"), "it may still fail, or come too late");
     shard.ask(acknowledge(0, "c2", CommandState::Succeeded.to_message() - 2));
     assert_eq!(in_force(&shard), level(93.0, "command c2"));
-    shard.ask(release(Priority::Operator));
+    shard.patch(release(Priority::Operator));
     assert_eq!(in_force(&shard), level(50.0, "Service"));
 }
 
 #[test]
 fn a_command_holds_what_it_set_for_as_long_as_it_was_told_from_its_success_on() {
-    const HOUR_US: i64 = 3600 * SECOND_US;
     let mut shard = Shard::with_lamps(1);
     shard.ask(register([device("a/plug", "ev_charger")]));
     let order = |id: &str, hold_ms| {
@@ -159,38 +137,30 @@ fn a_command_holds_what_it_set_for_as_long_as_it_was_told_from_its_success_on() 
 #[test]
 fn an_emergency_finds_a_place_when_the_others_are_taken() {
     let mut shard = Shard::with_lamps(1);
-    let order = |number: usize, priority: Priority| {
-        let command = dimming("a/lamp-0", &format!("c{number}"), 93.0, 0);
-        Request::IssueCommand(message::IssueCommand { priority: priority.to_message(), ..command })
-    };
     for number in 0..8 {
-        shard.ask(order(number, Priority::Operator));
+        shard.ask(order(&format!("c{number}"), 93.0, Priority::Operator));
     }
-    assert_eq!(shard.refusal(order(8, Priority::Operator)).reason(), FailureReason::Limit);
-    assert!(matches!(shard.ask(order(9, Priority::Emergency)), Reply::CommandRead(_)));
+    assert_eq!(shard.refusal(order("c8", 93.0, Priority::Operator)).reason(), FailureReason::Limit);
+    assert!(matches!(shard.ask(order("c9", 93.0, Priority::Emergency)), Reply::CommandRead(_)));
 }
 
 #[test]
 fn a_command_that_nobody_has_taken_gives_way_to_what_is_wished_since() {
     let mut shard = Shard::with_lamps(1);
-    let order = |id: &str, priority: Priority| {
-        let command = dimming("a/lamp-0", id, 30.0, 0);
-        Request::IssueCommand(message::IssueCommand { priority: priority.to_message(), ..command })
-    };
     let state = |shard: &Shard, id: &str| shard.state.device_named("a/lamp-0").unwrap().command(id).unwrap().state;
     let [accepted, delivered, cancelled] =
         [CommandState::Accepted, CommandState::Delivered, CommandState::Cancelled].map(CommandState::to_message);
-    shard.ask(order("taken", Priority::Operator));
+    shard.ask(order("taken", 30.0, Priority::Operator));
     shard.commit(|decider| decider.mark_delivered([(DeviceNumber(0), "taken")]));
     for (id, priority) in [("older", Priority::Operator), ("of a service", Priority::Service)] {
-        shard.ask(order(&id.replace(' ', "-"), priority));
+        shard.ask(order(&id.replace(' ', "-"), 30.0, priority));
     }
-    shard.ask(order("above", Priority::Emergency));
-    shard.ask(wish(Priority::Operator, 93.0, Duration::ZERO));
+    shard.ask(order("above", 30.0, Priority::Emergency));
+    shard.patch(wish(Priority::Operator, 93.0, Duration::ZERO));
     let states = ["taken", "older", "of-a-service", "above"].map(|id| state(&shard, id));
     assert_eq!(states, [delivered, cancelled, cancelled, accepted]);
     // The success of a command only cancels waiting commands with a lower priority.
-    shard.ask(order("newer", Priority::Operator));
+    shard.ask(order("newer", 30.0, Priority::Operator));
     shard.ask(acknowledge(0, "taken", 1));
     assert_eq!(state(&shard, "newer"), accepted);
     shard.ask(acknowledge(0, "above", 1));

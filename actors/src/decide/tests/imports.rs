@@ -4,8 +4,6 @@ use super::authorization::binding;
 use super::*;
 use crate::request::samples::import;
 
-const DAY_US: i64 = 24 * 3_600 * 1_000_000;
-
 #[test]
 fn imported_readings_enter_the_log_and_change_no_twin() {
     let mut shard = Shard::with_lamps(2);
@@ -98,8 +96,7 @@ fn a_full_shard_forgets_its_oldest_import_but_no_undone_one() {
 #[test]
 fn an_import_is_undone_only_by_an_engineer_of_all_its_devices() {
     let mut shard = Shard::with_lamps(1);
-    let labels = [("owner".to_owned(), "me".to_owned())].into();
-    shard.ask(register([message::DeviceRegistration { labels, ..device("a/mine", "luminaire") }]));
+    shard.ask(register([labelled("a/mine", "luminaire", "owner", "me")]));
     shard.ask(extension("both", &["a/mine", "a/lamp-0"]));
     shard.ask(extension("mine", &["a/mine"]));
     let engineer = [binding("engineer", None, Some("me")), binding("reader", None, None)];

@@ -1,11 +1,7 @@
 //! Limits of the kind for changes of desired values.
 
 use super::*;
-use crate::Priority;
-use crate::request::samples::argument;
 use crate::state::wishes::Bound;
-
-const SECOND_US: i64 = 1_000_000;
 
 /// A pump whose speed may change by 40 % in a minute, and a signal whose phase stays for 10 s.
 fn shard() -> Shard {
@@ -28,8 +24,7 @@ fn shard() -> Shard {
 }
 
 fn set(name: &str, attribute: &str, value: ValueRef<'_>, priority: Priority) -> Request {
-    let Request::PatchDesired(patch) = patch(name, attribute, value, 0) else { panic!("no patch") };
-    Request::PatchDesired(message::PatchDesired { priority: priority.to_message(), ..patch })
+    Request::PatchDesired(desiring(name, attribute, value, priority))
 }
 
 fn in_force(shard: &Shard, name: &str) -> Option<f64> {
@@ -52,9 +47,7 @@ fn a_device_is_told_the_end_of_the_wanted_value_and_not_that_of_a_limit() {
     for for_ms in [0, 3_600_000] {
         let mut shard = shard();
         shard.ask(set("a/pump", "speed", ValueRef::Number(0.0), Priority::Service));
-        let Request::PatchDesired(patch) = set("a/pump", "speed", ValueRef::Number(100.0), Priority::Operator) else {
-            panic!("no patch")
-        };
+        let patch = desiring("a/pump", "speed", ValueRef::Number(100.0), Priority::Operator);
         shard.ask(Request::PatchDesired(message::PatchDesired { for_ms, ..patch }));
         let [delivered] = &shard.pending("a/pump").desired[..] else { panic!("one value is in force") };
         assert_eq!(delivered.value, Some(Value::Number(40.0).to_message()));
@@ -70,13 +63,7 @@ fn a_large_change_takes_effect_in_steps() {
     assert_eq!(in_force(&shard, "a/pump"), Some(40.0));
     assert_eq!(course(&mut shard, "a/pump", &[59, 60, 120, 150]), [40.0, 80.0, 100.0, 100.0].map(Some));
     // Also when a value ends: the next one is far away.
-    let clear = vec!["speed".to_owned()];
-    shard.ask(Request::PatchDesired(message::PatchDesired {
-        name: "a/pump".into(),
-        clear,
-        priority: Priority::Emergency.to_message(),
-        ..Default::default()
-    }));
+    shard.patch(clearing("a/pump", "speed", Priority::Emergency));
     assert_eq!(course(&mut shard, "a/pump", &[0, 60, 120, 180]), [60.0, 20.0, 0.0, 0.0].map(Some));
 }
 
@@ -87,8 +74,7 @@ fn a_value_stays_for_its_shortest_time_whoever_asks() {
     shard.ask(set("a/signal", "currentTimePlan", plan(1), Priority::Service));
     shard.ask(set("a/signal", "currentTimePlan", plan(2), Priority::Service));
     for other in 3..9 {
-        let reply = shard.ask(set("a/signal", "currentTimePlan", plan(other), Priority::Operator));
-        let Reply::DesiredPatched(patched) = reply else { panic!("{reply:?}") };
+        let patched = shard.patch(desiring("a/signal", "currentTimePlan", plan(other), Priority::Operator));
         assert_eq!(patched.outranked_by[0].holder, "limit");
     }
     assert_eq!(course(&mut shard, "a/signal", &[0, 9, 10, 25]), [2.0, 2.0, 8.0, 8.0].map(Some));
@@ -98,16 +84,13 @@ fn a_value_stays_for_its_shortest_time_whoever_asks() {
 fn an_emergency_is_not_said_to_wait_for_the_limit_that_it_ends() {
     let mut shard = shard();
     shard.catalog = Catalog::built_in();
-    let Request::PatchDesired(mut bound) = set("a/pump", "speed", ValueRef::Number(40.0), Priority::Operator) else {
-        panic!("no patch")
-    };
+    let mut bound = desiring("a/pump", "speed", ValueRef::Number(40.0), Priority::Operator);
     bound.set[0].bound = Bound::AtMost as u32;
     bound.holder = "crew".to_owned();
     shard.ask(Request::PatchDesired(bound));
     shard.ask(set("a/pump", "speed", ValueRef::Number(90.0), Priority::Service));
     assert_eq!(in_force(&shard, "a/pump"), Some(40.0));
-    let reply = shard.ask(set("a/pump", "speed", ValueRef::Number(100.0), Priority::Emergency));
-    let Reply::DesiredPatched(patched) = reply else { panic!("{reply:?}") };
+    let patched = shard.patch(desiring("a/pump", "speed", ValueRef::Number(100.0), Priority::Emergency));
     assert_eq!(patched.outranked_by, []);
 }
 
@@ -116,13 +99,7 @@ fn commands_keep_to_the_limits() {
     let mut shard = shard();
     shard.ask(set("a/pump", "speed", ValueRef::Number(0.0), Priority::Service));
     shard.submit(&[(0, 1, 0, ValueRef::Number(0.0))]);
-    let order = |id: &str, speed| {
-        let arguments =
-            vec![message::Argument { name: "speed".into(), value: Some(Value::Number(speed).to_message()) }];
-        let command = dimming("a/pump", id, 0.0, 0);
-        let priority = Priority::Operator.to_message();
-        Request::IssueCommand(message::IssueCommand { action: "set_speed".into(), arguments, priority, ..command })
-    };
+    let order = |id, speed| Request::IssueCommand(set_speed(id, speed));
     let refused = shard.refusal(order("far", 90.0));
     assert_eq!(refused.message, "`speed` may change by 40 in a minute: set the desired value");
     assert!(matches!(shard.ask(order("near", 30.0)), Reply::CommandRead(_)));
@@ -140,19 +117,12 @@ fn bounds_of_several_holders_apply_together_and_the_more_important_decides() {
     let mut shard = shard();
     shard.catalog = Catalog::built_in();
     let bound = |holder: &str, bound: Bound, limit: f64, priority: Priority| {
-        let Request::PatchDesired(patch) = set("a/pump", "speed", ValueRef::Number(limit), priority) else { panic!() };
+        let patch = desiring("a/pump", "speed", ValueRef::Number(limit), priority);
         let set = patch.set.into_iter().map(|named| message::NamedValue { bound: bound as u32, ..named }).collect();
         Request::PatchDesired(message::PatchDesired { set, holder: holder.to_owned(), ..patch })
     };
     let clear = |holder: &str, priority: Priority| {
-        let (name, clear, holder) = ("a/pump".to_owned(), vec!["speed".to_owned()], holder.to_owned());
-        Request::PatchDesired(message::PatchDesired {
-            name,
-            clear,
-            holder,
-            priority: priority.to_message(),
-            ..Default::default()
-        })
+        Request::PatchDesired(message::PatchDesired { holder: holder.into(), ..clearing("a/pump", "speed", priority) })
     };
     shard.ask(set("a/pump", "speed", ValueRef::Number(80.0), Priority::Service));
     for (request, speed) in [

@@ -7,16 +7,7 @@ const NO_CONTACT: u32 = 4;
 const NEVER_REPORTED: u32 = 5;
 
 fn read(shard: &Shard, request: message::ReadMap) -> message::MapRead {
-    let (state, catalog) = (&shard.state, &shard.catalog);
-    let reader = crate::Reader {
-        rights: kvarter_access::Rights::unrestricted(),
-        state,
-        catalog,
-        applied: shard.index,
-        now: shard.now,
-        age: std::time::Duration::ZERO,
-    };
-    let Some(Reply::MapRead(read)) = reader.read(&Request::ReadMap(request)) else { panic!("a map") };
+    let Some(Reply::MapRead(read)) = shard.reader().read(&Request::ReadMap(request)) else { panic!("a map") };
     read
 }
 
@@ -32,18 +23,13 @@ fn lamps_have_a_level_and_lose_their_good_state_with_their_gateway() {
     assert_eq!(read(&shard, message::ReadMap::default()).levels[0], 255, "a value out of range is no level");
     let described: Vec<_> = map.described.iter().map(|it| (&*it.name, &*it.kind)).collect();
     assert_eq!(described, [("a/lamp-1", "luminaire"), ("a/flow", "traffic_flow_sensor")]);
-    shard.ask(Request::CloseStream(message::CloseStream {
-        stream: StreamId(1).to_message(),
-        node: 1,
-        ..Default::default()
-    }));
+    shard.ask(close_by(1, 1, 0));
     assert_eq!(read(&shard, message::ReadMap::default()).states[0], NO_CONTACT);
 }
 
 #[test]
 fn a_vehicle_without_a_gateway_is_not_expected_to_report() {
-    let mut shard = Shard::new();
-    shard.ask(register([device("a/sheets", "fleet_vehicle"), device("a/tracked", "fleet_vehicle")]));
+    let mut shard = Shard::with("fleet_vehicle", &["a/sheets", "a/tracked"]);
     shard.ask(patch("a/sheets", "hasGateway", ValueRef::Boolean(false), 0));
     assert_eq!(read(&shard, message::ReadMap::default()).states, [NORMAL, NEVER_REPORTED]);
 }

@@ -2,7 +2,6 @@
 
 use super::authorization::binding;
 use super::*;
-use crate::Priority;
 
 const PLAYBOOK: &str = "name: rain
 title: Rain
@@ -11,8 +10,7 @@ steps: [{title: Light, set: {kind: luminaire, values: {dimmingLevel: 100}}}]
 ";
 
 fn record(name: &str, kind: &str, values: &[(&str, ValueRef<'_>)]) -> Request {
-    let properties = values.iter().map(|(name, value)| ((*name).to_owned(), value.to_message())).collect();
-    register([message::DeviceRegistration { properties, ..device(name, kind) }])
+    register([with_properties(name, kind, values)])
 }
 
 fn playbook(document: &str) -> Request {
@@ -48,37 +46,22 @@ fn nobody_steers_through_a_playbook_what_their_role_may_not() {
     let of_pumps = PLAYBOOK.replace("luminaire", "pump").replace("dimmingLevel", "speed");
     assert_eq!(shard.error_as(&engineer, playbook(&of_pumps)), "");
     assert!(shard.error_as(&engineer, playbook(PLAYBOOK)).contains("`steer`"));
-    assert!(
-        shard
-            .error_as(&engineer, patch("city/playbook-rain", "document", ValueRef::Text(PLAYBOOK), 0))
-            .contains("`steer`")
-    );
+    let rewriting = patch("city/playbook-rain", "document", ValueRef::Text(PLAYBOOK), 0);
+    assert!(shard.error_as(&engineer, rewriting).contains("`steer`"));
     assert_eq!(shard.error_as(&[binding("operator", None, None)], playbook(PLAYBOOK)), "");
-    assert!(
-        shard
-            .error_as(&engineer, patch("city/playbook-rain", "status", ValueRef::Text("active"), 0))
-            .contains("`steer`")
-    );
+    let activation = patch("city/playbook-rain", "status", ValueRef::Text("active"), 0);
+    assert!(shard.error_as(&engineer, activation).contains("`steer`"));
     shard.ask(record("city/step", "incident_step", &[]));
-    assert!(
-        shard
-            .error_as(&engineer, patch("city/step", "decision", ValueRef::Text("approve"), 0))
-            .contains("role operator")
-    );
+    let approval = patch("city/step", "decision", ValueRef::Text("approve"), 0);
+    assert!(shard.error_as(&engineer, approval).contains("role operator"));
 }
 
 #[test]
 fn a_value_of_a_playbook_stands_against_services_but_not_against_people() {
     let mut shard = Shard::with_lamps(1);
     let mut set = |holder: &str, priority: Priority| {
-        let Request::PatchDesired(patch) = patch("a/lamp-0", "dimmingLevel", ValueRef::Number(50.0), 0) else {
-            unreachable!()
-        };
-        shard.ask(Request::PatchDesired(message::PatchDesired {
-            holder: holder.into(),
-            priority: priority.to_message(),
-            ..patch
-        }));
+        let patch = desiring("a/lamp-0", "dimmingLevel", ValueRef::Number(50.0), priority);
+        shard.ask(Request::PatchDesired(message::PatchDesired { holder: holder.into(), ..patch }));
         shard.state.device_named("a/lamp-0").unwrap().desired().next().unwrap().holder.to_string()
     };
     set("a/lighting", Priority::Service);
@@ -119,11 +102,8 @@ fn only_operators_release_warnings_which_keep_the_rules_of_cap_and_never_change(
         assert_ne!(shard.error_as(&[binding(role, None, None)], valid()), "", "{role}");
     }
     assert_eq!([shard.error_as(&operator, valid()), shard.error_as(&operator, valid())], ["", ""]);
-    assert!(
-        shard
-            .error_as(&operator, patch("city/warning", "headline", ValueRef::Text("y"), 0))
-            .contains("already released")
-    );
+    let correction = patch("city/warning", "headline", ValueRef::Text("y"), 0);
+    assert!(shard.error_as(&operator, correction).contains("already released"));
 }
 
 #[test]
@@ -132,8 +112,7 @@ fn retiring_a_record_needs_the_rights_to_write_it() {
     shard.ask(playbook(PLAYBOOK));
     shard.ask(record("city/step", "incident_step", &[]));
     for (name, error) in [("city/playbook-rain", "`steer`"), ("city/step", "role operator")] {
-        let retire = || Request::RetireDevice(message::RetireDevice { name: name.into() });
-        assert!(shard.error_as(&[binding("engineer", None, None)], retire()).contains(error), "{name}");
-        assert_eq!(shard.error_as(&[binding("admin", None, None)], retire()), "");
+        assert!(shard.error_as(&[binding("engineer", None, None)], retire(name)).contains(error), "{name}");
+        assert_eq!(shard.error_as(&[binding("admin", None, None)], retire(name)), "");
     }
 }

@@ -3,17 +3,16 @@
 use kvarter_access::ORDER_KIND;
 
 use super::*;
-use crate::{Priority, Wish};
+use crate::Wish;
 
 const LAMP: &str = "a/lamp-0";
 const HOUR: Duration = Duration::from_secs(3_600);
 
 impl Shard {
     fn hold(&mut self, priority: Priority, holder: &str, level: f64, hold_for: Duration) {
-        let Request::PatchDesired(patch) = patch(LAMP, "dimmingLevel", ValueRef::Number(level), 0) else { panic!() };
+        let patch = desiring(LAMP, "dimmingLevel", ValueRef::Number(level), priority);
         let for_ms = u64::try_from(hold_for.as_millis()).unwrap();
-        let patch = message::PatchDesired { priority: priority.to_message(), holder: holder.into(), for_ms, ..patch };
-        assert!(matches!(self.ask(Request::PatchDesired(patch)), Reply::DesiredPatched(_)));
+        self.patch(message::PatchDesired { holder: holder.into(), for_ms, ..patch });
     }
 
     fn issue_ordered(&mut self, id: &str, level: f64) {
@@ -40,11 +39,6 @@ impl Shard {
     fn level(&self) -> Option<Value> {
         self.values().first().map(|wish| wish.value.clone())
     }
-
-    fn pass(&mut self, time: Duration) {
-        self.now.0 += i64::try_from(time.as_micros()).unwrap();
-        self.commit(|decider| decider.sweep(100));
-    }
 }
 
 #[test]
@@ -54,8 +48,8 @@ fn an_earlier_hold_returns_with_its_holder_and_its_end_also_after_a_restart() {
     shard.hold(Priority::Operator, "client:night", 93.0, 3 * HOUR);
     let before = shard.values();
     shard.execute("one", 30.0);
-    shard.pass(2 * HOUR);
-    shard.state = ShardState::restore(&mut shard.pages().into_iter()).unwrap();
+    shard.sweep_after(2 * HOUR);
+    shard.restart();
     shard.undo("one");
     assert_eq!(shard.values(), before);
     shard.undo("one");
@@ -72,7 +66,7 @@ fn the_service_takes_over_if_there_was_no_hold_or_it_has_ended() {
             shard.hold(Priority::Operator, "client:night", 93.0, hold_for);
         }
         shard.execute("one", 30.0);
-        shard.pass(2 * HOUR);
+        shard.sweep_after(2 * HOUR);
         shard.undo("one");
         assert_eq!(shard.values(), before);
     }
@@ -97,7 +91,7 @@ fn a_device_without_a_controller_returns_to_what_it_reported_before_the_command(
     shard.ask(acknowledge(0, "one", 1));
     shard.undo("one");
     assert_eq!(shard.level(), Some(Value::Number(80.0)));
-    shard.pass(HOUR);
+    shard.sweep_after(HOUR);
     assert_eq!(shard.level(), Some(Value::Number(100.0)), "the safe state, as after any release");
 }
 
@@ -107,7 +101,7 @@ fn a_device_whose_earlier_hold_has_ended_returns_to_what_it_reported() {
     shard.submit(&[(0, 1, 0, ValueRef::Number(80.0))]);
     shard.hold(Priority::Operator, "client:night", 93.0, Duration::from_secs(10));
     shard.execute("one", 30.0);
-    shard.pass(Duration::from_secs(20));
+    shard.sweep_after(Duration::from_secs(20));
     shard.undo("one");
     assert_eq!(shard.level(), Some(Value::Number(80.0)));
 }
@@ -128,15 +122,11 @@ fn the_last_four_orders_are_undone_in_turn_and_an_older_one_is_released() {
 #[test]
 fn only_the_cluster_writes_the_record_of_an_order_and_creates_it_once() {
     let mut shard = Shard::new();
-    let with_status = |status| {
-        let properties = [("status".to_owned(), ValueRef::Text(status).to_message())].into();
-        register([message::DeviceRegistration { properties, ..device("city/order", ORDER_KIND) }])
-    };
+    let with_status =
+        |status| register([with_properties("city/order", ORDER_KIND, &[("status", ValueRef::Text(status))])]);
     let as_admin = |shard: &mut Shard, request| {
-        let request =
-            message::ShardRequest { caller: "client:admin".into(), ..message::ShardRequest::new(ShardId(1), request) };
-        let decision = shard.commit(|decider| decider.decide(&request)).unwrap();
-        assert!(format!("{:?}", decision.reply()).contains("only the cluster writes"), "{decision:?}");
+        let reply = format!("{:?}", shard.ask_as("client:admin", None, request));
+        assert!(reply.contains("only the cluster writes"), "{reply}");
         assert!(shard.facts.facts.is_empty());
     };
     as_admin(&mut shard, with_status("running"));

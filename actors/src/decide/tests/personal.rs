@@ -3,9 +3,7 @@
 use kvarter_access::Binding;
 
 use super::*;
-use crate::{Kind, Priority, Reader};
 
-const DAY: Duration = Duration::from_secs(24 * 3_600);
 const ORDER: &str = "a/order";
 const ANNA: &str = "Anna Ørsted";
 
@@ -13,34 +11,21 @@ fn rights(role: &str) -> Rights {
     Rights::of(&[Binding { role: role.to_owned(), ..Binding::default() }])
 }
 
-fn with_order() -> Shard {
-    let mut shard = Shard::new();
-    shard.ask(register([device(ORDER, "work_order")]));
-    shard
+/// A work order that is assigned to Anna.
+fn annas(name: &str) -> message::DeviceRegistration {
+    with_properties(name, "work_order", &[("assignedTo", ValueRef::Text(ANNA))])
 }
 
-fn setting(twin: &str, attribute: &str, priority: Priority, text: &str) -> message::PatchDesired {
-    let Request::PatchDesired(patch) = patch(twin, attribute, ValueRef::Text(text), 0) else { panic!("no patch") };
-    message::PatchDesired { priority: priority.to_message(), ..patch }
-}
-
-fn assign(shard: &mut Shard, twin: &str, priority: Priority, name: &str) {
-    let reply = shard.ask(Request::PatchDesired(setting(twin, "assignedTo", priority, name)));
-    assert!(matches!(reply, Reply::DesiredPatched(_)), "{reply:?}");
+fn assigning(twin: &str, priority: Priority, name: &str) -> message::PatchDesired {
+    desiring(twin, "assignedTo", ValueRef::Text(name), priority)
 }
 
 fn ask_as(shard: &mut Shard, role: &str, request: Request) -> Reply {
-    let request =
-        message::ShardRequest { rights: Some(rights(role)), ..message::ShardRequest::new(ShardId(1), request) };
-    shard.commit(|decider| decider.decide(&request).unwrap()).reply_at(LogIndex(0))
+    shard.ask_as("", Some(rights(role)), request)
 }
 
 fn list(shard: &Shard, role: &str, filter: message::TwinFilter) -> Vec<message::Twin> {
-    let (state, catalog, rights) = (&shard.state, &shard.catalog, &rights(role));
-    let reader = Reader { state, catalog, rights, applied: shard.index, now: shard.now, age: Duration::ZERO };
-    let reply = reader.read(&Request::ListTwins(message::ListTwins { filter: Some(filter), ..Default::default() }));
-    let Some(Reply::TwinsListed(listed)) = reply else { panic!("{reply:?}") };
-    listed.twins
+    filtered(&Reader { rights: &rights(role), ..shard.reader() }, filter)
 }
 
 fn contains(bytes: &[u8], text: &str) -> bool {
@@ -76,8 +61,8 @@ fn erasing(shard: &mut Shard, request: message::EraseValues) -> message::ValuesE
 
 #[test]
 fn without_the_permission_a_personal_value_is_absent_and_no_filter_finds_it() {
-    let mut shard = with_order();
-    assign(&mut shard, ORDER, Priority::Operator, ANNA);
+    let mut shard = Shard::with("work_order", &[ORDER]);
+    shard.patch(assigning(ORDER, Priority::Operator, ANNA));
     let shown = |role| list(&shard, role, message::TwinFilter::default())[0].desired.len();
     assert_eq!(["reader", "engineer", "crew"].map(shown), [0, 0, 1]);
     let compared = |comparison, text| {
@@ -94,11 +79,10 @@ fn without_the_permission_a_personal_value_is_absent_and_no_filter_finds_it() {
 
 #[test]
 fn a_writer_without_the_permission_learns_nothing_and_a_gateway_cannot_attach() {
-    let mut shard = with_order();
-    assign(&mut shard, ORDER, Priority::Operator, ANNA);
-    let lower = Request::PatchDesired(setting(ORDER, "assignedTo", Priority::Default, "Bo"));
-    let properties = [("assignedTo".to_owned(), ValueRef::Text(ANNA).to_message())].into();
-    let guess = register([message::DeviceRegistration { properties, ..device(ORDER, "work_order") }]);
+    let mut shard = Shard::with("work_order", &[ORDER]);
+    shard.patch(assigning(ORDER, Priority::Operator, ANNA));
+    let lower = Request::PatchDesired(assigning(ORDER, Priority::Default, "Bo"));
+    let guess = register([annas(ORDER)]);
     for request in [lower.clone(), guess] {
         let reply = format!("{:?}", ask_as(&mut shard, "engineer", request));
         assert!(reply.contains("lack the permission `read-personal`") && !reply.contains(ANNA), "{reply}");
@@ -110,8 +94,8 @@ fn a_writer_without_the_permission_learns_nothing_and_a_gateway_cannot_attach() 
 
 #[test]
 fn the_advice_of_a_service_has_no_personal_value() {
-    let mut shard = with_order();
-    let wishes = [ORDER, "a/unknown"].map(|twin| setting(twin, "assignedTo", Priority::Service, ANNA)).to_vec();
+    let mut shard = Shard::with("work_order", &[ORDER]);
+    let wishes = [ORDER, "a/unknown"].map(|twin| assigning(twin, Priority::Service, ANNA)).to_vec();
     let (name, kind) = ("a/maintenance".to_owned(), "maintenance".to_owned());
     let step = message::StepService { name, kind, wishes, observed_us: NOW_US, ..Default::default() };
     shard.ask(Request::StepService(step.into()));
@@ -121,8 +105,8 @@ fn the_advice_of_a_service_has_no_personal_value() {
 
 #[test]
 fn a_personal_value_ends_after_its_lifetime() {
-    let mut shard = with_order();
-    assign(&mut shard, ORDER, Priority::Operator, ANNA);
+    let mut shard = Shard::with("work_order", &[ORDER]);
+    shard.patch(assigning(ORDER, Priority::Operator, ANNA));
     sweep_after(&mut shard, 89 * DAY);
     assert!(has(&shard, ANNA) && shard.facts.facts.is_empty());
     sweep_after(&mut shard, DAY);
@@ -131,34 +115,33 @@ fn a_personal_value_ends_after_its_lifetime() {
 
 #[test]
 fn setting_the_same_personal_value_again_changes_nothing() {
-    let mut shard = with_order();
-    assign(&mut shard, ORDER, Priority::Operator, ANNA);
+    let mut shard = Shard::with("work_order", &[ORDER]);
+    shard.patch(assigning(ORDER, Priority::Operator, ANNA));
     sweep_after(&mut shard, DAY);
     let twins = |shard: &Shard| list(shard, "crew", message::TwinFilter::default());
     let before = twins(&shard);
-    assign(&mut shard, ORDER, Priority::Operator, ANNA);
-    let properties = [("assignedTo".to_owned(), ValueRef::Text(ANNA).to_message())].into();
-    shard.ask(register([message::DeviceRegistration { properties, ..device(ORDER, "work_order") }]));
+    shard.patch(assigning(ORDER, Priority::Operator, ANNA));
+    shard.ask(register([annas(ORDER)]));
     assert_eq!(twins(&shard), before);
 }
 
 #[test]
 fn a_personal_value_without_an_end_replaces_a_hold_of_the_same_value() {
-    let mut shard = with_order();
-    let hold = message::PatchDesired { for_ms: 60_000, ..setting(ORDER, "assignedTo", Priority::Operator, ANNA) };
+    let mut shard = Shard::with("work_order", &[ORDER]);
+    let hold = message::PatchDesired { for_ms: 60_000, ..assigning(ORDER, Priority::Operator, ANNA) };
     shard.ask(Request::PatchDesired(hold));
-    assign(&mut shard, ORDER, Priority::Operator, ANNA);
+    shard.patch(assigning(ORDER, Priority::Operator, ANNA));
     sweep_after(&mut shard, DAY);
     assert!(has(&shard, ANNA));
 }
 
 #[test]
 fn a_value_from_before_the_mark_gets_the_lifetime_too() {
-    let mut shard = with_order();
+    let mut shard = Shard::with("work_order", &[ORDER]);
     let mut unmarked = Kind::clone(shard.catalog.kind("work_order").unwrap());
     unmarked.attributes.iter_mut().for_each(|attribute| attribute.personal_days = 0);
     shard.catalog = [unmarked].into_iter().collect();
-    assign(&mut shard, ORDER, Priority::Operator, ANNA);
+    shard.patch(assigning(ORDER, Priority::Operator, ANNA));
     sweep_after(&mut shard, 200 * DAY);
     shard.catalog = Catalog::built_in();
     assert!(has_unlimited_personal(&shard.state, &shard.catalog, shard.now.0));
@@ -170,8 +153,8 @@ fn a_value_from_before_the_mark_gets_the_lifetime_too() {
 
 #[test]
 fn a_registration_removes_a_personal_value() {
-    let mut shard = with_order();
-    assign(&mut shard, ORDER, Priority::Operator, ANNA);
+    let mut shard = Shard::with("work_order", &[ORDER]);
+    shard.patch(assigning(ORDER, Priority::Operator, ANNA));
     let properties = [("assignedTo".to_owned(), message::Value::default())].into();
     shard.ask(register([message::DeviceRegistration { properties, ..device(ORDER, "work_order") }]));
     assert!(!has(&shard, ANNA));
@@ -179,12 +162,12 @@ fn a_registration_removes_a_personal_value() {
 
 #[test]
 fn an_erasure_ends_the_text_at_every_priority_and_does_not_write_it() {
-    let mut shard = with_order();
+    let mut shard = Shard::with("work_order", &[ORDER]);
     shard.ask(register([device("b/order", "work_order")]));
-    assign(&mut shard, ORDER, Priority::Emergency, "Anna Ørstedsen");
-    assign(&mut shard, ORDER, Priority::Operator, ANNA);
-    assign(&mut shard, ORDER, Priority::Default, ANNA);
-    assign(&mut shard, "b/order", Priority::Service, "anna ørsted ");
+    shard.patch(assigning(ORDER, Priority::Emergency, "Anna Ørstedsen"));
+    shard.patch(assigning(ORDER, Priority::Operator, ANNA));
+    shard.patch(assigning(ORDER, Priority::Default, ANNA));
+    shard.patch(assigning("b/order", Priority::Service, "anna ørsted "));
     let request = Request::EraseValues(message::EraseValues { dry_run: true, ..erasure_of(ANNA) });
     assert!(matches!(ask_as(&mut shard, "operator", request), Reply::Failure(_)));
     assert_eq!(erase(&mut shard, "ANNA ØRSTED", true), (3, 0));
@@ -197,12 +180,7 @@ fn an_erasure_ends_the_text_at_every_priority_and_does_not_write_it() {
 #[test]
 fn an_erasure_of_many_values_says_how_many_remain() {
     let mut shard = Shard::new();
-    let properties: std::collections::BTreeMap<_, _> =
-        [("assignedTo".to_owned(), ValueRef::Text(ANNA).to_message())].into();
-    let order = |number| message::DeviceRegistration {
-        properties: properties.clone(),
-        ..device(&format!("a/order-{number}"), "work_order")
-    };
+    let order = |number| annas(&format!("a/order-{number}"));
     shard.ask_together([register((0..600).map(order)), register((600..1_002).map(order))]);
     assert_eq!([erase(&mut shard, ANNA, false), erase(&mut shard, ANNA, false)], [(1_000, 2), (2, 0)]);
     assert!(!has(&shard, ANNA));
@@ -298,7 +276,7 @@ fn a_repeated_erasure_needs_no_text_and_spares_what_was_set_later() {
         ..Default::default()
     };
     sweep_after(&mut shard, DAY);
-    shard.ask(Request::PatchDesired(setting("city/order", "assignedTo", Priority::Operator, ADDRESS)));
+    shard.ask(Request::PatchDesired(assigning("city/order", Priority::Operator, ADDRESS)));
     shard.ask(register([record("later", "report", "", &[("description", ADDRESS)])]));
     let mut repeat = |past| named(&erasing(&mut shard, message::EraseValues { past, ..Default::default() }).values);
     assert_eq!(repeat(vec![by_digest]), HERS);
@@ -312,9 +290,7 @@ fn a_change_says_when_it_has_cleared_what_a_citizen_wrote() {
         let clear = attributes.iter().map(|attribute| (*attribute).to_owned()).collect();
         let priority = Priority::Operator.to_message();
         let patch = message::PatchDesired { name: name.to_owned(), clear, priority, ..Default::default() };
-        let reply = shard.ask(Request::PatchDesired(patch));
-        let Reply::DesiredPatched(patched) = reply else { panic!("{reply:?}") };
-        patched.erased.join(" ")
+        shard.patch(patch).erased.join(" ")
     };
     assert_eq!(clear("city/new", &["contact", "title", "cost"]), "contact title");
     assert_eq!(clear("city/new", &["contact"]), "", "nothing was left");

@@ -5,7 +5,6 @@ use proptest::prelude::*;
 
 use super::conditions::{alarm, found, is_over};
 use super::*;
-use crate::{Kind, Reader};
 
 const TANK: &str = "
 name: tank
@@ -25,7 +24,6 @@ interlocks: ['outflow <= 0 while level <= 10']
 ";
 
 const MINUTE_US: i64 = 60_000_000;
-const DAY_US: i64 = 24 * 60 * MINUTE_US;
 
 fn shard_with(kind: &str) -> Shard {
     let mut shard = Shard::new();
@@ -77,16 +75,7 @@ fn an_old_uncertain_value_does_not_read_as_merely_stale() {
     let mut shard = shard_with(TANK);
     let quality_after = |reading| {
         report(&mut shard, &[reading]);
-        let (now, age) = (shard.now, std::time::Duration::ZERO);
-        let reader = Reader {
-            rights: kvarter_access::Rights::unrestricted(),
-            state: &shard.state,
-            catalog: &shard.catalog,
-            applied: shard.index,
-            now,
-            age,
-        };
-        reader.twin_message(shard.state.device_named("a/tank").unwrap()).reported[0].quality
+        shard.reader().twin_message(shard.state.device_named("a/tank").unwrap()).reported[0].quality
     };
     assert_eq!([(0, 50.0), (1, 90.0)].map(quality_after), [4, 2]);
 }

@@ -1,20 +1,13 @@
 //! Properties, references and titles: how they are set, read and found, and that no device has to do with them.
 
+use super::conditions::attached;
 use super::*;
-use crate::conditions::Scan;
-use crate::{Priority, Reader};
 
 const REGISTERED: u32 = 1;
 const UNCHANGED: u32 = 2;
 
-fn with(name: &str, kind: &str, properties: &[(&str, ValueRef<'_>)]) -> message::DeviceRegistration {
-    let properties = properties.iter().map(|(name, value)| ((*name).to_owned(), value.to_message())).collect();
-    message::DeviceRegistration { properties, ..device(name, kind) }
-}
-
 fn outcome(shard: &mut Shard, device: message::DeviceRegistration) -> Result<u32, String> {
-    let Reply::DevicesRegistered(mut registered) = shard.ask(register([device])) else { panic!("no registration") };
-    let outcome = registered.outcomes.remove(0);
+    let outcome = shard.register([device]).outcomes.remove(0);
     if outcome.error.is_empty() { Ok(outcome.outcome) } else { Err(outcome.error) }
 }
 
@@ -23,56 +16,42 @@ fn value(shard: &Shard, name: &str, attribute: &str) -> Option<Value> {
     twin.value(shard.catalog.kind(twin.kind())?.attribute_named(attribute)?).cloned()
 }
 
-fn by_operator(request: Request, for_ms: u64) -> Request {
-    with_priority(request, Priority::Operator, for_ms)
-}
-
-fn with_priority(request: Request, priority: Priority, for_ms: u64) -> Request {
-    let Request::PatchDesired(patch) = request else { panic!("no patch") };
-    Request::PatchDesired(message::PatchDesired { priority: priority.to_message(), for_ms, ..patch })
+fn set(name: &str, attribute: &str, value: f64, priority: Priority, for_ms: u64) -> Request {
+    Request::PatchDesired(message::PatchDesired {
+        for_ms,
+        ..desiring(name, attribute, ValueRef::Number(value), priority)
+    })
 }
 
 fn release(name: &str, attribute: &str) -> Request {
-    let patch =
-        message::PatchDesired { name: name.to_owned(), clear: vec![attribute.to_owned()], ..Default::default() };
-    by_operator(Request::PatchDesired(patch), 0)
+    Request::PatchDesired(clearing(name, attribute, Priority::Operator))
 }
 
 /// Rules and causes.
 fn conditions(shard: &Shard) -> Vec<String> {
-    let scan = Scan::new(&shard.state, &shard.catalog, shard.now);
-    scan.finish(&[]).conditions.iter().map(|it| format!("{} {}", it.rule, it.cause)).collect()
+    super::conditions::found(shard).iter().map(|(rule, cause, _)| format!("{rule} {cause}")).collect()
 }
 
 fn found(shard: &Shard, filter: message::TwinFilter) -> Vec<String> {
-    let Shard { state, catalog, index, now, .. } = shard;
-    let list = Request::ListTwins(message::ListTwins { filter: Some(filter), ..Default::default() });
-    let reply = Reader {
-        rights: kvarter_access::Rights::unrestricted(),
-        state,
-        catalog,
-        applied: *index,
-        now: *now,
-        age: Duration::ZERO,
-    }
-    .read(&list);
-    let Some(Reply::TwinsListed(listed)) = reply else { panic!("{reply:?}") };
-    listed.twins.into_iter().map(|twin| twin.name).collect()
+    filtered(&shard.reader(), filter).into_iter().map(|twin| twin.name).collect()
 }
 
 #[test]
 fn a_registration_keeps_the_title_and_the_properties_that_it_does_not_name() {
     let mut shard = Shard::new();
     let title = Some("Vandtårnet".to_owned());
-    let tower =
-        message::DeviceRegistration { title, ..with("a/tower", "water_tank", &[("capacity", ValueRef::Integer(500))]) };
+    let tower = message::DeviceRegistration {
+        title,
+        ..with_properties("a/tower", "water_tank", &[("capacity", ValueRef::Integer(500))])
+    };
     assert_eq!(outcome(&mut shard, tower.clone()), Ok(REGISTERED));
     assert_eq!(outcome(&mut shard, tower), Ok(UNCHANGED));
     assert_eq!(outcome(&mut shard, device("a/tower", "water_tank")), Ok(UNCHANGED));
     assert_eq!(value(&shard, "a/tower", "capacity"), Some(Value::Number(500.0)));
     assert!(!shard.state.device_named("a/tower").unwrap().has_work(), "nothing is sent to the device");
     let pages = shard.pages();
-    assert_eq!(pages, super::pages(&ShardState::restore(&mut pages.clone().into_iter()).unwrap()));
+    shard.restart();
+    assert_eq!(shard.pages(), pages);
 
     let properties = [("capacity".to_owned(), message::Value::default())].into();
     let bare =
@@ -97,7 +76,7 @@ fn an_invalid_property_registers_nothing() {
         ),
         ("building", "openingHours", ValueRef::Text(r#"["monday",8,25]"#), "`openingHours`: `closes` is out of range"),
     ] {
-        let refused = outcome(&mut shard, with("a/new", kind, &[(attribute, value)])).unwrap_err();
+        let refused = outcome(&mut shard, with_properties("a/new", kind, &[(attribute, value)])).unwrap_err();
         assert!(refused.starts_with(error), "{refused}");
         assert!(shard.facts.facts.is_empty());
     }
@@ -105,24 +84,20 @@ fn an_invalid_property_registers_nothing() {
 
 #[test]
 fn a_persons_value_wins_over_the_reported_one_and_its_gateway_may_leave() {
-    let mut shard = Shard::new();
-    shard.ask(register([device("a/tower", "water_tank")]));
-    shard.ask(open(1, "gateway", 1));
-    shard.ask(attach(1, &["a/tower"]));
+    let mut shard = attached("water_tank", &["a/tower"]);
     shard.submit(&[(0, 2, 0, ValueRef::Number(300.0))]);
     assert_eq!(value(&shard, "a/tower", "capacity"), Some(Value::Number(300.0)));
-    let set = || patch("a/tower", "capacity", ValueRef::Number(500.0), 0);
-    assert!(shard.refusal(by_operator(set(), 1_000)).message.contains("no hold time"));
-    assert!(shard.refusal(with_priority(set(), Priority::Service, 0)).message.contains("cannot be written"));
-    shard.ask(by_operator(set(), 0));
+    let set = |priority, for_ms| set("a/tower", "capacity", 500.0, priority, for_ms);
+    assert!(shard.refusal(set(Priority::Operator, 1_000)).message.contains("no hold time"));
+    assert!(shard.refusal(set(Priority::Service, 0)).message.contains("cannot be written"));
+    shard.ask(set(Priority::Operator, 0));
     assert_eq!(value(&shard, "a/tower", "capacity"), Some(Value::Number(500.0)));
     assert!(!shard.state.device_named("a/tower").unwrap().has_work());
     assert!(found(&shard, message::TwinFilter { held: Some(Default::default()), ..Default::default() }).is_empty());
     shard.ask(release("a/tower", "capacity"));
     assert_eq!(value(&shard, "a/tower", "capacity"), Some(Value::Number(300.0)));
 
-    let stream = StreamId(1).to_message();
-    shard.ask(Request::CloseStream(message::CloseStream { stream, node: 1, ..Default::default() }));
+    shard.ask(close_by(1, 1, 0));
     shard.now.0 += 60_000_000;
     assert_eq!(conditions(&shard), [""; 0]);
 }
@@ -130,22 +105,21 @@ fn a_persons_value_wins_over_the_reported_one_and_its_gateway_may_leave() {
 #[test]
 fn an_imported_limit_raises_its_alarm_and_returns_after_a_temporary_one() {
     let mut shard = Shard::new();
-    let limit = |level_m| with("a/brook", "flood_level", &[("dangerLevel", ValueRef::Number(level_m))]);
-    let set = |level_m| patch("a/brook", "dangerLevel", ValueRef::Number(level_m), 0);
+    let limit = |level_m| with_properties("a/brook", "flood_level", &[("dangerLevel", ValueRef::Number(level_m))]);
+    let set = |priority, for_ms| set("a/brook", "dangerLevel", 3.0, priority, for_ms);
     shard.ask(register([limit(2.0)]));
     shard.ask(open(1, "gateway", 1));
     shard.ask(attach(1, &["a/brook"]));
     shard.submit(&[(0, 1, 0, ValueRef::Number(2.5))]);
     assert_eq!(conditions(&shard), ["flood a/brook"]);
-    shard.ask(by_operator(set(3.0), 1_000));
+    shard.ask(set(Priority::Operator, 1_000));
     assert_eq!(conditions(&shard), [""; 0]);
-    shard.now.0 += 2_000_000;
-    shard.commit(|decider| decider.sweep(100));
+    shard.sweep_after(Duration::from_secs(2));
     shard.ask(release("a/brook", "dangerLevel"));
     assert_eq!(conditions(&shard), ["flood a/brook"], "a late release does not remove the property");
-    assert!(shard.refusal(with_priority(set(3.0), Priority::Default, 1_000)).message.contains("higher priority"));
+    assert!(shard.refusal(set(Priority::Default, 1_000)).message.contains("higher priority"));
 
-    shard.ask(by_operator(set(3.0), 0));
+    shard.ask(set(Priority::Operator, 0));
     assert_eq!(outcome(&mut shard, limit(3.0)), Ok(UNCHANGED));
     assert_eq!(outcome(&mut shard, limit(1.0)), Ok(REGISTERED));
     assert_eq!(value(&shard, "a/brook", "dangerLevel"), Some(Value::Number(1.0)), "the later one counts");
@@ -154,11 +128,10 @@ fn an_imported_limit_raises_its_alarm_and_returns_after_a_temporary_one() {
 #[test]
 fn references_and_their_labels_are_found_and_reported_while_they_name_nothing() {
     let mut shard = Shard::new();
-    let labels = [("tank".to_owned(), "tower".to_owned())].into();
     shard.ask(register([
-        with("a/new", "water_pump", &[("tank", ValueRef::Text("a/tower"))]),
-        message::DeviceRegistration { labels, ..device("a/old", "water_pump") },
-        with("a/odd", "water_pump", &[("tank", ValueRef::Text("new"))]),
+        with_properties("a/new", "water_pump", &[("tank", ValueRef::Text("a/tower"))]),
+        labelled("a/old", "water_pump", "tank", "tower"),
+        with_properties("a/odd", "water_pump", &[("tank", ValueRef::Text("new"))]),
     ]));
     assert_eq!(value(&shard, "a/new", "tank"), Some("tower".into()));
     assert_eq!(
@@ -173,12 +146,11 @@ fn references_and_their_labels_are_found_and_reported_while_they_name_nothing() 
 #[test]
 fn a_search_finds_names_titles_and_streets_in_any_spelling() {
     let mut shard = Shard::new();
-    let labels = [("street".to_owned(), "Bøgevej".to_owned())].into();
     shard.ask(register([
         device("a/boegevej-1", "luminaire"),
         message::DeviceRegistration { title: Some("BØGEVEJ 12".into()), ..device("a/bin", "waste_container") },
-        message::DeviceRegistration { labels, ..device("a/lamp", "luminaire") },
-        with("a/road", "road_segment", &[("roadName", ValueRef::Text("Bøgevej"))]),
+        labelled("a/lamp", "luminaire", "street", "Bøgevej"),
+        with_properties("a/road", "road_segment", &[("roadName", ValueRef::Text("Bøgevej"))]),
         device("a/other", "luminaire"),
     ]));
     let search = |text: &str| found(&shard, message::TwinFilter { search: text.to_owned(), ..Default::default() });
@@ -189,7 +161,7 @@ fn a_search_finds_names_titles_and_streets_in_any_spelling() {
 #[test]
 fn a_record_gets_its_content_with_its_registration() {
     let mut shard = Shard::new();
-    let order = with("a/order", "work_order", &[("status", ValueRef::Text("done"))]);
+    let order = with_properties("a/order", "work_order", &[("status", ValueRef::Text("done"))]);
     assert_eq!(outcome(&mut shard, order.clone()), Ok(REGISTERED));
     assert_eq!(outcome(&mut shard, order), Ok(UNCHANGED));
     assert!(shard.state.device_named("a/order").unwrap().twin.until_us.is_some(), "it is closed");

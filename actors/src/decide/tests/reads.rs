@@ -5,40 +5,24 @@ use std::collections::BTreeMap;
 use prost::Message as _;
 
 use super::*;
-use crate::{Priority, Reader};
 
 fn reader(shard: &Shard) -> Reader<'_> {
-    let age = Duration::from_millis(40);
-    Reader {
-        rights: kvarter_access::Rights::unrestricted(),
-        state: &shard.state,
-        catalog: &shard.catalog,
-        applied: shard.index,
-        now: shard.now,
-        age,
-    }
+    Reader { age: Duration::from_millis(40), ..shard.reader() }
 }
 
 fn twin_named(shard: &Shard, name: &str) -> message::Twin {
-    let request = Request::ReadTwin(message::ReadTwin { name: name.into(), consistency: None });
-    match reader(shard).read(&request) {
-        Some(Reply::TwinRead(read)) => {
-            assert_eq!((read.index, read.age_ms), (shard.index.0, 40));
-            read.twin.unwrap()
-        }
-        other => panic!("{other:?}"),
-    }
-}
-
-fn listed(shard: &Shard, request: message::ListTwins) -> message::TwinsListed {
-    match reader(shard).read(&Request::ListTwins(request)) {
-        Some(Reply::TwinsListed(page)) => page,
-        other => panic!("{other:?}"),
-    }
+    let reply = reader(shard).read(&read_twin(name));
+    let Some(Reply::TwinRead(read)) = reply else { panic!("{reply:?}") };
+    assert_eq!((read.index, read.age_ms), (shard.index.0, 40));
+    read.twin.unwrap()
 }
 
 fn devices_of(page: &message::TwinsListed) -> Vec<u32> {
     page.twins.iter().map(|twin| twin.device).collect()
+}
+
+fn found(shard: &Shard, filter: message::TwinFilter) -> Vec<u32> {
+    filtered(&shard.reader(), filter).iter().map(|twin| twin.device).collect()
 }
 
 #[test]
@@ -84,19 +68,21 @@ fn a_list_is_read_page_by_page() {
     let mut shard = Shard::with_lamps(70);
     shard.ask(register([device("b/lamp", "luminaire"), device("b/bus", "bus")]));
     shard.ask(retire("a/lamp-3"));
-    let list = |district: &str, kind: &str, from_device: u32, limit: u32| {
+    let page = |district: &str, kind: &str, from_device: u32, limit: u32| {
         let (district, kind) = (district.into(), kind.into());
-        let page =
-            listed(&shard, message::ListTwins { district, kind, from_device, limit, ..message::ListTwins::default() });
+        let page = list(
+            &shard.reader(),
+            message::ListTwins { district, kind, from_device, limit, ..message::ListTwins::default() },
+        );
         (devices_of(&page), page.next_device)
     };
-    assert_eq!(list("a", "", 0, 4), (vec![0, 1, 2, 4], Some(5)));
-    assert_eq!(list("a", "", 66, 100), (vec![66, 67, 68, 69, 70], None));
-    assert_eq!(list("", "luminaire", 69, 0), (vec![69, 71], None));
-    assert_eq!(list("b", "bus", 0, 1), (vec![72], None));
-    assert_eq!(list("b", "", 0, 1), (vec![71], Some(72)));
-    assert_eq!(list("c", "", 0, 1), (vec![], None));
-    assert_eq!(list("", "", 900, 1), (vec![], None));
+    assert_eq!(page("a", "", 0, 4), (vec![0, 1, 2, 4], Some(5)));
+    assert_eq!(page("a", "", 66, 100), (vec![66, 67, 68, 69, 70], None));
+    assert_eq!(page("", "luminaire", 69, 0), (vec![69, 71], None));
+    assert_eq!(page("b", "bus", 0, 1), (vec![72], None));
+    assert_eq!(page("b", "", 0, 1), (vec![71], Some(72)));
+    assert_eq!(page("c", "", 0, 1), (vec![], None));
+    assert_eq!(page("", "", 900, 1), (vec![], None));
 }
 
 #[test]
@@ -110,7 +96,8 @@ fn a_page_is_closed_when_it_is_long() {
     shard.ask(register(devices));
     let (mut seen, mut pages, mut next) = (Vec::new(), 0, Some(0));
     while let Some(from_device) = next {
-        let page = listed(&shard, message::ListTwins { from_device, limit: 1_000, ..message::ListTwins::default() });
+        let page =
+            list(&shard.reader(), message::ListTwins { from_device, limit: 1_000, ..message::ListTwins::default() });
         assert!(page.encoded_len() < 520 * 1024, "{} bytes", page.encoded_len());
         seen.extend(devices_of(&page));
         (pages, next) = (pages + 1, page.next_device);
@@ -122,7 +109,7 @@ fn a_page_is_closed_when_it_is_long() {
 fn devices_are_named_by_number_also_when_they_are_retired() {
     let mut shard = Shard::with_lamps(4);
     shard.ask(retire("a/lamp-3"));
-    let page = listed(&shard, message::ListTwins { devices: vec![3, 900, 1], ..message::ListTwins::default() });
+    let page = list(&shard.reader(), message::ListTwins { devices: vec![3, 900, 1], ..message::ListTwins::default() });
     let named = page.twins.iter().map(|twin| (twin.device, twin.name.as_str(), twin.kind.as_str()));
     assert_eq!(named.collect::<Vec<_>>(), [(3, "a/lamp-3", "luminaire"), (1, "a/lamp-1", "luminaire")]);
     assert_eq!(page.next_device, None);
@@ -146,20 +133,14 @@ fn a_list_shows_what_its_filter_lets_through() {
         comparison: 5,
         value: Some(ValueRef::Integer(bound).to_message()),
     };
-    let list = |r#where: Vec<message::AttributeCondition>, area| {
-        let filter = Some(message::TwinFilter { r#where, area, ..Default::default() });
-        devices_of(&listed(&shard, message::ListTwins { filter, ..message::ListTwins::default() }))
-    };
+    let list = |r#where, area| found(&shard, message::TwinFilter { r#where, area, ..Default::default() });
     let near = || Some(message::twin_filter::Area::Circle(message::Circle { center: location, radius_m: 5.0 }));
     assert_eq!(list(vec![level_above(10)], None), [0, 1], "not the one that reports none");
     assert_eq!(list(vec![level_above(50)], None), [0]);
     assert_eq!(list(vec![level_above(10), level_above(50)], None), [0], "all must hold");
     assert_eq!(list(vec![], near()), [1, 4]);
     assert_eq!(list(vec![level_above(10)], near()), [1]);
-    let labelled = |labels| {
-        let filter = Some(message::TwinFilter { labels, ..Default::default() });
-        devices_of(&listed(&shard, message::ListTwins { filter, ..message::ListTwins::default() }))
-    };
+    let labelled = |labels| found(&shard, message::TwinFilter { labels, ..Default::default() });
     assert_eq!(labelled([("owner".to_owned(), "city".to_owned())].into()), [1, 4]);
     assert_eq!(labelled(labels("Algade")), [1], "all must hold");
 }
@@ -176,8 +157,7 @@ fn a_list_shows_who_is_held_by_whom() {
     }
     let held = |priorities: &[u32], holder: &str| {
         let held = Some(message::HoldFilter { priorities: priorities.to_vec(), holder: holder.into() });
-        let filter = Some(message::TwinFilter { held, ..Default::default() });
-        devices_of(&listed(&shard, message::ListTwins { filter, ..Default::default() }))
+        found(&shard, message::TwinFilter { held, ..Default::default() })
     };
     assert_eq!(held(&[], ""), [0, 1, 2]);
     assert_eq!(held(&[1, 2], ""), [0, 2]);
@@ -205,12 +185,9 @@ fn twins_that_no_message_can_carry_are_refused_and_fewer_are_read() {
     shard.commit(|decider| {
         let priorities = [Priority::Emergency, Priority::Operator, Priority::Service, Priority::Schedule];
         for (name, priority) in names.iter().flat_map(|name| priorities.map(|priority| (name, priority))) {
-            let Request::PatchDesired(mut patch) = patch(name, "area", ValueRef::Text(&line), 0) else {
-                panic!("no patch")
-            };
-            let text = Some(ValueRef::Text(&line[..2_000]).to_message());
-            patch.set.push(message::NamedValue { name: "description".into(), value: text, ..Default::default() });
-            let request = Request::PatchDesired(message::PatchDesired { priority: priority.to_message(), ..patch });
+            let mut patch = desiring(name, "area", ValueRef::Text(&line), priority);
+            patch.set.push(named_value("description", ValueRef::Text(&line[..2_000])));
+            let request = Request::PatchDesired(patch);
             let reply = decider.decide(&message::ShardRequest::new(ShardId(1), request)).unwrap();
             assert!(matches!(reply.reply_at(LogIndex(1)), Reply::DesiredPatched(_)), "{priority:?}");
         }

@@ -1,29 +1,9 @@
 //! Records: priorities of their values, when they close, and when twins are deleted.
 
 use super::*;
-use crate::Priority;
-
-const DAY: Duration = Duration::from_secs(24 * 3_600);
-
-/// A shard with the work order `a/order`.
-fn with_order() -> Shard {
-    let mut shard = Shard::new();
-    shard.ask(register([device("a/order", "work_order")]));
-    shard
-}
 
 fn say(shard: &mut Shard, priority: Priority, status: &str) {
-    let Request::PatchDesired(patch) = patch("a/order", "status", ValueRef::Text(status), 0) else {
-        panic!("no patch")
-    };
-    let priority = priority.to_message();
-    let reply = shard.ask(Request::PatchDesired(message::PatchDesired { priority, ..patch }));
-    assert!(matches!(reply, Reply::DesiredPatched(_)), "{reply:?}");
-}
-
-fn sweep_after(shard: &mut Shard, time: Duration) {
-    shard.now.0 += i64::try_from(time.as_micros()).unwrap();
-    shard.commit(|decider| decider.sweep(100));
+    shard.patch(desiring("a/order", "status", ValueRef::Text(status), priority));
 }
 
 fn status(shard: &Shard) -> Option<Value> {
@@ -33,7 +13,7 @@ fn status(shard: &Shard) -> Option<Value> {
 
 #[test]
 fn a_persons_word_stands_above_that_of_a_service() {
-    let mut shard = with_order();
+    let mut shard = Shard::with("work_order", &["a/order"]);
     say(&mut shard, Priority::Service, "open");
     assert_eq!(status(&shard), Some(Value::Text("open".into())));
     say(&mut shard, Priority::Operator, "dismissed");
@@ -44,43 +24,38 @@ fn a_persons_word_stands_above_that_of_a_service() {
 
 #[test]
 fn a_closed_record_is_retired_after_its_time_and_an_open_one_never() {
-    let mut shard = with_order();
+    let mut shard = Shard::with("work_order", &["a/order"]);
     say(&mut shard, Priority::Operator, "done");
-    sweep_after(&mut shard, 29 * DAY);
+    shard.sweep_after(29 * DAY);
     say(&mut shard, Priority::Operator, "open");
-    sweep_after(&mut shard, 300 * DAY);
+    shard.sweep_after(300 * DAY);
     assert_eq!(status(&shard), Some(Value::Text("open".into())));
     say(&mut shard, Priority::Operator, "done");
-    sweep_after(&mut shard, 30 * DAY);
+    shard.sweep_after(30 * DAY);
     assert_eq!(status(&shard), None);
-    assert_eq!(registered(&mut shard), 1, "its name is free");
-}
-
-fn registered(shard: &mut Shard) -> u32 {
-    let Reply::DevicesRegistered(registered) = shard.ask(register([device("a/order", "work_order")])) else { panic!() };
-    registered.outcomes[0].outcome
+    assert_eq!(shard.register([device("a/order", "work_order")]).outcomes[0].outcome, 1, "its name is free");
 }
 
 #[test]
 fn names_of_retired_twins_are_known_as_long_as_facts_about_them_are_kept() {
     let mut shard = Shard::with_lamps(1);
     shard.ask(retire("a/lamp-0"));
-    sweep_after(&mut shard, DAY - Duration::from_secs(1));
+    shard.sweep_after(DAY - Duration::from_secs(1));
     assert_eq!(shard.state.identity(DeviceNumber(0)), Some(("a/lamp-0", "luminaire")));
-    sweep_after(&mut shard, Duration::from_secs(1));
+    shard.sweep_after(Duration::from_secs(1));
     assert_eq!(shard.state.identity(DeviceNumber(0)), None);
     assert_eq!(shard.state.twins_due_us(), None);
     let pages = shard.pages();
-    assert_eq!(pages, super::pages(&ShardState::restore(&mut pages.clone().into_iter()).unwrap()));
+    shard.restart();
+    assert_eq!(shard.pages(), pages);
 }
 
 #[test]
 fn records_are_no_devices_of_their_district() {
-    let mut shard = with_order();
+    let mut shard = Shard::with("work_order", &["a/order"]);
     assert_eq!(shard.state.counters().devices, 0);
     shard.limits.district_devices_max = 1;
-    let reply = shard.ask(register([device("a/lamp", "luminaire"), device("a/other", "work_order")]));
-    let Reply::DevicesRegistered(registered) = reply else { panic!("{reply:?}") };
+    let registered = shard.register([device("a/lamp", "luminaire"), device("a/other", "work_order")]);
     assert_eq!(registered.outcomes[0].error, "");
     assert_eq!(registered.outcomes[1].error, "district `a` has 1 records and may have 1");
 }
@@ -92,7 +67,7 @@ fn pages_of_forgotten_twins_stay_until_every_program_deletes_them() {
         for _ in 0..lamps {
             shard.ask_together([register([device("a/lamp", "luminaire")]), retire("a/lamp")]);
         }
-        sweep_after(shard, DAY);
+        shard.sweep_after(DAY);
         shard.pages().len()
     };
     shard.catalog = Catalog::built_in().at(8, 1);

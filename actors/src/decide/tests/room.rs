@@ -8,8 +8,7 @@ fn add(shard: &mut Shard, kind: &str, prefix: &str, count: usize, status: &str) 
     shard.now.0 += 1;
     let records =
         (0..count).map(|number| record(&format!("city/{prefix}-{number}"), kind, &format!("status={status}")));
-    let Reply::DevicesRegistered(registered) = shard.ask(register(records)) else { panic!("no outcomes") };
-    assert_eq!(registered.outcomes.iter().find(|outcome| !outcome.error.is_empty()), None);
+    assert_eq!(shard.register(records).outcomes.iter().find(|outcome| !outcome.error.is_empty()), None);
 }
 
 fn counts(shard: &Shard) -> [usize; 3] {

@@ -3,11 +3,10 @@
 use super::commands::{step, taken};
 use super::*;
 use crate::message::PatchDesired;
-use crate::{Priority, setting};
+use crate::setting;
 
 const ROUND: &str = "city/round-parks";
 const BOX: &str = "city/box-1";
-const DAY_US: i64 = 86_400_000_000;
 
 /// From `name=value,name=value`. An empty value is absent.
 fn values(text: &str) -> impl Iterator<Item = (String, message::Value)> {
@@ -175,8 +174,7 @@ fn a_cancelled_round_can_be_counted_for_thirty_days() {
     assert!(shard.error_of_portal(BOX, "status=emptied").contains("30 days"));
     assert_eq!(shard.error_of_patch(ROUND, "status=closed"), "");
     cancel(&mut shard);
-    shard.now.0 += 30 * DAY_US;
-    shard.commit(|decider| decider.sweep(100));
+    shard.sweep_after(30 * DAY);
     shard.assert_refused(ROUND, "status=closed", "more than 30 days");
     assert_eq!(shard.error_of_portal(BOX, "status=emptied,envelopes="), "");
     assert_eq!(shard.error(retire(ROUND)), "");

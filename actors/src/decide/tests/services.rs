@@ -1,19 +1,13 @@
 //! Steps of services with requests that are refused, and how the service's twin reports them.
 
-use std::time::Duration;
-
 use super::commands::{set_mode, step, taken};
 use super::*;
+use crate::Mode;
 use crate::message::PatchDesired;
-use crate::{Mode, Priority, Reader};
 
 fn wish(device: &str, values: &[(&str, ValueRef<'_>)]) -> PatchDesired {
-    let named = |(name, value): &(&str, ValueRef<'_>)| message::NamedValue {
-        name: (*name).to_owned(),
-        value: Some(value.to_message()),
-        ..Default::default()
-    };
-    PatchDesired { name: device.to_owned(), set: values.iter().map(named).collect(), ..Default::default() }
+    let set = values.iter().map(|(name, value)| named_value(name, *value)).collect();
+    PatchDesired { name: device.to_owned(), set, ..Default::default() }
 }
 
 /// The next step of `a/lighting`, without requests.
@@ -24,7 +18,7 @@ fn quiet(cursor: u64) -> message::StepService {
 /// The refused requests that the service's twin reports.
 fn refused(shard: &Shard) -> Option<String> {
     let twin = shard.state.device_named("a/lighting")?;
-    match twin.reported_attribute(AttributeNumber(4))?.value {
+    match &twin.reported_attribute(AttributeNumber(4))?.value {
         Value::Text(text) => Some(text.to_string()),
         other => panic!("{other:?}"),
     }
@@ -32,16 +26,7 @@ fn refused(shard: &Shard) -> Option<String> {
 
 /// The twin of `a/lighting`, as returned to callers.
 fn seen(shard: &Shard) -> message::Twin {
-    let (now, age) = (shard.now, Duration::ZERO);
-    let reader = Reader {
-        rights: kvarter_access::Rights::unrestricted(),
-        state: &shard.state,
-        catalog: &shard.catalog,
-        applied: shard.index,
-        now,
-        age,
-    };
-    reader.twin_message(shard.state.device_named("a/lighting").unwrap())
+    shard.reader().twin_message(shard.state.device_named("a/lighting").unwrap())
 }
 
 #[test]
@@ -92,10 +77,7 @@ fn that_a_device_has_just_gone_or_is_held_is_no_mistake_of_a_service() {
     let mut shard = Shard::with_lamps(3);
     taken(&mut shard, quiet(1));
     set_mode(&mut shard, "automatic");
-    shard.ask(Request::PatchDesired(PatchDesired {
-        priority: Priority::Operator.to_message(),
-        ..wish("a/lamp-1", &[("dimmingLevel", ValueRef::Number(93.0))])
-    }));
+    shard.patch(desiring("a/lamp-1", "dimmingLevel", ValueRef::Number(93.0), Priority::Operator));
     shard.ask(retire("a/lamp-2"));
     let ask = |shard: &mut Shard, cursor| {
         let asked = message::StepService {

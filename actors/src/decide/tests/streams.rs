@@ -18,11 +18,6 @@ fn open_by(stream: u128, node: u64, connection: u64) -> Request {
     Request::OpenStream(message::OpenStream { node, connection, ..opening(stream) })
 }
 
-fn close_by(stream: u128, node: u64, connection: u64) -> Request {
-    let stream = StreamId(stream).to_message();
-    Request::CloseStream(message::CloseStream { stream, node, connection })
-}
-
 /// Node and connection of stream 1, if it is open.
 fn place(shard: &Shard) -> Option<(u64, u64)> {
     let stream = shard.state.stream(StreamId(1)).filter(|stream| stream.is_open)?;
@@ -30,8 +25,7 @@ fn place(shard: &Shard) -> Option<(u64, u64)> {
 }
 
 fn expire(shard: &mut Shard) {
-    shard.now.0 += i64::try_from(shard.limits.stream_age_max.as_micros()).unwrap();
-    shard.commit(|decider| decider.sweep(100));
+    shard.sweep_after(shard.limits.stream_age_max);
 }
 
 #[test]
@@ -39,10 +33,8 @@ fn a_part_is_accepted_once_and_in_order() {
     let mut shard = Shard::with_lamps(1);
     let rows = [(0, 1, 0, ValueRef::Number(1.0))];
     let gap = shard.refusal(submit(1, 4, 5, &rows));
-    assert_eq!(
-        (gap.reason(), gap.totals.as_deref().copied()),
-        (FailureReason::SequenceGap, Some(message::StreamTotals::default()))
-    );
+    assert_eq!(gap.reason(), FailureReason::SequenceGap);
+    assert_eq!(gap.totals.as_deref(), Some(&message::StreamTotals::default()));
     shard.ask(submit(1, 0, 5, &rows));
     let totals = message::StreamTotals { sequence: 5, stored: 1, ..Default::default() };
     for (previous, sequence) in [(0, 5), (0, 3), (5, 5)] {
@@ -61,10 +53,9 @@ fn a_stream_is_resumed_on_another_node_by_its_client_alone() {
     assert_eq!(totals_of(&shard.ask(open(1, "gateway", 2))).stored, 1);
     assert_eq!(shard.state.stream(StreamId(1)).unwrap().node, NodeId(2));
     // The previous connection of the stream ends late.
-    let close = message::CloseStream { stream: StreamId(1).to_message(), node: 1, connection: 0 };
-    shard.ask(Request::CloseStream(close.clone()));
+    shard.ask(close_by(1, 1, 0));
     assert!(shard.facts.facts.is_empty());
-    shard.ask(Request::CloseStream(message::CloseStream { node: 2, ..close }));
+    shard.ask(close_by(1, 2, 0));
     assert!(!shard.state.stream(StreamId(1)).unwrap().is_open);
 }
 
@@ -164,8 +155,7 @@ fn a_stream_that_is_opened_again_now_and_then_does_not_expire() {
     shard.ask(attach(1, &["a/lamp-0"]));
     for _ in 0..100 {
         // As often as a gateway's node does.
-        shard.now.0 += i64::try_from(shard.limits.stream_age_max.as_micros()).unwrap() / 8;
-        shard.commit(|decider| decider.sweep(100));
+        shard.sweep_after(shard.limits.stream_age_max / 8);
         shard.ask(open(1, "gateway", 1));
     }
     assert!(shard.state.device_named("a/lamp-0").unwrap().connectivity().0);
@@ -267,17 +257,7 @@ fn a_device_belongs_to_the_stream_that_attached_it_last() {
 /// Devices that are reached through a stream, as returned to readers.
 fn reached(shard: &Shard, stream: u128) -> Vec<u32> {
     let request = Request::ReadStream(message::ReadStream { stream: StreamId(stream).to_message() });
-    let (catalog, applied, now, age) = (&shard.catalog, shard.index, shard.now, Duration::ZERO);
-    match (crate::Reader {
-        rights: kvarter_access::Rights::unrestricted(),
-        state: &shard.state,
-        catalog,
-        applied,
-        now,
-        age,
-    })
-    .read(&request)
-    {
+    match shard.reader().read(&request) {
         Some(Reply::StreamRead(read)) => read.devices,
         other => panic!("{other:?}"),
     }
@@ -317,7 +297,7 @@ fn a_device_that_is_registered_again_is_attached_to_the_streams_of_its_name() {
     for number in [2, 3] {
         shard.ask(retire("a/lamp-0"));
         assert_eq!((reached(&shard, 1), reached(&shard, 2)), (vec![], vec![]));
-        shard.state = ShardState::restore(&mut shard.pages().into_iter()).unwrap();
+        shard.restart();
         shard.ask(register([device("a/lamp-0", "luminaire")]));
         assert_eq!((reached(&shard, 1), reached(&shard, 2)), (vec![], vec![number]));
     }
@@ -360,7 +340,7 @@ proptest! {
                 }
             }
             if is_restored {
-                shard.state = ShardState::restore(&mut shard.pages().into_iter()).unwrap();
+                shard.restart();
                 shard.commit(|decider| decider.begin_leadership(NodeId(1)));
             }
             let lamp = shard.state.device_named("a/lamp-0").unwrap();
@@ -396,11 +376,10 @@ fn a_shard_keeps_a_bounded_number_of_streams() {
 fn at_the_limit_the_closed_stream_that_was_used_longest_ago_makes_room() {
     let mut shard = Shard::with_lamps(1);
     shard.limits.streams_max = 3;
-    let close = |stream: u128| close_by(stream, 1, 0);
     for stream in [2, 3] {
         shard.now.0 += 1;
         shard.ask(open_issued(stream, NOW_US + 1));
-        shard.ask(close(stream));
+        shard.ask(close_by(stream, 1, 0));
     }
     let later_us = NOW_US + 2 * 1_000_000;
     let refused = shard.refusal(open_issued(4, later_us));

@@ -4,7 +4,7 @@ use kvarter_access::{Binding, Rights};
 
 use super::authorization::binding;
 use super::*;
-use crate::Priority::{self, Emergency, Operator};
+use crate::Priority::{Emergency, Operator};
 use crate::state::wishes::Bound;
 
 const LAMP: &str = "a/lamp-0";
@@ -17,8 +17,7 @@ fn vendor() -> Binding {
 }
 
 fn level(priority: Priority, level: f64, for_ms: u64) -> message::PatchDesired {
-    let Request::PatchDesired(patch) = patch(LAMP, "dimmingLevel", ValueRef::Number(level), 0) else { panic!() };
-    message::PatchDesired { priority: priority.to_message(), for_ms, ..patch }
+    message::PatchDesired { for_ms, ..desiring(LAMP, "dimmingLevel", ValueRef::Number(level), priority) }
 }
 
 fn bound(bound: Bound, limit: f64, for_ms: u64) -> message::PatchDesired {
@@ -28,7 +27,7 @@ fn bound(bound: Bound, limit: f64, for_ms: u64) -> message::PatchDesired {
 }
 
 fn release(priority: Priority) -> message::PatchDesired {
-    message::PatchDesired { set: Vec::new(), clear: vec!["dimmingLevel".to_owned()], ..level(priority, 0.0, 0) }
+    clearing(LAMP, "dimmingLevel", priority)
 }
 
 fn command(id: &str, priority: Priority, hold_ms: Option<u64>) -> Request {
@@ -44,12 +43,9 @@ impl Shard {
     /// The text of the failure; empty if there is none.
     fn error_of(&mut self, caller: &str, request: Request) -> String {
         let rights = (caller == VENDOR).then(|| Rights::of([&vendor()]));
-        let request =
-            message::ShardRequest { caller: caller.into(), rights, ..message::ShardRequest::new(ShardId(1), request) };
-        let decision = self.commit(|decider| decider.decide(&request)).unwrap();
-        let Reply::Failure(failure) = decision.reply() else { return String::new() };
+        let Reply::Failure(failure) = self.ask_as(caller, rights, request) else { return String::new() };
         assert!(self.facts.facts.is_empty(), "a refused request changed something");
-        failure.message.clone()
+        failure.message
     }
 
     fn patch_error_of(&mut self, caller: &str, patch: message::PatchDesired) -> String {
@@ -137,7 +133,7 @@ fn a_late_success_of_a_vendors_command_leaves_the_value_that_the_town_has_set_si
     assert_eq!(shard.error_of(VENDOR, command("a", Operator, Some(HOUR_MS))), "");
     shard.commit(|decider| decider.mark_delivered([(DeviceNumber(0), "a")]));
     shard.patch_error_of(TOWN, level(Operator, 80.0, 0));
-    shard.state = ShardState::restore(&mut shard.pages().into_iter()).unwrap();
+    shard.restart();
     shard.ask(acknowledge(0, "a", 1));
     assert_eq!(shard.lamp_level(), Some(Value::Number(80.0)));
 }

@@ -3,6 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::ValueRef;
 
 const SECOND_US: i64 = 1_000_000;
 
@@ -21,6 +22,13 @@ fn command(id: &str, deadline_us: i64) -> message::CommandDelivery {
 fn pending(session: Option<Session>, commands: &[message::CommandDelivery]) -> DeviceEvent {
     let sessions = session.into_iter().collect();
     DeviceEvent::Observed(PendingDeliveries { sessions, commands: commands.to_vec(), ..Default::default() })
+}
+
+fn desired(value: ValueRef<'_>, until_us: i64, is_diverging: bool) -> DeviceEvent {
+    let value = Some(value.to_message());
+    let desired = vec![message::DeliveredValue { attribute: 1, value, until_us, ..Default::default() }];
+    let sessions = session(1).into_iter().collect();
+    DeviceEvent::Observed(PendingDeliveries { sessions, desired, is_diverging, ..Default::default() })
 }
 
 #[test]
@@ -50,16 +58,10 @@ fn what_does_not_reach_one_gateway_goes_by_the_next() {
     let mut device = DeviceState::default();
     let sessions: Vec<_> = [1, 2].into_iter().filter_map(session).collect();
     let open = ["a", "b"].map(|id| command(id, 100 * SECOND_US));
-    let seen = || {
-        DeviceEvent::Observed(PendingDeliveries {
-            sessions: sessions.clone(),
-            commands: open.to_vec(),
-            ..Default::default()
-        })
-    };
+    let seen = PendingDeliveries { sessions, commands: open.to_vec(), ..Default::default() };
     let mut ctx = at(0);
     for expected in [1, 2, 1] {
-        let intent = device.step(seen(), ctx);
+        let intent = device.step(DeviceEvent::Observed(seen.clone()), ctx);
         assert_eq!((intent.session, intent.deliveries.len()), (session(expected), 2));
         for id in ["a", "b"] {
             let failed = DeviceEvent::Delivered(Subject::Command(id.into()), Delivered::NotWritten);
@@ -72,16 +74,7 @@ fn what_does_not_reach_one_gateway_goes_by_the_next() {
 #[test]
 fn a_changed_wish_does_not_wait_for_the_answer_to_the_old_one() {
     let mut device = DeviceState::default();
-    let wish = |level: f64| {
-        let value = message::Value { kind: Some(message::value::Kind::Number(level)) };
-        let desired = vec![message::DeliveredValue { attribute: 1, value: Some(value), ..Default::default() }];
-        DeviceEvent::Observed(PendingDeliveries {
-            sessions: session(1).into_iter().collect(),
-            commands: Vec::new(),
-            desired,
-            is_diverging: true,
-        })
-    };
+    let wish = |level| desired(ValueRef::Number(level), 0, true);
     assert_eq!(device.step(wish(10.0), at(0)).deliveries.len(), 1);
     assert!(device.step(wish(10.0), at(1)).deliveries.is_empty());
     assert_eq!(device.step(wish(20.0), at(2)).deliveries.len(), 1);
@@ -148,12 +141,7 @@ proptest! {
 #[test]
 fn a_renewed_end_is_delivered_once_although_the_device_has_the_value() {
     let mut device = DeviceState::default();
-    let renewed = |until_us, is_diverging| {
-        let value = Some(kvarter_control::Value::Integer(2).to_message());
-        let desired = vec![message::DeliveredValue { attribute: 3, value, until_us, ..Default::default() }];
-        let sessions = session(1).into_iter().collect();
-        DeviceEvent::Observed(PendingDeliveries { sessions, desired, is_diverging, ..Default::default() })
-    };
+    let renewed = |until_us, is_diverging| desired(ValueRef::Integer(2), until_us, is_diverging);
     let written = || DeviceEvent::Delivered(Subject::Desired, Delivered::Written);
     assert_eq!(device.step(renewed(30, true), at(0)).deliveries.len(), 1);
     assert!(!device.step(written(), at(1)).is_idle, "the device does not report the value yet");

@@ -78,12 +78,7 @@ fn lamp(mut shard: TestShard) -> TestShard {
 }
 
 fn set_mode(shard: &mut TestShard, mode: &str) {
-    let set = vec![message::NamedValue {
-        name: "mode".into(),
-        value: Some(Value::Text(mode.into()).to_message()),
-        ..Default::default()
-    }];
-    shard.ask(Request::PatchDesired(message::PatchDesired { name: SERVICE.into(), set, ..Default::default() }));
+    shard.ask(samples::patch(SERVICE, "mode", ValueRef::Text(mode), 0));
 }
 
 /// The readings that the stored state has counted.
@@ -142,19 +137,12 @@ fn a_twin_says_when_the_service_of_its_reason_is_off_or_gone() {
 fn a_step_of_a_service_that_was_stopped_meanwhile_steers_nothing() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     shard.report("lamp", "temperature", 40.0, minute(1));
+    let set = vec![step::named("dimmingLevel", &Value::Number(99.0))];
     let request = Request::StepService(Box::new(message::StepService {
         name: SERVICE.into(),
         kind: "lighting".into(),
         expected: shard.state.service(SERVICE).map(|service| service.cursor),
-        wishes: vec![message::PatchDesired {
-            name: "a/lamp".into(),
-            set: vec![message::NamedValue {
-                name: "dimmingLevel".into(),
-                value: Some(Value::Number(99.0).to_message()),
-                ..Default::default()
-            }],
-            ..Default::default()
-        }],
+        wishes: vec![message::PatchDesired { name: "a/lamp".into(), set, ..Default::default() }],
         ..Default::default()
     }));
     set_mode(&mut shard, "off");
@@ -166,28 +154,15 @@ fn a_step_of_a_service_that_was_stopped_meanwhile_steers_nothing() {
 #[test]
 fn what_a_person_holds_stands_through_all_that_the_service_wants() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
-    let patch = |clear: Vec<String>, set| {
-        let priority = Priority::Operator.to_message();
-        Request::PatchDesired(message::PatchDesired {
-            name: "a/lamp".into(),
-            set,
-            clear,
-            priority,
-            ..Default::default()
-        })
-    };
-    let value = Some(Value::Number(93.0).to_message());
-    shard
-        .ask(patch(Vec::new(), vec![message::NamedValue { name: "dimmingLevel".into(), value, ..Default::default() }]));
-    let in_force = |shard: &TestShard| {
-        shard.state.device_named("a/lamp").unwrap().desired().next().unwrap().value.as_ref().number()
-    };
+    let hold = samples::desiring("a/lamp", "dimmingLevel", ValueRef::Number(93.0), Priority::Operator);
+    shard.ask(Request::PatchDesired(hold));
+    let in_force = |shard: &TestShard| shard.in_force("lamp").map(|(level, _)| level);
     for number in 1..5 {
         shard.report("lamp", "temperature", 10.0 + f64::from(i32::try_from(number).unwrap()), minute(number));
         assert_eq!(in_force(&shard), Some(93.0));
         shard.restart();
     }
-    shard.ask(patch(vec!["dimmingLevel".into()], Vec::new()));
+    shard.ask(Request::PatchDesired(samples::clearing("a/lamp", "dimmingLevel", Priority::Operator)));
     assert_eq!(in_force(&shard), Some(14.0), "at once");
 }
 
@@ -207,17 +182,11 @@ fn a_lamp_whose_service_is_gone_comes_to_its_safe_state() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     shard.report("lamp", "temperature", 40.0, minute(1));
     set_mode(&mut shard, "off");
-    let in_force = |shard: &TestShard| {
-        let twin = shard.state.device_named("a/lamp").unwrap();
-        twin.desired().next().map(|wish| (wish.value.as_ref().number(), wish.holder.to_string()))
-    };
-    let mut sweep = |after: i64| {
+    for (after, in_force) in [(14, (40.0, SERVICE)), (16, (100.0, "safe state"))] {
         shard.now = minute(1 + after);
         shard.sweep_abandoned();
-        in_force(&shard)
-    };
-    assert_eq!(sweep(14), Some((Some(40.0), SERVICE.into())));
-    assert_eq!(sweep(16), Some((Some(100.0), "safe state".to_owned())));
+        assert_eq!(shard.in_force("lamp"), Some(in_force));
+    }
 }
 
 #[test]
@@ -301,10 +270,8 @@ fn a_restarted_instance_gets_its_entries_again_and_the_others_do_not() {
     shard.ask(Request::OpenStream(samples::opening(2)));
     let temperature = u16::try_from(luminaire::TEMPERATURE.key.number).unwrap();
     shard.ask(samples::submit(2, 0, 1, &[(other_lamp.0, temperature, 0, ValueRef::Number(20.0))]));
-    let [failed, other] = {
-        shard.read();
-        shard.router.instances().try_into().unwrap()
-    };
+    shard.read();
+    let [failed, other] = shard.router.instances().try_into().unwrap();
     let readings = |shard: &mut TestShard, id| {
         let events = shard.router.batch(id).events;
         events.iter().filter(|(_, event)| matches!(event, Event::Reading { .. })).count()
@@ -343,14 +310,9 @@ fn the_log_is_not_read_again_for_an_instance_that_has_long_been_failing() {
 #[test]
 fn a_bound_does_not_keep_a_released_lamp_from_its_safe_state() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
-    let set = vec![message::NamedValue { bound: 2, ..step::named("dimmingLevel", &Value::Number(20.0)) }];
-    let priority = Priority::Operator.to_message();
-    shard.ask(Request::PatchDesired(message::PatchDesired {
-        name: "a/lamp".into(),
-        set,
-        priority,
-        ..Default::default()
-    }));
+    let mut bound = samples::desiring("a/lamp", "dimmingLevel", ValueRef::Number(20.0), Priority::Operator);
+    bound.set[0].bound = 2;
+    shard.ask(Request::PatchDesired(bound));
     shard.report("lamp", "temperature", 30.0, minute(1));
     shard.report("lamp", "temperature", FAULTY, minute(2));
     assert_eq!(shard.in_force("lamp"), Some((100.0, "safe state")));
@@ -390,7 +352,7 @@ fn a_service_goes_with_the_last_of_its_devices() {
     shard.report("lamp", "temperature", 40.0, minute(1));
     assert!(shard.state.device_named(SERVICE).is_some());
     assert_eq!(shard.state.districts().collect::<Vec<_>>(), [("a", 2)], "a service is no device of the district");
-    shard.ask(Request::RetireDevice(message::RetireDevice { name: "a/lamp".into() }));
+    shard.ask(samples::retire("a/lamp"));
     shard.run();
     assert!(shard.state.device_named(SERVICE).is_none() && shard.state.services().next().is_none());
     shard.register("lamp", "luminaire");

@@ -106,6 +106,11 @@ impl Shard {
         }
     }
 
+    fn gather_and_commit(&mut self) {
+        self.gather();
+        self.commit();
+    }
+
     fn linger(&mut self) {
         if self.lingers.pop().is_some() {
             self.step(Event::LingerOver);
@@ -167,8 +172,7 @@ fn a_leadership_begins_with_an_entry_of_its_own() {
 fn an_idle_shard_commits_at_once_and_a_busy_one_lingers() {
     let mut shard = Shard::leading();
     shard.submit(1, register(1));
-    shard.gather();
-    shard.commit();
+    shard.gather_and_commit();
     assert!(shard.lingers.is_empty(), "nobody else is here");
     shard.submit(2, register(2));
     shard.gather();
@@ -188,8 +192,7 @@ fn readings_rest_together_until_something_comes_that_can_not_wait() {
     let mut shard = Shard::leading();
     shard.submit(1, register(1));
     shard.submit(2, Request::OpenStream(samples::opening(1)));
-    shard.gather();
-    shard.commit();
+    shard.gather_and_commit();
     shard.linger();
     shard.submit(3, reading(1));
     shard.gather();
@@ -199,8 +202,7 @@ fn readings_rest_together_until_something_comes_that_can_not_wait() {
     shard.submit(5, reading(3));
     assert!(!shard.is_gathering && shard.proposed.is_none());
     shard.submit(6, command(1, "c"));
-    shard.gather();
-    shard.commit();
+    shard.gather_and_commit();
     assert_eq!(shard.answers.iter().map(|(id, _)| *id).collect::<Vec<_>>(), [1, 2, 3, 4, 5, 6]);
     assert_eq!(shard.lingers.last(), Some(&LINGER), "a command may be followed by another");
 }
@@ -212,8 +214,7 @@ fn readings_that_follow_each_other_closely_go_together_and_a_lone_one_at_once() 
     for (id, request) in [(1, register(1)), (2, Request::OpenStream(samples::opening(1))), (3, reading(1))] {
         assert!(shard.lingers.is_empty());
         shard.submit(id, request);
-        shard.gather();
-        shard.commit();
+        shard.gather_and_commit();
     }
     assert_eq!(shard.lingers, [LINGER * REST_LINGERS], "another may follow");
     for sequence in 2..=3 {
@@ -312,8 +313,7 @@ fn a_sweep_expires_what_is_due() {
     let mut shard = Shard::leading();
     shard.submit(1, register(1));
     shard.submit(2, command(1, "c"));
-    shard.gather();
-    shard.commit();
+    shard.gather_and_commit();
     shard.linger();
     shard.now.0 += 9_000_000;
     shard.step(Event::Sweep);
@@ -332,13 +332,11 @@ fn what_is_due_by_the_time_of_the_facts_is_swept_although_the_clock_is_behind() 
     shard.now.0 += 3_600_000_000;
     shard.submit(1, register(1));
     shard.submit(2, command(1, "c"));
-    shard.gather();
-    shard.commit();
+    shard.gather_and_commit();
     shard.linger();
     shard.now.0 += 11_000_000;
     shard.submit(3, register(2));
-    shard.gather();
-    shard.commit();
+    shard.gather_and_commit();
     shard.linger();
 
     shard.now = right;

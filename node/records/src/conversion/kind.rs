@@ -118,7 +118,7 @@ fn input_to_public(input: &Input) -> v1::Input {
     same_fields!(Input: copy_fields!(input => v1::Input {}))
 }
 
-fn input_from_public(input: &v1::Input) -> Input {
+pub(crate) fn input_from_public(input: &v1::Input) -> Input {
     same_fields!(Input: copy_fields!(input => Input {}))
 }
 

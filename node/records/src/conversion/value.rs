@@ -1,6 +1,7 @@
 //! Values and places.
 
 use kvarter_api::v1::{self, value};
+use kvarter_control::ValueRef;
 use kvarter_conventions::Point;
 use kvarter_model::{TEXTS_BYTES_MAX, message};
 
@@ -15,6 +16,16 @@ pub fn to_public(value: message::Value) -> v1::Value {
         message::value::Kind::Point(point) => value::Kind::Point(point_to_public(point.into())),
     });
     v1::Value { kind }
+}
+
+pub(crate) fn borrowed(value: &v1::Value) -> Option<ValueRef<'_>> {
+    Some(match value.kind.as_ref()? {
+        value::Kind::Number(number) => ValueRef::Number(*number),
+        value::Kind::Integer(integer) => ValueRef::Integer(*integer),
+        value::Kind::Boolean(boolean) => ValueRef::Boolean(*boolean),
+        value::Kind::Text(text) => ValueRef::Text(text),
+        value::Kind::Point(point) => ValueRef::Point(point_from_public(point)?),
+    })
 }
 
 /// The value under `field` of a request: finite, on Earth, and short enough for twins.

@@ -5,7 +5,7 @@ use crate::Attribute;
 
 /// Starts `program` in a cluster with these documents, and returns what was refused.
 fn start(program: &Catalog, documents: &mut BTreeMap<String, Bytes>) -> Vec<String> {
-    let renewal = program.renewal(documents, SUMMARIES_VERSION);
+    let renewal = program.renewal(documents, TRANSLATIONS_VERSION);
     assert!(renewal.is_complete);
     documents.extend(renewal.documents.into_iter().map(|(key, document)| (key, document.unwrap())));
     renewal.refused.iter().map(ToString::to_string).collect()
@@ -59,10 +59,27 @@ fn a_safe_state_that_was_never_sent_goes_unless_operators_have_put_it_to_use() {
 fn older_programs_are_waited_for() {
     let mut documents = BTreeMap::new();
     put(&mut documents, &Kind { safe_after_s: 60, ..Kind::clone(pump(|_| {}).kind("pump").unwrap()) });
-    let waiting = Catalog::built_in().renewal(&documents, SUMMARIES_VERSION - 1);
+    let waiting = Catalog::built_in().renewal(&documents, TRANSLATIONS_VERSION - 1);
     assert!(!waiting.is_complete);
     let keys: Vec<_> = waiting.documents.iter().map(|(key, _)| key.as_str()).collect();
     assert!(keys.contains(&"kinds/luminaire") && !keys.contains(&"kinds/pump") && !keys.contains(&KEY), "{keys:?}");
+}
+
+#[test]
+fn the_danish_of_the_last_release_goes_with_its_last_node_unless_operators_have_written_it() {
+    let with_danish = |title: &str| {
+        pump(|pump| {
+            pump.title.insert("da".to_owned(), title.to_owned());
+            pump.attributes[0].title.insert("da".to_owned(), "Hastighed".to_owned());
+        })
+    };
+    let mut documents = BTreeMap::new();
+    start(&with_danish("Pumpe"), &mut documents);
+    put(&mut documents, with_danish("Vores pumpe").kind("pump").unwrap());
+    assert_eq!(pump(|_| {}).renewal(&documents, TRANSLATIONS_VERSION - 1).documents, []);
+    assert_eq!(start(&pump(|_| {}), &mut documents), [""; 0]);
+    assert_eq!(stored(&documents).title["da"], "Vores pumpe");
+    assert_eq!(stored(&documents).attributes[0].title.get("da"), None);
 }
 
 #[test]

@@ -136,7 +136,7 @@ impl Junction {
             Some((Priority::Normal, _)) | None => {}
         }
         let vehicles: u32 = seeing.iter().map(|lane| lanes[*lane].cars()).sum();
-        let queue = |lane: usize| self.lanes[lane].detector.queue();
+        let queue = |lane: usize| self.lanes[lane].detector.queue;
         let longest = blind.into_iter().max_by(|one, other| queue(*one).total_cmp(&queue(*other)));
         if let Some(lane) = longest.filter(|lane| queue(*lane) > f64::from(vehicles)) {
             return Cause::UsualFlow { lane, rate: self.expected_rate(lane) };

@@ -57,9 +57,9 @@ pub(super) struct Detector {
     /// Vehicles that should have changed the picture since.
     #[prost(double, tag = "4")]
     missed: f64,
-    /// Those of them that still wait.
+    /// Those of them that still wait: the estimated queue of a blind lane.
     #[prost(double, tag = "5")]
-    queue: f64,
+    pub(super) queue: f64,
     /// The lane's vehicles among the latest of the junction.
     #[prost(double, tag = "6")]
     usual: f64,
@@ -136,11 +136,6 @@ impl Detector {
     pub(super) fn weight(&self) -> f64 {
         let certainty = ((self.missed - MISSED_BLIND) / (MISSED_FAILED - MISSED_BLIND)).clamp(0.0, 1.0);
         BLIND_WEIGHT + (FAILED_WEIGHT - BLIND_WEIGHT) * certainty
-    }
-
-    /// The estimated queue of a blind lane, vehicles.
-    pub(super) fn queue(&self) -> f64 {
-        self.queue
     }
 }
 

@@ -56,7 +56,7 @@ impl Stream {
         let headway_s = known.headway_s();
         if known.detector.is_blind() {
             let mut arrivals = [junction.assumed_rate(lane); _];
-            arrivals[0] += known.detector.queue();
+            arrivals[0] += known.detector.queue;
             // A frozen detector may keep showing an emergency vehicle.
             return Self { arrivals, shares, headway_s, weight: known.detector.weight(), stop_s: STOP_S };
         }

@@ -6,6 +6,23 @@ use super::*;
 
 const CARS: Lane = Lane::EMPTY;
 
+/// Its first phase has begun at second 1,000.
+fn two_lanes(phases: [&str; 2]) -> Junction {
+    let mut junction = Junction::default();
+    junction.set_phases(phases.into_iter());
+    junction.set_counts(&[0, 0]);
+    junction.set_phase(1, 1_000.0);
+    junction
+}
+
+/// The choice after 10 s in which the two lanes have not changed.
+fn phase_after_10_s(seen: &[Lane]) -> Option<u32> {
+    let mut junction = two_lanes(["20", "02"]);
+    junction.observe(seen, 1_000.0);
+    junction.observe(seen, 1_010.0);
+    phase_for(&junction, seen)
+}
+
 /// At a junction without crossings.
 fn phase_for(junction: &Junction, seen: &[Lane]) -> Option<u32> {
     Some(junction.choose(seen, &[], 0.0)?.phase)
@@ -13,10 +30,7 @@ fn phase_for(junction: &Junction, seen: &[Lane]) -> Option<u32> {
 
 /// Two lanes with a phase each, seen every 2 s; returns the phases chosen.
 fn play(seconds: u32, mut lanes: impl FnMut(u32) -> [Vec<u32>; 2]) -> Vec<u32> {
-    let mut junction = Junction::default();
-    junction.set_phase(1, 1_000.0);
-    junction.set_phases(["20", "02"].into_iter());
-    junction.set_counts(&[0, 0]);
+    let mut junction = two_lanes(["20", "02"]);
     let decide = |second: u32| {
         let seen = lanes(second).map(|arrivals_s| Lane { arrivals_s, ..CARS });
         let now_s = 1_000.0 + f64::from(second);
@@ -41,18 +55,8 @@ fn a_phase_stays_for_cars_that_are_about_to_arrive() {
 
 #[test]
 fn a_late_bus_is_worth_more_than_some_cars() {
-    let mut junction = Junction::default();
-    junction.set_phases(["20", "02"].into_iter());
-    junction.set_counts(&[0, 0]);
-    junction.set_phase(1, 1_000.0);
     let cars = Lane { arrivals_s: vec![1, 3, 5, 7], ..CARS };
-    let choice = |weight| {
-        let seen = [cars.clone(), Lane { arrivals_s: vec![6], weight, ..CARS }];
-        let mut junction = junction.clone();
-        junction.observe(&seen, 1_000.0);
-        junction.observe(&seen, 1_010.0);
-        phase_for(&junction, &seen)
-    };
+    let choice = |weight| phase_after_10_s(&[cars.clone(), Lane { arrivals_s: vec![6], weight, ..CARS }]);
     assert_eq!((choice(1.0), choice(10.0)), (Some(1), Some(2)));
 }
 
@@ -61,25 +65,15 @@ fn bicycles_on_a_main_route_need_not_stop_for_a_few_cars() {
     let cars = || Lane { arrivals_s: vec![4, 6, 8], ..CARS };
     let choice = |stop_s| {
         let group = Lane { arrivals_s: vec![9, 10, 10, 11], stop_s, has_bicycles_alone: true, ..CARS };
-        let seen = [cars(), group];
-        let mut junction = Junction::default();
-        junction.set_phases(["20", "02"].into_iter());
-        junction.set_counts(&[0, 0]);
-        junction.set_phase(1, 1_000.0);
-        junction.observe(&seen, 1_000.0);
-        junction.observe(&seen, 1_010.0);
-        phase_for(&junction, &seen)
+        phase_after_10_s(&[cars(), group])
     };
     assert_eq!((choice(0.0), choice(20.0)), (Some(1), Some(2)));
 }
 
 #[test]
 fn pedestrians_have_time_to_cross() {
-    let mut junction = Junction::default();
-    junction.set_phases(["20", "02"].into_iter());
+    let mut junction = two_lanes(["20", "02"]);
     junction.set_greens_min(&[12.5, 6.0]);
-    junction.set_counts(&[0, 0]);
-    junction.set_phase(1, 1_000.0);
     let seen = [CARS, Lane { arrivals_s: vec![0; 9], ..CARS }];
     let choices = [0.0, 6.0, 12.0, 13.0].map(|second| {
         junction.observe(&seen, 1_000.0 + second);
@@ -90,10 +84,7 @@ fn pedestrians_have_time_to_cross() {
 
 #[test]
 fn a_lane_that_stays_green_loses_nothing_by_the_change() {
-    let mut junction = Junction::default();
-    junction.set_phases(["20", "22"].into_iter());
-    junction.set_counts(&[0, 0]);
-    junction.set_phase(1, 1_000.0);
+    let mut junction = two_lanes(["20", "22"]);
     let seen = [vec![0; 10], vec![0]].map(|arrivals_s| Lane { arrivals_s, ..CARS });
     junction.observe(&seen, 1_000.0);
     junction.set_counts(&[3, 0]);

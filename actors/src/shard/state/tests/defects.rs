@@ -33,8 +33,7 @@ impl Shard {
             shard.submit(0, register(u64::from(lamp)));
         }
         shard.submit(0, Request::OpenStream(samples::opening(STREAM.0)));
-        shard.gather();
-        shard.commit();
+        shard.gather_and_commit();
         shard.linger();
         (shard.answers, shard.effects) = (Vec::new(), Vec::new());
         shard

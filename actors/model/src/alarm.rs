@@ -1,0 +1,10 @@
+//! What people have done with an alarm, for the service `alarms` and for clients. Times are seconds since 1970.
+
+/// An alarm that is raised again has to be acknowledged again.
+pub fn is_acknowledged(acknowledged_s: Option<f64>, raised_s: Option<f64>) -> bool {
+    acknowledged_s.is_some() && acknowledged_s >= raised_s
+}
+
+pub fn is_shelved(until_s: Option<f64>, now_s: f64) -> bool {
+    until_s > Some(now_s)
+}

@@ -1,0 +1,30 @@
+//! A shared value whose fields the compiler does not visit when it proves that a future is `Send`.
+
+use std::borrow::Borrow;
+use std::ops::Deref;
+use std::sync::Arc;
+
+/// Like `Arc<T>`, for the large types that every request can reach.
+///
+/// The compiler repeats that proof for each type with async trait methods. Without this, that is half of the time to check the server.
+pub struct Opaque<T>(Arc<dyn Borrow<T> + Send + Sync>);
+
+impl<T: Send + Sync + 'static> Opaque<T> {
+    pub fn new(value: T) -> Self {
+        Self(Arc::new(value))
+    }
+}
+
+impl<T> Clone for Opaque<T> {
+    fn clone(&self) -> Self {
+        Self(Arc::clone(&self.0))
+    }
+}
+
+impl<T> Deref for Opaque<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        (*self.0).borrow()
+    }
+}

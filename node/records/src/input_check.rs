@@ -1,0 +1,168 @@
+//! What one instance of a service has and lacks, by the guards that the service itself uses. Nodes answer
+//! `CheckInputs` with it.
+
+mod snapshot;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kvarter_api::v1::{HandBack, InputCheck, InputFault, InputFaultCount, InputLack, InputState, Kind, Twin};
+use kvarter_control::kinds::{Grid, Transformer};
+use kvarter_control::{
+    Definition, Fault, Finding, Input, Inspection, Kind as _, Reach, Role, Time, Twins as _, ValueRef, resolve,
+};
+
+pub use self::snapshot::Snapshot;
+use crate::catalog::{role, safe_state, steered};
+use crate::conversion::kind::input_from_public;
+use crate::conversion::timestamp;
+
+/// The declarations of a built-in or external service.
+pub struct Service {
+    pub kind: String,
+    pub inputs: Vec<Input>,
+    /// Empty for an external service.
+    pub runs_with: &'static [&'static str],
+    pub is_city_wide: bool,
+    /// The kinds whose twins a check needs.
+    pub sees: Vec<String>,
+}
+
+impl Service {
+    pub fn of(kind: &Kind, built_in: &[Definition]) -> Self {
+        let inputs: Vec<Input> = kind.inputs.iter().map(input_from_public).collect();
+        let mut sees: BTreeSet<&str> = inputs.iter().map(|input| input.kind.as_str()).collect();
+        let released = inputs.iter().flat_map(|input| &input.releases);
+        sees.extend(released.map(|released| released.split_once('.').map_or(released.as_str(), |(kind, _)| kind)));
+        let sees = sees.into_iter().map(str::to_owned).collect();
+        let definition = built_in.iter().find(|definition| definition.kind == kind.name);
+        Self {
+            kind: kind.name.clone(),
+            inputs,
+            runs_with: definition.map_or(&[], |definition| definition.runs_with),
+            is_city_wide: definition.is_some_and(|definition| definition.reach == Reach::City),
+            sees,
+        }
+    }
+
+    /// Checks the instance `{district}/{service}`. Each list of the result names at most `names_max` twins.
+    pub fn check(&self, name: &str, snapshot: &Snapshot<'_>, clock: Time, names_max: usize) -> InputCheck {
+        let replay_time = if self.is_city_wide {
+            kvarter_control::replay_time(snapshot, &self.inputs)
+        } else {
+            snapshot.replay_time(&self.sees)
+        };
+        let now = replay_time.unwrap_or(clock);
+        let inspection = Inspection::new(snapshot, &self.inputs, now);
+        let lack = |finding: &Finding<'_>| {
+            let twin = finding.twin.map_or(name, |id| snapshot.identity(id).name).to_owned();
+            let reported = finding.twin.and_then(|id| snapshot.reported(id, &finding.input.attribute));
+            let age = reported.and_then(|reported| now.since(reported.observed).try_into().ok());
+            InputLack { twin, fault: fault_to_public(finding.fault).into(), age }
+        };
+        let state = |input: &Input| {
+            let findings = inspection.findings.iter().filter(|finding| std::ptr::eq(finding.input, input));
+            let mut lacks: Vec<InputLack> = findings.map(lack).collect();
+            let wrong = without_target(snapshot, input, now);
+            let needless = wrong.is_empty() && !is_needed(input) && has_no_choice(self, snapshot, input);
+            lacks.extend(wrong);
+            let twins = u32::try_from(snapshot.of_kind(&input.kind).len()).expect("ids are as large");
+            let faults = count_and_shorten(&mut lacks, names_max);
+            InputState {
+                kind: input.kind.clone(),
+                attribute: input.attribute.clone(),
+                needed: is_needed(input),
+                needless,
+                twins,
+                trusted: twins.saturating_sub(faults.iter().map(|fault| fault.count).sum()),
+                lacks,
+                faults,
+            }
+        };
+        let released: BTreeSet<&str> = inspection.released.iter().map(|id| snapshot.identity(*id).name).collect();
+        InputCheck {
+            inputs: self.inputs.iter().map(state).collect(),
+            released: released.into_iter().take(names_max).map(str::to_owned).collect(),
+            without_hand_back: without_hand_back(name, &self.inputs, snapshot).into_iter().take(names_max).collect(),
+            replay_time: replay_time.map(|time| timestamp(time.0)),
+            partial: false,
+        }
+    }
+}
+
+/// Keeps the first `names_max` lacks of each fault.
+fn count_and_shorten(lacks: &mut Vec<InputLack>, names_max: usize) -> Vec<InputFaultCount> {
+    let mut counts = BTreeMap::<i32, u32>::new();
+    lacks.retain(|lack| {
+        let count = counts.entry(lack.fault).or_default();
+        *count += 1;
+        *count as usize <= names_max
+    });
+    counts.into_iter().map(|(fault, count)| InputFaultCount { fault, count }).collect()
+}
+
+fn fault_to_public(fault: Fault) -> InputFault {
+    match fault {
+        Fault::NoTwin => InputFault::NoTwin,
+        Fault::Missing => InputFault::Missing,
+        Fault::Stale => InputFault::Stale,
+        Fault::Uncertain => InputFault::Uncertain,
+        Fault::OutOfRange => InputFault::OutOfRange,
+        // Only a running service finds this one.
+        Fault::NotFollowing => InputFault::Unspecified,
+    }
+}
+
+/// Whether a service is not ready without the input, or else its alternative.
+pub fn is_needed(input: &Input) -> bool {
+    input.required || !input.alternative.is_empty()
+}
+
+/// Whether the input is a reference, and the service sees no twin that it would have to name.
+fn has_no_choice(service: &Service, snapshot: &Snapshot<'_>, input: &Input) -> bool {
+    let Some(attribute) = snapshot.kinds.attribute(&input.kind, &input.attribute) else { return false };
+    let is_without_choice = |kind: &String| {
+        // A twin does not name itself, and `grid` takes a district's only transformer for all devices.
+        let is_one_implied = *kind == input.kind || (service.kind == Grid::NAME && kind == Transformer::NAME);
+        service.sees.contains(kind) && snapshot.of_kind(kind).len() <= usize::from(is_one_implied)
+    };
+    role(attribute) == Role::Reference && attribute.refers_to.iter().all(is_without_choice)
+}
+
+/// The twins whose reference names no twin that the service sees, as after a typing error. Of a reference to any
+/// kind, a service uses only the name.
+fn without_target(snapshot: &Snapshot<'_>, input: &Input, now: Time) -> Vec<InputLack> {
+    let attribute = snapshot.kinds.attribute(&input.kind, &input.attribute);
+    if attribute.is_none_or(|attribute| role(attribute) != Role::Reference || attribute.refers_to == ["any"]) {
+        return Vec::new();
+    }
+    let lack = |id| {
+        let ValueRef::Text(target) = input.trusted_value(snapshot, id, now)? else { return None };
+        let twin = snapshot.identity(id).name;
+        let is_found = snapshot.find(&resolve(target, twin)).is_some();
+        (!is_found).then(|| InputLack { twin: twin.to_owned(), fault: InputFault::Missing.into(), age: None })
+    };
+    snapshot.of_kind(&input.kind).into_iter().filter_map(lack).collect()
+}
+
+/// The devices of the instance `service` that have no safe state, and whose gateway cannot tell them of a release.
+fn without_hand_back(service: &str, inputs: &[Input], snapshot: &Snapshot<'_>) -> Vec<String> {
+    let kinds: BTreeSet<&str> = inputs.iter().map(|input| input.kind.as_str()).collect();
+    let mut names = Vec::new();
+    for kind in kinds.into_iter().filter_map(|kind| snapshot.kinds.named(kind)) {
+        let is_steered = |twin: &Twin, attribute: &str| {
+            let is_followed =
+                |input: &Input| input.kind == kind.name && input.attribute == attribute && input.follows_within_s > 0;
+            let mut held = twin.desired.iter().chain(&twin.outranked);
+            inputs.iter().any(is_followed) || held.any(|held| held.attribute == attribute && held.holder == service)
+        };
+        for id in snapshot.of_kind(&kind.name) {
+            let twin = snapshot.twin(id);
+            let mut local = steered(kind).filter(|it| safe_state(kind, &it.name).is_none());
+            let is_impossible = twin.connectivity.is_some_and(|it| it.hand_back() == HandBack::Impossible);
+            if is_impossible && local.any(|attribute| is_steered(twin, &attribute.name)) {
+                names.push(snapshot.identity(id).name.to_owned());
+            }
+        }
+    }
+    names
+}
