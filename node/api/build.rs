@@ -2,7 +2,7 @@
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const PROTOS: [&str; 20] = [
+const PROTOS: [&str; 22] = [
     "kvarter/v1/access.proto",
     "kvarter/v1/audit.proto",
     "kvarter/v1/cluster_admin.proto",
@@ -21,8 +21,10 @@ const PROTOS: [&str; 20] = [
     "kvarter/v1/page.proto",
     "kvarter/v1/service.proto",
     "kvarter/v1/service_control.proto",
+    "kvarter/v1/service_results.proto",
     "kvarter/v1/twin.proto",
     "kvarter/v1/value.proto",
+    "kvarter/v1/warning.proto",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {

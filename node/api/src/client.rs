@@ -20,6 +20,7 @@ mod services;
 mod subscription;
 mod town;
 mod twins;
+mod warnings;
 mod watch;
 mod waves;
 

@@ -158,7 +158,10 @@ fn was_never_sent(status: &Status) -> bool {
 /// The status message with its causes: "transport error" alone does not help.
 fn described(status: &Status) -> String {
     let mut text = match (status.message(), status.code()) {
-        ("", Code::Unimplemented) => "the node does not know this call: upgrade it to the client's version".to_owned(),
+        // Nodes of releases with roles give a message.
+        ("" | "there is no such method", Code::Unimplemented) => {
+            "the node does not know this call: upgrade it to the client's version".to_owned()
+        }
         ("", code) => code.description().to_owned(),
         (message, _) => message.to_owned(),
     };
@@ -235,6 +238,8 @@ mod tests {
     fn a_status_without_a_message_is_explained_by_its_code() {
         let text = |code| ApiError::from(Status::new(code, "")).to_string();
         assert!(text(Code::Unimplemented).starts_with("rejected: the node does not know this call: upgrade"));
+        let of_boundary = ApiError::from(Status::unimplemented("there is no such method"));
+        assert_eq!(of_boundary.to_string(), text(Code::Unimplemented));
         assert_eq!(text(Code::Internal), "perhaps applied: Internal error");
     }
 

@@ -73,6 +73,9 @@ pub use warning::{Warning, WarningText};
 /// Size of the largest request that nodes accept, bytes.
 pub const REQUEST_BYTES_MAX: usize = 4 << 20;
 
+/// Services in one request to check inputs or to list gains.
+pub const SERVICES_MAX: usize = 1_000;
+
 /// Size of the largest response that nodes send and clients accept, bytes. When a gateway stream ends, one message of
 /// the feed has a fact for each of its devices, possibly hundreds of thousands.
 pub const ANSWER_BYTES_MAX: usize = 64 << 20;

@@ -26,6 +26,7 @@ pub struct Warning {
     pub severity: String,
     pub certainty: String,
     pub english: WarningText,
+    /// In the town's local language, which is Danish by default.
     pub danish: WarningText,
     /// In words.
     pub area: String,
@@ -109,8 +110,13 @@ impl Warning {
         format!("{},{},{}", self.sender, self.identifier(), time(self.sent_s))
     }
 
-    /// The XML document, with one `info` for each language.
+    /// [`Self::to_cap_in`] for a Danish town.
     pub fn to_cap(&self) -> String {
+        self.to_cap_in("da")
+    }
+
+    /// The XML document, with one `info` for each language. [`crate::Client::local_language`] gives `local_tag`.
+    pub fn to_cap_in(&self, local_tag: &str) -> String {
         let head = [
             ("identifier", &*self.identifier()),
             ("sender", &self.sender),
@@ -125,7 +131,7 @@ impl Warning {
         format!(
             "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<alert xmlns=\"urn:oasis:names:tc:emergency:cap:1.2\">\n{}{}{}</alert>\n",
             head.concat(),
-            self.info("da-DK", &self.danish),
+            self.info(if local_tag == "da" { "da-DK" } else { local_tag }, &self.danish),
             self.info("en-GB", &self.english)
         )
     }
@@ -189,6 +195,14 @@ mod tests {
         let all = [first, update, cancel];
         assert_eq!(Warning::in_force(&all[..2], 99), [&all[1]]);
         assert!(Warning::in_force(&all[..2], 100).is_empty() && Warning::in_force(&all, 0).is_empty());
+    }
+
+    #[test]
+    fn the_local_text_has_the_tag_of_the_towns_language() {
+        let danish = WarningText { event: "Cheia".to_owned(), ..WarningText::default() };
+        let warning = Warning { danish, ..message("a", "Alert", None) };
+        assert!(warning.to_cap_in("pt").contains("<language>pt</language>\n    <event>Cheia</event>"));
+        assert!(warning.to_cap().contains("<language>da-DK</language>\n    <event>Cheia</event>"));
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use parquet::errors::ParquetError;
@@ -26,8 +27,16 @@ pub struct Cut {
     later_imports: BTreeSet<String>,
 }
 
-/// Device, attribute, time, value and import, as text.
-type Reading = String;
+/// What a repeated reading has in common with the first one.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Reading {
+    time_us: i64,
+    device: String,
+    attribute: String,
+    number_bits: Option<u64>,
+    text: Option<Arc<str>>,
+    import: Option<String>,
+}
 
 impl Cut {
     /// `earlier` and `later` have the rows of the entries before and after `until_us`. A file has a repeated reading only
@@ -71,8 +80,15 @@ impl Cut {
     }
 }
 
-fn reading(names: (&str, &str), row: &Row) -> Reading {
-    format!("{:?}", (names, row.time_us, &row.value, row.import()))
+fn reading((device, attribute): (&str, &str), row: &Row) -> Reading {
+    Reading {
+        time_us: row.time_us,
+        device: device.to_owned(),
+        attribute: attribute.to_owned(),
+        number_bits: row.value.number().map(f64::to_bits),
+        text: row.value.text().cloned(),
+        import: row.import().map(str::to_owned),
+    }
 }
 
 /// Rows come in the order of their series.

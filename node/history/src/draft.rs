@@ -60,11 +60,11 @@ pub(crate) struct DraftRow {
 /// Counted from 1, so that an absent one takes no room.
 type RowIndex = NonZeroU32;
 
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum DraftValue {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum DraftValue<Text = TextId> {
     /// The bits of an `f64`.
     Number(u64),
-    Text(TextId),
+    Text(Text),
     None,
 }
 

@@ -2,11 +2,11 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use kvarter_kit::file::{directory_of, replace_file};
 use rustix::process::test_kill_process;
 use serde::{Deserialize, Serialize};
 use tokio::process::Command;
 
-use crate::file::{directory_of, replace_file};
 use crate::process::{Signal, named, signal};
 
 /// One cluster on this machine. The list of processes is read again for each use, since a restarted node is another

@@ -2,7 +2,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use kvarter_api::v1::{ClusterStatus, Kind, KindClass};
+use kvarter_api::v1::ClusterStatus;
 use kvarter_api::{ApiError, Client, ClientConfig, ConnectError};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -89,8 +89,7 @@ impl Nodes {
     /// cluster's version has risen.
     pub async fn have_kinds(&self, within: Duration) -> Result<(), NotFormed> {
         let give_up = Instant::now() + within;
-        let has_records = |kinds: &&Vec<Kind>| kinds.iter().any(|kind| kind.class() == KindClass::Record);
-        while self.ask(async |node| node.kinds().await).await.iter().filter(has_records).count() < self.clients.len() {
+        while self.ask(async |node| node.kind("alarm").await).await.len() < self.clients.len() {
             if Instant::now() >= give_up {
                 return Err(NotFormed { waited: within, missing: Missing::Kinds });
             }

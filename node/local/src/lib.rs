@@ -3,12 +3,10 @@
 //! `kvarter dev`, drills, measurements and tests use it. Start at [`Fleet`], the processes and the paths of their
 //! files. [`Nodes::formed`] waits until the processes have formed a cluster.
 //! Not here: the nodes' settings and certificates, which `kvarter dev` creates, and anything for integrators.
-mod file;
 mod fleet;
 mod formation;
 mod process;
 
-pub use file::{replace_file, replace_private_file};
 pub use fleet::{Fleet, FleetError, NodeProcess};
 pub use formation::{Missing, Nodes, NotFormed, connected};
 pub use process::{Signal, signal, start_logged};

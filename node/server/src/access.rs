@@ -16,7 +16,6 @@ use kvarter_page::Neighbour;
 use prost::{DecodeError, Message as _};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
-use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::uses::{SeenUses, Uses};
 
@@ -55,30 +54,24 @@ impl Access {
         Self { cluster, configured: configured.into(), current: Arc::new(current), uses }
     }
 
-    /// Keeps [`Self::policy`] current until `stop`.
-    pub(crate) async fn follow(self, stop: CancellationToken) {
+    /// Keeps [`Self::policy`] current.
+    pub(crate) async fn follow(self) {
         let mut changes = self.cluster.meta_changes();
-        loop {
-            changes.mark_unchanged();
+        self.refresh();
+        while changes.changed().await.is_ok() {
             self.refresh();
-            if !matches!(stop.run_until_cancelled(changes.changed()).await, Some(Ok(()))) {
-                return;
-            }
         }
     }
 
     /// If the node's settings have ended the initial binding, stores that. A node that starts without those settings then
     /// does not open the cluster again.
-    pub(crate) async fn store_end_of_initial_binding(self, stop: CancellationToken) {
+    pub(crate) async fn store_end_of_initial_binding(self) {
         let is_hidden =
             || read(&self.cluster.meta(), &[]).is_open_to_certificates() && !self.policy().is_open_to_certificates();
-        let store = async {
-            // It fails until the cluster has version 9 and a leader.
-            while !self.configured.is_empty() && is_hidden() && self.change(|_, _| Ok(())).await.is_err() {
-                sleep(SEEN_MAX).await;
-            }
-        };
-        stop.run_until_cancelled(store).await;
+        // It fails until the cluster has version 9 and a leader.
+        while !self.configured.is_empty() && is_hidden() && self.change(|_, _| Ok(())).await.is_err() {
+            sleep(SEEN_MAX).await;
+        }
     }
 
     /// Takes over the document that this node has applied. Wakes open streams only if the policy differs.

@@ -5,22 +5,18 @@
 
 use std::convert::Infallible;
 use std::fmt;
-use std::io;
-use std::net::SocketAddr;
 use std::time::Duration;
 
-use bytes::Bytes;
+use axum::response::{IntoResponse as _, Response};
 use futures::StreamExt as _;
-use http::header::{CONTENT_TYPE, HeaderValue};
-use http::{Method, Request, Response, StatusCode};
-use http_body_util::Full;
+use http::header::CONTENT_TYPE;
+use http::{Method, Request, StatusCode};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio_stream::wrappers::TcpListenerStream;
-use tokio_util::sync::CancellationToken;
 
 use crate::api::accepted;
 use crate::telemetry::MetricsPage;
@@ -52,37 +48,16 @@ impl fmt::Display for Readiness {
     }
 }
 
-/// The port, bound but not yet served.
-pub(crate) struct AdminPort {
-    listener: TcpListener,
-    readiness: watch::Receiver<Readiness>,
-    page: MetricsPage,
+/// Answers until it is dropped.
+pub(crate) async fn serve(listener: TcpListener, readiness: watch::Receiver<Readiness>, page: MetricsPage) {
+    let connections = TcpListenerStream::new(listener).filter_map(accepted);
+    let serve_one = |connection| serve_connection(connection, readiness.clone(), page.clone());
+    connections.for_each_concurrent(CONNECTIONS_MAX, serve_one).await;
 }
 
-impl AdminPort {
-    pub(crate) async fn bind(
-        address: SocketAddr,
-        readiness: watch::Receiver<Readiness>,
-        page: MetricsPage,
-    ) -> io::Result<Self> {
-        Ok(Self { listener: TcpListener::bind(address).await?, readiness, page })
-    }
-
-    /// Answers until `stop`.
-    pub(crate) async fn serve(self, stop: CancellationToken) {
-        let Self { listener, readiness, page } = self;
-        let connections = TcpListenerStream::new(listener).filter_map(accepted);
-        let served = connections.for_each_concurrent(CONNECTIONS_MAX, |connection| {
-            let (readiness, page) = (readiness.clone(), page.clone());
-            async move { serve_connection(connection, &readiness, &page).await }
-        });
-        stop.run_until_cancelled(served).await;
-    }
-}
-
-async fn serve_connection(stream: TcpStream, readiness: &watch::Receiver<Readiness>, page: &MetricsPage) {
+async fn serve_connection(stream: TcpStream, readiness: watch::Receiver<Readiness>, page: MetricsPage) {
     let service = service_fn(|request: Request<hyper::body::Incoming>| {
-        let response = answer(request.method(), request.uri().path(), *readiness.borrow(), page);
+        let response = answer(request.method(), request.uri().path(), *readiness.borrow(), &page);
         std::future::ready(Ok::<_, Infallible>(response))
     });
     let served = http1::Builder::new()
@@ -95,44 +70,34 @@ async fn serve_connection(stream: TcpStream, readiness: &watch::Receiver<Readine
     }
 }
 
-fn answer(method: &Method, path: &str, readiness: Readiness, page: &MetricsPage) -> Response<Full<Bytes>> {
+fn answer(method: &Method, path: &str, readiness: Readiness, page: &MetricsPage) -> Response {
     if !matches!(*method, Method::GET | Method::HEAD) {
-        return text(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are supported\n".to_owned());
+        return (StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are supported\n").into_response();
     }
-    match path {
-        "/livez" => text(StatusCode::OK, "alive\n".to_owned()),
-        "/readyz" => {
-            let is_ready = readiness == Readiness::Ready;
-            let status = if is_ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-            text(status, format!("{readiness}\n"))
-        }
+    let (status, text) = match path {
+        "/livez" => (StatusCode::OK, "alive\n".to_owned()),
+        "/readyz" if readiness == Readiness::Ready => (StatusCode::OK, format!("{readiness}\n")),
+        "/readyz" => (StatusCode::SERVICE_UNAVAILABLE, format!("{readiness}\n")),
         "/metrics" => match page.render() {
-            Ok(metrics) => {
-                let mut response = text(StatusCode::OK, metrics);
-                response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(MetricsPage::CONTENT_TYPE));
-                response
-            }
-            Err(error) => text(StatusCode::INTERNAL_SERVER_ERROR, format!("the metrics cannot be rendered: {error}\n")),
+            Ok(metrics) => return ([(CONTENT_TYPE, MetricsPage::CONTENT_TYPE)], metrics).into_response(),
+            Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, format!("the metrics cannot be rendered: {error}\n")),
         },
-        _ => text(StatusCode::NOT_FOUND, "not found; the paths are /livez, /readyz and /metrics\n".to_owned()),
-    }
-}
-
-fn text(status: StatusCode, body: String) -> Response<Full<Bytes>> {
-    let mut response = Response::new(Full::new(Bytes::from(body)));
-    *response.status_mut() = status;
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
-    response
+        _ => (StatusCode::NOT_FOUND, "not found; the paths are /livez, /readyz and /metrics\n".to_owned()),
+    };
+    (status, text).into_response()
 }
 
 #[cfg(test)]
 mod tests {
+    use std::net::SocketAddr;
+
+    use kvarter_cluster::{NodeId, Who};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::task::JoinSet;
 
     use super::*;
-    use crate::config;
     use crate::telemetry::Telemetry;
+    use crate::telemetry::tests::config;
 
     async fn get(address: SocketAddr, path: &str) -> String {
         let mut stream = TcpStream::connect(address).await.expect("connected");
@@ -145,21 +110,12 @@ mod tests {
 
     #[tokio::test]
     async fn a_node_that_starts_or_drains_is_alive_but_not_ready() {
-        let config = config::Telemetry {
-            otlp_endpoint: String::new(),
-            trace_ratio: 0.0,
-            log_format: config::LogFormat::Human,
-            log_filter: "off".to_owned(),
-        };
-        let telemetry =
-            Telemetry::start(&config, &kvarter_cluster::Who::Id(kvarter_cluster::NodeId(1))).expect("started");
+        let telemetry = Telemetry::start(&config(String::new()), &Who::Id(NodeId(1))).expect("started");
         let (state, readiness) = watch::channel(Readiness::Starting);
-        let any = "127.0.0.1:0".parse().expect("an address");
-        let port = AdminPort::bind(any, readiness, telemetry.page()).await.expect("bound");
-        let address = port.listener.local_addr().expect("an address");
-        let stop = CancellationToken::new();
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("bound");
+        let address = listener.local_addr().expect("an address");
         let mut tasks = JoinSet::new();
-        tasks.spawn(port.serve(stop.clone()));
+        tasks.spawn(serve(listener, readiness, telemetry.page()));
         for (now, code) in [(Readiness::Starting, "503"), (Readiness::Ready, "200"), (Readiness::Draining, "503")] {
             state.send_replace(now);
             let ready = get(address, "/readyz").await;
@@ -168,7 +124,6 @@ mod tests {
         }
         assert!(get(address, "/metrics").await.contains("target_info"));
         assert!(get(address, "/").await.starts_with("HTTP/1.1 404"));
-        stop.cancel();
-        tasks.join_all().await;
+        tasks.shutdown().await;
     }
 }

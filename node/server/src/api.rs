@@ -37,9 +37,11 @@ mod report;
 mod response_stream;
 pub(crate) mod route;
 mod service_control;
+mod service_results;
 mod services;
 pub(crate) mod status;
 mod twins;
+mod warnings;
 
 pub(crate) use conversion::{kind::attribute_to_public, microseconds, timestamp};
 #[cfg(fuzzing)]
@@ -54,24 +56,10 @@ use axum::extract::Request;
 use axum::middleware::{Next, from_fn};
 use futures::StreamExt as _;
 use kvarter_actors::City;
-use kvarter_api::v1::access_service_server::AccessServiceServer;
-use kvarter_api::v1::audit_service_server::AuditServiceServer;
-use kvarter_api::v1::cluster_admin_server::ClusterAdminServer;
-use kvarter_api::v1::command_service_server::CommandServiceServer;
-use kvarter_api::v1::device_gateway_server::DeviceGatewayServer;
-use kvarter_api::v1::feed_service_server::FeedServiceServer;
-use kvarter_api::v1::import_service_server::ImportServiceServer;
-use kvarter_api::v1::kind_service_server::KindServiceServer;
-use kvarter_api::v1::map_service_server::MapServiceServer;
-use kvarter_api::v1::open_data_service_server::OpenDataServiceServer;
-use kvarter_api::v1::order_service_server::OrderServiceServer;
-use kvarter_api::v1::page_service_server::PageServiceServer;
-use kvarter_api::v1::service_control_server::ServiceControlServer;
-use kvarter_api::v1::service_steps_server::ServiceStepsServer;
-use kvarter_api::v1::twin_service_server::TwinServiceServer;
 use kvarter_api::{ANSWER_BYTES_MAX, REQUEST_BYTES_MAX};
 use kvarter_cluster::PortTls;
 use kvarter_conventions::{STREAM_WINDOW_BYTES, STREAMS_PER_CONNECTION};
+use kvarter_languages::Languages;
 use kvarter_page::Links;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{sleep, timeout};
@@ -81,8 +69,8 @@ use tonic::service::Routes;
 use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
 use tonic_health::ServingStatus;
+use tonic_reflection::server::Error as ReflectionError;
 
-use self::allowance::Allowances;
 use self::boundary::Boundary;
 use self::leader_hint::tell_where;
 use self::list_preview::ListPreviews;
@@ -121,14 +109,6 @@ pub(crate) struct Lifetime {
     pub(crate) tasks: TaskTracker,
 }
 
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum ServeError {
-    #[error("the descriptors for reflection cannot be decoded: {0}")]
-    Reflection(#[from] tonic_reflection::server::Error),
-    #[error("serving the API failed: {0}")]
-    Transport(#[from] tonic::transport::Error),
-}
-
 /// What the API tells of.
 pub(crate) struct Parts {
     pub(crate) city: City,
@@ -137,22 +117,20 @@ pub(crate) struct Parts {
     pub(crate) audit: Audit,
     pub(crate) leader_changes: LeaderChanges,
     pub(crate) reporter: Reporter,
+    pub(crate) languages: Languages,
     /// `None`: this node serves no page.
     pub(crate) links: Option<Arc<Links>>,
 }
 
 /// The methods of the API behind their boundary. `calls` measures and traces each call. Also starts the tasks that
 /// carry out orders and revoke drivers' links.
-pub(crate) async fn router(parts: Parts, calls: CallMeter, lifetime: &Lifetime) -> Result<Router, ServeError> {
-    let Parts { city, history, access, audit, leader_changes, reporter, links } = parts;
-    let allowances = Allowances::new(reporter.settings.access.clone());
-    let admin = admin::Admin { reporter, leader_changes, history: history.clone(), audit: audit.clone() };
-    let records = Records(city.clone());
-    let routes = routes(admin, pages::Pages { links }, Orders(records.clone()), audit.clone(), lifetime).await?;
-    let revoker = links::Revoker { city: city.clone(), access: access.clone() };
+pub(crate) async fn router(parts: Parts, calls: CallMeter, lifetime: &Lifetime) -> Result<Router, ReflectionError> {
+    let routes = routes(&parts, lifetime).await?;
+    let boundary = Boundary::new(&parts, lifetime.clone());
+    let Parts { city, access, .. } = parts;
+    let revoker = links::Revoker { city: city.clone(), access };
     lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(Box::pin(revoker.run())));
-    let boundary = Boundary::new(city.clone(), history, access, audit, allowances, lifetime.clone());
-    let runner = Runner { records, boundary: boundary.clone() };
+    let runner = Runner { records: Records(city.clone()), boundary: boundary.clone() };
     lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(Box::pin(runner.run())));
     let admitted = move |request: Request, next: Next| boundary.clone().admit(request, next);
     let drain = lifetime.drain.clone();
@@ -169,7 +147,7 @@ pub(crate) async fn serve(
     tls: Arc<PortTls>,
     router: Router,
     lifetime: Lifetime,
-) -> Result<(), ServeError> {
+) -> Result<(), tonic::transport::Error> {
     let server = Server::builder()
         .tcp_nodelay(true)
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
@@ -199,7 +177,7 @@ pub(crate) async fn serve(
     if timeout(CLOSE_WAIT, lifetime.tasks.wait()).await.is_err() {
         tracing::warn!(tasks = lifetime.tasks.len(), "tasks of the api did not end in time");
     }
-    Ok(served?)
+    served
 }
 
 /// The connection, unless it could not be accepted, for example because the process has no file descriptor left.
@@ -214,16 +192,10 @@ pub(crate) async fn accepted(connection: io::Result<TcpStream>) -> Option<TcpStr
     }
 }
 
-async fn routes(
-    admin: admin::Admin,
-    pages: pages::Pages,
-    orders: Orders,
-    audit: Audit,
-    lifetime: &Lifetime,
-) -> Result<Routes, ServeError> {
+async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, ReflectionError> {
     macro_rules! limited {
-        ($server:ident, $service:expr) => {
-            $server::new($service)
+        ($module:ident::$server:ident, $service:expr) => {
+            kvarter_api::v1::$module::$server::new($service)
                 .max_decoding_message_size(REQUEST_BYTES_MAX)
                 .max_encoding_message_size(ANSWER_BYTES_MAX)
         };
@@ -240,22 +212,31 @@ async fn routes(
         drain.cancelled().await;
         health.set_service_status("", ServingStatus::NotServing).await;
     });
-    let previews = ListPreviews::new(admin.reporter.settings.data_dir.clone());
+    let previews = ListPreviews::new(parts.reporter.settings.data_dir.clone());
+    let admin = admin::Admin {
+        reporter: parts.reporter.clone(),
+        leader_changes: parts.leader_changes.clone(),
+        page_address: parts.links.as_ref().map(|links| links.address().to_owned()).unwrap_or_default(),
+        history: parts.history.clone(),
+        audit: parts.audit.clone(),
+    };
     Ok(Routes::new(health_service)
         .add_service(reflection)
-        .add_service(limited!(AccessServiceServer, access::AccessControl))
-        .add_service(limited!(AuditServiceServer, audit::AuditEntries(audit)))
-        .add_service(limited!(TwinServiceServer, twins::Twins))
-        .add_service(limited!(ImportServiceServer, imports::Imports(previews)))
-        .add_service(limited!(KindServiceServer, kinds::Kinds))
-        .add_service(limited!(ServiceControlServer, service_control::ServicesAsReleased))
-        .add_service(limited!(ServiceStepsServer, services::Services))
-        .add_service(limited!(ClusterAdminServer, admin))
-        .add_service(limited!(CommandServiceServer, commands::Commands))
-        .add_service(limited!(OpenDataServiceServer, open_data::OpenData))
-        .add_service(limited!(OrderServiceServer, orders))
-        .add_service(limited!(PageServiceServer, pages))
-        .add_service(limited!(MapServiceServer, map::MapWatches))
-        .add_service(limited!(FeedServiceServer, feed::Feeds))
-        .add_service(limited!(DeviceGatewayServer, gateway::Gateways::default())))
+        .add_service(limited!(access_service_server::AccessServiceServer, access::AccessControl))
+        .add_service(limited!(audit_service_server::AuditServiceServer, audit::AuditEntries(parts.audit.clone())))
+        .add_service(limited!(twin_service_server::TwinServiceServer, twins::Twins))
+        .add_service(limited!(import_service_server::ImportServiceServer, imports::Imports(previews)))
+        .add_service(limited!(kind_service_server::KindServiceServer, kinds::Kinds))
+        .add_service(limited!(service_control_server::ServiceControlServer, service_control::ServicesAsReleased))
+        .add_service(limited!(service_steps_server::ServiceStepsServer, services::Services))
+        .add_service(limited!(service_results_server::ServiceResultsServer, service_results::Results::new()))
+        .add_service(limited!(warning_service_server::WarningServiceServer, warnings::Warnings))
+        .add_service(limited!(cluster_admin_server::ClusterAdminServer, admin))
+        .add_service(limited!(command_service_server::CommandServiceServer, commands::Commands))
+        .add_service(limited!(open_data_service_server::OpenDataServiceServer, open_data::OpenData))
+        .add_service(limited!(order_service_server::OrderServiceServer, Orders(Records(parts.city.clone()))))
+        .add_service(limited!(page_service_server::PageServiceServer, pages::Pages { links: parts.links.clone() }))
+        .add_service(limited!(map_service_server::MapServiceServer, map::MapWatches))
+        .add_service(limited!(feed_service_server::FeedServiceServer, feed::Feeds))
+        .add_service(limited!(device_gateway_server::DeviceGatewayServer, gateway::Gateways::default())))
 }

@@ -8,7 +8,6 @@ use kvarter_actors::alarm_text;
 use kvarter_cluster::DiskState;
 use prost_types::Timestamp;
 use tokio::sync::watch;
-use tokio_util::sync::CancellationToken;
 
 use crate::audit::Audit;
 use crate::history::History;
@@ -22,19 +21,19 @@ const CERTIFICATE_LEFT_MIN_S: i64 = 14 * 24 * 3600;
 /// Once there are backups, the latest should be younger than this.
 const BACKUP_AGE_MAX_S: i64 = 24 * 3600;
 
-/// Checks the node until `stop`, and reports to `city` when memory is short. `certificate_end` is in seconds since
-/// 1970, 0 while unknown. The disk is full below `free_min_percent`.
+/// Checks the node, and reports to `city` when memory is short. `certificate_end` is in seconds since 1970, 0
+/// while unknown. The disk is full below `free_min_percent`.
 pub(crate) async fn watch(
     city: City,
     history: History,
     audit: Audit,
     certificate_end: watch::Receiver<i64>,
     free_min_percent: u8,
-    stop: CancellationToken,
 ) {
     let memory_limit = memory::limit_bytes();
     let (mut told, mut is_memory_short, mut interval) = (Vec::new(), false, INTERVAL);
-    while stop.run_until_cancelled(tokio::time::sleep(interval)).await.is_some() {
+    loop {
+        tokio::time::sleep(interval).await;
         let cluster = city.cluster();
         if let (Some(resident), Some(limit)) = (memory::resident_bytes(), memory_limit) {
             is_memory_short = memory::is_short(resident, limit, is_memory_short);
@@ -63,6 +62,7 @@ pub(crate) async fn watch(
     }
 }
 
+#[derive(Default)]
 struct Findings {
     disk: DiskState,
     free_min_percent: u8,
@@ -109,18 +109,7 @@ mod tests {
     const NOW: i64 = 1_800_000_000;
 
     fn well() -> Findings {
-        let disk = DiskState { free_bytes: 1, total_bytes: 1, is_full: false, is_hanging: false };
-        Findings {
-            disk,
-            free_min_percent: 5,
-            is_memory_short: false,
-            is_clock_wrong: false,
-            certificate_end: 0,
-            latest_backup: None,
-            is_copying_late: false,
-            is_history_damaged: false,
-            is_scrub_put_off: false,
-        }
+        Findings { free_min_percent: 5, ..Findings::default() }
     }
 
     #[test]

@@ -22,6 +22,7 @@ use std::time::Duration;
 use kvarter_actors::City;
 use kvarter_cluster::ShardId;
 use kvarter_history::Shelf;
+use kvarter_languages::Languages;
 use parking_lot::Mutex;
 pub(crate) use query::HistoryQuery;
 use replica::Replica;
@@ -44,6 +45,8 @@ pub(crate) struct History(Arc<Inner>);
 struct Inner {
     dir: PathBuf,
     settings: Settings,
+    /// For titles and reasons in answers.
+    languages: Languages,
     replicas: Mutex<BTreeMap<ShardId, Arc<Replica>>>,
     /// A permit for each search that may run.
     searches: Arc<Semaphore>,
@@ -54,11 +57,12 @@ struct Inner {
 }
 
 impl History {
-    pub(crate) fn new(dir: PathBuf, settings: Settings) -> Self {
+    pub(crate) fn new(dir: PathBuf, settings: Settings, languages: Languages) -> Self {
         let searches = Arc::new(Semaphore::new(query::SEARCHES_MAX));
         Self(Arc::new(Inner {
             dir,
             settings,
+            languages,
             replicas: Mutex::default(),
             searches,
             failing_since: Mutex::default(),

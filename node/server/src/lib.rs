@@ -22,6 +22,7 @@ mod telemetry;
 mod tls;
 #[cfg(test)]
 mod whole_path;
+mod wording;
 
 #[cfg(fuzzing)]
 pub use api::fuzz_gateway;

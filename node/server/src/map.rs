@@ -46,7 +46,7 @@ const NO_LEVEL: u8 = 255;
 pub(crate) struct Maps {
     city: City,
     lifetime: Lifetime,
-    open: parking_lot::Mutex<Vec<Weak<Inner>>>,
+    open: parking_lot::Mutex<Vec<Weak<Map>>>,
 }
 
 impl Maps {
@@ -55,46 +55,39 @@ impl Maps {
     }
 
     /// The map of the twins that `rights` allow to read.
-    pub(crate) fn of(&self, rights: &Rights) -> Map {
+    pub(crate) fn of(&self, rights: &Rights) -> Arc<Map> {
         let rights = (!rights.allows_everywhere(Permission::Read)).then(|| rights.only(Permission::Read));
         let mut open = self.open.lock();
         open.retain(|map| map.strong_count() > 0);
-        if let Some(shared) = open.iter().filter_map(Weak::upgrade).find(|map| map.source.rights == rights) {
-            return Map(shared);
+        if let Some(shared) = open.iter().filter_map(Weak::upgrade).find(|map| map.rights == rights) {
+            return shared;
         }
-        let source = Source { city: self.city.clone(), rights };
-        let map = Arc::new(Inner { source, lifetime: self.lifetime.clone(), table: Mutex::default() });
+        let (city, lifetime) = (self.city.clone(), self.lifetime.clone());
+        let map = Arc::new(Map { city, rights, lifetime, table: Mutex::default() });
         open.push(Arc::downgrade(&map));
-        Map(map)
+        map
     }
 }
 
-pub(crate) struct Map(Arc<Inner>);
-
-struct Inner {
-    source: Source,
+pub(crate) struct Map {
+    city: City,
+    /// With these it asks the shards.
+    rights: Option<Rights>,
     lifetime: Lifetime,
     table: Mutex<Table>,
 }
 
-/// Whom a map asks, and with which rights.
-struct Source {
-    city: City,
-    rights: Option<Rights>,
-}
-
 impl Map {
     /// Sends everything, then what changes, until `messages` is closed.
-    pub(crate) async fn watch(self, messages: mpsc::Sender<MapUpdate>) -> Option<Status> {
-        let Self(inner) = self;
+    pub(crate) async fn watch(self: Arc<Self>, messages: mpsc::Sender<MapUpdate>) -> Option<Status> {
         let (mut complete, mut changes) = {
-            let mut table = inner.table.lock().await;
+            let mut table = self.table.lock().await;
             if table.changes.is_none() {
-                table.look(&inner.source).await;
+                table.look(&self).await;
             }
             let changes = table.changes.get_or_insert_with(|| {
                 let (changes, _) = broadcast::channel(BEHIND_MAX);
-                inner.lifetime.tasks.spawn(Arc::clone(&inner).keep(changes.clone()));
+                self.lifetime.tasks.spawn(Arc::clone(&self).keep(changes.clone()));
                 changes
             });
             let changes = changes.subscribe();
@@ -117,9 +110,7 @@ impl Map {
             }
         }
     }
-}
 
-impl Inner {
     /// Looks for changes until nobody watches, or too many twins are gone.
     async fn keep(self: Arc<Self>, changes: broadcast::Sender<MapUpdate>) {
         let gone_max = self.table.lock().await.gone() + GONE_MAX;
@@ -132,7 +123,7 @@ impl Inner {
             }
             let began = Instant::now();
             let known = table.rows.len();
-            let changed = table.look(&self.source).await;
+            let changed = table.look(&self).await;
             // A look also takes long while it waits for a shard, and pages take a longer silence for a dead node.
             pause = (began.elapsed() * SHARE).clamp(INTERVAL, QUIET_MAX);
             if !changed.is_empty() || told.elapsed() >= QUIET_MAX {
@@ -190,12 +181,12 @@ impl Shard {
 
 impl Table {
     /// Asks all shards, and returns the numbers of rows that are new or changed, in ascending order.
-    async fn look(&mut self, source: &Source) -> Vec<u32> {
+    async fn look(&mut self, map: &Map) -> Vec<u32> {
         let mut changed = Vec::new();
-        let gateways = self.read_shards(source, &mut changed).await;
+        let gateways = self.read_shards(map, &mut changed).await;
         if self.clocks.update(&gateways) {
             // The states were found by the wrong clocks.
-            self.read_shards(source, &mut changed).await;
+            self.read_shards(map, &mut changed).await;
         }
         changed.sort_unstable();
         changed.dedup();
@@ -203,11 +194,11 @@ impl Table {
     }
 
     /// Returns what the shards know about the clocks of gateways.
-    async fn read_shards(&mut self, source: &Source, changed: &mut Vec<u32>) -> Vec<GatewayClock> {
+    async fn read_shards(&mut self, map: &Map, changed: &mut Vec<u32>) -> Vec<GatewayClock> {
         let mut gateways = Vec::new();
-        let all = route::shards(&source.city);
+        let all = route::shards(&map.city);
         for shard in all.iter().copied() {
-            match self.read_shard(source, shard, changed).await {
+            match self.read_shard(map, shard, changed).await {
                 Ok(found) => gateways.extend(found),
                 Err(Failure { message, .. }) => {
                     tracing::debug!(%shard, message, "the map is missing changes of a shard");
@@ -221,7 +212,7 @@ impl Table {
 
     async fn read_shard(
         &mut self,
-        source: &Source,
+        map: &Map,
         id: ShardId,
         changed: &mut Vec<u32>,
     ) -> Result<Vec<GatewayClock>, Failure> {
@@ -235,12 +226,9 @@ impl Table {
                 recorded: self.clocks.recorded(),
                 consistency: Some(Consistency { staleness_max_ms: STALENESS_MAX_MS }),
             });
-            let context = CallContext {
-                deadline: Duration::from_secs(2),
-                rights: source.rights.clone(),
-                ..CallContext::default()
-            };
-            let Reply::MapRead(read) = ask::put(&source.city, id, request, context).await? else { return Ok(gateways) };
+            let context =
+                CallContext { deadline: Duration::from_secs(2), rights: map.rights.clone(), ..CallContext::default() };
+            let Reply::MapRead(read) = ask::put(&map.city, id, request, context).await? else { return Ok(gateways) };
             self.take(id, from, &read, changed);
             gateways.extend(read.gateways);
             let Some(next) = read.next else { return Ok(gateways) };

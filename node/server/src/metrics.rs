@@ -30,10 +30,8 @@ pub(crate) fn observe(
     let show = Instruments { meter, city };
     observe_node(&show, readiness);
     let description = "When the node's certificate expires, as seconds since 1970";
-    #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 seconds")]
     show.seconds("kvarter.certificate.end", description, move |_| one(*certificate_end.borrow() as f64));
     let description = "When the latest backup began, as seconds since 1970; 0 if none is recorded";
-    #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 seconds")]
     show.seconds("kvarter.backup.latest", description, |city| {
         one(backup::latest::latest_us(&city.cluster().meta()).map_or(0.0, |latest_us| (latest_us / 1_000_000) as f64))
     });

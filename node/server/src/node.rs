@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use kvarter_actors::{City, PeerService, ShardState};
 use kvarter_cluster::{Cluster, NodeId, PortTls, Ports, StartError, TlsIdentity, Who};
+use kvarter_languages::Languages;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -20,8 +21,8 @@ use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use crate::access::{Access, Uses};
-use crate::admin::{AdminPort, Readiness};
-use crate::api::{self, Lifetime, Parts, Reporter, ServeError};
+use crate::admin::{self, Readiness};
+use crate::api::{self, Lifetime, Parts, Reporter};
 use crate::audit::{Audit, AuditLog};
 use crate::config::Config;
 use crate::door::Door;
@@ -86,33 +87,33 @@ pub struct Node {
     cluster: Arc<Cluster>,
     city: City,
     telemetry: Telemetry,
-    api: JoinSet<Result<(), ServeError>>,
+    api: JoinSet<Result<(), tonic::transport::Error>>,
     api_lifetime: Lifetime,
-    /// The admin port, metrics and the check of certificates.
+    /// Tasks that may be dropped at any moment, such as the admin port, metrics and the check of certificates.
     background: JoinSet<()>,
-    stop_background: CancellationToken,
+    /// Tasks that must finish their work. They end after `stop_finishing`, or with the API.
+    finishing: JoinSet<()>,
+    stop_finishing: CancellationToken,
 }
 
 impl Node {
     /// Starts all parts. Returns when the node has joined its cluster and serves clients.
     ///
     /// Needs rustls' process-wide provider and a multi-threaded tokio runtime.
-    pub async fn start(config: Config) -> Result<Self, NodeError> {
+    pub async fn start(config: Config, languages: Languages) -> Result<Self, NodeError> {
         let telemetry = Telemetry::start(&config.telemetry, &config.who())?;
         let identity = tls::load(&config.tls, &config.who())?;
         warn_of_settings(&config, &identity);
         let api_tls = Arc::new(PortTls::for_clients(&identity).map_err(TlsError::from)?);
         let (readiness, readiness_seen) = watch::channel(Readiness::Starting);
-        let mut background = JoinSet::new();
-        let stop_background = CancellationToken::new();
-        let admin = AdminPort::bind(config.admin.listen, readiness_seen.clone(), telemetry.page())
-            .await
-            .map_err(|reason| NodeError::Listen { key: "admin.listen", address: config.admin.listen, reason })?;
-        background.spawn(admin.serve(stop_background.clone()));
+        let (mut background, mut finishing) = (JoinSet::new(), JoinSet::new());
+        let stop_finishing = CancellationToken::new();
+        let listener = listen("admin.listen", config.admin.listen).await?;
+        background.spawn(admin::serve(listener, readiness_seen.clone(), telemetry.page()));
         tracing::info!(node = %config.who(), zone = config.zone, data = %config.data_dir.display(), "starting");
 
         let restored = backup::staging::prepare(&config).await.map_err(|reason| NodeError::Restore { reason })?;
-        let history = History::new(config.data_dir.join("history"), config.history.clone());
+        let history = History::new(config.data_dir.join("history"), config.history.clone(), languages);
         let uses = Uses::open(config.data_dir.join(USES_FILE));
         let audit = AuditLog::open(config.data_dir.join("audit"), config.audit, Ports::system());
         let audit = Arc::new(audit.map_err(|reason| NodeError::Audit { reason })?);
@@ -126,22 +127,19 @@ impl Node {
         }
         let node = cluster.node();
         let audit = Audit::new(audit, Arc::clone(&cluster));
-        background.spawn(audit.clone().keep(stop_background.clone()));
+        finishing.spawn(audit.clone().keep(stop_finishing.clone()));
         let city = City::start(Arc::clone(&cluster), &door, config.for_city());
         let meter = telemetry.meter();
         let (certificate_end, certificate_end_seen) = watch::channel(0);
         metrics::observe(&meter, &city, readiness_seen, certificate_end_seen.clone());
         let leader_changes = metrics::LeaderChanges::default();
-        let counted =
-            metrics::count_leader_changes(meter, city.clone(), leader_changes.clone(), stop_background.clone());
-        background.spawn(counted);
+        background.spawn(metrics::count_leader_changes(meter, city.clone(), leader_changes.clone()));
         background.spawn(complaints::watch(
             city.clone(),
             history.clone(),
             audit.clone(),
             certificate_end_seen,
             config.disk.free_min_percent,
-            stop_background.clone(),
         ));
 
         // A newly formed cluster is about to receive the built-in kinds. No client should see an empty catalog.
@@ -151,38 +149,37 @@ impl Node {
             reason = cluster.expelled() => return Err(reason.into()),
         }
         // Only once the city is ready: a client whose connection is refused tries another node at once.
-        let not_bound = |reason| NodeError::Listen { key: "api.listen", address: config.api.listen, reason };
-        let listener = TcpListener::bind(config.api.listen).await.map_err(not_bound)?;
+        let listener = listen("api.listen", config.api.listen).await?;
         let api_lifetime = Lifetime::default();
         let mut api = JoinSet::new();
         let (calls, reporter) = (telemetry.calls(), Reporter { settings: config.clone(), metrics: telemetry.page() });
-        background.spawn(history.clone().keep(city.clone(), stop_background.clone()));
-        background.spawn(history.clone().upload(city.clone(), stop_background.clone()));
+        finishing.spawn(history.clone().keep(city.clone(), stop_finishing.clone()));
+        background.spawn(history.clone().upload(city.clone()));
         let configured = config.access.bindings().expect("the settings were checked");
         let access = Access::new(Arc::clone(&cluster), configured, uses.clone());
-        background.spawn(access.clone().follow(stop_background.clone()));
-        background.spawn(access.clone().store_end_of_initial_binding(stop_background.clone()));
-        background.spawn(access.clone().repeat_erasures(city.clone(), stop_background.clone()));
-        background.spawn(uses.keep(stop_background.clone()));
+        background.spawn(access.clone().follow());
+        background.spawn(access.clone().store_end_of_initial_binding());
+        background.spawn(access.clone().repeat_erasures(city.clone()));
+        finishing.spawn(uses.keep(stop_finishing.clone()));
         let page = PagePort::open(&config, &identity, &cluster, &access, &audit).await?;
-        let links = page.as_ref().map(PagePort::links);
-        let parts = Parts { city: city.clone(), history, access, audit, leader_changes, reporter, links };
+        let links = page.as_ref().map(|page| Arc::clone(&page.links));
+        let parts = Parts { city: city.clone(), history, access, audit, leader_changes, reporter, languages, links };
         let router = api::router(parts, calls, &api_lifetime).await;
-        let router = router.map_err(|error| NodeError::ApiStopped { reason: error.to_string() })?;
+        let router = router.map_err(|error| NodeError::ApiStopped {
+            reason: format!("the descriptors for reflection cannot be decoded: {error}"),
+        })?;
         api.spawn(api::serve(listener, Arc::clone(&api_tls), router.clone(), api_lifetime.clone()));
-        let page_tls = page.as_ref().and_then(PagePort::tls);
-        background.spawn(PagePort::serve(page, router, api_lifetime.stop.clone()));
+        let page_tls = page.as_ref().and_then(|page| page.tls.clone());
+        finishing.spawn(PagePort::serve(page, router, languages, api_lifetime.stop.clone()));
         let peers = Arc::clone(&cluster);
         let renew = move |identity| {
             api_tls.renew(&identity)?;
             page_tls.as_ref().map_or(Ok(()), |tls| tls.renew(&identity))?;
             peers.renew_identity(identity)
         };
-        let following =
-            tls::follow(config.tls.clone(), config.who(), identity, renew, certificate_end, stop_background.clone());
-        background.spawn(following);
+        background.spawn(tls::follow(config.tls.clone(), config.who(), identity, renew, certificate_end));
         tracing::info!(%node, api = config.api.address, admin = %config.admin.listen, "serving");
-        background.spawn(readiness::follow(Arc::clone(&cluster), readiness.clone(), stop_background.clone()));
+        background.spawn(readiness::follow(Arc::clone(&cluster), readiness.clone()));
         Ok(Self {
             drain_max: config.drain_max(),
             readiness,
@@ -192,7 +189,8 @@ impl Node {
             api,
             api_lifetime,
             background,
-            stop_background,
+            finishing,
+            stop_finishing,
         })
     }
 
@@ -200,10 +198,10 @@ impl Node {
     ///
     /// A node with a name that was removed also waits for a signal, without serving. If it exited, a supervisor might
     /// restart it at once, and it would join again. The operator who removed it is about to end it.
-    pub async fn run(config: Config, mut signals: StopSignals) -> Result<(), NodeError> {
+    pub async fn run(config: Config, languages: Languages, mut signals: StopSignals) -> Result<(), NodeError> {
         let is_named = matches!(config.who(), Who::Name(_));
         let mut node = tokio::select! {
-            node = Box::pin(Self::start(config)) => node?,
+            node = Box::pin(Self::start(config, languages)) => node?,
             name = signals.next() => {
                 // It serves no clients yet, and its files are consistent at any moment.
                 tracing::info!(signal = name, "stopped while starting");
@@ -278,10 +276,16 @@ impl Node {
     }
 
     async fn end(mut self) {
-        self.stop_background.cancel();
-        while self.background.join_next().await.is_some() {}
+        self.stop_finishing.cancel();
+        self.background.shutdown().await;
+        while self.finishing.join_next().await.is_some() {}
         self.telemetry.shutdown().await;
     }
+}
+
+/// `key` is the setting that has `address`.
+async fn listen(key: &'static str, address: SocketAddr) -> Result<TcpListener, NodeError> {
+    TcpListener::bind(address).await.map_err(|reason| NodeError::Listen { key, address, reason })
 }
 
 fn warn_of_settings(config: &Config, identity: &TlsIdentity) {
@@ -298,9 +302,9 @@ fn warn_of_settings(config: &Config, identity: &TlsIdentity) {
 }
 
 /// Why the API ended without being stopped.
-fn api_end(ended: Option<Result<Result<(), ServeError>, tokio::task::JoinError>>) -> NodeError {
+fn api_end(ended: Option<Result<Result<(), tonic::transport::Error>, tokio::task::JoinError>>) -> NodeError {
     let reason = match ended {
-        Some(Ok(Err(error))) => error.to_string(),
+        Some(Ok(Err(error))) => format!("serving the API failed: {error}"),
         Some(Err(error)) => error.to_string(),
         Some(Ok(Ok(()))) | None => "its listener ended".to_owned(),
     };

@@ -3,13 +3,16 @@
 
 mod admission;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use axum::Router;
 use futures::StreamExt as _;
 use kvarter_cluster::{Cluster, NodeId, PortTls, TlsIdentity, TlsRefused};
+use kvarter_languages::Languages;
 use kvarter_page::{Links, Neighbour, Nodes, Page, PageConfig, Provider, Proxies, origin_of};
+use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio_stream::wrappers::TcpListenerStream;
 use tokio_util::sync::CancellationToken;
@@ -19,49 +22,56 @@ use crate::access::Access;
 use crate::api::accepted;
 use crate::audit::Audit;
 use crate::config::{self, Config};
-use crate::tls::TlsError;
+use crate::tls::{TlsError, read};
 
 /// In the node's data directory.
 const USED_LINKS_FILE: &str = "used-links.json";
 
 /// What the nodes tell each other about their pages.
-struct Neighbours(Arc<Cluster>);
+struct Neighbours {
+    cluster: Arc<Cluster>,
+    /// A node that restarts tells nothing at first. The sessions that it has signed stay valid meanwhile.
+    last_told: Mutex<BTreeMap<NodeId, Neighbour>>,
+}
 
 impl Nodes for Neighbours {
     fn own(&self) -> u64 {
-        self.0.node().0
+        self.cluster.node().0
     }
 
     fn neighbours(&self) -> Vec<Neighbour> {
+        let mut last_told = self.last_told.lock();
         let told = |node: &NodeId| {
-            let neighbour: Neighbour = serde_json::from_slice(&self.0.notice(*node)).ok()?;
-            Some(Neighbour { node: node.0, is_reachable: self.0.is_reachable(*node), ..neighbour })
+            let current: Option<Neighbour> = serde_json::from_slice(&self.cluster.notice(*node)).ok();
+            let is_reachable = current.is_some() && self.cluster.is_reachable(*node);
+            last_told.extend(current.map(|neighbour| (*node, neighbour)));
+            Some(Neighbour { node: node.0, is_reachable, ..last_told.get(node)?.clone() })
         };
-        self.0.meta().nodes.keys().filter_map(told).collect()
+        self.cluster.meta().nodes.keys().filter_map(told).collect()
     }
 
     fn tell(&self, own: &Neighbour) {
-        self.0.set_notice(serde_json::to_vec(own).expect("plain texts").into());
+        self.cluster.set_notice(serde_json::to_vec(own).expect("plain texts").into());
     }
 
     fn cookie_name(&self) -> String {
         // Not the cluster's id, so that browsers stay logged in after a restore.
-        format!("kvarter-{:.8}", crate::backup::town::id(&self.0.meta()))
+        format!("kvarter-{:.8}", crate::backup::town::id(&self.cluster.meta()))
     }
 
     fn now(&self) -> i64 {
-        self.0.ports().clock.now().0 / 1_000_000
+        self.cluster.ports().clock.now().0 / 1_000_000
     }
 }
 
 /// The port of the page, bound but not yet served.
 pub(crate) struct PagePort {
     listener: TcpListener,
-    links: Arc<Links>,
+    pub(crate) links: Arc<Links>,
     admission: Arc<PolicyAdmission>,
     provider: Option<Provider>,
     /// `None`: browsers' connections are not encrypted.
-    tls: Option<Arc<PageTls>>,
+    pub(crate) tls: Option<Arc<PageTls>>,
     config: config::Page,
 }
 
@@ -102,21 +112,14 @@ impl PagePort {
             tracing::error!(address, "there is no page, since browsers cannot open this address: set `page.address`");
             return Ok(None);
         };
-        let links = Links::new(&identity.key_pem, origin, used_links, Arc::new(Neighbours(Arc::clone(cluster))));
+        let neighbours = Neighbours { cluster: Arc::clone(cluster), last_told: Mutex::default() };
+        let links = Links::new(&identity.key_pem, origin, used_links, Arc::new(neighbours));
         let tls = (!config.plain).then(|| PageTls::new(&config, identity)).transpose()?.map(Arc::new);
         Ok(Some(Self { listener, links: Arc::new(links), admission: Arc::new(admission), provider, tls, config }))
     }
 
-    pub(crate) fn links(&self) -> Arc<Links> {
-        Arc::clone(&self.links)
-    }
-
-    pub(crate) fn tls(&self) -> Option<Arc<PageTls>> {
-        self.tls.clone()
-    }
-
     /// Serves browsers until `stop`, if there is a page. It calls `api` as the clients that opened it.
-    pub(crate) async fn serve(port: Option<Self>, api: Router, stop: CancellationToken) {
+    pub(crate) async fn serve(port: Option<Self>, api: Router, languages: Languages, stop: CancellationToken) {
         let Some(Self { listener, links, admission, provider, tls, config }) = port else { return };
         let given = |file: PathBuf| Some(file).filter(|file| !file.as_os_str().is_empty());
         let config = PageConfig {
@@ -129,6 +132,7 @@ impl PagePort {
             portal: origin_of(&config.portal_url, "https"),
             units: kvarter_conventions::unit_symbols().collect(),
             files: given(config.files),
+            languages,
         };
         let page = Page::new(config, links);
         let connections = TcpListenerStream::new(listener).filter_map(accepted);
@@ -192,7 +196,5 @@ fn identity(certificate: &Path, key: &Path, node: &TlsIdentity) -> Result<TlsIde
     if certificate.as_os_str().is_empty() {
         return Ok(node.clone());
     }
-    let read =
-        |file: &Path| std::fs::read(file).map_err(|reason| TlsError::NotReadable { file: file.to_owned(), reason });
     Ok(TlsIdentity { ca_pem: node.ca_pem.clone(), certificate_pem: read(certificate)?, key_pem: read(key)? })
 }

@@ -102,7 +102,7 @@ impl Telemetry {
 
     /// The metrics, as a function that outlives this value.
     pub(crate) fn page(&self) -> MetricsPage {
-        MetricsPage::new(self.registry.clone())
+        MetricsPage(self.registry.clone())
     }
 
     /// Sends remaining data, for [`FLUSH_TIMEOUT`] at most.
@@ -122,4 +122,4 @@ impl Telemetry {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

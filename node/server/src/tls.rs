@@ -14,7 +14,6 @@ use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval};
-use tokio_util::sync::CancellationToken;
 use x509_parser::prelude::{FromDer, X509Certificate, X509Version};
 
 use crate::config::TlsFiles;
@@ -90,20 +89,20 @@ pub(crate) fn shortcomings(identity: &TlsIdentity, addresses: [&str; 2]) -> Vec<
     found
 }
 
-/// Checks `files` every [`LOOK_INTERVAL`] until `stop`, and passes changed, valid material to `renew`. Sends the expiry
-/// of the certificate in use to `end`, in seconds since 1970.
+/// Checks `files` every [`LOOK_INTERVAL`], and passes changed, valid material to `renew`. Sends the expiry of the
+/// certificate in use to `end`, in seconds since 1970.
 pub(crate) async fn follow(
     files: TlsFiles,
     node: Who,
     in_use: TlsIdentity,
     renew: impl Fn(TlsIdentity) -> Result<(), TlsRefused>,
     end: watch::Sender<i64>,
-    stop: CancellationToken,
 ) {
     let mut renewal = Renewal { in_use, refused: None };
     let mut ticks = interval(LOOK_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    while stop.run_until_cancelled(ticks.tick()).await.is_some() {
+    loop {
+        ticks.tick().await;
         let (files, node) = (files.clone(), node.clone());
         let Ok(loaded) = tokio::task::spawn_blocking(move || load(&files, &node)).await else { return };
         renewal.look(loaded, &renew);
@@ -147,7 +146,7 @@ impl Renewal {
     }
 }
 
-fn read(file: &Path) -> Result<Vec<u8>, TlsError> {
+pub(crate) fn read(file: &Path) -> Result<Vec<u8>, TlsError> {
     std::fs::read(file).map_err(|reason| TlsError::NotReadable { file: file.to_owned(), reason })
 }
 

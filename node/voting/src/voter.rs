@@ -1,6 +1,6 @@
 //! Who may vote: a person's id gives a code, and the code gives a pseudonym and a ballot box.
 //!
-//! The page's `views/ideas/codes.js` makes the same numbered codes.
+//! The page's `secrets.js` makes the same numbered codes. Both are tested with `node/tests/codes-and-links.json`.
 
 use std::fmt;
 

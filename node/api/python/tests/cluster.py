@@ -24,6 +24,19 @@ class OnCluster(unittest.TestCase):
         command = [KVARTER, "dev", "--idle", "--nodes", str(self.nodes), "--data", str(self.data)]
         self.start(command, stdout=subprocess.DEVNULL)
         self.eventually(self.is_whole)
+        # A new cluster gets its newer kinds after its shards have leaders.
+        self.eventually(lambda: self.agree_on_kind("alarm"))
+
+    def agree_on_kind(self, name: str) -> bool:
+        """All nodes have the kind, in the same form."""
+        addresses = [node["api_address"] for node in json.loads((self.data / "fleet.json").read_text())]
+        answers = {self.ask("kind", "get", name, "--json", "--endpoint", address) for address in addresses}
+        return len(answers) == 1 and None not in answers
+
+    def put_kind(self, name: str, file: Path) -> None:
+        """Returns when all nodes have it, since the next client may call any of them."""
+        self.assertIsNotNone(self.ask("kind", "put", str(file)))
+        self.eventually(lambda: self.agree_on_kind(name))
 
     def is_whole(self, without: int = 0) -> bool:
         """All nodes are up, none is the process `without`, and every shard has a leader."""

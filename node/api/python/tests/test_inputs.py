@@ -29,12 +29,12 @@ class Recording(runpy.run_path(str(EXAMPLES / "draining.py"))["Draining"]):
 class Guarded(OnCluster):
     def setUp(self) -> None:
         super().setUp()
-        self.assertIsNotNone(self.ask("kind", "put", str(EXAMPLES / "draining.yaml")))
+        self.put_kind("draining", EXAMPLES / "draining.yaml")
         gauge = re.sub(r", plausible: \{[^}]*\}", "", self.ask("kind", "get", "flood_level", "--yaml") or "")
         gauge = re.sub(r'"[^"]* uncertain[^"]*",?', "", gauge)
         file = self.data / "gauge.yaml"
         file.write_text(gauge.replace('name: "currentLevel"', 'name: "currentLevel", plausible: {never: [9]}'))
-        self.assertIsNotNone(self.ask("kind", "put", str(file)))
+        self.put_kind("flood_level", file)
 
     def twin(self, name: str) -> dict[str, Any]:
         return json.loads(self.ask("twin", "get", name, "--json") or "{}")

@@ -21,7 +21,7 @@ class Killed(OnCluster):
         return twin.get("reported", {}).get("reports", {}).get("value")
 
     def test_a_killed_service_counts_everything_once(self) -> None:
-        self.assertIsNotNone(self.ask("kind", "put", str(EXAMPLES / "loud_reports.yaml")))
+        self.put_kind("loud_reports", EXAMPLES / "loud_reports.yaml")
         self.assertIsNotNone(self.ask("twin", "register", "yard/meter", "--kind", "noise"))
         service = [sys.executable, str(EXAMPLES / "loud_reports.py"), "yard"]
         running = self.start(service)

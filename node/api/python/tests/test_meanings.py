@@ -55,7 +55,7 @@ class Signs(Service):
 class Meanings(OnCluster):
     def test_the_client_gateways_and_services_use_them(self) -> None:
         (self.data / "signs.yaml").write_text(SIGNS)
-        self.assertIsNotNone(self.ask("kind", "put", str(self.data / "signs.yaml")))
+        self.put_kind("signs", self.data / "signs.yaml")
         for check in (self.check_properties, self.check_references, self.check_gateway, self.check_service):
             with self.subTest(check.__name__):
                 asyncio.run(self.with_client(check))

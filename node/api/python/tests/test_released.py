@@ -68,7 +68,7 @@ class Examples(OnCluster):
         for release in RELEASES:
             district, examples = release.parent.name, unpacked(self, release) / "examples"
             sensor = f"{district}/microphone"
-            self.assertIsNotNone(self.ask("kind", "put", str(examples / "loud_reports.yaml")))
+            self.put_kind("loud_reports", examples / "loud_reports.yaml")
             self.assertIsNotNone(self.ask("twin", "register", sensor, "--kind", "noise"))
             self.start([sys.executable, "-I", str(examples / "loud_reports.py"), district])
             with within(Gateway(client, [sensor])) as gateway:

@@ -30,7 +30,7 @@ class Counter(Service):
 class Clock(OnCluster):
     def setUp(self) -> None:
         super().setUp()
-        self.assertIsNotNone(self.ask("kind", "put", str(EXAMPLES / "loud_reports.yaml")))
+        self.put_kind("loud_reports", EXAMPLES / "loud_reports.yaml")
         self.assertIsNotNone(self.ask("twin", "register", "yard/lamp", "--kind", "luminaire"))
 
     def twin(self) -> dict[str, Any]:

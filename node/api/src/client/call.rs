@@ -16,6 +16,7 @@ use crate::v1::Criticality;
 use crate::{DRAINING_KEY, LEADER_KEY};
 
 const CRITICALITY_KEY: &str = "kvarter-criticality";
+const LONG_SEARCH_DEADLINES: u32 = 6;
 
 /// A request of the API, and the method that sends it.
 pub(super) trait Call: Clone {
@@ -35,6 +36,8 @@ pub(super) enum Repeat {
     Read,
     /// None, but the call may take long. So one attempt gets all of the deadline.
     Search,
+    /// Like `Search`, but the call is made of many. So it gets [`LONG_SEARCH_DEADLINES`] times the deadline.
+    LongSearch,
     /// None beyond the first call: the server recognises the repeat, or the result is the same.
     IdempotentWrite,
     /// Like `IdempotentWrite`, but only the first answer says what has changed. So one attempt gets all of the deadline.
@@ -49,12 +52,13 @@ impl Client {
     ///
     /// If an attempt of a write was perhaps applied, every result but success is reported as *unknown*.
     pub(super) async fn call<M: Call>(&self, district: Option<&str>, message: M) -> Result<M::Answer, ApiError> {
-        let give_up = Instant::now() + self.config().deadline;
+        let deadlines = if M::REPEAT == Repeat::LongSearch { LONG_SEARCH_DEADLINES } else { 1 };
+        let give_up = Instant::now() + self.config().deadline * deadlines;
         let mut failures = Failures::default();
         let mut perhaps_applied = None;
         loop {
             let remaining = give_up.saturating_duration_since(Instant::now());
-            let is_long = matches!(M::REPEAT, Repeat::Search | Repeat::LongWrite);
+            let is_long = matches!(M::REPEAT, Repeat::Search | Repeat::LongSearch | Repeat::LongWrite);
             let patience = if is_long { remaining } else { self.config().attempt_deadline.min(remaining) };
             let mut request = self.request(message.clone());
             request.set_timeout(patience);

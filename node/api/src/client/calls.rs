@@ -4,152 +4,122 @@ use tonic::transport::Channel;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::call::{Call, Repeat};
-use crate::ANSWER_BYTES_MAX;
-use crate::v1::access_service_client::AccessServiceClient;
-use crate::v1::audit_service_client::AuditServiceClient;
-use crate::v1::cluster_admin_client::ClusterAdminClient;
-use crate::v1::command_service_client::CommandServiceClient;
-use crate::v1::feed_service_client::FeedServiceClient;
-use crate::v1::import_service_client::ImportServiceClient;
-use crate::v1::kind_service_client::KindServiceClient;
-use crate::v1::map_service_client::MapServiceClient;
-use crate::v1::open_data_service_client::OpenDataServiceClient;
-use crate::v1::order_service_client::OrderServiceClient;
-use crate::v1::page_service_client::PageServiceClient;
-use crate::v1::service_control_client::ServiceControlClient;
-use crate::v1::service_steps_client::ServiceStepsClient;
-use crate::v1::twin_service_client::TwinServiceClient;
-use crate::v1::{
-    AccessExplanation, AddCredentialRequest, BackUpShardRequest, BackUpShardResponse, BatchGetTwinsRequest,
-    BatchGetTwinsResponse, BatchRegisterDevicesRequest, BatchRegisterDevicesResponse, Caller, CancelCommandRequest,
-    ClusterStatus, Command, Credential, DeclareNodeLostRequest, DeclareNodeLostResponse, DeleteKindRequest,
-    DeleteKindResponse, DrainNodeRequest, DrainNodeResponse, ErasePersonalDataRequest, Erasure, ExplainAccessRequest,
-    FeedMessage, GetCallerRequest, GetClusterStatusRequest, GetCommandRequest, GetKindRequest, GetNodeReportRequest,
-    GetPersonRequest, GetServiceInputsRequest, GetServiceStateRequest, GetTwinHistoryRequest, GetTwinRequest,
-    GetTwinResponse, GrantRoleRequest, GrantRoleResponse, ImportReadingsRequest, ImportReadingsResponse,
-    IssueCommandRequest, IssueCommandsProgress, IssueCommandsRequest, Kind, ListBindingsRequest, ListBindingsResponse,
-    ListCredentialsRequest, ListCredentialsResponse, ListKindsRequest, ListKindsResponse, ListLocalActorsRequest,
-    ListLocalActorsResponse, ListLocalReplicasRequest, ListLocalReplicasResponse, ListTwinsRequest, ListTwinsResponse,
-    MapUpdate, NodeReport, NoteBackupRequest, NoteBackupResponse, OpenPageRequest, OpenPageResponse,
-    PatchDesiredRequest, PatchDesiredResponse, Person, PutKindRequest, RemoveNodeRequest, RemoveNodeResponse,
-    RetireDeviceRequest, RetireDeviceResponse, RevokeCredentialsRequest, RevokeCredentialsResponse, RevokeRoleRequest,
-    RevokeRoleResponse, Service, ServiceInputs, ServiceState, SetServiceModeRequest, StepServiceRequest,
-    StepServiceResponse, SubscribeRequest, TwinHistory, WatchCommandRequest, WatchMapRequest,
-};
-use crate::v1::{CreatePersonalLinkRequest, LogOutRequest, LogOutResponse, PersonalLink};
-use crate::v1::{ExtendImportRequest, ListImportsRequest, ListImportsResponse, UndoImportRequest, UndoImportResponse};
-use crate::v1::{
-    GetOrderRequest, HaltOrderRequest, ListOrdersRequest, ListOrdersResponse, Order, OrderPreview, PreviewOrderRequest,
-    StartOrderRequest, UndoOrderRequest,
-};
-use crate::v1::{GetPublishedHistoryRequest, ListPublishedTwinsRequest};
+use crate::{ANSWER_BYTES_MAX, v1};
 
 macro_rules! calls {
-    ($($client:ident { $($method:ident($request:ty) -> $answer:ty: $repeat:ident,)* })*) => {$($(
-        impl Call for $request {
+    ($($module:ident::$client:ident { $($method:ident($request:ident) -> $answer:ty: $repeat:ident,)* })*) => {$($(
+        impl Call for v1::$request {
             type Answer = $answer;
             const REPEAT: Repeat = Repeat::$repeat;
 
             async fn put(channel: Channel, request: Request<Self>) -> Result<Response<$answer>, Status> {
-                $client::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX).$method(request).await
+                v1::$module::$client::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX).$method(request).await
             }
         }
     )*)*};
 }
 
 calls! {
-    TwinServiceClient {
-        batch_register_devices(BatchRegisterDevicesRequest) -> BatchRegisterDevicesResponse: IdempotentWrite,
-        get_twin(GetTwinRequest) -> GetTwinResponse: Read,
-        batch_get_twins(BatchGetTwinsRequest) -> BatchGetTwinsResponse: Read,
-        list_twins(ListTwinsRequest) -> ListTwinsResponse: Read,
-        get_twin_history(GetTwinHistoryRequest) -> TwinHistory: Search,
+    twin_service_client::TwinServiceClient {
+        batch_register_devices(BatchRegisterDevicesRequest) -> v1::BatchRegisterDevicesResponse: IdempotentWrite,
+        get_twin(GetTwinRequest) -> v1::GetTwinResponse: Read,
+        batch_get_twins(BatchGetTwinsRequest) -> v1::BatchGetTwinsResponse: Read,
+        list_twins(ListTwinsRequest) -> v1::ListTwinsResponse: Read,
+        get_twin_history(GetTwinHistoryRequest) -> v1::TwinHistory: Search,
         // A late repeat might undo what another caller set ...
-        patch_desired(PatchDesiredRequest) -> PatchDesiredResponse: Write,
+        patch_desired(PatchDesiredRequest) -> v1::PatchDesiredResponse: Write,
         // ... or retire a device that was registered again.
-        retire_device(RetireDeviceRequest) -> RetireDeviceResponse: Write,
+        retire_device(RetireDeviceRequest) -> v1::RetireDeviceResponse: Write,
     }
-    OpenDataServiceClient {
-        list_published_twins(ListPublishedTwinsRequest) -> ListTwinsResponse: Read,
-        get_published_history(GetPublishedHistoryRequest) -> TwinHistory: Search,
+    open_data_service_client::OpenDataServiceClient {
+        list_published_twins(ListPublishedTwinsRequest) -> v1::ListTwinsResponse: Read,
+        get_published_history(GetPublishedHistoryRequest) -> v1::TwinHistory: Search,
     }
-    CommandServiceClient {
-        issue_command(IssueCommandRequest) -> Command: IdempotentWrite,
-        issue_commands(IssueCommandsRequest) -> Streaming<IssueCommandsProgress>: IdempotentWrite,
-        get_command(GetCommandRequest) -> Command: Read,
-        cancel_command(CancelCommandRequest) -> Command: IdempotentWrite,
-        watch_command(WatchCommandRequest) -> Streaming<Command>: Read,
+    command_service_client::CommandServiceClient {
+        issue_command(IssueCommandRequest) -> v1::Command: IdempotentWrite,
+        issue_commands(IssueCommandsRequest) -> Streaming<v1::IssueCommandsProgress>: IdempotentWrite,
+        get_command(GetCommandRequest) -> v1::Command: Read,
+        cancel_command(CancelCommandRequest) -> v1::Command: IdempotentWrite,
+        watch_command(WatchCommandRequest) -> Streaming<v1::Command>: Read,
     }
-    OrderServiceClient {
-        preview_order(PreviewOrderRequest) -> OrderPreview: Search,
-        start_order(StartOrderRequest) -> Order: IdempotentWrite,
-        get_order(GetOrderRequest) -> Order: Read,
-        list_orders(ListOrdersRequest) -> ListOrdersResponse: Read,
-        halt_order(HaltOrderRequest) -> Order: IdempotentWrite,
-        undo_order(UndoOrderRequest) -> Order: IdempotentWrite,
+    order_service_client::OrderServiceClient {
+        preview_order(PreviewOrderRequest) -> v1::OrderPreview: Search,
+        start_order(StartOrderRequest) -> v1::Order: IdempotentWrite,
+        get_order(GetOrderRequest) -> v1::Order: Read,
+        list_orders(ListOrdersRequest) -> v1::ListOrdersResponse: Read,
+        halt_order(HaltOrderRequest) -> v1::Order: IdempotentWrite,
+        undo_order(UndoOrderRequest) -> v1::Order: IdempotentWrite,
     }
-    ImportServiceClient {
+    import_service_client::ImportServiceClient {
         // History counts a repeated reading once.
-        import_readings(ImportReadingsRequest) -> ImportReadingsResponse: IdempotentWrite,
-        extend_import(ExtendImportRequest) -> ImportReadingsResponse: IdempotentWrite,
-        list_imports(ListImportsRequest) -> ListImportsResponse: Read,
-        undo_import(UndoImportRequest) -> UndoImportResponse: IdempotentWrite,
+        import_readings(ImportReadingsRequest) -> v1::ImportReadingsResponse: IdempotentWrite,
+        extend_import(ExtendImportRequest) -> v1::ImportReadingsResponse: IdempotentWrite,
+        list_imports(ListImportsRequest) -> v1::ListImportsResponse: Read,
+        undo_import(UndoImportRequest) -> v1::UndoImportResponse: IdempotentWrite,
     }
-    FeedServiceClient {
-        subscribe(SubscribeRequest) -> Streaming<FeedMessage>: Read,
+    feed_service_client::FeedServiceClient {
+        subscribe(SubscribeRequest) -> Streaming<v1::FeedMessage>: Read,
     }
-    MapServiceClient {
-        watch_map(WatchMapRequest) -> Streaming<MapUpdate>: Read,
+    map_service_client::MapServiceClient {
+        watch_map(WatchMapRequest) -> Streaming<v1::MapUpdate>: Read,
     }
-    PageServiceClient {
-        open_page(OpenPageRequest) -> OpenPageResponse: IdempotentWrite,
+    page_service_client::PageServiceClient {
+        open_page(OpenPageRequest) -> v1::OpenPageResponse: IdempotentWrite,
         // A repeat leaves a session whose link nobody has.
-        create_personal_link(CreatePersonalLinkRequest) -> PersonalLink: IdempotentWrite,
-        log_out(LogOutRequest) -> LogOutResponse: IdempotentWrite,
+        create_personal_link(CreatePersonalLinkRequest) -> v1::PersonalLink: IdempotentWrite,
+        log_out(LogOutRequest) -> v1::LogOutResponse: IdempotentWrite,
     }
-    ServiceControlClient {
-        set_service_mode(SetServiceModeRequest) -> Service: Write,
+    service_control_client::ServiceControlClient {
+        set_service_mode(SetServiceModeRequest) -> v1::Service: Write,
     }
-    KindServiceClient {
-        get_kind(GetKindRequest) -> Kind: Read,
-        list_kinds(ListKindsRequest) -> ListKindsResponse: Read,
-        put_kind(PutKindRequest) -> Kind: IdempotentWrite,
-        delete_kind(DeleteKindRequest) -> DeleteKindResponse: IdempotentWrite,
+    kind_service_client::KindServiceClient {
+        get_kind(GetKindRequest) -> v1::Kind: Read,
+        list_kinds(ListKindsRequest) -> v1::ListKindsResponse: Read,
+        put_kind(PutKindRequest) -> v1::Kind: IdempotentWrite,
+        delete_kind(DeleteKindRequest) -> v1::DeleteKindResponse: IdempotentWrite,
     }
-    ServiceStepsClient {
-        get_service_state(GetServiceStateRequest) -> ServiceState: Read,
-        get_service_inputs(GetServiceInputsRequest) -> ServiceInputs: Read,
+    service_steps_client::ServiceStepsClient {
+        get_service_state(GetServiceStateRequest) -> v1::ServiceState: Read,
+        get_service_inputs(GetServiceInputsRequest) -> v1::ServiceInputs: Read,
         // A repeat of an applied step is refused: callers must get the service's state.
-        step_service(StepServiceRequest) -> StepServiceResponse: Write,
+        step_service(StepServiceRequest) -> v1::StepServiceResponse: Write,
     }
-    AccessServiceClient {
-        get_caller(GetCallerRequest) -> Caller: Read,
-        get_person(GetPersonRequest) -> Person: Read,
-        list_bindings(ListBindingsRequest) -> ListBindingsResponse: Read,
+    service_results_client::ServiceResultsClient {
+        check_inputs(CheckInputsRequest) -> v1::CheckInputsResponse: LongSearch,
+        list_gains(ListGainsRequest) -> v1::ListGainsResponse: LongSearch,
+    }
+    warning_service_client::WarningServiceClient {
+        list_warnings(ListWarningsRequest) -> v1::ListWarningsResponse: Read,
+        prepare_warning(PrepareWarningRequest) -> v1::PreparedWarning: Read,
+    }
+    access_service_client::AccessServiceClient {
+        get_caller(GetCallerRequest) -> v1::Caller: Read,
+        get_person(GetPersonRequest) -> v1::Person: Read,
+        list_bindings(ListBindingsRequest) -> v1::ListBindingsResponse: Read,
         // A late repeat might undo what another admin revoked.
-        grant_role(GrantRoleRequest) -> GrantRoleResponse: Write,
-        revoke_role(RevokeRoleRequest) -> RevokeRoleResponse: IdempotentWrite,
-        explain_access(ExplainAccessRequest) -> AccessExplanation: Read,
-        list_credentials(ListCredentialsRequest) -> ListCredentialsResponse: Read,
-        add_credential(AddCredentialRequest) -> Credential: IdempotentWrite,
-        revoke_credentials(RevokeCredentialsRequest) -> RevokeCredentialsResponse: IdempotentWrite,
-        erase_personal_data(ErasePersonalDataRequest) -> Erasure: LongWrite,
+        grant_role(GrantRoleRequest) -> v1::GrantRoleResponse: Write,
+        revoke_role(RevokeRoleRequest) -> v1::RevokeRoleResponse: IdempotentWrite,
+        explain_access(ExplainAccessRequest) -> v1::AccessExplanation: Read,
+        list_credentials(ListCredentialsRequest) -> v1::ListCredentialsResponse: Read,
+        add_credential(AddCredentialRequest) -> v1::Credential: IdempotentWrite,
+        revoke_credentials(RevokeCredentialsRequest) -> v1::RevokeCredentialsResponse: IdempotentWrite,
+        erase_personal_data(ErasePersonalDataRequest) -> v1::Erasure: LongWrite,
     }
-    AuditServiceClient {
-        list_audit_entries(crate::v1::ListAuditEntriesRequest) -> crate::v1::ListAuditEntriesResponse: Search,
+    audit_service_client::AuditServiceClient {
+        list_audit_entries(ListAuditEntriesRequest) -> v1::ListAuditEntriesResponse: Search,
     }
-    ClusterAdminClient {
-        get_cluster_status(GetClusterStatusRequest) -> ClusterStatus: Read,
-        list_local_replicas(ListLocalReplicasRequest) -> ListLocalReplicasResponse: Read,
-        list_local_actors(ListLocalActorsRequest) -> ListLocalActorsResponse: Read,
-        get_node_report(GetNodeReportRequest) -> NodeReport: Read,
-        back_up_shard(BackUpShardRequest) -> Streaming<BackUpShardResponse>: Read,
-        list_backup_files(crate::v1::ListBackupFilesRequest) -> crate::v1::ListBackupFilesResponse: Search,
-        read_backup_file(crate::v1::ReadBackupFileRequest) -> Streaming<crate::v1::ReadBackupFileResponse>: Search,
-        confirm_restore(crate::v1::ConfirmRestoreRequest) -> crate::v1::Restore: IdempotentWrite,
-        note_backup(NoteBackupRequest) -> NoteBackupResponse: IdempotentWrite,
-        remove_node(RemoveNodeRequest) -> RemoveNodeResponse: IdempotentWrite,
-        declare_node_lost(DeclareNodeLostRequest) -> DeclareNodeLostResponse: IdempotentWrite,
-        drain_node(DrainNodeRequest) -> DrainNodeResponse: IdempotentWrite,
+    cluster_admin_client::ClusterAdminClient {
+        get_cluster_status(GetClusterStatusRequest) -> v1::ClusterStatus: Read,
+        list_local_replicas(ListLocalReplicasRequest) -> v1::ListLocalReplicasResponse: Read,
+        list_local_actors(ListLocalActorsRequest) -> v1::ListLocalActorsResponse: Read,
+        get_node_report(GetNodeReportRequest) -> v1::NodeReport: Read,
+        back_up_shard(BackUpShardRequest) -> Streaming<v1::BackUpShardResponse>: Read,
+        list_backup_files(ListBackupFilesRequest) -> v1::ListBackupFilesResponse: Search,
+        read_backup_file(ReadBackupFileRequest) -> Streaming<v1::ReadBackupFileResponse>: Search,
+        confirm_restore(ConfirmRestoreRequest) -> v1::Restore: IdempotentWrite,
+        note_backup(NoteBackupRequest) -> v1::NoteBackupResponse: IdempotentWrite,
+        remove_node(RemoveNodeRequest) -> v1::RemoveNodeResponse: IdempotentWrite,
+        declare_node_lost(DeclareNodeLostRequest) -> v1::DeclareNodeLostResponse: IdempotentWrite,
+        drain_node(DrainNodeRequest) -> v1::DrainNodeResponse: IdempotentWrite,
     }
 }

@@ -33,6 +33,12 @@ impl Client {
         self.call(None, GetClusterStatusRequest {}).await
     }
 
+    /// The tag of the language that the town's staff write beside English.
+    pub async fn local_language(&self) -> Result<String, ApiError> {
+        let tag = self.cluster_status().await?.local_language;
+        Ok(if tag.is_empty() { "da".to_owned() } else { tag })
+    }
+
     /// Removes a node permanently; its replicas move first. Returns when the removal is decided.
     pub async fn remove_node(&self, node: u64) -> Result<(), ApiError> {
         self.call(None, RemoveNodeRequest { node }).await.map(|_removed| ())

@@ -12,7 +12,12 @@ impl Client {
 
     /// Lists all kinds, ordered by name.
     pub async fn kinds(&self) -> Result<Vec<Kind>, ApiError> {
-        Ok(self.call(None, ListKindsRequest {}).await?.kinds)
+        Ok(self.call(None, ListKindsRequest::default()).await?.kinds)
+    }
+
+    /// Lists all kinds without the translations that nodes add, to edit them or to copy them to another cluster.
+    pub async fn stored_kinds(&self) -> Result<Vec<Kind>, ApiError> {
+        Ok(self.call(None, ListKindsRequest { as_stored: true }).await?.kinds)
     }
 
     /// Adds a kind or extends one. Safe to repeat, and retried automatically.

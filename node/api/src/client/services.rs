@@ -7,6 +7,7 @@ use kvarter_conventions::{DistrictName, ServiceName, unit_symbol};
 use super::{Client, TwinSelection};
 use crate::error::ApiError;
 use crate::v1::{Attribute, Kind, KindClass, Service, ServiceMode, SetServiceModeRequest, Twin};
+use crate::v1::{CheckInputsRequest, InputCheck, ListGainsRequest, ServiceGains};
 
 /// Attributes with lower numbers are common to all services.
 const OWN_ATTRIBUTES_FROM: u32 = 10;
@@ -47,11 +48,29 @@ impl Client {
         Ok(services)
     }
 
+    /// Checks the inputs of the request's first services; call again for the others. It may take six deadlines.
+    pub async fn check_inputs(&self, request: CheckInputsRequest) -> Result<Vec<InputCheck>, ApiError> {
+        at_least_one(request.services.len(), self.call(None, request).await?.checks)
+    }
+
+    /// The gains of the request's first services; call again for the others. It may take six deadlines.
+    pub async fn gains(&self, request: ListGainsRequest) -> Result<Vec<ServiceGains>, ApiError> {
+        at_least_one(request.names.len(), self.call(None, request).await?.services)
+    }
+
     /// Deprecated: set the attribute `mode` of the service's twin with [`Client::patch_desired`].
     pub async fn set_service_mode(&self, name: &ServiceName, mode: ServiceMode) -> Result<Service, ApiError> {
         let request = SetServiceModeRequest { name: name.to_string(), mode: mode.into() };
         self.call(Some(name.district()), request).await
     }
+}
+
+/// A caller that repeats its call for the remaining services would never end after an empty answer.
+fn at_least_one<T>(asked: usize, answers: Vec<T>) -> Result<Vec<T>, ApiError> {
+    if asked > 0 && answers.is_empty() {
+        return Err(ApiError::broken_contract("a node", "its answer has none of the requested services"));
+    }
+    Ok(answers)
 }
 
 fn kind_of(twin: &Twin) -> &str {
@@ -61,6 +80,13 @@ fn kind_of(twin: &Twin) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::v1::ErrorReason;
+
+    #[test]
+    fn an_answer_without_any_of_the_requested_services_is_an_error() {
+        let reason = |asked, answered| at_least_one(asked, vec![(); answered]).err()?.reason();
+        assert_eq!([reason(2, 0), reason(2, 1), reason(0, 0)], [Some(ErrorReason::BrokenContract), None, None]);
+    }
 
     #[test]
     fn a_headline_has_the_unit_and_the_plural_of_its_value() {

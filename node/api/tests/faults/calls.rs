@@ -7,18 +7,17 @@ use std::time::Duration;
 use kvarter_api::v1::command_service_server::{CommandService, CommandServiceServer};
 use kvarter_api::v1::twin_service_server::{TwinService, TwinServiceServer};
 use kvarter_api::v1::{
-    BatchGetTwinsRequest, BatchGetTwinsResponse, BatchRegisterDevicesRequest, BatchRegisterDevicesResponse,
-    CancelCommandRequest, Command, CommandState, Device, ErrorReason, GetCommandRequest, GetTwinHistoryRequest,
-    GetTwinRequest, GetTwinResponse, IssueCommandRequest, IssueCommandsProgress, IssueCommandsRequest,
-    ListTwinsRequest, ListTwinsResponse, PatchDesiredRequest, PatchDesiredResponse, RetireDeviceRequest,
-    RetireDeviceResponse, Twin, TwinHistory, WatchCommandRequest,
+    BatchGetTwinsRequest, BatchGetTwinsResponse, BatchRegisterDevicesResponse, Command, CommandState, Device,
+    ErrorReason, GetTwinRequest, GetTwinResponse, IssueCommandRequest, IssueCommandsProgress, ListTwinsRequest,
+    ListTwinsResponse, PatchDesiredRequest, PatchDesiredResponse, RetireDeviceResponse, Twin, TwinHistory,
+    WatchCommandRequest,
 };
 use kvarter_api::{ApiError, Client, ClientConfig, DeviceName, TwinSelection};
 use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status};
 
 use crate::gateway_node::certificate;
-use crate::node::{Nodes, refusal};
+use crate::node::{Nodes, not_served, refusal};
 
 /// What the next calls are refused with, and what was asked; shared by all nodes.
 #[derive(Clone, Default)]
@@ -46,13 +45,6 @@ impl Script {
 
 #[tonic::async_trait]
 impl TwinService for Script {
-    async fn batch_register_devices(
-        &self,
-        _request: Request<BatchRegisterDevicesRequest>,
-    ) -> Result<Response<BatchRegisterDevicesResponse>, Status> {
-        Err(Status::unimplemented("not in this script"))
-    }
-
     async fn get_twin(&self, request: Request<GetTwinRequest>) -> Result<Response<GetTwinResponse>, Status> {
         self.callers.lock().expect("no test panicked").push(certificate(&request));
         self.play(request.into_inner().name)?;
@@ -86,18 +78,10 @@ impl TwinService for Script {
         Ok(Response::new(BatchGetTwinsResponse { twins, ..BatchGetTwinsResponse::default() }))
     }
 
-    async fn get_twin_history(
-        &self,
-        _request: Request<GetTwinHistoryRequest>,
-    ) -> Result<Response<TwinHistory>, Status> {
-        Err(Status::unimplemented("not in this script"))
-    }
-
-    async fn retire_device(
-        &self,
-        _request: Request<RetireDeviceRequest>,
-    ) -> Result<Response<RetireDeviceResponse>, Status> {
-        Err(Status::unimplemented("not in this script"))
+    not_served! {
+        batch_register_devices(BatchRegisterDevicesRequest) -> BatchRegisterDevicesResponse;
+        get_twin_history(GetTwinHistoryRequest) -> TwinHistory;
+        retire_device(RetireDeviceRequest) -> RetireDeviceResponse;
     }
 }
 
@@ -109,21 +93,6 @@ impl CommandService for Script {
     async fn issue_command(&self, request: Request<IssueCommandRequest>) -> Result<Response<Command>, Status> {
         self.play(request.into_inner().request_id)?;
         Ok(Response::new(Command::default()))
-    }
-
-    async fn get_command(&self, _request: Request<GetCommandRequest>) -> Result<Response<Command>, Status> {
-        Err(Status::unimplemented("not in this script"))
-    }
-
-    async fn issue_commands(
-        &self,
-        _request: Request<IssueCommandsRequest>,
-    ) -> Result<Response<Self::IssueCommandsStream>, Status> {
-        Err(Status::unimplemented("not in this script"))
-    }
-
-    async fn cancel_command(&self, _request: Request<CancelCommandRequest>) -> Result<Response<Command>, Status> {
-        Err(Status::unimplemented("not in this script"))
     }
 
     /// Two states a connection, and the end on the second one.
@@ -140,16 +109,24 @@ impl CommandService for Script {
         };
         Ok(Response::new(tokio_stream::iter(states)))
     }
+
+    not_served! {
+        get_command(GetCommandRequest) -> Command;
+        issue_commands(IssueCommandsRequest) -> Self::IssueCommandsStream;
+        cancel_command(CancelCommandRequest) -> Command;
+    }
 }
 
-async fn cluster(script: &Script) -> (Nodes, Client) {
+/// Two nodes that refuse the first calls with `refusals`.
+async fn cluster(refusals: impl IntoIterator<Item = Status>) -> (Script, Nodes, Client) {
+    let script = Script::new(refusals);
     let mut nodes = Nodes::new();
     for _ in 0..2 {
         let services = Routes::new(TwinServiceServer::new(script.clone()));
         nodes.start(services.add_service(CommandServiceServer::new(script.clone()))).await;
     }
     let client = nodes.client().await;
-    (nodes, client)
+    (script, nodes, client)
 }
 
 pub(crate) fn lamp() -> DeviceName {
@@ -201,8 +178,8 @@ async fn without_any_node_connecting_fails() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_read_is_repeated_whatever_happened_to_it() {
     let lost = Status::unknown("the connection broke");
-    let script = Script::new([lost, refusal(Code::DeadlineExceeded, "OUTCOME_UNKNOWN"), not_leader()]);
-    let (_nodes, client) = cluster(&script).await;
+    let (script, _nodes, client) =
+        cluster([lost, refusal(Code::DeadlineExceeded, "OUTCOME_UNKNOWN"), not_leader()]).await;
     client.twin(&lamp(), Duration::ZERO).await.expect("the fourth attempt succeeds");
     assert_eq!(script.asked().len(), 4);
 }
@@ -210,8 +187,7 @@ async fn a_read_is_repeated_whatever_happened_to_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_write_that_is_perhaps_applied_is_left_to_the_caller() {
     for lost in [Status::unavailable("the connection broke"), refusal(Code::DeadlineExceeded, "OUTCOME_UNKNOWN")] {
-        let script = Script::new([not_leader(), lost]);
-        let (_nodes, client) = cluster(&script).await;
+        let (script, _nodes, client) = cluster([not_leader(), lost]).await;
         let error = client.patch_desired(patch()).await.expect_err("the outcome is unknown");
         assert!(matches!(error, ApiError::Unknown { .. }), "{error:?}");
         assert_eq!(script.asked().len(), 2, "only the attempt that was not applied is repeated");
@@ -220,8 +196,7 @@ async fn a_write_that_is_perhaps_applied_is_left_to_the_caller() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_command_is_repeated_under_one_id() {
-    let script = Script::new([Status::unknown("the connection broke"), not_leader()]);
-    let (_nodes, client) = cluster(&script).await;
+    let (script, _nodes, client) = cluster([Status::unknown("the connection broke"), not_leader()]).await;
     let request = IssueCommandRequest { device: lamp().to_string(), ..IssueCommandRequest::default() };
     client.issue_command(request).await.expect("the third attempt succeeds");
     let asked = script.asked();
@@ -230,8 +205,8 @@ async fn a_command_is_repeated_under_one_id() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_was_perhaps_applied_once_stays_unknown() {
-    let script = Script::new([Status::unknown("the connection broke"), refusal(Code::FailedPrecondition, "LIMIT")]);
-    let (_nodes, client) = cluster(&script).await;
+    let (_script, _nodes, client) =
+        cluster([Status::unknown("the connection broke"), refusal(Code::FailedPrecondition, "LIMIT")]).await;
     let request = IssueCommandRequest { device: lamp().to_string(), ..IssueCommandRequest::default() };
     let error = client.issue_command(request).await.expect_err("refused");
     assert!(matches!(error, ApiError::Unknown { .. }), "the first attempt may still commit: {error:?}");
@@ -239,8 +214,7 @@ async fn what_was_perhaps_applied_once_stays_unknown() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_call_is_not_repeated() {
-    let script = Script::new([refusal(Code::NotFound, "NOT_FOUND")]);
-    let (_nodes, client) = cluster(&script).await;
+    let (script, _nodes, client) = cluster([refusal(Code::NotFound, "NOT_FOUND")]).await;
     let error = client.twin(&lamp(), Duration::ZERO).await.expect_err("refused");
     assert!(error.is_not_found() && error.reason() == Some(ErrorReason::NotFound), "{error:?}");
     assert_eq!(script.asked().len(), 1);
@@ -248,8 +222,7 @@ async fn a_refused_call_is_not_repeated() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn attempts_have_a_limit() {
-    let script = Script::new((0..50).map(|_| not_leader()));
-    let (nodes, _) = cluster(&script).await;
+    let (script, nodes, _) = cluster((0..50).map(|_| not_leader())).await;
     let client = Client::connect(ClientConfig { attempts_max: 3, ..nodes.config() }).await.expect("a node is up");
     let error = client.patch_desired(patch()).await.expect_err("no leader");
     assert!(matches!(error, ApiError::NotApplied { reason: Some(ErrorReason::NotLeader), .. }), "{error:?}");
@@ -258,8 +231,7 @@ async fn attempts_have_a_limit() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_follow_each_other() {
-    let script = Script::new([not_leader()]);
-    let (_nodes, client) = cluster(&script).await;
+    let (script, _nodes, client) = cluster([not_leader()]).await;
     let twins = client.twins(TwinSelection::default()).collect().await.expect("both pages");
     assert_eq!(twins.len(), 6);
     assert_eq!(script.asked(), ["", "", "2"]);
@@ -267,8 +239,7 @@ async fn pages_follow_each_other() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_watch_goes_on_after_a_loss_and_ends_with_the_command() {
-    let script = Script::new([Status::unavailable("the connection broke")]);
-    let (_nodes, client) = cluster(&script).await;
+    let (_script, _nodes, client) = cluster([Status::unavailable("the connection broke")]).await;
     let name = format!("{}/commands/c-1", lamp()).parse().expect("a well-formed name");
     let mut watch = client.watch_command(&name);
     let mut states = Vec::new();

@@ -7,10 +7,10 @@ use tonic::transport::{Certificate, Identity, ServerTlsConfig};
 const DOMAIN: &str = "localhost";
 
 pub(crate) struct Certificates {
-    ca_pem: String,
-    node: (String, String),
-    client: (String, String),
-    renewed: (String, String),
+    node: TlsIdentity,
+    pub(crate) client: TlsIdentity,
+    /// The same client with its next certificate.
+    pub(crate) renewed: TlsIdentity,
 }
 
 impl Certificates {
@@ -24,37 +24,19 @@ impl Certificates {
             parameters.distinguished_name.push(DnType::CommonName, common_name);
             let key = KeyPair::generate().expect("a key");
             let certificate = parameters.signed_by(&key, &authority).expect("signed");
-            (certificate.pem(), key.serialize_pem())
+            TlsIdentity {
+                ca_pem: authority.pem().into_bytes(),
+                certificate_pem: certificate.pem().into_bytes(),
+                key_pem: key.serialize_pem().into_bytes(),
+                domain: DOMAIN.to_owned(),
+            }
         };
-        Self {
-            ca_pem: authority.pem(),
-            node: issue("node:1"),
-            client: issue("client:test"),
-            renewed: issue("client:test"),
-        }
-    }
-
-    pub(crate) fn client(&self) -> TlsIdentity {
-        self.identity(&self.client)
-    }
-
-    /// The same client with its next certificate.
-    pub(crate) fn renewed(&self) -> TlsIdentity {
-        self.identity(&self.renewed)
-    }
-
-    fn identity(&self, (certificate, key): &(String, String)) -> TlsIdentity {
-        TlsIdentity {
-            ca_pem: self.ca_pem.clone().into_bytes(),
-            certificate_pem: certificate.clone().into_bytes(),
-            key_pem: key.clone().into_bytes(),
-            domain: DOMAIN.to_owned(),
-        }
+        Self { node: issue("node:1"), client: issue("client:test"), renewed: issue("client:test") }
     }
 
     pub(crate) fn node(&self) -> ServerTlsConfig {
         ServerTlsConfig::new()
-            .identity(Identity::from_pem(&self.node.0, &self.node.1))
-            .client_ca_root(Certificate::from_pem(&self.ca_pem))
+            .identity(Identity::from_pem(&self.node.certificate_pem, &self.node.key_pem))
+            .client_ca_root(Certificate::from_pem(&self.node.ca_pem))
     }
 }

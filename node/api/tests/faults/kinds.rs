@@ -1,11 +1,10 @@
 //! A catalog in which each kind has the attributes `level` and `note`.
 
 use kvarter_api::v1::kind_service_server::KindService;
-use kvarter_api::v1::{
-    Attribute, DeleteKindRequest, DeleteKindResponse, GetKindRequest, Kind, ListKindsRequest, ListKindsResponse,
-    PutKindRequest,
-};
+use kvarter_api::v1::{Attribute, DeleteKindResponse, GetKindRequest, Kind, ListKindsResponse};
 use tonic::{Request, Response, Status};
+
+use crate::node::not_served;
 
 pub(crate) struct Kinds;
 
@@ -17,15 +16,9 @@ impl KindService for Kinds {
         Ok(Response::new(Kind { name: request.into_inner().name, attributes, ..Kind::default() }))
     }
 
-    async fn list_kinds(&self, _request: Request<ListKindsRequest>) -> Result<Response<ListKindsResponse>, Status> {
-        Err(Status::unimplemented("not in this script"))
-    }
-
-    async fn put_kind(&self, _request: Request<PutKindRequest>) -> Result<Response<Kind>, Status> {
-        Err(Status::unimplemented("not in this script"))
-    }
-
-    async fn delete_kind(&self, _request: Request<DeleteKindRequest>) -> Result<Response<DeleteKindResponse>, Status> {
-        Err(Status::unimplemented("not in this script"))
+    not_served! {
+        list_kinds(ListKindsRequest) -> ListKindsResponse;
+        put_kind(PutKindRequest) -> Kind;
+        delete_kind(DeleteKindRequest) -> DeleteKindResponse;
     }
 }

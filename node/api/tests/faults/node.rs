@@ -41,11 +41,11 @@ impl Nodes {
     }
 
     pub(crate) fn tls(&self) -> TlsIdentity {
-        self.certificates.client()
+        self.certificates.client.clone()
     }
 
     pub(crate) fn renewed_tls(&self) -> TlsIdentity {
-        self.certificates.renewed()
+        self.certificates.renewed.clone()
     }
 
     pub(crate) fn config(&self) -> ClientConfig {
@@ -57,6 +57,22 @@ impl Nodes {
         Client::connect(self.config()).await.expect("a node is up")
     }
 }
+
+/// The methods of a service that a test does not call, in the form that `async_trait` gives them.
+macro_rules! not_served {
+    ($($method:ident($Request:ident) -> $Response:ty;)+) => {$(
+        fn $method<'service: 'call, 'call>(
+            &'service self,
+            _request: tonic::Request<kvarter_api::v1::$Request>,
+        ) -> std::pin::Pin<Box<dyn Future<Output = Result<tonic::Response<$Response>, tonic::Status>> + Send + 'call>>
+        where
+            Self: 'call,
+        {
+            Box::pin(async { Err(tonic::Status::unimplemented("not in this test")) })
+        }
+    )+};
+}
+pub(crate) use not_served;
 
 /// A refusal as nodes give it.
 pub(crate) fn refusal(code: Code, reason: &str) -> Status {

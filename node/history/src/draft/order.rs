@@ -5,14 +5,6 @@ use std::collections::HashSet;
 use super::{Draft, DraftRow, DraftValue};
 use crate::row::{Event, IMPORT_PREFIX};
 
-/// The value of a reading, for comparisons.
-#[derive(PartialEq, Eq, Hash)]
-enum Content<'a> {
-    Number(u64),
-    Text(&'a str),
-    None,
-}
-
 impl Draft {
     /// The rows by device, attribute and time, with each reading once for each import that has it.
     pub(crate) fn sorted(&self) -> Vec<DraftRow> {
@@ -62,15 +54,12 @@ impl Draft {
     }
 
     /// What makes two readings of one series and time the same. The import counts, since only one of two may be undone.
-    fn identity(&self, row: &DraftRow) -> (Content<'_>, Option<&str>) {
-        (self.content(row.value), self.texts[row.who].strip_prefix(IMPORT_PREFIX))
-    }
-
-    fn content(&self, value: DraftValue) -> Content<'_> {
-        match value {
-            DraftValue::Number(bits) => Content::Number(bits),
-            DraftValue::Text(text) => Content::Text(&self.texts[text]),
-            DraftValue::None => Content::None,
-        }
+    fn identity(&self, row: &DraftRow) -> (DraftValue<&str>, Option<&str>) {
+        let value = match row.value {
+            DraftValue::Number(bits) => DraftValue::Number(bits),
+            DraftValue::Text(text) => DraftValue::Text(&self.texts[text]),
+            DraftValue::None => DraftValue::None,
+        };
+        (value, self.texts[row.who].strip_prefix(IMPORT_PREFIX))
     }
 }

@@ -10,7 +10,6 @@ use kvarter_actors::{CallContext, City};
 use kvarter_cluster::MetaView;
 use prost::{DecodeError, Message};
 use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 
 use super::{Access, AccessError};
 use crate::api::{ask, route};
@@ -100,17 +99,14 @@ impl Access {
     }
 
     /// Repeats the erasures that a restore may have undone. Every node does so, which does no harm.
-    pub(crate) async fn repeat_erasures(self, city: City, stop: CancellationToken) {
-        let repeat = async {
-            let mut is_logged = false;
-            while let Err(error) = self.try_to_repeat(&city).await {
-                if !std::mem::replace(&mut is_logged, true) {
-                    tracing::warn!(%error, "erasures are not yet repeated after the restore; this is tried again");
-                }
-                sleep(RETRY_PAUSE).await;
+    pub(crate) async fn repeat_erasures(self, city: City) {
+        let mut is_logged = false;
+        while let Err(error) = self.try_to_repeat(&city).await {
+            if !std::mem::replace(&mut is_logged, true) {
+                tracing::warn!(%error, "erasures are not yet repeated after the restore; this is tried again");
             }
-        };
-        stop.run_until_cancelled(repeat).await;
+            sleep(RETRY_PAUSE).await;
+        }
     }
 
     async fn try_to_repeat(&self, city: &City) -> anyhow::Result<()> {

@@ -42,6 +42,8 @@ pub(crate) struct Admin {
     pub(crate) audit: Audit,
     pub(crate) reporter: Reporter,
     pub(crate) leader_changes: LeaderChanges,
+    /// Empty: this node serves no page.
+    pub(crate) page_address: String,
 }
 
 fn node_id(node: u64) -> Result<NodeId, Status> {
@@ -60,6 +62,8 @@ impl ClusterAdmin for Admin {
         let (caller, _) = Caller::of(request)?;
         Ok(Response::new(ClusterStatus {
             leader_changes: self.leader_changes.latest(),
+            page_address: self.page_address.clone(),
+            local_language: caller.languages().local_tag().to_owned(),
             ..caller.cluster_status().await
         }))
     }

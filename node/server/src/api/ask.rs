@@ -5,7 +5,10 @@ use kvarter_actors::{CallContext, City, Criticality};
 use kvarter_cluster::ShardId;
 use tonic::Status;
 
+use crate::api::call_context::own_context;
 use crate::api::status;
+
+const PAGE_SIZE: u32 = 1_000;
 
 /// A request to a shard, with the type of its answer.
 pub(crate) trait Question {
@@ -78,6 +81,22 @@ pub(crate) async fn try_ask<Q: Question>(
     Q::answer(reply).ok_or_else(unexpected)
 }
 
+/// All pages of the twins that `list` selects, for the node itself.
+pub(crate) async fn all_twins(
+    city: &City,
+    shard: ShardId,
+    list: message::ListTwins,
+) -> Result<Vec<message::Twin>, Status> {
+    let (mut twins, mut next) = (Vec::new(), Some(0));
+    while let Some(from_device) = next {
+        let page = message::ListTwins { from_device, limit: PAGE_SIZE, ..list.clone() };
+        let listed = ask(city, shard, page, own_context()).await?;
+        twins.extend(listed.twins);
+        next = listed.next_device;
+    }
+    Ok(twins)
+}
+
 /// Sends a request to the leader of `shard` unchanged.
 pub(crate) async fn put(city: &City, shard: ShardId, request: Request, context: CallContext) -> Result<Reply, Failure> {
     let request = ShardRequest {
@@ -88,6 +107,7 @@ pub(crate) async fn put(city: &City, shard: ShardId, request: Request, context: 
         remaining_ms: u32::try_from(context.deadline.as_millis()).unwrap_or(u32::MAX),
         criticality: context.criticality.map_or(0, Criticality::to_message),
         request: Some(request),
+        ..ShardRequest::default()
     };
     city.call(request, context).await
 }

@@ -33,11 +33,7 @@ impl AuditService for AuditEntries {
     ) -> Result<Response<ListAuditEntriesResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
         let policy = caller.access().policy();
-        let entries_max = match request.page_size {
-            0 => PAGE_SIZE_MAX,
-            1..=PAGE_SIZE_MAX => request.page_size,
-            size => return Err(status::invalid("page_size", format!("{size} is above {PAGE_SIZE_MAX}"))),
-        };
+        let entries_max = status::checked_size("page_size", request.page_size, PAGE_SIZE_MAX, PAGE_SIZE_MAX)?;
         let page = self.0.search(filter(&request, &policy)?, cursor(&request.page_token)?, entries_max as usize).await;
         let AuditPage { entries, next, warnings } =
             page.map_err(|error| status::limit(format!("this node cannot read its audit log: {error}")))?;

@@ -10,9 +10,9 @@ use axum::middleware::Next;
 use axum::response::Response;
 use http::HeaderValue;
 use kvarter_access::Identity;
-use kvarter_actors::{CallContext, City};
+use kvarter_actors::CallContext;
 use kvarter_api::{CLUSTER_KEY, TOWN_KEY};
-use kvarter_cluster::Cluster;
+use kvarter_cluster::{Cluster, Opaque};
 use tonic::Status;
 
 use super::allowance::Allowances;
@@ -20,11 +20,9 @@ use super::audit::{AuditedCall, Auditor};
 use super::authentication::{address, authenticate, refused};
 use super::caller::{Caller, Node};
 use super::methods::Method;
-use super::{Lifetime, call_context, status};
+use super::{Lifetime, Parts, call_context, status};
 use crate::access::Access;
-use crate::audit::Audit;
 use crate::backup::town;
-use crate::history::History;
 
 #[derive(Clone)]
 pub(super) struct Boundary {
@@ -33,27 +31,21 @@ pub(super) struct Boundary {
     auditor: Arc<Auditor>,
     cluster: Arc<Cluster>,
     cluster_id: HeaderValue,
-    node: Arc<Node>,
+    node: Opaque<Node>,
 }
 
 impl Boundary {
-    pub(super) fn new(
-        city: City,
-        history: History,
-        access: Access,
-        audit: Audit,
-        allowances: Allowances,
-        lifetime: Lifetime,
-    ) -> Self {
+    pub(super) fn new(parts: &Parts, lifetime: Lifetime) -> Self {
+        let Parts { city, access, audit, reporter, .. } = parts;
         let cluster = Arc::clone(city.cluster());
         let cluster_id = format!("{:032x}", cluster.meta().cluster.map_or(0, |id| id.0));
         Self {
             cluster,
             cluster_id: cluster_id.try_into().expect("hexadecimal digits"),
-            auditor: Arc::new(Auditor { audit, access: access.clone(), catalog: city.catalog() }),
-            node: Arc::new(Node::new(city, history, access.clone(), lifetime)),
-            allowances: Arc::new(allowances),
-            access,
+            auditor: Arc::new(Auditor { audit: audit.clone(), access: access.clone(), catalog: city.catalog() }),
+            node: Opaque::new(Node::new(parts, lifetime)),
+            allowances: Arc::new(Allowances::new(reporter.settings.access.clone())),
+            access: access.clone(),
         }
     }
 
@@ -88,7 +80,7 @@ impl Boundary {
         let call = AuditedCall::resume(&self.auditor, path, request);
         call.identify(&identity);
         let context = CallContext { deadline: call_context::DEADLINE_BATCH, ..CallContext::default() };
-        Caller::new(Arc::clone(&self.node), identity, &rights, None, context, call)
+        Caller::new(self.node.clone(), identity, &rights, None, context, call)
     }
 
     async fn caller(&self, request: &Request<()>, call: &Arc<AuditedCall>) -> Result<Caller, Status> {
@@ -108,13 +100,7 @@ impl Boundary {
         if let Some(lack) = method.lack(&rights) {
             return Err(status::forbidden(format!("{} {lack}", identity.subject)));
         }
-        Ok(Caller::new(
-            Arc::clone(&self.node),
-            identity,
-            &rights,
-            share,
-            call_context::context(request, method.deadline),
-            Arc::clone(call),
-        ))
+        let context = call_context::context(request, method.deadline);
+        Ok(Caller::new(self.node.clone(), identity, &rights, share, context, Arc::clone(call)))
     }
 }

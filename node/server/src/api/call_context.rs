@@ -29,6 +29,11 @@ pub(crate) fn context<T>(request: &Request<T>, deadline_default: Duration) -> Ca
     }
 }
 
+/// The context of a request that the node makes for itself, and for no caller.
+pub(crate) fn own_context() -> CallContext {
+    CallContext { deadline: DEADLINE_DEFAULT, ..CallContext::default() }
+}
+
 /// The criticality that the caller sets; an unknown text counts as none.
 fn criticality(metadata: &HeaderMap) -> Option<Criticality> {
     match metadata.get("kvarter-criticality")?.to_str().ok()? {

@@ -11,7 +11,8 @@ use std::time::Duration;
 use kvarter_access::{Binding, Identity, Permission, Rights, Role, Scope};
 use kvarter_actors::message::{self, Failure};
 use kvarter_actors::{CITY, CallContext, Catalog, City, Kind, TimeZone, check_may_register};
-use kvarter_cluster::{Ports, ShardId};
+use kvarter_cluster::{Opaque, Ports, ShardId};
+use kvarter_languages::Languages;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tonic::{Request, Status};
@@ -21,10 +22,11 @@ use super::ask::{self, Question};
 use super::audit::AuditedCall;
 use super::authentication::refused;
 use super::response_stream::ResponseStream;
-use super::{Lifetime, route, status};
+use super::{Lifetime, Parts, route, status};
 use crate::access::Access;
 use crate::history::History;
 use crate::map::Maps;
+use crate::wording::Wording;
 
 /// Shards protect these records. Another default, lifetime or command in their kinds would get around that.
 const KINDS_WITH_RULES: [&str; 3] = ["ballot_box", "idea_round", "link"];
@@ -35,18 +37,21 @@ pub(super) struct Node {
     history: History,
     maps: Maps,
     access: Access,
+    languages: Languages,
     lifetime: Lifetime,
 }
 
 impl Node {
-    pub(super) fn new(city: City, history: History, access: Access, lifetime: Lifetime) -> Self {
-        Self { maps: Maps::new(city.clone(), lifetime.clone()), city, history, access, lifetime }
+    pub(super) fn new(parts: &Parts, lifetime: Lifetime) -> Self {
+        let (city, history, access) = (parts.city.clone(), parts.history.clone(), parts.access.clone());
+        let maps = Maps::new(city.clone(), lifetime.clone());
+        Self { city, history, maps, access, languages: parts.languages, lifetime }
     }
 }
 
 #[derive(Clone)]
 pub(crate) struct Caller {
-    node: Arc<Node>,
+    node: Opaque<Node>,
     identity: Arc<Identity>,
     /// `None`: the caller has no limits.
     share: Option<Arc<Share>>,
@@ -57,7 +62,7 @@ pub(crate) struct Caller {
 
 impl Caller {
     pub(super) fn new(
-        node: Arc<Node>,
+        node: Opaque<Node>,
         identity: Identity,
         rights: &Rights,
         share: Option<Share>,
@@ -127,8 +132,16 @@ impl Caller {
         self.node.city.catalog().borrow().clone()
     }
 
-    pub(crate) fn explainer(&self) -> std::sync::Arc<kvarter_actors::Explainer> {
-        self.node.city.explainer()
+    pub(crate) fn languages(&self) -> Languages {
+        self.node.languages
+    }
+
+    pub(crate) fn now_s(&self) -> i64 {
+        self.ports().clock.now().0 / 1_000_000
+    }
+
+    pub(crate) fn wording(&self) -> Wording {
+        Wording { explainer: self.node.city.explainer(), languages: self.node.languages }
     }
 
     pub(crate) fn time_zone(&self) -> &TimeZone {
@@ -220,7 +233,7 @@ impl Caller {
 
     /// Refuses new streams while the node drains.
     pub(crate) fn admit_stream(&self) -> Result<(), Status> {
-        self.node.lifetime.admit()
+        if self.node.lifetime.drain.is_cancelled() { Err(status::draining()) } else { Ok(()) }
     }
 
     /// Streams the messages of `serve`, as [`Lifetime::response_stream`] does, until the node drains or

@@ -64,9 +64,7 @@ impl CommandService for Commands {
 
     async fn get_command(&self, request: Request<GetCommandRequest>) -> Result<Response<Command>, Status> {
         let (caller, request) = Caller::of(request)?;
-        let (device, id, shard) = find(&caller, &request.name).await?;
-        let found = read(&caller, shard, &device, &id).await?;
-        Ok(Response::new(command::to_public(found, &device.short(), shard)))
+        Ok(Response::new(read(&caller, &request.name).await?.to_public()))
     }
 
     async fn cancel_command(&self, request: Request<CancelCommandRequest>) -> Result<Response<Command>, Status> {
@@ -83,9 +81,7 @@ impl CommandService for Commands {
     ) -> Result<Response<Self::WatchCommandStream>, Status> {
         let (caller, request) = Caller::of(request)?;
         caller.admit_stream()?;
-        let (device, id, shard) = find(&caller, &request.name).await?;
-        let current = read(&caller, shard, &device, &id).await?;
-        let watch = caller.follow(shard, device, id, current);
+        let watch = read(&caller, &request.name).await?;
         Ok(Response::new(caller.stream(WATCH_MESSAGES_MAX, |commands| watch.run(commands))))
     }
 }
@@ -97,15 +93,12 @@ async fn find(caller: &Caller, name: &str) -> Result<(DeviceName, CommandId, Sha
     Ok((device, id, shard))
 }
 
-/// The command in its shard's current state.
-async fn read(
-    caller: &Caller,
-    shard: ShardId,
-    device: &DeviceName,
-    id: &CommandId,
-) -> Result<message::Command, Status> {
+/// The command called `name`, in its shard's current state.
+async fn read(caller: &Caller, name: &str) -> Result<Watch, Status> {
+    let (device, id, shard) = find(caller, name).await?;
     let read = message::ReadCommand { name: device.short(), id: id.as_str().to_owned() };
-    command_in(caller.ask(shard, read).await?, shard)
+    let current = command_in(caller.ask(shard, read).await?, shard)?;
+    Ok(caller.follow(shard, device, id, current))
 }
 
 fn command_in(read: message::CommandRead, shard: ShardId) -> Result<message::Command, Status> {
@@ -114,12 +107,6 @@ fn command_in(read: message::CommandRead, shard: ShardId) -> Result<message::Com
 
 /// The caller's own id, or a new one.
 fn command_id(caller: &Caller, asked: &str) -> Result<CommandId, Status> {
-    let drawn;
-    let id = if asked.is_empty() {
-        drawn = format!("{:032x}", caller.ports().random.next_u128());
-        &drawn
-    } else {
-        asked
-    };
-    CommandId::parse(id).ok_or_else(|| status::invalid("request_id", format!("`{id}` is not `[A-Za-z0-9-]{{1,64}}`")))
+    let id = if asked.is_empty() { format!("{:032x}", caller.ports().random.next_u128()) } else { asked.to_owned() };
+    CommandId::parse(&id).ok_or_else(|| status::invalid("request_id", format!("`{id}` is not `[A-Za-z0-9-]{{1,64}}`")))
 }

@@ -8,18 +8,11 @@ pub(crate) mod twin;
 use kvarter_actors::message;
 use kvarter_api::v1::Position;
 use kvarter_cluster::ShardId;
-pub(crate) use kvarter_records::conversion::{kind, timestamp, value};
+pub(crate) use kvarter_records::conversion::{kind, microseconds, timestamp, value};
 use prost_types::Timestamp;
-
-const SECOND_US: i64 = 1_000_000;
 
 /// The ordinal of a position after all facts of its entry.
 pub(crate) const ORDINAL_LAST: u32 = u32::MAX;
-
-/// Microseconds since 1970 of any time that a caller may send.
-pub(crate) fn microseconds(time: Timestamp) -> i64 {
-    time.seconds.saturating_mul(SECOND_US).saturating_add(i64::from(time.nanos) / 1_000)
-}
 
 /// Like [`timestamp`], but absent for 0, which means that something has not happened.
 pub(crate) fn timestamp_if_any(time_us: i64) -> Option<Timestamp> {
@@ -48,7 +41,7 @@ mod tests {
         fn timestamps_keep_microseconds(time_us in -1_i64 << 55..1 << 55) {
             let Timestamp { seconds, nanos } = timestamp(time_us);
             prop_assert!((0..1_000_000_000).contains(&nanos));
-            prop_assert_eq!(seconds * SECOND_US + i64::from(nanos) / 1_000, time_us);
+            prop_assert_eq!(seconds * 1_000_000 + i64::from(nanos) / 1_000, time_us);
             prop_assert_eq!(microseconds(timestamp(time_us)), time_us);
         }
     }

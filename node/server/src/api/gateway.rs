@@ -38,7 +38,7 @@ use tokio::time::timeout;
 use tonic::{Request, Response, Status, Streaming};
 
 use self::connection::Connection;
-use self::in_time::in_time;
+pub(crate) use self::in_time::in_time;
 use self::registry::ClaimError;
 pub(crate) use self::registry::StreamRegistry;
 use self::stream::{Stream, StreamIdentity};
@@ -49,8 +49,6 @@ use crate::api::{Lifetime, status};
 
 /// A connected client must open its stream within this time.
 const OPEN_WAIT: Duration = Duration::from_secs(10);
-/// Buffered answers to a client; further ones wait in the stream's own backlog.
-const RESPONSES_MAX: usize = 16;
 
 #[derive(Default)]
 pub(crate) struct Gateways {
@@ -70,24 +68,8 @@ impl DeviceGateway for Gateways {
     }
 }
 
-pub(crate) fn connect(
-    city: City,
-    lifetime: &Lifetime,
-    caller: Caller,
-    registry: StreamRegistry,
-    requests: Streaming<ConnectRequest>,
-) -> ResponseStream<ConnectResponse> {
-    let clock = Arc::clone(&caller.ports().clock);
-    let until = lifetime.clone();
-    let serve = |responses| async move {
-        let status = serve(city, &registry, &until, &caller, requests, responses).await;
-        status.inspect(|status| caller.audit().end_stream(status))
-    };
-    in_time(lifetime.response_stream(RESPONSES_MAX, serve), clock)
-}
-
 /// Serves one connection to its end. The returned status is for the client.
-async fn serve(
+pub(crate) async fn serve(
     city: City,
     registry: &StreamRegistry,
     lifetime: &Lifetime,
@@ -124,8 +106,7 @@ async fn serve(
         Err(error @ ClaimError::Forbidden { .. }) => return Some(status::forbidden(error.to_string())),
     };
     tracing::debug!(stream = %ticket.id, client, is_resumed, "stream opened");
-    let identity =
-        StreamIdentity { hand_back, ..StreamIdentity::new(ticket, client, city.cluster().node(), connection) };
+    let identity = StreamIdentity { ticket, client, node: city.cluster().node(), connection, hand_back };
     let context = CallContext { criticality, rights: caller.rights().if_restricted(), ..CallContext::default() };
     let stream = Stream::new(identity, is_resumed);
     let connection = Connection::new(city, ticket, stream, context, Arc::clone(caller.audit()), requests, responses);

@@ -4,6 +4,7 @@ use kvarter_api::v1::kind_service_server::KindService;
 use kvarter_api::v1::{
     DeleteKindRequest, DeleteKindResponse, GetKindRequest, Kind, ListKindsRequest, ListKindsResponse, PutKindRequest,
 };
+use kvarter_records::translation::{shown, untranslated};
 use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
@@ -18,21 +19,25 @@ impl KindService for Kinds {
         let (caller, GetKindRequest { name }) = Caller::of(request)?;
         let catalog = caller.catalog();
         let found = catalog.current(&name).ok_or_else(|| status::not_found(format!("there is no kind `{name}`")))?;
-        Ok(Response::new(kind::to_public(found)))
+        Ok(Response::new(shown(found, caller.languages())))
     }
 
     async fn list_kinds(&self, request: Request<ListKindsRequest>) -> Result<Response<ListKindsResponse>, Status> {
-        let (caller, _) = Caller::of(request)?;
+        let (caller, ListKindsRequest { as_stored }) = Caller::of(request)?;
         let catalog = caller.catalog();
-        let kinds = catalog.kinds().filter(|kind| !kind.is_retired).map(|found| kind::to_public(found)).collect();
-        Ok(Response::new(ListKindsResponse { kinds }))
+        let current = catalog.kinds().filter(|kind| !kind.is_retired);
+        let kinds =
+            current.map(|found| if as_stored { kind::to_public(found) } else { shown(found, caller.languages()) });
+        Ok(Response::new(ListKindsResponse { kinds: kinds.collect() }))
     }
 
     async fn put_kind(&self, request: Request<PutKindRequest>) -> Result<Response<Kind>, Status> {
         let (caller, request) = Caller::of(request)?;
         let asked = request.kind.ok_or_else(|| status::invalid("kind", "absent"))?;
-        let stored = caller.put_kind(kind::from_public(&asked).map_err(status::of_invalid)?).await?;
-        Ok(Response::new(kind::to_public(&stored)))
+        let asked = kind::from_public(&asked).map_err(status::of_invalid)?;
+        let before = caller.catalog().kind(&asked.name).cloned();
+        let stored = caller.put_kind(untranslated(asked, before.as_deref(), caller.languages())).await?;
+        Ok(Response::new(shown(&stored, caller.languages())))
     }
 
     async fn delete_kind(&self, request: Request<DeleteKindRequest>) -> Result<Response<DeleteKindResponse>, Status> {

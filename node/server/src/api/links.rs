@@ -9,15 +9,14 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use kvarter_access::{AuthorError, Identity, LinkSort};
-use kvarter_actors::{CITY, CallContext, City, Kind, Priority, ValueRef, message};
-use kvarter_cluster::ShardId;
+use kvarter_actors::{CITY, City, Kind, Priority, ValueRef, message};
 use prost::Message as _;
 use tokio::time::sleep;
 use tonic::Status;
 
-use super::call_context::DEADLINE_DEFAULT;
+use super::call_context::own_context;
 use super::caller::Caller;
-use super::{ask, status};
+use super::{ask, route, status};
 use crate::access::Access;
 use crate::backup;
 
@@ -29,7 +28,6 @@ const VEHICLE: &str = "vehicle";
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A poll reads the leader's own replica, and asks no other node.
 const STALENESS_MS: u32 = 1_000;
-const PAGE_SIZE: u32 = 1_000;
 
 /// Makes the caller the author, if `record` gives a link any content.
 pub(super) fn add_author(caller: &Caller, record: &mut message::DeviceRegistration) -> Result<(), Status> {
@@ -82,47 +80,25 @@ impl Revoker {
     async fn poll(&self, suspects: &BTreeSet<String>) -> Result<BTreeSet<String>, Status> {
         let mut found = BTreeSet::new();
         let kind = self.city.catalog().borrow().kind(KIND).cloned();
-        let Some((shard, kind)) = self.led_shard().zip(kind) else { return Ok(found) };
+        let Some((shard, kind)) = route::led_shard(&self.city, CITY).zip(kind) else { return Ok(found) };
         let meta = self.city.cluster().meta();
         let revoked = backup::links::revoked(&meta.documents);
-        for link in self.active(shard).await? {
+        let consistency = Some(message::Consistency { staleness_max_ms: STALENESS_MS });
+        let active =
+            message::ListTwins { kind: KIND.to_owned(), skips_closed: true, consistency, ..Default::default() };
+        for link in ask::all_twins(&self.city, shard, active).await? {
             let cause = match self.lack_of_author(&kind, &link) {
                 Some(lack) => lack.to_string(),
                 None if revoked.contains(&*link.name) => "it was revoked before the restore".to_owned(),
                 None => continue,
             };
             if suspects.contains(&link.name) {
-                ask::ask(&self.city, shard, revocation(&link.name), context()).await?;
+                ask::ask(&self.city, shard, revocation(&link.name), own_context()).await?;
                 tracing::info!(link = link.name, cause, "revoked a link");
             }
             found.insert(link.name);
         }
         Ok(found)
-    }
-
-    fn led_shard(&self) -> Option<ShardId> {
-        let shard = self.city.shard_of(CITY)?;
-        let (leader, _term) = self.city.cluster().leader(shard)?;
-        (leader == self.city.cluster().node()).then_some(shard)
-    }
-
-    async fn active(&self, shard: ShardId) -> Result<Vec<message::Twin>, Status> {
-        let mut links = Vec::new();
-        let mut next = Some(0);
-        while let Some(from_device) = next {
-            let page = message::ListTwins {
-                kind: KIND.to_owned(),
-                skips_closed: true,
-                consistency: Some(message::Consistency { staleness_max_ms: STALENESS_MS }),
-                limit: PAGE_SIZE,
-                from_device,
-                ..Default::default()
-            };
-            let listed = ask::ask(&self.city, shard, page, context()).await?;
-            links.extend(listed.twins);
-            next = listed.next_device;
-        }
-        Ok(links)
     }
 
     fn lack_of_author(&self, kind: &Kind, link: &message::Twin) -> Option<AuthorError> {
@@ -148,8 +124,4 @@ fn revocation(link: &str) -> message::PatchDesired {
         holder: "the cluster".to_owned(),
         ..Default::default()
     }
-}
-
-fn context() -> CallContext {
-    CallContext { deadline: DEADLINE_DEFAULT, ..CallContext::default() }
 }

@@ -10,6 +10,7 @@ use std::process::{Output, Stdio};
 use kvarter_api::v1::list_row::Outcome;
 use kvarter_api::v1::{BatchGetTwinsRequest, ListRow, PreviewListRequest, PreviewListResponse};
 use kvarter_records::list_preview::{ListJob, ListProgress};
+use kvarter_records::translation::shown;
 use prost::Message;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
@@ -18,7 +19,7 @@ use tokio::time::timeout;
 use tonic::Status;
 
 use super::caller::Caller;
-use super::conversion::{kind, twin};
+use super::conversion::twin;
 use super::twins::batch;
 use super::{name, status};
 
@@ -53,7 +54,7 @@ impl ListPreviews {
         }
         let job = ListJob {
             request: Some(request),
-            kinds: caller.catalog().kinds().map(|one| kind::to_public(one)).collect(),
+            kinds: caller.catalog().kinds().map(|one| shown(one, caller.languages())).collect(),
             time_zone: caller.time_zone().iana_name().unwrap_or("UTC").to_owned(),
         };
         let late = "the file was not read in time: repeat the call, split the file, or use `kvarter twin import`";

@@ -46,6 +46,7 @@ impl Method {
         };
         let is_batch = method.starts_with("Batch")
             || matches!(method, "PreviewOrder" | "StartOrder" | "ListPublishedTwins")
+            || matches!(method, "CheckInputs" | "ListGains" | "ListWarnings" | "PrepareWarning")
             || matches!(method, "ExtendImport" | "ListImports" | "UndoImport" | "ListBackupFiles")
             || matches!(
                 method,
@@ -120,12 +121,15 @@ fn need(service: &str, method: &str) -> Option<Need> {
 
         ("ServiceControl", "ListServices") => Somewhere(&[Read]),
         ("ServiceControl", "SetServiceMode") => Somewhere(&[Configure]),
+        ("ServiceResults", "CheckInputs" | "ListGains") => Somewhere(&[Read]),
         ("ServiceSteps", "GetServiceState" | "GetServiceInputs" | "StepService") => Somewhere(&[RunService]),
 
         ("TwinService", "GetTwin" | "BatchGetTwins" | "ListTwins" | "GetTwinHistory") => Somewhere(&[Read]),
         ("TwinService", "BatchRegisterDevices") => Somewhere(&[Register, EditRecords]),
         ("TwinService", "PatchDesired") => Somewhere(&[Steer, EditRecords, Configure]),
         ("TwinService", "RetireDevice") => Somewhere(&[Configure]),
+
+        ("WarningService", "ListWarnings" | "PrepareWarning") => Somewhere(&[Read]),
         _ => return None,
     })
 }

@@ -3,9 +3,10 @@
 //! Parsing checks each part, so code after it can rely on well-formed names. `kvarter-conventions` defines what a name
 //! may contain.
 
+use std::collections::BTreeSet;
 use std::str::FromStr;
 
-use kvarter_conventions::{CommandId, CommandName, DeviceName, DistrictName, MalformedName, ServiceName};
+use kvarter_conventions::{CommandId, CommandName, DeviceName, DistrictName, MalformedName};
 use tonic::Status;
 
 use crate::api::status;
@@ -14,7 +15,7 @@ use crate::api::status;
 const ALL_DISTRICTS: &str = "districts/-";
 
 /// Parses a name of the caller's type; `field` is where the request has it.
-fn parse<N: FromStr<Err = MalformedName>>(name: &str, field: &str) -> Result<N, Status> {
+pub(crate) fn parse<N: FromStr<Err = MalformedName>>(name: &str, field: &str) -> Result<N, Status> {
     name.parse().map_err(|error: MalformedName| status::invalid(field, error.to_string()))
 }
 
@@ -22,11 +23,19 @@ pub(crate) fn parse_device(name: &str, field: &str) -> Result<DeviceName, Status
     parse(name, field)
 }
 
-pub(crate) fn parse_district(name: &str, field: &str) -> Result<DistrictName, Status> {
-    parse(name, field)
+pub(crate) fn parse_distinct_devices(names: &[String], field: &str) -> Result<Vec<DeviceName>, Status> {
+    let (mut devices, mut known) = (Vec::new(), BTreeSet::new());
+    for (index, name) in names.iter().enumerate() {
+        let field = format!("{field}[{index}]");
+        devices.push(parse_device(name, &field)?);
+        if !known.insert(name) {
+            return Err(status::invalid(field, "the device is listed twice"));
+        }
+    }
+    Ok(devices)
 }
 
-pub(crate) fn parse_service(name: &str, field: &str) -> Result<ServiceName, Status> {
+pub(crate) fn parse_district(name: &str, field: &str) -> Result<DistrictName, Status> {
     parse(name, field)
 }
 

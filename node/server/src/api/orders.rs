@@ -77,11 +77,7 @@ impl OrderService for Orders {
 
     async fn list_orders(&self, request: Request<ListOrdersRequest>) -> Result<Response<ListOrdersResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
-        let size = match request.page_size {
-            0 => PAGE_SIZE_DEFAULT,
-            1..=PAGE_SIZE_MAX => request.page_size,
-            size => return Err(status::invalid("page_size", format!("{size} is above {PAGE_SIZE_MAX}"))),
-        };
+        let size = status::checked_size("page_size", request.page_size, PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
         let first = match request.page_token.as_str() {
             "" => u32::MAX,
             token => token.parse().map_err(|_unknown| status::invalid("page_token", "it is not from this method"))?,

@@ -7,17 +7,12 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
-use crate::api::{Lifetime, status};
+use crate::api::Lifetime;
 
 /// What tonic sends to the caller.
 pub(crate) type ResponseStream<T> = BoxStream<'static, Result<T, Status>>;
 
 impl Lifetime {
-    /// Refuses new streams while the node drains.
-    pub(crate) fn admit(&self) -> Result<(), Status> {
-        if self.drain.is_cancelled() { Err(status::draining()) } else { Ok(()) }
-    }
-
     /// Streams the messages of `serve`, which may be at most `messages_max` ahead of the caller. The stream ends with
     /// the status that `serve` returns, or successfully.
     ///

@@ -16,22 +16,20 @@ pub(crate) const DISTRICT_WAIT: Duration = Duration::from_millis(500);
 ///
 /// Waits for an unknown district, since the caller may have just created it through another node.
 pub(crate) async fn shard_of(city: &City, district: &str) -> Result<ShardId, Status> {
-    let mut meta = city.cluster().meta_changes();
-    let known = async {
-        loop {
-            meta.borrow_and_update();
-            if let Some(shard) = city.shard_of(district) {
-                return Some(shard);
-            }
-            meta.changed().await.ok()?;
-        }
-    };
-    let found = timeout(DISTRICT_WAIT, known).await.ok().flatten();
-    found.ok_or_else(|| no_district(district))
+    let mut changes = city.cluster().meta_changes();
+    drop(timeout(DISTRICT_WAIT, changes.wait_for(|meta| meta.districts.contains_key(district))).await);
+    city.shard_of(district).ok_or_else(|| no_district(district))
 }
 
 pub(crate) fn no_district(district: &str) -> Status {
     status::not_found(format!("there is no district `{district}`"))
+}
+
+/// The shard of `district`, if this node leads it.
+pub(crate) fn led_shard(city: &City, district: &str) -> Option<ShardId> {
+    let shard = city.shard_of(district)?;
+    let (leader, _term) = city.cluster().leader(shard)?;
+    (leader == city.cluster().node()).then_some(shard)
 }
 
 /// All shards with devices, by id.

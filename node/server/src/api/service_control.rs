@@ -29,14 +29,7 @@ impl ServiceControl for ServicesAsReleased {
     ) -> Result<Response<ListServicesResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
         let (parent, class) = (request.parent, KindClass::Service.into());
-        let mut next = Some(ListTwinsRequest { parent, class, ..ListTwinsRequest::default() });
-        let mut twins = Vec::new();
-        while let Some(request) = next {
-            let page = list::list(&caller, request.clone()).await?;
-            twins.extend(page.twins);
-            let page_token = page.next_page_token;
-            next = (!page_token.is_empty()).then_some(ListTwinsRequest { page_token, ..request });
-        }
+        let twins = list::all(&caller, ListTwinsRequest { parent, class, ..ListTwinsRequest::default() }).await?;
         let services = twins.into_iter().map(|twin| service(&caller, twin));
         let mut services = try_join_all(services).await?;
         services.sort_by(|one, other| one.name.cmp(&other.name));
@@ -46,7 +39,7 @@ impl ServiceControl for ServicesAsReleased {
     async fn set_service_mode(&self, request: Request<SetServiceModeRequest>) -> Result<Response<Service>, Status> {
         let (caller, request) = Caller::of(request)?;
         let SetServiceModeRequest { name, mode } = request;
-        let name = DeviceName::in_full(&name::parse_service(&name, "name")?.short());
+        let name = DeviceName::in_full(&name::parse::<ServiceName>(&name, "name")?.short());
         let wanted = match ServiceMode::try_from(mode) {
             Ok(ServiceMode::Active) => "automatic",
             Ok(ServiceMode::Observe) => "advise",
@@ -75,7 +68,6 @@ async fn service(caller: &Caller, twin: Twin) -> Result<Service, Status> {
         let one = twin.reported.iter().find(|one| one.attribute == attribute)?;
         one.value.as_ref()?.kind.as_ref()
     };
-    #[expect(clippy::cast_precision_loss, reason = "counts for people, far below 2^53")]
     let figure = |(attribute, figure): (&str, &str)| match reported(attribute)? {
         Kind::Number(number) => Some((figure.to_owned(), *number)),
         Kind::Integer(integer) => Some((figure.to_owned(), *integer as f64)),

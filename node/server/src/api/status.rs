@@ -208,6 +208,22 @@ fn details(reason: ErrorReason) -> ErrorDetails {
     ErrorDetails::with_error_info(reason.as_str_name(), ERROR_DOMAIN, HashMap::new())
 }
 
+/// Refuses more than `count_max` of the `things` in `field`.
+pub(crate) fn check_count(field: &str, count: usize, count_max: usize, things: &str) -> Result<(), Status> {
+    if count > count_max {
+        return Err(invalid(field, format!("{count} {things}, at most {count_max} are allowed")));
+    }
+    Ok(())
+}
+
+/// The `size` in `field`, where 0 stands for `default`.
+pub(crate) fn checked_size(field: &str, size: u32, default: u32, size_max: u32) -> Result<u32, Status> {
+    if size > size_max {
+        return Err(invalid(field, format!("{size} is above {size_max}")));
+    }
+    Ok(if size == 0 { default } else { size })
+}
+
 #[cfg(test)]
 mod tests {
     use kvarter_records::conversion::TEXT_CHARS_MAX;
@@ -243,20 +259,14 @@ mod tests {
     }
 
     #[test]
-    fn overload_tells_when_to_retry() {
-        let status = of_failure(&Failure { retry_after_ms: 250, ..failure(FailureReason::Overloaded) });
-        let delay = status.get_error_details().retry_info().and_then(|info| info.retry_delay);
-        assert_eq!(delay, Some(Duration::from_millis(250)));
-    }
-
-    #[test]
-    fn a_full_disk_is_told_apart_from_overload() {
-        let status = of_failure(&Failure { retry_after_ms: 1_000, ..failure(FailureReason::DiskFull) });
-        assert_eq!(status.code(), Code::ResourceExhausted);
-        let details = status.get_error_details();
-        assert_eq!(details.error_info().expect("an error info").reason, "DISK_FULL");
-        let delay = details.retry_info().and_then(|info| info.retry_delay);
-        assert_eq!(delay, Some(Duration::from_secs(1)));
+    fn overload_and_a_full_disk_are_told_apart_and_tell_when_to_retry() {
+        for (reason, public) in [(FailureReason::Overloaded, "OVERLOADED"), (FailureReason::DiskFull, "DISK_FULL")] {
+            let status = of_failure(&Failure { retry_after_ms: 250, ..failure(reason) });
+            assert_eq!(status.code(), Code::ResourceExhausted);
+            let details = status.get_error_details();
+            assert_eq!(details.error_info().expect("an error info").reason, public);
+            assert_eq!(details.retry_info().and_then(|info| info.retry_delay), Some(Duration::from_millis(250)));
+        }
     }
 
     #[test]

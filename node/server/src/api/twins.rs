@@ -94,7 +94,8 @@ pub(super) async fn get(caller: &Caller, request: GetTwinRequest) -> Result<GetT
     let catalog = caller.catalog();
     // The twin contains the whole entry at `index`.
     let position = Some(Position { shard: shard.0, index, ordinal: conversion::ORDINAL_LAST });
-    Ok(GetTwinResponse { twin: Some(twin::to_public(found, &catalog, &caller.explainer())), position, age_ms })
+    let twin = twin::to_public(found, &catalog, &caller.wording(), caller.now_s());
+    Ok(GetTwinResponse { twin: Some(twin), position, age_ms })
 }
 
 pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Result<PatchDesiredResponse, Status> {

@@ -129,7 +129,6 @@ fn bytes(list: &FileList) -> u64 {
     list.files.iter().map(|file| file.bytes).sum()
 }
 
-#[expect(clippy::cast_precision_loss, reason = "it is rounded anyway")]
 fn size(bytes: u64) -> String {
     match bytes {
         ..1_000_000 => format!("{} kB", bytes.div_ceil(1_000)),

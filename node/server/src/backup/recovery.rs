@@ -103,7 +103,7 @@ impl Recovery {
         town.origin = short_digest(format!("{town:?} {:?} {:?}", used.collect::<Vec<_>>(), wanted.until_us));
         town.store_in(&mut meta.documents);
         let is_open_to_certificates = access::stored_policy(&meta.documents)?.is_open_to_certificates();
-        let catalog = Catalog::from_documents(meta.documents.iter().map(|(key, bytes)| (&**key, &**bytes)))?;
+        let catalog = Catalog::default().updated(&meta.documents)?;
         let meta = meta.encode();
         Ok(Self {
             vault,

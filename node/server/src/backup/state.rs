@@ -133,13 +133,17 @@ impl State {
     pub(super) fn cut_of_history(&self, until_us: i64, first: LogIndex, catalog: &Catalog) -> anyhow::Result<Cut> {
         // The later entries are not applied, since one of them may be the cause of the restore.
         let state: ShardState = backup_state(&self.bytes, self.shard)?;
-        let (mut earlier, mut later) = (Draft::after(0), Draft::after(0));
+        let mut earlier = (self.copied < first).then(|| Draft::after(0));
+        let mut later = Draft::after(0);
         let (mut earlier_imports, mut later_imports) = (BTreeSet::new(), BTreeSet::new());
         let mut is_later = false;
         each_entry(&self.whole, |facts| {
             is_later |= facts.time_us > until_us;
-            if (facts.time_us - until_us).abs() <= FILE_SPAN_MAX_US {
-                rows::add(if is_later { &mut later } else { &mut earlier }, facts, &state, catalog);
+            let draft = if is_later { Some(&mut later) } else { earlier.as_mut() };
+            if let Some(draft) = draft
+                && (facts.time_us - until_us).abs() <= FILE_SPAN_MAX_US
+            {
+                rows::add(draft, facts, &state, catalog);
             }
             let imports = if is_later { &mut later_imports } else { &mut earlier_imports };
             for fact in &facts.facts {
@@ -149,8 +153,7 @@ impl State {
             }
             true
         })?;
-        let earlier = (self.copied < first).then_some(&earlier);
-        Ok(Cut::new(until_us, earlier, &later, &later_imports - &earlier_imports))
+        Ok(Cut::new(until_us, earlier.as_ref(), &later, &later_imports - &earlier_imports))
     }
 }
 

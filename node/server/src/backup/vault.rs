@@ -44,25 +44,17 @@ impl Vault {
     /// `place` is a directory, which is created if missing, or a URL such as `s3://bucket/backups`. Other settings of
     /// an object store, such as `AWS_ENDPOINT`, come from the environment. So may the key.
     pub fn open(place: &str, key_file: Option<&Path>) -> anyhow::Result<Self> {
-        Self::open_with(place, key_file, std::env::vars())
-    }
-
-    /// Like [`Vault::open`], but never encrypted, for what other programs read.
-    pub(crate) fn open_plain(place: &str) -> anyhow::Result<Self> {
-        Self::connect(place, std::env::vars())
-    }
-
-    fn open_with(
-        place: &str,
-        key_file: Option<&Path>,
-        variables: impl Iterator<Item = (String, String)>,
-    ) -> anyhow::Result<Self> {
         let secret = match key_file {
             Some(file) => Some(std::fs::read(file).with_context(|| file.display().to_string())?),
             None => std::env::var_os(KEY_VARIABLE).map(OsString::into_encoded_bytes),
         };
         let key = secret.map(|secret| key(secret.trim_ascii())).transpose()?;
-        Ok(Self { key, ..Self::connect(place, variables)? })
+        Ok(Self { key, ..Self::open_plain(place)? })
+    }
+
+    /// Like [`Vault::open`], but never encrypted, for what other programs read.
+    pub(crate) fn open_plain(place: &str) -> anyhow::Result<Self> {
+        Self::connect(place, std::env::vars())
     }
 
     fn connect(place: &str, variables: impl Iterator<Item = (String, String)>) -> anyhow::Result<Self> {

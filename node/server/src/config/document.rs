@@ -61,10 +61,9 @@ pub(super) fn merge(
 
 /// The value at a dotted path.
 pub(super) fn at<'a>(table: &'a Table, path: &str) -> Option<&'a Value> {
-    let (first, rest) = path.split_once('.').map_or((path, None), |(first, rest)| (first, Some(rest)));
-    match rest {
-        None => table.get(first),
-        Some(rest) => at(table.get(first)?.as_table()?, rest),
+    match path.split_once('.') {
+        None => table.get(path),
+        Some((first, rest)) => at(table.get(first)?.as_table()?, rest),
     }
 }
 

@@ -1,9 +1,11 @@
 //! Which values settings may have, individually and in combination.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 
 use kvarter_actors::TimeZone;
 use toml::{Table, Value};
+use tracing_subscriber::EnvFilter;
 
 use super::{Config, ConfigError, document};
 use crate::backup;
@@ -41,12 +43,52 @@ const RANGES: [(&str, i64, i64); 29] = [
     ("telemetry.trace_ratio", 0, 1),
 ];
 
-/// `host:port` texts.
-const ADDRESSES: [&str; 2] = ["peer.address", "api.address"];
-/// `ip:port` texts.
-const SOCKETS: [&str; 3] = ["peer.listen", "api.listen", "admin.listen"];
-/// Texts that must not be empty.
-const NOT_EMPTY: [&str; 5] = ["zone", "data_dir", "tls.ca", "tls.certificate", "tls.key"];
+/// A key, what its text must be, and the check of that.
+type TextRule = (&'static str, &'static str, fn(&str) -> bool);
+
+const SOCKET: &str = "ip:port, e.g. 0.0.0.0:7400";
+const POINTER: &str = "a JSON pointer, e.g. \"/email\"";
+const OPTIONAL_POINTER: &str = "empty, or a JSON pointer, e.g. \"/realm_access/roles\"";
+const NOT_EMPTY: &str = "a text that is not empty";
+
+const TEXTS: [TextRule; 24] = [
+    ("name", "of letters, digits and hyphens, with at least one letter", is_name),
+    ("peer.address", "host:port", is_address),
+    ("api.address", "host:port", is_address),
+    ("peer.listen", SOCKET, is_socket),
+    ("api.listen", SOCKET, is_socket),
+    ("admin.listen", SOCKET, is_socket),
+    ("page.listen", "empty, or ip:port, e.g. 0.0.0.0:7403", |text| text.is_empty() || is_socket(text)),
+    ("page.address", "empty, or [https://]host[:port] without a path", |text| {
+        text.is_empty() || kvarter_page::origin_of(text, "https").is_some()
+    }),
+    ("oidc.issuer", "empty, or an address with https://", |text| {
+        text.is_empty() || kvarter_page::is_safe_address(text)
+    }),
+    ("oidc.scopes", "scopes with spaces between them, including openid", |text| {
+        text.split(' ').any(|scope| scope == "openid")
+    }),
+    ("oidc.name_claim", POINTER, |text| text.starts_with('/')),
+    ("oidc.account_claim", POINTER, |text| text.starts_with('/')),
+    ("oidc.groups_claim", OPTIONAL_POINTER, |text| text.is_empty() || text.starts_with('/')),
+    ("oidc.roles_claim", OPTIONAL_POINTER, |text| text.is_empty() || text.starts_with('/')),
+    ("zone", NOT_EMPTY, |text| !text.is_empty()),
+    ("data_dir", NOT_EMPTY, |text| !text.is_empty()),
+    ("tls.ca", NOT_EMPTY, |text| !text.is_empty()),
+    ("tls.certificate", NOT_EMPTY, |text| !text.is_empty()),
+    ("tls.key", NOT_EMPTY, |text| !text.is_empty()),
+    ("cluster.restore_at", "empty, or a time such as 2026-12-18T21:30:00Z", |text| {
+        text.is_empty() || backup::moment(text).is_ok()
+    }),
+    ("city.time_zone", "a name of the IANA time zone database, e.g. \"Europe/Copenhagen\"", |text| {
+        TimeZone::get(text).is_ok()
+    }),
+    ("telemetry.log_format", "\"human\" or \"json\"", |text| matches!(text, "human" | "json")),
+    ("telemetry.otlp_endpoint", "empty, or http://host:port of a collector on a trusted network", |text| {
+        text.is_empty() || text.strip_prefix("http://").is_some_and(is_address)
+    }),
+    ("telemetry.log_filter", "directives such as info,h2=warn", |text| EnvFilter::try_new(text).is_ok()),
+];
 
 /// Checks each value of a complete document on its own.
 pub(super) fn check(merged: &Table) -> Result<(), ConfigError> {
@@ -62,57 +104,11 @@ pub(super) fn check(merged: &Table) -> Result<(), ConfigError> {
             return Err(ConfigError::OutOfRange { key, value, allowed: format!("{least} to {greatest}") });
         }
     }
-    check_text(merged, "name", "of letters, digits and hyphens, with at least one letter", is_name)?;
-    for key in ADDRESSES {
-        check_text(merged, key, "host:port", is_address)?;
-    }
-    for key in SOCKETS {
-        check_text(merged, key, "ip:port, e.g. 0.0.0.0:7400", |text| text.parse::<std::net::SocketAddr>().is_ok())?;
-    }
-    check_text(merged, "page.listen", "empty, or ip:port, e.g. 0.0.0.0:7403", |text| {
-        text.is_empty() || text.parse::<std::net::SocketAddr>().is_ok()
-    })?;
-    check_text(merged, "page.address", "empty, or [https://]host[:port] without a path", |text| {
-        text.is_empty() || kvarter_page::origin_of(text, "https").is_some()
-    })?;
-    check_oidc(merged)?;
-    for key in NOT_EMPTY {
-        check_text(merged, key, "a text that is not empty", |text| !text.is_empty())?;
-    }
-    check_text(merged, "cluster.restore_at", "empty, or a time such as 2026-12-18T21:30:00Z", |text| {
-        text.is_empty() || backup::moment(text).is_ok()
-    })?;
-    check_text(
-        merged,
-        "city.time_zone",
-        "a name of the IANA time zone database, e.g. \"Europe/Copenhagen\"",
-        |text| TimeZone::get(text).is_ok(),
-    )?;
-    check_text(merged, "telemetry.log_format", "\"human\" or \"json\"", |text| matches!(text, "human" | "json"))?;
-    check_text(
-        merged,
-        "telemetry.otlp_endpoint",
-        "empty, or http://host:port of a collector on a trusted network",
-        |text| text.is_empty() || text.strip_prefix("http://").is_some_and(is_address),
-    )?;
-    check_text(merged, "telemetry.log_filter", "directives such as info,h2=warn", |text| {
-        tracing_subscriber::EnvFilter::try_new(text).is_ok()
-    })
-}
-
-fn check_oidc(merged: &Table) -> Result<(), ConfigError> {
-    check_text(merged, "oidc.issuer", "empty, or an address with https://", |text| {
-        text.is_empty() || kvarter_page::is_safe_address(text)
-    })?;
-    check_text(merged, "oidc.scopes", "scopes with spaces between them, including openid", |text| {
-        text.split(' ').any(|scope| scope == "openid")
-    })?;
-    for key in ["oidc.name_claim", "oidc.account_claim"] {
-        check_text(merged, key, "a JSON pointer, e.g. \"/email\"", |text| text.starts_with('/'))?;
-    }
-    for key in ["oidc.groups_claim", "oidc.roles_claim"] {
-        let allowed = "empty, or a JSON pointer, e.g. \"/realm_access/roles\"";
-        check_text(merged, key, allowed, |text| text.is_empty() || text.starts_with('/'))?;
+    for (key, allowed, is_allowed) in TEXTS {
+        let text = document::at(merged, key).and_then(Value::as_str).unwrap_or_default();
+        if !is_allowed(text) {
+            return Err(ConfigError::OutOfRange { key, value: format!("\"{text}\""), allowed: allowed.to_owned() });
+        }
     }
     Ok(())
 }
@@ -131,7 +127,7 @@ pub(super) fn check_together(config: &Config) -> Result<(), ConfigError> {
         return unfit("`cluster.election_timeout_max_ms` must be above `cluster.election_timeout_min_ms`".to_owned());
     }
     let page = &config.page;
-    let is_loopback = page.listen.parse::<std::net::SocketAddr>().is_ok_and(|listen| listen.ip().is_loopback());
+    let is_loopback = page.listen.parse::<SocketAddr>().is_ok_and(|listen| listen.ip().is_loopback());
     if page.plain && !is_loopback {
         return unfit("`page.plain` is only allowed if `page.listen` is a loopback address".to_owned());
     }
@@ -191,17 +187,8 @@ fn is_name(text: &str) -> bool {
     text.is_empty() || text.len() <= 253 && text.chars().all(is_part) && text.chars().any(|it| it.is_ascii_alphabetic())
 }
 
-fn check_text(
-    merged: &Table,
-    key: &'static str,
-    allowed: &str,
-    is_allowed: impl Fn(&str) -> bool,
-) -> Result<(), ConfigError> {
-    let text = document::at(merged, key).and_then(Value::as_str).unwrap_or_default();
-    if is_allowed(text) {
-        return Ok(());
-    }
-    Err(ConfigError::OutOfRange { key, value: format!("\"{text}\""), allowed: allowed.to_owned() })
+fn is_socket(text: &str) -> bool {
+    text.parse::<SocketAddr>().is_ok()
 }
 
 fn is_address(text: &str) -> bool {

@@ -1,12 +1,14 @@
 //! Translates between kinds, searches and the public API. Pure.
 
 use kvarter_actors::message::{Failure, FailureReason};
-use kvarter_actors::{Attribute, Catalog, Explainer, Summary, ValueType};
+use kvarter_actors::{Attribute, Catalog, Summary, ValueType};
 use kvarter_api::v1::{self, HistoryEvent, HistoryPoint, HistoryState, TwinHistory, value::Kind};
 use kvarter_cluster::NodeId;
+use kvarter_control::StoredReason;
 use kvarter_history::{Aggregation, Found, Gap, Point, Row, State, Value};
 
 use crate::api::{attribute_to_public, timestamp};
+use crate::wording::Wording;
 
 /// Without an attribute, numbers get their mean and texts their last value.
 pub(super) fn aggregation(attribute: Option<&Attribute>) -> Aggregation {
@@ -44,11 +46,13 @@ pub(super) fn history(found: &Found, attribute: Option<&Attribute>, begins_us: O
 }
 
 /// Adds the sentences to the history of a reason.
-pub(super) fn add_sentences(history: &mut TwinHistory, found: &Found, catalog: &Catalog, explainer: &Explainer) {
+pub(super) fn add_sentences(history: &mut TwinHistory, found: &Found, catalog: &Catalog, wording: &Wording) {
     let points = history.initial.iter_mut().chain(&mut history.points);
     for (public, point) in points.zip(found.initial.iter().chain(&found.points)) {
-        if let Value::Text(reason) = &point.value {
-            public.sentences = explainer.sentences(reason, point.time_us, catalog);
+        if let Value::Text(reason) = &point.value
+            && let Some(reason) = StoredReason::parse(reason)
+        {
+            public.sentences = wording.sentences(&reason, point.time_us, catalog);
         }
     }
 }

@@ -10,12 +10,15 @@ use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::district_of_short;
 use kvarter_history::{Found, Gap, Query, Search, SearchError, Series};
+use kvarter_languages::Languages;
+use kvarter_records::translation::translated;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::replica::{Progress, Replica};
 use super::{History, answer, peers};
+use crate::wording::Wording;
 
 /// Searches that run on a node at the same time.
 pub(super) const SEARCHES_MAX: usize = 4;
@@ -81,11 +84,12 @@ impl History {
                 return Some(Err(Failure::new(FailureReason::Overloaded, text)));
             };
             let undone_imports = replica.city.view(shard)?.state.undone_imports(district_of_short(&query.device));
+            let languages = self.0.languages;
             let searched = spawn_blocking({
                 let (replica, query, cancelled) = (Arc::clone(&replica), query.clone(), cancelled.clone());
                 move || {
                     let _permit = permit;
-                    search(&replica, &query, undone_imports, &|| cancelled.is_cancelled())
+                    search(&replica, &query, undone_imports, languages, &|| cancelled.is_cancelled())
                 }
             });
             let node = replica.city.cluster().node();
@@ -142,6 +146,7 @@ fn search(
     replica: &Replica,
     query: &HistoryQuery,
     undone_imports: BTreeSet<String>,
+    languages: Languages,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Option<(TwinHistory, Vec<Gap>)>, SearchError> {
     let series = Series { device: &query.device, attribute: &query.attribute };
@@ -155,7 +160,7 @@ fn search(
     if query.is_only_for_current && !search.retired_kinds(query.from_us)?.is_empty() {
         return Ok(None);
     }
-    let attribute = attribute(replica, query, &search)?;
+    let attribute = attribute(replica, query, &search, languages)?;
     // Files from before the attribute was personal may have values.
     if attribute.as_ref().is_some_and(Attribute::is_personal) {
         return Ok(Some((answer::history(&Found::default(), attribute.as_ref(), begins_us), Vec::new())));
@@ -179,16 +184,22 @@ fn search(
     let mut history = answer::history(&found, attribute.as_ref(), begins_us);
     if attribute.as_ref().is_some_and(Attribute::is_reason) {
         let catalog = replica.city.catalog().borrow().clone();
-        answer::add_sentences(&mut history, &found, &catalog, &replica.city.explainer());
+        let wording = Wording { explainer: replica.city.explainer(), languages };
+        answer::add_sentences(&mut history, &found, &catalog, &wording);
     }
     Ok(Some((history, gaps)))
 }
 
 /// The attribute in the kind of the registered device, or else of a retired one with its name. One that is personal
 /// comes first, since the rows of all these devices are found together.
-fn attribute(replica: &Replica, query: &HistoryQuery, search: &Search<'_>) -> Result<Option<Attribute>, SearchError> {
+fn attribute(
+    replica: &Replica,
+    query: &HistoryQuery,
+    search: &Search<'_>,
+    languages: Languages,
+) -> Result<Option<Attribute>, SearchError> {
     let catalog = replica.city.catalog().borrow().clone();
-    let of_kind = |kind: &Arc<Kind>| kind.attribute_named(&query.attribute).cloned();
+    let of_kind = |kind: &Arc<Kind>| translated(kind, languages).attribute_named(&query.attribute).cloned();
     let view = replica.city.view(replica.shard);
     let registered = view.as_ref().and_then(|view| view.state.identity(view.state.find(&query.device)?));
     let registered = registered.and_then(|(_, kind)| of_kind(catalog.kind(kind)?));

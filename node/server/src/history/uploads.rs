@@ -15,7 +15,6 @@ use kvarter_cluster::{ShardId, Term};
 use kvarter_history::range;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
 
 use super::{History, folder, peers};
 use crate::backup::{Vault, town};
@@ -41,17 +40,16 @@ impl History {
         self.0.is_place_foreign.load(Ordering::Relaxed).then(|| alarm_text::HISTORY_OF_OTHER_TOWN.to_owned())
     }
 
-    /// Copies new files until `stop`, if the settings name a place for them.
-    pub(crate) async fn upload(self, city: City, stop: CancellationToken) {
+    /// Copies new files, if the settings name a place for them.
+    pub(crate) async fn upload(self, city: City) {
         let place = &self.0.settings.copy_to;
         if place.is_empty() || self.0.settings.days == 0 {
             return;
         }
         let (mut store, mut copied) = (None, Copied::new());
-        while stop.run_until_cancelled(sleep(LOOK_PAUSE)).await.is_some() {
-            let Some(outcome) = stop.run_until_cancelled(self.upload_new(&city, &mut store, &mut copied)).await else {
-                return;
-            };
+        loop {
+            sleep(LOOK_PAUSE).await;
+            let outcome = self.upload_new(&city, &mut store, &mut copied).await;
             let mut failing_since = self.0.failing_since.lock();
             match outcome {
                 Ok(()) if failing_since.take().is_some() => tracing::info!(place, "copying of history has resumed"),
@@ -95,7 +93,7 @@ impl History {
                     Some((known_in, last)) if *known_in == term => *last,
                     _ => last_of(&store.list(&folder).await?),
                 };
-                let uploaded = self.upload_shard(city, shard, store, &folder, &mut last).await;
+                let uploaded = self.upload_shard(shard, store, &folder, &mut last).await;
                 copied.insert(shard, (term, last));
                 uploaded
             };
@@ -105,15 +103,9 @@ impl History {
     }
 
     /// Copies the files with entries after `last`, and raises `last`.
-    async fn upload_shard(
-        &self,
-        city: &City,
-        shard: ShardId,
-        store: &Vault,
-        folder: &str,
-        last: &mut u64,
-    ) -> anyhow::Result<()> {
+    async fn upload_shard(&self, shard: ShardId, store: &Vault, folder: &str, last: &mut u64) -> anyhow::Result<()> {
         let Some(replica) = self.replica(shard) else { return Ok(()) };
+        let city = &replica.city;
         while let Some(shelf) = Some(replica.shelf()).filter(|shelf| shelf.last() > *last) {
             let mut next = next(shelf.names(), *last).context("a file of history has no range")?;
             let mut holder = None;

@@ -11,7 +11,6 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_stream::wrappers::WatchStream;
 use tokio_stream::{StreamExt, StreamMap};
-use tokio_util::sync::CancellationToken;
 
 use crate::api::timestamp;
 
@@ -42,8 +41,8 @@ struct Last {
     lost: Option<Instant>,
 }
 
-/// Counts the leader changes that this node's replicas see, on `meter` and until `stop`, and notes them in `latest`.
-pub(crate) async fn count_leader_changes(meter: Meter, city: City, latest: LeaderChanges, stop: CancellationToken) {
+/// Counts the leader changes that this node's replicas see, on `meter`, and notes them in `latest`.
+pub(crate) async fn count_leader_changes(meter: Meter, city: City, latest: LeaderChanges) {
     let changes = meter
         .u64_counter("kvarter.shard.leader_changes")
         .with_description("Leader changes seen by this node's replica, the first leader included")
@@ -53,7 +52,6 @@ pub(crate) async fn count_leader_changes(meter: Meter, city: City, latest: Leade
     let mut leaders: BTreeMap<ShardId, Last> = BTreeMap::new();
     loop {
         tokio::select! {
-            () = stop.cancelled() => return,
             placed = replicas.next() => {
                 let Some(placed) = placed else { return };
                 leaders.retain(|id, _| placed.contains_key(id));

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use kvarter_cluster::{Cluster, Phase, ShardId, ShardRecord};
 use tokio::sync::watch;
-use tokio_util::sync::CancellationToken;
 
 use crate::admin::Readiness;
 
@@ -14,30 +13,20 @@ use crate::admin::Readiness;
 const STALENESS_MAX: Duration = Duration::from_secs(2);
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
 
-/// Calls the node ready once its replicas have caught up, unless it is already stopping.
-pub(super) async fn follow(cluster: Arc<Cluster>, readiness: watch::Sender<Readiness>, stop: CancellationToken) {
-    if stop.run_until_cancelled(caught_up(cluster)).await.is_some() {
-        readiness.send_if_modified(|now| {
-            let is_starting = *now == Readiness::Starting;
-            if is_starting {
-                *now = Readiness::Ready;
-            }
-            is_starting
-        });
-    }
-}
-
-/// Returns once no local replica is behind. Replicas without a reachable majority are not awaited, or the node would
-/// never be ready.
-async fn caught_up(cluster: Arc<Cluster>) {
-    loop {
-        let meta = cluster.meta();
-        if !meta.shards.iter().any(|(shard, record)| is_behind(&cluster, *shard, record)) {
-            tracing::info!("ready");
-            return;
-        }
+/// Calls the node ready once no local replica is behind, unless it is already stopping. Replicas without a reachable
+/// majority are not awaited, or the node would never be ready.
+pub(super) async fn follow(cluster: Arc<Cluster>, readiness: watch::Sender<Readiness>) {
+    while cluster.meta().shards.iter().any(|(shard, record)| is_behind(&cluster, *shard, record)) {
         tokio::time::sleep(LOOK_PAUSE).await;
     }
+    tracing::info!("ready");
+    readiness.send_if_modified(|now| {
+        let is_starting = *now == Readiness::Starting;
+        if is_starting {
+            *now = Readiness::Ready;
+        }
+        is_starting
+    });
 }
 
 fn is_behind(cluster: &Cluster, shard: ShardId, record: &ShardRecord) -> bool {

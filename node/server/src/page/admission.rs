@@ -61,7 +61,7 @@ impl PolicyAdmission {
 
     fn identity(&self, session: &Session) -> Result<Identity, Refusal> {
         let identity = of_session(session, &self.access.policy(), self.access.now_us());
-        identity.map_err(|status| Refusal::Unauthenticated(status.message().to_owned()))
+        identity.map_err(|status| Refusal::SessionEnded(status.message().to_owned()))
     }
 }
 
@@ -82,7 +82,7 @@ impl Admission for PolicyAdmission {
             let summary = if admitted.is_err() { "the session has ended" } else { "the session has no role" };
             self.record(&identity, None, summary, Outcome::Denied);
         }
-        admitted.map_err(|refusal| Refusal::Unauthenticated(refused(&identity, refusal).message().to_owned()))?;
+        admitted.map_err(|refusal| Refusal::SessionEnded(refused(&identity, refusal).message().to_owned()))?;
         has_role.map_err(|error| Refusal::Forbidden(error.to_string()))
     }
 

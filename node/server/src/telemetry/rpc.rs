@@ -2,6 +2,7 @@
 //!
 //! A call ends with its response's trailers, so the duration of a stream is its whole lifetime.
 
+use std::collections::HashMap;
 use std::time::Instant;
 
 use axum::Router;
@@ -15,7 +16,7 @@ use http_body_util::BodyExt;
 use hyper::body::Frame;
 use opentelemetry::KeyValue;
 use opentelemetry::metrics::{Histogram, Meter};
-use opentelemetry::propagation::{Extractor, Injector, TextMapPropagator};
+use opentelemetry::propagation::TextMapPropagator;
 use opentelemetry::trace::TraceContextExt;
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 use tonic::{Code, Status};
@@ -73,35 +74,17 @@ impl CallMeter {
 /// Makes `span` a child of the caller's span, and passes it on as the parent in the same header.
 fn join_trace(span: &Span, headers: &mut HeaderMap) {
     let propagator = TraceContextPropagator::new();
-    let parent = propagator.extract(&Headers(headers));
+    let field = |name: &str| Some((name.to_owned(), headers.get(name)?.to_str().ok()?.to_owned()));
+    let received: HashMap<String, String> = propagator.fields().filter_map(field).collect();
+    let parent = propagator.extract(&received);
     if parent.span().span_context().is_valid() && span.set_parent(parent).is_err() {
         tracing::debug!("spans are not exported");
     }
     let context = span.context();
     if context.span().span_context().is_sampled() {
-        propagator.inject_context(&context, &mut HeadersMut(headers));
-    }
-}
-
-struct Headers<'a>(&'a HeaderMap);
-
-impl Extractor for Headers<'_> {
-    fn get(&self, key: &str) -> Option<&str> {
-        self.0.get(key)?.to_str().ok()
-    }
-
-    fn keys(&self) -> Vec<&str> {
-        self.0.keys().map(http::HeaderName::as_str).collect()
-    }
-}
-
-struct HeadersMut<'a>(&'a mut HeaderMap);
-
-impl Injector for HeadersMut<'_> {
-    fn set(&mut self, key: &str, value: String) {
-        if let (Ok(name), Ok(value)) = (http::HeaderName::try_from(key), HeaderValue::try_from(value)) {
-            self.0.insert(name, value);
-        }
+        let mut passed_on = HashMap::<String, String>::new();
+        propagator.inject_context(&context, &mut passed_on);
+        headers.extend(HeaderMap::<HeaderValue>::try_from(&passed_on).unwrap_or_default());
     }
 }
 

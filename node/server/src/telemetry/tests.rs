@@ -21,7 +21,7 @@ use tonic::transport::server::TcpIncoming;
 
 use super::*;
 
-fn config(otlp_endpoint: String) -> config::Telemetry {
+pub(crate) fn config(otlp_endpoint: String) -> config::Telemetry {
     let log_filter = "off".to_owned();
     config::Telemetry { otlp_endpoint, trace_ratio: 0.0, log_format: config::LogFormat::Human, log_filter }
 }

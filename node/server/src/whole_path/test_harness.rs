@@ -16,6 +16,7 @@ use kvarter_cluster::{
     ByteStream, Clock, Cluster, Execution, MemoryStorage, Ports, Random, Timestamp, TlsIdentity, Transport,
 };
 use kvarter_history::Shelf;
+use kvarter_languages::test_harness::languages;
 use kvarter_page::Session;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tempfile::TempDir;
@@ -65,7 +66,7 @@ impl SimulatedNode {
         config.data_dir = dir.path().to_owned();
         config.access.grants = grants.iter().map(ToString::to_string).collect();
         let telemetry = Telemetry::start(&config.telemetry, &config.who()).unwrap();
-        let history = History::new(dir.path().join("history"), config.history.clone());
+        let history = History::new(dir.path().join("history"), config.history.clone(), languages());
         let uses = Uses::open(dir.path().join("uses"));
         let audit = Arc::new(AuditLog::open(dir.path().join("audit"), config.audit, ports.clone()).unwrap());
         let peers = PeerService::default();
@@ -86,6 +87,7 @@ impl SimulatedNode {
             audit: Audit::new(audit, cluster),
             leader_changes: LeaderChanges::default(),
             reporter: Reporter { settings: config, metrics: telemetry.page() },
+            languages: languages(),
             links: None,
         };
         let api = api::router(parts, telemetry.calls(), &lifetime).await.unwrap();

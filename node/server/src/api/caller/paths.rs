@@ -1,6 +1,8 @@
 //! The ways on which data leave a node beside requests to shards. Each gets the whole city here, together with the rights
 //! by which it filters. Nothing else takes the city out of a [`Caller`].
 
+use std::sync::Arc;
+
 use futures::StreamExt as _;
 use futures::stream::{self, BoxStream};
 use kvarter_access::{Permission, Role};
@@ -24,6 +26,8 @@ use crate::history::HistoryQuery;
 const FEED_MESSAGES_MAX: usize = 32;
 /// Buffered messages to a watcher of the map.
 const MAP_MESSAGES_MAX: usize = 4;
+/// Buffered answers to a gateway; further ones wait in the stream's own backlog.
+const GATEWAY_MESSAGES_MAX: usize = 16;
 
 impl Caller {
     /// The facts about the twins that the caller may read.
@@ -56,7 +60,7 @@ impl Caller {
 
     /// Follows a command that a shard has just shown to the caller.
     pub(crate) fn follow(&self, shard: ShardId, device: DeviceName, id: CommandId, current: message::Command) -> Watch {
-        Watch::new(self.node.city.clone(), shard, device, id, current)
+        Watch { city: self.node.city.clone(), shard, device, id, current }
     }
 
     /// A gateway's stream. Its requests to shards carry the caller's rights.
@@ -66,7 +70,13 @@ impl Caller {
         requests: Streaming<ConnectRequest>,
     ) -> Result<ResponseStream<ConnectResponse>, Status> {
         self.admit_stream()?;
-        Ok(gateway::connect(self.node.city.clone(), &self.node.lifetime, self.clone(), registry, requests))
+        let caller = self.clone();
+        let responses = self.node.lifetime.response_stream(GATEWAY_MESSAGES_MAX, |responses| async move {
+            let city = caller.node.city.clone();
+            let status = gateway::serve(city, &registry, &caller.node.lifetime, &caller, requests, responses).await;
+            status.inspect(|status| caller.call.end_stream(status))
+        });
+        Ok(gateway::in_time(responses, Arc::clone(&self.ports().clock)))
     }
 
     /// Nodes and shards, and the districts that the caller may see.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kvarter_actors::message::{self, fact::Fact as Logged};
-use kvarter_actors::{CallContext, City, FeedEntry, ordinals};
+use kvarter_actors::{City, FeedEntry, ordinals};
 use kvarter_api::v1::Command;
 use kvarter_cluster::{LogIndex, ShardId};
 use kvarter_conventions::{CommandId, DeviceName};
@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 use tokio::time::sleep;
 use tonic::{Code, Status};
 
-use crate::api::call_context::DEADLINE_DEFAULT;
+use crate::api::call_context::own_context;
 use crate::api::conversion::command;
 use crate::api::{ask, partition_check, status};
 
@@ -22,24 +22,14 @@ const READ_FAILURES_MAX: u32 = 3;
 
 /// A command that is followed to its end.
 pub(crate) struct Watch {
-    city: City,
-    shard: ShardId,
-    device: DeviceName,
-    id: CommandId,
-    current: message::Command,
+    pub(crate) city: City,
+    pub(crate) shard: ShardId,
+    pub(crate) device: DeviceName,
+    pub(crate) id: CommandId,
+    pub(crate) current: message::Command,
 }
 
 impl Watch {
-    pub(crate) fn new(
-        city: City,
-        shard: ShardId,
-        device: DeviceName,
-        id: CommandId,
-        current: message::Command,
-    ) -> Self {
-        Self { city, shard, device, id, current }
-    }
-
     /// Sends the command and each change, until it has ended or the caller is gone. The returned status is for the
     /// caller.
     pub(crate) async fn run(mut self, commands: mpsc::Sender<Command>) -> Option<Status> {
@@ -76,9 +66,8 @@ impl Watch {
             }
             // The feed failed, or no longer reaches back this far. The shard has the command's current state.
             sleep(RETRY_PAUSE).await;
-            let context = CallContext { deadline: DEADLINE_DEFAULT, ..CallContext::default() };
             let read = message::ReadCommand { name: self.device.short(), id: self.id.as_str().to_owned() };
-            let read = ask::ask(&self.city, self.shard, read, context).await;
+            let read = ask::ask(&self.city, self.shard, read, own_context()).await;
             match read.and_then(|read| super::command_in(read, self.shard)) {
                 Ok(read) if read.state != self.current.state => {
                     self.current = read;

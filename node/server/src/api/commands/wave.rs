@@ -79,11 +79,7 @@ pub(crate) fn check_vendor(
 }
 
 pub(crate) fn size_from_public(size: u32) -> Result<u32, Status> {
-    match size {
-        0 => Ok(WAVE_DEFAULT),
-        1..=WAVE_MAX => Ok(size),
-        size => Err(status::invalid("wave_size", format!("{size} is above {WAVE_MAX}"))),
-    }
+    status::checked_size("wave_size", size, WAVE_DEFAULT, WAVE_MAX)
 }
 
 /// Whether the same request may succeed later.

@@ -85,10 +85,7 @@ pub(crate) fn arguments_from_public(
     arguments: Vec<v1::Argument>,
     field: &str,
 ) -> Result<Vec<message::Argument>, Status> {
-    if arguments.len() > ARGUMENTS_MAX {
-        let problem = format!("{} arguments, at most {ARGUMENTS_MAX} are allowed", arguments.len());
-        return Err(status::invalid(field, problem));
-    }
+    status::check_count(field, arguments.len(), ARGUMENTS_MAX, "arguments")?;
     let from_public = |(index, argument): (usize, v1::Argument)| {
         let value =
             value::from_public(argument.value, &format!("{field}[{index}].value")).map_err(status::of_invalid)?;

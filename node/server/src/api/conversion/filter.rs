@@ -22,10 +22,7 @@ pub(crate) fn from_public(
     field: &str,
 ) -> Result<Option<message::TwinFilter>, Status> {
     let Some(filter) = filter.filter(|filter| *filter != v1::TwinFilter::default()) else { return Ok(None) };
-    if filter.r#where.len() > CONDITIONS_MAX {
-        let problem = format!("{} conditions, at most {CONDITIONS_MAX} are allowed", filter.r#where.len());
-        return Err(status::invalid(format!("{field}.where"), problem));
-    }
+    status::check_count(&format!("{field}.where"), filter.r#where.len(), CONDITIONS_MAX, "conditions")?;
     let conditions =
         filter.r#where.into_iter().enumerate().map(|(place, condition)| {
             condition_from_public(condition, kind, catalog, &format!("{field}.where[{place}]"))

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_actors::{
-    Attribute, AttributeNumber, Catalog, Description, Explained, Explainer, Kind, Priority, Value, Wish, message,
-};
+use kvarter_actors::{Attribute, AttributeNumber, Catalog, Description, Kind, Priority, Wish, message};
 use kvarter_api::v1;
 use kvarter_conventions::DeviceName;
 use kvarter_records::conversion::Registration;
+use kvarter_records::translation::complete_category;
 use tonic::Status;
 
 use super::{named, timestamp, timestamp_if_any, value};
 use crate::api::{name, status};
+use crate::wording::{Worded, Wording};
 
 /// Attribute changes in one patch, set and cleared together.
 pub(crate) const PATCH_ATTRIBUTES_MAX: usize = 256;
@@ -21,20 +21,18 @@ const HOLD_TIME_MIN: Duration = Duration::from_secs(1);
 const HOLD_TIME_MAX: Duration = Duration::from_secs(366 * 24 * 3600);
 
 /// A twin with the attribute names from `catalog`.
-pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, explainer: &Explainer) -> v1::Twin {
+pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wording, now_s: i64) -> v1::Twin {
     let kind = catalog.kind(&twin.kind).map(AsRef::as_ref);
     let properties = kind.map(|kind| properties(&twin, kind)).unwrap_or_default();
     let device = Some(v1::Device { properties, ..device_to_public(&twin.name, &twin.kind, twin.description()) });
     let open_commands = twin.open_commands.iter().map(|command| name::command(&twin.name, &command.id)).collect();
-    let mut explained = explainer.explain(&twin, catalog);
+    let mut explained = wording.explain(&twin, catalog);
     let reported = |reported: message::ReportedAttribute| {
         let is_reason = attribute(kind, reported.attribute).is_some_and(Attribute::is_reason);
-        let explained = explained.take_if(|_| is_reason);
-        let reason = explained.as_ref().map(|explained| Value::Text(explained.reason.as_str().into()).to_message());
-        let Explained { sentences, replaced_sentences, .. } = explained.unwrap_or_default();
+        let Worded { reason, sentences, replaced_sentences } = explained.take_if(|_| is_reason).unwrap_or_default();
         v1::ReportedAttribute {
             attribute: attribute_name(kind, reported.attribute),
-            value: reason.or(reported.value).map(value::to_public),
+            value: reason.map(v1::Value::from).or(reported.value.map(value::to_public)),
             observe_time: Some(timestamp(reported.observed_us)),
             quality: named::<v1::Quality>(reported.quality).into(),
             sentences,
@@ -54,7 +52,7 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, explainer: &Expl
         value: release.value.map(value::to_public),
         end_time: Some(timestamp(release.end_us)),
     };
-    v1::Twin {
+    let mut public = v1::Twin {
         releases: twin.releases.into_iter().map(release).collect(),
         reported: twin.reported.into_iter().map(reported).collect(),
         desired: wishes(desired),
@@ -70,7 +68,10 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, explainer: &Expl
         activity: (twin.stepped_us != 0)
             .then(|| v1::ServiceActivity { running: twin.running, step_time: timestamp_if_any(twin.stepped_us) }),
         device,
-    }
+        record_state: None,
+    };
+    complete_category(&mut public, wording.languages);
+    v1::Twin { record_state: kvarter_records::state_of(&public, now_s), ..public }
 }
 
 /// What people have stated for the properties of a twin.
@@ -189,7 +190,9 @@ mod tests {
             open_commands: vec![message::Command { id: "a1".to_owned(), ..Default::default() }],
             ..Default::default()
         };
-        let public = to_public(twin, &catalog, &Explainer::new(kvarter_actors::TimeZone::UTC));
+        let explainer = kvarter_actors::Explainer::new(kvarter_actors::TimeZone::UTC).into();
+        let languages = kvarter_languages::test_harness::languages();
+        let public = to_public(twin, &catalog, &Wording { explainer, languages }, 0);
         assert_eq!(public.device.expect("a device").name, "districts/c/devices/lamp-1");
         assert_eq!(public.reported[0].attribute, attribute.name);
         assert_eq!(public.reported[0].quality(), v1::Quality::OutOfRange);

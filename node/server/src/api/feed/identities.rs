@@ -1,6 +1,5 @@
 //! Names and kinds of the devices of a shard, whose facts contain only numbers.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use fnv::FnvHashMap;
@@ -11,10 +10,7 @@ use kvarter_conventions::DeviceName;
 use super::filter::Filter;
 
 /// The devices that a reader of one shard knows. Filled before facts are translated, and kept for the next ones.
-#[derive(Default)]
-pub(crate) struct Identities {
-    by_number: FnvHashMap<u32, Identity>,
-}
+pub(crate) type Identities = FnvHashMap<u32, Identity>;
 
 pub(crate) struct Identity {
     /// `{district}/{device}`
@@ -31,55 +27,24 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
+    pub(crate) fn new(target: Target<'_>, catalog: &Catalog, filter: &Filter) -> Self {
+        let Target { name, kind, labels } = target;
+        let may_have_personal = catalog.kind(kind).is_none_or(|kind| kind.has_personal());
+        Self {
+            name: name.to_owned(),
+            public_name: DeviceName::in_full(name),
+            kind: catalog.kind(kind).cloned(),
+            passes: filter.passes(name, kind, labels),
+            hides_personal: may_have_personal && !filter.shows_personal(target),
+            hides_reasons: !filter.passes_reasons,
+        }
+    }
+
     pub(crate) fn shows(&self, attribute: u32) -> bool {
         let Some(kind) = &self.kind else { return !self.hides_personal };
         let is_hidden_personal = self.hides_personal && kind.is_personal(attribute);
         let is_hidden_reason = self.hides_reasons && kind.is_reason_or_plan(attribute);
         !is_hidden_personal && !is_hidden_reason
-    }
-}
-
-/// A device as its shard describes it.
-#[derive(Clone, Copy)]
-pub(crate) struct Known<'a> {
-    /// `{district}/{device}`
-    pub(crate) name: &'a str,
-    pub(crate) kind: &'a str,
-    pub(crate) labels: &'a BTreeMap<String, String>,
-}
-
-impl Identities {
-    pub(crate) fn knows(&self, device: u32) -> bool {
-        self.identity(device).is_some()
-    }
-
-    #[inline]
-    pub(crate) fn identity(&self, device: u32) -> Option<&Identity> {
-        self.by_number.get(&device)
-    }
-
-    pub(crate) fn learn(&mut self, device: u32, known: Known<'_>, catalog: &Catalog, filter: &Filter) {
-        let Known { name, kind, labels } = known;
-        let may_have_personal = catalog.kind(kind).is_none_or(|kind| kind.has_personal());
-        let identity = Identity {
-            name: name.to_owned(),
-            public_name: DeviceName::in_full(name),
-            kind: catalog.kind(kind).cloned(),
-            passes: filter.passes(name, kind, labels),
-            hides_personal: may_have_personal && !filter.shows_personal(Target { name, kind, labels }),
-            hides_reasons: !filter.passes_reasons,
-        };
-        self.by_number.insert(device, identity);
-    }
-
-    /// Forgets a device about which no more facts follow.
-    pub(crate) fn remove(&mut self, device: u32) {
-        self.by_number.remove(&device);
-    }
-
-    /// Forgets everything, because kinds may have changed.
-    pub(crate) fn forget(&mut self) {
-        self.by_number.clear();
     }
 }
 
@@ -93,9 +58,7 @@ mod tests {
     fn values_of_an_unknown_kind_need_the_permission_for_personal_data() {
         let shows = |rights: &Rights, kind| {
             let filter = Filter::from_public(None, rights).unwrap();
-            let mut identities = Identities::default();
-            identities.learn(0, Known { name: "a/b", kind, labels: &BTreeMap::new() }, &Catalog::built_in(), &filter);
-            identities.identity(0).unwrap().shows(1)
+            Identity::new(Target::without_labels("a/b", kind), &Catalog::built_in(), &filter).shows(1)
         };
         let reader = Rights::unrestricted().only(Permission::Read);
         assert!(shows(Rights::unrestricted(), "unknown"));
@@ -109,11 +72,10 @@ mod tests {
         let shown = |passes_reasons| {
             let mut filter = Filter::from_public(None, Rights::unrestricted()).unwrap();
             filter.passes_reasons = passes_reasons;
-            let mut identities = Identities::default();
-            identities.learn(0, Known { name: "a/b", kind: "battery", labels: &BTreeMap::new() }, &catalog, &filter);
+            let battery = Identity::new(Target::without_labels("a/b", "battery"), &catalog, &filter);
             ["reason", "plan", "daysLeft"].map(|name| {
                 let attribute = catalog.kind("battery").unwrap().attribute_named(name).unwrap();
-                identities.identity(0).unwrap().shows(attribute.number.to_message())
+                battery.shows(attribute.number.to_message())
             })
         };
         assert_eq!(shown(false), [false, false, true]);

@@ -1,9 +1,10 @@
 //! Reads the feed of one shard for one subscriber: retries, gaps, and the time limit for a slow subscriber.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
+use kvarter_access::Target;
 use kvarter_actors::message::{self, Failure, FailureReason};
 use kvarter_actors::{CallContext, City, CityFeed, DeviceNumber, FeedBounds, FeedEntry, ShardState, StreamId};
 use kvarter_api::v1::{FeedMessage, Gap};
@@ -14,8 +15,8 @@ use tonic::Status;
 
 use super::cursor::{Begin, Cursor};
 use super::filter::Filter;
-use super::identities::{Identities, Known};
-use super::translation::{Lookup, Translation, devices_of, streams_of};
+use super::identities::{Identities, Identity};
+use super::translation::{Lookup, StreamDevices, Translation, devices_of, streams_of};
 use crate::api::ask::{self, Question};
 use crate::api::{partition_check, status};
 
@@ -55,9 +56,6 @@ pub(crate) struct Reader<'a> {
     failures: u32,
 }
 
-/// The devices of the streams that opened or closed in some entries, by stream id.
-type StreamDevices = BTreeMap<Vec<u8>, Vec<u32>>;
-
 impl<'a> Reader<'a> {
     /// A reader that continues after `cursor`, which the subscriber knows.
     pub(crate) fn new(
@@ -74,10 +72,8 @@ impl<'a> Reader<'a> {
 
     /// Sends existing and new facts after the cursor, until the subscription ends.
     pub(crate) async fn run(mut self) -> End {
-        match self.read().await {
-            Err(end) => end,
-            Ok(never) => match never {},
-        }
+        let Err(end) = self.read().await;
+        end
     }
 
     async fn read(&mut self) -> Result<Infallible, End> {
@@ -90,7 +86,8 @@ impl<'a> Reader<'a> {
                     Ok(entries) => {
                         if catalog.has_changed().unwrap_or(false) {
                             catalog.borrow_and_update();
-                            self.identities.forget();
+                            // Kinds may have changed.
+                            self.identities.clear();
                         }
                         match self.learn(&entries, feed.position()).await {
                             Ok(streams) => self.pass_on(&entries, feed.position(), &streams).await?,
@@ -133,25 +130,17 @@ impl<'a> Reader<'a> {
     }
 
     async fn pass_on(&mut self, entries: &[FeedEntry], through: LogIndex, streams: &StreamDevices) -> Result<(), End> {
-        let (messages, cursor) = self.translate(entries, &|stream| streams.get(stream).cloned().unwrap_or_default());
+        let catalog = self.city.catalog().borrow().clone();
+        let lookup = Lookup { shard: self.shard, filter: self.filter, catalog: &catalog, stream_devices: streams };
+        let mut translation = Translation::new(lookup, &mut self.identities, self.cursor);
+        entries.iter().for_each(|entry| translation.add(entry));
+        let (messages, cursor) = translation.finish();
         self.cursor = cursor.max(Cursor::behind(through));
         self.failures = 0;
         for message in messages {
             self.send(message).await?;
         }
         Ok(())
-    }
-
-    fn translate(
-        &mut self,
-        entries: &[FeedEntry],
-        stream_devices: &dyn Fn(&[u8]) -> Vec<u32>,
-    ) -> (Vec<FeedMessage>, Cursor) {
-        let catalog = self.city.catalog().borrow().clone();
-        let lookup = Lookup { shard: self.shard, filter: self.filter, catalog: &catalog, stream_devices };
-        let mut translation = Translation::new(lookup, &mut self.identities, self.cursor);
-        entries.iter().for_each(|entry| translation.add(entry));
-        translation.finish()
     }
 
     /// Finds out which devices `entries` are about, including retired ones, and which of them a stream connected. Asks
@@ -173,22 +162,22 @@ impl<'a> Reader<'a> {
         }
         let named = entries.iter().flat_map(|entry| devices_of(&entry.facts));
         let named = named.chain(streams.values().flatten().copied());
-        let mut unknown: BTreeSet<u32> = named.filter(|device| !self.identities.knows(*device)).collect();
+        let mut unknown: BTreeSet<u32> = named.filter(|device| !self.identities.contains_key(device)).collect();
         if let Some(view) = &view {
             for device in unknown {
                 let device_number = DeviceNumber(device);
                 if let Some((name, kind)) = view.state.identity(device_number)
                     && let Some(labels) = view.state.labels(device_number)
                 {
-                    self.identities.learn(device, Known { name, kind, labels }, &catalog, self.filter);
+                    self.identities.insert(device, Identity::new(Target { name, kind, labels }, &catalog, self.filter));
                 }
             }
             return Ok(streams);
         }
         while let Some(first) = unknown.first().copied() {
             for twin in self.ask_for_devices(&unknown).await? {
-                let known = Known { name: &twin.name, kind: &twin.kind, labels: &twin.labels };
-                self.identities.learn(twin.device, known, &catalog, self.filter);
+                let known = Target { name: &twin.name, kind: &twin.kind, labels: &twin.labels };
+                self.identities.insert(twin.device, Identity::new(known, &catalog, self.filter));
                 unknown.remove(&twin.device);
             }
             if unknown.contains(&first) {

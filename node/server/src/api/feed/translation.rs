@@ -4,6 +4,9 @@
 //! shown. Facts about streams and sessions are shown as changed connectivity of their devices, many under one ordinal.
 //! So a device may be reported as connected, or disconnected, more than once.
 
+use std::collections::BTreeMap;
+
+use kvarter_access::Target;
 use kvarter_actors::message::{self, fact::Fact as Logged};
 use kvarter_actors::{Catalog, FeedEntry, ReadingMark};
 use kvarter_api::v1::{self, FeedMessage, Quality, fact};
@@ -12,12 +15,15 @@ use prost_types::Timestamp;
 
 use super::cursor::Cursor;
 use super::filter::Filter;
-use super::identities::{Identities, Identity, Known};
+use super::identities::{Identities, Identity};
 use crate::api::conversion::{self, command, twin, value};
 use crate::api::name;
 
 /// A message is closed at this many facts; facts of one ordinal stay together.
 const MESSAGE_FACTS_MAX: usize = 2_000;
+
+/// The devices of the streams that opened or closed in some entries, by stream id.
+pub(crate) type StreamDevices = BTreeMap<Vec<u8>, Vec<u32>>;
 
 /// The data that a translation looks up.
 pub(crate) struct Lookup<'a> {
@@ -25,7 +31,7 @@ pub(crate) struct Lookup<'a> {
     pub(crate) filter: &'a Filter,
     pub(crate) catalog: &'a Catalog,
     /// The devices whose sessions a stream carries, as far as known at present.
-    pub(crate) stream_devices: &'a dyn Fn(&[u8]) -> Vec<u32>,
+    pub(crate) stream_devices: &'a StreamDevices,
 }
 
 pub(crate) struct Translation<'a> {
@@ -96,7 +102,7 @@ impl<'a> Translation<'a> {
         for (reading, mark) in readings.iter().zip(&reported.mark) {
             let mark = ReadingMark(*mark);
             if !self.cursor.has_seen(place.index, place.ordinal)
-                && let Some(identity) = self.identities.identity(reading.device.0)
+                && let Some(identity) = self.identities.get(&reading.device.0)
                 && identity.passes
                 && identity.shows(reading.attribute)
             {
@@ -119,7 +125,7 @@ impl<'a> Translation<'a> {
             // Also needed when this fact was seen: later ones are about the device.
             let (catalog, filter) = (self.lookup.catalog, self.lookup.filter);
             let message::DeviceRegistered { name, kind, labels, .. } = registered;
-            self.identities.learn(registered.device, Known { name, kind, labels }, catalog, filter);
+            self.identities.insert(registered.device, Identity::new(Target { name, kind, labels }, catalog, filter));
         }
         if self.cursor.has_seen(place.index, place.ordinal) {
             return;
@@ -133,7 +139,7 @@ impl<'a> Translation<'a> {
                 self.about(place, retired.device, |_| fact::Fact::DeviceRetired(v1::DeviceRetired {}));
             }
             Logged::DesiredChanged(changed) => {
-                if let Some(identity) = self.identities.identity(changed.device).filter(|identity| identity.passes)
+                if let Some(identity) = self.identities.get(&changed.device).filter(|identity| identity.passes)
                     && let Some(fact) = desired(changed, identity)
                 {
                     self.push(place, identity.public_name.clone(), fact);
@@ -160,7 +166,8 @@ impl<'a> Translation<'a> {
             Logged::SessionsClosed(closed) => self.connectivity(place, &closed.device, false),
             Logged::StreamOpened(opened) => self.stream_connectivity(place, &opened.stream, true),
             Logged::StreamClosed(closed) => self.stream_connectivity(place, &closed.stream, false),
-            Logged::DeviceForgotten(forgotten) => self.identities.remove(forgotten.device),
+            // No more facts about it follow.
+            Logged::DeviceForgotten(forgotten) => drop(self.identities.remove(&forgotten.device)),
             Logged::LeadershipBegan(_)
             | Logged::ReadingsReported(_)
             | Logged::ReadingsAccepted(_)
@@ -176,8 +183,8 @@ impl<'a> Translation<'a> {
     }
 
     fn stream_connectivity(&mut self, place: &Place, stream: &[u8], connected: bool) {
-        let devices = (self.lookup.stream_devices)(stream);
-        self.connectivity(place, &devices, connected);
+        let devices = self.lookup.stream_devices.get(stream).map(Vec::as_slice).unwrap_or_default();
+        self.connectivity(place, devices, connected);
     }
 
     fn connectivity(&mut self, place: &Place, devices: &[u32], connected: bool) {
@@ -188,7 +195,7 @@ impl<'a> Translation<'a> {
 
     /// Adds a fact about a device if it passes the subscriber's filter.
     fn about(&mut self, place: &Place, device: u32, fact: impl FnOnce(&Identity) -> fact::Fact) {
-        let Some(identity) = self.identities.identity(device).filter(|identity| identity.passes) else { return };
+        let Some(identity) = self.identities.get(&device).filter(|identity| identity.passes) else { return };
         let (device, fact) = (identity.public_name.clone(), fact(identity));
         self.push(place, device, fact);
     }

@@ -1,9 +1,8 @@
 //! What subscribers see of entries, and where they resume.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kvarter_access::Rights;
+use kvarter_access::{Rights, Target};
 use kvarter_actors::message::{self, fact::Fact as Logged};
 use kvarter_actors::{AttributeNumber, Catalog, DeviceNumber, FeedEntry, ReadingMark, ValueRef};
 use kvarter_api::v1::{self, FeedMessage, fact};
@@ -14,8 +13,8 @@ use prost::Message as _;
 
 use super::cursor::Cursor;
 use super::filter::Filter;
-use super::identities::{Identities, Known};
-use super::translation::{Lookup, Translation, devices_of};
+use super::identities::{Identities, Identity};
+use super::translation::{Lookup, StreamDevices, Translation, devices_of};
 
 const SHARD: ShardId = ShardId(3);
 
@@ -45,14 +44,18 @@ fn leadership() -> Logged {
     Logged::LeadershipBegan(message::LeadershipBegan { node: 1 })
 }
 
+fn everything() -> Filter {
+    Filter::from_public(None, Rights::unrestricted()).expect("a filter")
+}
+
 fn translate(entries: &[FeedEntry], cursor: Cursor, filter: &Filter) -> (Vec<FeedMessage>, Cursor) {
     let catalog = Catalog::built_in();
     let mut identities = Identities::default();
     for device in 0..4 {
-        let known = Known { name: &format!("c/x{device}"), kind: "luminaire", labels: &BTreeMap::new() };
-        identities.learn(device, known, &catalog, filter);
+        let name = format!("c/x{device}");
+        identities.insert(device, Identity::new(Target::without_labels(&name, "luminaire"), &catalog, filter));
     }
-    let stream_devices = |_: &[u8]| vec![1, 2];
+    let stream_devices = StreamDevices::from([(Vec::new(), vec![1, 2])]);
     let lookup = Lookup { shard: SHARD, filter, catalog: &catalog, stream_devices: &stream_devices };
     let mut translation = Translation::new(lookup, &mut identities, cursor);
     entries.iter().for_each(|entry| translation.add(entry));
@@ -72,8 +75,7 @@ fn places(messages: &[FeedMessage]) -> Vec<(u64, u32)> {
 fn every_reading_has_its_ordinal_and_bookkeeping_is_not_shown() {
     let accepted = Logged::ReadingsAccepted(message::ReadingsAccepted::default());
     let entries = [entry(7, vec![leadership(), reported([0, 1]), accepted, registered(2, "luminaire")])];
-    let (messages, cursor) =
-        translate(&entries, Cursor::default(), &Filter::from_public(None, Rights::unrestricted()).expect("a filter"));
+    let (messages, cursor) = translate(&entries, Cursor::default(), &everything());
     assert_eq!(places(&messages), [(7, 1), (7, 2), (7, 4)]);
     assert_eq!(cursor, Cursor::behind(LogIndex(7)));
     assert_eq!(messages.last().and_then(|message| message.next), Some(cursor.to_public(SHARD)));
@@ -98,11 +100,7 @@ fn what_the_filter_holds_back_still_moves_the_cursor() {
 fn a_stream_that_closes_disconnects_its_devices() {
     let opened = Logged::SessionsOpened(message::SessionsOpened { device: vec![0, 3], ..Default::default() });
     let closed = Logged::StreamClosed(message::StreamClosed::default());
-    let (messages, _) = translate(
-        &[entry(2, vec![opened, closed])],
-        Cursor::default(),
-        &Filter::from_public(None, Rights::unrestricted()).expect("a filter"),
-    );
+    let (messages, _) = translate(&[entry(2, vec![opened, closed])], Cursor::default(), &everything());
     let changes = facts(&messages).into_iter().map(|fact| match &fact.fact {
         Some(fact::Fact::ConnectivityChanged(changed)) => (fact.device.as_str(), changed.connected),
         other => unreachable!("only connectivity changed, not {other:?}"),
@@ -120,8 +118,7 @@ fn a_stream_that_closes_disconnects_its_devices() {
 #[test]
 fn large_entries_come_in_several_messages() {
     let entries = [entry(5, vec![reported((0..5_000).map(|number| number % 4))])];
-    let (messages, _) =
-        translate(&entries, Cursor::default(), &Filter::from_public(None, Rights::unrestricted()).expect("a filter"));
+    let (messages, _) = translate(&entries, Cursor::default(), &everything());
     assert_eq!(messages.iter().map(|message| message.facts.len()).collect::<Vec<_>>(), [2_000, 2_000, 1_000]);
     assert_eq!(messages[0].next.map(|next| (next.index, next.ordinal)), Some((5, 1_999)));
 }
@@ -130,13 +127,13 @@ fn large_entries_come_in_several_messages() {
 fn the_end_of_a_stream_with_very_many_devices_fits_into_an_answer() {
     const DEVICES: u32 = 200_000;
     let catalog = Catalog::built_in();
-    let filter = Filter::from_public(None, Rights::unrestricted()).expect("a filter");
+    let filter = everything();
     let mut identities = Identities::default();
     for device in 0..DEVICES {
         let name = format!("district-of-meters/meter-{device:020}");
-        identities.learn(device, Known { name: &name, kind: "luminaire", labels: &BTreeMap::new() }, &catalog, &filter);
+        identities.insert(device, Identity::new(Target::without_labels(&name, "luminaire"), &catalog, &filter));
     }
-    let stream_devices = |_: &[u8]| (0..DEVICES).collect();
+    let stream_devices = StreamDevices::from([(Vec::new(), (0..DEVICES).collect())]);
     let lookup = Lookup { shard: SHARD, filter: &filter, catalog: &catalog, stream_devices: &stream_devices };
     let mut translation = Translation::new(lookup, &mut identities, Cursor::default());
     translation.add(&entry(2, vec![Logged::StreamClosed(message::StreamClosed::default())]));
@@ -166,12 +163,12 @@ proptest! {
             .zip(&sizes)
             .map(|(index, size)| entry(index, facts(*size)))
             .collect();
-        let (all, _) = translate(&entries, Cursor::default(), &Filter::from_public(None, Rights::unrestricted()).expect("a filter"));
+        let (all, _) = translate(&entries, Cursor::default(), &everything());
         let cut = cut.index(all.len());
         let next = all[cut].next.expect("a cursor");
         let cursor = Cursor::from_public(&next);
         let rest: Vec<_> = entries.into_iter().filter(|entry| entry.index > cursor.after()).collect();
-        let (resumed, _) = translate(&rest, cursor, &Filter::from_public(None, Rights::unrestricted()).expect("a filter"));
+        let (resumed, _) = translate(&rest, cursor, &everything());
         let mut joined = places(&all[..=cut]);
         joined.extend(places(&resumed));
         prop_assert_eq!(joined, places(&all));
@@ -183,14 +180,14 @@ fn a_reader_names_a_retired_device_until_it_is_forgotten() {
     let device = u32::MAX - 1;
     let retired = Logged::DeviceRetired(message::DeviceRetired { device, ..Default::default() });
     let forgotten = Logged::DeviceForgotten(message::DeviceForgotten { device });
-    let filter = Filter::from_public(None, Rights::unrestricted()).unwrap();
+    let filter = everything();
     let catalog = Catalog::built_in();
-    let lookup = Lookup { shard: SHARD, filter: &filter, catalog: &catalog, stream_devices: &|_| Vec::new() };
+    let lookup = Lookup { shard: SHARD, filter: &filter, catalog: &catalog, stream_devices: &StreamDevices::new() };
     let mut identities = Identities::default();
     let mut translation = Translation::new(lookup, &mut identities, Cursor::behind(LogIndex(0)));
     translation.add(&entry(1, vec![registered(device, "luminaire"), retired, forgotten]));
     let (messages, _) = translation.finish();
     let names: Vec<_> = messages[0].facts.iter().map(|fact| &*fact.device).collect();
     assert_eq!(names, ["districts/c/devices/x4294967294"; 2]);
-    assert!(!identities.knows(device));
+    assert!(!identities.contains_key(&device));
 }

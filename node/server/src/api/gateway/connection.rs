@@ -195,7 +195,7 @@ impl Connection {
                 },
                 sent = send_first(&self.responses, &mut self.backlog), if !self.backlog.is_empty() => match sent {
                     Ok(()) => Ok(()),
-                    Err(Lost) => return End::Lost,
+                    Err(end) => return end,
                 },
                 request = self.requests.message(), if may_read => match request {
                     Ok(Some(request)) => {
@@ -388,7 +388,7 @@ impl End {
             Self::CutOff(shard) => Some(status::no_replica(shard)),
             Self::Ended(Ended::Misuse { field, problem }) => Some(status::invalid(field, problem)),
             Self::Ended(Ended::Refused(failure)) => Some(status::of_failure(&failure)),
-            Self::Ended(ended @ (Ended::OutcomesMismatch(_) | Ended::UnexpectedReply { .. })) => {
+            Self::Ended(ended @ (Ended::OutcomesMismatch { .. } | Ended::UnexpectedReply { .. })) => {
                 Some(status::broken_contract(ended.to_string()))
             }
         }
@@ -406,11 +406,9 @@ fn cost(request: &ConnectRequest) -> usize {
     count.max(1)
 }
 
-struct Lost;
-
 /// Sends the oldest response of the backlog when there is room. Cancel safe.
-async fn send_first(responses: &mpsc::Sender<ConnectResponse>, backlog: &mut Backlog) -> Result<(), Lost> {
-    let permit = responses.reserve().await.map_err(|_closed| Lost)?;
+async fn send_first(responses: &mpsc::Sender<ConnectResponse>, backlog: &mut Backlog) -> Result<(), End> {
+    let permit = responses.reserve().await.map_err(|_closed| End::Lost)?;
     if let Some(response) = backlog.pop() {
         permit.send(response);
     }

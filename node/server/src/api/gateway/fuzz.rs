@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use kvarter_actors::message::{Failure, FailureReason, ShardReply};
 use kvarter_actors::{ConnectionNumber, StreamId};
-use kvarter_api::v1::{ConnectRequest, connect_request};
+use kvarter_api::v1::{ConnectRequest, HandBack, connect_request};
 use kvarter_cluster::{NodeId, ShardId, Timestamp};
 use prost::Message as _;
 
@@ -22,8 +22,9 @@ const TURNS_MAX: usize = 256;
 /// decode counts as a missing answer, and ends the requests.
 pub fn requests(mut bytes: &[u8]) {
     let ticket = StreamTicket { id: StreamId(42), issued: Timestamp(1) };
-    let mut stream =
-        Stream::new(StreamIdentity::new(ticket, "client:fuzz".to_owned(), NodeId(1), ConnectionNumber(1)), false);
+    let (client, connection) = ("client:fuzz".to_owned(), ConnectionNumber(1));
+    let identity = StreamIdentity { ticket, client, node: NodeId(1), connection, hand_back: HandBack::Unspecified };
+    let mut stream = Stream::new(identity, false);
     let mut calls = VecDeque::new();
     for _ in 0..TURNS_MAX {
         if bytes.is_empty() {

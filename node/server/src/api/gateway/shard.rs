@@ -21,13 +21,7 @@ pub(crate) struct Shard {
 }
 
 impl Shard {
-    /// A shard with devices whose first attribute is an integer.
-    pub(crate) fn with(names: impl IntoIterator<Item = String>) -> Self {
-        let mut shard = Self::default();
-        shard.register(names);
-        shard
-    }
-
+    /// Registers devices whose first attribute is an integer.
     pub(crate) fn register(&mut self, names: impl IntoIterator<Item = String>) {
         let kind = "traffic_flow_sensor".to_owned();
         let device = |name| message::DeviceRegistration { name, kind: kind.clone(), ..Default::default() };

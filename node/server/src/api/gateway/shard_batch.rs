@@ -14,7 +14,7 @@ use kvarter_api::v1::{
 use kvarter_cluster::ShardId;
 
 use super::aliases::{Aliases, DEVICE_NONE};
-use super::stream::BATCH_READINGS_MAX;
+use super::stream::{BATCH_READINGS_MAX, Ended};
 use crate::api::conversion::{named, value};
 
 /// A shard batch takes no further batch beyond this size, so that it packs well into log entries. The batch that
@@ -66,15 +66,6 @@ impl BatchSize {
         };
         Self(batch.readings.iter().map(|reading| READING_BYTES + text_bytes(reading)).sum())
     }
-}
-
-/// A shard's answer has another number of outcomes than there were readings.
-#[derive(Debug, thiserror::Error)]
-#[error("{shard} answered {outcomes} outcomes for {readings} readings")]
-pub(crate) struct OutcomesMismatch {
-    shard: ShardId,
-    outcomes: usize,
-    readings: usize,
 }
 
 impl ShardBatch {
@@ -151,10 +142,10 @@ impl ShardBatch {
         self,
         shard: ShardId,
         answer: &message::ReadingsSubmitted,
-    ) -> Result<Vec<ReadingsAcknowledged>, OutcomesMismatch> {
+    ) -> Result<Vec<ReadingsAcknowledged>, Ended> {
         if answer.outcomes.len() != self.indexes.len() {
             let (outcomes, readings) = (answer.outcomes.len(), self.indexes.len());
-            return Err(OutcomesMismatch { shard, outcomes, readings });
+            return Err(Ended::OutcomesMismatch { shard, outcomes, readings });
         }
         let totals = answer.totals.as_ref().map(totals_to_public);
         let outcomes = answer.outcomes.iter().map(|outcome| named::<ReadingOutcome>(*outcome));

@@ -245,7 +245,7 @@ impl ShardSession {
 
     /// Sends the request in flight to the shard, after a pause.
     fn put(&self, pause: Duration, ctx: &mut StreamContext) {
-        let stream = ctx.identity.bytes.clone();
+        let stream = ctx.identity.ticket.id.to_message();
         let request = match &self.in_flight {
             InFlight::Nothing => return,
             InFlight::Open => Request::OpenStream(ctx.identity.open(self.is_unused())),
@@ -298,7 +298,7 @@ impl ShardSession {
             }
             (InFlight::Submit(shard_batch), Reply::ReadingsSubmitted(submitted)) => {
                 let sequence = shard_batch.sequence();
-                ctx.acknowledge(shard_batch.acknowledge(self.shard, &submitted).map_err(Ended::OutcomesMismatch)?);
+                ctx.acknowledge(shard_batch.acknowledge(self.shard, &submitted)?);
                 self.totals = submitted.totals.unwrap_or_default();
                 self.totals.sequence = sequence;
             }

@@ -4,18 +4,17 @@
 //! input from shards through [`Stream::answered`] and [`Stream::deliver`]. Output is a queue of [`Effect`]s, which
 //! `connection.rs` runs.
 
-use bytes::Bytes;
 use kvarter_actors::message::{self, Failure, shard_reply::Reply};
 use kvarter_actors::{ConnectionNumber, StreamDelivery};
 use kvarter_api::v1::{
     CommandAcknowledgement, CommandOutcome, HandBack, ReadingBatch, ReleaseConfirmation, connect_response::Message,
 };
-use kvarter_cluster::{NodeId, ShardId, Timestamp};
+use kvarter_cluster::{NodeId, ShardId};
 
 use super::aliases::ALIAS_MAX;
 use super::attach::Attaching;
 use super::outbox::confirmation;
-use super::shard_batch::{self, BatchSize, OutcomesMismatch};
+use super::shard_batch::{self, BatchSize};
 use super::shard_session::{AttachShare, AttachingDevice, ShardSession, ShardSessionId};
 use super::stream_context::{CallId, Effect, StreamContext};
 use super::ticket::StreamTicket;
@@ -35,41 +34,25 @@ const DETAIL_BYTES_MAX: usize = 256;
 
 /// The identity of a stream, as sent to its shards.
 pub(crate) struct StreamIdentity {
-    pub(crate) bytes: Bytes,
+    pub(crate) ticket: StreamTicket,
     pub(crate) client: String,
     pub(crate) node: NodeId,
-    pub(crate) issued: Timestamp,
     pub(crate) connection: ConnectionNumber,
     pub(crate) hand_back: HandBack,
 }
 
 impl StreamIdentity {
-    pub(crate) fn new(ticket: StreamTicket, client: String, node: NodeId, connection: ConnectionNumber) -> Self {
-        Self {
-            bytes: ticket.id.to_message(),
-            client,
-            node,
-            issued: ticket.issued,
-            connection,
-            hand_back: HandBack::Unspecified,
-        }
-    }
-
     /// `unused`: the stream never had a device in the shard.
     pub(crate) fn open(&self, unused: bool) -> message::OpenStream {
         message::OpenStream {
-            stream: self.bytes.clone(),
+            stream: self.ticket.id.to_message(),
             client: self.client.clone(),
             node: self.node.0,
-            issued_us: self.issued.0,
+            issued_us: self.ticket.issued.0,
             connection: self.connection.0,
             unused,
             hand_back: self.hand_back.into(),
         }
-    }
-
-    fn close(&self) -> message::CloseStream {
-        message::CloseStream { stream: self.bytes.clone(), node: self.node.0, connection: self.connection.0 }
     }
 }
 
@@ -81,8 +64,9 @@ pub(crate) enum Ended {
     /// A shard refuses the stream.
     #[error("refused: {}", .0.message)]
     Refused(Failure),
-    #[error(transparent)]
-    OutcomesMismatch(OutcomesMismatch),
+    /// A shard's answer has another number of outcomes than there were readings.
+    #[error("{shard} answered {outcomes} outcomes for {readings} readings")]
+    OutcomesMismatch { shard: ShardId, outcomes: usize, readings: usize },
     #[error("{shard} sent the answer to a different request")]
     UnexpectedReply { shard: ShardId },
 }
@@ -132,7 +116,8 @@ impl Stream {
 
     /// The message to the stream's shards when its connection has ended.
     pub(crate) fn close(&self) -> message::CloseStream {
-        self.ctx.identity.close()
+        let StreamIdentity { ticket, node, connection, .. } = &self.ctx.identity;
+        message::CloseStream { stream: ticket.id.to_message(), node: node.0, connection: connection.0 }
     }
 
     /// The shards that must learn of the stream's end.

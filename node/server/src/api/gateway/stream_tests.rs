@@ -104,8 +104,7 @@ fn a_shard_without_leader_holds_up_no_other() {
 
 #[test]
 fn batches_that_wait_go_as_one_part() {
-    let mut test_harness = Chain::new();
-    test_harness.settle();
+    let mut test_harness = Chain::settled();
     for _ in 0..4 {
         test_harness.send(vec![0, 3]);
     }
@@ -117,8 +116,7 @@ fn batches_that_wait_go_as_one_part() {
 
 #[test]
 fn batches_of_the_longest_texts_go_in_parts_that_a_shard_takes() {
-    let mut test_harness = Chain::new();
-    test_harness.settle();
+    let mut test_harness = Chain::settled();
     let text = |bytes: usize| Reading {
         value: Some(reading::Value::Text("x".repeat(bytes))),
         ..batch(1, &[0]).readings[0].clone()
@@ -144,8 +142,7 @@ fn batches_of_the_longest_texts_go_in_parts_that_a_shard_takes() {
 
 #[test]
 fn a_part_that_was_sent_before_takes_no_further_readings() {
-    let mut test_harness = Chain::new();
-    test_harness.settle();
+    let mut test_harness = Chain::settled();
     test_harness.send(vec![3]);
     // The shard does not report its totals, so the stream is opened again while the shard batch waits.
     let (call, shard, submit) = test_harness.calls.remove(0);
@@ -189,8 +186,7 @@ fn readings_of_a_refused_device_do_not_reach_the_next_device_of_its_alias() {
 
 #[test]
 fn a_device_that_is_retired_and_registered_again_goes_on_under_its_alias() {
-    let mut test_harness = Chain::new();
-    test_harness.settle();
+    let mut test_harness = Chain::settled();
     for (sequence, alias) in [(1, 3), (2, 6)] {
         // The second device was never registered before.
         test_harness.step(Step::Retire(alias));
@@ -206,8 +202,7 @@ fn a_device_that_is_retired_and_registered_again_goes_on_under_its_alias() {
 
 #[test]
 fn a_device_that_is_registered_again_is_told_what_waits_for_it_before_it_reports() {
-    let mut test_harness = Chain::new();
-    test_harness.settle();
+    let mut test_harness = Chain::settled();
     test_harness.step(Step::Retire(3));
     test_harness.step(Step::Register(3));
     let device = test_harness.device("d/3");
@@ -300,8 +295,7 @@ fn a_shard_is_told_that_the_stream_is_new_there_only_while_that_is_certain() {
 
 #[test]
 fn a_connected_stream_is_opened_again_between_its_parts() {
-    let mut test_harness = Chain::new();
-    test_harness.settle();
+    let mut test_harness = Chain::settled();
     test_harness.send(vec![0, 1]);
     test_harness.stream.refresh();
     test_harness.run_effects();
@@ -337,8 +331,7 @@ fn retries_pause_longer_and_no_less_than_the_shard_asks() {
 
 #[test]
 fn deliveries_are_fenced() {
-    let mut test_harness = Chain::new();
-    test_harness.settle();
+    let mut test_harness = Chain::settled();
     let device = test_harness.device("d/3");
     test_harness.deliver(device, 5);
     test_harness.deliver(device, 4);
@@ -348,8 +341,7 @@ fn deliveries_are_fenced() {
 
 #[test]
 fn what_a_resumed_streams_devices_are_delivered_before_they_are_attached_waits_for_that() {
-    let mut test_harness = Chain::new();
-    test_harness.settle();
+    let mut test_harness = Chain::settled();
     let (first, later) = (test_harness.device("d/0"), test_harness.device("d/3"));
     // The shard delivers as soon as the stream is open; the client attaches its devices in two requests.
     test_harness.stream = Stream::new(identity(), true);

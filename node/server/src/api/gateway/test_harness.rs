@@ -6,7 +6,8 @@ use std::fmt;
 use kvarter_actors::message::{self, Failure, FailureReason, shard_request::Request};
 use kvarter_actors::{ConnectionNumber, DeviceNumber, StreamDelivery, StreamId};
 use kvarter_api::v1::{
-    DevicesAttached, Reading, ReadingBatch, ReadingOutcome, ReadingsAcknowledged, connect_response::Message, reading,
+    DevicesAttached, HandBack, Reading, ReadingBatch, ReadingOutcome, ReadingsAcknowledged, connect_response::Message,
+    reading,
 };
 use kvarter_cluster::{NodeId, ShardId};
 use proptest::sample::Index;
@@ -21,11 +22,8 @@ pub(super) const SHARDS: u32 = 3;
 pub(super) const TICKET: StreamTicket = StreamTicket { id: StreamId(42), issued: NOW };
 
 pub(super) fn identity() -> StreamIdentity {
-    connected(1)
-}
-
-pub(super) fn connected(connection: u64) -> StreamIdentity {
-    StreamIdentity::new(TICKET, "client:test".to_owned(), NodeId(1), ConnectionNumber(connection))
+    let (client, connection) = ("client:test".to_owned(), ConnectionNumber(1));
+    StreamIdentity { ticket: TICKET, client, node: NodeId(1), connection, hand_back: HandBack::Unspecified }
 }
 
 /// A device of the shard with id `1 + alias % SHARDS`.
@@ -38,9 +36,11 @@ pub(super) fn attachments() -> Vec<Attaching> {
     (0..9).map(|alias| attaching(alias, alias)).collect()
 }
 
-pub(super) fn shard_with_devices(shard: u32) -> Shard {
-    let names = (0..6).filter(|alias| 1 + alias % SHARDS == shard).map(|alias| format!("d/{alias}"));
-    Shard::with(names.chain(["d/other".to_owned()]))
+pub(super) fn shard_with_devices(id: u32) -> Shard {
+    let names = (0..6).filter(|alias| 1 + alias % SHARDS == id).map(|alias| format!("d/{alias}"));
+    let mut shard = Shard::default();
+    shard.register(names.chain(["d/other".to_owned()]));
+    shard
 }
 
 pub(super) fn batch(sequence: u64, aliases: &[u32]) -> ReadingBatch {
@@ -122,6 +122,13 @@ impl Chain {
         test_harness
     }
 
+    /// A chain whose devices are attached.
+    pub(super) fn settled() -> Self {
+        let mut test_harness = Self::new();
+        test_harness.settle();
+        test_harness
+    }
+
     pub(super) fn step(&mut self, step: Step) {
         match step {
             Step::Send(aliases) => self.send(aliases),
@@ -188,7 +195,7 @@ impl Chain {
         let lost = self.calls.drain(..).map(|(_, shard, request)| (shard, request));
         self.past.extend(lost);
         self.acknowledged_here.clear();
-        self.stream = Stream::new(connected(self.connection), true);
+        self.stream = Stream::new(StreamIdentity { connection: ConnectionNumber(self.connection), ..identity() }, true);
         self.attach(attachments());
         let again: BTreeSet<u64> = self.open.iter().map(|(sequence, _)| *sequence).collect();
         for sequence in again {
@@ -231,7 +238,7 @@ impl Chain {
         let delivery = Some(message::delivery::Delivery::Command(command));
         let name =
             self.shards[&ShardId(1)].state.identity(DeviceNumber(device)).map_or("", |(name, _)| name).to_owned();
-        let delivery = message::Delivery { stream: identity().bytes, device, delivery, name };
+        let delivery = message::Delivery { stream: TICKET.id.to_message(), device, delivery, name };
         self.stream.deliver(StreamDelivery { shard: ShardId(1), epoch, delivery });
         self.run_effects();
     }

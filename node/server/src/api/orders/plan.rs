@@ -1,6 +1,6 @@
 //! Checks the plan of an order, and finds its devices.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kvarter_access::{Permission, Target};
@@ -125,14 +125,7 @@ impl Selected {
             let problem = format!("{} devices, at most {LISTED_MAX} can be named: use a filter", names.len());
             return Err(status::invalid("devices", problem));
         }
-        let (mut devices, mut known) = (Vec::new(), BTreeSet::new());
-        for (index, name) in names.iter().enumerate() {
-            let field = format!("devices[{index}]");
-            devices.push(name::parse_device(name, &field)?);
-            if !known.insert(name) {
-                return Err(status::invalid(field, "the device is listed twice"));
-            }
-        }
+        let devices = name::parse_distinct_devices(names, "devices")?;
         let (twins, _age_ms) = batch::read(caller, &devices, None).await?;
         for (index, device) in devices.iter().enumerate() {
             let name = device.short();

@@ -6,14 +6,14 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use kvarter_access::{ORDER_KIND, Target};
 use kvarter_actors::message::{self, FailureReason};
-use kvarter_actors::{CITY, CallContext, City, ORDERS_VERSION, Priority, ValueRef};
+use kvarter_actors::{CITY, City, ORDERS_VERSION, Priority, ValueRef};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::DeviceName;
 use prost::Message as _;
 use tonic::{Code, Status};
 
 use super::checkpoint::{Checkpoint, Queued};
-use crate::api::call_context::DEADLINE_DEFAULT;
+use crate::api::call_context::own_context;
 use crate::api::{ask, route, status};
 
 const CHECKPOINT: &str = "checkpoint";
@@ -22,7 +22,6 @@ const CHECKPOINT: &str = "checkpoint";
 const ATTEMPTS_MAX: u32 = 8;
 /// The search for work reads the leader's own replica, and asks no other node.
 const ACTIVE_STALENESS_MS: u32 = 1_000;
-const PAGE_SIZE: u32 = 1_000;
 
 #[derive(Clone)]
 pub(crate) struct Records(pub(crate) City);
@@ -46,9 +45,7 @@ impl Record {
 impl Records {
     /// Whether this node leads the shard of the records, in a cluster that can have orders.
     pub(super) fn is_led_here(&self) -> bool {
-        let cluster = self.0.cluster();
-        let leader = self.0.shard_of(CITY).and_then(|shard| cluster.leader(shard));
-        leader.is_some_and(|(leader, _term)| leader == cluster.node()) && cluster.meta().version() >= ORDERS_VERSION
+        route::led_shard(&self.0, CITY).is_some() && self.0.cluster().meta().version() >= ORDERS_VERSION
     }
 
     pub(super) async fn read(&self, name: &DeviceName) -> Result<Option<Record>, Status> {
@@ -58,7 +55,7 @@ impl Records {
 
     async fn read_in(&self, shard: ShardId, name: &DeviceName) -> Result<Option<Record>, Status> {
         let read = message::ReadTwin { name: name.short(), consistency: None };
-        match ask::ask(&self.0, shard, read, context()).await {
+        match ask::ask(&self.0, shard, read, own_context()).await {
             Ok(read) => Ok(read.twin.and_then(|twin| self.decode(twin))),
             Err(status) if status.code() == Code::NotFound => Ok(None),
             Err(status) => Err(status),
@@ -78,15 +75,9 @@ impl Records {
 
     async fn list(&self, request: message::ListTwins) -> Result<Vec<Record>, Status> {
         let Ok(shard) = route::shard_of(&self.0, CITY).await else { return Ok(Vec::new()) };
-        let request = message::ListTwins { kind: ORDER_KIND.to_owned(), limit: PAGE_SIZE, ..request };
-        let (mut records, mut next) = (Vec::new(), Some(0));
-        while let Some(from_device) = next {
-            let page = message::ListTwins { from_device, ..request.clone() };
-            let listed = ask::ask(&self.0, shard, page, context()).await?;
-            records.extend(listed.twins.into_iter().filter_map(|twin| self.decode(twin)));
-            next = listed.next_device;
-        }
-        Ok(records)
+        let request = message::ListTwins { kind: ORDER_KIND.to_owned(), ..request };
+        let twins = ask::all_twins(&self.0, shard, request).await?;
+        Ok(twins.into_iter().filter_map(|twin| self.decode(twin)).collect())
     }
 
     /// Returns the stored record, which is that of a concurrent call if that came first.
@@ -109,7 +100,7 @@ impl Records {
             ..Default::default()
         };
         let registered =
-            ask::ask(&self.0, shard, message::RegisterDevices { devices: vec![record] }, context()).await?;
+            ask::ask(&self.0, shard, message::RegisterDevices { devices: vec![record] }, own_context()).await?;
         let outcome = registered.outcomes.first().ok_or_else(|| ask::unexpected(shard))?;
         if !outcome.error.is_empty() {
             return Err(status::limit(format!("the order cannot be stored: {}", outcome.error)));
@@ -129,7 +120,7 @@ impl Records {
             priority: Priority::Operator.to_message(),
             ..Default::default()
         };
-        match ask::try_ask(&self.0, self.shard().await?, patch, context()).await {
+        match ask::try_ask(&self.0, self.shard().await?, patch, own_context()).await {
             Ok(_) => Ok(true),
             Err(failure) if failure.reason() == FailureReason::Conflict => Ok(false),
             Err(failure) => Err(status::of_failure(&failure)),
@@ -158,7 +149,7 @@ impl Records {
         let mut names = Vec::new();
         for (shard, devices) in by_shard {
             let listed =
-                ask::ask(&self.0, shard, message::ListTwins { devices, ..Default::default() }, context()).await?;
+                ask::ask(&self.0, shard, message::ListTwins { devices, ..Default::default() }, own_context()).await?;
             // A shard holds no malformed names.
             names
                 .extend(listed.twins.iter().filter_map(|twin| Some((shard, DeviceName::from_short(&twin.name).ok()?))));
@@ -198,8 +189,4 @@ fn attributes(checkpoint: &Checkpoint) -> impl Iterator<Item = (String, message:
         (CHECKPOINT, ValueRef::Text(&encoded)),
     ];
     values.map(|(name, value)| (name.to_owned(), value.to_message())).into_iter()
-}
-
-fn context() -> CallContext {
-    CallContext { deadline: DEADLINE_DEFAULT, ..CallContext::default() }
 }

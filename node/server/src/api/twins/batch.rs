@@ -19,26 +19,15 @@ const NAMES_MAX: usize = 1_000;
 /// The twins that exist, in the order of the request, and the names of the others.
 pub(crate) async fn get(caller: &Caller, request: BatchGetTwinsRequest) -> Result<BatchGetTwinsResponse, Status> {
     let BatchGetTwinsRequest { names, consistency } = request;
-    if names.len() > NAMES_MAX {
-        let problem = format!("{} names, at most {NAMES_MAX} are allowed", names.len());
-        return Err(status::invalid("names", problem));
-    }
-    let mut devices = Vec::with_capacity(names.len());
-    let mut known = BTreeSet::new();
-    for (place, public) in names.iter().enumerate() {
-        let field = format!("names[{place}]");
-        devices.push(name::parse_device(public, &field)?);
-        if !known.insert(public) {
-            return Err(status::invalid(field, "the device is listed twice"));
-        }
-    }
+    status::check_count("names", names.len(), NAMES_MAX, "names")?;
+    let devices = name::parse_distinct_devices(&names, "names")?;
     let consistency = Some(twin::consistency_from_public(consistency));
     let (mut twins, age_ms) = read(caller, &devices, consistency).await?;
     let catalog = caller.catalog();
     let mut response = BatchGetTwinsResponse { age_ms, ..BatchGetTwinsResponse::default() };
     for (device, public) in devices.iter().zip(names) {
         match twins.remove(&device.short()) {
-            Some(found) => response.twins.push(twin::to_public(found, &catalog, &caller.explainer())),
+            Some(found) => response.twins.push(twin::to_public(found, &catalog, &caller.wording(), caller.now_s())),
             None => response.missing.push(public),
         }
     }

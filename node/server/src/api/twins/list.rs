@@ -3,7 +3,7 @@
 use kvarter_actors::message;
 use kvarter_actors::{Catalog, DeviceNumber};
 use kvarter_api::ANSWER_BYTES_MAX;
-use kvarter_api::v1::{KindClass, ListTwinsRequest, ListTwinsResponse, ReadConsistency, TwinFilter};
+use kvarter_api::v1::{KindClass, ListTwinsRequest, ListTwinsResponse, ReadConsistency, Twin, TwinFilter};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::DistrictName;
 use prost::Message as _;
@@ -17,7 +17,7 @@ use crate::api::page_token::PageToken;
 use crate::api::{name, status};
 
 const PAGE_SIZE_DEFAULT: u32 = 100;
-const PAGE_SIZE_MAX: u32 = 1_000;
+pub(crate) const PAGE_SIZE_MAX: u32 = 1_000;
 /// A page is closed at this size of its twins in bytes, far below the limit of an answer.
 const PAGE_BYTES_MAX: usize = ANSWER_BYTES_MAX / 4;
 
@@ -111,17 +111,27 @@ pub(crate) async fn page(caller: &Caller, selection: &Selection, page_token: &st
 
 pub(crate) async fn list(caller: &Caller, request: ListTwinsRequest) -> Result<ListTwinsResponse, Status> {
     let ListTwinsRequest { parent, page_size, page_token, kind, consistency, filter, class } = request;
-    let page_size = match page_size {
-        0 => PAGE_SIZE_DEFAULT,
-        1..=PAGE_SIZE_MAX => page_size,
-        size => return Err(status::invalid("page_size", format!("{size} is above {PAGE_SIZE_MAX}"))),
-    };
+    let page_size = status::checked_size("page_size", page_size, PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
     let catalog = caller.catalog();
     let class = KindClass::try_from(class).map_err(|error| status::invalid("class", error.to_string()))?;
     let selection = Selection { class, ..Selection::from_public(&parent, kind, filter, consistency, &catalog)? };
     let Page { twins, next_page_token, age_ms } = page(caller, &selection, &page_token, page_size).await?;
-    let twins = twins.into_iter().map(|found| twin::to_public(found, &catalog, &caller.explainer())).collect();
+    let twins =
+        twins.into_iter().map(|found| twin::to_public(found, &catalog, &caller.wording(), caller.now_s())).collect();
     Ok(ListTwinsResponse { twins, next_page_token, age_ms })
+}
+
+/// The twins of all pages.
+pub(crate) async fn all(caller: &Caller, mut request: ListTwinsRequest) -> Result<Vec<Twin>, Status> {
+    let mut twins = Vec::new();
+    loop {
+        let page = list(caller, request.clone()).await?;
+        twins.extend(page.twins);
+        if page.next_page_token.is_empty() {
+            return Ok(twins);
+        }
+        request.page_token = page.next_page_token;
+    }
 }
 
 /// Where a list of the twins in `shards` begins.

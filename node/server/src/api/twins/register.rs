@@ -21,10 +21,7 @@ const DEVICES_MAX: usize = 1_000;
 ///
 /// A malformed name or a missing right refuses only its device. When a shard does not answer, the whole call fails.
 pub(crate) async fn register(caller: &Caller, devices: Vec<Device>) -> Result<Vec<DeviceRegistration>, Status> {
-    if devices.len() > DEVICES_MAX {
-        let problem = format!("{} devices, at most {DEVICES_MAX} are allowed", devices.len());
-        return Err(status::invalid("devices", problem));
-    }
+    status::check_count("devices", devices.len(), DEVICES_MAX, "devices")?;
     let mut names = BTreeSet::new();
     if let Some(twice) = devices.iter().position(|device| !names.insert(device.name.as_str())) {
         return Err(status::invalid(format!("devices[{twice}].name"), "the device is listed twice"));
@@ -97,18 +94,11 @@ async fn assign(caller: &Caller, districts: BTreeSet<&str>) -> Result<BTreeMap<S
 
 /// Turns *certainly not applied* in one shard into *perhaps applied* if other shards have groups of the same call.
 fn perhaps_elsewhere(failure: Failure, is_split: bool) -> Failure {
-    match failure.reason() {
-        FailureReason::NotLeader
-        | FailureReason::Overloaded
-        | FailureReason::DiskFull
-        | FailureReason::Limit
-        | FailureReason::Defect
-            if is_split =>
-        {
-            Failure { reason: FailureReason::Unknown.into(), ..failure }
-        }
-        _ => failure,
+    use FailureReason::{Defect, DiskFull, Limit, NotLeader, Overloaded};
+    if is_split && matches!(failure.reason(), NotLeader | Overloaded | DiskFull | Limit | Defect) {
+        return Failure { reason: FailureReason::Unknown.into(), ..failure };
     }
+    failure
 }
 
 #[cfg(test)]

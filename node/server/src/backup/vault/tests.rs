@@ -105,7 +105,7 @@ async fn a_backup_takes_as_long_as_its_store_needs() {
         ("AWS_SECRET_ACCESS_KEY", "secret"),
     ];
     let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));
-    let vault = Vault::open_with("s3://city/backups", None, variables.into_iter()).unwrap();
+    let vault = Vault::connect("s3://city/backups", variables.into_iter()).unwrap();
     let (store, mut serving) = (SlowStore::default(), JoinSet::new());
     serving.spawn(store.clone().serve(listener));
     for length in [100, 2 * PART_BYTES + 1] {
@@ -123,7 +123,7 @@ fn every_cloud_has_its_sort_of_place() {
         [("AZURE_STORAGE_ACCOUNT_NAME", "city"), ("AZURE_STORAGE_ACCOUNT_KEY", "c2VjcmV0"), ("AWS_REGION", "here")];
     for place in ["s3://city/backups", "az://city/backups", "gs://city/backups"] {
         let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let vault = Vault::open_with(place, None, variables.into_iter()).expect(place);
+        let vault = Vault::connect(place, variables.into_iter()).expect(place);
         assert_eq!(vault.name("shard-1/a").as_ref(), "backups/shard-1/a");
     }
 }

@@ -34,26 +34,17 @@ fn with_trailers() -> http::Response<Body> {
 }
 
 #[tokio::test]
-async fn a_failure_in_the_headers_is_recorded_once() {
-    let line = counted(|| Status::not_found("no such twin").into_http(), true).await;
-    assert!(line.contains("rpc_method=\"kvarter.v1.TwinService/GetTwin\""), "{line}");
-    assert!(line.contains("rpc_response_status_code=\"NOT_FOUND\"") && line.ends_with(" 1"), "{line}");
-}
-
-#[tokio::test]
-async fn a_status_in_the_trailers_is_recorded_at_the_end() {
-    let line = counted(with_trailers, true).await;
-    assert!(line.contains("rpc_response_status_code=\"ABORTED\"") && line.ends_with(" 1"), "{line}");
-}
-
-#[tokio::test]
-async fn a_call_whose_caller_goes_away_is_recorded_as_cancelled() {
-    let line = counted(with_trailers, false).await;
-    assert!(line.contains("rpc_response_status_code=\"CANCELLED\"") && line.ends_with(" 1"), "{line}");
-}
-
-#[tokio::test]
-async fn methods_that_do_not_exist_share_one_label() {
-    let line = counted(|| Status::unimplemented("").into_http(), true).await;
-    assert!(line.contains("rpc_method=\"_OTHER\""), "{line}");
+async fn a_call_is_recorded_once_with_its_method_and_status() {
+    let method = "kvarter.v1.TwinService/GetTwin";
+    for (line, method, code) in [
+        (counted(|| Status::not_found("no such twin").into_http(), true).await, method, "NOT_FOUND"),
+        (counted(with_trailers, true).await, method, "ABORTED"),
+        // The caller goes away.
+        (counted(with_trailers, false).await, method, "CANCELLED"),
+        // Methods that do not exist share one label.
+        (counted(|| Status::unimplemented("").into_http(), true).await, "_OTHER", "UNIMPLEMENTED"),
+    ] {
+        assert!(line.contains(&format!("rpc_method=\"{method}\"")), "{line}");
+        assert!(line.contains(&format!("rpc_response_status_code=\"{code}\"")) && line.ends_with(" 1"), "{line}");
+    }
 }

@@ -1,0 +1,314 @@
+//! The client of an OpenID Connect provider: discovery, and the code flow with PKCE.
+//!
+//! Start at [`Provider::login_address`] and [`Provider::account`]. `keys` checks signatures, and `claims` reads a person
+//! from tokens. The provider is called only during a login, so sessions outlast its failures.
+
+mod claims;
+mod keys;
+pub mod test_harness;
+#[cfg(test)]
+mod tests;
+
+use std::error::Error;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use http::header::{ACCEPT, CONTENT_TYPE};
+use reqwest::{Certificate, RequestBuilder, redirect};
+use ring::digest::{SHA256, digest};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use tokio::sync::Mutex;
+use tokio::task::spawn_blocking;
+use url::{Host, Url, form_urlencoded};
+
+#[cfg(fuzzing)]
+pub use self::claims::fuzz;
+use self::claims::{TokenError, Tokens};
+use self::keys::Keys;
+use crate::{Account, Refusal};
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// Key sets and tokens have some kilobytes.
+const ANSWER_BYTES_MAX: usize = 1 << 20;
+/// A key that the provider has withdrawn counts for at most this long, unless the provider does not answer.
+const KEYS_AGE_MAX_S: i64 = 3600;
+/// Minimum time between two fetches of the keys for tokens with an unknown key.
+const UNKNOWN_KEY_PAUSE_S: i64 = 60;
+/// Anybody can begin a login. A provider that has failed is not asked again for this long.
+const FAILURE_PAUSE_S: i64 = 15;
+
+/// The section `[oidc]` of a node's settings, which explain each field.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OidcConfig {
+    /// Empty: there is no provider.
+    pub issuer: String,
+    pub client_id: String,
+    /// Empty: a public client.
+    pub client_secret_file: PathBuf,
+    /// Empty: the system's authorities.
+    pub ca: PathBuf,
+    pub scopes: String,
+    pub name_claim: String,
+    pub account_claim: String,
+    /// Empty: not read.
+    pub groups_claim: String,
+    /// Empty: not read.
+    pub roles_claim: String,
+    pub session_hours: u64,
+}
+
+/// Whether secrets may be sent to `address`: by HTTPS, or within this machine.
+pub fn is_safe_address(address: &str) -> bool {
+    Url::parse(address).is_ok_and(|url| url.scheme() == "https" || url.scheme() == "http" && is_loopback(&url))
+}
+
+fn is_loopback(url: &Url) -> bool {
+    match url.host() {
+        Some(Host::Domain(name)) => name == "localhost",
+        Some(Host::Ipv4(address)) => address.is_loopback(),
+        Some(Host::Ipv6(address)) => address.is_loopback(),
+        None => false,
+    }
+}
+
+/// Why the provider cannot be used.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum ProviderError {
+    #[error("`oidc.{key}` cannot be used: {reason}")]
+    Setting { key: &'static str, reason: String },
+    #[error("the identity provider does not answer at {address}: {reason}")]
+    Unanswered { address: String, reason: String },
+    #[error("the identity provider's answer from {address} cannot be used: {reason}")]
+    Answer { address: String, reason: String },
+}
+
+/// The values of one login. They follow from a secret, and none of them reveals another.
+pub struct Attempt {
+    pub state: String,
+    nonce: String,
+    verifier: String,
+    redirect_uri: String,
+}
+
+impl Attempt {
+    pub fn new(secret: &str, redirect_uri: String) -> Self {
+        let derived = |purpose: &str| hashed(&format!("{purpose}:{secret}"));
+        Self { state: derived("state"), nonce: derived("nonce"), verifier: derived("verifier"), redirect_uri }
+    }
+}
+
+pub(crate) fn hashed(text: &str) -> String {
+    URL_SAFE_NO_PAD.encode(digest(&SHA256, text.as_bytes()))
+}
+
+/// The discovery document.
+#[derive(Deserialize)]
+struct Metadata {
+    issuer: String,
+    authorization_endpoint: String,
+    token_endpoint: String,
+    jwks_uri: String,
+    #[serde(default)]
+    token_endpoint_auth_methods_supported: Vec<String>,
+}
+
+struct Discovered {
+    metadata: Metadata,
+    keys: Keys,
+    fetched_s: i64,
+}
+
+#[derive(Default)]
+struct Cache {
+    discovered: Option<Arc<Discovered>>,
+    /// The last fetch, if it has failed, and its time.
+    failure: Option<(ProviderError, i64)>,
+    unknown_key_s: Option<i64>,
+}
+
+pub struct Provider {
+    config: OidcConfig,
+    client: reqwest::Client,
+    /// Locked during a fetch, so that logins share it.
+    cache: Mutex<Cache>,
+}
+
+impl Provider {
+    /// Reads `config.ca`, and calls nothing yet. Needs rustls' process-wide provider.
+    pub fn new(config: OidcConfig) -> Result<Self, ProviderError> {
+        let unusable = |error: &dyn Error| ProviderError::Setting { key: "ca", reason: causes(error) };
+        // A redirect could take the client's secret elsewhere.
+        let mut client = reqwest::Client::builder().timeout(REQUEST_TIMEOUT).redirect(redirect::Policy::none());
+        if Url::parse(&config.issuer).is_ok_and(|issuer| is_loopback(&issuer)) {
+            client = client.no_proxy();
+        }
+        if !config.ca.as_os_str().is_empty() {
+            let pem = std::fs::read(&config.ca).map_err(|error| unusable(&error))?;
+            client = client.tls_certs_only(Certificate::from_pem_bundle(&pem).map_err(|error| unusable(&error))?);
+        }
+        let client = client.build().map_err(|error| unusable(&error))?;
+        Ok(Self { config, client, cache: Mutex::default() })
+    }
+
+    pub fn session_length(&self) -> Duration {
+        Duration::from_secs(self.config.session_hours * 3600)
+    }
+
+    /// Where the person logs in. With `asks_again`, the provider does not rely on a session of its own.
+    pub async fn login_address(&self, attempt: &Attempt, asks_again: bool, now_s: i64) -> Result<Url, Refusal> {
+        let discovered = self.discovered(None, now_s).await?;
+        let mut address = Url::parse(&discovered.metadata.authorization_endpoint).expect("discovery has checked it");
+        address.query_pairs_mut().extend_pairs([
+            ("response_type", "code"),
+            ("client_id", &self.config.client_id),
+            ("redirect_uri", &attempt.redirect_uri),
+            ("scope", &self.config.scopes),
+            ("state", &attempt.state),
+            ("nonce", &attempt.nonce),
+            ("code_challenge", &hashed(&attempt.verifier)),
+            ("code_challenge_method", "S256"),
+        ]);
+        if asks_again {
+            address.query_pairs_mut().append_pair("prompt", "login");
+        }
+        Ok(address)
+    }
+
+    /// The person for whom the provider has issued `code`.
+    pub async fn account(&self, code: &str, attempt: &Attempt, now_s: i64) -> Result<Account, Refusal> {
+        let discovered = self.discovered(None, now_s).await?;
+        let tokens = self.redeem(code, attempt, &discovered.metadata).await;
+        let tokens = tokens.inspect_err(|error| tracing::warn!(%error, "a login has failed"))?;
+        let discovered = self.discovered(Some(&tokens.id_token), now_s).await?;
+        claims::account(&tokens, &discovered.keys, &self.config, &attempt.nonce, now_s).map_err(|error| {
+            tracing::warn!(%error, "a login has failed");
+            match error {
+                TokenError::Invalid { .. } => Refusal::Unauthenticated(error.to_string()),
+                TokenError::Unverified => Refusal::Unverified(error.to_string()),
+                TokenError::Claim { .. } | TokenError::Overage { .. } => Refusal::Forbidden(error.to_string()),
+            }
+        })
+    }
+
+    async fn redeem(&self, code: &str, attempt: &Attempt, metadata: &Metadata) -> Result<Tokens, ProviderError> {
+        let client_id = self.config.client_id.as_str();
+        let secret = self.client_secret().await?;
+        let mut request = self.client.post(&metadata.token_endpoint);
+        let mut form = vec![
+            ("grant_type", "authorization_code"),
+            ("code", code),
+            ("redirect_uri", &attempt.redirect_uri),
+            ("code_verifier", &attempt.verifier),
+        ];
+        let methods = &metadata.token_endpoint_auth_methods_supported;
+        // Providers disagree about how a secret is encoded in the header, so the form is preferred.
+        let takes_form = methods.iter().any(|method| method == "client_secret_post");
+        let encoded = |text: &str| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
+        match &secret {
+            Some(secret) if !takes_form => request = request.basic_auth(encoded(client_id), Some(encoded(secret))),
+            Some(secret) => form.extend([("client_id", client_id), ("client_secret", secret)]),
+            None => form.push(("client_id", client_id)),
+        }
+        let body = form_urlencoded::Serializer::new(String::new()).extend_pairs(form).finish();
+        let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded").body(body);
+        fetch(request, &metadata.token_endpoint).await
+    }
+
+    /// Read for each login, so that a new secret needs no restart.
+    async fn client_secret(&self) -> Result<Option<String>, ProviderError> {
+        let file = self.config.client_secret_file.clone();
+        if file.as_os_str().is_empty() {
+            return Ok(None);
+        }
+        let secret = spawn_blocking(|| std::fs::read_to_string(file)).await.unwrap_or_else(|error| Err(error.into()));
+        let unusable = |error| ProviderError::Setting { key: "client_secret_file", reason: causes(&error) };
+        Ok(Some(secret.map_err(unusable)?.trim().to_owned()))
+    }
+
+    /// What the provider publishes. It is fetched again when it is old, or lacks the key of `token`.
+    async fn discovered(&self, token: Option<&str>, now_s: i64) -> Result<Arc<Discovered>, ProviderError> {
+        let is_within = |time_s: i64, span_s: i64| (time_s - span_s..time_s + span_s).contains(&now_s);
+        let mut cache = self.cache.lock().await;
+        let known = cache.discovered.clone();
+        if let Some(known) = known.clone().filter(|known| is_within(known.fetched_s, KEYS_AGE_MAX_S)) {
+            let lacks_key = token.is_some_and(|token| known.keys.lack_key_of(token));
+            if !lacks_key || cache.unknown_key_s.is_some_and(|time_s| is_within(time_s, UNKNOWN_KEY_PAUSE_S)) {
+                return Ok(known);
+            }
+            cache.unknown_key_s = Some(now_s);
+        }
+        if let Some((error, _)) = cache.failure.as_ref().filter(|(_, time_s)| is_within(*time_s, FAILURE_PAUSE_S)) {
+            return known.ok_or_else(|| error.clone());
+        }
+        match self.discover(now_s).await {
+            Ok(discovered) => {
+                cache.failure = None;
+                Ok(Arc::clone(cache.discovered.insert(Arc::new(discovered))))
+            }
+            Err(error) => {
+                tracing::warn!(%error, "the identity provider's addresses and keys cannot be fetched");
+                cache.failure = Some((error.clone(), now_s));
+                known.ok_or(error)
+            }
+        }
+    }
+
+    async fn discover(&self, now_s: i64) -> Result<Discovered, ProviderError> {
+        let address = format!("{}/.well-known/openid-configuration", self.config.issuer.trim_end_matches('/'));
+        let metadata: Metadata = fetch(self.client.get(&address), &address).await?;
+        if metadata.issuer != self.config.issuer {
+            let reason = format!("the provider calls itself `{}`", metadata.issuer);
+            return Err(ProviderError::Setting { key: "issuer", reason });
+        }
+        let endpoints = [&metadata.authorization_endpoint, &metadata.token_endpoint, &metadata.jwks_uri];
+        let allows_http = !self.config.issuer.starts_with("https:");
+        let is_safe = |endpoint: &str| is_safe_address(endpoint) && (allows_http || endpoint.starts_with("https:"));
+        if let Some(endpoint) = endpoints.into_iter().find(|endpoint| !is_safe(endpoint)) {
+            return Err(ProviderError::Answer { address, reason: format!("`{endpoint}` is no HTTPS address") });
+        }
+        let keys = Keys::read(&fetch(self.client.get(&metadata.jwks_uri), &metadata.jwks_uri).await?);
+        if keys.is_empty() {
+            let reason = "it has no RSA or P-256 key for signatures".to_owned();
+            return Err(ProviderError::Answer { address: metadata.jwks_uri, reason });
+        }
+        Ok(Discovered { metadata, keys, fetched_s: now_s })
+    }
+}
+
+impl From<ProviderError> for Refusal {
+    fn from(error: ProviderError) -> Self {
+        Self::Unavailable(error.to_string())
+    }
+}
+
+async fn fetch<T: DeserializeOwned>(request: RequestBuilder, address: &str) -> Result<T, ProviderError> {
+    let unusable = |reason: String| ProviderError::Answer { address: address.to_owned(), reason };
+    let unanswered = |error: reqwest::Error| ProviderError::Unanswered {
+        address: address.to_owned(),
+        reason: causes(&error.without_url()),
+    };
+    let mut response = request.header(ACCEPT, "application/json").send().await.map_err(unanswered)?;
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(unanswered)? {
+        body.extend(chunk);
+        if body.len() > ANSWER_BYTES_MAX {
+            return Err(unusable(format!("it has more than {ANSWER_BYTES_MAX} bytes")));
+        }
+    }
+    if !response.status().is_success() {
+        let error: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let said = ["error", "error_description"].into_iter().filter_map(|field| error[field].as_str());
+        let status = format!("HTTP {}", response.status());
+        return Err(unusable([status.as_str()].into_iter().chain(said).collect::<Vec<_>>().join(": ")));
+    }
+    serde_json::from_slice(&body).map_err(|error| unusable(error.to_string()))
+}
+
+fn causes(error: &dyn Error) -> String {
+    error.source().map_or_else(|| error.to_string(), |source| format!("{error}: {}", causes(source)))
+}

@@ -1,0 +1,59 @@
+//! ServiceResults: the inputs and the gains of services. Both read only through the handlers of twins and history.
+
+mod gains;
+mod inputs;
+
+use std::sync::Arc;
+
+use kvarter_api::SERVICES_MAX;
+use kvarter_api::v1::service_results_server::ServiceResults;
+use kvarter_api::v1::{CheckInputsRequest, CheckInputsResponse, ListGainsRequest, ListGainsResponse};
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout};
+use tonic::{Request, Response, Status};
+
+use crate::api::caller::Caller;
+use crate::api::status;
+
+/// Checks that run on a node at the same time. Each has the twins of a district, or of the city, in memory.
+const CHECKS_MAX: usize = 2;
+
+pub(crate) struct Results {
+    checks: Arc<Semaphore>,
+}
+
+impl Results {
+    pub(crate) fn new() -> Self {
+        Self { checks: Arc::new(Semaphore::new(CHECKS_MAX)) }
+    }
+}
+
+#[tonic::async_trait]
+impl ServiceResults for Results {
+    async fn check_inputs(
+        &self,
+        request: Request<CheckInputsRequest>,
+    ) -> Result<Response<CheckInputsResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        status::check_count("services", request.services.len(), SERVICES_MAX, "services")?;
+        let checks = in_time(&caller, inputs::check(&caller, request, &self.checks, enough(&caller))).await?;
+        Ok(Response::new(CheckInputsResponse { checks }))
+    }
+
+    async fn list_gains(&self, request: Request<ListGainsRequest>) -> Result<Response<ListGainsResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        status::check_count("names", request.names.len(), SERVICES_MAX, "services")?;
+        let services = in_time(&caller, gains::list(&caller, &request, enough(&caller))).await?;
+        Ok(Response::new(ListGainsResponse { services }))
+    }
+}
+
+/// From when a response gets no more services. The rest of the deadline is for the one in progress.
+fn enough(caller: &Caller) -> Instant {
+    Instant::now() + caller.deadline() / 4
+}
+
+async fn in_time<T>(caller: &Caller, work: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
+    let answer = timeout(caller.deadline(), Box::pin(work)).await;
+    answer.map_err(|_elapsed| status::limit("the node could not read one service within the call's deadline"))?
+}

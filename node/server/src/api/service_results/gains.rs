@@ -1,0 +1,155 @@
+//! Reads from history how the counters of services changed in each period. `kvarter_records::gain` values that.
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use kvarter_actors::READINGS_HEARD;
+use kvarter_api::v1::{
+    BatchGetTwinsRequest, GetTwinHistoryRequest, ListGainsRequest, ServiceGains, Twin, TwinHistory, Value,
+};
+use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS};
+use kvarter_records::gain::{Changes, Valuation, covers_life, may_have_changed};
+use tokio::time::Instant;
+use tonic::Status;
+
+use crate::api::caller::Caller;
+use crate::api::conversion::microseconds;
+use crate::api::status;
+use crate::api::twins::{batch, history};
+
+const PERIODS_MAX: usize = 400;
+/// A node runs four searches at a time, and other callers may need one.
+const SERVICES_AT_ONCE: usize = 3;
+
+/// The gains of the first services: no more are added after `enough`.
+pub(super) async fn list(
+    caller: &Caller,
+    request: &ListGainsRequest,
+    enough: Instant,
+) -> Result<Vec<ServiceGains>, Status> {
+    check(request)?;
+    let twins = batch::get(caller, BatchGetTwinsRequest { names: request.names.clone(), consistency: None }).await?;
+    let missing = Twin::default();
+    let mut reads = Vec::new();
+    for name in &request.names {
+        let twin = twins.twins.iter().find(|twin| twin.device.as_ref().is_some_and(|device| device.name == *name));
+        let counters = Counters { caller, request, name, twin: twin.unwrap_or(&missing) };
+        reads.push(counters.gains());
+    }
+    let mut reads = stream::iter(reads).buffered(SERVICES_AT_ONCE);
+    let mut services = Vec::new();
+    while let Some(gains) = reads.try_next().await? {
+        services.push(gains);
+        if Instant::now() > enough {
+            break;
+        }
+    }
+    Ok(services)
+}
+
+fn check(request: &ListGainsRequest) -> Result<(), Status> {
+    let borders = &request.border_times;
+    let is_rising = borders.is_sorted_by(|earlier, later| microseconds(*earlier) < microseconds(*later));
+    if !is_rising || !(2..=PERIODS_MAX + 1).contains(&borders.len()) {
+        return Err(status::invalid("border_times", format!("not 2 to {} rising times", PERIODS_MAX + 1)));
+    }
+    let is_amount = |amount: &f64| amount.is_finite() && *amount >= 0.0;
+    if !is_amount(&request.exchange_rate) {
+        return Err(status::invalid("exchange_rate", "negative or not a number"));
+    }
+    if !request.prices.values().all(is_amount) {
+        return Err(status::invalid("prices", "negative or not a number"));
+    }
+    Ok(())
+}
+
+/// Those of one service in one district.
+struct Counters<'a> {
+    caller: &'a Caller,
+    request: &'a ListGainsRequest,
+    name: &'a str,
+    twin: &'a Twin,
+}
+
+impl Counters<'_> {
+    async fn gains(self) -> Result<ServiceGains, Status> {
+        let mut gains = ServiceGains { name: self.name.to_owned(), ..ServiceGains::default() };
+        let mut changes = vec![Changes::new(); self.request.border_times.len() - 1];
+        for metrics in [GAIN_METRICS, POSSIBLE_GAIN_METRICS] {
+            for metric in metrics {
+                let Some(mut history) = self.search(metric).await? else { continue };
+                self.count_from_zero(metric, &mut history).await?;
+                // Money and CO2 are only ever reported together with the gain itself.
+                let is_unused = metric == metrics[0] && history.points.is_empty();
+                self.add(metric, history, &mut changes, &mut gains);
+                if is_unused {
+                    break;
+                }
+            }
+        }
+        // This counter rises whenever a district's service gets readings, also in a period without any gain.
+        if self.request.with_readings
+            && changes.iter().any(Changes::is_empty)
+            && let Some(history) = self.search(READINGS_HEARD).await?
+        {
+            self.add(READINGS_HEARD, history, &mut changes, &mut gains);
+        }
+        let kind = self.twin.device.as_ref().map_or("", |device| &device.kind);
+        let catalog = self.caller.catalog();
+        let counter = catalog.kind(kind).and_then(|kind| kind.attribute_named(GAIN_METRICS[0]));
+        let valuation = Valuation {
+            unit: counter.map_or("", |counter| &counter.unit),
+            per_eur: if self.request.exchange_rate == 0.0 { 1.0 } else { self.request.exchange_rate },
+            price: self.request.prices.get(kind).copied(),
+        };
+        gains.periods = changes.iter().map(|changes| valuation.period(changes)).collect();
+        Ok(gains)
+    }
+
+    /// A search reads each file of the span, so one that can find nothing is left out.
+    async fn search(&self, metric: &str) -> Result<Option<TwinHistory>, Status> {
+        let borders = &self.request.border_times;
+        if !may_have_changed(self.twin, metric, microseconds(borders[0])) {
+            return Ok(None);
+        }
+        let request = GetTwinHistoryRequest { border_times: borders.clone(), ..self.history_of(metric) };
+        history::get(self.caller, request).await.map(Some)
+    }
+
+    fn history_of(&self, metric: &str) -> GetTwinHistoryRequest {
+        GetTwinHistoryRequest { name: self.name.to_owned(), attribute: metric.to_owned(), ..Default::default() }
+    }
+
+    fn add(&self, metric: &'static str, history: TwinHistory, changes: &mut [Changes], gains: &mut ServiceGains) {
+        for (begin, changes) in self.request.border_times.iter().zip(changes) {
+            let begin_us = Some(microseconds(*begin));
+            let point = history.points.iter().find(|point| point.begin_time.map(microseconds) == begin_us);
+            changes.extend(point.filter(|point| point.count > 0).map(|point| (metric, point.increase())));
+        }
+        gains.first_time = gains.first_time.into_iter().chain(history.first_time).min_by_key(|it| microseconds(*it));
+        gains.retention_days = history.retention_days;
+        gains.warnings.extend(history.warnings);
+        gains.warnings.sort();
+        gains.warnings.dedup();
+    }
+
+    /// History counts from the first value that it has. If that is the first of the twin, it is itself a gain.
+    async fn count_from_zero(&self, metric: &str, history: &mut TwinHistory) -> Result<(), Status> {
+        if history.initial.is_some() || !covers_life(history, self.twin, self.caller.ports().clock.now().0) {
+            return Ok(());
+        }
+        let Some(first) = history.points.first_mut() else { return Ok(()) };
+        let total = first.value.as_ref().and_then(Value::number);
+        if total == first.increase {
+            return Ok(());
+        }
+        // A value from before the registration is simulated or replayed, or else it is of a retired twin.
+        if first.time.map(microseconds) < self.twin.register_time.map(microseconds) {
+            let request =
+                GetTwinHistoryRequest { begin_time: first.begin_time, points_max: 1, ..self.history_of(metric) };
+            if history::get(self.caller, request).await?.events.iter().any(|event| event.event == "retired") {
+                return Ok(());
+            }
+        }
+        first.increase = total;
+        Ok(())
+    }
+}

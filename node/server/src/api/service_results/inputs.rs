@@ -1,0 +1,147 @@
+//! Reads the twins that services see, district after district. `kvarter_records::input_check` inspects them.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use kvarter_api::v1::{CheckInputsRequest, CheckedService, InputCheck, ListTwinsRequest, Twin};
+use kvarter_control::{Class, Time};
+use kvarter_records::catalog::Kinds;
+use kvarter_records::conversion::kind_to_public;
+use kvarter_records::input_check::{Service, Snapshot};
+use tokio::sync::Semaphore;
+use tokio::task::spawn_blocking;
+use tokio::time::Instant;
+use tonic::{Code, Status};
+
+use crate::api::caller::Caller;
+use crate::api::twins::list;
+use crate::api::{name, status};
+
+/// Twins of one kind in a check. A district has fewer by default.
+const TWINS_MAX: usize = 50_000;
+/// A response gets no further district once so many twins were read.
+const ENOUGH_TWINS: usize = 10_000;
+/// More than there are built-in services. A call can end only between two runs.
+const RUN_LENGTH: usize = 32;
+
+struct Instance {
+    /// `{district}/{service}`
+    name: String,
+    /// Where its twins are, as in a list.
+    parent: String,
+    service: Service,
+}
+
+/// The checks of the first services: no more are added after `enough`.
+pub(super) async fn check(
+    caller: &Caller,
+    request: CheckInputsRequest,
+    turns: &Arc<Semaphore>,
+    enough: Instant,
+) -> Result<Vec<InputCheck>, Status> {
+    let names_max = if request.names_max == 0 { usize::MAX } else { request.names_max as usize };
+    let catalog = caller.catalog();
+    let mut checks = Vec::new();
+    let mut twin_count = 0;
+    for instances in neighbours(requested(caller, &request.services)?) {
+        let turn = Arc::clone(turns).acquire_owned().await.expect("it is never closed");
+        let seen: BTreeSet<&String> = instances.iter().flat_map(|instance| &instance.service.sees).collect();
+        let kinds: Vec<_> = seen.into_iter().filter_map(|kind| Some(kind_to_public(catalog.kind(kind)?))).collect();
+        let mut twins = Vec::new();
+        let mut partial_kinds = Vec::new();
+        for kind in &kinds {
+            if !read(caller, &instances[0].parent, &kind.name, &mut twins).await? {
+                partial_kinds.push(kind.name.clone());
+            }
+        }
+        twin_count += twins.len();
+        let clock = Time(caller.ports().clock.now().0);
+        let inspected = spawn_blocking(move || {
+            let _turn = turn;
+            let kinds = Kinds::new(kinds);
+            let snapshot = Snapshot::new(&kinds, twins);
+            let check = |Instance { name, service, .. }: &Instance| InputCheck {
+                partial: service.sees.iter().any(|kind| partial_kinds.contains(kind)),
+                ..service.check(name, &snapshot, clock, names_max)
+            };
+            instances.iter().map(check).collect::<Vec<_>>()
+        });
+        checks.extend(inspected.await.map_err(|error| status::broken_contract(error.to_string()))?);
+        if twin_count >= ENOUGH_TWINS || Instant::now() > enough {
+            break;
+        }
+    }
+    Ok(checks)
+}
+
+fn requested(caller: &Caller, services: &[CheckedService]) -> Result<Vec<Instance>, Status> {
+    let catalog = caller.catalog();
+    let built_in = kvarter_services::all();
+    let mut instances = Vec::new();
+    for (index, CheckedService { name, kind }) in services.iter().enumerate() {
+        let name = name::parse_device(name, &format!("services[{index}].name"))?;
+        let Some(kind) = catalog.kind(kind).filter(|kind| kind.class == Class::Service) else {
+            return Err(status::invalid(format!("services[{index}].kind"), "is no kind of service"));
+        };
+        let service = Service::of(&kind_to_public(kind), &built_in);
+        let parent = format!("districts/{}", if service.is_city_wide { "-" } else { name.district() });
+        instances.push(Instance { name: name.short(), parent, service });
+    }
+    Ok(instances)
+}
+
+/// The runs of services that see the same district.
+fn neighbours(instances: Vec<Instance>) -> Vec<Vec<Instance>> {
+    let mut runs: Vec<Vec<Instance>> = Vec::new();
+    for instance in instances {
+        match runs.last_mut() {
+            Some(run) if run[0].parent == instance.parent && run.len() < RUN_LENGTH => run.push(instance),
+            _ => runs.push(vec![instance]),
+        }
+    }
+    runs
+}
+
+/// Adds the twins of a kind, and returns whether those are all.
+async fn read(caller: &Caller, parent: &str, kind: &str, twins: &mut Vec<Twin>) -> Result<bool, Status> {
+    let end = twins.len() + TWINS_MAX;
+    let mut request = ListTwinsRequest {
+        parent: parent.to_owned(),
+        kind: kind.to_owned(),
+        page_size: list::PAGE_SIZE_MAX,
+        ..ListTwinsRequest::default()
+    };
+    while twins.len() < end {
+        let page = match list::list(caller, request.clone()).await {
+            // A district begins with its first device.
+            Err(status) if status.code() == Code::NotFound => return Ok(true),
+            page => page?,
+        };
+        twins.extend(page.twins);
+        if page.next_page_token.is_empty() {
+            return Ok(true);
+        }
+        request.page_token = page.next_page_token;
+    }
+    twins.truncate(end);
+    Ok(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_api::v1::Kind;
+
+    use super::*;
+
+    #[test]
+    fn a_run_ends_with_its_district_or_at_its_bound() {
+        let instance = |parent: &str| Instance {
+            name: String::new(),
+            parent: parent.to_owned(),
+            service: Service::of(&Kind::default(), &[]),
+        };
+        let parents = std::iter::repeat_n("quay", RUN_LENGTH + 2).chain(["park"]);
+        let lengths: Vec<_> = neighbours(parents.map(instance).collect()).iter().map(Vec::len).collect();
+        assert_eq!(lengths, [RUN_LENGTH, 2, 1]);
+    }
+}

@@ -1,0 +1,176 @@
+//! The reasons of twins as sentences in each language of this node, with the town's time and currency. Pure.
+//!
+//! The [`Explainer`] decides what has to be said. The templates of reasons are in the kinds, and the other sentences in
+//! `reasons.ftl`.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use kvarter_actors::{
+    Catalog, Explained, Explainer, Holding, INACTIVE, Kind, Origin, REPLACED, Standing, Title, ValueRef, message,
+};
+use kvarter_control::StoredReason;
+use kvarter_conventions::unit_symbol;
+use kvarter_languages::{Language, Languages, text};
+use kvarter_records::translation::{ENGLISH, STORED, context, translated_title};
+
+/// A longer text, such as a list of stops, is not repeated in a sentence.
+const SHOWN_BYTES_MAX: usize = 40;
+
+pub(crate) struct Wording {
+    pub(crate) explainer: Arc<Explainer>,
+    pub(crate) languages: Languages,
+}
+
+/// A reason as the API gives it, and its sentences by language.
+#[derive(Debug, Default)]
+pub(crate) struct Worded {
+    /// In place of a stored reason that no longer applies.
+    pub(crate) reason: Option<String>,
+    pub(crate) sentences: Title,
+    /// Those of the service's own decision, while another value is in force.
+    pub(crate) replaced_sentences: Title,
+}
+
+impl Wording {
+    /// Why a twin has the values that are in force now. `None`: it has no reason.
+    pub(crate) fn explain(&self, twin: &message::Twin, catalog: &Catalog) -> Option<Worded> {
+        let Explained { kind, reason, observed_us, standing, holdings } = self.explainer.explain(twin, catalog)?;
+        let decided = self.sentences(&reason, observed_us, catalog);
+        let mut parts: Vec<Title> = holdings.iter().map(|holding| self.holding(holding, kind, catalog)).collect();
+        let mut replaced_sentences = Title::new();
+        let code = match standing {
+            Standing::Current => {
+                parts.push(decided);
+                None
+            }
+            Standing::Replaced => {
+                replaced_sentences = decided;
+                Some(REPLACED)
+            }
+            Standing::Inactive => {
+                let service = |language| self.service_title(reason.service, language, catalog);
+                parts.push(self.in_all(|language| text!(language, "reason-inactive", service = service(language))));
+                Some(INACTIVE)
+            }
+            Standing::NotHandedBack => {
+                parts.push(self.in_all(|language| text!(language, "reason-not-handed-back")));
+                Some(REPLACED)
+            }
+        };
+        let reason = code.map(|code| format!("{}.{code}", reason.service));
+        Some(Worded { reason, sentences: joined(&parts), replaced_sentences })
+    }
+
+    /// By language; none if no kind has a template for the reason.
+    pub(crate) fn sentences(&self, reason: &StoredReason<'_>, observed_us: i64, catalog: &Catalog) -> Title {
+        let Some(service) = catalog.kind(reason.service) else { return Title::new() };
+        if reason.is_release() {
+            return self.in_all(|language| text!(language, "reason-released"));
+        }
+        let Some(templates) = service.reasons.get(reason.code) else { return Title::new() };
+        let mut sentences = translated_title(templates, &service.name, self.languages);
+        sentences.remove(STORED);
+        // A regional language writes its own numbers and times, also in its parent's template.
+        for language in self.languages.iter() {
+            let template = language.own_text(&sentences).map(str::to_owned);
+            sentences.extend(template.map(|template| (language.code().to_owned(), template)));
+        }
+        for (code, sentence) in &mut sentences {
+            // An operator's kind may have a language that this node lacks.
+            let known = self.languages.iter().find(|language| language.code() == code.as_str());
+            let language = known.unwrap_or(self.languages.english());
+            let write_time = |time| self.time(time, observed_us, language);
+            *sentence = reason.fill(sentence, &language.decimal_separator(), &self.explainer.currency, &write_time);
+            if reason.is_advice {
+                *sentence = text!(language, "reason-advice", sentence = sentence.as_str());
+            }
+        }
+        sentences
+    }
+
+    /// A time on the day of the reason has no date.
+    fn time(&self, time: Timestamp, observed_us: i64, language: Language) -> String {
+        let zone = &self.explainer.time_zone;
+        let local = zone.to_datetime(time);
+        let time = language.time(local.time());
+        if Timestamp::from_microsecond(observed_us)
+            .is_ok_and(|observed| zone.to_datetime(observed).date() == local.date())
+        {
+            return time;
+        }
+        text!(language, "reason-time-on-day", time = time, day = local.day(), month = local.month())
+    }
+
+    fn holding(&self, holding: &Holding<'_>, kind: &Kind, catalog: &Catalog) -> Title {
+        let (id, service) = match &holding.origin {
+            Origin::Own => ("reason-from-own-service", ""),
+            Origin::Service(kind) => ("reason-from-service", kind.as_str()),
+            Origin::Interlock => ("reason-from-interlock", ""),
+            Origin::Pace => ("reason-from-pace", ""),
+            Origin::Bound => ("reason-from-bound", ""),
+            Origin::Emergency => ("reason-from-emergency", ""),
+            Origin::Operator => ("reason-from-operator", ""),
+            Origin::Schedule => ("reason-from-schedule", ""),
+            Origin::Client => ("reason-from-client", ""),
+            Origin::Leftover => ("reason-from-leftover", ""),
+            Origin::SafeState => ("reason-from-safe-state", ""),
+        };
+        self.in_all(|language| {
+            let setting = self.setting(holding, kind, language);
+            text!(language, id, setting = setting, service = self.service_title(service, language, catalog))
+        })
+    }
+
+    /// The title of the attribute, and its value if that is short.
+    fn setting(&self, Holding { attribute, value, .. }: &Holding<'_>, kind: &Kind, language: Language) -> String {
+        let context = context(&kind.name, kind.class, attribute);
+        let title = self.title(&attribute.title, context, language).unwrap_or_else(|| attribute.name.clone());
+        match value.as_ref() {
+            ValueRef::Boolean(true) => text!(language, "reason-setting-true", attribute = title),
+            ValueRef::Boolean(false) => text!(language, "reason-setting-false", attribute = title),
+            ValueRef::Text(text) => {
+                let titled = attribute.value_titles.get(text).and_then(|title| self.title(title, context, language));
+                let choice = titled.as_deref().unwrap_or(text);
+                if !(1..=SHOWN_BYTES_MAX).contains(&choice.len()) || !attribute.columns.is_empty() {
+                    return title;
+                }
+                text!(language, "reason-setting-choice", attribute = title, choice = choice)
+            }
+            value => {
+                let Some(number) = value.number() else { return title };
+                let rounded = (number * 100.0).round() / 100.0 + 0.0;
+                let number = rounded.to_string().replace('.', &language.decimal_separator());
+                let amount = format!("{number} {}", unit_symbol(&attribute.unit));
+                text!(language, "reason-setting-amount", attribute = title, amount = amount.trim_end())
+            }
+        }
+    }
+
+    fn service_title(&self, kind: &str, language: Language, catalog: &Catalog) -> String {
+        let title = catalog.kind(kind).and_then(|known| self.title(&known.title, kind, language));
+        title.unwrap_or_else(|| kind.to_owned())
+    }
+
+    fn title(&self, title: &Title, context: &str, language: Language) -> Option<String> {
+        language.translated(&translated_title(title, context, self.languages)).map(str::to_owned)
+    }
+
+    fn in_all(&self, sentence: impl Fn(Language) -> String) -> Title {
+        self.languages.iter().map(|language| (language.code().to_owned(), sentence(language))).collect()
+    }
+}
+
+/// A part that lacks a language is in English there.
+fn joined(parts: &[Title]) -> Title {
+    let codes: BTreeSet<&String> = parts.iter().flat_map(Title::keys).collect();
+    let in_language = |code: &String| {
+        let sentences = parts.iter().filter_map(|part| part.get(code).or(part.get(ENGLISH)));
+        (code.clone(), sentences.map(String::as_str).collect::<Vec<_>>().join(" "))
+    };
+    codes.into_iter().map(in_language).collect()
+}
