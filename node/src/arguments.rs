@@ -7,8 +7,11 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
+use kvarter_languages::Source;
 
-use crate::{backup, certs, dev, kubernetes, packaging, restore, server};
+use crate::{backup, certs, dev, kubernetes, languages, packaging, restore, server};
+
+const LOCALES: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/files.rs"));
 
 const EXAMPLES: &str = "\
 Examples:
@@ -39,13 +42,13 @@ enum Subject {
     Dev(dev::DevArguments),
     Portal(Box<kvarter_portal::PortalArguments>),
     #[command(flatten)]
-    Status(kvarter_cli::StatusCommand),
+    Status(Box<kvarter_cli::StatusCommand>),
     /// Back up the cluster to a directory or an object store
     Backup(Box<backup::BackupArguments>),
     /// Check that a new cluster can be restored from a backup
     CheckBackup(backup::CheckBackupArguments),
     #[command(flatten)]
-    Other(kvarter_cli::Command),
+    Other(Box<kvarter_cli::Command>),
     /// Make certificates and settings for servers and clients
     Certs(certs::CertsArguments),
     /// Make certificates and look up zones, for the pods of the Helm chart
@@ -56,6 +59,9 @@ enum Subject {
     ReadList,
     /// Bring a town back from its backup, or rehearse that
     Restore(Box<restore::RestoreArguments>),
+    /// Add a language, or reword texts
+    #[command(subcommand, after_help = languages::HELP)]
+    Languages(languages::LanguagesCommand),
     /// Print a script for completing these commands in a shell
     Completions(packaging::CompletionsArguments),
     /// Write manual pages of all commands
@@ -91,18 +97,20 @@ fn dispatch(subject: Subject) -> anyhow::Result<ExitCode> {
     rustls::crypto::ring::default_provider()
         .install_default()
         .map_err(|_installed| anyhow::anyhow!("another cryptography provider is installed"))?;
+    let languages = Source::of_environment(LOCALES);
     match subject {
-        Subject::Node(arguments) => server::run(&arguments),
-        Subject::Dev(arguments) => runtime()?.block_on(dev::run(arguments)),
-        Subject::Portal(arguments) => arguments.run(),
+        Subject::Node(arguments) => server::run(&arguments, &languages),
+        Subject::Dev(arguments) => runtime()?.block_on(dev::run(arguments, &languages)),
+        Subject::Portal(arguments) => arguments.run(&languages),
         Subject::Status(command) => command.run(),
         Subject::Backup(arguments) => arguments.run(),
         Subject::CheckBackup(arguments) => arguments.run(),
-        Subject::Other(command) => command.run(),
+        Subject::Other(command) => command.run(&languages),
         Subject::Certs(arguments) => arguments.run(),
         Subject::Kubernetes(command) => command.run(),
         Subject::ReadList => kvarter_import::devices::read_list(),
         Subject::Restore(arguments) => arguments.run(),
+        Subject::Languages(command) => command.run(languages),
         Subject::Completions(arguments) => arguments.run(),
         Subject::ManPages(arguments) => arguments.run(),
     }

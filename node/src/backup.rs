@@ -63,15 +63,6 @@ pub(super) struct BackupArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
     #[command(flatten)]
-    backup: Backup,
-    /// Print JSON
-    #[arg(long)]
-    json: bool,
-}
-
-#[derive(Debug, clap::Args)]
-struct Backup {
-    #[command(flatten)]
     place: Place,
     /// Also copy photos, results of votes and sealed keys from here: the --photos of `kvarter portal`
     #[arg(long, value_name = "PLACE")]
@@ -88,20 +79,19 @@ struct Backup {
     /// Copy everything again, and at once delete all that no kept backup needs
     #[arg(long)]
     full: bool,
+    /// Print JSON
+    #[arg(long)]
+    json: bool,
 }
 
 impl BackupArguments {
     pub(super) fn run(self) -> anyhow::Result<ExitCode> {
-        kvarter_cli::with_client(&self.connection, self.json, async |client, output| {
-            self.backup.run(client, output).await
-        })
+        kvarter_cli::with_client(&self.connection, self.json, async |client, output| self.back_up(client, output).await)
     }
-}
 
-impl Backup {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn back_up(&self, client: &Client, output: Output) -> anyhow::Result<ExitCode> {
         kvarter_kit::warn_of_admin(client, "a backup", "backup").await;
-        let place = self.place.place.clone();
+        let place = &self.place.place;
         let now_us = Ports::system().clock.now().0;
         let taken = Box::pin(self.take(client, now_us)).await;
         let missing_parts = taken.iter().flat_map(|taken| taken.contents.missing_parts()).map(str::to_owned).collect();
@@ -129,11 +119,11 @@ impl Backup {
         Ok(if has_failed_part { ExitCode::FAILURE } else { ExitCode::SUCCESS })
     }
 
-    async fn take(self, client: &Client, now_us: i64) -> anyhow::Result<Taken> {
+    async fn take(&self, client: &Client, now_us: i64) -> anyhow::Result<Taken> {
         let vault = Vault::open(&self.place.place, self.place.key_file.as_deref())?;
         let retention = Retention { days: self.keep_days, count: self.keep.map(|count| count as usize) };
-        let options =
-            TakeOptions { retention, is_whole: self.full, portal_store: self.portal_store, included: self.include };
+        let portal_store = self.portal_store.clone();
+        let options = TakeOptions { retention, is_whole: self.full, portal_store, included: self.include.clone() };
         take(client, &vault, now_us, &options, &Progress::new(|line| note(line))).await
     }
 }

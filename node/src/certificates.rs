@@ -81,14 +81,6 @@ impl Authority {
         Ok(Self { identity: Identity { trusted: certificate.clone(), certificate, key: key.serialize_pem() } })
     }
 
-    pub(crate) fn stored(identity: Identity) -> Self {
-        Self { identity }
-    }
-
-    pub(crate) fn identity(&self) -> &Identity {
-        &self.identity
-    }
-
     pub(crate) fn is_due(&self, now: Moment) -> anyhow::Result<bool> {
         is_due(&self.identity.certificate, now)
     }
@@ -210,10 +202,10 @@ mod tests {
         assert!(
             first.is_known(NOW).unwrap() && !second.is_known(NOW + 600).unwrap() && second.is_known(NOW + 601).unwrap()
         );
-        assert!(second.identity().trusted.ends_with(&first.identity().trusted));
+        assert!(second.identity.trusted.ends_with(&first.identity.trusted));
         assert!(!second.vouches(&held, &node(&[]), NOW).unwrap());
         assert!(second.vouches(&second.issue(&node(&[]), NOW).unwrap(), &node(&[]), NOW).unwrap());
         let third = second.followed(NOW + 3_651 * DAYS).unwrap();
-        assert_eq!(third.identity().trusted, third.identity().certificate, "the others are over");
+        assert_eq!(third.identity.trusted, third.identity.certificate, "the others are over");
     }
 }

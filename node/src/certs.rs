@@ -9,7 +9,7 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 use kvarter_api::Profile;
-use kvarter_local::{replace_file, replace_private_file};
+use kvarter_kit::file::{replace_file, replace_private_file};
 use kvarter_server::config::{address, settings_of_server};
 
 use crate::certificates::{self, AUTHORITY, Holder, Identity, Renewal, Store};
@@ -86,8 +86,7 @@ impl CertsArguments {
         let Self { dir, nodes, clients, days, renewal } = self;
         let store = Directory { dir, written: Cell::new(0) };
         let mut holders = store.holders(days)?;
-        for (name, hosts) in nodes {
-            let mut hosts = hosts;
+        for (name, mut hosts) in nodes {
             hosts.extend(LOOPBACK.map(str::to_owned));
             holders.insert(format!("nodes/{name}"), Holder { subject: "node:*".to_owned(), hosts, days });
         }

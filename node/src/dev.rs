@@ -23,6 +23,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use kvarter_cluster::Ports;
+use kvarter_languages::Source;
 use kvarter_simulator::{LoadedStreets, ReplaySpan, Speed};
 use tokio::task::JoinSet;
 
@@ -137,7 +138,8 @@ fn parse_past(text: &str) -> Result<Duration, String> {
 }
 
 /// Runs until it is interrupted or its time is over. All processes that it started have ended when it returns.
-pub async fn run(arguments: DevArguments) -> anyhow::Result<ExitCode> {
+/// `languages` have the texts of the example playbooks and data sets, which an idle cluster does not get.
+pub async fn run(arguments: DevArguments, languages: &Source) -> anyhow::Result<ExitCode> {
     let interrupts = Interrupts::default();
     let mut listeners = JoinSet::new();
     listeners.spawn(interrupts.clone().follow(StopSignals::listen(false)?));
@@ -169,7 +171,7 @@ pub async fn run(arguments: DevArguments) -> anyhow::Result<ExitCode> {
     let program = std::env::current_exe().context("cannot find the path of this program")?;
     let ending = Ending { play_time: arguments.play_time, with_play: arguments.json || arguments.play_time.is_some() };
     let session = Session::start(home, &program, arguments.launcher.as_deref(), ending, interrupts);
-    let Some(summary) = Box::pin(session.run(play)).await? else {
+    let Some(summary) = Box::pin(session.run(play, languages)).await? else {
         return Ok(ExitCode::SUCCESS);
     };
     if arguments.json {

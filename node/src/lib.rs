@@ -8,6 +8,7 @@ mod certificates;
 mod certs;
 pub mod dev;
 mod kubernetes;
+mod languages;
 mod packaging;
 mod restore;
 mod server;

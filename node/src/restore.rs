@@ -111,7 +111,7 @@ impl RestoreArguments {
         runtime()?.block_on(async {
             let code = Box::pin(self.restore(is_default_rehearsal)).await?;
             match self.data.filter(|_| self.rehearse) {
-                Some(data) => Box::pin(dev::run(DevArguments::idle(data))).await,
+                Some(data) => Box::pin(dev::run(DevArguments::idle(data), &kvarter_languages::Source::default())).await,
                 None => Ok(code),
             }
         })

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 
+use kvarter_languages::Source;
 use kvarter_server::config::SAMPLE;
 use kvarter_server::{Config, Node, NodeError, StopSignals};
 
@@ -52,7 +53,7 @@ pub(crate) struct NodeArguments {
     stop_with_stdin: bool,
 }
 
-pub(crate) fn run(arguments: &NodeArguments) -> anyhow::Result<ExitCode> {
+pub(crate) fn run(arguments: &NodeArguments, languages: &Source) -> anyhow::Result<ExitCode> {
     if arguments.print_sample {
         std::io::stdout().write_all(SAMPLE.as_bytes())?;
         return Ok(ExitCode::SUCCESS);
@@ -67,7 +68,7 @@ pub(crate) fn run(arguments: &NodeArguments) -> anyhow::Result<ExitCode> {
     std::panic::set_hook(Box::new(tell_panic));
     let ended = crate::arguments::runtime()?.block_on(async {
         let signals = StopSignals::listen(arguments.stop_with_stdin).context("cannot install signal handlers")?;
-        anyhow::Ok(Node::run(config, signals).await)
+        anyhow::Ok(Node::run(config, languages.load(), signals).await)
     })?;
     let Err(error) = ended else { return Ok(ExitCode::SUCCESS) };
     let code = exit_code(&error).map_or(ExitCode::FAILURE, ExitCode::from);
@@ -128,7 +129,7 @@ mod tests {
         std::fs::write(&config, "id = 1\nzome = \"harbour\"").unwrap();
         for config in [config, dir.path().join("missing.toml")] {
             let arguments = NodeArguments { config: Some(config), print_sample: false, stop_with_stdin: false };
-            assert_eq!(run(&arguments).unwrap(), ExitCode::from(2), "{arguments:?}");
+            assert_eq!(run(&arguments, &Source::default()).unwrap(), ExitCode::from(2), "{arguments:?}");
         }
     }
 

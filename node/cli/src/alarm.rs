@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use jiff::tz::TimeZone;
 use kvarter_api::{Client, DeviceName};
-use kvarter_control::Attribute;
-use kvarter_edge::record::{Alarm, Severity, State, alarms, now_s, word};
+use kvarter_edge::record::{Alarm, Severity, State, alarms, word};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_languages::Source;
 use kvarter_model::CITY;
-use kvarter_records::kinds::{self, alarm};
-use kvarter_records::{patch, set};
+use kvarter_records::kinds::alarm;
+use kvarter_records::{Change, patch, set};
 use prost_types::Timestamp;
 use serde_json::json;
 
@@ -106,35 +106,34 @@ impl Selection {
     }
 }
 
-pub(super) fn run(command: ClientCommand<AlarmCommand>) -> anyhow::Result<ExitCode> {
+pub(super) fn run(command: ClientCommand<AlarmCommand>, languages: &Source) -> anyhow::Result<ExitCode> {
     match command.call {
-        AlarmCommand::Call(call) => call::run(&command.connection, command.json, call),
-        AlarmCommand::Notify(arguments) => arguments.run(&command.connection, Output::new(command.json)),
+        AlarmCommand::Call(call) => call::exit_code(call::run(&command.connection, command.json, call)),
+        AlarmCommand::Notify(arguments) => arguments.run(&command.connection, Output::new(command.json), languages),
     }
 }
 
 impl Call for AlarmCall {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
             Self::List { selection } => {
                 let mut alarms = alarms(client).await?;
                 alarms.retain(|alarm| selection.has(alarm));
-                list(&alarms, client, output).await?;
+                list(&alarms, client, output).await
             }
             Self::Acknowledge { name, note } => {
-                change(client, output, &name, alarm::ACKNOWLEDGED_AT, now_s(), &note).await?
+                change(client, output, &name, set(alarm::ACKNOWLEDGED_AT, time::now().as_second() as f64), &note).await
             }
             Self::Shelve { name, time, note } => {
-                let until_s = now_s() + i64::try_from(time.as_secs())?;
-                change(client, output, &name, alarm::SHELVED_UNTIL, until_s, &note).await?;
+                let until_s = time::now().as_second() + i64::try_from(time.as_secs())?;
+                change(client, output, &name, set(alarm::SHELVED_UNTIL, until_s as f64), &note).await
             }
-            Self::Watch { selection } => watch(client, output, &selection).await?,
+            Self::Watch { selection } => watch(client, output, &selection).await,
         }
-        Ok(ExitCode::SUCCESS)
     }
 }
 
-async fn list(alarms: &[Alarm], client: &Client, output: &mut Output) -> anyhow::Result<()> {
+async fn list(alarms: &[Alarm], client: &Client, output: Output) -> anyhow::Result<()> {
     if output.is_json() {
         return Ok(alarms.iter().try_for_each(|alarm| output.json(&json!(alarm)))?);
     }
@@ -142,7 +141,7 @@ async fn list(alarms: &[Alarm], client: &Client, output: &mut Output) -> anyhow:
         let has_scope = subjects::has_scope(client).await?;
         return Ok(output.line(if has_scope { "no alarms that you may read" } else { "no alarms" })?);
     }
-    let zone = time::shown_zone(client, *output).await;
+    let zone = time::shown_zone(client, output).await;
     let mut table = Table::new(&["SEVERITY", "STATE", "SINCE", "WHAT", "ALARM"]);
     for alarm in alarms.iter().take(SHOWN_MAX) {
         table.row([&word(&alarm.severity), &word(&alarm.state), &raised(alarm, &zone), &alarm.summary(), &alarm.name]);
@@ -155,32 +154,24 @@ async fn list(alarms: &[Alarm], client: &Client, output: &mut Output) -> anyhow:
 }
 
 /// Sets a time of an alarm, and a note.
-async fn change(
-    client: &Client,
-    output: &mut Output,
-    name: &str,
-    attribute: Attribute<kinds::Alarm, f64>,
-    seconds: i64,
-    note: &str,
-) -> anyhow::Result<()> {
+async fn change(client: &Client, output: Output, name: &str, new_time: Change, note: &str) -> anyhow::Result<()> {
     let name = name.strip_prefix("city/").unwrap_or(name);
     let missing = || anyhow::anyhow!("there is no alarm `{name}`: see `kvarter alarm list --all`");
     let full = DeviceName::from_typed(&format!("{CITY}/{name}")).map_err(|_malformed| missing())?;
     let read = async || match client.twin(&full, Duration::ZERO).await {
         Err(error) if error.is_not_found() => Err(missing()),
-        answer => Alarm::of(&answer?.twin.unwrap_or_default(), now_s()).ok_or_else(missing),
+        answer => Alarm::of(&answer?.twin.unwrap_or_default(), time::now().as_second()).ok_or_else(missing),
     };
     read().await?;
-    #[expect(clippy::cast_precision_loss, reason = "seconds since 1970 are exact")]
-    let mut said = vec![set(attribute, seconds as f64)];
+    let mut said = vec![new_time];
     said.extend((!note.is_empty()).then(|| set(alarm::NOTE, note)));
     client.patch_desired(patch(full.as_str(), said)).await?;
     let alarm = read().await?;
     Ok(output.say(&json!(alarm), format!("{name}: {}", word(&alarm.state)))?)
 }
 
-async fn watch(client: &Client, output: &mut Output, selection: &Selection) -> anyhow::Result<()> {
-    let zone = time::shown_zone(client, *output).await;
+async fn watch(client: &Client, output: Output, selection: &Selection) -> anyhow::Result<()> {
+    let zone = time::shown_zone(client, output).await;
     let mut known = BTreeMap::new();
     loop {
         for alarm in alarms(client).await? {
@@ -189,14 +180,10 @@ async fn watch(client: &Client, output: &mut Output, selection: &Selection) -> a
             // Who watches wants to know that an alarm is over, but not those that were over before.
             let is_news = before.is_some_and(|before| before != stands) || before.is_none() && selection.has(&alarm);
             if is_news && alarm.severity >= selection.severity {
-                let text = format!(
-                    "{} {} {}: {} ({})",
-                    raised(&alarm, &zone),
-                    word(&alarm.severity),
-                    word(&alarm.state),
-                    alarm.summary(),
-                    alarm.name
-                );
+                let since = raised(&alarm, &zone);
+                let severity = word(&alarm.severity);
+                let state = word(&alarm.state);
+                let text = format!("{since} {severity} {state}: {} ({})", alarm.summary(), alarm.name);
                 output.say(&json!(alarm), text)?;
             }
         }

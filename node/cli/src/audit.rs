@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, StdoutLock, Write as _};
-use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
 use jiff::tz::TimeZone;
@@ -14,7 +13,7 @@ use kvarter_kit::failure::explained;
 use kvarter_kit::output::Output;
 use kvarter_kit::{ConnectionArguments, time};
 
-use super::call::{self, Call};
+use super::call::{succeed_if, with_client};
 use super::json::{self, fields};
 use super::query::{Query, matches};
 use super::table::Table;
@@ -50,15 +49,6 @@ the role reader. If entries may be missing, the command says why and exits with 
 pub(super) struct AuditArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
-    #[command(flatten)]
-    search: Search,
-    /// Print JSON, one object per line
-    #[arg(long, conflicts_with = "csv")]
-    json: bool,
-}
-
-#[derive(Debug, clap::Args)]
-struct Search {
     /// From this time on: 6h, yesterday, 2026-12-20 or `2026-12-20 18:00`
     #[arg(long, value_name = "TIME", default_value = "24h", alias = "from")]
     since: String,
@@ -84,16 +74,17 @@ struct Search {
     csv: bool,
     #[command(flatten)]
     dialect: Dialect,
+    /// Print JSON, one object per line
+    #[arg(long, conflicts_with = "csv")]
+    json: bool,
 }
 
 impl AuditArguments {
-    pub(super) fn run(self) -> anyhow::Result<ExitCode> {
-        call::run(&self.connection, self.json, self.search)
+    pub(super) fn run(self) -> anyhow::Result<()> {
+        with_client(&self.connection, self.json, async |client, output| self.search(client, output).await)
     }
-}
 
-impl Call for Search {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn search(&self, client: &Client, output: Output) -> anyhow::Result<()> {
         let zone = time::city_zone(client).await?;
         let mut request = self.request(client, &zone).await?;
         let mut table = Table::new(&["TIME", "WHO", "FROM", "METHOD", "OBJECTS", "CHANGE", "OUTCOME"]);
@@ -127,11 +118,9 @@ impl Call for Search {
         for warning in &warnings {
             writeln!(io::stderr(), "incomplete: {warning}")?;
         }
-        Ok(if warnings.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        succeed_if(warnings.is_empty())
     }
-}
 
-impl Search {
     async fn request(&self, client: &Client, zone: &TimeZone) -> anyhow::Result<ListAuditEntriesRequest> {
         let now = time::now().to_zoned(zone.clone());
         let since = read_time(&self.since, &now)?;

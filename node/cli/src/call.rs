@@ -1,4 +1,4 @@
-//! A command that calls a cluster: its connection, the format of its results, and the call itself.
+//! A command that calls a cluster: its connection, the format of its results, the call itself, and its exit code.
 
 use std::process::ExitCode;
 
@@ -7,10 +7,14 @@ use kvarter_api::Client;
 use kvarter_kit::ConnectionArguments;
 use kvarter_kit::failure::explained_if_of_a_call;
 use kvarter_kit::output::Output;
+use kvarter_languages::Source;
 
 pub(super) trait Call {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode>;
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()>;
 }
+
+/// A command that needs the catalogues of texts.
+pub(super) struct WithLanguages<'a, C>(pub(super) C, pub(super) &'a Source);
 
 #[derive(Debug, Args)]
 pub(super) struct ClientCommand<C: Subcommand> {
@@ -23,30 +27,56 @@ pub(super) struct ClientCommand<C: Subcommand> {
     pub(super) call: C,
 }
 
-impl<C: Subcommand + Call> ClientCommand<C> {
-    pub(super) fn run(self) -> anyhow::Result<ExitCode> {
+impl<C: Subcommand> ClientCommand<C> {
+    pub(super) fn run(self) -> anyhow::Result<()>
+    where
+        C: Call,
+    {
         run(&self.connection, self.json, self.call)
+    }
+
+    pub(super) fn run_with<'a>(self, languages: &'a Source) -> anyhow::Result<()>
+    where
+        WithLanguages<'a, C>: Call,
+    {
+        run(&self.connection, self.json, WithLanguages(self.call, languages))
     }
 }
 
-pub(super) fn run(connection: &ConnectionArguments, json: bool, call: impl Call) -> anyhow::Result<ExitCode> {
+pub(super) fn run(connection: &ConnectionArguments, json: bool, call: impl Call) -> anyhow::Result<()> {
     with_client(connection, json, async |client, output| call.run(client, output).await)
 }
 
 /// Connects, makes the call on a runtime of its own, and explains its failure.
-pub fn with_client(
+pub fn with_client<T>(
     connection: &ConnectionArguments,
     json: bool,
-    call: impl AsyncFnOnce(&Client, &mut Output) -> anyhow::Result<ExitCode>,
-) -> anyhow::Result<ExitCode> {
+    call: impl AsyncFnOnce(&Client, Output) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let client = connection.connect().await?;
-        let mut output = Output::new(json);
         let ended = tokio::select! {
-            ended = call(&client, &mut output) => ended,
+            ended = call(&client, Output::new(json)) => ended,
             never = connection.follow_certificate(&client) => match never {},
         };
         ended.map_err(explained_if_of_a_call)
     })
+}
+
+/// The exit code is 1, and the command has already printed why.
+#[derive(Debug, thiserror::Error)]
+#[error("the command has not succeeded")]
+pub(super) struct Unsuccessful;
+
+/// Ends a command whose result decides its exit code.
+pub(super) fn succeed_if(is_successful: bool) -> anyhow::Result<()> {
+    if is_successful { Ok(()) } else { Err(Unsuccessful.into()) }
+}
+
+pub(super) fn exit_code(ended: anyhow::Result<()>) -> anyhow::Result<ExitCode> {
+    match ended {
+        Err(error) if error.is::<Unsuccessful>() => Ok(ExitCode::FAILURE),
+        ended => ended.map(|()| ExitCode::SUCCESS),
+    }
 }

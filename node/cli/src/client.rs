@@ -3,7 +3,6 @@
 pub(crate) mod token_profile;
 
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
@@ -18,7 +17,7 @@ use prost_types::Timestamp;
 use serde_json::{Value as Json, json};
 
 use self::token_profile::TokenProfile;
-use crate::call::Call;
+use crate::call::{Call, succeed_if};
 use crate::role::binding::who;
 use crate::subjects::{self, Subjects};
 use crate::table::Table;
@@ -123,21 +122,20 @@ fn grace(text: &str) -> Result<Duration, String> {
 }
 
 impl Call for CredentialCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let zone = time::city_zone(client).await?;
         match self {
-            Self::Add { new } => new.add(None, client, output).await?,
-            Self::Rotate { new, grace } => new.add(Some(grace), client, output).await?,
-            Self::List { name } => list(&name.unwrap_or_default(), &zone, client, output).await?,
-            Self::Revoke { name, id } => return revoke(&name, &id.unwrap_or_default(), &zone, client, output).await,
+            Self::Add { new } => new.add(None, client, output).await,
+            Self::Rotate { new, grace } => new.add(Some(grace), client, output).await,
+            Self::List { name } => list(&name.unwrap_or_default(), &zone, client, output).await,
+            Self::Revoke { name, id } => revoke(&name, &id.unwrap_or_default(), &zone, client, output).await,
         }
-        Ok(ExitCode::SUCCESS)
     }
 }
 
 impl NewCredential {
     /// With `grace`, it replaces the client's other credentials.
-    async fn add(self, grace: Option<Duration>, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    async fn add(self, grace: Option<Duration>, client: &Client, output: Output) -> anyhow::Result<()> {
         let subjects = Subjects::read(client).await?;
         if grace.is_some()
             && !subjects.is_known(&self.name)
@@ -217,7 +215,7 @@ fn read_certificate(file: &Path) -> anyhow::Result<String> {
     Ok(format!("{BEGIN}{content}{END}\n"))
 }
 
-async fn list(subject: &str, zone: &TimeZone, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+async fn list(subject: &str, zone: &TimeZone, client: &Client, output: Output) -> anyhow::Result<()> {
     let listed = client.credentials(subject).await?;
     if output.is_json() {
         return Ok(listed.credentials.iter().try_for_each(|credential| output.json(&to_json(credential)))?);
@@ -236,13 +234,7 @@ async fn list(subject: &str, zone: &TimeZone, client: &Client, output: &mut Outp
     Ok(())
 }
 
-async fn revoke(
-    subject: &str,
-    id: &str,
-    zone: &TimeZone,
-    client: &Client,
-    output: &mut Output,
-) -> anyhow::Result<ExitCode> {
+async fn revoke(subject: &str, id: &str, zone: &TimeZone, client: &Client, output: Output) -> anyhow::Result<()> {
     let subjects = Subjects::read(client).await?;
     let is_known = subjects.credentials_of(subject).next().is_some();
     let revoked = match client.revoke_credentials(subject, id).await {
@@ -269,7 +261,7 @@ async fn revoke(
     let json = json!({ "revoked": revoked.iter().map(to_json).collect::<Vec<_>>(), "known": is_known });
     output.say(&json, lines.join("\n"))?;
     let is_locked_out = !revoked.is_empty() || (is_known && namesake.is_none());
-    Ok(if is_locked_out { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    succeed_if(is_locked_out)
 }
 
 /// The next step for a subject without credentials.
@@ -287,22 +279,14 @@ pub(crate) fn namesake_note(namesake: &str) -> String {
 }
 
 fn table(credentials: &[Credential], zone: &TimeZone) -> Table {
-    let show = |time: Option<Timestamp>| {
-        time.map_or_else(|| "-".to_owned(), |time| time::show(time::from_message(time), zone))
-    };
+    let show = |time: Option<Timestamp>| time.map_or_else(|| "-".to_owned(), |time| time::show_message(time, zone));
     let mut table = Table::new(&["SUBJECT", "TYPE", "ID", "STATE", "ENDS", "LAST USE", "FROM"]);
     for it in credentials {
         let subject = who(&it.subject, &it.subject_name);
         let id = if subjects::is_only_a_name(it) { "any" } else { &it.id };
-        table.row([
-            &subject,
-            &type_name(it),
-            &id,
-            &if it.needs_login { "needs login" } else { state_name(it) },
-            &show(it.end_time),
-            &show(it.last_use_time),
-            &it.last_address,
-        ]);
+        let state = if it.needs_login { "needs login" } else { state_name(it) };
+        let [end, last_use] = [it.end_time, it.last_use_time].map(show);
+        table.row([&subject, &type_name(it), &id, &state, &end, &last_use, &it.last_address]);
     }
     table
 }

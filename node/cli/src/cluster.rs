@@ -5,8 +5,6 @@ mod nodes;
 mod status;
 mod trouble;
 
-use std::process::ExitCode;
-
 use kvarter_api::Client;
 use kvarter_kit::output::Output;
 use serde_json::json;
@@ -14,7 +12,7 @@ use serde_json::json;
 use self::nodes::{NodeWord, scale};
 use self::status::{is_healthy, replicas_table, status_json};
 pub(super) use self::status::{replicas_json, status_text};
-use super::call::Call;
+use super::call::{Call, succeed_if};
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum ClusterCommand {
@@ -116,17 +114,16 @@ Refused while the node answers. If the old node comes back with its disk after a
 }
 
 impl Call for ClusterCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
             ClusterCommand::Status => {
                 let status = client.cluster_status().await?;
                 output.say(&status_json(&status), status_text(&status))?;
-                Ok(if is_healthy(&status) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+                succeed_if(is_healthy(&status))
             }
             ClusterCommand::Replicas { hash } => {
                 let replicas = client.local_replicas(hash).await?;
-                output.say(&replicas_json(&replicas), replicas_table(&replicas))?;
-                Ok(ExitCode::SUCCESS)
+                Ok(output.say(&replicas_json(&replicas), replicas_table(&replicas))?)
             }
             ClusterCommand::Actors { all } => actors::run(all, client, output).await,
             ClusterCommand::Drain { node, undo } => {
@@ -137,26 +134,20 @@ impl Call for ClusterCommand {
                 } else {
                     format!("node {id} is handing over its leaderships: see LEADS in `kvarter cluster status`")
                 };
-                output.say(&json!({ "node": id, "drained": !undo }), text)?;
-                Ok(ExitCode::SUCCESS)
+                Ok(output.say(&json!({ "node": id, "drained": !undo }), text)?)
             }
-            ClusterCommand::Scale { nodes } => {
-                scale(client, output, nodes).await?;
-                Ok(ExitCode::SUCCESS)
-            }
+            ClusterCommand::Scale { nodes } => scale(client, output, nodes).await,
             ClusterCommand::Node(NodeCommand::Lost { node }) => {
                 let id = node.id(client).await?;
                 client.declare_node_lost(id).await?;
                 let text = format!("the disk of node {id} is declared lost: a new node with its name replaces it");
-                output.say(&json!({ "node": id, "lost": true }), text)?;
-                Ok(ExitCode::SUCCESS)
+                Ok(output.say(&json!({ "node": id, "lost": true }), text)?)
             }
             ClusterCommand::Node(NodeCommand::Remove { node }) => {
                 let id = node.id(client).await?;
                 client.remove_node(id).await?;
                 let text = format!("node {id} is leaving: `kvarter cluster status` shows its remaining replicas");
-                output.say(&json!({ "node": id, "leaving": true }), text)?;
-                Ok(ExitCode::SUCCESS)
+                Ok(output.say(&json!({ "node": id, "leaving": true }), text)?)
             }
         }
     }

@@ -2,7 +2,6 @@
 
 mod all;
 
-use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -15,7 +14,7 @@ use kvarter_kit::output::Output;
 use kvarter_kit::time;
 
 use self::all::SendAll;
-use super::call::Call;
+use super::call::{Call, succeed_if};
 use super::duration::HoldTime;
 use super::{duration, json, subjects, twin};
 
@@ -109,7 +108,7 @@ pub(super) fn priority() -> impl TypedValueParser<Value = Priority> {
 }
 
 impl Call for CommandCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
             CommandCommand::Send { device, action, arguments, timeout, hold_time, priority, id, watch: is_watched } => {
                 let kind = twin::kind_of(&device, client).await?;
@@ -130,14 +129,14 @@ impl Call for CommandCommand {
                     return watch(&issued.name.parse()?, client, output).await;
                 }
                 print(issued, client, output).await?;
-                Ok(ExitCode::SUCCESS)
+                Ok(())
             }
             CommandCommand::SendAll(order) => order.run(client, output).await,
             CommandCommand::Cancel { command } => {
                 let command = client.cancel_command(&command).await?;
                 let is_cancelled = command.state() == CommandState::Cancelled;
                 print(command, client, output).await?;
-                Ok(if is_cancelled { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+                succeed_if(is_cancelled)
             }
             CommandCommand::Watch { command } => watch(&command, client, output).await,
         }
@@ -161,6 +160,12 @@ pub(super) async fn read_arguments(
     typed.into_iter().map(read).collect()
 }
 
+/// `set_level level=40`
+pub(super) fn text(action: &str, arguments: &[Argument]) -> String {
+    let arguments = arguments.iter().map(|one| format!(" {}={}", one.name, value::display(one.value.as_ref())));
+    format!("{action}{}", arguments.collect::<String>())
+}
+
 /// For commands whose values are held without an end, or whose cluster does not support an end yet.
 const HELD_FOREVER: &str = "the values that it sets are held until you release them: see kvarter twin release --help";
 
@@ -169,31 +174,29 @@ pub(super) fn hold_message(time: Option<HoldTime>) -> anyhow::Result<Option<pros
     Ok(time.map_or(Ok(Some(prost_types::Duration::default())), HoldTime::to_message)?)
 }
 
-async fn watch(name: &CommandName, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+async fn watch(name: &CommandName, client: &Client, output: Output) -> anyhow::Result<()> {
     let mut changes = client.watch_command(name);
     let mut last = CommandState::Unspecified;
     while let Some(command) = changes.next().await? {
         last = command.state();
         print(command, client, output).await?;
     }
-    Ok(if last == CommandState::Succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    succeed_if(last == CommandState::Succeeded)
 }
 
-async fn print(mut command: Command, client: &Client, output: &mut Output) -> std::io::Result<()> {
+async fn print(mut command: Command, client: &Client, output: Output) -> std::io::Result<()> {
     if output.is_json() {
         return output.json(&json::command(&command));
     }
-    let zone = time::shown_zone(client, *output).await;
+    let zone = time::shown_zone(client, output).await;
     subjects::name_people([&mut command.caller], client).await;
     let time = command.state_time.map(|time| time::show_precisely(time, &zone)).unwrap_or_default();
     let state = json::command_state(command.state()).to_lowercase();
-    let arguments = command.arguments.iter();
-    let arguments = arguments.map(|one| format!(" {}={}", one.name, value::display(one.value.as_ref())));
     let detail = if command.detail.is_empty() { String::new() } else { format!(": {}", command.detail) };
-    let (action, arguments) = (&command.action, arguments.collect::<String>());
+    let action = text(&command.action, &command.arguments);
     let (name, held) = (short(&command.name), held(&command, &zone));
     let by = if command.caller.is_empty() { String::new() } else { format!(" (by {})", command.caller) };
-    output.line(format!("{time}  {name}  {action}{arguments}  {state}{detail}{held}{by}"))
+    output.line(format!("{time}  {name}  {action}  {state}{detail}{held}{by}"))
 }
 
 /// How long a command holds the values that it sets, if there is an end.

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -21,7 +20,7 @@ use kvarter_records::conversion::kind_to_public;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use crate::call::Call;
+use crate::call::{Call, succeed_if};
 use crate::role::binding::{self, Portable};
 use crate::{json, kind};
 
@@ -64,16 +63,15 @@ struct Settings {
 }
 
 impl Call for ConfigCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
             Self::Export => {
                 let services = of_services(&client.services(None, Duration::ZERO).await?);
                 let settings = Settings { services, roles: roles(client).await? };
-                let own = own_kinds(client.kinds().await?);
+                let own = own_kinds(client.stored_kinds().await?);
                 let kinds: Vec<_> = own.iter().map(json::kind).collect();
                 let json = json!({ "services": settings.services, "roles": settings.roles, "kinds": kinds });
-                output.say(&json, text(&settings, &own))?;
-                Ok(ExitCode::SUCCESS)
+                Ok(output.say(&json, text(&settings, &own))?)
             }
             Self::Apply { file, dry_run } => {
                 let text = std::fs::read_to_string(&file).with_context(|| file.display().to_string())?;
@@ -84,7 +82,7 @@ impl Call for ConfigCommand {
                 if kinds + services + roles + missing == 0 && !output.is_json() {
                     output.line("nothing to change")?;
                 }
-                Ok(if missing == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+                succeed_if(missing == 0)
             }
         }
     }
@@ -115,14 +113,9 @@ async fn roles(client: &Client) -> anyhow::Result<Vec<Portable>> {
 }
 
 /// Returns how many bindings were granted. Those that have ended since the export are left out.
-async fn grant_roles(
-    wanted: &[Portable],
-    dry_run: bool,
-    client: &Client,
-    output: &mut Output,
-) -> anyhow::Result<usize> {
+async fn grant_roles(wanted: &[Portable], dry_run: bool, client: &Client, output: Output) -> anyhow::Result<usize> {
     let known = roles(client).await?;
-    let zone = time::shown_zone(client, *output).await;
+    let zone = time::shown_zone(client, output).await;
     let mut count = 0;
     for portable in wanted.iter().filter(|portable| !known.contains(portable)) {
         let binding = portable.to_binding()?;
@@ -148,9 +141,8 @@ fn text(Settings { services, roles }: &Settings, kinds: &[v1::Kind]) -> String {
     let lines = if services.is_empty() { " {}".to_owned() } else { lines.collect() };
     let roles: String = roles.iter().map(|binding| format!("\n  - {}", json!(binding))).collect();
     let roles = if roles.is_empty() { roles } else { format!("\nroles:{roles}") };
-    kinds
-        .iter()
-        .fold(format!("{OPENING}services:{lines}{roles}"), |text, kind| text + BETWEEN + &kind::yaml::text(kind))
+    let kinds: String = kinds.iter().map(|kind| BETWEEN.to_owned() + &kind::yaml::text(kind)).collect();
+    format!("{OPENING}services:{lines}{roles}{kinds}")
 }
 
 fn parse(text: &str) -> anyhow::Result<(Settings, Vec<v1::Kind>)> {
@@ -173,8 +165,9 @@ fn parse(text: &str) -> anyhow::Result<(Settings, Vec<v1::Kind>)> {
 }
 
 /// Returns how many kinds were changed.
-async fn put_kinds(kinds: &[v1::Kind], dry_run: bool, client: &Client, output: &mut Output) -> anyhow::Result<usize> {
-    let known = client.kinds().await?;
+async fn put_kinds(kinds: &[v1::Kind], dry_run: bool, client: &Client, output: Output) -> anyhow::Result<usize> {
+    // The export of the last release has the Danish that nodes now add.
+    let known = [client.stored_kinds().await?, client.kinds().await?].concat();
     let changed: Vec<_> = kinds.iter().filter(|kind| !known.contains(kind)).collect();
     for kind in &changed {
         let change = if known.iter().any(|one| one.name == kind.name) { "changed" } else { "new" };
@@ -191,7 +184,7 @@ async fn set_services(
     wanted: &Settings,
     dry_run: bool,
     client: &Client,
-    output: &mut Output,
+    output: Output,
 ) -> anyhow::Result<(usize, usize)> {
     let (there, kinds) = (client.services(None, Duration::ZERO).await?, client.kinds().await?);
     let (mut changed, mut missing) = (0, 0);
@@ -212,15 +205,9 @@ async fn set_services(
             let value = Some(value::parse_as(attributes, attribute, &typed, &jiff::tz::TimeZone::UTC)?);
             Ok(DesiredValue { attribute: attribute.clone(), value, ..DesiredValue::default() })
         };
-        let is_new = |wish: &DesiredValue| {
-            !twin
-                .desired
-                .iter()
-                .filter(is_setting)
-                .any(|set| (&set.attribute, &set.value) == (&wish.attribute, &wish.value))
-        };
+        let known: Vec<_> = twin.desired.iter().filter(is_setting).map(|set| (&set.attribute, &set.value)).collect();
         let mut set = settings.iter().map(wish).collect::<anyhow::Result<Vec<_>>>()?;
-        set.retain(is_new);
+        set.retain(|wish| !known.contains(&(&wish.attribute, &wish.value)));
         if set.is_empty() {
             continue;
         }

@@ -3,15 +3,13 @@
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::PathBuf;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context;
 use kvarter_api::Client;
-use kvarter_api::v1::ClusterStatus;
 use kvarter_kit::output::Output;
 use kvarter_records::conversion::timestamp;
-use serde_json::{Value as Json, json};
+use serde_json::json;
 use tar::{Builder, Header};
 use tokio::time::timeout;
 
@@ -40,19 +38,18 @@ left out.")]
 }
 
 impl Call for DebugCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let Self::Bundle { file } = self;
         let now_us = jiff::Timestamp::now().as_microsecond();
         let files = collect(client).await?;
         if file.as_os_str() == "-" {
             pack(io::stdout().lock(), &files, now_us)?;
-            return Ok(ExitCode::SUCCESS);
+            return Ok(());
         }
         let create = || pack(File::create_new(&file)?, &files, now_us);
         create().with_context(|| file.display().to_string())?;
         let text = format!("{}: {} files, as of {}", file.display(), files.len(), timestamp(now_us));
-        output.say(&json!({ "file": file, "files": files.len() }), text)?;
-        Ok(ExitCode::SUCCESS)
+        Ok(output.say(&json!({ "file": file, "files": files.len() }), text)?)
     }
 }
 
@@ -73,8 +70,8 @@ async fn collect(client: &Client) -> anyhow::Result<Files> {
 
 async fn ask(client: &Client, address: &str) -> anyhow::Result<Files> {
     let node = client.only(address)?;
-    let status: ClusterStatus = node.cluster_status().await?;
-    let replicas: Json = replicas_json(&node.local_replicas(false).await?);
+    let status = node.cluster_status().await?;
+    let replicas = replicas_json(&node.local_replicas(false).await?);
     let mut files =
         vec![("status.txt".to_owned(), status_text(&status)), ("replicas.json".to_owned(), format!("{replicas:#}"))];
     files.extend(node.node_report().await?.files.into_iter().map(|file| (file.name, file.text)));

@@ -2,7 +2,6 @@
 //! desired values.
 
 use std::io::BufRead as _;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use futures::stream::{FuturesOrdered, StreamExt as _};
@@ -19,8 +18,8 @@ use kvarter_kit::{ConnectionArguments, time};
 use serde_json::json;
 use tokio::sync::mpsc;
 
-use super::call::{self, Call};
-use super::{json, twin};
+use super::call::{succeed_if, with_client};
+use super::{command, json, twin};
 
 /// Lines that wait to be reported.
 const LINES_MAX: usize = 1_000;
@@ -53,31 +52,19 @@ With --json, each line is one of these objects:
 pub(super) struct DeviceArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
-    #[command(flatten)]
-    device: PlayedDevice,
-    /// Print JSON: one object per line
-    #[arg(long)]
-    json: bool,
-}
-
-#[derive(Debug, clap::Args)]
-struct PlayedDevice {
     /// DISTRICT/DEVICE, or districts/DISTRICT/devices/DEVICE
     #[arg(value_parser = DeviceName::from_typed)]
     name: DeviceName,
     /// Obey: every command succeeds, and every desired value is reported
     #[arg(long)]
     obey: bool,
-}
-
-impl DeviceArguments {
-    pub(super) fn run(self) -> anyhow::Result<ExitCode> {
-        call::run(&self.connection, self.json, self.device)
-    }
+    /// Print JSON: one object per line
+    #[arg(long)]
+    json: bool,
 }
 
 /// The device, its kind, and its unanswered commands.
-struct Device<'o> {
+struct Device {
     gateway: Gateway,
     name: DeviceName,
     kind: Kind,
@@ -86,11 +73,15 @@ struct Device<'o> {
     open: Vec<DeviceCommand>,
     /// The gateway's queue and window bound their number.
     commits: FuturesOrdered<Commit>,
-    output: &'o mut Output,
+    output: Output,
 }
 
-impl Call for PlayedDevice {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+impl DeviceArguments {
+    pub(super) fn run(self) -> anyhow::Result<()> {
+        with_client(&self.connection, self.json, async |client, output| self.play(client, output).await)
+    }
+
+    async fn play(&self, client: &Client, output: Output) -> anyhow::Result<()> {
         let kind = twin::kind_of(&self.name, client).await?;
         let zone = kvarter_kit::time::zone_for(&kind.attributes, client).await?;
         let hand_back = HandBackOptions { confirmation: Confirmation::Explicit, ..HandBackOptions::default() };
@@ -99,15 +90,16 @@ impl Call for PlayedDevice {
         let text = format!("you are {}, a {}: type readings, e.g. {}", self.name.short(), kind.name, example(&kind));
         output.say(&json!({ "device": self.name.to_string(), "kind": kind.name }), text)?;
         let commits = FuturesOrdered::new();
+        let name = self.name.clone();
         let mut device =
-            Device { gateway, name: self.name, kind, zone, is_obedient: self.obey, open: Vec::new(), commits, output };
+            Device { gateway, name, kind, zone, is_obedient: self.obey, open: Vec::new(), commits, output };
         let is_well = device.run(deliveries, lines()).await?;
         let totals = device.gateway.close(CLOSE_TIMEOUT).await;
         let stored = totals.acknowledged.saturating_sub(totals.rejected);
         let text = format!("{stored} of {} readings are stored", totals.sent);
         let json = json!({ "sent": totals.sent, "acknowledged": totals.acknowledged, "stored": stored });
-        device.output.say(&json, text)?;
-        Ok(if is_well && totals.acknowledged == totals.sent { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        output.say(&json, text)?;
+        succeed_if(is_well && totals.acknowledged == totals.sent)
     }
 }
 
@@ -133,7 +125,7 @@ fn lines() -> mpsc::Receiver<String> {
     lines
 }
 
-impl Device<'_> {
+impl Device {
     /// Runs until the lines end and are committed. `false` if a line was not understood or a reading was refused.
     async fn run(&mut self, mut deliveries: Deliveries, mut lines: mpsc::Receiver<String>) -> anyhow::Result<bool> {
         let mut is_well = true;
@@ -194,8 +186,7 @@ impl Device<'_> {
             command.arguments.clone().into_iter().map(|(name, value)| Argument { name, value: Some(value) }).collect();
         let declared = kind.commands.iter().filter(|it| it.name == *action).flat_map(|it| &it.arguments);
         arguments.sort_by_key(|argument| declared.clone().position(|it| it.name == argument.name));
-        let words = arguments.iter().map(|one| format!(" {}={}", one.name, value::display(one.value.as_ref())));
-        let text = format!("command {action}{} ({id})", words.collect::<String>());
+        let text = format!("command {} ({id})", command::text(action, &arguments));
         self.output.say(&json!({ "command": id, "action": action, "arguments": json::arguments(&arguments) }), text)?;
         if self.is_obedient {
             self.gateway.complete(&command, Ok(())).await?;
@@ -206,7 +197,7 @@ impl Device<'_> {
     }
 
     /// `false` if a reading was refused.
-    fn show_refused(&mut self, readings: &[CommittedReading]) -> anyhow::Result<bool> {
+    fn show_refused(&self, readings: &[CommittedReading]) -> anyhow::Result<bool> {
         let attribute = |name: &str| self.kind.attributes.iter().find(|attribute| attribute.name == name);
         let refused: Vec<_> =
             readings.iter().filter_map(|it| Some((it.rejection?, attribute(&it.attribute)?))).collect();

@@ -1,16 +1,13 @@
 //! `kvarter erase`: removes a person's name from the cluster, and what a citizen has written.
 
-use std::process::ExitCode;
-
 use kvarter_api::Client;
 use kvarter_api::v1::{ErasePersonalDataRequest, ErasedValue};
 use kvarter_conventions::DeviceName;
 use kvarter_kit::output::Output;
 use kvarter_kit::{ConnectionArguments, time};
-use serde_json::json;
 
-use super::call::{self, Call};
-use super::json;
+use super::call::with_client;
+use super::json::{self, fields};
 
 const LEFT_ADVICE: &str = "read those with `kvarter twin get`; `--mentions` erases the ones that contain the text, and \
     `kvarter twin set` changes single ones";
@@ -30,15 +27,6 @@ cannot be undone, also not by a restore, and is safe to repeat.")]
 pub(super) struct EraseArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
-    #[command(flatten)]
-    erase: Erase,
-    /// Print JSON
-    #[arg(long)]
-    json: bool,
-}
-
-#[derive(Debug, clap::Args)]
-struct Erase {
     /// A value of personal attributes, or the name with which a person logs in
     #[arg(value_name = "NAME-OR-TEXT")]
     text: String,
@@ -48,18 +36,20 @@ struct Erase {
     /// Also erase the texts that contain it, each with the other texts and the photos of its record
     #[arg(long)]
     mentions: bool,
+    /// Print JSON
+    #[arg(long)]
+    json: bool,
 }
 
 impl EraseArguments {
-    pub(super) fn run(self) -> anyhow::Result<ExitCode> {
-        call::run(&self.connection, self.json, self.erase)
+    pub(super) fn run(self) -> anyhow::Result<()> {
+        with_client(&self.connection, self.json, async |client, output| self.erase(client, output).await)
     }
-}
 
-impl Call for Erase {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn erase(&self, client: &Client, output: Output) -> anyhow::Result<()> {
         let zone = time::city_zone(client).await?;
-        let request = ErasePersonalDataRequest { text: self.text, dry_run: self.dry_run, with_mentions: self.mentions };
+        let request =
+            ErasePersonalDataRequest { text: self.text.clone(), dry_run: self.dry_run, with_mentions: self.mentions };
         let erasure = client.erase(request).await?;
         let verb = if self.dry_run { "would erase" } else { "erased" };
         let mut lines = Vec::new();
@@ -89,22 +79,17 @@ impl Call for Erase {
         }
         lines.push("not searched: values that a gateway reported before their attribute was marked".to_owned());
         if let Some(clean) = erasure.files_clean_time.filter(|_| !self.dry_run) {
-            let clean = time::show(time::from_message(clean), &zone);
+            let clean = time::show_message(clean, &zone);
             lines.push(format!("running nodes have removed it from their files by {clean}; backups keep it longer"));
         }
-        let to_json = |value: &ErasedValue| json!({ "twin": value.twin, "attribute": value.attribute });
-        let json = json!({
+        let to_json = |value: &ErasedValue| fields!(value: twin, attribute);
+        let json = fields!(erasure: value_count, mention_count, pseudonym, binding_count;
             "dry_run": self.dry_run,
-            "value_count": erasure.value_count,
             "values": erasure.values.iter().map(to_json).collect::<Vec<_>>(),
-            "mention_count": erasure.mention_count,
             "mentions": erasure.mentions.iter().map(to_json).collect::<Vec<_>>(),
-            "pseudonym": erasure.pseudonym,
-            "binding_count": erasure.binding_count,
             "files_clean_time": json::time(erasure.files_clean_time.as_ref()),
-        });
-        output.say(&json, lines.join("\n"))?;
-        Ok(ExitCode::SUCCESS)
+        );
+        Ok(output.say(&json, lines.join("\n"))?)
     }
 }
 

@@ -4,8 +4,6 @@ mod archive;
 mod fact;
 mod last_values;
 
-use std::process::ExitCode;
-
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Fact, FeedFilter, FeedMessage, Gap, Position, SubscribeRequest};
 use kvarter_api::{Client, DistrictName};
@@ -76,7 +74,7 @@ impl Devices {
 }
 
 impl Call for FeedCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let (request, all, limit) = match self {
             FeedCommand::Archive(arguments) => return arguments.run(client, output).await,
             FeedCommand::Watch { devices, from_beginning, cursors, all, reasons, limit } => {
@@ -92,45 +90,37 @@ impl Call for FeedCommand {
             }
         };
         let mut facts = client.subscribe(request).await?;
-        let zone = time::shown_zone(client, *output).await;
+        let zone = time::shown_zone(client, output).await;
         let (mut left, mut last) = (limit.unwrap_or(u64::MAX), LastValues::default());
         while left > 0 {
             let mut message = facts.next().await?;
             message.facts.retain(|fact| all || last.is_changed_by(fact));
             left = print(&message, left, &zone, output)?;
         }
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 }
 
 /// Prints at most `left` facts, and returns how many more may be printed.
-pub(super) fn print(
-    message: &FeedMessage,
-    mut left: u64,
-    zone: &TimeZone,
-    output: &mut Output,
-) -> std::io::Result<u64> {
+pub(super) fn print(message: &FeedMessage, mut left: u64, zone: &TimeZone, output: Output) -> std::io::Result<u64> {
     if let Some(gap) = &message.gap {
         print_gap(gap, output)?;
     }
-    for fact in &message.facts {
-        if left == 0 {
-            break;
-        }
+    for fact in message.facts.iter().take(usize::try_from(left).unwrap_or(usize::MAX)) {
         left -= 1;
         print_fact(fact, zone, output)?;
     }
     Ok(left)
 }
 
-pub(super) fn print_gap(gap: &Gap, output: &mut Output) -> std::io::Result<()> {
+pub(super) fn print_gap(gap: &Gap, output: Output) -> std::io::Result<()> {
     let (from, to) = (gap.from.as_ref(), gap.to.as_ref());
     let place = |position: Option<&Position>| position.map(cursor).unwrap_or_default();
     let text = format!("GAP: the facts after {} up to {} are no longer available", place(from), place(to));
     output.say(&json!({ "gap": { "from": json::position(from), "to": json::position(to) } }), text)
 }
 
-pub(super) fn print_fact(fact: &Fact, zone: &TimeZone, output: &mut Output) -> std::io::Result<()> {
+pub(super) fn print_fact(fact: &Fact, zone: &TimeZone, output: Output) -> std::io::Result<()> {
     if output.is_json() { output.json(&fact::json(fact)) } else { output.line(fact::line(fact, zone)) }
 }
 

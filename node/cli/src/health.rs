@@ -2,10 +2,11 @@
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{SocketAddr, TcpStream};
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context as _;
+
+use crate::call::succeed_if;
 
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 
@@ -20,7 +21,7 @@ pub(super) struct HealthArguments {
 }
 
 impl HealthArguments {
-    pub(super) fn run(self) -> anyhow::Result<ExitCode> {
+    pub(super) fn run(self) -> anyhow::Result<()> {
         let mut stream = TcpStream::connect_timeout(&self.admin, ANSWER_MAX)
             .with_context(|| format!("no node answers at {}, its `admin.listen`", self.admin))?;
         stream.set_read_timeout(Some(ANSWER_MAX))?;
@@ -28,6 +29,6 @@ impl HealthArguments {
         write!(stream, "GET {path} HTTP/1.1\r\nhost: node\r\nconnection: close\r\n\r\n")?;
         let mut status = String::new();
         BufReader::new(stream).read_line(&mut status)?;
-        Ok(if status.contains(" 200 ") { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        succeed_if(status.contains(" 200 "))
     }
 }

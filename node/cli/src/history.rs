@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
 use kvarter_api::v1::{Position, history_record::Record};
 use kvarter_edge::history::{HistoryError, HistoryFile, files, read};
 use kvarter_kit::output::Output;
 use serde_json::{Value as Json, json};
 
+use crate::call::succeed_if;
 use crate::json::fields;
 use crate::table::Table;
 use crate::{feed, json};
@@ -43,11 +43,11 @@ damage: the cluster no longer had these facts. The exit code is 1 if anything is
 }
 
 impl HistoryArguments {
-    pub(crate) fn run(self) -> anyhow::Result<ExitCode> {
-        let mut output = Output::new(self.json);
+    pub(crate) fn run(self) -> anyhow::Result<()> {
+        let output = Output::new(self.json);
         match self.command {
-            HistoryCommand::Verify { dir } => verify(&dir, &mut output),
-            HistoryCommand::Cat { dir, shards } => cat(&dir, &shards, &mut output),
+            HistoryCommand::Verify { dir } => verify(&dir, output),
+            HistoryCommand::Cat { dir, shards } => cat(&dir, &shards, output),
         }
     }
 }
@@ -98,7 +98,7 @@ impl Shelf {
     }
 }
 
-fn verify(dir: &Path, output: &mut Output) -> anyhow::Result<ExitCode> {
+fn verify(dir: &Path, output: Output) -> anyhow::Result<()> {
     let mut shelves: BTreeMap<u32, Shelf> = BTreeMap::new();
     for file in files(dir)? {
         let shelf = shelves.entry(file.shard).or_default();
@@ -112,10 +112,10 @@ fn verify(dir: &Path, output: &mut Output) -> anyhow::Result<ExitCode> {
     shelves.iter().for_each(|(shard, shelf)| shelf.show(*shard, &mut table));
     output.say(&json!({ "shards": shards }), table)?;
     let is_whole = !shelves.is_empty() && shelves.values().all(|shelf| shelf.damage.is_none());
-    Ok(if is_whole { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    succeed_if(is_whole)
 }
 
-fn cat(dir: &Path, shards: &[u32], output: &mut Output) -> anyhow::Result<ExitCode> {
+fn cat(dir: &Path, shards: &[u32], output: Output) -> anyhow::Result<()> {
     let mut nexts: BTreeMap<u32, Position> = BTreeMap::new();
     let is_asked = |file: &HistoryFile| shards.is_empty() || shards.contains(&file.shard);
     for file in files(dir)?.into_iter().filter(is_asked) {
@@ -136,5 +136,5 @@ fn cat(dir: &Path, shards: &[u32], output: &mut Output) -> anyhow::Result<ExitCo
             nexts.insert(file.shard, reading.account.next);
         }
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }

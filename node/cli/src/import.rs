@@ -2,16 +2,13 @@
 //!
 //! The readers of the formats are in `node/import`.
 
-mod epanet;
 mod hydraulic;
+mod readings;
 mod reports;
-mod swmm;
+mod streets;
 mod undo;
 
-use std::process::ExitCode;
-
 use kvarter_api::Client;
-use kvarter_import::{readings, streets};
 use kvarter_kit::output::Output;
 
 use crate::call::Call;
@@ -24,9 +21,9 @@ pub(super) enum ImportCommand {
     /// Import streets from a GeoJSON file, for the map and for tours
     Streets(streets::StreetsArguments),
     /// Import the pipes, valves, pumps and tanks of an EPANET model
-    Epanet(epanet::EpanetArguments),
+    Epanet(hydraulic::EpanetArguments),
     /// Import the basins and pumps of a SWMM model
-    Swmm(swmm::SwmmArguments),
+    Swmm(hydraulic::SwmmArguments),
     /// Import old readings for history, and for services to learn from
     Readings(readings::ReadingsArguments),
     /// Import citizens' past reports, so that promised dates are right from the first day
@@ -38,14 +35,14 @@ pub(super) enum ImportCommand {
 }
 
 impl Call for ImportCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
             Self::Gtfs(arguments) => arguments.run(client, output).await,
             Self::Streets(arguments) => arguments.run(client, output).await,
             Self::Epanet(arguments) => arguments.run(client, output).await,
             Self::Swmm(arguments) => arguments.run(client, output).await,
             Self::Reports(arguments) => arguments.run(client, output).await,
-            Self::Readings(arguments) => Box::pin(arguments.run(client, output)).await,
+            Self::Readings(arguments) => arguments.run(client, output).await,
             Self::List(arguments) => arguments.run(client, output).await,
             Self::Undo(arguments) => arguments.run(client, output).await,
         }

@@ -6,7 +6,6 @@ mod rejection;
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::process::ExitCode;
 
 use anyhow::ensure;
 use clap::builder::NonEmptyStringValueParser;
@@ -16,9 +15,8 @@ use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_model::CITY;
 use kvarter_records::kinds::report::{self, Status};
-use kvarter_records::report::{rejection, reopening};
-use kvarter_records::{clear, patch, set};
-use serde_json::json;
+use kvarter_records::report::{rejection, reopening_by_staff};
+use kvarter_records::{patch, set};
 
 use self::categories::Categories;
 use self::record::{CitizenReport, KIND};
@@ -97,14 +95,13 @@ pub(super) struct Answered {
 }
 
 impl Call for InboxCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let mut changes = Vec::new();
         let is_reopened = matches!(self, Self::Reopen(_));
-        let success = |()| ExitCode::SUCCESS;
         let named = match self {
-            Self::List { all } => return list(all, client, output).await.map(success),
-            Self::Get(named) => return named.find(client).await?.print(client, output).await.map(success),
-            Self::Categories => return Ok(Categories::read(client).await?.print(output).map(success)?),
+            Self::List { all } => return list(all, client, output).await,
+            Self::Get(named) => return named.find(client).await?.print(client, output).await,
+            Self::Categories => return Ok(Categories::read(client).await?.print(output)?),
             Self::RejectAll(rejection) => return rejection.run(client, output).await,
             Self::Publish { report, text } => {
                 changes.push(set(report::PUBLISHED, true));
@@ -133,18 +130,16 @@ impl Call for InboxCommand {
                 report
             }
             Self::Reopen(report) => {
-                changes.extend(reopening(time::now()));
-                changes.extend([report::DUPLICATE_OF, report::FORWARDED_TO, report::ANSWER].map(clear));
+                changes.extend(reopening_by_staff(time::now()));
                 report
             }
         };
-        let name = DeviceName::new(CITY, &named.find(client).await?.name)?;
+        let name = DeviceName::new(CITY, named.find(client).await?.record.local_name())?;
         client.patch_desired(patch(name.as_str(), changes)).await?;
         let report = named.find(client).await?;
         let state =
             if is_reopened && !report.is_open() { "opens again in a few seconds".into() } else { report.state() };
-        output.say(&json!(report), format!("{}: {state}", report.name))?;
-        Ok(ExitCode::SUCCESS)
+        Ok(output.say(&report.json(), format!("{}: {state}", report.record.local_name()))?)
     }
 }
 
@@ -154,34 +149,35 @@ impl Named {
     }
 }
 
-async fn list(all: bool, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+async fn list(all: bool, client: &Client, output: Output) -> anyhow::Result<()> {
     let twins = records(client, KIND).await?;
     let kinds = client.kinds().await?;
-    let mut reports: Vec<_> = twins.iter().rev().filter_map(|twin| CitizenReport::of(twin, &kinds)).collect();
+    let mut reports: Vec<_> = twins.into_iter().rev().filter_map(|twin| CitizenReport::of(twin, &kinds)).collect();
     reports.retain(|report| all || report.is_open());
-    reports.sort_by_key(|report| Reverse((report.is_overdue, report.reported_s)));
+    reports.sort_by_key(|report| Reverse((report.record.is_overdue(), report.record.reported_at().as_second())));
     if output.is_json() {
-        reports.iter().try_for_each(|report| output.json(&json!(report)))?;
+        reports.iter().try_for_each(|report| output.json(&report.json()))?;
     } else if reports.is_empty() {
         output.line(if all { "no reports" } else { "no open reports" })?;
     } else {
-        output.line(CitizenReport::table(&reports, &time::shown_zone(client, *output).await))?;
+        output.line(CitizenReport::table(&reports, &time::shown_zone(client, output).await))?;
     }
     Ok(())
 }
 
 /// The full name of the report `typed`, or of its own original.
 async fn original(duplicate: &CitizenReport, typed: &str, client: &Client) -> anyhow::Result<String> {
-    let name = &duplicate.name;
+    let name = duplicate.record.local_name();
     ensure!(duplicate.is_open(), "`{name}` is closed: run `kvarter inbox reopen {name}` first");
-    let mut seen = BTreeSet::from([name.clone()]);
+    let mut seen = BTreeSet::from([name.to_owned()]);
     let mut next = typed.to_owned();
     loop {
-        let report = CitizenReport::find(&next, client).await?;
-        ensure!(seen.insert(report.name.clone()), "`{}` would be a duplicate of itself", report.name);
-        if report.duplicate_of.is_empty() {
-            return Ok(format!("{CITY}/{}", report.name));
+        let record = CitizenReport::find(&next, client).await?.record;
+        let name = record.local_name();
+        ensure!(seen.insert(name.to_owned()), "`{name}` would be a duplicate of itself");
+        next = record.text(report::DUPLICATE_OF).to_owned();
+        if next.is_empty() {
+            return Ok(format!("{CITY}/{name}"));
         }
-        next = report.duplicate_of;
     }
 }

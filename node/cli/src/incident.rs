@@ -2,20 +2,18 @@
 //!
 //! Commands only write records; the service `operations` acts on them within some seconds.
 
-mod dossier;
 mod playbook;
 mod record;
-mod report;
 mod show;
 mod warning;
 
 use std::path::PathBuf;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Device, Point};
 use kvarter_api::{Client, DistrictName, TwinSelection};
+use kvarter_documents::dossier::{self, Dossier};
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
@@ -24,11 +22,9 @@ use kvarter_records::kinds::{self, Incident, IncidentStep, incident, incident_en
 use kvarter_records::{new_record, set, set_time};
 use serde_json::json;
 
-use self::dossier::Dossier;
 pub use self::playbook::apply_example_playbooks;
 use self::record::{Record, register};
-use crate::call::Call;
-use crate::language::Language;
+use crate::call::{Call, WithLanguages};
 
 /// Together as long as a change of the leader and some runs of the service.
 const END_POLLS: u32 = 60;
@@ -98,9 +94,9 @@ pub(super) enum IncidentCommand {
         /// The file to write [default: incident-NUMBER.html]
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
-        /// Language of the report
-        #[arg(long, value_enum, default_value_t = Language::En)]
-        language: Language,
+        /// Language of the report, e.g. da
+        #[arg(long, default_value = "en")]
+        language: String,
     },
     /// Release, update and cancel warnings to the public
     #[command(subcommand)]
@@ -128,8 +124,13 @@ impl Chosen {
     async fn read(&self, client: &Client) -> anyhow::Result<Record<Incident>> {
         let typed = self.incident.to_lowercase();
         let number = typed.trim_start_matches("city/").trim_start_matches("incident-");
-        let record = record::read::<Incident>(client, &format!("incident-{number}")).await?;
-        record.with_context(|| format!("there is no incident `{typed}`: see `kvarter incident list --all`"))
+        if let Some(record) = record::read(client, &format!("incident-{number}")).await? {
+            return Ok(record);
+        }
+        // Titles on the page and in messages have only the last number of a name such as `incident-261229-192202`.
+        let all = record::list::<Incident>(client, None).await?;
+        let newest = all.into_iter().rfind(|record| record.local_name().ends_with(&format!("-{number}")));
+        newest.with_context(|| format!("there is no incident `{typed}`: see `kvarter incident list --all`"))
     }
 
     async fn read_unclosed(&self, client: &Client) -> anyhow::Result<Record<Incident>> {
@@ -146,7 +147,7 @@ impl ChosenStep {
         step.with_context(|| format!("{name} has no step {}: see `kvarter incident get {name}`", self.step))
     }
 
-    async fn decide(&self, client: &Client, output: &mut Output, is_approved: bool) -> anyhow::Result<()> {
+    async fn decide(&self, client: &Client, output: Output, is_approved: bool) -> anyhow::Result<()> {
         let incident = self.chosen.read_unclosed(client).await?;
         let record = self.read(client, &incident).await?;
         let step = record::action(&record)?;
@@ -168,58 +169,60 @@ impl ChosenStep {
     }
 }
 
-impl Call for IncidentCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
-        match self {
-            Self::List { all } => show::list(client, output, all).await?,
-            Self::Get(chosen) => {
-                show::one(&Dossier::read(client, chosen.read(client).await?, Language::En).await?, output)?
+impl Call for WithLanguages<'_, IncidentCommand> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
+        let Self(command, languages) = self;
+        match command {
+            IncidentCommand::List { all } => show::list(client, output, all).await,
+            IncidentCommand::Get(chosen) => {
+                let english = languages.load().english();
+                show::one(&Dossier::read(client, chosen.read(client).await?, english).await?, output)
             }
-            Self::Open { playbook, district, at } => open(client, output, &playbook, &district, at).await?,
-            Self::Take(chosen) => {
+            IncidentCommand::Open { playbook, district, at } => open(client, output, &playbook, &district, at).await,
+            IncidentCommand::Take(chosen) => {
                 let incident = chosen.read_unclosed(client).await?;
                 record::write(client, &incident, set_time(incident::TAKEN_AT, time::now())).await?;
-                confirm(output, incident.local_name(), "you have the lead")?;
+                confirm(output, incident.local_name(), "you have the lead")
             }
-            Self::Approve(step) => step.decide(client, output, true).await?,
-            Self::Skip(step) => step.decide(client, output, false).await?,
-            Self::Stage { chosen, stage } => {
+            IncidentCommand::Approve(step) => step.decide(client, output, true).await,
+            IncidentCommand::Skip(step) => step.decide(client, output, false).await,
+            IncidentCommand::Stage { chosen, stage } => {
                 let incident = chosen.read_unclosed(client).await?;
                 record::write(client, &incident, set(incident::STAGE, stage)).await?;
-                confirm(output, incident.local_name(), &format!("stage {stage}"))?;
+                confirm(output, incident.local_name(), &format!("stage {stage}"))
             }
-            Self::Note { chosen, text } => {
-                note(client, output, &chosen.read(client).await?, text.join(" ").trim()).await?
+            IncidentCommand::Note { chosen, text } => {
+                note(client, output, &chosen.read(client).await?, text.join(" ").trim()).await
             }
-            Self::Close(chosen) => {
+            IncidentCommand::Close(chosen) => {
                 let incident = chosen.read(client).await?;
                 if !incident.is_closed() {
                     record::write(client, &incident, set(incident::STATUS, incident::Status::Closed)).await?;
                 }
                 wait_for_end(client, output, &chosen).await?;
                 confirm(output, incident.local_name(), "closed")?;
-                warning::remind(client, output, &incident).await?;
+                warning::remind(client, output, &incident).await
             }
-            Self::Report { chosen, out, language } => {
+            IncidentCommand::Report { chosen, out, language } => {
+                let language = languages.load().find(&language)?;
                 let dossier = Dossier::read(client, chosen.read(client).await?, language).await?;
                 let file = out.unwrap_or_else(|| format!("{}.html", dossier.incident.local_name()).into());
-                std::fs::write(&file, report::html(&dossier))
+                std::fs::write(&file, dossier::html(&dossier))
                     .with_context(|| format!("cannot write {}", file.display()))?;
-                output.say(&json!({ "file": file.display().to_string() }), format!("wrote {}", file.display()))?;
+                Ok(output.say(&json!({ "file": file.display().to_string() }), format!("wrote {}", file.display()))?)
             }
-            Self::Warning(command) => command.run(client, output).await?,
-            Self::Playbook(command) => command.run(client, output).await?,
+            IncidentCommand::Warning(command) => command.run(client, output).await,
+            IncidentCommand::Playbook(command) => command.run(client, output, languages).await,
         }
-        Ok(ExitCode::SUCCESS)
     }
 }
 
-fn confirm(output: &mut Output, name: &str, outcome: &str) -> anyhow::Result<()> {
+fn confirm(output: Output, name: &str, outcome: &str) -> anyhow::Result<()> {
     Ok(output.say(&json!({ "name": name, "outcome": outcome }), format!("{name}: {outcome}"))?)
 }
 
 /// So that a report which is written next is complete.
-async fn wait_for_end(client: &Client, output: &mut Output, chosen: &Chosen) -> anyhow::Result<()> {
+async fn wait_for_end(client: &Client, output: Output, chosen: &Chosen) -> anyhow::Result<()> {
     for _ in 0..END_POLLS {
         if chosen.read(client).await?.has(incident::CLOSED_AT) {
             return Ok(());
@@ -231,7 +234,7 @@ async fn wait_for_end(client: &Client, output: &mut Output, chosen: &Chosen) -> 
 
 async fn open(
     client: &Client,
-    output: &mut Output,
+    output: Output,
     playbook: &str,
     district: &str,
     at: Option<Point>,
@@ -252,7 +255,7 @@ async fn open(
     confirm(output, &name, "opened")
 }
 
-async fn note(client: &Client, output: &mut Output, incident: &Record<Incident>, text: &str) -> anyhow::Result<()> {
+async fn note(client: &Client, output: Output, incident: &Record<Incident>, text: &str) -> anyhow::Result<()> {
     ensure!(!text.is_empty(), "the note is empty");
     let content = [
         set(incident_entry::STATUS, incident_entry::Status::Written),

@@ -191,7 +191,7 @@ fn without(name: &'static str, prefix: &str) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_api::v1::{ReportedAttribute, Value, value};
+    use kvarter_api::v1::{ReportedAttribute, Value};
 
     use super::*;
 
@@ -199,7 +199,7 @@ mod tests {
     fn a_twin_keeps_types_and_times() {
         let reported = ReportedAttribute {
             attribute: "level".to_owned(),
-            value: Some(Value { kind: Some(value::Kind::Number(40.0)) }),
+            value: Some(Value::from(40.0)),
             observe_time: Some(Timestamp { seconds: 0, nanos: 500_000_000 }),
             quality: Quality::OutOfRange.into(),
             ..ReportedAttribute::default()

@@ -5,7 +5,6 @@ pub(super) mod yaml;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -36,7 +35,7 @@ Examples:
         /// Name of the kind
         #[arg(value_parser = parse_kind_name)]
         kind: String,
-        /// Print YAML for `kvarter kind put`
+        /// Print YAML for `kvarter kind put`, without the translations that nodes add
         #[arg(long)]
         yaml: bool,
     },
@@ -95,11 +94,15 @@ registered.")]
 }
 
 impl Call for KindCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
             KindCommand::List => list(&client.kinds().await?, output)?,
             KindCommand::Get { kind, yaml } => {
-                let kind = client.kind(&kind).await?;
+                let mut kind = client.kind(&kind).await?;
+                if yaml {
+                    let stored = client.stored_kinds().await?.into_iter().find(|stored| stored.name == kind.name);
+                    kind = stored.context("the kind was removed meanwhile")?;
+                }
                 output.say(&json::kind(&kind), if yaml { yaml::text(&kind) } else { text(&kind) })?;
             }
             KindCommand::Put { file } => {
@@ -118,11 +121,11 @@ impl Call for KindCommand {
                 output.say(&json!({ "kind": kind, "removed": true }), format!("kind {kind} is removed"))?;
             }
         }
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 }
 
-fn list(kinds: &[Kind], output: &mut Output) -> std::io::Result<()> {
+fn list(kinds: &[Kind], output: Output) -> std::io::Result<()> {
     if output.is_json() {
         return kinds.iter().try_for_each(|kind| output.json(&json::kind(kind)));
     }
@@ -157,18 +160,9 @@ fn text(kind: &Kind) -> String {
             (false, false) => "",
         };
         let title = title(&one.title);
-        attributes.row([
-            number,
-            name,
-            &title,
-            &type_name(one),
-            &unit,
-            &allowed(one),
-            &set_as,
-            &safe,
-            summary,
-            description,
-        ]);
+        let type_name = type_name(one);
+        let allowed = allowed(one);
+        attributes.row([number, name, &title, &type_name, &unit, &allowed, &set_as, &safe, summary, description]);
     }
     let mut text = format!("{}: {}\nnames from {}\n\n{attributes}", kind.name, kind.description, kind.source);
     for list in kind.attributes.iter().filter(|attribute| !attribute.columns.is_empty()) {

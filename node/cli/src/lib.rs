@@ -1,8 +1,8 @@
 //! The commands of `kvarter` that call a cluster, or read data saved from one.
 //!
 //! Each is a module. Those that call a cluster are `call::Call`s and share
-//! `table` and `json`. Deliberately not here: the readers of files (`node/import`), the notifier and the archive
-//! (`node/edge`), and commands that need the server (`node`).
+//! `table` and `json`. Deliberately not here: the readers of files (`node/import`), reports (`node/documents`), the notifier
+//! and the archive (`node/edge`), and commands that need the server (`node`).
 
 mod alarm;
 mod audit;
@@ -33,6 +33,7 @@ mod query;
 mod report;
 mod restore;
 mod role;
+mod secret;
 mod service;
 mod similar;
 mod subjects;
@@ -45,25 +46,29 @@ mod whoami;
 
 use std::process::ExitCode;
 
-use clap::{ArgMatches, FromArgMatches, Subcommand};
-use kvarter_kit::{failure, language};
+use clap::Subcommand;
+use kvarter_kit::failure;
+use kvarter_languages::Source;
 
-use call::ClientCommand;
 pub use call::with_client;
+use call::{ClientCommand, exit_code};
 pub use data::publish_examples;
 pub use incident::apply_example_playbooks;
 pub use restore::ConfirmRestoreArguments;
 
+// The commands that the help lists before the backups.
+#[expect(private_interfaces, reason = "callers only parse and run it")]
 #[derive(Debug, Subcommand)]
-enum StatusSubject {
+pub enum StatusCommand {
     /// Check whether the node on this machine is alive
     Health(health::HealthArguments),
     /// Show the state of the cluster, drain and remove nodes
     Cluster(ClientCommand<cluster::ClusterCommand>),
 }
 
+#[expect(private_interfaces, reason = "callers only parse and run it")]
 #[derive(Debug, Subcommand)]
-enum Subject {
+pub enum Command {
     /// Read and control devices through their digital twins, and register devices
     Twin(ClientCommand<twin::TwinCommand>),
     /// Send commands to devices and follow their progress
@@ -123,89 +128,46 @@ enum Subject {
 impl StatusCommand {
     /// Runs the command. Needs the process's cryptography provider.
     pub fn run(self) -> anyhow::Result<ExitCode> {
-        match *self.0 {
-            StatusSubject::Health(arguments) => arguments.run(),
-            StatusSubject::Cluster(command) => command.run(),
-        }
+        exit_code(match self {
+            Self::Health(arguments) => arguments.run(),
+            Self::Cluster(command) => command.run(),
+        })
     }
 }
 
 impl Command {
     /// Runs the command. Needs the process's cryptography provider.
-    pub fn run(self) -> anyhow::Result<ExitCode> {
-        match *self.0 {
-            Subject::Twin(command) => command.run(),
-            Subject::Command(command) => command.run(),
-            Subject::Order(command) => command.run(),
-            Subject::Feed(command) => command.run(),
-            Subject::History(command) => command.run(),
-            Subject::Kind(command) => command.run(),
-            Subject::Config(command) => command.run(),
-            Subject::Alarm(command) => alarm::run(command),
-            Subject::Incident(command) => command.run(),
-            Subject::Erase(arguments) => arguments.run(),
-            Subject::Audit(arguments) => arguments.run(),
-            Subject::Page(command) => command.run(),
-            Subject::Login(arguments) => arguments.run(),
-            Subject::Logout(arguments) => arguments.run(),
-            Subject::Import(command) => command.run(),
-            Subject::Timetable(command) => command.run(),
-            Subject::Service(command) => command.run(),
-            Subject::Data(command) => command.run(),
-            Subject::Link(command) => command.run(),
-            Subject::Vote(arguments) => arguments.run(),
-            Subject::Tour(command) => command.run(),
-            Subject::Inbox(command) => command.run(),
-            Subject::Report(arguments) => arguments.run(),
-            Subject::Device(arguments) => arguments.run(),
-            Subject::Connect(arguments) => arguments.run().map_err(failure::explained_if_of_a_call),
-            Subject::Role(command) => command.run(),
-            Subject::Client(command) => command.run(),
-            Subject::Whoami(arguments) => arguments.run(),
-            Subject::Debug(command) => command.run(),
-        }
+    pub fn run(self, languages: &Source) -> anyhow::Result<ExitCode> {
+        exit_code(match self {
+            Self::Twin(command) => command.run(),
+            Self::Command(command) => command.run(),
+            Self::Order(command) => command.run(),
+            Self::Feed(command) => command.run(),
+            Self::History(command) => command.run(),
+            Self::Kind(command) => command.run(),
+            Self::Config(command) => command.run(),
+            Self::Alarm(command) => return alarm::run(command, languages),
+            Self::Incident(command) => command.run_with(languages),
+            Self::Erase(arguments) => arguments.run(),
+            Self::Audit(arguments) => arguments.run(),
+            Self::Page(command) => command.run(),
+            Self::Login(arguments) => arguments.run(),
+            Self::Logout(arguments) => arguments.run(),
+            Self::Import(command) => command.run(),
+            Self::Timetable(command) => command.run(),
+            Self::Service(command) => command.run(),
+            Self::Data(command) => command.run(),
+            Self::Link(command) => command.run(),
+            Self::Vote(arguments) => arguments.run(),
+            Self::Tour(command) => command.run_with(languages),
+            Self::Inbox(command) => command.run(),
+            Self::Report(arguments) => arguments.run(languages),
+            Self::Device(arguments) => arguments.run(),
+            Self::Connect(arguments) => arguments.run().map_err(failure::explained_if_of_a_call),
+            Self::Role(command) => command.run(),
+            Self::Client(command) => command.run(),
+            Self::Whoami(arguments) => arguments.run(),
+            Self::Debug(command) => command.run(),
+        })
     }
-}
-
-/// Wraps an enum of commands, so that their arguments stay private.
-macro_rules! opaque {
-    ($(#[$doc:meta])* $Command:ident($Subject:ident)) => {
-        $(#[$doc])*
-        #[derive(Debug)]
-        pub struct $Command(Box<$Subject>);
-
-        impl FromArgMatches for $Command {
-            fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-                $Subject::from_arg_matches(matches).map(Box::new).map(Self)
-            }
-
-            fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-                self.0.update_from_arg_matches(matches)
-            }
-        }
-
-        impl Subcommand for $Command {
-            fn augment_subcommands(command: clap::Command) -> clap::Command {
-                $Subject::augment_subcommands(command)
-            }
-
-            fn augment_subcommands_for_update(command: clap::Command) -> clap::Command {
-                $Subject::augment_subcommands_for_update(command)
-            }
-
-            fn has_subcommand(name: &str) -> bool {
-                $Subject::has_subcommand(name)
-            }
-        }
-    };
-}
-
-opaque! {
-    /// One of the commands that the help lists before the backups, with its arguments.
-    StatusCommand(StatusSubject)
-}
-
-opaque! {
-    /// One of the other commands, with its arguments.
-    Command(Subject)
 }

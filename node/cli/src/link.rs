@@ -1,10 +1,9 @@
 //! `kvarter link`: makes, lists and revokes the links with which drivers and crews open their work in the portal.
 
 use std::io::{self, Write as _};
-use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{Context as _, anyhow, ensure};
+use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{PatchDesiredRequest, Twin};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::last_part;
@@ -13,7 +12,7 @@ use kvarter_kit::time;
 use kvarter_model::CITY;
 use kvarter_records::kinds::link::{self, Status};
 use kvarter_records::kinds::{self, fleet_vehicle};
-use kvarter_records::link::{Assignment, KIND, Link, digest};
+use kvarter_records::link::{Assignment, KIND, Link, digest, record_name};
 use kvarter_records::{Record, new_record, patch, set, set_time};
 use serde_json::json;
 
@@ -21,7 +20,7 @@ use crate::call::Call;
 use crate::service::instance::Instance;
 use crate::table::Table;
 use crate::tour::twins_of;
-use crate::{duration, subjects};
+use crate::{duration, secret, subjects};
 
 /// The name of a crew is personal data, and is kept no longer.
 const VALID_DAYS_MAX: u64 = 90;
@@ -64,26 +63,25 @@ pub(super) struct CreateArguments {
 }
 
 impl Call for LinkCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let links: Vec<Link> = twins_of(client, KIND).await?.iter().filter_map(Link::of).collect();
         match self {
-            Self::Create(arguments) => arguments.run(client, links.last(), output).await?,
-            Self::List => list(client, &links, output).await?,
+            Self::Create(arguments) => arguments.run(client, links.last(), output).await,
+            Self::List => list(client, &links, output).await,
             Self::Revoke { link } => {
                 let typed = last_part(link.split('?').next().unwrap_or_default());
                 let found = links.iter().find(|it| last_part(it.name.as_str()) == typed || it.digest == digest(typed));
                 let name = &found.context("there is no such link: see `kvarter link list`")?.name;
                 set_status(client, name, Status::Revoked, None).await?;
                 let name = name.short();
-                output.say(&json!({ "name": name, "status": "revoked" }), format!("revoked {name}"))?;
+                Ok(output.say(&json!({ "name": name, "status": "revoked" }), format!("revoked {name}"))?)
             }
         }
-        Ok(ExitCode::SUCCESS)
     }
 }
 
 impl CreateArguments {
-    async fn run(self, client: &Client, previous: Option<&Link>, output: &mut Output) -> anyhow::Result<()> {
+    async fn run(self, client: &Client, previous: Option<&Link>, output: Output) -> anyhow::Result<()> {
         let portal = self.portal.or_else(|| parse_portal(&previous?.portal).ok());
         let portal = portal.context("give the address of the portal, such as --portal https://portal.example.org")?;
         let assignment = if let Some(vehicle) = &self.vehicle {
@@ -94,11 +92,9 @@ impl CreateArguments {
             ensure!(!crew.is_empty(), "--crew needs the name to which work orders are assigned");
             set(link::CREW, crew)
         };
-        let random = ring::rand::generate(&ring::rand::SystemRandom::new());
-        let random = random.map_err(|_unspecified| anyhow!("the system has no random numbers"))?;
-        let secret = format!("{:032x}", u128::from_be_bytes(random.expose()));
+        let secret = secret::digits()?;
         let digest = digest(&secret);
-        let name = DeviceName::new(CITY, &format!("link-{digest:.12}"))?;
+        let name = DeviceName::new(CITY, &record_name(&digest))?;
         let expires = time::now().checked_add(self.validity)?;
         let url = format!("{portal}/go/{secret}");
         let content =
@@ -133,8 +129,8 @@ async fn check_vehicle(client: &Client, name: &DeviceName) -> anyhow::Result<()>
     Ok(())
 }
 
-async fn list(client: &Client, links: &[Link], output: &mut Output) -> anyhow::Result<()> {
-    let zone = time::shown_zone(client, *output).await;
+async fn list(client: &Client, links: &[Link], output: Output) -> anyhow::Result<()> {
+    let zone = time::shown_zone(client, output).await;
     let mut table = Table::new(&["LINK", "FOR", "STATUS", "UNTIL", "MADE BY"]);
     let mut authors: Vec<_> = links.iter().map(|link| link.author.clone()).collect();
     if !output.is_json() {

@@ -8,24 +8,21 @@ mod files;
 
 use std::io::{self, Write as _};
 use std::path::PathBuf;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::header::CONTENT_TYPE;
 use jiff::Timestamp;
 use kvarter_api::v1::ErrorReason;
 use kvarter_api::{Client, Profile};
 use kvarter_kit::failure::explained;
 use kvarter_kit::output::Output;
-use kvarter_page::{TokenProof, TokenRequest, TokenResponse, challenge_of, is_safe_address};
+use kvarter_login::{TokenProof, TokenRequest, TokenResponse, challenge_of, is_safe_address};
 use reqwest::{Certificate, Url, redirect};
-use ring::rand::{SystemRandom, generate};
 use serde_json::json;
 
 use self::files::SessionFiles;
+use crate::secret;
 
 /// A node may wait for other nodes before it answers.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -71,17 +68,16 @@ pub(super) struct LogoutArguments {
 }
 
 impl LoginArguments {
-    pub(super) fn run(self) -> anyhow::Result<ExitCode> {
+    pub(super) fn run(self) -> anyhow::Result<()> {
         tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(self.log_in())
     }
 
-    async fn log_in(self) -> anyhow::Result<ExitCode> {
+    async fn log_in(self) -> anyhow::Result<()> {
         let address = page_address(&self.address)?;
         let files = SessionFiles::at(&self.profile)?;
         files.create_directory()?;
         let http = self.http_client(&address, &files)?;
-        let random: [u8; 32] = generate(&SystemRandom::new()).expect("the system has random numbers").expose();
-        let token = format!("kvt_{}", URL_SAFE_NO_PAD.encode(random));
+        let token = secret::token()?;
         let admit = async |proof| admit(&http, &address, &TokenRequest { token: token.clone(), proof }).await;
         let session = match address.query_pairs().find(|(key, _)| key == "link") {
             Some((_, link)) => admit(TokenProof::Link(link.into_owned())).await?,
@@ -95,7 +91,7 @@ impl LoginArguments {
         files.write(&token, &session, self.endpoints, self.server_name)?;
         let end = Timestamp::from_second(session.until)?;
         let json = json!({ "name": session.name, "end_time": end.to_string(), "profile": self.profile });
-        let mut output = Output::new(self.json);
+        let output = Output::new(self.json);
         let connected = Profile::load(&self.profile)?.connect().await;
         let zone = match &connected {
             Ok(client) => kvarter_kit::time::shown_zone(client, output).await,
@@ -105,7 +101,7 @@ impl LoginArguments {
         if let Err(error) = connected {
             writeln!(io::stderr(), "warning: {error}\n  check `endpoints` in {}", self.profile.display())?;
         }
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 
     /// Trusts the system's authorities, and the given one or else the cluster's from an earlier login.
@@ -151,7 +147,7 @@ fn unanswered(error: reqwest::Error, address: &Url) -> anyhow::Error {
 }
 
 impl LogoutArguments {
-    pub(super) fn run(self) -> anyhow::Result<ExitCode> {
+    pub(super) fn run(self) -> anyhow::Result<()> {
         let profile = Profile::load(&self.profile)?;
         let files = SessionFiles::at(&self.profile)?;
         if files.has_token() {
@@ -161,7 +157,7 @@ impl LogoutArguments {
             files.remove_token()?;
         }
         Output::new(false).line("logged out")?;
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 }
 

@@ -3,7 +3,6 @@
 mod show;
 mod start;
 
-use std::process::ExitCode;
 use std::time::Duration;
 
 use kvarter_api::v1::{ListOrdersRequest, Order, OrderState};
@@ -13,7 +12,7 @@ use kvarter_kit::output::Output;
 use kvarter_model::CITY;
 
 use self::start::Start;
-use super::call::Call;
+use super::call::{Call, succeed_if};
 
 /// Between two reads of an order that is waited for.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
@@ -70,21 +69,21 @@ fn parse_name(text: &str) -> Result<DeviceName, MalformedName> {
 }
 
 impl Call for OrderCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
             Self::Start(start) => start.run(client, output).await,
             Self::List { limit } => list(limit as usize, client, output).await,
             Self::Show(Named { order, wait }) => finish(client.order(&order).await?, wait, client, output).await,
             Self::Halt(Named { order, wait }) => {
-                finish(client.halt_order(&order).await?, wait, client, output).await?;
-                Ok(ExitCode::SUCCESS)
+                let order = ended(client.halt_order(&order).await?, wait, client, output).await?;
+                Ok(show::one(order, client, output).await?)
             }
             Self::Undo(Named { order, wait }) => finish(client.undo_order(&order).await?, wait, client, output).await,
         }
     }
 }
 
-async fn list(limit: usize, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+async fn list(limit: usize, client: &Client, output: Output) -> anyhow::Result<()> {
     let mut page = client.order_page(ListOrdersRequest::default()).await?;
     let mut orders = page.orders;
     while orders.len() <= limit && !page.next_page_token.is_empty() {
@@ -97,11 +96,11 @@ async fn list(limit: usize, client: &Client, output: &mut Output) -> anyhow::Res
     if has_more {
         output.note("there are older orders: raise --limit")?;
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
-/// Prints the order, after its end if it `is_awaited`.
-async fn finish(mut order: Order, is_awaited: bool, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+/// The order after its end, if it `is_awaited`.
+async fn ended(mut order: Order, is_awaited: bool, client: &Client, output: Output) -> anyhow::Result<Order> {
     let name: DeviceName = order.name.parse()?;
     if is_awaited && !order.has_ended() {
         output.note(format_args!("waiting for {}; it continues if you interrupt this", show::id(&order)))?;
@@ -110,11 +109,17 @@ async fn finish(mut order: Order, is_awaited: bool, client: &Client, output: &mu
         tokio::time::sleep(POLL_INTERVAL).await;
         order = client.order(&name).await?;
     }
+    Ok(order)
+}
+
+/// Prints the order, after its end if it `is_awaited`. Only then does its result decide the exit code.
+async fn finish(order: Order, is_awaited: bool, client: &Client, output: Output) -> anyhow::Result<()> {
+    let order = ended(order, is_awaited, client, output).await?;
     let is_clean = match order.state() {
         OrderState::Completed => show::failures(&order) == 0,
         OrderState::Undone => order.restores_failed == 0,
-        _ => !is_awaited,
+        _ => false,
     };
     show::one(order, client, output).await?;
-    Ok(if is_clean || !is_awaited { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    succeed_if(is_clean || !is_awaited)
 }

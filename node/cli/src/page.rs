@@ -1,7 +1,6 @@
 //! `kvarter page`: links to the page for browsers.
 
 use std::io::{self, Write as _};
-use std::process::ExitCode;
 use std::time::Duration;
 
 use kvarter_access::Subject;
@@ -12,6 +11,7 @@ use serde_json::json;
 
 use super::call::Call;
 use super::duration;
+use super::json::fields;
 use super::subjects::Subjects;
 
 #[derive(Debug, clap::Subcommand)]
@@ -42,38 +42,26 @@ With --for, an admin makes a personal link. Its browser acts as that person, wit
 }
 
 impl Call for PageCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let Self::Open { control, person, valid } = self;
         if let Some(person) = person {
             return personal_link(&person, valid, client, output).await;
         }
         let address = client.open_page(control, valid).await?;
-        output.say(&json!({ "address": address }), address)?;
-        Ok(ExitCode::SUCCESS)
+        Ok(output.say(&json!({ "address": address }), address)?)
     }
 }
 
-async fn personal_link(
-    person: &str,
-    valid: Duration,
-    client: &Client,
-    output: &mut Output,
-) -> anyhow::Result<ExitCode> {
+async fn personal_link(person: &str, valid: Duration, client: &Client, output: Output) -> anyhow::Result<()> {
     let person = if person.contains([':', '@']) { person.to_owned() } else { format!("person:{person}") };
     let link_end = time::now().checked_add(valid)?;
     let link = client.personal_link(&person, valid).await?;
     let end = link.end_time.map(time::from_message).unwrap_or_default();
-    let json = json!({
-        "address": link.address,
-        "subject": link.subject,
-        "credential": link.credential,
-        "end_time": end.to_string(),
-        "has_role": link.has_role,
-    });
+    let json = fields!(link: address, subject, credential, has_role; "end_time": end.to_string());
     output.say(&json, &link.address)?;
     // Only the link goes to standard output.
     let mut stderr = io::stderr();
-    let zone = time::shown_zone(client, *output).await;
+    let zone = time::shown_zone(client, output).await;
     let [link_end, end] = [link_end, end].map(|end| time::show(end, &zone));
     writeln!(stderr, "The link can be opened once, until {link_end}.")?;
     writeln!(stderr, "The session {} of {person} ends on {end} at the latest.", link.credential)?;
@@ -88,5 +76,5 @@ async fn personal_link(
         };
         writeln!(stderr, "{person} has no role. {advice}")?;
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }

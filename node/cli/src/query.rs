@@ -21,7 +21,7 @@ const COMPARISONS: [(&str, Comparison); 6] = [
     (">", Comparison::Greater),
 ];
 
-#[derive(Clone, Debug, Default, clap::Args)]
+#[derive(Clone, Debug, Default, PartialEq, clap::Args)]
 pub(super) struct Query {
     /// Only devices of this district
     #[arg(long, value_parser = DistrictName::from_typed)]
@@ -91,14 +91,7 @@ impl Query {
 
     /// Whether it selects every device.
     pub(super) fn is_all(&self) -> bool {
-        let Self { district, kind, search, refers_to, labels, conditions, near, bounds } = self;
-        let has_place = district.is_some() || near.is_some() || bounds.is_some();
-        !has_place
-            && kind.is_none()
-            && search.is_none()
-            && refers_to.is_none()
-            && labels.is_empty()
-            && conditions.is_empty()
+        *self == Self::default()
     }
 }
 

@@ -1,42 +1,19 @@
-//! `kvarter report`: what the services gained in a month, as a page for a town council and as CSV.
-//!
-//! `counters` reads history, `gains` sums it up, and `page`, `sheet` and `summary` write the result. Nothing here knows
-//! a particular service: titles, units and baselines come from the kinds. `indicators` adds the city's indicators.
+//! `kvarter report`: writes the monthly report of `node/documents` to files, and prints its summary.
 
-mod counters;
-mod currency;
-mod gains;
-mod indicators;
-mod month;
-mod page;
-mod plot;
-mod sheet;
 mod summary;
-#[cfg(test)]
-mod tests;
-mod words;
 
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
-use std::time::Duration;
 
-use anyhow::{Context as _, bail, ensure};
-use futures::{StreamExt as _, stream};
+use anyhow::{Context as _, ensure};
 use jiff::civil::Date;
 use kvarter_api::Client;
-use kvarter_api::v1::{KindClass, Twin};
+use kvarter_documents::report::{self, Currency, Month, Words};
 use kvarter_import::sheet::Dialect;
-use kvarter_kit::history_pages::HISTORY_SEARCHES_MAX;
 use kvarter_kit::output::Output;
-use kvarter_kit::progress::Progress;
 use kvarter_kit::{ConnectionArguments, time};
+use kvarter_languages::Source;
 
-use crate::call::{self, Call};
-use crate::language::Language;
-use counters::Counters;
-use currency::Currency;
-use gains::{Report, Service};
-use month::Month;
+use crate::call::with_client;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
@@ -53,23 +30,17 @@ pub(super) struct ReportArguments {
     /// Print the figures as JSON
     #[arg(long)]
     json: bool,
-    #[command(flatten)]
-    options: Options,
-}
-
-#[derive(Debug, clap::Args)]
-struct Options {
     /// The month in the city's time zone, e.g. 2026-12 [default: the last complete one]
-    #[arg(long, value_parser = month::parse)]
+    #[arg(long, value_parser = parse_month)]
     month: Option<Date>,
-    /// Language of the page and the CSV
-    #[arg(long, value_enum, default_value = "en")]
-    language: Language,
+    /// Language of the page and the CSV, e.g. da
+    #[arg(long, default_value = "en")]
+    language: String,
     /// Currency of all money, e.g. DKK; any but EUR and DKK needs --rate
-    #[arg(long, value_name = "CODE", default_value = "EUR", value_parser = currency::parse_code)]
+    #[arg(long, value_name = "CODE", default_value = "EUR", value_parser = parse_currency)]
     currency: String,
     /// Value of one euro in that currency [default for DKK: its central rate, 7.46038]
-    #[arg(long, value_parser = currency::parse_positive)]
+    #[arg(long, value_parser = parse_positive)]
     rate: Option<f64>,
     /// Price of one unit of a service's gain in that currency, for days without counted money, e.g. lighting=2.10;
     /// repeat it for more services
@@ -81,72 +52,40 @@ struct Options {
     /// File of the page; the CSV gets the same name with .csv [default: report-MONTH.html]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Write the CSV with semicolons and decimal commas, as `--language da` does
+    /// Write the CSV with semicolons and decimal commas, as a language with a decimal comma does
     #[arg(long)]
     decimal_comma: bool,
 }
 
 impl ReportArguments {
-    pub(super) fn run(self) -> anyhow::Result<ExitCode> {
-        call::run(&self.connection, self.json, self.options)
+    pub(super) fn run(self, languages: &Source) -> anyhow::Result<()> {
+        with_client(&self.connection, self.json, async |client, output| self.report(languages, client, output).await)
     }
-}
 
-impl Call for Options {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn report(&self, languages: &Source, client: &Client, output: Output) -> anyhow::Result<()> {
+        let languages = languages.load();
+        let language = languages.find(&self.language)?;
         let currency = Currency::new(&self.currency, self.rate)?;
         let month = Month::new(self.month, time::now().to_zoned(time::city_zone(client).await?))?;
-        let page_path = self.out.unwrap_or_else(|| format!("report-{month}.html").into());
+        let page_path = self.out.clone().unwrap_or_else(|| format!("report-{month}.html").into());
         check_path(&page_path)?;
-        let kinds = client.kinds().await?.into_iter().filter(|kind| kind.class() == KindClass::Service);
-        let mut report = Report::new(month, currency, kinds.map(Service::new).collect());
-        for (service, price) in &self.prices {
-            report.set_price(service, *price)?;
-        }
-        read(client, &mut report).await?;
-        if report.days_with_data() == 0 && report.indicators.iter().all(|indicator| indicator.value.is_none()) {
-            bail!(summary::without_data(&report));
-        }
+        let report = report::read(client, month, currency, &self.prices).await?;
         let sheet_path = page_path.with_extension("csv");
-        let dialect = Dialect { decimal_comma: self.decimal_comma || self.language == Language::Da };
-        write(&page_path, page::html(&report, self.language, self.town.as_deref()).as_bytes())?;
-        write(&sheet_path, &sheet::csv(&report, self.language, dialect)?)?;
-        let mut json = summary::json(&report, &page_path, &sheet_path);
-        let mut text = summary::text(&report, &page_path, &sheet_path);
+        let dialect = Dialect { decimal_comma: self.decimal_comma || language.decimal_separator() == "," };
+        write(&page_path, report::html(&report, language, self.town.as_deref()).as_bytes())?;
+        write(&sheet_path, &report::csv(&report, language, dialect)?)?;
+        let english = Words { report: &report, language: languages.english() };
+        let mut json = summary::json(english, &page_path, &sheet_path);
+        let mut text = summary::text(english, &page_path, &sheet_path);
         if !report.indicators.is_empty() {
             let path = page_path.with_extension("indicators.csv");
-            write(&path, &sheet::indicators_csv(&report, self.language, dialect)?)?;
+            write(&path, &report::indicators_csv(&report, language, dialect)?)?;
             json["indicators_csv"] = path.display().to_string().into();
             text += &format!("\nwrote {}", path.display());
         }
         output.say(&json, text)?;
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
-}
-
-/// Adds each service's twins that the caller may read.
-async fn read(client: &Client, report: &mut Report) -> anyhow::Result<()> {
-    let mut twins: Vec<(usize, Twin)> = Vec::new();
-    for twin in client.services(None, Duration::ZERO).await? {
-        let kind = twin.device.as_ref().map(|device| &device.kind);
-        let Some(index) = report.services.iter().position(|service| Some(&service.kind.name) == kind) else { continue };
-        report.services[index].is_running = true;
-        let indicators = indicators::read(client, &report.services[index].kind, &twin, report.month.borders()).await?;
-        report.indicators.extend(indicators);
-        if report.services[index].counter().is_some() {
-            twins.push((index, twin));
-        }
-    }
-    let borders = report.month.borders().to_vec();
-    let reads = twins.iter().map(|(_, twin)| Counters::read(client, twin, &borders));
-    let mut reads = stream::iter(reads).buffered(HISTORY_SEARCHES_MAX).enumerate();
-    let mut progress = Progress::new();
-    while let Some((done, counters)) = reads.next().await {
-        progress.show(format_args!("{done} of {} services are read", twins.len()));
-        let (index, _) = twins[done];
-        report.add(index, counters?);
-    }
-    Ok(())
 }
 
 /// Reading may take minutes, so a wrong path is refused before it.
@@ -155,7 +94,7 @@ fn check_path(page: &Path) -> anyhow::Result<()> {
         page.extension().is_some_and(|end| end == "html"),
         "--out names the page: write a name such as december.html"
     );
-    let directory = page.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let directory = kvarter_kit::file::directory_of(page);
     ensure!(directory.is_dir(), "--out: there is no directory {}", directory.display());
     Ok(())
 }
@@ -167,5 +106,39 @@ fn write(path: &Path, content: &[u8]) -> anyhow::Result<()> {
 /// Reads `lighting=2.10`.
 fn price(text: &str) -> Result<(String, f64), String> {
     let (service, price) = text.split_once('=').ok_or("write SERVICE=PRICE, e.g. lighting=2.10")?;
-    Ok((service.replace('-', "_"), currency::parse_positive(price)?))
+    Ok((service.replace('-', "_"), parse_positive(price)?))
+}
+
+/// Reads `2026-12`, and returns the first day.
+fn parse_month(text: &str) -> Result<Date, &'static str> {
+    let first = format!("{text}-01").parse().ok().filter(|_| text.len() == "2026-12".len());
+    first.ok_or("write the year and the month, e.g. 2026-12")
+}
+
+fn parse_currency(text: &str) -> Result<String, &'static str> {
+    let is_code = text.len() == 3 && text.bytes().all(|byte| byte.is_ascii_alphabetic());
+    if is_code { Ok(text.to_ascii_uppercase()) } else { Err("write a code of three letters, e.g. DKK") }
+}
+
+/// Reads a rate or a price, with a decimal point or comma.
+fn parse_positive(text: &str) -> Result<f64, &'static str> {
+    let number = text.replace(',', ".").parse().ok().filter(|number: &f64| number.is_finite() && *number > 0.0);
+    number.ok_or("write a number above 0, e.g. 2.10 or 2,10")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn months_rates_and_prices_are_checked() {
+        assert_eq!(parse_month("2026-10"), Ok(jiff::civil::date(2026, 10, 1)));
+        for wrong in ["2026-13", "12-2026", "2026-12-01", "december", ""] {
+            assert!(parse_month(wrong).is_err(), "{wrong}");
+        }
+        assert_eq!(parse_positive("2,10"), Ok(2.1));
+        for wrong in ["0", "-1", "inf", "NaN", "1.002,10"] {
+            assert!(parse_positive(wrong).is_err(), "{wrong}");
+        }
+    }
 }

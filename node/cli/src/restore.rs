@@ -6,8 +6,8 @@ use kvarter_api::Client;
 use kvarter_kit::ConnectionArguments;
 use kvarter_kit::output::Output;
 
-use crate::call::Call;
-use crate::{call, json};
+use crate::call::{exit_code, with_client};
+use crate::json;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
@@ -25,22 +25,15 @@ pub struct ConfirmRestoreArguments {
     json: bool,
 }
 
-struct ConfirmRestore;
-
 impl ConfirmRestoreArguments {
     pub fn run(self) -> anyhow::Result<ExitCode> {
-        call::run(&self.connection, self.json, ConfirmRestore)
+        exit_code(with_client(&self.connection, self.json, Self::call))
     }
-}
 
-impl Call for ConfirmRestore {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn call(client: &Client, output: Output) -> anyhow::Result<()> {
         let restore = client.confirm_restore().await?;
-        let text = format!(
-            "the restore to {} is confirmed; devices get orders within ten seconds",
-            restore.state_time.unwrap_or_default()
-        );
-        output.say(&json::restore(&restore), text)?;
-        Ok(ExitCode::SUCCESS)
+        let time = restore.state_time.unwrap_or_default();
+        let text = format!("the restore to {time} is confirmed; devices get orders within ten seconds");
+        Ok(output.say(&json::restore(&restore), text)?)
     }
 }

@@ -3,7 +3,6 @@
 pub(crate) mod binding;
 mod doubts;
 
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::bail;
@@ -15,7 +14,7 @@ use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use serde_json::json;
 
-use crate::call::Call;
+use crate::call::{Call, succeed_if};
 use crate::subjects::{self, Subjects};
 use crate::table::Table;
 use crate::{duration, query};
@@ -132,32 +131,26 @@ fn subject(text: &str) -> Result<String, SubjectError> {
 }
 
 impl Call for RoleCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
             Self::Grant { binding, until, hold_max } => {
                 let binding = binding.into_binding()?;
                 let hold_max = hold_max.or((binding.role == Role::VENDOR).then_some(VENDOR_HOLD_DEFAULT));
                 let binding = binding::with_hold_max(binding, hold_max)?;
-                grant(binding, until.as_deref(), client, output).await?;
+                grant(binding, until.as_deref(), client, output).await
             }
-            Self::Revoke { binding } => revoke(binding.into_binding()?, client, output).await?,
-            Self::List { roles: true, .. } => list_roles(output)?,
-            Self::List { subject, .. } => list(&subject.unwrap_or_default(), client, output).await?,
+            Self::Revoke { binding } => revoke(binding.into_binding()?, client, output).await,
+            Self::List { roles: true, .. } => list_roles(output),
+            Self::List { subject, .. } => list(&subject.unwrap_or_default(), client, output).await,
             Self::Explain { subject, permission, device } => {
                 let twin = device.map(|device| device.to_string()).unwrap_or_default();
-                return explain(ExplainAccessRequest { subject, permission, twin }, client, output).await;
+                explain(ExplainAccessRequest { subject, permission, twin }, client, output).await
             }
         }
-        Ok(ExitCode::SUCCESS)
     }
 }
 
-async fn grant(
-    mut binding: RoleBinding,
-    until: Option<&str>,
-    client: &Client,
-    output: &mut Output,
-) -> anyhow::Result<()> {
+async fn grant(mut binding: RoleBinding, until: Option<&str>, client: &Client, output: Output) -> anyhow::Result<()> {
     let status = client.cluster_status().await?;
     let zone = time::city_zone(client).await?;
     if let Some(until) = until {
@@ -181,16 +174,14 @@ async fn grant(
     Ok(notes.into_iter().try_for_each(|note| output.note(note))?)
 }
 
-async fn revoke(binding: RoleBinding, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+async fn revoke(binding: RoleBinding, client: &Client, output: Output) -> anyhow::Result<()> {
     let RoleBinding { subject, role, scope, .. } = binding;
     // The caller may be about to lose its own last role.
     let zone = time::city_zone(client).await?;
     let request = RevokeRoleRequest { subject: subject.clone(), role: role.clone(), scope };
     let revoked = client.revoke_role(request).await?;
-    let mut lines: Vec<_> = revoked
-        .iter()
-        .map(|binding| format!("{subject} no longer has the role {}", binding::text(binding, &zone)))
-        .collect();
+    let line = |binding| format!("{subject} no longer has the role {}", binding::text(binding, &zone));
+    let mut lines: Vec<_> = revoked.iter().map(line).collect();
     if revoked.is_empty() {
         let mut kept = client.bindings(&subject).await?;
         kept.retain(|binding| binding.role == role);
@@ -207,7 +198,7 @@ async fn revoke(binding: RoleBinding, client: &Client, output: &mut Output) -> a
     Ok(output.say(&json!({ "revoked": revoked.iter().map(binding::json).collect::<Vec<_>>() }), lines.join("\n"))?)
 }
 
-async fn list(subject: &str, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+async fn list(subject: &str, client: &Client, output: Output) -> anyhow::Result<()> {
     let mut bindings = client.bindings(subject).await?;
     if output.is_json() {
         return Ok(bindings.iter().try_for_each(|binding| output.json(&binding::json(binding)))?);
@@ -219,7 +210,7 @@ async fn list(subject: &str, client: &Client, output: &mut Output) -> anyhow::Re
     Ok(output.line(binding::table(&bindings, &time::city_zone(client).await?))?)
 }
 
-fn list_roles(output: &mut Output) -> anyhow::Result<()> {
+fn list_roles(output: Output) -> anyhow::Result<()> {
     let mut table = Table::new(&["ROLE", "FOR", "PERMISSIONS"]);
     for role in &Role::ALL {
         let parts = role.parts.iter().map(|(permissions, kinds)| {
@@ -241,7 +232,7 @@ fn list_roles(output: &mut Output) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn explain(request: ExplainAccessRequest, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+async fn explain(request: ExplainAccessRequest, client: &Client, output: Output) -> anyhow::Result<()> {
     let explanation = client.explain_access(request).await?;
     let bindings: Vec<_> = explanation.bindings.iter().map(binding::json).collect();
     let mut text = explanation.text.clone();
@@ -251,5 +242,5 @@ async fn explain(request: ExplainAccessRequest, client: &Client, output: &mut Ou
         text = format!("{text}\n{heading}\n{}", binding::table(&explanation.bindings, &time::city_zone(client).await?));
     }
     output.say(&json!({ "allowed": explanation.allowed, "text": explanation.text, "bindings": bindings }), text)?;
-    Ok(if explanation.allowed { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    succeed_if(explanation.allowed)
 }

@@ -4,15 +4,12 @@ mod check;
 mod decision;
 mod evaluation;
 mod explanation;
-mod hand_back;
 pub(crate) mod instance;
 mod list;
-mod snapshot;
 #[cfg(test)]
 mod tests;
 
 use std::io;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -24,10 +21,10 @@ use kvarter_conventions::{last_part, short};
 use kvarter_import::value::{self, kind_name, parse_kind_name};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_records::catalog::Kinds;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use self::snapshot::Kinds;
 use super::call::Call;
 use super::permissions::Permissions;
 use super::{feed, json, subjects, twin};
@@ -141,7 +138,7 @@ fn setting(text: &str) -> Result<(String, String), String> {
 }
 
 impl Call for ServiceCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
             Self::List { district, districts } => {
                 let services = client.services(district.as_ref(), Duration::ZERO).await?;
@@ -169,19 +166,19 @@ impl Call for ServiceCommand {
                 let districts = districts.into_iter().map(String::from).collect();
                 let filter = Some(FeedFilter { districts, kinds: vec![kind], ..FeedFilter::default() });
                 let mut facts = client.subscribe(SubscribeRequest { filter, ..SubscribeRequest::default() }).await?;
-                let zone = time::shown_zone(client, *output).await;
+                let zone = time::shown_zone(client, output).await;
                 loop {
                     feed::print(&facts.next().await?, u64::MAX, &zone, output)?;
                 }
             }
         }
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 }
 
 /// The mode is set by now, so a check that fails is no failure of the command.
-async fn warn_of_lacks(service: &str, client: &Client, output: &mut Output) -> io::Result<()> {
-    let warning = match check::warning(service, client, *output).await {
+async fn warn_of_lacks(service: &str, client: &Client, output: Output) -> io::Result<()> {
+    let warning = match check::warning(service, client, output).await {
         Ok(None) => return Ok(()),
         Ok(Some(lacks)) => format!("warning: {lacks}"),
         Err(error) => {
@@ -239,7 +236,7 @@ async fn is_hidden(service: &str, client: &Client) -> anyhow::Result<bool> {
     Ok(!Permissions::read(client).await?.allows(Permission::Read, Target::without_labels(&name, &kind)))
 }
 
-async fn set(service: &str, settings: &[(String, String)], client: &Client, output: &mut Output) -> anyhow::Result<()> {
+async fn set(service: &str, settings: &[(String, String)], client: &Client, output: Output) -> anyhow::Result<()> {
     let (names, kind) = find_started(service, client).await?;
     let zone = time::zone_for(&kind.attributes, client).await?;
     let wish = |(attribute, typed): &(String, String)| {
@@ -257,10 +254,8 @@ async fn set(service: &str, settings: &[(String, String)], client: &Client, outp
         let answers = join_all(names.iter().map(patch)).await;
         for (name, answer) in names.iter().zip(&answers) {
             let Ok(answer) = answer else { continue };
-            output.say(
-                &json!({ "service": name, "position": json::position(answer.position.as_ref()) }),
-                format!("{}: {changes}, from its next step within 30 s", short(name)),
-            )?;
+            let json = json!({ "service": name, "position": json::position(answer.position.as_ref()) });
+            output.say(&json, format!("{}: {changes}, from its next step within 30 s", short(name)))?;
         }
         if let Some(error) = answers.into_iter().find_map(Result::err) {
             return Err(error.into());

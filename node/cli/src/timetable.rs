@@ -1,7 +1,6 @@
 //! `kvarter import gtfs`, or `timetable import`: the timetable of public transport.
 
 use std::path::PathBuf;
-use std::process::ExitCode;
 
 use kvarter_api::{Client, DistrictName};
 use kvarter_import::timetable::{Selection, import};
@@ -42,16 +41,15 @@ pub(super) struct ImportArguments {
 }
 
 impl Call for TimetableCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let Self::Import(arguments) = self;
         arguments.run(client, output).await
     }
 }
 
 impl Call for ImportArguments {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let (json, text) = import(client, &self.feed, &self.selection, &self.district, self.dry_run).await?;
-        output.say(&json, text)?;
-        Ok(ExitCode::SUCCESS)
+        Ok(output.say(&json, text)?)
     }
 }

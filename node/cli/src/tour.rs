@@ -7,7 +7,6 @@ mod print;
 mod tests;
 
 use std::io::{self, BufWriter, IsTerminal as _, Write as _};
-use std::process::ExitCode;
 
 use anyhow::{Context as _, bail, ensure};
 use jiff::Zoned;
@@ -20,10 +19,10 @@ use kvarter_control::{AttributeKey, Kind as _};
 use kvarter_import::sheet::Dialect;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_languages::Language;
 use kvarter_records::plan::{self, Tour};
 
-use crate::call::Call;
-use crate::language::Language;
+use crate::call::{Call, WithLanguages};
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum TourCommand {
@@ -54,9 +53,9 @@ pub(super) struct ShowArguments {
     truck: Option<DeviceName>,
     #[command(flatten)]
     day: DayArguments,
-    /// Language of the sheets
-    #[arg(long, value_enum, default_value = "en")]
-    language: Language,
+    /// Language of the sheets, e.g. da
+    #[arg(long, default_value = "en")]
+    language: String,
     /// Print CSV for spreadsheets, with a row for each stop
     #[arg(long)]
     csv: bool,
@@ -121,12 +120,13 @@ impl Day {
     }
 }
 
-impl Call for TourCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+impl Call for WithLanguages<'_, TourCommand> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let zone = time::city_zone(client).await?;
         let kinds = client.kinds().await?;
-        match self {
-            Self::List(arguments) => {
+        let Self(command, languages) = self;
+        match command {
+            TourCommand::List(arguments) => {
                 let tours = arguments.read_tours(client, &kinds, &zone, None).await?;
                 if output.is_json() {
                     tours.iter().try_for_each(|tour| output.json(&print::summary_json(tour)))?;
@@ -134,9 +134,12 @@ impl Call for TourCommand {
                     output.line(print::list(&tours))?;
                 }
             }
-            Self::Show(arguments) => arguments.run(client, &kinds, &zone, output).await?,
+            TourCommand::Show(arguments) => {
+                let language = languages.load().find(&arguments.language)?;
+                arguments.run(client, &kinds, &zone, language, output).await?;
+            }
         }
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 }
 
@@ -172,7 +175,14 @@ impl DayArguments {
 }
 
 impl ShowArguments {
-    async fn run(self, client: &Client, kinds: &[Kind], zone: &TimeZone, output: &mut Output) -> anyhow::Result<()> {
+    async fn run(
+        self,
+        client: &Client,
+        kinds: &[Kind],
+        zone: &TimeZone,
+        language: Language,
+        output: Output,
+    ) -> anyhow::Result<()> {
         ensure!(!(self.csv && output.is_json()), "--json cannot be combined with --csv: choose one");
         let mut tours = self.day.read_tours(client, kinds, zone, self.truck.as_ref()).await?;
         let bins = twins_of(client, WasteContainer::NAME).await?;
@@ -184,7 +194,7 @@ impl ShowArguments {
             return Ok(tours.iter().try_for_each(|tour| output.json(&print::json(tour)))?);
         }
         let waste_kinds = attribute(kinds, waste_container::STORED_WASTE_KIND.key)?;
-        let sheets: Vec<String> = tours.iter().map(|tour| print::sheet(tour, waste_kinds, self.language)).collect();
+        let sheets: Vec<String> = tours.iter().map(|tour| print::sheet(tour, waste_kinds, language)).collect();
         let page_break = if io::stdout().is_terminal() { "\n\n" } else { "\n\u{c}\n" };
         Ok(output.line(sheets.join(page_break))?)
     }

@@ -4,6 +4,7 @@ mod change;
 mod export;
 mod history;
 mod holds;
+mod import;
 mod references;
 mod registry;
 mod release;
@@ -11,14 +12,12 @@ mod retire;
 pub(crate) mod show;
 
 use std::io::{self, Write as _};
-use std::process::ExitCode;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Bound, DesiredValue, Device, Kind, Priority, ServiceActivity, Twin};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::short;
-use kvarter_import::devices::ImportArguments;
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
@@ -33,6 +32,7 @@ use export::ExportArguments;
 use history::HistoryArguments;
 pub(super) use history::read_time;
 use holds::Holds;
+use import::ImportArguments;
 use registry::Registration;
 use retire::Retirement;
 pub(super) use show::get;
@@ -161,10 +161,10 @@ a device could not be retired.")]
 }
 
 impl Call for TwinCommand {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
-            TwinCommand::Get { device, stale } => get(&device, stale.unwrap_or_default(), client, output).await?,
-            TwinCommand::History(arguments) => arguments.run(client, output).await?,
+            TwinCommand::Get { device, stale } => get(&device, stale.unwrap_or_default(), client, output).await,
+            TwinCommand::History(arguments) => arguments.run(client, output).await,
             TwinCommand::List { place, query, export, limit, stale } => {
                 let selection = query.selection(client).await?;
                 let district = place.or(selection.district);
@@ -172,22 +172,21 @@ impl Call for TwinCommand {
                 let selection = TwinSelection { district, staleness_max, ..selection };
                 let limit = limit.unwrap_or(usize::MAX);
                 if export.is_wanted() {
-                    export.run(selection, limit, client, output).await?;
+                    export.run(selection, limit, client, output).await
                 } else {
-                    list(selection, limit, client, output).await?;
+                    list(selection, limit, client, output).await
                 }
             }
-            TwinCommand::Set(change) => change.run(client, output).await?,
+            TwinCommand::Set(change) => change.run(client, output).await,
             TwinCommand::Release { device, attributes, priority } => {
-                release::run(&device, &attributes, priority, client, output).await?;
+                release::run(&device, &attributes, priority, client, output).await
             }
-            TwinCommand::Holds(holds) => holds.list(client, output).await?,
-            TwinCommand::ReleaseAll { holds, dry_run } => return holds.release(dry_run, client, output).await,
-            TwinCommand::Register(registration) => return registration.run(client, output).await,
-            TwinCommand::Import(arguments) => return arguments.run(client, output).await,
-            TwinCommand::Retire(retirement) => return retirement.run(client, output).await,
+            TwinCommand::Holds(holds) => holds.list(client, output).await,
+            TwinCommand::ReleaseAll { holds, dry_run } => holds.release(dry_run, client, output).await,
+            TwinCommand::Register(registration) => registration.run(client, output).await,
+            TwinCommand::Import(arguments) => arguments.run(client, output).await,
+            TwinCommand::Retire(retirement) => retirement.run(client, output).await,
         }
-        Ok(ExitCode::SUCCESS)
     }
 }
 
@@ -240,12 +239,12 @@ pub(super) fn running(activity: &ServiceActivity, zone: &TimeZone) -> String {
     if activity.running { "running".to_owned() } else { format!("not running{since}") }
 }
 
-async fn list(selection: TwinSelection, limit: usize, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+async fn list(selection: TwinSelection, limit: usize, client: &Client, output: Output) -> anyhow::Result<()> {
     let mut pages = client.twins(selection.clone());
     let mut left = limit;
     let mut table = Table::new(&["DEVICE", "KIND", "TITLE", "CONNECTED", "PLACE", "LABELS", "VALUES"]);
     let kinds = if output.is_json() { Vec::new() } else { client.kinds().await? };
-    let zone = time::shown_zone(client, *output).await;
+    let zone = time::shown_zone(client, output).await;
     while left > 0 {
         let Some(twins) = pages.next().await? else { break };
         for twin in twins.iter().take(left) {

@@ -5,7 +5,6 @@ mod escrow;
 
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
 use anyhow::Context as _;
 use kvarter_kit::output::Output;
@@ -49,9 +48,9 @@ unit at a time until the next raise would overspend. Ties go to more votes, the 
 }
 
 impl VoteArguments {
-    pub(super) fn run(self) -> anyhow::Result<ExitCode> {
+    pub(super) fn run(self) -> anyhow::Result<()> {
         match self.command {
-            VoteCommand::Count { file } => count(&file, Output::new(self.json)).map(|()| ExitCode::SUCCESS),
+            VoteCommand::Count { file } => count(&file, Output::new(self.json)),
             VoteCommand::Codes(arguments) => call::run(&self.connection, self.json, arguments),
             VoteCommand::Escrow(arguments) => arguments.run(Output::new(self.json)),
             VoteCommand::Unseal(arguments) => arguments.run(Output::new(self.json)),
@@ -59,7 +58,7 @@ impl VoteArguments {
     }
 }
 
-fn count(file: &Path, mut output: Output) -> anyhow::Result<()> {
+fn count(file: &Path, output: Output) -> anyhow::Result<()> {
     let read = pabulib::read(&text_file::read(file)?);
     let pabulib::File { election, warnings, selected } =
         read.with_context(|| format!("{} cannot be counted", file.display()))?;

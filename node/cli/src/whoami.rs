@@ -1,13 +1,11 @@
 //! `kvarter whoami`: the caller's subject and bindings.
 
-use std::process::ExitCode;
-
 use kvarter_api::Client;
 use kvarter_kit::ConnectionArguments;
 use kvarter_kit::output::Output;
-use serde_json::json;
 
-use crate::call::{self, Call};
+use crate::call::with_client;
+use crate::json::fields;
 use crate::role::binding;
 
 #[derive(Debug, clap::Args)]
@@ -20,24 +18,14 @@ pub(super) struct WhoamiArguments {
 }
 
 impl WhoamiArguments {
-    pub(super) fn run(self) -> anyhow::Result<ExitCode> {
-        call::run(&self.connection, self.json, Whoami)
+    pub(super) fn run(self) -> anyhow::Result<()> {
+        with_client(&self.connection, self.json, Self::call)
     }
-}
 
-struct Whoami;
-
-impl Call for Whoami {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn call(client: &Client, output: Output) -> anyhow::Result<()> {
         let caller = client.caller().await?;
         let bindings: Vec<_> = caller.bindings.iter().map(binding::json).collect();
-        let json = json!({
-            "subject": caller.subject,
-            "name": caller.name,
-            "groups": caller.groups,
-            "credential": caller.credential,
-            "bindings": bindings,
-        });
+        let json = fields!(caller: subject, name, groups, credential; "bindings": bindings);
         let mut lines = vec![binding::who(&caller.subject, &caller.name)];
         if !caller.groups.is_empty() {
             lines.push(format!("groups: {}", caller.groups.join(", ")));
@@ -47,7 +35,6 @@ impl Call for Whoami {
         } else {
             binding::table(&caller.bindings, &kvarter_kit::time::city_zone(client).await?).to_string()
         });
-        output.say(&json, lines.join("\n"))?;
-        Ok(ExitCode::SUCCESS)
+        Ok(output.say(&json, lines.join("\n"))?)
     }
 }

@@ -3,18 +3,18 @@
 use std::collections::{BTreeMap, HashMap};
 
 use anyhow::Context as _;
-use kvarter_api::v1::{self, Device, Point, Value, value};
+use kvarter_api::v1::{self, Device, Point, value};
 use kvarter_api::{DeviceName, DistrictName};
 use kvarter_conventions::{ID_LABEL, name_part};
 use kvarter_geo::Crs;
 use kvarter_model::LABEL_VALUE_BYTES_MAX;
+use kvarter_records::{Attribute, Change, Kind, named_values, set};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The label with the model's format, by which a later import finds the twins of an earlier one.
 pub const SOURCE_LABEL: &str = "source";
 /// A name keeps so much of an id when it gets a hash.
 const STEM_BYTES_MAX: usize = 50;
-const EXAMPLES_MAX: usize = 5;
 /// So many fit into the list of a kind.
 const CURVE_POINTS_MAX: usize = 60;
 
@@ -35,7 +35,7 @@ pub(super) struct Asset<'a> {
     pub(crate) id: &'a str,
     pub(super) coordinates: Option<(f64, f64)>,
     /// An empty value removes the property.
-    pub(crate) properties: Vec<(&'static str, Value)>,
+    pub(crate) properties: Vec<Change>,
 }
 
 impl Assets {
@@ -65,7 +65,7 @@ impl Assets {
             name: DeviceName::new(self.district.district(), asset.name)?.into(),
             kind: asset.kind.to_owned(),
             location: self.place(&asset)?,
-            properties: asset.properties.into_iter().map(|(name, value)| (name.to_owned(), value)).collect(),
+            properties: named_values(asset.properties),
             ..Device::default()
         })
     }
@@ -82,14 +82,14 @@ impl Assets {
     }
 
     /// The list of a curve's points; of every so many, if it has too many.
-    pub(super) fn curve(&mut self, id: &str, points: &[(f64, f64)]) -> Value {
+    pub(super) fn curve(&mut self, id: &str, points: &[(f64, f64)]) -> String {
         let stride = points.len().div_ceil(CURVE_POINTS_MAX - 1).max(1);
         if stride > 1 {
             self.note("only some points are kept of the long curves of", id);
         }
         let kept = points.iter().enumerate().filter(|(index, _)| index % stride == 0 || index + 1 == points.len());
         let cells: Vec<f64> = kept.flat_map(|(_, &(x, y))| [rounded(x), rounded(y)]).collect();
-        serde_json::Value::from(cells).to_string().into()
+        serde_json::Value::from(cells).to_string()
     }
 
     /// Moves numbers into the ranges of their attributes. Models have pipes of no or of enormous size, as placeholders.
@@ -127,23 +127,15 @@ pub(crate) fn names<'a>(ids: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<St
     plain.iter().map(unique).collect()
 }
 
-/// `a, b, c, d, e and 7 more`
-pub fn examples(ids: &[String]) -> String {
-    match ids.split_at_checked(EXAMPLES_MAX) {
-        Some((first, others)) if !others.is_empty() => format!("{} and {} more", first.join(", "), others.len()),
-        _ => ids.join(", "),
-    }
-}
-
 /// `2 pipes, 1 tank`
 pub(crate) fn counted(counts: &[(usize, &str)]) -> String {
-    let counted = counts.iter().map(|(count, noun)| format!("{count} {noun}{}", if *count == 1 { "" } else { "s" }));
+    let counted = counts.iter().map(|(count, noun)| kvarter_kit::counted(count, noun));
     counted.collect::<Vec<_>>().join(", ")
 }
 
 /// Rounded to three decimals.
-pub(crate) fn number(number: f64) -> Value {
-    rounded(number).into()
+pub(crate) fn set_rounded<K: Kind>(attribute: Attribute<K, f64>, number: f64) -> Change {
+    set(attribute, rounded(number))
 }
 
 fn rounded(number: f64) -> f64 {
@@ -156,11 +148,8 @@ impl Assets {
     /// The properties of a twin as `name=value`, between spaces.
     pub(super) fn shown(&self, name: &str) -> String {
         let device = self.devices.iter().find(|device| device.name.ends_with(&format!("/{name}"))).expect(name);
-        let shown = device.properties.iter().filter_map(|(name, value)| match value.kind.as_ref()? {
-            value::Kind::Number(number) => Some(format!("{name}={number}")),
-            value::Kind::Text(text) => Some(format!("{name}={text}")),
-            _ => Some(format!("{name}={}", crate::value::display(Some(value)))),
-        });
+        let stated = device.properties.iter().filter(|(_, value)| value.kind.is_some());
+        let shown = stated.map(|(name, value)| format!("{name}={}", crate::value::display(Some(value))));
         shown.collect::<Vec<_>>().join(" ")
     }
 }

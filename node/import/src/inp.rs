@@ -26,9 +26,8 @@ pub(crate) struct Row<'t> {
 /// The text of a file in UTF-8, in UTF-16 with a byte order mark, or else in Windows-1252.
 pub fn read_text(path: &Path) -> anyhow::Result<String> {
     let bytes = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-    let encoding = if str::from_utf8(&bytes).is_ok() { encoding_rs::UTF_8 } else { encoding_rs::WINDOWS_1252 };
-    let (text, ..) = encoding.decode(&bytes);
-    Ok(if text.contains('\n') { text.into_owned() } else { text.replace('\r', "\n") })
+    let text = kvarter_kit::text_file::decoded(&bytes);
+    Ok(if text.contains('\n') { text } else { text.replace('\r', "\n") })
 }
 
 impl<'t> Inp<'t> {

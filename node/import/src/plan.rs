@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use anyhow::{Context as _, bail, ensure};
-use kvarter_api::v1::{Device, RegistrationOutcome, Twin};
+use kvarter_api::v1::{self, Device, RegistrationOutcome, Twin};
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::short;
+use kvarter_kit::or_empty;
 use kvarter_kit::progress::Progress;
 use kvarter_model::{Class, Kind, check_description, message};
 use kvarter_records::conversion::{Registration, kind_from_public};
@@ -25,9 +26,9 @@ pub struct Plan {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Counts {
-    pub(crate) new: usize,
-    pub(crate) changed: usize,
-    pub(crate) unchanged: usize,
+    pub new: usize,
+    pub changed: usize,
+    pub unchanged: usize,
 }
 
 /// What registering a device would do.
@@ -57,7 +58,7 @@ impl fmt::Display for Counts {
 impl Plan {
     /// Changes nothing. Registered twins keep the place, labels, title and properties that `devices` leave out.
     pub async fn new(client: &Client, devices: Vec<Device>) -> anyhow::Result<Self> {
-        let kinds = kinds(client).await?;
+        let kinds = checking_kinds(&client.kinds().await?)?;
         let twins_max = client.cluster_status().await?.district_devices_max as usize;
         let mut by_district: BTreeMap<String, Vec<Device>> = BTreeMap::new();
         for device in devices {
@@ -158,19 +159,18 @@ fn next_batch(devices: &[Device]) -> &[Device] {
 }
 
 /// The cluster's kinds by name, in the form that shards check values with.
-pub(crate) async fn kinds(client: &Client) -> anyhow::Result<BTreeMap<String, Kind>> {
-    let kinds = client.kinds().await?;
+pub(crate) fn checking_kinds(kinds: &[v1::Kind]) -> anyhow::Result<BTreeMap<String, Kind>> {
     kinds.iter().map(|kind| Ok((kind.name.clone(), kind_from_public(kind)?))).collect()
 }
 
 /// The twins of a district by their full names; none if there is no such district.
 async fn registered(client: &Client, district: &str) -> anyhow::Result<BTreeMap<String, Twin>> {
     let selection = TwinSelection { district: Some(DistrictName::new(district)?), ..TwinSelection::default() };
-    let twins = match client.twins(selection).collect().await {
-        Err(error) if error.is_not_found() => Vec::new(),
-        twins => twins?,
-    };
-    Ok(twins.into_iter().filter_map(|twin| Some((twin.device.as_ref()?.name.clone(), twin))).collect())
+    Ok(by_name(or_empty(client.twins(selection).collect().await)?))
+}
+
+pub(crate) fn by_name(twins: Vec<Twin>) -> BTreeMap<String, Twin> {
+    twins.into_iter().filter_map(|twin| Some((twin.device.as_ref()?.name.clone(), twin))).collect()
 }
 
 /// A twin as the device that would register it.

@@ -1,4 +1,4 @@
-//! `kvarter import readings`: old readings for history, and for the services that learn from them.
+//! Imports old readings for history, and for the services that learn from them.
 //!
 //! `table` reads and checks the whole file, with the help of `columns`, `devices`, `times`, `values` and
 //! `statements`. `intervals` sums use into a counter, which `counters` joins to history. `upload` then sends the
@@ -21,14 +21,13 @@ mod values;
 mod zones;
 
 use std::path::PathBuf;
-use std::process::ExitCode;
 
 use jiff::tz::TimeZone;
 use kvarter_api::{Client, DistrictName};
-use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use serde_json::Value as Json;
 
-use crate::sheet::{DecimalMark, Sheet};
+use crate::sheet::{Content, DecimalMark, Sheet};
 use devices::Devices;
 use report::Report;
 use table::Table;
@@ -37,24 +36,7 @@ use table::Table;
 pub const ALL_DISTRICTS: &str = "districts/-";
 
 #[derive(Debug, Default, clap::Args)]
-#[command(after_help = "\
-Examples:
-  kvarter import readings levels.csv --dry-run
-  kvarter import readings levels.xlsx --district centre --map device=Beholder,fillingLevel=Fyldning --unit \
-fillingLevel=%
-  kvarter import readings scada.csv --time-zone UTC --time-format '%d/%m/%Y %H:%M'
-  kvarter import readings logger.csv --device harbour/gauge-1
-  kvarter import readings gauges.csv --district harbour --attribute currentLevel    a column for each device
-  kvarter import readings use.csv --map totalActiveEnergyImport=Forbrug --per-interval
-
-The file has the columns device, time and one for each attribute, or a row for each value: device, time, attribute, \
-value. Rows may have any order. A unit or a time zone that the file states, as in `fillingLevel (%)`, is used. The \
-devices must be registered, and may have the ids that `kvarter twin import` read.
-
-The values enter history, and services learn from them. Twins keep their values, so no device is controlled and no \
-alarm is raised. Values that history has already are left out, so a second run changes nothing. \
-`kvarter import undo` removes the values of an import.")]
-pub struct ReadingsArguments {
+pub struct ReadingsOptions {
     /// CSV file or workbook
     file: PathBuf,
     /// District of the devices [default: any, if only one has a device of that name]
@@ -99,37 +81,35 @@ pub struct ReadingsArguments {
     /// Leave out the rows that cannot be read, instead of refusing the file
     #[arg(long)]
     skip_invalid: bool,
-    /// Show how the file is read, and change nothing
-    #[arg(long)]
-    dry_run: bool,
 }
 
 /// `name=value`, several times with commas between them. A value may have commas too.
 #[derive(Clone, Debug)]
 struct Pairs(Vec<(String, String)>);
 
-impl ReadingsArguments {
-    pub async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+impl ReadingsOptions {
+    /// Returns the report, for programs and for people. A dry run changes nothing.
+    pub async fn import(&self, client: &Client, dry_run: bool) -> anyhow::Result<(Json, String)> {
         let sheet = self.open()?;
         let now = time::now().to_zoned(time::city_zone(client).await?);
         let devices = Devices::list(client, self.district.clone()).await?;
-        let mut table = Table::read(&sheet, &self, &devices, &now)?;
+        let mut table = Table::read(&sheet, self, &devices, &now)?;
         counters::join_history(client, &mut table, self.start_reading).await?;
-        let mut report = Report::new(&sheet, &table, self.dry_run);
-        let id = upload::choose_id(client, &table.series).await?;
-        report.comparison = upload::remove_known(client, &mut table.series, &id).await?;
-        if !self.dry_run && report.comparison.new > 0 {
+        let mut report = Report::new(&sheet, table, dry_run);
+        let series = &mut report.table.series;
+        let id = upload::choose_id(client, series).await?;
+        report.comparison = upload::remove_known(client, series, &id).await?;
+        if !dry_run && report.comparison.new > 0 {
             let title = self.file.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            upload::send(client, &table.series, &id, &title).await?;
+            upload::send(client, series, &id, &title).await?;
             report.import_id = Some(id);
         }
-        output.say(&report.to_json(), &report)?;
-        Ok(ExitCode::SUCCESS)
+        Ok((report.to_json(), report.to_string()))
     }
 
     fn open(&self) -> anyhow::Result<Sheet> {
         let map = self.mappings();
-        Sheet::open_named(&self.file, self.sheet.as_deref(), |cells| columns::score(cells, &map))
+        Sheet::read(&Content::open(&self.file)?, self.sheet.as_deref(), |cells| columns::score(cells, &map))
     }
 
     /// From `--map`: the name of a field or an attribute, and its column.

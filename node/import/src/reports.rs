@@ -11,7 +11,7 @@ use kvarter_conventions::name_part;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::readings::times::Times;
-use crate::sheet::Sheet;
+use crate::sheet::{Content, Sheet};
 
 const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
 const DAY_MINUTES: i64 = 24 * 60;
@@ -71,7 +71,8 @@ pub struct FileOptions {
 impl FileOptions {
     /// The citizens' reports in the order of their opening, and remarks about the file.
     pub fn read(&self, now: Zoned) -> anyhow::Result<(Vec<PastReport>, Vec<String>)> {
-        let sheet = Sheet::open_named(&self.file, self.sheet.as_deref(), |header| self.columns_in(header).len())?;
+        let content = Content::open(&self.file)?;
+        let sheet = Sheet::read(&content, self.sheet.as_deref(), |header| self.columns_in(header).len())?;
         let mut reader = RowReader {
             columns: self.checked_columns(&sheet)?,
             times: Times::new(self.time_format.as_deref(), now),

@@ -14,7 +14,7 @@ mod writer;
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
 
@@ -33,7 +33,6 @@ const HEADINGS_SHOWN_MAX: usize = 12;
 
 /// A table with a header. It can be read any number of times, with little memory.
 pub struct Sheet {
-    path: PathBuf,
     source: Source,
     header: Vec<String>,
     /// Rows up to and including the header.
@@ -83,19 +82,10 @@ impl Sheet {
     /// `score` says how much a row looks like the header; 0: not at all. If no row does, the header is the first of the
     /// widest rows, so that the caller can say which column it lacks.
     pub fn open(path: &Path, score: impl Fn(&[&str]) -> usize) -> anyhow::Result<Self> {
-        Self::open_named(path, None, score)
+        Self::read(&Content::open(path)?, None, score)
     }
 
-    /// Like [`Sheet::open`], with the value of an option `--sheet`.
-    pub(crate) fn open_named(
-        path: &Path,
-        name: Option<&str>,
-        score: impl Fn(&[&str]) -> usize,
-    ) -> anyhow::Result<Self> {
-        Self::read(&Content::open(path)?, name, score)
-    }
-
-    /// Like [`Sheet::open_named`], for a file that is open.
+    /// Like [`Sheet::open`], for a file that is open, and with the value of an option `--sheet`.
     pub(crate) fn read(
         content: &Content,
         name: Option<&str>,
@@ -122,7 +112,7 @@ impl Sheet {
 
     fn new(source: Source, header: Header) -> Self {
         let Header { cells, rows_above, .. } = header;
-        Self { path: source.path().to_owned(), source, header: cells, rows_above, name: None, other_sheets: Vec::new() }
+        Self { source, header: cells, rows_above, name: None, other_sheets: Vec::new() }
     }
 
     fn read_text(content: &Content, score: &impl Fn(&[&str]) -> usize) -> anyhow::Result<Option<Self>> {
@@ -223,7 +213,7 @@ impl Sheet {
 /// The file, and in a workbook the sheet.
 impl fmt::Display for Sheet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.path.display())?;
+        write!(f, "{}", self.source.path().display())?;
         self.name.as_ref().map_or(Ok(()), |name| write!(f, ", sheet `{name}`"))
     }
 }

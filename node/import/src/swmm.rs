@@ -13,9 +13,11 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::ensure;
-use kvarter_api::v1::Value;
+use kvarter_records::kinds::flood_level::DANGER_LEVEL;
+use kvarter_records::kinds::{basin, pump};
+use kvarter_records::{clear, set};
 
-use super::assets::{Asset, Assets, counted, names, number};
+use super::assets::{Asset, Assets, counted, names, set_rounded};
 use super::inp::{Inp, midpoint};
 use drainage::Drainage;
 use model::{LinkKind, Model, NodeKind};
@@ -64,10 +66,10 @@ fn add_basins(model: &Model<'_>, assets: &mut Assets) -> anyhow::Result<()> {
         }
         let downstream = destinations.first().and_then(|node| names.get(node));
         let properties = vec![
-            ("capacity", number(volumes[volumes.len() - 1].1)),
-            ("volumeCurve", assets.curve(node.id, volumes)),
-            ("catchmentArea", number(drainage.sealed_m2[index])),
-            ("downstream", downstream.map_or_else(Value::default, |name| name.as_str().into())),
+            set_rounded(basin::CAPACITY, volumes[volumes.len() - 1].1),
+            set(basin::VOLUME_CURVE, &assets.curve(node.id, volumes)),
+            set_rounded(basin::CATCHMENT_AREA, drainage.sealed_m2[index]),
+            downstream.map_or_else(|| clear(basin::DOWNSTREAM), |name| set(basin::DOWNSTREAM, name.as_str())),
         ];
         assets.add(Asset { name, kind: "basin", id: node.id, coordinates: node.coordinates, properties })?;
     }
@@ -84,13 +86,13 @@ fn add_pumps(model: &Model<'_>, assets: &mut Assets) -> anyhow::Result<()> {
         if node.depth_m <= 0.0 {
             assets.note("inlets of pumps whose depth is unknown: set their `dangerLevel`", node.id);
         }
-        let properties = if node.depth_m > 0.0 { vec![("dangerLevel", number(node.depth_m))] } else { Vec::new() };
+        let properties = Vec::from_iter((node.depth_m > 0.0).then(|| set_rounded(DANGER_LEVEL, node.depth_m)));
         assets.add(Asset { name, kind: "flood_level", id: node.id, coordinates: node.coordinates, properties })?;
     }
     for (pump, name) in pumps.clone().zip(names(pumps.map(|pump| ("pump", pump.id)))) {
-        let mut properties = vec![("station", stations[&pump.ends[0]].as_str().into())];
+        let mut properties = vec![set(pump::STATION, stations[&pump.ends[0]].as_str())];
         if let LinkKind::Pump { flow_max_m3_h: Some(flow_max_m3_h) } = pump.kind {
-            properties.push(("flowMax", number(flow_max_m3_h)));
+            properties.push(set_rounded(pump::FLOW_MAX, flow_max_m3_h));
         }
         let coordinates = midpoint(pump.ends.map(|end| model.nodes[end].coordinates));
         assets.add(Asset { name: &name, kind: "pump", id: pump.id, coordinates, properties })?;

@@ -26,7 +26,6 @@ use serde_json::Value as Json;
 use feed::Feed;
 pub use feed::Selection;
 use plan::Plan;
-pub use remarks::counted;
 use report::Report;
 use twins::Twins;
 

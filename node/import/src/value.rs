@@ -77,6 +77,11 @@ fn parse_point(text: &str) -> Option<Point> {
     Some(Point { latitude: parse_number(latitude)?, longitude: parse_number(longitude)? })
 }
 
+/// Whether the attribute's cells are numbers, with a decimal mark and perhaps a unit.
+pub fn is_quantity(attribute: &Attribute) -> bool {
+    matches!(attribute.r#type(), ValueType::Number | ValueType::Integer) && !attribute.time
+}
+
 /// A finite decimal number; `inf` and `nan` are texts here.
 pub fn parse_number(text: &str) -> Option<f64> {
     text.parse().ok().filter(|number: &f64| number.is_finite())
@@ -113,14 +118,11 @@ pub fn parse_kind_name(typed: &str) -> Result<String, Infallible> {
     Ok(kind_name(typed))
 }
 
+/// Unlike [`kvarter_kit::value_to_json`], it writes a number with its fraction, as in `40.0`.
 pub fn to_json(value: Option<&Value>) -> Json {
     match value.and_then(|value| value.kind.as_ref()) {
         Some(value::Kind::Number(number)) => json!(number),
-        Some(value::Kind::Integer(integer)) => json!(integer),
-        Some(value::Kind::Boolean(boolean)) => json!(boolean),
-        Some(value::Kind::Text(text)) => json!(text),
-        Some(value::Kind::Point(point)) => json!({ "latitude": point.latitude, "longitude": point.longitude }),
-        None => Json::Null,
+        _ => value.map_or(Json::Null, kvarter_kit::value_to_json),
     }
 }
 

@@ -1,35 +1,23 @@
 //! Explains why a call failed, and what the caller can do.
 
-use std::fmt;
-
 use kvarter_api::v1::ErrorReason;
 use kvarter_api::{ApiError, FieldViolation};
 
-#[derive(Debug)]
-struct Failure(ApiError);
-
 /// The error of a command whose call failed.
+#[expect(clippy::needless_pass_by_value, reason = "callers pass it to `map_err`")]
 pub fn explained(error: ApiError) -> anyhow::Error {
-    Failure(error).into()
+    let mut lines = vec![error.to_string()];
+    if let ApiError::Rejected { message, violations, .. } = &error {
+        let further = violations.iter().filter(|violation| !message.contains(&violation.description));
+        lines.extend(further.map(|violation| format!("{}: {}", violation.field, violation.description)));
+    }
+    lines.extend(advice(&error).map(str::to_owned));
+    anyhow::Error::msg(lines.join("\n  "))
 }
 
 /// [`explained`] if `error` is that of a call; otherwise unchanged.
 pub fn explained_if_of_a_call(error: anyhow::Error) -> anyhow::Error {
     error.downcast().map_or_else(|other| other, explained)
-}
-
-impl std::error::Error for Failure {}
-
-impl fmt::Display for Failure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)?;
-        if let ApiError::Rejected { message, violations, .. } = &self.0 {
-            for violation in violations.iter().filter(|violation| !message.contains(&violation.description)) {
-                write!(f, "\n  {}: {}", violation.field, violation.description)?;
-            }
-        }
-        advice(&self.0).map_or(Ok(()), |advice| write!(f, "\n  {advice}"))
-    }
 }
 
 fn advice(error: &ApiError) -> Option<&'static str> {

@@ -6,11 +6,11 @@
 mod connection;
 pub mod data_model;
 pub mod failure;
+pub mod file;
 pub mod gtfs_realtime;
 pub mod guard;
 pub mod history_pages;
 pub mod http_server;
-pub mod language;
 mod log;
 pub mod mail;
 pub mod output;
@@ -26,8 +26,8 @@ pub mod unit;
 mod value_json;
 
 pub use connection::ConnectionArguments;
-pub use log::{log, printable};
-pub use retry::{OUTAGE_MAX, random, through_outages};
+pub use log::{counted, log, printable};
+pub use retry::{OUTAGE_MAX, or_empty, random, through_outages};
 pub use rights::warn_of_admin;
 pub use signal::stop_signal;
 pub use value_json::{json_number, value_to_json, whole};

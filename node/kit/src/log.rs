@@ -17,6 +17,12 @@ pub fn printable(text: &str, bytes_max: usize) -> String {
     kept.chain(is_cut.then_some(ELLIPSIS)).collect()
 }
 
+/// `1 trip`, `2 trips`
+pub fn counted(count: impl Display, noun: &str) -> String {
+    let count = count.to_string();
+    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -20,21 +20,21 @@ impl Output {
     }
 
     /// Prints one result: an object for programs, or a text for people.
-    pub fn say(&mut self, json: &Value, text: impl Display) -> io::Result<()> {
+    pub fn say(self, json: &Value, text: impl Display) -> io::Result<()> {
         if self.is_json { self.json(json) } else { self.line(text) }
     }
 
     /// Prints one line for programs and flushes it, so that a stream can be followed.
-    pub fn json(&mut self, value: &Value) -> io::Result<()> {
+    pub fn json(self, value: &Value) -> io::Result<()> {
         self.line(value)
     }
 
     /// Prints a remark for people. Beside JSON, it goes to standard error.
-    pub fn note(&mut self, note: impl Display) -> io::Result<()> {
+    pub fn note(self, note: impl Display) -> io::Result<()> {
         if self.is_json { writeln!(io::stderr(), "{note}") } else { self.line(note) }
     }
 
-    pub fn line(&mut self, line: impl Display) -> io::Result<()> {
+    pub fn line(self, line: impl Display) -> io::Result<()> {
         let mut stdout = io::stdout().lock();
         writeln!(stdout, "{line}")?;
         stdout.flush()

@@ -1,4 +1,4 @@
-//! Pauses between attempts, and calls that wait for the cluster to return.
+//! Pauses between attempts, calls that wait for the cluster to return, and lists of districts that do not exist yet.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
@@ -15,6 +15,11 @@ const CLUSTER_BACKOFF: Backoff = Backoff { first: Duration::from_millis(200), ma
 /// For jitter and ids, not for secrets.
 pub fn random() -> u64 {
     RandomState::new().hash_one(())
+}
+
+/// A district begins with its first twin. Until then, a list of its twins is not found.
+pub fn or_empty<T: Default>(listed: Result<T, ApiError>) -> Result<T, ApiError> {
+    listed.or_else(|error| if error.is_not_found() { Ok(T::default()) } else { Err(error) })
 }
 
 /// Repeats a call that is safe to repeat until it succeeds or is rejected, for at most a day.

@@ -43,11 +43,7 @@ fn the_documented_commands_are_understood() {
         "kvarter kind get luminaire --yaml",
         "kvarter kind delete bench --json",
     ] {
-        assert!(
-            parse(line).is_ok(),
-            "{line}: {}",
-            parse(line).err().map(|error| error.to_string()).unwrap_or_default()
-        );
+        parse(line).unwrap_or_else(|error| panic!("{line}: {error}"));
     }
 }
 

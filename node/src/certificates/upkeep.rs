@@ -39,7 +39,7 @@ pub(crate) async fn keep(
     let (authority, may_issue) = match &held {
         None => (Authority::new(now)?, true),
         Some(identity) => {
-            let authority = Authority::stored(identity.clone());
+            let authority = Authority { identity: identity.clone() };
             if renewal.renew_authority || authority.is_due(now)? {
                 (authority.followed(now)?, false)
             } else {
@@ -48,14 +48,14 @@ pub(crate) async fn keep(
             }
         }
     };
-    if held.as_ref() != Some(authority.identity()) {
-        store.write(AUTHORITY, authority.identity(), version).await?;
+    if held.as_ref() != Some(&authority.identity) {
+        store.write(AUTHORITY, &authority.identity, version).await?;
     }
     for (role, holder) in holders {
         let (held, version) = store.read(&role).await?;
         let identity = match &held {
             Some(held) if !may_issue || !renewal.renew && authority.vouches(held, &holder, now)? => {
-                Identity { trusted: authority.identity().trusted.clone(), ..held.clone() }
+                Identity { trusted: authority.identity.trusted.clone(), ..held.clone() }
             }
             None if !may_issue => bail!("{role} must wait for the new authority: call again in ten minutes"),
             _ => authority.issue(&holder, now)?,

@@ -30,18 +30,17 @@ impl Console {
 
     /// Prints an event on a line of its own, which stays.
     pub(super) fn say(&mut self, event: &dyn Display) -> io::Result<()> {
-        let block = std::mem::take(&mut self.block);
-        self.erase(&block)?;
+        self.erase()?;
         writeln!(self.output, "{event}")?;
-        self.draw(block)
+        self.draw()
     }
 
     /// Replaces the last status with `status`.
     pub(super) fn show(&mut self, status: &Status) -> io::Result<()> {
         if self.is_terminal {
-            let block = std::mem::take(&mut self.block);
-            self.erase(&block)?;
-            return self.draw(status.block());
+            self.erase()?;
+            self.block = status.block();
+            return self.draw();
         }
         if self.next_line <= Instant::now() {
             self.next_line = Instant::now() + LINE_INTERVAL;
@@ -64,19 +63,18 @@ impl Console {
     }
 
     /// Moves to the first column of the status and clears from there.
-    fn erase(&mut self, block: &str) -> io::Result<()> {
-        match block.lines().count() {
+    fn erase(&mut self) -> io::Result<()> {
+        match self.block.lines().count() {
             0 => Ok(()),
             lines => write!(self.output, "\x1b[{lines}F\x1b[0J"),
         }
     }
 
     /// Lines wider than the terminal are cut, or the status would be taller than its number of lines.
-    fn draw(&mut self, block: String) -> io::Result<()> {
-        if !block.is_empty() {
-            write!(self.output, "\x1b[?7l{block}\x1b[?7h")?;
+    fn draw(&mut self) -> io::Result<()> {
+        if !self.block.is_empty() {
+            write!(self.output, "\x1b[?7l{}\x1b[?7h", self.block)?;
         }
-        self.block = block;
         self.output.flush()
     }
 }

@@ -1,9 +1,8 @@
 //! The state and metrics of the cluster, collected from all of its nodes.
 use std::collections::BTreeMap;
-use std::fmt;
 use std::time::Duration;
 
-use kvarter_api::v1::{ClusterStatus, Kind, ReplicaStatus, Twin, value};
+use kvarter_api::v1::{ClusterStatus, Kind, ReplicaStatus, Twin};
 use kvarter_api::{Client, ConnectError, headline, headline_text};
 use kvarter_cluster::{NodeId, ShardId};
 use kvarter_local::Nodes;
@@ -43,30 +42,20 @@ pub(super) struct ClusterFigures {
 /// The sum of a service's main attribute.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Headline {
-    text: String,
+    pub(super) text: String,
     pub(super) value: f64,
-}
-
-impl fmt::Display for Headline {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
-    }
 }
 
 #[derive(Clone)]
 pub(super) struct Observer {
     cluster: Client,
-    nodes: Nodes,
+    pub(super) nodes: Nodes,
 }
 
 impl Observer {
     pub(super) fn new(cluster: &Client, home: &Home) -> Result<Self, ConnectError> {
         let addresses: Vec<String> = home.nodes().map(|node| home.addresses(node).api.to_string()).collect();
         Ok(Self { cluster: cluster.clone(), nodes: Nodes::new(cluster, &addresses)? })
-    }
-
-    pub(super) fn nodes(&self) -> &Nodes {
-        &self.nodes
     }
 
     /// Observes the cluster repeatedly, until it is dropped.
@@ -153,12 +142,7 @@ fn headlines(kinds: &[Kind], services: &[Twin]) -> BTreeMap<String, Headline> {
         let Some((kind, figure)) = kind.and_then(|kind| Some((kind, headline(kind)?))) else { continue };
         let said = service.reported.iter().find(|said| said.attribute == figure.name);
         let sum = headlines.entry(name.to_owned()).or_default();
-        sum.value += match said.and_then(|said| said.value.as_ref()?.kind.as_ref()) {
-            Some(value::Kind::Number(number)) => *number,
-            #[expect(clippy::cast_precision_loss, reason = "for people")]
-            Some(value::Kind::Integer(integer)) => *integer as f64,
-            _ => 0.0,
-        };
+        sum.value += said.and_then(|said| said.value.as_ref()?.number()).unwrap_or(0.0);
         sum.text = headline_text(kind, sum.value);
     }
     headlines

@@ -14,7 +14,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use kvarter_cluster::{NodeId, Random, TlsIdentity};
-use kvarter_local::{Fleet, replace_file};
+use kvarter_kit::file::replace_file;
+use kvarter_local::Fleet;
 
 pub use addresses::NodeAddresses;
 use addresses::Reservation;

@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, ensure};
-use kvarter_api::v1::{DesiredValue, Device, PatchDesiredRequest, Priority, Twin, Value};
+use kvarter_api::v1::{Device, PatchDesiredRequest, Priority, Twin, Value};
 use kvarter_api::{Client, DeviceName, TwinSelection};
+use kvarter_simulator::setting;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
@@ -144,11 +145,8 @@ impl Citizens {
     }
 
     async fn set(&self, record: &str, attribute: &str, text: &str) -> anyhow::Result<()> {
-        let name = DeviceName::new("city", record)?.to_string();
-        let set =
-            vec![DesiredValue { attribute: attribute.to_owned(), value: Some(text.into()), ..Default::default() }];
-        let request = PatchDesiredRequest { name, set, priority: Priority::Operator.into(), ..Default::default() };
-        self.client.patch_desired(request).await?;
+        let change = setting(DeviceName::new("city", record)?.as_str(), [(attribute, text.into())]);
+        self.client.patch_desired(PatchDesiredRequest { priority: Priority::Operator.into(), ..change }).await?;
         Ok(())
     }
 

@@ -73,13 +73,25 @@ async fn admit(mut program: Command, client: Client, admin_profile: PathBuf, pro
         // A restored cluster knows the client, but its token is gone.
         let is_known = client.credentials("").await?.credentials.iter().any(|known| known.subject == SUBJECT);
         let verb = if is_known { "rotate" } else { "add" };
-        program.args(["client", verb, SUBJECT, "--out"]).arg(profile).arg("--profile").arg(admin_profile);
+        program.args(["client", verb, SUBJECT, "--out"]).arg(&profile).arg("--profile").arg(admin_profile);
         let added = program.env_remove("KVARTER_ENDPOINT").kill_on_drop(true).output().await?;
         ensure!(added.status.success(), "{}", String::from_utf8_lossy(&added.stderr).trim());
     }
     let binding = RoleBinding { subject: SUBJECT.to_owned(), role: "portal".to_owned(), ..RoleBinding::default() };
     client.grant_role(binding).await?;
+    // The portal calls any node, and exits if that one does not know its role yet.
+    let portal = Profile::load(&profile)?.connect().await?;
+    for address in &portal.config().endpoints {
+        while lacks_role(&portal.only(address)?).await {
+            sleep(POLL_PAUSE).await;
+        }
+    }
     Ok(())
+}
+
+async fn lacks_role(client: &Client) -> bool {
+    let answer = client.caller().await.map(|caller| caller.bindings.is_empty());
+    answer.unwrap_or_else(|error| error.reason() == Some(ErrorReason::Unauthenticated))
 }
 
 /// Its token may be that of a cluster whose data was deleted.

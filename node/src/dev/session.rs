@@ -7,8 +7,9 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::Context;
-use kvarter_api::v1::{KindClass, Value, value};
+use kvarter_api::v1::{KindClass, Value};
 use kvarter_api::{Client, ClientConfig, Profile};
+use kvarter_languages::{Languages, Source};
 use kvarter_local::connected;
 use kvarter_simulator::{PlayReport, PlayStatus, wall_clock};
 use tokio::process::Child;
@@ -105,8 +106,8 @@ impl Session {
 
     /// Plays until the end, and stops the processes. Without a play, the cluster runs until it is interrupted. `None`
     /// if there was no play, or if it was interrupted early.
-    pub(super) async fn run(mut self, play: Option<Play>) -> anyhow::Result<Option<Summary>> {
-        let outcome = Box::pin(self.play(play)).await;
+    pub(super) async fn run(mut self, play: Option<Play>, languages: &Source) -> anyhow::Result<Option<Summary>> {
+        let outcome = Box::pin(self.play(play, languages)).await;
         self.console.keep();
         self.console.say(&"stopping the nodes")?;
         let failures = self.failures;
@@ -124,7 +125,7 @@ impl Session {
         Ok(summary)
     }
 
-    async fn play(&mut self, play: Option<Play>) -> anyhow::Result<Option<Summary>> {
+    async fn play(&mut self, play: Option<Play>, languages: &Source) -> anyhow::Result<Option<Summary>> {
         let dir = self.home.dir().display().to_string();
         self.console.say(&format_args!("certificates, data and logs are in {dir}"))?;
         let config = Profile::load(&self.home.fleet().client_profile())?.client_config()?;
@@ -133,8 +134,8 @@ impl Session {
         let client = client.with_context(|| format!("no node answers; their logs are in {dir}"))?;
         let observer = Observer::new(&client, &self.home)?;
         let formation = async {
-            observer.nodes().formed(FORMATION_MAX).await?;
-            observer.nodes().have_kinds(FORMATION_MAX).await
+            observer.nodes.formed(FORMATION_MAX).await?;
+            observer.nodes.have_kinds(FORMATION_MAX).await
         };
         let Some(formed) = self.drive_until_stop(Box::pin(formation)).await? else { return Ok(None) };
         formed.with_context(|| format!("the cluster did not form; the nodes' logs are in {dir}"))?;
@@ -146,17 +147,20 @@ impl Session {
             self.drive_until_stop(std::future::pending::<()>()).await?;
             return Ok(None);
         };
+        let languages = languages.load();
         let (scene, devices) = (play.scene().to_owned(), play.device_count());
         self.console.say(&format_args!("the cluster has formed; registering the {devices} devices of the {scene}"))?;
         let client = patient(&client).await?;
         let Some(prepared) = self.drive_until_stop(Box::pin(play.prepare(&client))).await? else { return Ok(None) };
         let mut prepared = prepared.context("the devices cannot be registered")?;
-        if prepared.is_live() && Box::pin(self.catch_up(&mut prepared, &client)).await?.is_none() {
+        if prepared.is_live() && Box::pin(self.catch_up(&mut prepared, &client, languages)).await?.is_none() {
             return Ok(None);
         }
         let steering = Box::pin(set_default_mode(&client, AUTOMATIC, |_| true));
         let Some(()) = self.drive_until_stop(steering).await?.transpose()? else { return Ok(None) };
-        if let Some(Err(error)) = self.drive_until_stop(Box::pin(kvarter_cli::publish_examples(&client))).await? {
+        if let Some(Err(error)) =
+            self.drive_until_stop(Box::pin(kvarter_cli::publish_examples(&client, languages))).await?
+        {
             self.console.say(&format_args!("not all open data are published: {error:#}"))?;
         }
         self.rate.look(self.started.elapsed(), prepared.readings_acknowledged());
@@ -182,7 +186,12 @@ impl Session {
     }
 
     /// Leads a live town to the present; services learn from its past, and then steer it. `None` if it was interrupted.
-    async fn catch_up(&mut self, play: &mut PreparedPlay, client: &Client) -> anyhow::Result<Option<()>> {
+    async fn catch_up(
+        &mut self,
+        play: &mut PreparedPlay,
+        client: &Client,
+        languages: Languages,
+    ) -> anyhow::Result<Option<()>> {
         if play.has_past() {
             self.console.say(&"the town lives through its past: its services learn from three weeks of readings")?;
         }
@@ -198,7 +207,7 @@ impl Session {
         }
         let present = async {
             play.reach_present().await?;
-            open_operations_centre(client).await.context("the example playbooks cannot be applied")
+            open_operations_centre(client, languages).await.context("the example playbooks cannot be applied")
         };
         self.drive_until_stop(Box::pin(present)).await?.transpose()
     }
@@ -232,8 +241,7 @@ impl Session {
 
     /// Prints a link to the city's page.
     async fn show_page(&mut self, client: &Client) -> anyhow::Result<()> {
-        let opened = self.drive_until_stop(client.open_page(true, PAGE_VALID)).await?;
-        match opened {
+        match self.drive_until_stop(client.open_page(true, PAGE_VALID)).await? {
             Some(Ok(link)) => self.console.say(&format_args!("see the city at {link}"))?,
             Some(Err(error)) => self.console.say(&format_args!("the city's page cannot be opened: {error}"))?,
             None => {}
@@ -309,7 +317,7 @@ async fn patient(client: &Client) -> anyhow::Result<Client> {
 
 /// Sets the default mode of some kinds of services. A mode that was set for a service stays.
 async fn set_default_mode(client: &Client, mode: &str, is_meant: fn(&str) -> bool) -> anyhow::Result<()> {
-    let value = Value { kind: Some(value::Kind::Text(mode.to_owned())) };
+    let value = Value::from(mode.to_owned());
     let kinds = client.kinds().await.context("the kinds cannot be read")?;
     for mut kind in kinds.into_iter().filter(|kind| kind.class() == KindClass::Service && is_meant(&kind.name)) {
         if kind.safe_state.insert("mode".to_owned(), value.clone()).as_ref() != Some(&value) {
@@ -320,12 +328,12 @@ async fn set_default_mode(client: &Client, mode: &str, is_meant: fn(&str) -> boo
 }
 
 /// The warnings of a simulated town are exercises.
-async fn open_operations_centre(client: &Client) -> anyhow::Result<()> {
+async fn open_operations_centre(client: &Client, languages: Languages) -> anyhow::Result<()> {
     let mut kind = client.kind("operations").await?;
     kind.safe_state
         .extend([("sender".to_owned(), "operations@town.example".into()), ("exercise".to_owned(), true.into())]);
     client.put_kind(kind).await?;
-    kvarter_cli::apply_example_playbooks(client).await
+    kvarter_cli::apply_example_playbooks(client, languages).await
 }
 
 /// Plays for `play_time`, until the world ends, or until the first Ctrl-C.

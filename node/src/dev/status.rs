@@ -6,7 +6,7 @@ use kvarter_cluster::NodeId;
 
 use kvarter_simulator::PlayStatus;
 
-use super::figures::{ClusterFigures, Headline};
+use super::figures::ClusterFigures;
 
 /// Those whose headlines are shown. The page and `kvarter service list` have all.
 const SERVICES: [&str; 2] = ["lighting", "alarms"];
@@ -42,7 +42,6 @@ impl Rate {
     pub(super) fn look(&mut self, elapsed: Duration, readings: u64) -> f64 {
         let time_s = elapsed.saturating_sub(self.elapsed).as_secs_f64();
         if time_s > 0.0 {
-            #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 readings")]
             let fresh = readings.saturating_sub(self.readings) as f64;
             *self = Self { elapsed, readings: readings.max(self.readings), per_s: fresh / time_s };
         }
@@ -70,7 +69,7 @@ impl Status {
         let latency = milliseconds(play.latency.p99_ms);
         row("devices", format!("{} · {:.0} readings/s · p99 {latency}", grouped(cluster.devices), self.readings_per_s));
         for (kind, headline) in self.services() {
-            row(kind, headline.to_string());
+            row(kind, headline.to_owned());
         }
         text
     }
@@ -95,8 +94,8 @@ impl Status {
         )
     }
 
-    fn services(&self) -> impl Iterator<Item = (&'static str, &Headline)> {
-        SERVICES.into_iter().filter_map(|kind| Some((kind, self.cluster.services.as_ref()?.get(kind)?)))
+    fn services(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        SERVICES.into_iter().filter_map(|kind| Some((kind, self.cluster.services.as_ref()?.get(kind)?.text.as_str())))
     }
 
     /// With the world's time, if that is not the real one.

@@ -8,7 +8,7 @@ use super::figures::ClusterFigures;
 
 /// `readings_*`, `ack_*` and `errors` cover this run; `devices`, `commands_*` and `services` the cluster since it was
 /// formed.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Summary {
     /// Nodes that answered.
     nodes: u64,
@@ -87,26 +87,8 @@ mod tests {
     use super::*;
 
     fn summary(sent: u64, outcomes: u64) -> Summary {
-        Summary {
-            nodes: 3,
-            shards: 16,
-            shards_with_leader: 16,
-            devices: 5,
-            readings_sent: sent,
-            readings_stored: outcomes,
-            readings_late: 0,
-            readings_duplicate: 0,
-            readings_rejected: 0,
-            sensor_readings: sent,
-            files: Vec::new(),
-            ack_p50_ms: 1.0,
-            ack_p99_ms: 2.0,
-            commands_issued: 0,
-            commands_succeeded: 0,
-            services: BTreeMap::new(),
-            kwh_saved: 0.0,
-            errors: 0,
-        }
+        let formed = Summary { shards: 16, shards_with_leader: 16, ..Summary::default() };
+        Summary { readings_sent: sent, readings_stored: outcomes, ..formed }
     }
 
     #[test]

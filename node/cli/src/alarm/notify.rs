@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use kvarter_edge::notify;
 use kvarter_kit::ConnectionArguments;
 use kvarter_kit::output::Output;
+use kvarter_languages::Source;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = notify::HELP)]
@@ -22,8 +23,13 @@ pub(crate) struct NotifyArguments {
 }
 
 impl NotifyArguments {
-    pub(super) fn run(self, connection: &ConnectionArguments, output: Output) -> anyhow::Result<ExitCode> {
-        let config = notify::Config::read(&self.config)?;
+    pub(super) fn run(
+        self,
+        connection: &ConnectionArguments,
+        output: Output,
+        languages: &Source,
+    ) -> anyhow::Result<ExitCode> {
+        let config = notify::Config::read(&self.config, languages.load())?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         match self.dir {
             Some(dir) if !self.test => runtime.block_on(notify::serve(&config, &dir, connection, output)),

@@ -4,16 +4,12 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use kvarter_access::credential_id;
 use kvarter_api::{Client, Profile};
 use ring::digest::{SHA256, digest};
-use ring::rand::{SecureRandom as _, SystemRandom};
 use tempfile::NamedTempFile;
 
-/// Lets scanners for leaked secrets recognise a token.
-const TOKEN_PREFIX: &str = "kvt_";
+use crate::secret;
 
 /// The files are written under temporary names first. So the cluster gets no token that cannot be stored, and a refusal
 /// leaves an existing profile as it is. Only their owner can read them.
@@ -26,9 +22,7 @@ pub(crate) struct TokenProfile {
 impl TokenProfile {
     /// A profile at `file` for the cluster that `client` calls.
     pub(crate) fn prepare(file: &Path, client: &Client) -> anyhow::Result<Self> {
-        let mut random = [0; 32];
-        SystemRandom::new().fill(&mut random).ok().context("the system has no random numbers")?;
-        let token = format!("{TOKEN_PREFIX}{}", URL_SAFE_NO_PAD.encode(random));
+        let token = secret::token()?;
         let (token_file, ca_file) = (file.with_extension("token"), file.with_extension("ca.pem"));
         let is_file_name = !file.is_dir() && !file.as_os_str().as_encoded_bytes().ends_with(b"/") && token_file != file;
         ensure!(is_file_name, "--out needs the name of a file, such as {}", file.join("client.toml").display());
@@ -80,7 +74,7 @@ pub(crate) fn credential_in(file: &Path) -> Option<String> {
 
 fn draft(file: &Path, content: &[u8]) -> anyhow::Result<NamedTempFile> {
     let write = || {
-        let dir = file.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        let dir = kvarter_kit::file::directory_of(file);
         std::fs::create_dir_all(dir)?;
         let mut draft = NamedTempFile::new_in(dir)?;
         draft.write_all(content)?;

@@ -1,6 +1,5 @@
 //! `kvarter cluster actors`: the supervision trees of all nodes.
 
-use std::process::ExitCode;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -12,6 +11,7 @@ use kvarter_kit::output::Output;
 use serde_json::{Value as Json, json};
 use tokio::time::timeout;
 
+use crate::call::succeed_if;
 use crate::table::Table;
 
 /// A node that takes longer is reported as not answering.
@@ -26,13 +26,13 @@ const LISTED_MAX: usize = 20;
 /// The trees of a node's shards, or why it did not answer.
 type Answer = Result<Vec<ActorStatus>, String>;
 
-pub(super) async fn run(all: bool, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+pub(super) async fn run(all: bool, client: &Client, output: Output) -> anyhow::Result<()> {
     let status = client.cluster_status().await?;
     let answer = async |node: &NodeStatus| (node.id, ask(client, node).await.map_err(|error| format!("{error:#}")));
     let answers = join_all(status.nodes.iter().map(answer)).await;
     let shards: Vec<u32> = status.shards.iter().map(|it| it.shard).filter(|shard| *shard != META_SHARD).collect();
     output.say(&nodes_json(&answers), text(&answers, &shards, all))?;
-    Ok(if answers.iter().all(|(_, answer)| answer.is_ok()) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    succeed_if(answers.iter().all(|(_, answer)| answer.is_ok()))
 }
 
 async fn ask(client: &Client, node: &NodeStatus) -> anyhow::Result<Vec<ActorStatus>> {

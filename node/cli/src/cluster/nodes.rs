@@ -58,7 +58,7 @@ pub(super) fn ordinal(node: &NodeStatus) -> Option<(&str, u64)> {
 }
 
 /// Removes the nodes whose names have numbers from `count` on, the last one first. Returns when they are gone.
-pub(super) async fn scale(client: &Client, output: &mut Output, count: u64) -> anyhow::Result<()> {
+pub(super) async fn scale(client: &Client, output: Output, count: u64) -> anyhow::Result<()> {
     let mut told = None;
     loop {
         let status = client.cluster_status().await?;

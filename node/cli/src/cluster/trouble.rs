@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::node_status::State;
 use kvarter_api::v1::{ClusterStatus, NodeStatus, ShardStatus};
-use kvarter_kit::time;
+use kvarter_kit::{counted, time};
 use prost_types::Timestamp;
 
 use super::nodes::{name, ordinal};
@@ -23,7 +23,7 @@ pub(super) fn troubles(status: &ClusterStatus) -> Vec<String> {
     if !leaderless.is_empty() {
         troubles.push(format!(
             "{} without a leader: {}\n  an election is in progress, which takes a second or two",
-            count(leaderless.len(), "shard"),
+            counted(leaderless.len(), "shard"),
             names(&leaderless)
         ));
     }
@@ -43,7 +43,7 @@ fn of_stopped(status: &ClusterStatus, stopped: &[&ShardStatus], silent: &[&NodeS
     let mut text = format!(
         "{} CANNOT WRITE since {}: {}\n  too few of their replicas answer node {}; not answering: {who}\n  \
          start these nodes again, with their disks: nothing is lost",
-        count(stopped.len(), "shard"),
+        counted(stopped.len(), "shard"),
         local(status, since),
         names(stopped),
         status.answered_by,
@@ -79,10 +79,6 @@ fn of_silent(status: &ClusterStatus, node: &NodeStatus) -> String {
 
 fn names(shards: &[&ShardStatus]) -> String {
     first_of(&shards.iter().map(|shard| shard_name(shard.shard)).collect::<Vec<_>>())
-}
-
-fn count(number: usize, what: &str) -> String {
-    format!("{number} {what}{}", if number == 1 { "" } else { "s" })
 }
 
 fn local(status: &ClusterStatus, time: Option<Timestamp>) -> String {

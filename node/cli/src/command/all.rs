@@ -1,6 +1,5 @@
 //! `kvarter command send-all`: sends one command to every device that a query matches.
 
-use std::process::ExitCode;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
@@ -13,11 +12,11 @@ use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use serde_json::json;
 
-use super::super::duration::HoldTime;
-use super::super::json::fields;
-use super::super::query::{Query, matches};
-use super::super::{duration, json};
 use super::{HELD_FOREVER, held, hold_message, priority, read_arguments};
+use crate::call::succeed_if;
+use crate::duration::{self, HoldTime};
+use crate::json::{self, fields};
+use crate::query::{Query, matches};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct SendAll {
@@ -53,7 +52,7 @@ pub(crate) struct SendAll {
 }
 
 impl SendAll {
-    pub(crate) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    pub(crate) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let kind = match &self.query.kind {
             Some(kind) => client.kind(kind).await?,
             None => anyhow::bail!("name the kind of the devices, e.g. --kind luminaire"),
@@ -82,7 +81,7 @@ impl SendAll {
         }
         let mut last = IssueCommandsProgress::default();
         // The first wave does not wait for the zone.
-        let (mut next, zone) = tokio::join!(waves.next(), time::shown_zone(client, *output));
+        let (mut next, zone) = tokio::join!(waves.next(), time::shown_zone(client, output));
         while let Some(wave) = next? {
             if output.is_json() || !is_empty(&wave) {
                 print(&wave, waves.request_id(), &zone, output)?;
@@ -93,7 +92,7 @@ impl SendAll {
         anyhow::ensure!(!is_empty(&last), matches::none_text(&selection, client).await);
         let totals = last.totals.unwrap_or_default();
         let is_clean = totals.failed + totals.expired + totals.refused == 0;
-        Ok(if last.state() == State::Completed && is_clean { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        succeed_if(last.state() == State::Completed && is_clean)
     }
 }
 
@@ -102,7 +101,7 @@ fn is_empty(wave: &IssueCommandsProgress) -> bool {
     wave.state() == State::Completed && wave.totals.unwrap_or_default().devices == 0
 }
 
-fn print(wave: &IssueCommandsProgress, id: &str, zone: &TimeZone, output: &mut Output) -> std::io::Result<()> {
+fn print(wave: &IssueCommandsProgress, id: &str, zone: &TimeZone, output: Output) -> std::io::Result<()> {
     let totals = wave.totals.unwrap_or_default();
     let state = wave.state().as_str_name().to_lowercase();
     if output.is_json() {

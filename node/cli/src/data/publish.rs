@@ -1,14 +1,17 @@
 //! `kvarter data publish`: writes the record of a data set.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use kvarter_api::v1::{Attribute, Device, Kind, KindClass, Twin, Value, ValueType};
+use kvarter_api::v1::{Attribute, Device, Kind, KindClass, ValueType};
 use kvarter_api::{Client, DeviceName, TwinSelection};
 use kvarter_conventions::DistrictName;
+use kvarter_model::kind::READINGS_HEARD;
+use kvarter_records::kinds::data_set::{self, Content, Status};
+use kvarter_records::{kinds, new_record, set};
 
-use super::{KIND, id_of, text};
+use super::{DataSet, KIND, id_of};
 use crate::duration;
 
 pub(super) const CC0: &str = "http://publications.europa.eu/resource/authority/licence/CC0";
@@ -39,15 +42,15 @@ pub(crate) struct PublishArguments {
     /// What readers see in lists and catalogues
     #[arg(long)]
     pub(super) title: Option<String>,
-    /// The title in Danish, if it differs
-    #[arg(long, value_name = "TITLE")]
-    pub(super) title_da: Option<String>,
+    /// The title in the town's local language, by default Danish, if it differs
+    #[arg(long, alias = "title-da", value_name = "TITLE")]
+    pub(super) title_local: Option<String>,
     /// What the data are, and how they are collected
     #[arg(long, value_name = "TEXT")]
     pub(super) description: Option<String>,
-    /// The description in Danish, if it differs
-    #[arg(long, value_name = "TEXT")]
-    pub(super) description_da: Option<String>,
+    /// The description in the local language, if it differs
+    #[arg(long, alias = "description-da", value_name = "TEXT")]
+    pub(super) description_local: Option<String>,
     /// CC-BY-4.0, CC0-1.0, or the URL of another licence
     #[arg(long, alias = "license", value_parser = parse_licence)]
     pub(super) licence: Option<String>,
@@ -67,68 +70,64 @@ pub(crate) struct PublishArguments {
 
 impl PublishArguments {
     /// Returns what goes out, in words. `sets` are those that exist.
-    pub(super) async fn publish(&self, client: &Client, sets: &[Twin]) -> anyhow::Result<String> {
+    pub(super) async fn publish(&self, client: &Client, sets: &[DataSet]) -> anyhow::Result<String> {
         let name = DeviceName::new("city", &format!("data-{}", self.id)).ok();
         let name = name.context("an id has up to 58 small letters, digits and hyphens, such as `street-lights`")?;
         let known = sets.iter().find(|set| id_of(set) == self.id);
         let missing = self.missing_options().join(", ");
         ensure!(known.is_some() || missing.is_empty(), "`{}` is a new data set, so it needs {missing}", self.id);
-        let stored = |attribute| known.map_or("", |set| text(set, attribute));
+        let stored = |attribute| known.map_or("", |set| set.text(attribute));
         let stored_title = known.and_then(|set| set.device.as_ref()).map_or("", Device::title);
         let title = self.title.as_deref().unwrap_or(stored_title).trim();
         ensure!(!title.is_empty(), "--title is empty");
-        let is_built_in = client.kind(KIND).await?.attributes.iter().any(|it| it.name == "publishedKind");
+        let is_built_in =
+            client.kind(KIND).await?.attributes.iter().any(|it| it.name == data_set::PUBLISHED_KIND.key.name);
         ensure!(is_built_in, "this cluster has its own kind `{KIND}`, so it cannot publish open data");
-        let kind = client.kind(self.kind.as_deref().unwrap_or(stored("publishedKind"))).await?;
+        let kind = client.kind(self.kind.as_deref().unwrap_or(stored(data_set::PUBLISHED_KIND))).await?;
         if let Some(district) = self.district.as_deref().filter(|district| !district.is_empty()) {
             // Listing fails for a district that does not exist.
             let district = Some(DistrictName::new(district)?);
-            client
-                .twins(TwinSelection { district, kind: Some(kind.name.clone()), ..Default::default() })
-                .next()
-                .await?;
+            let selection = TwinSelection { district, kind: Some(kind.name.clone()), ..Default::default() };
+            client.twins(selection).next().await?;
         }
         let attributes = self.chosen_attributes(&kind, known);
         let (content, what) = match (kind.about.as_str(), kind.class()) {
-            ("people", KindClass::Record) => ("dailyCounts", "only daily counts of new records by district".to_owned()),
+            ("people", KindClass::Record) => {
+                (Content::DailyCounts, "only daily counts of new records by district".to_owned())
+            }
             ("people", _) if !self.attributes.is_empty() => (
-                "hourlyCounts",
+                Content::HourlyCounts,
                 format!("no values of {}, since the kind is about people; {HOURLY_COUNTS}", attributes.join(", ")),
             ),
-            ("people", _) => ("hourlyCounts", HOURLY_COUNTS.to_owned()),
-            _ => ("values", [&["names", "titles", "places"], &attributes[..]].concat().join(", ")),
+            ("people", _) => (Content::HourlyCounts, HOURLY_COUNTS.to_owned()),
+            _ => (Content::Values, [&["names", "titles", "places"], &attributes[..]].concat().join(", ")),
         };
-        let publisher = self.publisher.as_deref().or(known.or(sets.last()).map(|set| text(set, "publisher")));
+        let publisher = self.publisher.as_deref().or(known.or(sets.last()).map(|set| set.text(data_set::PUBLISHER)));
         let publisher = publisher.context("name the organisation, such as --publisher 'Example Municipality'")?;
-        let theme = self.theme.as_deref().or(known.map(|set| text(set, "theme"))).unwrap_or("REGI");
-        let contact = self.contact.as_deref().unwrap_or(stored("contact"));
-        let mut values: BTreeMap<&str, Value> = BTreeMap::from([
-            ("status", "published".into()),
-            ("content", content.into()),
-            ("publishedKind", kind.name.as_str().into()),
-            ("publishedAttributes", attributes.join(",").into()),
-            ("licence", self.licence.as_deref().unwrap_or(stored("licence")).into()),
-            ("contact", contact.trim().trim_start_matches("mailto:").into()),
-            ("publisher", publisher.into()),
-            ("theme", theme.to_uppercase().into()),
-        ]);
+        let theme = self.theme.as_deref().or(known.map(|set| set.variant(data_set::THEME))).unwrap_or("REGI");
+        let contact = self.contact.as_deref().unwrap_or(stored(data_set::CONTACT));
+        let mut values = vec![
+            set(data_set::STATUS, Status::Published),
+            set(data_set::CONTENT, content),
+            set(data_set::PUBLISHED_KIND, kind.name.as_str()),
+            set(data_set::PUBLISHED_ATTRIBUTES, &attributes.join(",")),
+            set(data_set::LICENCE, self.licence.as_deref().unwrap_or(stored(data_set::LICENCE))),
+            set(data_set::CONTACT, contact.trim().trim_start_matches("mailto:")),
+            set(data_set::PUBLISHER, publisher),
+            // The cluster checks it, since operators may add themes.
+            (data_set::THEME.key.name, theme.to_uppercase().into()),
+        ];
         if let Some(interval) = self.interval {
-            values.insert("interval", i64::try_from(interval.as_secs())?.into());
+            values.push(set(data_set::INTERVAL, i64::try_from(interval.as_secs())?));
         }
         let optional = [
-            ("publishedDistrict", &self.district),
-            ("titleDa", &self.title_da),
-            ("description", &self.description),
-            ("descriptionDa", &self.description_da),
+            (data_set::PUBLISHED_DISTRICT, &self.district),
+            (data_set::TITLE_DA, &self.title_local),
+            (data_set::DESCRIPTION, &self.description),
+            (data_set::DESCRIPTION_DA, &self.description_local),
         ];
-        values.extend(optional.into_iter().filter_map(|(name, text)| Some((name, text.as_deref()?.into()))));
-        let record = Device {
-            name: name.to_string(),
-            kind: KIND.to_owned(),
-            title: Some(title.to_owned()),
-            properties: values.into_iter().map(|(name, value)| (name.to_owned(), value)).collect(),
-            ..Device::default()
-        };
+        values.extend(optional.into_iter().filter_map(|(attribute, text)| Some(set(attribute, text.as_deref()?))));
+        let record = Device { title: Some(title.to_owned()), ..new_record::<kinds::DataSet>(name.as_str(), values) };
         client.register_all(vec![record]).await??;
         Ok(what)
     }
@@ -144,11 +143,11 @@ impl PublishArguments {
         options.into_iter().filter_map(|(option, is_missing)| is_missing.then_some(option)).collect()
     }
 
-    fn chosen_attributes<'a>(&'a self, kind: &'a Kind, known: Option<&'a Twin>) -> Vec<&'a str> {
+    fn chosen_attributes<'a>(&'a self, kind: &'a Kind, known: Option<&'a DataSet>) -> Vec<&'a str> {
         let mut names: Vec<&str> = match known {
             _ if !self.attributes.is_empty() => self.attributes.iter().map(|name| name.trim()).collect(),
             _ if kind.about == "people" => vec![&kind.counted],
-            Some(set) => text(set, "publishedAttributes").split(',').collect(),
+            Some(set) => set.text(data_set::PUBLISHED_ATTRIBUTES).split(',').collect(),
             None => kind.attributes.iter().filter(|it| is_measurement(it, kind)).map(|it| it.name.as_str()).collect(),
         };
         let mut seen = BTreeSet::new();
@@ -159,7 +158,7 @@ impl PublishArguments {
 
 fn is_measurement(attribute: &Attribute, kind: &Kind) -> bool {
     let is_text = matches!(attribute.r#type(), ValueType::Text | ValueType::List);
-    let is_internal = kind.class() == KindClass::Service && (attribute.writable || attribute.name == "readingsHeard");
+    let is_internal = kind.class() == KindClass::Service && (attribute.writable || attribute.name == READINGS_HEARD);
     !(is_text || is_internal || attribute.about_people || attribute.property || attribute.derived)
 }
 

@@ -1,7 +1,6 @@
 //! `kvarter feed archive`: runs the archive of `node/edge`, and prints each file that it seals.
 
 use std::path::PathBuf;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -41,17 +40,14 @@ pub(crate) struct ArchiveArguments {
 }
 
 impl ArchiveArguments {
-    pub(super) async fn run(self, client: &Client, output: &Output) -> anyhow::Result<ExitCode> {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let stop = stop_signal().context("cannot install signal handlers")?;
         let bounds = SegmentBounds { bytes: self.segment_bytes, age: self.segment_age };
-        let output = *output;
-        archive::run(client, self.dir, self.devices.filter()?, bounds, move |sealed| print(sealed, output), stop)
-            .await?;
-        Ok(ExitCode::SUCCESS)
+        archive::run(client, self.dir, self.devices.filter()?, bounds, move |sealed| print(sealed, output), stop).await
     }
 }
 
-fn print(sealed: &SealedFile, mut output: Output) -> std::io::Result<()> {
+fn print(sealed: &SealedFile, output: Output) -> std::io::Result<()> {
     let (path, account) = (sealed.file.path.display().to_string(), &sealed.account);
     let text =
         format!("sealed {path}: {} facts, {} gaps, up to {}", account.facts, account.gaps, cursor(&account.next));

@@ -7,9 +7,9 @@ use kvarter_import::value;
 use kvarter_kit::time;
 use serde_json::{Value as Json, json};
 
-use super::super::json;
-use super::super::json::fields;
 use super::cursor;
+use crate::command;
+use crate::json::{self, fields};
 
 /// `time  position  device  what happened`
 pub(super) fn line(fact: &Fact, zone: &TimeZone) -> String {
@@ -43,10 +43,9 @@ fn what(fact: &Fact) -> String {
         }
         Some(fact::Fact::CommandChanged(changed)) => {
             let state = json::command_state(changed.state()).to_lowercase();
-            let arguments = changed.arguments.iter();
-            let arguments = arguments.map(|one| format!(" {}={}", one.name, value::display(one.value.as_ref())));
+            let action = command::text(&changed.action, &changed.arguments);
             let id = kvarter_conventions::last_part(&changed.command);
-            format!("command {id} {state} {}{}{}", changed.action, arguments.collect::<String>(), changed.detail)
+            format!("command {id} {state} {action}{}", changed.detail)
         }
         Some(fact::Fact::ConnectivityChanged(changed)) => {
             if changed.connected { "connected" } else { "disconnected" }.to_owned()
@@ -103,7 +102,7 @@ pub(super) fn json(fact: &Fact) -> Json {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_api::v1::{AttributeReported, DeviceRetired, Position, Quality, Value, value::Kind};
+    use kvarter_api::v1::{AttributeReported, DeviceRetired, Position, Quality, Value};
     use prost_types::Timestamp;
 
     use super::*;
@@ -112,7 +111,7 @@ mod tests {
     fn a_reading_is_one_line() {
         let reported = AttributeReported {
             attribute: "level".to_owned(),
-            value: Some(Value { kind: Some(Kind::Number(2.5)) }),
+            value: Some(Value::from(2.5)),
             observe_time: None,
             quality: Quality::Good.into(),
             late: true,

@@ -1,27 +1,81 @@
-//! What `import epanet` and `import swmm` share: their options, the changes in the cluster, and the summary.
+//! `kvarter import epanet` and `import swmm`: register the twins of a water network or a drainage network.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::process::ExitCode;
 
 use anyhow::Context as _;
 use futures::stream::{StreamExt as _, TryStreamExt as _};
 use kvarter_api::v1::TwinFilter;
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
+use kvarter_control::first_of;
 use kvarter_geo::Crs;
-use kvarter_import::assets::{Assets, SOURCE_LABEL, examples};
+use kvarter_import::assets::{Assets, SOURCE_LABEL};
+use kvarter_import::epanet::{self, Gauges};
 use kvarter_import::inp::{Inp, read_text};
 use kvarter_import::plan::Plan;
+use kvarter_import::swmm;
+use kvarter_kit::or_empty;
 use kvarter_kit::output::Output;
 use serde_json::json;
 
+const EXAMPLES_MAX: usize = 5;
+
 #[derive(Debug, clap::Args)]
-pub(super) struct ModelArguments {
+#[command(after_help = "\
+Examples:
+  kvarter import epanet network.inp --district water --dry-run
+  kvarter import epanet network.inp --district water --crs EPSG:25832 --gauges n1,n4,n31 --meters n54
+  kvarter import epanet network.inp --district water --gauges logger-7=J-102
+
+Each pipe, valve and pump becomes a water_pipe with its mean flow, for which the model is simulated. Pumps and tanks \
+become twins too. Their titles are the model's ids. It is safe to repeat an import, and a file with an error changes \
+nothing.")]
+pub(crate) struct EpanetArguments {
+    #[command(flatten)]
+    model: ModelArguments,
+    #[command(flatten)]
+    gauges: Gauges,
+}
+
+impl EpanetArguments {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
+        let assets = self.model.read("epanet", |inp, assets| epanet::describe(inp, &self.gauges, assets))?;
+        let district = self.model.district.short();
+        let next_step =
+            format!("`leaks` starts within 30 s and says what it has accepted: kvarter service get {district}/leaks");
+        self.model.import(assets, &next_step, client, output).await
+    }
+}
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  kvarter import swmm drainage.inp --district storm --dry-run
+  kvarter import swmm drainage.inp --district storm --crs EPSG:25832
+
+Each storage unit becomes a basin with its capacity, its curve from level to volume, its sealed catchment area and the \
+basin downstream. Each pump becomes a pump with a level station at its inlet. Their titles are the model's ids. It is \
+safe to repeat an import, and a file with an error changes nothing.")]
+pub(crate) struct SwmmArguments {
+    #[command(flatten)]
+    model: ModelArguments,
+}
+
+impl SwmmArguments {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
+        let assets = self.model.read("swmm", swmm::describe)?;
+        let next_step = format!("see them: kvarter twin list --district {}", self.model.district.short());
+        self.model.import(assets, &next_step, client, output).await
+    }
+}
+
+#[derive(Debug, clap::Args)]
+struct ModelArguments {
     /// The model's .inp file
     file: PathBuf,
     /// District of the whole network
     #[arg(long, value_parser = DistrictName::from_typed)]
-    pub(super) district: DistrictName,
+    district: DistrictName,
     /// Coordinate system of the model, e.g. EPSG:25832; without it, twins get no place
     #[arg(long)]
     crs: Option<Crs>,
@@ -35,7 +89,7 @@ pub(super) struct ModelArguments {
 
 impl ModelArguments {
     /// `describe` adds the twins of the file.
-    pub(super) fn read(
+    fn read(
         &self,
         format: &'static str,
         describe: impl FnOnce(&Inp<'_>, &mut Assets) -> anyhow::Result<()>,
@@ -48,13 +102,7 @@ impl ModelArguments {
     }
 
     /// `next_step` ends the text of an import that was no dry run.
-    pub(super) async fn import(
-        &self,
-        mut assets: Assets,
-        next_step: &str,
-        client: &Client,
-        output: &mut Output,
-    ) -> anyhow::Result<ExitCode> {
+    async fn import(&self, mut assets: Assets, next_step: &str, client: &Client, output: Output) -> anyhow::Result<()> {
         assets.fit_to(&client.kinds().await?);
         let mut kinds = BTreeMap::<String, usize>::new();
         assets.devices.iter().for_each(|device| *kinds.entry(device.kind.clone()).or_default() += 1);
@@ -90,10 +138,9 @@ impl ModelArguments {
         let mut lines = summary;
         lines.push(format!("twins in {}: {} ({})", self.district.short(), kinds.join(", "), plan.counts()));
         lines.push(format!("places: {places}"));
-        lines.extend(notes.iter().map(|(note, ids)| format!("{note}: {}", examples(ids))));
+        lines.extend(notes.iter().map(|(note, ids)| format!("{note}: {}", first_of(ids, EXAMPLES_MAX))));
         lines.push(if self.dry_run { "dry run: nothing was changed" } else { next_step }.to_owned());
-        output.say(&json, lines.join("\n"))?;
-        Ok(ExitCode::SUCCESS)
+        Ok(output.say(&json, lines.join("\n"))?)
     }
 }
 
@@ -116,19 +163,8 @@ async fn dropped(assets: &Assets, client: &Client) -> anyhow::Result<Vec<DeviceN
     let kept: BTreeSet<&str> = assets.devices.iter().map(|device| device.name.as_str()).collect();
     let labels = [(SOURCE_LABEL.to_owned(), assets.format.to_owned())].into();
     let filter = TwinFilter { labels, ..TwinFilter::default() };
-    let mut pages =
-        client.twins(TwinSelection { district: Some(assets.district.clone()), filter, ..Default::default() });
-    let mut dropped = Vec::new();
-    loop {
-        let twins = match pages.next().await {
-            Ok(Some(twins)) => twins,
-            Err(error) if !error.is_not_found() => return Err(error.into()),
-            Ok(None) | Err(_) => return Ok(dropped),
-        };
-        for device in twins.into_iter().filter_map(|twin| twin.device) {
-            if !kept.contains(device.name.as_str()) {
-                dropped.push(device.name.parse()?);
-            }
-        }
-    }
+    let selection = TwinSelection { district: Some(assets.district.clone()), filter, ..Default::default() };
+    let devices = or_empty(client.twins(selection).collect().await)?.into_iter().filter_map(|twin| twin.device);
+    let dropped = devices.filter(|device| !kept.contains(device.name.as_str()));
+    dropped.map(|device| Ok(device.name.parse()?)).collect()
 }

@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
@@ -58,14 +57,14 @@ pub(crate) struct ReportsArguments {
 }
 
 impl ReportsArguments {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let (reports, remarks) = self.file.read(time::now().to_zoned(time::city_zone(client).await?))?;
         remarks.iter().try_for_each(|remark| output.note(remark))?;
         let categories = Categories::read(client).await?;
         let sender = Sender { client, codes: self.codes_of(&reports, &categories)? };
         if let Some(path) = &self.replay {
             sender.replay(&reports, path, output).await?;
-            return Ok(ExitCode::SUCCESS);
+            return Ok(());
         }
         if !self.dry_run {
             let last_day = reports.iter().map(|it| it.closed_day.unwrap_or(it.opened_day())).max().unwrap_or_default();
@@ -83,8 +82,7 @@ impl ReportsArguments {
         let outcome =
             if self.dry_run { "nothing was changed" } else { "`kvarter inbox categories` shows the promises" };
         let summary = json!({ "reports": reports.len(), "categories": sender.codes, "dry_run": self.dry_run });
-        output.say(&summary, format!("{table}\n{outcome}"))?;
-        Ok(ExitCode::SUCCESS)
+        Ok(output.say(&summary, format!("{table}\n{outcome}"))?)
     }
 
     /// By the file's word for a category.
@@ -119,7 +117,7 @@ struct Sender<'a> {
 
 impl Sender<'_> {
     /// Each day, the cluster gets the closings up to midnight, and then the day's reports as open ones.
-    async fn replay(&self, reports: &[PastReport], path: &Path, output: &mut Output) -> anyhow::Result<()> {
+    async fn replay(&self, reports: &[PastReport], path: &Path, output: Output) -> anyhow::Result<()> {
         ensure!(
             records(self.client, "reports").await?.is_empty(),
             "this cluster already handles reports: replay on a new one, such as `kvarter dev --idle --clean`"

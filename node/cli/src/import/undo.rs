@@ -1,7 +1,5 @@
 //! `kvarter import list` and `kvarter import undo`, for imports of readings.
 
-use std::process::ExitCode;
-
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Import, ListImportsRequest, UndoImportRequest};
 use kvarter_api::{Client, DistrictName};
@@ -41,25 +39,25 @@ pub(crate) struct UndoArguments {
 }
 
 impl ListArguments {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let listed = client.imports(ListImportsRequest { parent: parent(self.district), id: String::new() }).await?;
         if output.is_json() {
             listed.imports.iter().try_for_each(|import| output.json(&to_json(import)))?;
         } else if listed.imports.is_empty() {
             output.line("no imports of readings")?;
         } else {
-            let zone = time::shown_zone(client, *output).await;
+            let zone = time::shown_zone(client, output).await;
             output.line(table(&listed.imports, &zone))?;
         }
         if listed.omitted_count > 0 {
             output.note(format_args!("{} older ones are not shown: choose a --district", listed.omitted_count))?;
         }
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 }
 
 impl UndoArguments {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let undone = client.undo_import(UndoImportRequest { parent: parent(self.district), id: self.id }).await?;
         for import in &undone {
             let Import { id, title, value_count, .. } = import;
@@ -69,7 +67,7 @@ impl UndoArguments {
             let text = format!("import {id} of `{title}` is undone in {district}: history leaves out {values}");
             output.say(&to_json(import), text)?;
         }
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 }
 
@@ -88,17 +86,11 @@ fn table(imports: &[Import], zone: &TimeZone) -> Table {
             Some(_) => format!("undone {} by {}", shown(import.undo_time, "%F %R"), import.undo_caller),
             None => "imported".to_owned(),
         };
-        table.row([
-            &import.id,
-            &shown(import.create_time, "%F %R"),
-            &import.caller,
-            &last_part(&import.parent),
-            &import.title,
-            &import.device_count,
-            &import.value_count,
-            &format!("{} to {}", shown(import.first_time, "%F"), shown(import.last_time, "%F")),
-            &state,
-        ]);
+        let Import { id, caller, title, device_count, value_count, .. } = import;
+        let imported = shown(import.create_time, "%F %R");
+        let district = last_part(&import.parent);
+        let span = format!("{} to {}", shown(import.first_time, "%F"), shown(import.last_time, "%F"));
+        table.row([id, &imported, caller, &district, title, device_count, value_count, &span, &state]);
     }
     table
 }

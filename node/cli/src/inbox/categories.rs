@@ -9,7 +9,9 @@ use kvarter_control::{TEXT_BYTES_MAX, truncate};
 use kvarter_conventions::{NAME_PART_BYTES_MAX, name_part};
 use kvarter_edge::record::records;
 use kvarter_kit::output::Output;
+use kvarter_languages::DANISH;
 use kvarter_model::CITY;
+use kvarter_records::translation::ENGLISH;
 use kvarter_records::{Record, new_record, set};
 use serde::Serialize;
 use serde_json::json;
@@ -31,19 +33,20 @@ struct Category {
     promise_days: Option<i64>,
 }
 
-/// By code.
-pub(crate) struct Categories(BTreeMap<String, Category>);
+pub(crate) struct Categories {
+    by_code: BTreeMap<String, Category>,
+    /// The language of `title_da`.
+    local_tag: String,
+}
 
 impl Categories {
     pub(crate) async fn read(client: &Client) -> anyhow::Result<Self> {
+        let local_tag = client.local_language().await?;
         let mut all = Vec::new();
-        for &(code, english, danish) in report_category::text::ALL {
-            all.push(Category {
-                code: code.into(),
-                title_en: english.into(),
-                title_da: danish.into(),
-                ..Category::default()
-            });
+        for (code, text) in client.kind(KIND).await?.texts {
+            let [title_en, title_da] =
+                [ENGLISH, local_tag.as_str()].map(|tag| text.title.get(tag).cloned().unwrap_or_default());
+            all.push(Category { code, title_en, title_da, ..Category::default() });
         }
         for twin in records(client, KIND).await? {
             let content = Record::<ReportCategory>::of(&twin);
@@ -57,14 +60,15 @@ impl Categories {
                 promise_days: content.whole(report_category::PROMISE_DAYS),
             });
         }
-        Ok(Self(all.into_iter().map(|category| (category.code.clone(), category)).collect()))
+        let by_code = all.into_iter().map(|category| (category.code.clone(), category)).collect();
+        Ok(Self { by_code, local_tag })
     }
 
     /// The code of the category with this code or title, or else a new one.
     pub(crate) fn code(&self, text: &str) -> String {
         let text = text.to_lowercase();
         let is_meant = |it: &&Category| [&it.title_en, &it.title_da].iter().any(|title| title.to_lowercase() == text);
-        if let Some(category) = self.0.get(&text).or_else(|| self.0.values().find(is_meant)) {
+        if let Some(category) = self.by_code.get(&text).or_else(|| self.by_code.values().find(is_meant)) {
             return category.code.clone();
         }
         let code = name_part(&text);
@@ -73,7 +77,7 @@ impl Categories {
     }
 
     pub(crate) fn title(&self, code: &str) -> Option<&str> {
-        let Category { title_en, title_da, code, .. } = self.0.get(code)?;
+        let Category { title_en, title_da, code, .. } = self.by_code.get(code)?;
         [title_en, title_da, code].into_iter().map(String::as_str).find(|title| !title.is_empty())
     }
 
@@ -85,26 +89,21 @@ impl Categories {
         Ok(new_record::<ReportCategory>(DeviceName::new(CITY, &format!("{PREFIX}{code}"))?.as_str(), content))
     }
 
-    pub(super) fn print(&self, output: &mut Output) -> std::io::Result<()> {
+    pub(super) fn print(&self, output: Output) -> std::io::Result<()> {
         if output.is_json() {
-            return self.0.values().try_for_each(|category| output.json(&json!(category)));
+            return self.by_code.values().try_for_each(|category| output.json(&json!(category)));
         }
-        let mut table = Table::new(&["CODE", "ENGLISH", "DANISH", "PORTAL", "PROMISE", "DEVICES"]);
-        for Category { code, title_en, title_da, device_kinds, is_hidden, promise_days } in self.0.values() {
+        let local = if self.local_tag == DANISH { "DANISH" } else { "LOCAL" };
+        let mut table = Table::new(&["CODE", "ENGLISH", local, "PORTAL", "PROMISE", "DEVICES"]);
+        for Category { code, title_en, title_da, device_kinds, is_hidden, promise_days } in self.by_code.values() {
             let promise = match promise_days {
                 None => "-".to_owned(),
                 Some(0) => "no date".to_owned(),
                 Some(1) => "1 day".to_owned(),
                 Some(days) => format!("{days} days"),
             };
-            table.row([
-                code,
-                title_en,
-                title_da,
-                &if *is_hidden { "hidden" } else { "offered" },
-                &promise,
-                device_kinds,
-            ]);
+            let portal = if *is_hidden { "hidden" } else { "offered" };
+            table.row([code, title_en, title_da, &portal, &promise, device_kinds]);
         }
         output.line(table)
     }

@@ -1,5 +1,6 @@
 //! A citizen's report as staff see it, read from its record.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -14,73 +15,28 @@ use kvarter_kit::time;
 use kvarter_model::CITY;
 use kvarter_records::Record;
 use kvarter_records::kinds::{Report, report, report_comment};
-use kvarter_records::report::is_open;
-use serde::Serialize;
-use serde_json::json;
+use kvarter_records::report::{Update, is_open};
+use serde_json::{Value as Json, json};
 
 use crate::table::Table;
 
 pub(super) const KIND: &str = "report";
 
-/// Times are seconds since 1970.
-#[derive(Serialize)]
 pub(super) struct CitizenReport {
-    /// Last part of its record's name.
-    pub(super) name: String,
-    pub(super) status: String,
-    category: String,
-    description: String,
-    address: String,
-    /// Latitude and longitude.
-    location: Option<[f64; 2]>,
-    photo_links: Vec<String>,
-    /// `None`: nobody has reviewed it.
-    published: Option<bool>,
-    pub(super) is_overdue: bool,
-    pub(super) reported_s: i64,
-    expected_s: Option<i64>,
-    known_since_s: Option<i64>,
-    device: String,
-    work_order: String,
-    pub(super) duplicate_of: String,
-    forwarded_to: String,
+    pub(super) record: Record<'static, Report>,
+    /// Further fields of the portal's form, by the names of their attributes.
+    fields: BTreeMap<String, String>,
     updates: Vec<Update>,
-}
-
-#[derive(Serialize)]
-struct Update {
-    time_s: i64,
-    event: String,
-    answer: String,
 }
 
 impl CitizenReport {
     /// `None`: the twin is no report.
-    pub(super) fn of(twin: &Twin, kinds: &[Kind]) -> Option<Self> {
-        let record = twin.device.as_ref().filter(|record| record.kind == KIND)?;
-        let content = Record::<Report>::of(twin);
-        let updates = content.updates(kinds).into_iter();
-        Some(Self {
-            name: last_part(&record.name).to_owned(),
-            status: content.status().to_owned(),
-            category: content.text(report::CATEGORY).to_owned(),
-            description: content.text(report::DESCRIPTION).to_owned(),
-            address: content.text(report::ADDRESS).to_owned(),
-            location: record.location.map(|place| [place.latitude, place.longitude]),
-            photo_links: content.text(report::PHOTO_LINKS).split_whitespace().map(str::to_owned).collect(),
-            published: content.get(report::PUBLISHED),
-            is_overdue: content.is_overdue(),
-            reported_s: content.reported_at().as_second(),
-            expected_s: content.time(report::EXPECTED_BY).map(Timestamp::as_second),
-            known_since_s: content.time(report::KNOWN_SINCE).map(Timestamp::as_second),
-            device: content.text(report::DEVICE).to_owned(),
-            work_order: content.text(report::WORK_ORDER).to_owned(),
-            duplicate_of: content.text(report::DUPLICATE_OF).to_owned(),
-            forwarded_to: content.text(report::FORWARDED_TO).to_owned(),
-            updates: updates
-                .map(|it| Update { time_s: it.time.as_second(), event: it.event, answer: it.answer })
-                .collect(),
-        })
+    pub(super) fn of(twin: Twin, kinds: &[Kind]) -> Option<Self> {
+        let record = Record::<Report>::owning(twin);
+        let fields = record.form_values(kinds).into_iter();
+        let fields = fields.map(|(field, text)| (field.name.clone(), text.to_owned())).collect();
+        let updates = record.updates(kinds);
+        record.has_its_kind().then_some(Self { record, fields, updates })
     }
 
     /// `typed` is its name, or the number that the citizen has got.
@@ -89,19 +45,19 @@ impl CitizenReport {
         let names = [DeviceName::new(CITY, &format!("report-{id}")), DeviceName::new(CITY, &id)];
         let twins = client.twins_named(&Vec::from_iter(names.into_iter().flatten()), Duration::ZERO).await?;
         let kinds = client.kinds().await?;
-        let found = twins.iter().find_map(|twin| Self::of(twin, &kinds));
+        let found = twins.into_iter().find_map(|twin| Self::of(twin, &kinds));
         found.with_context(|| format!("there is no report `{typed}`: see `kvarter inbox list --all`"))
     }
 
     pub(super) fn is_open(&self) -> bool {
-        is_open(&self.status)
+        is_open(self.record.status())
     }
 
     pub(super) fn state(&self) -> String {
-        let mut words = vec![self.status.as_str()];
-        words.extend(self.is_overdue.then_some("overdue"));
-        words.extend((!self.duplicate_of.is_empty()).then_some("duplicate"));
-        words.push(match self.published {
+        let mut words = vec![self.record.status()];
+        words.extend(self.record.is_overdue().then_some("overdue"));
+        words.extend((!self.record.text(report::DUPLICATE_OF).is_empty()).then_some("duplicate"));
+        words.push(match self.record.get(report::PUBLISHED) {
             None => "not reviewed",
             Some(true) => "published",
             Some(false) => "private",
@@ -110,57 +66,91 @@ impl CitizenReport {
     }
 
     fn expected(&self, zone: &TimeZone) -> String {
-        match self.expected_s {
+        match self.record.time(report::EXPECTED_BY) {
             _ if !self.is_open() || self.updates.is_empty() => "-".to_owned(),
-            Some(seconds) => zone.to_datetime(timestamp(seconds)).date().to_string(),
+            Some(time) => zone.to_datetime(time).date().to_string(),
             None => "no date".to_owned(),
         }
     }
 
+    /// Latitude and longitude.
+    fn location(&self) -> Option<[f64; 2]> {
+        self.record.device.as_ref()?.location.map(|place| [place.latitude, place.longitude])
+    }
+
+    /// Times are seconds since 1970.
+    pub(super) fn json(&self) -> Json {
+        let record = &self.record;
+        let update = |it: &Update| json!({ "time_s": it.time.as_second(), "event": it.event, "answer": it.answer });
+        let mut json = json!({
+            "name": record.local_name(),
+            "status": record.status(),
+            "category": record.text(report::CATEGORY),
+            "description": record.text(report::DESCRIPTION),
+            "address": record.text(report::ADDRESS),
+            "location": self.location(),
+            "photo_links": Vec::from_iter(record.text(report::PHOTO_LINKS).split_whitespace()),
+            "published": record.get(report::PUBLISHED),
+            "is_overdue": record.is_overdue(),
+            "reported_s": record.reported_at().as_second(),
+            "expected_s": record.time(report::EXPECTED_BY).map(Timestamp::as_second),
+            "known_since_s": record.time(report::KNOWN_SINCE).map(Timestamp::as_second),
+            "device": record.text(report::DEVICE),
+            "work_order": record.text(report::WORK_ORDER),
+            "duplicate_of": record.text(report::DUPLICATE_OF),
+            "forwarded_to": record.text(report::FORWARDED_TO),
+            "updates": Vec::from_iter(self.updates.iter().map(update)),
+        });
+        if !self.fields.is_empty() {
+            json["fields"] = json!(self.fields);
+        }
+        json
+    }
+
     pub(super) fn table(reports: &[Self], zone: &TimeZone) -> Table {
         let mut table = Table::new(&["REPORT", "CATEGORY", "STATE", "EXPECTED", "TEXT"]);
-        for report in reports {
-            let mut text = format!("{:.50}", report.description);
-            text.extend((text.len() < report.description.len()).then_some('…'));
-            table.row([&report.name, &report.category, &report.state(), &report.expected(zone), &text]);
+        for it in reports {
+            let description = it.record.text(report::DESCRIPTION);
+            let mut text = format!("{description:.50}");
+            text.extend((text.len() < description.len()).then_some('…'));
+            let category = it.record.text(report::CATEGORY);
+            table.row([&it.record.local_name(), &category, &it.state(), &it.expected(zone), &text]);
         }
         table
     }
 
-    pub(super) async fn print(&self, client: &Client, output: &mut Output) -> anyhow::Result<()> {
-        let zone = time::shown_zone(client, *output).await;
-        let moment = |seconds| time::show(timestamp(seconds), &zone);
+    pub(super) async fn print(&self, client: &Client, output: Output) -> anyhow::Result<()> {
+        let zone = time::shown_zone(client, output).await;
+        let moment = |time| time::show(time, &zone);
+        let text = |attribute| self.record.text(attribute).to_owned();
         let mut rows = vec![
-            ("category", self.category.clone()),
-            ("text", self.description.clone()),
-            ("address", self.address.clone()),
-            ("place", self.location.map(|[north, east]| format!("{north},{east}")).unwrap_or_default()),
-            ("photos", self.photo_links.join(" ")),
-            ("device", self.device.clone()),
-            ("known since", self.known_since_s.map(moment).unwrap_or_default()),
-            ("work order", self.work_order.clone()),
-            ("duplicate of", self.duplicate_of.clone()),
-            ("forwarded to", self.forwarded_to.clone()),
+            ("category", text(report::CATEGORY)),
+            ("text", text(report::DESCRIPTION)),
+            ("address", text(report::ADDRESS)),
+            ("place", self.location().map(|[north, east]| format!("{north},{east}")).unwrap_or_default()),
+            ("photos", Vec::from_iter(text(report::PHOTO_LINKS).split_whitespace()).join(" ")),
+            ("device", text(report::DEVICE)),
+            ("known since", self.record.time(report::KNOWN_SINCE).map(moment).unwrap_or_default()),
+            ("work order", text(report::WORK_ORDER)),
+            ("duplicate of", text(report::DUPLICATE_OF)),
+            ("forwarded to", text(report::FORWARDED_TO)),
             ("expected", self.expected(&zone)),
         ];
-        rows.extend(self.updates.iter().map(|it| (it.event.as_str(), format!("{} {}", moment(it.time_s), it.answer))));
+        rows.extend(self.fields.iter().map(|(name, text)| (name.as_str(), text.clone())));
+        rows.extend(self.updates.iter().map(|it| (it.event.as_str(), format!("{} {}", moment(it.time), it.answer))));
         let mut comments = Vec::new();
         for comment in records(client, "report_comment").await?.iter().map(Record::of) {
-            if last_part(comment.text(report_comment::REPORT)) == self.name {
+            if last_part(comment.text(report_comment::REPORT)) == self.record.local_name() {
                 let claim = comment.variant(report_comment::CLAIM);
                 let description = comment.text(report_comment::DESCRIPTION);
                 comments.push(json!({ "claim": claim, "description": description }));
                 rows.extend([("comment", description.to_owned()), ("said to be", claim.to_owned())]);
             }
         }
-        let mut table = Table::new(&[&self.name, &self.state()]);
+        let mut table = Table::new(&[self.record.local_name(), &self.state()]);
         rows.iter().filter(|(_, value)| !value.is_empty()).for_each(|(title, value)| table.row([title, value]));
-        let mut all = json!(self);
+        let mut all = self.json();
         all["comments"] = comments.into();
         Ok(output.say(&all, table)?)
     }
-}
-
-fn timestamp(seconds: i64) -> Timestamp {
-    Timestamp::from_second(seconds).unwrap_or(Timestamp::MAX)
 }

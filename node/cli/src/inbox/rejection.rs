@@ -1,7 +1,5 @@
 //! `kvarter inbox reject-all`: rejects many reports or ideas in one step. The page does the same in `reports/reject-all.js`.
 
-use std::process::ExitCode;
-
 use anyhow::Context as _;
 use clap::builder::NonEmptyStringValueParser;
 use futures::{StreamExt as _, stream};
@@ -14,7 +12,7 @@ use kvarter_kit::output::Output;
 use kvarter_kit::{printable, time};
 use kvarter_records::kinds::{Idea, Report, idea, report};
 use kvarter_records::report::rejection;
-use kvarter_records::{Record, patch, set};
+use kvarter_records::{Record, patch};
 use serde_json::json;
 
 use crate::table::Table;
@@ -52,7 +50,7 @@ pub(crate) struct Rejection {
 }
 
 impl Rejection {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let kind = if self.ideas { "idea" } else { super::KIND };
         let zone = time::city_zone(client).await?;
         let parse = |typed: Option<&str>| typed.map(|text| time::parse(text, &zone)).transpose();
@@ -63,8 +61,7 @@ impl Rejection {
         twins.retain(|twin| self.is_unreviewed(twin) && period.contains(&arrival(twin)) && self.has_text(twin));
         if self.yes {
             self.reject(&twins, client).await?;
-            output.say(&json!({ "rejected": twins.len() }), format!("{kind}s rejected: {}", twins.len()))?;
-            return Ok(ExitCode::SUCCESS);
+            return Ok(output.say(&json!({ "rejected": twins.len() }), format!("{kind}s rejected: {}", twins.len()))?);
         }
         let mut table = Table::new(&["NAME", "ARRIVED", "TEXT"]);
         for twin in &twins {
@@ -79,7 +76,7 @@ impl Rejection {
             output.line(table)?;
         }
         output.note(format!("{kind}s that match: {}; nothing is rejected without --yes", twins.len()))?;
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 
     fn is_unreviewed(&self, twin: &Twin) -> bool {
@@ -93,7 +90,7 @@ impl Rejection {
     /// Stops at the first failure.
     async fn reject(&self, twins: &[Twin], client: &Client) -> anyhow::Result<()> {
         let changes = if self.ideas {
-            vec![set(idea::STATUS, idea::Status::Rejected), set(idea::ANSWER, &self.answer)]
+            kvarter_records::idea::rejection(&self.answer).to_vec()
         } else {
             rejection(&self.answer).into()
         };

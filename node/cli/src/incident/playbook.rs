@@ -9,6 +9,7 @@ use kvarter_control::playbook::Playbook;
 use kvarter_conventions::last_part;
 use kvarter_kit::output::Output;
 use kvarter_kit::text_file;
+use kvarter_languages::{DANISH, Language, Languages, Source};
 use kvarter_records::kinds::playbook::{DOCUMENT, STATUS, Status};
 use kvarter_records::{kinds, new_record, set};
 use kvarter_services::EXAMPLE_PLAYBOOKS;
@@ -58,12 +59,16 @@ Examples:
 }
 
 impl PlaybookCommand {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    pub(super) async fn run(self, client: &Client, output: Output, languages: &Source) -> anyhow::Result<()> {
         match self {
             Self::Apply { files, examples } => {
-                for (name, document) in built_in().filter(|_| examples) {
-                    let is_changed = find(client, &name).await?.is_none() && apply(client, document).await?.1;
-                    confirm(output, &name, outcome(is_changed))?;
+                if examples {
+                    let local = local_language(client, languages).await?;
+                    for (name, document) in built_in() {
+                        let document = with_local(document, local);
+                        let is_changed = find(client, &name).await?.is_none() && apply(client, &document).await?.1;
+                        confirm(output, &name, outcome(is_changed))?;
+                    }
                 }
                 for file in files {
                     let applied = apply(client, &text_file::read(&file)?).await;
@@ -76,7 +81,7 @@ impl PlaybookCommand {
             Self::Get { name } => {
                 let document = match (find(client, &name).await?, built_in().find(|example| example.0 == name)) {
                     (Some(record), _) => record.text(DOCUMENT).to_owned(),
-                    (None, Some((_, document))) => document.to_owned(),
+                    (None, Some((_, document))) => with_local(document, local_language(client, languages).await?),
                     (None, None) => bail!(missing(&name)),
                 };
                 let printable = document.replace(|sign: char| sign.is_control() && !"\n\t".contains(sign), "");
@@ -92,20 +97,20 @@ impl PlaybookCommand {
 }
 
 /// Does nothing in a cluster that has playbooks, in use or removed.
-pub async fn apply_example_playbooks(client: &Client) -> anyhow::Result<()> {
+pub async fn apply_example_playbooks(client: &Client, languages: Languages) -> anyhow::Result<()> {
     if record::list::<kinds::Playbook>(client, None).await?.is_empty() {
         for document in EXAMPLE_PLAYBOOKS {
-            apply(client, document).await?;
+            apply(client, &with_local(document, languages.local())).await?;
         }
     }
     Ok(())
 }
 
-async fn remind_of_sender(client: &Client, output: &mut Output) -> anyhow::Result<()> {
+async fn remind_of_sender(client: &Client, output: Output) -> anyhow::Result<()> {
     let warns = |record: &Record<kinds::Playbook>| {
         Playbook::parse(record.text(DOCUMENT)).is_ok_and(|playbook| playbook.warns())
     };
-    if all_in_use(client).await?.iter().any(warns) && warning::sender(client).await?.is_none() {
+    if all_in_use(client).await?.iter().any(warns) && !warning::has_sender(client).await? {
         output.note(warning::NO_SENDER)?;
     }
     Ok(())
@@ -116,6 +121,23 @@ fn built_in() -> impl Iterator<Item = (String, &'static str)> {
     EXAMPLE_PLAYBOOKS
         .into_iter()
         .map(|document| (Playbook::parse(document).expect("examples are valid").name, document))
+}
+
+/// The cluster's choice counts, since this computer may lack the town's files.
+async fn local_language(client: &Client, languages: &Source) -> anyhow::Result<Language> {
+    let tag = client.local_language().await?;
+    languages.load().find(&tag).context("the examples need the town's local language")
+}
+
+/// An example with its texts in the local language too, since incidents and warnings store both languages.
+fn with_local(example: &str, local: Language) -> String {
+    let key = if local.code() == DANISH { DANISH } else { "local" };
+    let translated = |line: &str| {
+        let (field, english) = line.split_once(": ")?;
+        let text = local.layers().filter_map(|layer| layer.kind_text("playbook", english)).last()?;
+        Some(format!("{field}: {{en: {}, {key}: {}}}", serde_json::json!(english), serde_json::json!(text)))
+    };
+    example.lines().map(|line| translated(line).unwrap_or_else(|| line.to_owned()) + "\n").collect()
 }
 
 fn outcome(is_changed: bool) -> &'static str {
@@ -162,7 +184,7 @@ async fn check_categories(client: &Client, playbook: &Playbook) -> anyhow::Resul
     Ok(())
 }
 
-async fn list(client: &Client, output: &mut Output) -> anyhow::Result<()> {
+async fn list(client: &Client, output: Output) -> anyhow::Result<()> {
     let records = all_in_use(client).await?;
     if output.is_json() {
         return Ok(records.iter().try_for_each(|record| output.json(&record::json(record)))?);
@@ -176,4 +198,33 @@ async fn list(client: &Client, output: &mut Output) -> anyhow::Result<()> {
         }
     }
     Ok(if table.is_empty() { output.line(NONE) } else { output.line(table) }?)
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_languages::test_harness::language;
+    use kvarter_records::translation::of_pair;
+
+    use super::*;
+
+    #[test]
+    fn the_kind_has_exactly_the_texts_of_the_examples_and_gives_them_danish() {
+        let kind = kvarter_records::translation::test_harness::kind("playbook");
+        let mut used = BTreeSet::new();
+        for (_, example) in built_in() {
+            let playbook = Playbook::parse(&with_local(example, language(DANISH))).unwrap();
+            let mut texts = vec![playbook.title];
+            for step in playbook.steps {
+                texts.extend([step.title].into_iter().chain(step.work));
+                texts.extend(step.warn.into_iter().flat_map(|warning| [warning.headline, warning.instruction]));
+                let danish = |english: &str| of_pair::<kinds::Playbook>(language(DANISH), english, "").to_owned();
+                used.extend(step.notify.map(|message| [message.text.clone(), danish(&message.text)]));
+            }
+            used.extend(texts.into_iter().map(|words| [words.en, words.da]));
+        }
+        let declared = kind.texts.values().map(|text| ["en", DANISH].map(|tag| text.title[tag].clone()));
+        assert_eq!(used, declared.collect(), "see `texts` in actors/kinds/records/playbook.yaml");
+        let of_other_town = with_local("name: cut\ntitle: Power cut", language("en-XA"));
+        assert_eq!(Playbook::parse(&of_other_town).unwrap().title.da, "Þóŵéŕ çúţ");
+    }
 }

@@ -3,19 +3,19 @@
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{Client, Warning};
+use kvarter_documents::dossier::{Dossier, People};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_records::kinds::{self, incident};
 use kvarter_records::rows::operations::Stages;
 use prost_types::Timestamp;
 
-use super::dossier::{Dossier, People};
 use super::playbook;
 use super::record;
 use crate::subjects;
 use crate::table::Table;
 
-pub(super) async fn list(client: &Client, output: &mut Output, with_closed: bool) -> anyhow::Result<()> {
+pub(super) async fn list(client: &Client, output: Output, with_closed: bool) -> anyhow::Result<()> {
     let mut incidents = record::list::<kinds::Incident>(client, None).await?;
     incidents.retain(|incident| with_closed || !incident.is_closed());
     incidents.reverse();
@@ -24,7 +24,7 @@ pub(super) async fn list(client: &Client, output: &mut Output, with_closed: bool
     }
     let people = People::read(client, incidents.iter().map(|incident| &**incident).collect(), &[]).await?;
     let kinds = client.kinds().await?;
-    let zone = time::shown_zone(client, *output).await;
+    let zone = time::shown_zone(client, output).await;
     let mut table = Table::new(&["INCIDENT", "CAUSE", "STAGE", "STATUS", "DISTRICTS", "LEAD", "SINCE"]);
     for incident in &incidents {
         let lead = people.name(incident.holder(incident::TAKEN_AT));
@@ -65,7 +65,7 @@ pub(super) async fn list(client: &Client, output: &mut Output, with_closed: bool
 }
 
 /// Also those of closed incidents.
-async fn list_warnings(client: &Client, output: &mut Output, zone: &TimeZone) -> anyhow::Result<()> {
+async fn list_warnings(client: &Client, output: Output, zone: &TimeZone) -> anyhow::Result<()> {
     let records = record::list::<kinds::Warning>(client, None).await?;
     let warnings: Vec<_> = records.iter().filter_map(|record| Warning::of(record)).collect();
     let mut table = Table::new(&["WARNING IN FORCE", "UNTIL", "HEADLINE"]);
@@ -80,7 +80,7 @@ async fn list_warnings(client: &Client, output: &mut Output, zone: &TimeZone) ->
     Ok(())
 }
 
-pub(super) fn one(dossier: &Dossier, output: &mut Output) -> anyhow::Result<()> {
+pub(super) fn one(dossier: &Dossier, output: Output) -> anyhow::Result<()> {
     if output.is_json() {
         let mut json = record::json(&dossier.incident);
         json["lead"] = dossier.incident.holder(incident::TAKEN_AT).into();

@@ -2,20 +2,11 @@
 
 use std::time::Duration;
 
-use kvarter_api::v1::{Attribute, Kind, KindClass, Value};
+use kvarter_api::v1::{Attribute, Kind, KindClass};
 use kvarter_import::value;
+pub(crate) use kvarter_records::catalog::{safe_state, steered};
 
 use crate::duration::HoldTime;
-
-/// The value that the attribute gets. `None`: it returns to the device's local control.
-pub(crate) fn safe_state<'k>(kind: &'k Kind, attribute: &str) -> Option<&'k Value> {
-    if kind.safe_after_s == 0 { None } else { kind.safe_state.get(attribute) }
-}
-
-/// The attributes through which devices of the kind are steered.
-pub(crate) fn steered(kind: &Kind) -> impl Iterator<Item = &Attribute> {
-    kind.attributes.iter().filter(|it| kind.class() == KindClass::Device && it.writable && !it.property)
-}
 
 /// `None`: the kind cannot be steered.
 pub(super) fn text(kind: &Kind) -> Option<String> {

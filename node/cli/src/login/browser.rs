@@ -72,11 +72,12 @@ pub(super) async fn log_in<T>(
 /// `None`: the request is not the answer to this login.
 fn code_of<B>(request: &Request<B>, challenge: &str) -> Option<anyhow::Result<String>> {
     let address = Url::parse(&format!("http://127.0.0.1/?{}", request.uri().query()?)).ok()?;
-    let value = |name: &str| address.query_pairs().find(|(key, _)| key == name).map(|(_, value)| value.into_owned());
-    if value("state")? != challenge {
+    let parameter =
+        |name: &str| address.query_pairs().find(|(key, _)| key == name).map(|(_, value)| value.into_owned());
+    if parameter("state")? != challenge {
         return None;
     }
-    value("code").map(Ok).or_else(|| Some(Err(anyhow!(value("error")?.replace(char::is_control, " ")))))
+    parameter("code").map(Ok).or_else(|| Some(Err(anyhow!(parameter("error")?.replace(char::is_control, " ")))))
 }
 
 fn start_browser(address: &Url) -> io::Result<()> {

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::Profile;
-use kvarter_local::{replace_file, replace_private_file};
-use kvarter_page::TokenResponse;
+use kvarter_kit::file::{replace_file, replace_private_file};
+use kvarter_login::TokenResponse;
 use toml::{Table, Value};
 
 pub(super) struct SessionFiles {

@@ -6,7 +6,6 @@ use std::time::Duration;
 use kvarter_api::Client;
 use kvarter_api::v1::{CommandState, HaltCause, Order, OrderFailure, OrderPlan, OrderPreview, OrderState};
 use kvarter_conventions::{last_part, short};
-use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use serde_json::{Value as Json, json};
@@ -25,7 +24,7 @@ pub(super) fn failures(order: &Order) -> u64 {
     totals.failed + totals.expired + totals.refused
 }
 
-pub(super) fn preview(preview: &OrderPreview, output: &mut Output) -> io::Result<()> {
+pub(super) fn preview(preview: &OrderPreview, output: Output) -> io::Result<()> {
     let plan = preview.plan.clone().unwrap_or_default();
     if output.is_json() {
         let devices: Vec<_> = preview.devices.iter().map(|device| &device.name).collect();
@@ -42,14 +41,14 @@ pub(super) fn preview(preview: &OrderPreview, output: &mut Output) -> io::Result
     output.line(format_args!("would send {} to {count} of kind {}; {held}", command(&plan), plan.kind))
 }
 
-pub(super) async fn list(mut orders: Vec<Order>, client: &Client, output: &mut Output) -> io::Result<()> {
+pub(super) async fn list(mut orders: Vec<Order>, client: &Client, output: Output) -> io::Result<()> {
     if output.is_json() {
         return orders.iter().try_for_each(|order| output.json(&to_json(order)));
     }
     if orders.is_empty() {
         return output.line("no orders: `kvarter order start --help` shows how to start one");
     }
-    let zone = time::shown_zone(client, *output).await;
+    let zone = time::shown_zone(client, output).await;
     subjects::name_people(orders.iter_mut().map(|order| &mut order.author), client).await;
     let mut table = Table::new(&["ORDER", "STARTED", "STATE", "SUCCEEDED", "FAILED", "COMMAND", "BY", "TITLE"]);
     for order in &orders {
@@ -63,24 +62,19 @@ pub(super) async fn list(mut orders: Vec<Order>, client: &Client, output: &mut O
     output.line(table)
 }
 
-pub(super) async fn one(mut order: Order, client: &Client, output: &mut Output) -> io::Result<()> {
+pub(super) async fn one(mut order: Order, client: &Client, output: Output) -> io::Result<()> {
     if output.is_json() {
         return output.json(&to_json(&order));
     }
-    let zone = time::shown_zone(client, *output).await;
+    let zone = time::shown_zone(client, output).await;
     subjects::name_people([&mut order.author, &mut order.halt_detail, &mut order.undone_by], client).await;
     let plan = order.plan.clone().unwrap_or_default();
     let totals = order.totals.unwrap_or_default();
     let started = time::show_message(order.create_time.unwrap_or_default(), &zone);
+    let held = held(&plan, order.undoable);
     let mut lines = vec![
         format!("{}  {}  {}", id(&order), state(&order).to_lowercase(), plan.title),
-        format!(
-            "  {} to {} of kind {}; {}",
-            command(&plan),
-            order.device_count,
-            plan.kind,
-            held(&plan, order.undoable)
-        ),
+        format!("  {} to {} of kind {}; {held}", command(&plan), order.device_count, plan.kind),
         format!("  started {started} by {}", order.author),
         format!(
             "  {} succeeded, {} failed, {} expired, {} cancelled, {} refused",
@@ -102,8 +96,7 @@ pub(super) async fn one(mut order: Order, client: &Client, output: &mut Output) 
 }
 
 fn command(plan: &OrderPlan) -> String {
-    let arguments = plan.arguments.iter().map(|one| format!(" {}={}", one.name, value::display(one.value.as_ref())));
-    plan.action.clone() + &arguments.collect::<String>()
+    crate::command::text(&plan.action, &plan.arguments)
 }
 
 fn hold_time(plan: &OrderPlan) -> Option<Duration> {

@@ -1,6 +1,5 @@
 //! `kvarter order start`: turns the options into a plan, and previews or starts it.
 
-use std::process::ExitCode;
 use std::time::Duration;
 
 use kvarter_api::v1::{OrderPlan, Priority, StartOrderRequest};
@@ -57,7 +56,7 @@ pub(crate) struct Start {
 }
 
 impl Start {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let kind = match (&self.query.kind, self.devices.first()) {
             (Some(kind), _) => client.kind(kind).await?,
             (None, Some(device)) => twin::kind_of(device, client).await?,
@@ -88,7 +87,7 @@ impl Start {
             let preview = client.preview_order(plan).await?;
             anyhow::ensure!(preview.device_count > 0, matches::none_text(&selection, client).await);
             show::preview(&preview, output)?;
-            return Ok(ExitCode::SUCCESS);
+            return Ok(());
         }
         let request = StartOrderRequest { plan: Some(plan), request_id: self.id.unwrap_or_default() };
         finish(client.start_order(request).await?, self.wait, client, output).await

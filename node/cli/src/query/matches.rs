@@ -4,31 +4,27 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_api::v1::{Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, TwinSelection};
+use kvarter_kit::or_empty;
 
 use crate::{similar, subjects};
 
 /// The first twins of a selection; none only if it has none.
 pub(crate) async fn first(selection: TwinSelection, client: &Client) -> Result<Vec<Twin>, ApiError> {
     let mut pages = client.twins(selection);
-    loop {
-        match pages.next().await {
-            Ok(Some(twins)) if twins.is_empty() => {}
-            // A district begins with its first device.
-            Err(error) if error.is_not_found() => return Ok(Vec::new()),
-            page => return Ok(page?.unwrap_or_default()),
+    while let Some(twins) = or_empty(pages.next().await)? {
+        if !twins.is_empty() {
+            return Ok(twins);
         }
     }
+    Ok(Vec::new())
 }
 
 /// What a command says when its selection is empty.
 pub(crate) async fn none_text(selection: &TwinSelection, client: &Client) -> String {
     let has_scope = subjects::has_scope(client).await.is_ok_and(|has_scope| has_scope);
     let hint = label_hint(selection, client).await;
-    format!(
-        "no device {}matches: {}",
-        if has_scope { "that you may read " } else { "" },
-        hint.as_deref().unwrap_or("check the options with `kvarter twin list`")
-    )
+    let readable = if has_scope { "that you may read " } else { "" };
+    format!("no device {readable}matches: {}", hint.as_deref().unwrap_or("check the options with `kvarter twin list`"))
 }
 
 /// Names a label that is like one of the selection. It reads only a few pages, and gives up if they cannot be read.

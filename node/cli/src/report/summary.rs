@@ -3,22 +3,19 @@
 use std::path::Path;
 
 use kvarter_conventions::unit_symbol;
+use kvarter_documents::report::{Account, District, Gain, Indicator, Service, Words, rounded};
 use serde_json::{Value, json};
 
-use super::gains::{Absence, Account, District, Gain, Report, Service};
-use super::indicators::Indicator;
-use super::sheet::rounded;
-use super::words::Words;
-use crate::language::Language;
+use crate::json::fields;
 use crate::table::Table;
 
-pub(super) fn text(report: &Report, page: &Path, sheet: &Path) -> String {
-    let words = Words { report, language: Language::En };
+pub(super) fn text(words: Words<'_>, page: &Path, sheet: &Path) -> String {
+    let report = words.report;
     let days = words.share_of_days(report.days_with_data());
     let mut lines =
         vec![format!("{}: data on {days} days. All gains are estimates.", words.language.month(report.month.first))];
     lines.extend(words.cautions());
-    lines.extend(report.extent.warnings.iter().map(|warning| format!("warning: {warning}")));
+    lines.extend(report.warnings.iter().map(|warning| format!("warning: {warning}")));
     lines.extend(words.conversion());
     lines.extend(account(words, Account::Achieved, "GAINED"));
     lines.extend(account(words, Account::Possible, "ADVICE ONLY"));
@@ -51,27 +48,8 @@ fn account(words: Words<'_>, account: Account, heading: &str) -> Vec<String> {
     [vec![String::new(), table.to_string()], remarks].concat()
 }
 
-/// Why there is no report for the month.
-pub(super) fn without_data(report: &Report) -> String {
-    let Report { month, extent, .. } = report;
-    if report.services.iter().all(|service| service.districts.is_empty()) {
-        return "no service that counts a gain runs in a district that you may read: see `kvarter service list`"
-            .to_owned();
-    }
-    let Some(begin) = extent.begin.map(|begin| month.date_of(begin)) else {
-        return format!("no service has reported anything in {month} or later: choose another month with --month");
-    };
-    if begin <= month.first.last_of_month() {
-        return format!("no service has data for {month}: choose another month with --month");
-    }
-    format!(
-        "{month} is not in history, which begins on {begin}: choose a later month with --month\n  \
-         nodes keep history for {} days (`history.days`) or until `history.bytes` is reached; older months are gone",
-        extent.retention_days
-    )
-}
-
-pub(super) fn json(report: &Report, page: &Path, sheet: &Path) -> Value {
+pub(super) fn json(words: Words<'_>, page: &Path, sheet: &Path) -> Value {
+    let report = words.report;
     let total = |account| {
         let total = report.total(account);
         json!({ "money": total.money.map(rounded), "co2_kg": total.co2_kg.map(rounded) })
@@ -85,20 +63,19 @@ pub(super) fn json(report: &Report, page: &Path, sheet: &Path) -> Value {
         "days": report.month.day_count(),
         "days_with_data": report.days_with_data(),
         "history_begins": report.late_history_begin().map(|begin| begin.to_string()),
-        "warnings": report.extent.warnings,
+        "warnings": report.warnings,
         "currency": report.currency.code,
         "rate": report.currency.per_eur,
         "achieved": total(Account::Achieved),
         "possible": total(Account::Possible),
-        "services": services.map(|service| service_json(report, service)).collect::<Vec<_>>(),
-        "indicators": report.indicators.iter().map(Indicator::json).collect::<Vec<_>>(),
+        "services": services.map(|service| service_json(words, service)).collect::<Vec<_>>(),
+        "indicators": report.indicators.iter().map(indicator_json).collect::<Vec<_>>(),
         "page": page.display().to_string(),
         "csv": sheet.display().to_string(),
     })
 }
 
-fn service_json(report: &Report, service: &Service) -> Value {
-    let words = Words { report, language: Language::En };
+fn service_json(words: Words<'_>, service: &Service) -> Value {
     let district = |district: &District| {
         json!({
             "district": district.name,
@@ -108,7 +85,7 @@ fn service_json(report: &Report, service: &Service) -> Value {
         })
     };
     let counter = service.counter();
-    let unit = if service.gains_money() { &report.currency.code } else { unit_symbol(service.unit()) };
+    let unit = if service.gains_money() { &words.report.currency.code } else { unit_symbol(service.unit()) };
     json!({
         "service": service.name(),
         "baseline": counter.map(|_| words.baseline(service)),
@@ -117,7 +94,7 @@ fn service_json(report: &Report, service: &Service) -> Value {
         "days_with_data": counter.map(|_| service.days_with_data()),
         "achieved": service.total(Account::Achieved).map(gain_json),
         "possible": service.total(Account::Possible).map(gain_json),
-        "no_gain": service.absence().map(code),
+        "no_gain": service.absence(),
         "districts": service.districts.iter().map(district).collect::<Vec<_>>(),
     })
 }
@@ -131,12 +108,30 @@ fn gain_json(gain: Gain) -> Value {
     })
 }
 
-fn code(absence: Absence) -> &'static str {
-    match absence {
-        Absence::OnlyAdvised => "only_advised",
-        Absence::Unchanged => "unchanged",
-        Absence::NoData => "no_data",
-        Absence::NoBaseline => "no_baseline",
-        Absence::NotRunning => "not_running",
+fn indicator_json(indicator: &Indicator) -> Value {
+    let attribute = &indicator.attribute;
+    fields!(attribute: name, group, standard, unit;
+        "formula": attribute.description,
+        "value": indicator.value,
+        "completeness": indicator.completeness,
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_documents::report::test_harness::loss_and_advice;
+    use kvarter_languages::test_harness::language;
+
+    use super::*;
+
+    #[test]
+    fn losses_are_subtracted_and_advice_is_kept_apart() {
+        let report = loss_and_advice();
+        let words = Words { report: &report, language: language("en") };
+        let figures = json(words, Path::new("a.html"), Path::new("a.csv"));
+        assert_eq!(figures["achieved"], serde_json::json!({ "money": 70.0, "co2_kg": 12.0 }));
+        assert_eq!(figures["possible"], serde_json::json!({ "money": 60.0, "co2_kg": null }));
+        assert_eq!(figures["services"][1]["achieved"]["amount"], -20.0);
+        assert_eq!(figures["days_with_data"], 3);
     }
 }

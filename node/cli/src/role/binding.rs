@@ -10,7 +10,7 @@ use kvarter_api::v1::{AccessScope, RoleBinding};
 use kvarter_conventions::{duration_text, parse_duration, short};
 use kvarter_kit::time;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use crate::json;
 use crate::table::Table;
@@ -38,14 +38,10 @@ fn limit_text(binding: &RoleBinding) -> String {
 
 /// The role, where it holds, and until when.
 pub(crate) fn text(binding: &RoleBinding, zone: &TimeZone) -> String {
-    let until = binding.until_time.map(|until| format!(", until {}", time::show(time::from_message(until), zone)));
-    format!(
-        "`{}`{} for {}{}",
-        binding.role,
-        limit_text(binding),
-        scope_text(binding.scope.as_ref()),
-        until.unwrap_or_default()
-    )
+    let until = binding.until_time.map(|until| format!(", until {}", time::show_message(until, zone)));
+    let limit = limit_text(binding);
+    let scope = scope_text(binding.scope.as_ref());
+    format!("`{}`{limit} for {scope}{}", binding.role, until.unwrap_or_default())
 }
 
 fn scope_text(scope: Option<&AccessScope>) -> String {
@@ -59,8 +55,7 @@ fn scope_text(scope: Option<&AccessScope>) -> String {
 pub(crate) fn table(bindings: &[RoleBinding], zone: &TimeZone) -> Table {
     let mut table = Table::new(&["SUBJECT", "ROLE", "SCOPE", "UNTIL", "GRANTED BY"]);
     for binding in bindings {
-        let until =
-            binding.until_time.map_or_else(|| "-".to_owned(), |until| time::show(time::from_message(until), zone));
+        let until = binding.until_time.map_or_else(|| "-".to_owned(), |until| time::show_message(until, zone));
         let granted_by = match &*binding.granted_by {
             _ if binding.configured => "the setting access.grants",
             "" => "default",
@@ -75,19 +70,14 @@ pub(crate) fn table(bindings: &[RoleBinding], zone: &TimeZone) -> Table {
 
 pub(crate) fn json(binding: &RoleBinding) -> Json {
     let scope = binding.scope.clone().unwrap_or_default();
-    json!({
-        "subject": binding.subject,
-        "subject_name": binding.subject_name,
-        "role": binding.role,
+    json::fields!(binding: subject, subject_name, role, granted_by, configured;
         "districts": scope.districts,
         "kinds": scope.kinds,
         "labels": scope.labels,
         "until_time": json::time(binding.until_time.as_ref()),
-        "granted_by": binding.granted_by,
         "grant_time": json::time(binding.grant_time.as_ref()),
-        "configured": binding.configured,
         "hold_max_s": hold_max(binding).map(|time| time.as_secs()),
-    })
+    )
 }
 
 /// A binding as another cluster can take it: a person has a name instead of a pseudonym.

@@ -1,26 +1,27 @@
-//! `kvarter service check`: finds the services that are meant, and reads the twins of their inputs.
+//! `kvarter service check`: finds the services that are meant, and has the cluster check their inputs.
 //!
-//! `evaluation` inspects them with the services' own guards, and `explanation` writes the result for people.
+//! `evaluation` writes the result as JSON, and `explanation` for people.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::Context as _;
-use kvarter_api::v1::{KindClass, Twin};
-use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
-use kvarter_control::{Reach, Time};
+use anyhow::{Context as _, ensure};
+use kvarter_api::v1::{CheckInputsRequest, CheckedService, KindClass, Twin};
+use kvarter_api::{ApiError, Client, DeviceName, DistrictName, SERVICES_MAX, TwinSelection};
+use kvarter_control::Reach;
 use kvarter_conventions::{district_of_short, last_part};
 use kvarter_import::value::kind_name;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_model::CITY;
+use kvarter_records::catalog::Kinds;
+use kvarter_records::input_check::{Service, is_needed};
 
-use super::evaluation::{Evaluation, Service, is_needed};
-use super::explanation::{Detail, Explanation};
+use super::evaluation::{Evaluation, absent_json};
+use super::explanation::{Detail, Explanation, hand_back_warning};
 use super::instance::{Instance, service_name};
-use super::snapshot::{Kinds, Snapshot};
 use super::{NONE_VISIBLE, ONLY_VISIBLE};
+use crate::call::succeed_if;
 use crate::query::matches;
 use crate::subjects;
 
@@ -36,15 +37,15 @@ struct Overview {
 /// A service, and the instances to check, as `{district}/{service}`.
 type Selection = (Service, Vec<String>);
 
-pub(super) async fn run(name: Option<&str>, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+pub(super) async fn run(name: Option<&str>, client: &Client, output: Output) -> anyhow::Result<()> {
     let overview = Overview::read(client).await?;
     let selections = match name {
         Some(name) => vec![overview.select(name, client).await?],
         None => overview.select_all(),
     };
-    let evaluations = overview.evaluate(&selections, client).await?;
+    let evaluations = overview.evaluate(&selections, client, output).await?;
     let detail = if name.is_some() { Detail::All } else { Detail::Required };
-    let zone = time::shown_zone(client, *output).await;
+    let zone = time::shown_zone(client, output).await;
     let Overview { kinds, has_scope, .. } = &overview;
     let mut is_ready = true;
     for ((service, _), evaluations) in selections.iter().zip(&evaluations) {
@@ -52,7 +53,7 @@ pub(super) async fn run(name: Option<&str>, client: &Client, output: &mut Output
         if !output.is_json() {
             output.line(Explanation { service, evaluations, kinds, detail, zone: &zone, has_scope: *has_scope })?;
         } else if evaluations.is_empty() {
-            output.json(&service.absent_json())?;
+            output.json(&absent_json(service))?;
         } else {
             evaluations.iter().try_for_each(|evaluation| output.json(&evaluation.json(&overview.kinds)))?;
         }
@@ -62,7 +63,7 @@ pub(super) async fn run(name: Option<&str>, client: &Client, output: &mut Output
     } else if name.is_none() && !output.is_json() {
         output.line(overview.footer())?;
     }
-    Ok(if is_ready { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    succeed_if(is_ready)
 }
 
 /// What the service lacks, if that includes a required input or a way to hand its devices back.
@@ -73,9 +74,9 @@ pub(super) async fn warning(name: &str, client: &Client, output: Output) -> anyh
     if !service.inputs.iter().any(|input| is_needed(input) || input.follows_within_s > 0) {
         return Ok(None);
     }
-    let evaluations = overview.evaluate(&selections, client).await?.remove(0);
+    let evaluations = overview.evaluate(&selections, client, output).await?.remove(0);
     if evaluations.iter().all(Evaluation::is_ready) {
-        return Ok(super::hand_back::warning(evaluations.iter().flat_map(|it| &it.without_hand_back)));
+        return Ok(hand_back_warning(&evaluations));
     }
     let zone = &time::shown_zone(client, output).await;
     let Overview { ref kinds, has_scope, .. } = overview;
@@ -115,7 +116,8 @@ impl Overview {
     }
 
     fn service(&self, kind: &str) -> Option<Service> {
-        self.kinds.named(kind).filter(|kind| kind.class() == KindClass::Service).map(Service::of)
+        let kind = self.kinds.named(kind).filter(|kind| kind.class() == KindClass::Service)?;
+        Some(Service::of(kind, &kvarter_services::all()))
     }
 
     fn names_of(&self, kind: &str) -> Vec<String> {
@@ -143,59 +145,52 @@ impl Overview {
         let mut names: BTreeSet<String> = self.names_of(&service.kind).into_iter().collect();
         if names.is_empty() {
             // Its twin appears a moment after its first device.
-            let devices = self.read_twins(None, service.runs_with.iter().copied(), client).await?;
-            names = devices.iter().map(|device| twin_name(&service, &Instance(device).name())).collect();
+            for kind in service.runs_with.iter().filter(|kind| self.kinds.named(kind).is_some()) {
+                let selection = TwinSelection { kind: Some((*kind).to_owned()), ..TwinSelection::default() };
+                let devices = client.twins(selection).collect().await?;
+                names.extend(devices.iter().map(|device| twin_name(&service, &Instance(device).name())));
+            }
         }
         Ok((service, names.into_iter().collect()))
     }
 
-    /// For each selection, the evaluations of its instances. The twins of a district are read once for all services.
+    /// For each selection, the evaluations of its instances.
     async fn evaluate<'a>(
         &'a self,
         selections: &'a [Selection],
         client: &Client,
+        output: Output,
     ) -> anyhow::Result<Vec<Vec<Evaluation<'a>>>> {
-        let mut by_district: BTreeMap<Option<&str>, Vec<(usize, &str)>> = BTreeMap::new();
-        for (index, (service, names)) in selections.iter().enumerate() {
-            for name in names {
-                let district = (!service.is_city_wide).then(|| district_of_short(name));
-                by_district.entry(district).or_default().push((index, name));
-            }
+        let mut asked: Vec<(usize, &str)> = Vec::new();
+        for (index, (_, names)) in selections.iter().enumerate() {
+            asked.extend(names.iter().map(|name| (index, name.as_str())));
+        }
+        // The node reads the twins of a district once for all neighbours in the request.
+        asked.sort_by_key(|(_, name)| district_of_short(name));
+        let checked = |(index, name): &(usize, &str)| CheckedService {
+            name: DeviceName::in_full(name),
+            kind: selections[*index].0.kind.clone(),
+        };
+        let mut checks = Vec::new();
+        while checks.len() < asked.len() {
+            let services = asked[checks.len()..].iter().take(SERVICES_MAX).map(checked).collect();
+            checks.extend(client.check_inputs(CheckInputsRequest { services, names_max: 0 }).await?);
         }
         let instances: BTreeMap<_, _> = self.instances().map(|instance| (instance.name(), instance)).collect();
         let mut evaluations: Vec<Vec<Evaluation<'a>>> = selections.iter().map(|_| Vec::new()).collect();
-        for (district, checked) in by_district {
-            let kinds = checked.iter().flat_map(|(index, _)| &selections[*index].0.sees).map(String::as_str);
-            let clock = Time(time::now().as_microsecond());
-            let snapshot = Snapshot::new(&self.kinds, self.read_twins(district, kinds, client).await?);
-            for (index, name) in checked {
-                let instance = instances.get(name).copied();
-                evaluations[index].push(Evaluation::new(&selections[index].0, name, instance, &snapshot, clock));
+        for ((index, name), check) in asked.into_iter().zip(checks) {
+            let service = &selections[index].0;
+            ensure!(
+                check.inputs.len() == service.inputs.len(),
+                "the kind `{}` has just changed: try again",
+                service.kind
+            );
+            if check.partial {
+                output.note(format!("note: {name} has too many devices, and only the first ones were checked"))?;
             }
+            evaluations[index].push(Evaluation { service, name, instance: instances.get(name).copied(), check });
         }
         Ok(evaluations)
-    }
-
-    /// The twins of some kinds in a district, or in the whole city.
-    async fn read_twins(
-        &self,
-        district: Option<&str>,
-        kinds: impl Iterator<Item = &str>,
-        client: &Client,
-    ) -> anyhow::Result<Vec<Twin>> {
-        let district = district.map(DistrictName::new).transpose()?;
-        let kinds: BTreeSet<&str> = kinds.filter(|kind| self.kinds.named(kind).is_some()).collect();
-        let mut twins = Vec::new();
-        for kind in kinds {
-            let kind = Some(kind.to_owned());
-            let selection = TwinSelection { district: district.clone(), kind, ..TwinSelection::default() };
-            match client.twins(selection).collect().await {
-                // A district begins with its first device.
-                Err(error) if error.is_not_found() => break,
-                of_kind => twins.extend(of_kind?),
-            }
-        }
-        Ok(twins)
     }
 
     fn footer(&self) -> String {

@@ -13,14 +13,19 @@ use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_model::{INACTIVE, REPLACED};
+use kvarter_records::catalog::Kinds;
+use kvarter_records::kinds::work_order;
 use serde_json::{Value as Json, json};
 
 use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM};
-use super::snapshot::Kinds;
 use crate::twin::show::{assignment, rows_json, rows_table};
 use crate::{json, subjects, twin};
 
-pub(super) async fn explain(name: &DeviceName, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+/// Records of other kinds have these under the same names.
+const STATUS: &str = work_order::STATUS.key.name;
+const DESCRIPTION: &str = work_order::DESCRIPTION.key.name;
+
+pub(super) async fn explain(name: &DeviceName, client: &Client, output: Output) -> anyhow::Result<()> {
     let mut twin = client.twin(name, Duration::ZERO).await?.twin.unwrap_or_default();
     let kinds = Kinds::new(client.kinds().await?);
     let kind = kinds.named(kind_of(&twin)).cloned().unwrap_or_default();
@@ -34,7 +39,7 @@ pub(super) async fn explain(name: &DeviceName, client: &Client, output: &mut Out
     if output.is_json() {
         return Ok(output.json(&Decision { twin: &twin, kind: &kind, kinds: &kinds, services, records }.json())?);
     }
-    let zone = time::shown_zone(client, *output).await;
+    let zone = time::shown_zone(client, output).await;
     let note = subjects::name_people(twin::authors(&mut twin.desired), client).await;
     output.line(Decision { twin: &twin, kind: &kind, kinds: &kinds, services, records }.text(&zone))?;
     Ok(note.map_or(Ok(()), |note| output.line(note))?)
@@ -79,7 +84,7 @@ async fn open_records(name: &DeviceName, kinds: &Kinds, client: &Client) -> Resu
     let filter = TwinFilter { refers_to: name.to_string(), ..TwinFilter::default() };
     let selection = TwinSelection { class: KindClass::Record, filter, ..TwinSelection::default() };
     let is_open = |record: &Twin| {
-        let status = record.value("status").and_then(|status| status.text());
+        let status = record.value(STATUS).and_then(|status| status.text());
         kinds.named(kind_of(record)).is_some_and(|kind| kind.closed.iter().all(|closed| Some(&**closed) != status))
     };
     let mut records = client.twins(selection).collect().await?;
@@ -172,7 +177,7 @@ impl Decision<'_> {
 
     /// Its name, its description if it has one, and its lists.
     fn record(&self, record: &Twin, zone: &TimeZone) -> String {
-        let description = record.value("description").and_then(|text| text.text());
+        let description = record.value(DESCRIPTION).and_then(|text| text.text());
         let description = description.map(|text| format!(": {}", text.replace(char::is_control, " ")));
         let mut lines = vec![format!("{} {}{}", kind_of(record), name_of(record), description.unwrap_or_default())];
         for list in self.kinds.named(kind_of(record)).into_iter().flat_map(|kind| &kind.attributes) {

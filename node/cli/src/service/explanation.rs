@@ -5,18 +5,21 @@ use std::fmt;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use kvarter_control::{Fault, Input, first_of};
+use kvarter_api::v1::{InputFault, InputLack, InputState};
+use kvarter_control::{Input, first_of};
 use kvarter_conventions::district_of_short;
 use kvarter_kit::time;
+use kvarter_records::catalog::Kinds;
+use kvarter_records::input_check::{Service, is_needed};
 
-use super::evaluation::{Evaluation, InputState, Lack, Service, is_needed, is_source, registration, remedy};
+use super::evaluation::{Evaluation, age, is_source, registration, remedy};
 use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM, REFUSED, modes, service_name};
-use super::snapshot::Kinds;
 use crate::table::Table;
 use crate::twin;
 
 /// Devices or districts that a line names. It counts the others, and `--json` has all.
 const NAMES_MAX: usize = 3;
+const HAND_BACK_NAMES_MAX: usize = 5;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Detail {
@@ -44,7 +47,7 @@ impl fmt::Display for Explanation<'_> {
         let mut lines = self.start();
         lines.extend(self.faults(true));
         lines.extend(self.released());
-        lines.extend(super::hand_back::warning(self.evaluations.iter().flat_map(|it| &it.without_hand_back)));
+        lines.extend(hand_back_warning(self.evaluations));
         if self.detail == Detail::All {
             lines.extend(self.faults(false));
             lines.extend(self.absent_kinds());
@@ -65,12 +68,12 @@ impl Explanation<'_> {
     }
 
     /// The states of the input with this index, in all districts.
-    fn states(&self, index: usize) -> impl Iterator<Item = &InputState<'_>> {
-        self.evaluations.iter().map(move |evaluation| &evaluation.inputs[index])
+    fn states(&self, index: usize) -> impl Iterator<Item = &InputState> {
+        self.evaluations.iter().map(move |evaluation| &evaluation.check.inputs[index])
     }
 
-    fn lacks(&self, index: usize) -> impl Iterator<Item = &Lack> {
-        self.states(index).filter(|state| !state.is_needless).flat_map(|state| &state.lacks)
+    fn lacks(&self, index: usize) -> impl Iterator<Item = &InputLack> {
+        self.states(index).filter(|state| !state.needless).flat_map(|state| &state.lacks)
     }
 
     /// Whether the input is of equipment that the running service does not have, and does not miss.
@@ -94,8 +97,8 @@ impl Explanation<'_> {
 
     /// Whether devices should report inputs, and none does.
     fn lacks_all_readings(&self) -> bool {
-        let states = || self.evaluations.iter().flat_map(|evaluation| &evaluation.inputs);
-        let measured = || states().filter(|state| state.input.age_max_s > 0);
+        let indices = || (0..self.service.inputs.len()).filter(|index| self.service.inputs[*index].age_max_s > 0);
+        let measured = || indices().flat_map(|index| self.states(index));
         measured().any(|state| !state.lacks.is_empty() && state.twins > 0) && measured().all(|state| state.trusted == 0)
     }
 
@@ -127,8 +130,8 @@ impl Explanation<'_> {
     fn table(&self) -> Table {
         let mut table = Table::new(&["INPUT", "NEED", "MAX AGE", "TRUSTED"]);
         for (index, input) in self.service.inputs.iter().enumerate().filter(|(index, _)| !self.is_unused(*index)) {
-            let twins: usize = self.states(index).map(|state| state.twins).sum();
-            let trusted: usize = self.states(index).map(|state| state.trusted).sum();
+            let twins: u32 = self.states(index).map(|state| state.twins).sum();
+            let trusted: u32 = self.states(index).map(|state| state.trusted).sum();
             let trusted = if twins == 0 { "no device".to_owned() } else { format!("{trusted} of {twins}") };
             table.row([&format!("{}.{}", input.kind, input.attribute), &need(input), &age_max(input), &trusted]);
         }
@@ -156,19 +159,19 @@ impl Explanation<'_> {
         let mut lines = Vec::new();
         let mut absent = BTreeSet::new();
         for (index, input) in self.service.inputs.iter().enumerate().filter(|(_, input)| is_needed(input) == required) {
-            let mut by_fault: BTreeMap<Fault, Vec<&Lack>> = BTreeMap::new();
+            let mut by_fault: BTreeMap<InputFault, Vec<&InputLack>> = BTreeMap::new();
             for lack in self.lacks(index) {
-                by_fault.entry(lack.fault).or_default().push(lack);
+                by_fault.entry(lack.fault()).or_default().push(lack);
             }
             for (fault, lacks) in by_fault {
-                if fault == Fault::NoTwin && !absent.insert(&input.kind) {
+                if fault == InputFault::NoTwin && !absent.insert(&input.kind) {
                     continue;
                 }
                 lines.push(format!("{}: {}", need(input), fault_text(input, fault, &lacks)));
                 lines.push(format!("  {}", input.without));
                 lines.push(format!("  {}", remedy(self.service, input, lacks[0], self.kinds)));
                 let is_property = self.kinds.attribute(&input.kind, &input.attribute).is_some_and(|it| it.property);
-                if is_property && fault == Fault::Missing && lacks.len() > NAMES_MAX {
+                if is_property && fault == InputFault::Missing && lacks.len() > NAMES_MAX {
                     lines.push(format!("  kvarter twin import FILE  # for many, with a column `{}`", input.attribute));
                 }
             }
@@ -201,7 +204,7 @@ impl Explanation<'_> {
     }
 
     fn released(&self) -> Option<String> {
-        let released = self.evaluations.iter().flat_map(|evaluation| &evaluation.released);
+        let released = self.evaluations.iter().flat_map(|evaluation| &evaluation.check.released);
         let released: Vec<&str> = released.map(String::as_str).collect();
         (!released.is_empty()).then(|| format!("released to local control: {}", first_of(&released, NAMES_MAX)))
     }
@@ -215,9 +218,10 @@ impl Explanation<'_> {
         {
             lines.extend(self.report(label, |instance| instance.text(attribute).map(str::to_owned)));
         }
-        let replay_time = self.evaluations.iter().filter_map(|evaluation| evaluation.replay_time).max();
+        let replay_time = self.evaluations.iter().filter_map(|evaluation| evaluation.check.replay_time);
+        let replay_time = replay_time.map(time::from_message).max();
         if let Some(time) = replay_time.filter(|_| self.detail == Detail::All) {
-            let time = time::show_message(kvarter_records::conversion::timestamp(time.0), self.zone);
+            let time = time::show(time, self.zone);
             lines.push(format!("replay: ages count from the newest reading, of {time}"));
         }
         lines
@@ -245,21 +249,33 @@ impl Explanation<'_> {
     }
 }
 
-fn fault_text(input: &Input, fault: Fault, lacks: &[&Lack]) -> String {
+/// Names the steered devices that cannot be returned to their local control. `None`: there is no such device.
+pub(super) fn hand_back_warning(evaluations: &[Evaluation<'_>]) -> Option<String> {
+    let names: Vec<&str> = evaluations.iter().flat_map(|it| &it.check.without_hand_back).map(String::as_str).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "cannot be handed back: {}. A device whose gateway has no release message keeps its last order when the \
+             service lets go: give its mapping a `release`",
+            first_of(&names, HAND_BACK_NAMES_MAX)
+        )
+    })
+}
+
+fn fault_text(input: &Input, fault: InputFault, lacks: &[&InputLack]) -> String {
     let Input { kind, attribute, .. } = input;
-    let name = |lack: &&Lack| match (fault, lack.age) {
-        (Fault::NoTwin, _) => district_of_short(&lack.twin).to_owned(),
-        (Fault::Stale, Some(age)) => format!("{} ({})", lack.twin, duration_text(age)),
+    let name = |lack: &&InputLack| match (fault, age(lack)) {
+        (InputFault::NoTwin, _) => district_of_short(&lack.twin).to_owned(),
+        (InputFault::Stale, Some(age)) => format!("{} ({})", lack.twin, duration_text(age)),
         _ => lack.twin.clone(),
     };
     let names = first_of(&lacks.iter().map(name).collect::<Vec<_>>(), NAMES_MAX);
     match fault {
-        Fault::NoTwin => format!("there is no {kind} in {names}"),
-        Fault::Missing => format!("`{attribute}` is missing on {names}"),
-        Fault::Stale => format!("`{attribute}` is older than {} on {names}", age_max(input)),
-        Fault::Uncertain => format!("`{attribute}` is frozen or implausible on {names}"),
-        Fault::OutOfRange => format!("`{attribute}` is out of range on {names}"),
-        Fault::NotFollowing => format!("the desired `{attribute}` is not followed by {names}"),
+        InputFault::NoTwin => format!("there is no {kind} in {names}"),
+        InputFault::Missing => format!("`{attribute}` is missing on {names}"),
+        InputFault::Stale => format!("`{attribute}` is older than {} on {names}", age_max(input)),
+        InputFault::Uncertain => format!("`{attribute}` is frozen or implausible on {names}"),
+        InputFault::OutOfRange => format!("`{attribute}` is out of range on {names}"),
+        InputFault::Unspecified => format!("`{attribute}` cannot be used on {names}"),
     }
 }
 

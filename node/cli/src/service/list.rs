@@ -2,13 +2,15 @@
 
 use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{headline, headline_text};
+use kvarter_edge::record::word;
+use kvarter_records::catalog::Kinds;
 
 use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM, REFUSED, modes, service_name, share};
-use super::snapshot::Kinds;
 use crate::table::Table;
 
 /// From the worst.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
 enum Health {
     Stopped,
     Problem,
@@ -30,16 +32,6 @@ impl Health {
             Self::Learning
         } else {
             Self::Ok
-        }
-    }
-
-    fn name(self) -> &'static str {
-        match self {
-            Self::Stopped => "stopped",
-            Self::Problem => "problem",
-            Self::Fallback => "fallback",
-            Self::Learning => "learning",
-            Self::Ok => "ok",
         }
     }
 }
@@ -64,7 +56,7 @@ pub(super) fn text(services: &[Twin], kinds: &Kinds, by_district: bool) -> Strin
 fn health(group: &[Instance<'_>]) -> String {
     let all: Vec<Health> = group.iter().copied().map(Health::of).collect();
     let worst = all.iter().copied().min().unwrap_or(Health::Ok);
-    share(worst.name(), all.iter().filter(|health| **health == worst).count(), all.len())
+    share(&word(&worst), all.iter().filter(|health| **health == worst).count(), all.len())
 }
 
 fn result(group: &[Instance<'_>], kinds: &Kinds) -> String {

@@ -4,13 +4,14 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::{self, Device, Kind, KindClass, Quality, ReportedAttribute, ServiceActivity, Twin, Value};
 use kvarter_api::{DeviceName, headline};
 use kvarter_control::Time;
+use kvarter_records::catalog::Kinds;
+use kvarter_records::input_check::{Service, Snapshot};
 use serde_json::{Value as Json, json};
 
-use super::evaluation::{Evaluation, Service};
+use super::evaluation::{Evaluation, absent_json};
 use super::explanation::{Detail, Explanation};
 use super::instance::Instance;
 use super::list;
-use super::snapshot::{Kinds, Snapshot};
 
 const NOW_S: i64 = 1_800_000_000;
 const DAY_S: i64 = 86_400;
@@ -76,13 +77,13 @@ fn tank(name: &str, level: f64, age_s: i64, quality: Quality) -> Twin {
 /// The text for all `districts`, and the JSON of the first. Each has the service's twin first.
 fn check(kind: &Kind, districts: &[Vec<Twin>]) -> (String, Json) {
     let kinds = kinds();
-    let service = Service::of(kind);
+    let service = Service::of(kind, &kvarter_services::all());
     let names: Vec<String> = districts.iter().map(|twins| Instance(&twins[0]).name()).collect();
     let mut evaluations = Vec::new();
     for (name, twins) in names.iter().zip(districts) {
         let snapshot = Snapshot::new(&kinds, twins.clone());
-        let clock = Time(NOW_S * 1_000_000);
-        evaluations.push(Evaluation::new(&service, name, Some(Instance(&twins[0])), &snapshot, clock));
+        let check = service.check(name, &snapshot, Time(NOW_S * 1_000_000), usize::MAX);
+        evaluations.push(Evaluation { service: &service, name, instance: Some(Instance(&twins[0])), check });
     }
     let text = Explanation {
         service: &service,
@@ -92,7 +93,7 @@ fn check(kind: &Kind, districts: &[Vec<Twin>]) -> (String, Json) {
         zone: &TimeZone::UTC,
         has_scope: false,
     };
-    (text.to_string(), evaluations.first().map_or_else(|| service.absent_json(), |first| first.json(&kinds)))
+    (text.to_string(), evaluations.first().map_or_else(|| absent_json(&service), |first| first.json(&kinds)))
 }
 
 fn check_works(devices: impl IntoIterator<Item = Twin>) -> (String, Json) {
@@ -235,6 +236,19 @@ fn a_reference_to_any_kind_may_name_a_twin_that_the_service_does_not_see() {
     let twins = vec![twin("works/filling", "filling", &[]), supplied, twin("works/b", "luminaire", &[])];
     let (text, _) = check(&kind, &[twins]);
     assert!(text.contains("`upstream` is missing on works/b\n"), "{text}");
+}
+
+#[test]
+fn a_short_check_counts_all_lacks_and_names_the_first_of_each_fault() {
+    let kinds = kinds();
+    let mut twins = Vec::from(["works/a", "works/b"].map(|name| twin(name, "water_tank", &[])));
+    twins.push(tank("works/c", 50.0, 10, Quality::Uncertain));
+    let snapshot = Snapshot::new(&kinds, twins);
+    let check = Service::of(&filling(), &[]).check("works/filling", &snapshot, Time(NOW_S * 1_000_000), 1);
+    let level = &check.inputs[0];
+    assert_eq!(level.lacks.iter().map(|lack| &*lack.twin).collect::<Vec<_>>(), ["works/a", "works/c"]);
+    assert_eq!(level.faults.iter().map(|fault| fault.count).collect::<Vec<_>>(), [2, 1]);
+    assert_eq!(level.trusted, 0);
 }
 
 #[test]

@@ -6,10 +6,10 @@ use jiff::{SignedDuration, Zoned};
 use kvarter_api::v1::Attribute;
 use kvarter_conventions::short;
 use kvarter_import::sheet::{Dialect, Writer};
+use kvarter_languages::{Language, text};
 use kvarter_records::plan::{Stop, Tour, address};
 use serde_json::{Value as Json, json};
 
-use crate::language::{Language, say};
 use crate::table::Table;
 
 pub(super) fn list(tours: &[Tour]) -> Table {
@@ -29,54 +29,48 @@ pub(super) fn sheet(tour: &Tour, waste_kinds: &Attribute, language: Language) ->
     let truck = short(&tour.truck.name) + &title;
     let weekday = language.weekday(tour.begin.date());
     let date = language.date(tour.begin.date());
-    let heading = say!(language, "Tour of {truck} on {weekday}, {date}", "Tur for {truck} {weekday} den {date}");
-    let planned = planned(tour, language);
+    let heading = text!(language, "sheet-heading", truck = truck, weekday = weekday, date = date);
+    let date = language.date(tour.planned.date());
+    let time = local_clock(&tour.planned, language);
+    let planned = text!(language, "sheet-planned", status = &tour.status, date = date, time = time);
     if tour.stops.is_empty() {
-        return say!(language, "{heading}\nNo bins to empty.\n{planned}", "{heading}\nIntet at tømme.\n{planned}");
+        return format!("{heading}\n{}\n{planned}", text!(language, "sheet-no-bins"));
     }
-    let bins = if tour.bins == 1 { language.pick("bin", "beholder") } else { language.pick("bins", "beholdere") };
-    let bins = format!("{} {bins}", tour.bins);
-    let km = format!("{:.1}", tour.length_km).replace('.', language.pick(".", ","));
-    let [begin, end] = [&tour.begin, &tour.end].map(clock);
-    let summary = say!(language, "{bins}, {km} km, from {begin} to {end}.", "{bins}, {km} km, fra {begin} til {end}.");
+    let km = language.number(tour.length_km, 1);
+    let [begin, end] = [&tour.begin, &tour.end].map(|time| local_clock(&nearest_minute(time), language));
+    let summary = text!(language, "sheet-summary", bins = tour.bins, km = km, begin = begin, end = end);
     format!("{heading}\n{summary}\n{planned}\n\n{}", stops(tour, waste_kinds, language))
 }
 
-/// When a tour was planned, and whether it is binding.
-fn planned(tour: &Tour, language: Language) -> String {
-    let remark = match tour.status.as_str() {
-        "advice" => language.pick(
-            " Advice only: the service does not count on this tour being driven.",
-            " Kun anbefaling: Tjenesten regner ikke med, at turen køres.",
-        ),
-        "forecast" => language.pick(
-            " A forecast: the truck gets its stops through its gateway when its shift begins.",
-            " En prognose: Bilen får sine stop gennem sin gateway, når vagten begynder.",
-        ),
-        _ => "",
-    };
-    let date = language.date(tour.planned.date());
-    let time = tour.planned.strftime("%H:%M");
-    say!(language, "Planned on {date} at {time}.{remark}", "Planlagt den {date} kl. {time}.{remark}")
+fn local_clock(time: &Zoned, language: Language) -> String {
+    text!(language, "sheet-clock", hour = time.strftime("%H").to_string(), minute = time.strftime("%M").to_string())
 }
 
 fn stops(tour: &Tour, waste_kinds: &Attribute, language: Language) -> Table {
-    let mut table = Table::new(&language.pick(
-        ["STOP", "TIME", "BIN", "PLACE", "WASTE", "LEVEL", "LOCATION", "DONE"],
-        ["STOP", "TID", "BEHOLDER", "STED", "AFFALD", "FYLDT", "POSITION", "TØMT"],
-    ));
+    let ids = [
+        "sheet-stop",
+        "sheet-time",
+        "sheet-bin",
+        "sheet-place",
+        "sheet-waste",
+        "sheet-level",
+        "sheet-location",
+        "sheet-done",
+    ];
+    let headings = ids.map(|id| text!(language, id));
+    let mut table = Table::new(&headings.each_ref().map(String::as_str));
     for (number, stop) in (1..).zip(&tour.stops) {
-        let time = clock(&stop.time);
+        let time = local_clock(&nearest_minute(&stop.time), language);
         let location = stop.device.location.map(|at| format!("{:.5},{:.5}", at.latitude, at.longitude));
         let location = location.unwrap_or_default();
         if let Some(bin) = stop.bin() {
             let titles = waste_kinds.value_titles.get(&stop.waste_kind);
-            let waste = titles.and_then(|titles| titles.title.get(language.pick("en", "da")));
+            let waste = titles.and_then(|titles| language.translated(&titles.title));
             let waste = waste.unwrap_or(&stop.waste_kind);
             let level = stop.level_percent.map_or_else(|| "?".to_owned(), |percent| format!("{percent} %"));
-            table.row([&number, &time, &short(&bin.name), &address(bin), waste, &level, &location, &"[ ]"]);
+            table.row([&number, &time, &short(&bin.name), &address(bin), &waste, &level, &location, &"[ ]"]);
         } else {
-            let [unload, depot] = language.pick(["unload", "at the depot"], ["aflæs", "på depotet"]);
+            let [unload, depot] = [text!(language, "sheet-unload"), text!(language, "sheet-depot")];
             table.row([&number, &time, &unload, &depot, &"", &"", &location, &"[ ]"]);
         }
     }
@@ -84,16 +78,13 @@ fn stops(tour: &Tour, waste_kinds: &Attribute, language: Language) -> Table {
 }
 
 pub(super) fn summary_json(tour: &Tour) -> Json {
-    json!({
+    crate::json::fields!(tour: bins, length_km, status;
         "truck": short(&tour.truck.name),
         "day": tour.begin.date().to_string(),
         "begin": tour.begin.timestamp().to_string(),
         "end": tour.end.timestamp().to_string(),
-        "bins": tour.bins,
-        "length_km": tour.length_km,
-        "status": tour.status,
         "planned": tour.planned.timestamp().to_string(),
-    })
+    )
 }
 
 pub(super) fn json(tour: &Tour) -> Json {

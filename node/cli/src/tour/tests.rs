@@ -2,7 +2,7 @@
 
 use jiff::civil::date;
 use kvarter_api::v1::{Device, Point, ReportedAttribute};
-use kvarter_model::Catalog;
+use kvarter_languages::test_harness::{language, untranslated};
 
 use super::*;
 
@@ -16,7 +16,7 @@ fn zone() -> TimeZone {
 }
 
 fn described(key: AttributeKey) -> Attribute {
-    let kind = kvarter_records::conversion::kind_to_public(Catalog::built_in().kind(key.kind).unwrap());
+    let kind = kvarter_records::translation::test_harness::kind(key.kind);
     attribute(&[kind], key).unwrap().clone()
 }
 
@@ -54,7 +54,7 @@ fn with_stops(planned_s: i64) -> anyhow::Result<Vec<Tour>> {
 #[test]
 fn a_sheet_has_the_stops_in_their_order_with_local_times() {
     let waste_kinds = described(waste_container::STORED_WASTE_KIND.key);
-    let sheet = |language| print::sheet(&with_stops(PLANNED_S).unwrap()[0], &waste_kinds, language);
+    let sheet = |tag| print::sheet(&with_stops(PLANNED_S).unwrap()[0], &waste_kinds, language(tag));
     let expected = "\
 Tour of a/truck on Tuesday, 6 January 2026
 2 bins, 4.2 km, from 06:00 to 06:30.
@@ -64,9 +64,11 @@ STOP  TIME   BIN     PLACE         WASTE  LEVEL  LOCATION           DONE
 1     06:05  b/2     Algade               ?      56.10000,10.20000  [ ]
 2     06:10  b/1     Algade               90 %   56.10000,10.20000  [ ]
 3     06:20  unload  at the depot                56.10000,10.20000  [ ]";
-    assert_eq!(sheet(Language::En), expected);
-    let danish = sheet(Language::Da);
+    assert_eq!(sheet("en"), expected);
+    let danish = sheet("da");
     assert!(danish.starts_with("Tur for a/truck tirsdag den 6. januar 2026\n2 beholdere, 4,2 km"), "{danish}");
+    assert_eq!(untranslated(&sheet("en-XA")), ["truck", "Algade", "Algade"]);
+    assert_eq!(untranslated(&print::sheet(&tours()[0], &waste_kinds, language("en-XA"))), ["truck"]);
 }
 
 #[test]

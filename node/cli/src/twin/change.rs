@@ -6,9 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use jiff::tz::TimeZone;
-use kvarter_api::v1::{
-    Attribute, Bound, DesiredValue, Device, Kind, PatchDesiredRequest, Point, Priority, Value, ValueType,
-};
+use kvarter_api::v1::{Attribute, Bound, DesiredValue, Device, Kind, PatchDesiredRequest, Point, Priority, Value};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::unit_symbol;
 use kvarter_import::sheet::Sheet;
@@ -81,7 +79,7 @@ struct Description {
 }
 
 impl Change {
-    pub(super) async fn run(mut self, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    pub(super) async fn run(mut self, client: &Client, output: Output) -> anyhow::Result<()> {
         let kind = kind_of(&self.device, client).await?;
         let zone = time::zone_for(&kind.attributes, client).await?;
         let title = self.set.extract_if(.., |(name, _)| is_title(&kind, name)).last().map(|(_, title)| title);
@@ -117,7 +115,28 @@ impl Change {
             hold_time: self.hold_time.to_message()?,
             as_portal: false,
         };
-        patch(request, description, &done, &warnings, client, output).await
+        // The description is sent only if the cluster takes the request.
+        let mut answer = client.patch_desired(request).await?;
+        if !description.is_empty() {
+            answer.version = description.apply(&self.device, client).await?;
+        }
+        let mut text = format!("{done}; the twin has version {} now", answer.version);
+        if !output.is_json() && !answer.outranked_by.is_empty() {
+            let zone = time::shown_zone(client, output).await;
+            subjects::name_people(authors(&mut answer.outranked_by), client).await;
+            for wish in &answer.outranked_by {
+                let wished = wished(wish, &value::display(wish.value.as_ref()), &zone);
+                text += &format!("\nit does not apply yet: {} is held {wished}", wish.attribute);
+            }
+        }
+        text.extend(warnings.iter().map(|warning| format!("\nwarning: {warning}")));
+        let json = json!({
+            "version": answer.version,
+            "position": json::position(answer.position.as_ref()),
+            "outranked_by": answer.outranked_by.iter().map(json::wish).collect::<Vec<_>>(),
+            "warnings": warnings,
+        });
+        Ok(output.say(&json, text)?)
     }
 }
 
@@ -160,9 +179,7 @@ fn read_rows(list: &Attribute, file: &Path, zone: &TimeZone) -> anyhow::Result<V
         index.with_context(|| format!("{} has no column `{}`", file.display(), headings.join("` or `")))
     };
     let indexes = list.columns.iter().map(index).collect::<anyhow::Result<Vec<_>>>()?;
-    let is_numeric =
-        |column: &Attribute| matches!(column.r#type(), ValueType::Number | ValueType::Integer) && !column.time;
-    let numeric = list.columns.iter().zip(&indexes).filter(|(column, _)| is_numeric(column));
+    let numeric = list.columns.iter().zip(&indexes).filter(|(column, _)| value::is_quantity(column));
     let numeric = numeric.map(|(_, index)| *index).collect();
     let numbers = sheet.numbers(&numeric, None)?;
     let mut rows = Vec::new();
@@ -190,39 +207,6 @@ async fn warning_of_restore(client: &Client) -> Option<String> {
     let status = client.cluster_status().await.ok()?;
     let is_held = status.unconfirmed_restore()?.holds_orders;
     is_held.then(|| "the cluster was restored, and sends no orders before `kvarter restore confirm`".to_owned())
-}
-
-/// Sends `request`, and only if the cluster takes it, the description.
-async fn patch(
-    request: PatchDesiredRequest,
-    description: Description,
-    done: &str,
-    warnings: &[String],
-    client: &Client,
-    output: &mut Output,
-) -> anyhow::Result<()> {
-    let device: DeviceName = request.name.parse()?;
-    let mut answer = client.patch_desired(request).await?;
-    if !description.is_empty() {
-        answer.version = description.apply(&device, client).await?;
-    }
-    let mut text = format!("{done}; the twin has version {} now", answer.version);
-    if !output.is_json() && !answer.outranked_by.is_empty() {
-        let zone = time::shown_zone(client, *output).await;
-        subjects::name_people(authors(&mut answer.outranked_by), client).await;
-        for wish in &answer.outranked_by {
-            let wished = wished(wish, &value::display(wish.value.as_ref()), &zone);
-            text += &format!("\nit does not apply yet: {} is held {wished}", wish.attribute);
-        }
-    }
-    text.extend(warnings.iter().map(|warning| format!("\nwarning: {warning}")));
-    let json = json!({
-        "version": answer.version,
-        "position": json::position(answer.position.as_ref()),
-        "outranked_by": answer.outranked_by.iter().map(json::wish).collect::<Vec<_>>(),
-        "warnings": warnings,
-    });
-    Ok(output.say(&json, text)?)
 }
 
 impl Description {

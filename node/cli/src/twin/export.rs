@@ -33,7 +33,7 @@ impl ExportArguments {
         mut selection: TwinSelection,
         limit: usize,
         client: &Client,
-        output: &Output,
+        output: Output,
     ) -> anyhow::Result<()> {
         ensure!(!output.is_json(), "--json cannot be combined with --csv or --geojson: choose one");
         if selection.kind.is_none() {

@@ -14,8 +14,8 @@ use kvarter_api::{Client, DeviceName};
 use kvarter_import::sheet::Dialect;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
-use serde_json::json;
 
+use crate::json::fields;
 use crate::query::Query;
 use crate::{json, subjects};
 use export::Export;
@@ -72,7 +72,7 @@ pub(crate) struct HistoryArguments {
 }
 
 impl HistoryArguments {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         ensure!(!(self.csv && output.is_json()), "choose --csv or --json");
         let (device, attributes) = self.subjects()?;
         let zone = match &self.time_zone {
@@ -113,7 +113,7 @@ impl HistoryArguments {
         device: &DeviceName,
         attribute: &str,
         span: &Span,
-        output: &mut Output,
+        output: Output,
     ) -> anyhow::Result<()> {
         let request = GetTwinHistoryRequest {
             name: device.to_string(),
@@ -132,10 +132,8 @@ impl HistoryArguments {
             return Ok(output.json(&to_json(&history))?);
         }
         let note = subjects::name_people(history.events.iter_mut().map(|event| &mut event.who), client).await;
-        Ok(lines::lines(&history, &attribute, span.zone())
-            .into_iter()
-            .chain(note)
-            .try_for_each(|line| output.line(line))?)
+        let lines = lines::lines(&history, &attribute, span.zone());
+        Ok(lines.into_iter().chain(note).try_for_each(|line| output.line(line))?)
     }
 }
 
@@ -158,38 +156,29 @@ async fn attribute_of_twin(
 }
 
 fn to_json(history: &TwinHistory) -> serde_json::Value {
-    let state =
-        |state: &HistoryState| json!({ "value": json::value(state.value.as_ref()), "duration_s": state.duration_s });
+    let state = |state: &HistoryState| fields!(state: duration_s; "value": json::value(state.value.as_ref()));
     let point = |point: &HistoryPoint| {
-        let mut shown = json!({
+        let mut shown = fields!(point: minimum, mean, maximum, count, uncertain, increase;
             "time": json::time(point.time.as_ref()),
             "value": json::value(point.value.as_ref()),
-            "minimum": point.minimum,
-            "mean": point.mean,
-            "maximum": point.maximum,
-            "count": point.count,
-            "uncertain": point.uncertain,
             "begin_time": json::time(point.begin_time.as_ref()),
             "end_time": json::time(point.end_time.as_ref()),
-            "increase": point.increase,
             "states": point.states.iter().map(state).collect::<Vec<_>>(),
-        });
+        );
         json::add_sentences(&mut shown, &point.sentences);
         shown
     };
     let event = |event: &HistoryEvent| {
-        let (time, value) = (json::time(event.time.as_ref()), json::value(event.value.as_ref()));
-        json!({ "time": time, "event": event.event, "value": value, "who": event.who })
+        fields!(event: event, who;
+            "time": json::time(event.time.as_ref()),
+            "value": json::value(event.value.as_ref()),
+        )
     };
-    json!({
+    fields!(history: events_omitted, out_of_range_count, uncertain_count, warnings;
         "points": history.points.iter().map(point).collect::<Vec<_>>(),
         "events": history.events.iter().map(event).collect::<Vec<_>>(),
         "first_time": json::time(history.first_time.as_ref()),
         "summary": history.attribute.as_ref().map(|attribute| &attribute.summary),
         "initial": history.initial.as_ref().map(point),
-        "events_omitted": history.events_omitted,
-        "out_of_range_count": history.out_of_range_count,
-        "uncertain_count": history.uncertain_count,
-        "warnings": history.warnings,
-    })
+    )
 }

@@ -1,6 +1,5 @@
 //! `kvarter twin holds` and `kvarter twin release-all`: lists who controls which devices, and releases many at once.
 
-use std::process::ExitCode;
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt as _};
@@ -13,12 +12,13 @@ use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use serde_json::{Value as Json, json};
 
-use super::super::command::priority;
-use super::super::permissions::Permissions;
-use super::super::query::{Query, matches};
-use super::super::table::Table;
-use super::super::{json, subjects};
 use super::{authors, holder};
+use crate::call::succeed_if;
+use crate::command::priority;
+use crate::permissions::Permissions;
+use crate::query::{Query, matches};
+use crate::table::Table;
+use crate::{json, subjects};
 
 /// Devices that are released concurrently.
 const RELEASES_MAX: usize = 64;
@@ -43,7 +43,7 @@ pub(crate) struct Holds {
 }
 
 impl Holds {
-    pub(super) async fn list(&self, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    pub(super) async fn list(&self, client: &Client, output: Output) -> anyhow::Result<()> {
         let priorities = self.priority.map_or(vec![Priority::Emergency, Priority::Operator], |priority| vec![priority]);
         let mut pages = self.twins(&priorities, client).await?;
         let mut rows = Vec::new();
@@ -60,7 +60,7 @@ impl Holds {
         if output.is_json() {
             return Ok(());
         }
-        let zone = time::shown_zone(client, *output).await;
+        let zone = time::shown_zone(client, output).await;
         let note = subjects::name_people(authors(rows.iter_mut().map(|(_, hold)| hold)), client).await;
         let mut table = Table::new(&["DEVICE", "ATTRIBUTE", "VALUE", "HOLDER", "PRIORITY", "UNTIL"]);
         for (device, hold) in &rows {
@@ -75,17 +75,12 @@ impl Holds {
     }
 
     /// Releases the holds of one priority, by default that of operators. Holds set meanwhile stay if they do not match.
-    pub(super) async fn release(
-        &self,
-        is_dry_run: bool,
-        client: &Client,
-        output: &mut Output,
-    ) -> anyhow::Result<ExitCode> {
+    pub(super) async fn release(&self, is_dry_run: bool, client: &Client, output: Output) -> anyhow::Result<()> {
         let is_all = self.place.is_none() && self.priority.is_none() && self.holder.is_none() && self.query.is_all();
         anyhow::ensure!(!is_all, "select some, e.g. --kind luminaire, or all with --priority operator");
         let priority = self.priority.unwrap_or(Priority::Operator);
         let mut pages = self.twins(&[priority], client).await?;
-        let zone = time::shown_zone(client, *output).await;
+        let zone = time::shown_zone(client, output).await;
         let permissions = Permissions::read(client).await?;
         let (mut released, mut failed) = (0_u64, 0_u64);
         while let Some(twins) = pages.next().await? {
@@ -133,7 +128,7 @@ impl Holds {
         {
             anyhow::bail!(mismatch);
         }
-        Ok(if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        succeed_if(failed == 0)
     }
 
     /// Releases the matching holds of a device, and returns the twin with them.

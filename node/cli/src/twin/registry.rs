@@ -1,7 +1,5 @@
 //! Registers a single device by hand.
 
-use std::process::ExitCode;
-
 use kvarter_api::v1::{Device, Point};
 use kvarter_api::{Client, DeviceName};
 use kvarter_import::value::{self, parse_kind_name};
@@ -36,7 +34,7 @@ pub(crate) struct Registration {
 }
 
 impl Registration {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let mut device = Device {
             name: self.device.to_string(),
             kind: self.kind,
@@ -63,6 +61,6 @@ impl Registration {
         let mut text = format!("{} is {outcome}{assignments}", self.device.short());
         text.extend(warnings.iter().map(|warning| format!("\nwarning: {warning}")));
         output.say(&json!({ "device": self.device.as_str(), "outcome": outcome, "warnings": warnings }), text)?;
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 }

@@ -23,7 +23,7 @@ pub(super) async fn run(
     attributes: &[String],
     priority: Priority,
     client: &Client,
-    output: &mut Output,
+    output: Output,
 ) -> anyhow::Result<()> {
     let clear = attributes.to_vec();
     let request =
@@ -34,7 +34,7 @@ pub(super) async fn run(
     twin.outranked.retain(|held| attributes.contains(&held.attribute));
     twin.releases.retain(|release| attributes.contains(&release.attribute));
     let kind = client.kind(twin.device.as_ref().map_or("", |device| &device.kind)).await?;
-    let zone = time::shown_zone(client, *output).await;
+    let zone = time::shown_zone(client, output).await;
     if !output.is_json() {
         subjects::name_people(authors(twin.desired.iter_mut().chain(&mut twin.outranked)), client).await;
     }

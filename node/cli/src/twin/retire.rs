@@ -1,7 +1,6 @@
 //! `kvarter twin retire`: retires one device, or all that match.
 
 use std::io::{IsTerminal as _, Write as _};
-use std::process::ExitCode;
 
 use futures::stream::{self, StreamExt as _};
 use kvarter_access::Permission;
@@ -10,9 +9,10 @@ use kvarter_api::{Client, DeviceName, TwinSelection};
 use kvarter_kit::output::Output;
 use serde_json::json;
 
-use super::super::json;
-use super::super::permissions::Permissions;
-use super::super::query::{Query, matches};
+use crate::call::{Unsuccessful, succeed_if};
+use crate::json;
+use crate::permissions::Permissions;
+use crate::query::{Query, matches};
 
 /// What is retired.
 #[derive(Debug, clap::Args)]
@@ -28,12 +28,11 @@ pub(crate) struct Retirement {
 }
 
 impl Retirement {
-    pub(super) async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         if let Some(device) = &self.device {
             let position = json::position(client.retire(device).await?.position.as_ref());
             let text = format!("{} is retired", device.short());
-            output.say(&json!({ "device": device.to_string(), "position": position }), text)?;
-            return Ok(ExitCode::SUCCESS);
+            return Ok(output.say(&json!({ "device": device.to_string(), "position": position }), text)?);
         }
         let selection = TwinSelection {
             class: if self.query.kind.is_some() { KindClass::Unspecified } else { KindClass::Device },
@@ -43,12 +42,11 @@ impl Retirement {
         // It is no failure, since a repeated call finds none either.
         if devices.is_empty() {
             let text = format!("nothing is retired; {}", matches::none_text(&selection, client).await);
-            output.say(&json!({ "retired": 0, "failed": 0 }), text)?;
-            return Ok(ExitCode::SUCCESS);
+            return Ok(output.say(&json!({ "retired": 0, "failed": 0 }), text)?);
         }
         if !self.yes && !is_confirmed(devices.len())? {
             output.say(&json!({ "retired": 0, "failed": 0 }), "nothing is retired")?;
-            return Ok(ExitCode::FAILURE);
+            return Err(Unsuccessful.into());
         }
         let (mut retired, mut failed) = (0_u64, 0_u64);
         let permissions = Permissions::read(client).await?;
@@ -73,7 +71,7 @@ impl Retirement {
         }
         let text = format!("{retired} devices are retired, {failed} failed");
         output.say(&json!({ "retired": retired, "failed": failed }), text)?;
-        Ok(if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        succeed_if(failed == 0)
     }
 }
 

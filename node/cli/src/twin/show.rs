@@ -20,12 +20,7 @@ use crate::{json, subjects};
 /// The code of things that are counted.
 const PIECES: &str = "C62";
 
-pub(crate) async fn get(
-    name: &DeviceName,
-    stale: Duration,
-    client: &Client,
-    output: &mut Output,
-) -> anyhow::Result<()> {
+pub(crate) async fn get(name: &DeviceName, stale: Duration, client: &Client, output: Output) -> anyhow::Result<()> {
     let answer = client.twin(name, stale).await?;
     let mut twin = answer.twin.unwrap_or_default();
     let device = twin.device.clone().unwrap_or_default();
@@ -37,7 +32,7 @@ pub(crate) async fn get(
         shown["position"] = json::position(answer.position.as_ref());
         return Ok(output.json(&shown)?);
     }
-    let zone = time::shown_zone(client, *output).await;
+    let zone = time::shown_zone(client, output).await;
     let note = subjects::name_people(authors(twin.desired.iter_mut().chain(&mut twin.outranked)), client).await;
     let titles = titles(&twin, &kind, stale, client).await?;
     output.line(Shown { twin: &twin, kind: &kind, zone: &zone, titles }.text(answer.age_ms))?;
@@ -280,11 +275,7 @@ impl Shown<'_> {
         let held = self.twin.desired.iter().filter(|wish| !is_in_table(wish));
         let held = held.map(|wish| match (self.attribute(&wish.attribute), wish.until_time) {
             (Some(attribute), Some(until)) if attribute.personal_days > 0 => {
-                format!(
-                    "{} is personal data, kept until {}",
-                    wish.attribute,
-                    time::show(time::from_message(until), self.zone)
-                )
+                format!("{} is personal data, kept until {}", wish.attribute, time::show_message(until, self.zone))
             }
             _ => format!("{} is held {}", wish.attribute, wished(wish)),
         });

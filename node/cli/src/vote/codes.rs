@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
-use anyhow::{Context as _, anyhow, bail, ensure};
+use anyhow::{Context as _, bail, ensure};
 use kvarter_api::v1::PatchDesiredRequest;
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::last_part;
@@ -18,6 +17,7 @@ use kvarter_voting::{BOX_KIND, CodeKey, Roll, VOTERS_MAX, Voter};
 use serde_json::json;
 
 use crate::call::Call;
+use crate::secret;
 use crate::tour::twins_of;
 
 #[derive(Debug, clap::Args)]
@@ -53,7 +53,7 @@ struct Voters {
 }
 
 impl Call for CodesArguments {
-    async fn run(self, client: &Client, output: &mut Output) -> anyhow::Result<ExitCode> {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let voters = match &self.voters {
             Some(file) => Voters::read(file, &self.column)?,
             None => Voters::numbered(self.count.unwrap_or_default()),
@@ -63,7 +63,7 @@ impl Call for CodesArguments {
             for (row, code) in voters.rows.iter().zip(codes) {
                 output.json(&json!({ "id": row[voters.id_column], "code": code }))?;
             }
-            return Ok(ExitCode::SUCCESS);
+            return Ok(());
         }
         let mut writer = Writer::new(io::stdout().lock(), voters.dialect)?;
         for (row, code) in [(&voters.header, "code".to_owned())].into_iter().chain(voters.rows.iter().zip(codes)) {
@@ -71,7 +71,7 @@ impl Call for CodesArguments {
             writer.end_row()?;
         }
         writer.finish()?;
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 }
 
@@ -141,7 +141,10 @@ async fn enrol(client: &Client, round: &Record<'_, IdeaRound>, voters: &Voters) 
         "people have already logged in to this round, and codes would give them a second ballot; \
          or it has codes, which only the roles operator and admin can read"
     );
-    let key = stored.map_or_else(|| new_key(voters.roll), Ok)?;
+    let key = match stored {
+        Some(key) => key,
+        None => CodeKey::new(voters.roll, &secret::digits()?),
+    };
     ensure!(
         key.roll() == voters.roll,
         "a round has codes from --count or from --voters: with both, a person could get two"
@@ -170,15 +173,29 @@ async fn enrol(client: &Client, round: &Record<'_, IdeaRound>, voters: &Voters) 
     Ok(codes)
 }
 
-fn new_key(roll: Roll) -> anyhow::Result<CodeKey> {
-    let random = ring::rand::generate(&ring::rand::SystemRandom::new());
-    let random = random.map_err(|_unspecified| anyhow!("the system has no random numbers"))?;
-    Ok(CodeKey::new(roll, &format!("{:032x}", u128::from_be_bytes(random.expose()))))
-}
-
 #[cfg(test)]
 mod tests {
+    use kvarter_records::link;
+
     use super::*;
+
+    #[test]
+    fn codes_and_links_are_those_that_the_page_makes() {
+        let examples: serde_json::Value =
+            serde_json::from_str(include_str!("../../../tests/codes-and-links.json")).unwrap();
+        for example in examples["codes"].as_array().unwrap() {
+            let code = CodeKey::stored(example["key"].as_str().unwrap()).unwrap().code(&example["number"].to_string());
+            let voter = Voter::of_code(&code);
+            assert_eq!(example["code"], code);
+            assert_eq!(example["voter"], voter.id());
+            assert_eq!(example["box"], voter.box_name(example["round"].as_str().unwrap()));
+        }
+        for example in examples["links"].as_array().unwrap() {
+            let digest = link::digest(example["secret"].as_str().unwrap());
+            assert_eq!(example["digest"], digest);
+            assert_eq!(example["name"], link::record_name(&digest));
+        }
+    }
 
     #[test]
     fn ids_that_a_spreadsheet_shortened_are_recognised() {

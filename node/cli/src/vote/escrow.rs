@@ -4,7 +4,6 @@ use std::fs::{self, File, Permissions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
 use kvarter_conventions::portal_store::{self, VOTE_KEY, VOTE_SEALED_KEY, VOTES};
@@ -47,7 +46,7 @@ pub(super) struct UnsealArguments {
 }
 
 impl EscrowArguments {
-    pub(super) fn run(self, mut output: Output) -> anyhow::Result<ExitCode> {
+    pub(super) fn run(self, output: Output) -> anyhow::Result<()> {
         let secret = EscrowSecret::generate();
         let out = self.out.display();
         ensure!(!self.out.exists(), "{out} exists, and may be the only way to a vote's key: choose another --out");
@@ -60,7 +59,7 @@ impl EscrowArguments {
         let public = secret.escrow().to_string();
         output.say(&json!({ "public_key": public, "private_key_file": self.out }), &public)?;
         writeln!(io::stderr(), "Give the public key to `kvarter portal --vote-escrow`, and keep {out} offline.")?;
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 }
 
@@ -74,7 +73,7 @@ struct Unsealing {
 }
 
 impl UnsealArguments {
-    pub(super) fn run(self, mut output: Output) -> anyhow::Result<ExitCode> {
+    pub(super) fn run(self, output: Output) -> anyhow::Result<()> {
         let place = &self.portal_store;
         let secret = text_file::read(&self.escrow_key)?.parse().context("--escrow-key")?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
@@ -89,7 +88,7 @@ impl UnsealArguments {
         let text = format!("keys unsealed: {}; already present: {}", unsealed.len(), present.len());
         output.say(&json!(unsealing), text)?;
         ensure!(failed.is_empty(), "cannot unseal {}", failed.join("; "));
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 }
 

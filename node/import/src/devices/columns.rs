@@ -159,6 +159,11 @@ pub(super) struct Wanted {
 impl Wanted {
     /// How much the row looks like a header: the number of fields that it names, or 0 without an id.
     pub(super) fn score(&self, cells: &[&str]) -> usize {
+        // A row with a position is a device, also if a cell reads like a heading. Whole numbers may be headings, such as years.
+        let numbers = cells.iter().filter_map(|cell| cell.trim().replace(',', ".").parse::<f64>().ok());
+        if numbers.filter(|number| number.fract().abs() > 0.0).count() >= 2 {
+            return 0;
+        }
         let headings: Vec<_> = cells.iter().map(|cell| Heading::new(cell)).collect();
         let fields = self.fields(&headings);
         if fields.contains_key(&Field::Id) { fields.len() } else { 0 }
@@ -215,11 +220,8 @@ impl Wanted {
         let names = names_by(|heading| plain(&heading.text));
         // Released versions had fewer fields, so scripts may name the columns of the others with `--label`.
         let without_labels = |mut names: Vec<String>| {
-            names
-                .iter_mut()
-                .zip(headings)
-                .filter(|(_, heading)| self.is_label(heading))
-                .for_each(|(name, _)| name.clear());
+            let labelled = names.iter_mut().zip(headings).filter(|(_, heading)| self.is_label(heading));
+            labelled.for_each(|(name, _)| name.clear());
             names
         };
         let unlabelled = without_labels(names.clone());

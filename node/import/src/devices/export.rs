@@ -17,9 +17,9 @@ use serde_json::{Value as Json, json};
 use crate::devices::columns::is_field;
 use crate::devices::heading::Role;
 use crate::devices::layout::{geometry_attribute, settable};
-use crate::devices::property::{is_equivalent, is_quantity};
+use crate::devices::property::is_equivalent;
 use crate::sheet::{Dialect, Writer};
-use crate::value;
+use crate::value::{self, is_quantity};
 
 /// Keeps the twins in a temporary file until all are known, since they decide the columns. So a listing that fails
 /// prints nothing.
@@ -93,6 +93,7 @@ impl Export {
     pub fn write_geojson(mut self, mut output: impl Write) -> anyhow::Result<()> {
         write!(output, r#"{{"type":"FeatureCollection","features":["#)?;
         let mut separator = "";
+        let point = |it: kvarter_api::v1::Point| json!({ "type": "Point", "coordinates": [it.longitude, it.latitude] });
         self.replay(|all, device, mut cells| {
             let mut fields = identity(&device).to_vec();
             let geometry = match all.take_shape(&device, &mut cells) {
@@ -100,12 +101,7 @@ impl Export {
                     fields.extend(coordinates(&device));
                     shape
                 }
-                None => {
-                    let point = device
-                        .location
-                        .map(|it| json!({ "type": "Point", "coordinates": [it.longitude, it.latitude] }));
-                    point.unwrap_or_default()
-                }
+                None => device.location.map(point).unwrap_or_default(),
             };
             let fields = fields.iter().map(|(name, cell)| (*name, cell));
             let members = fields.chain(cells.iter().map(|((_, heading), cell)| (heading.as_str(), cell)));

@@ -42,10 +42,8 @@ impl Geometry {
     pub(super) fn parse(text: &str) -> Result<(Self, Option<Crs>), String> {
         if text.starts_with('{') {
             let geometry = serde_json::from_str(text);
-            return Ok((
-                geometry.map_err(|error| format!("the geometry is not a point, line or area: {error}"))?,
-                None,
-            ));
+            let geometry = geometry.map_err(|error| format!("the geometry is not a point, line or area: {error}"))?;
+            return Ok((geometry, None));
         }
         let (crs, text) = match text.split_once(';').and_then(|(start, rest)| Some((start.split_once('=')?, rest))) {
             Some(((_srid, code), rest)) => (Some(Crs::from_str(code).map_err(|error| error.to_string())?), rest),

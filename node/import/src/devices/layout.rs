@@ -132,10 +132,8 @@ impl Layout {
         {
             let next =
                 if attribute.writable { "set it with `kvarter twin set`" } else { "devices and services supply it" };
-            return Some(format!(
-                "`{text}` does not set `{}`, which is not a property of {kind}: {next}",
-                attribute.name
-            ));
+            let name = &attribute.name;
+            return Some(format!("`{text}` does not set `{name}`, which is not a property of {kind}: {next}"));
         }
         let is_set = |attribute: &Attribute| self.properties.iter().any(|property| property.attribute == *attribute);
         let mut unset = settable(&self.kind).filter(|attribute| !is_set(attribute));

@@ -15,11 +15,11 @@ use super::heading::plain;
 use super::layout::{Layout, STREET_LABEL};
 use super::name::device_name;
 use super::place::PlaceReader;
-use super::property::{PropertyReader, is_quantity};
+use super::property::PropertyReader;
 use super::refusal::Refusal;
-use super::{ImportArguments, geojson};
+use super::{ListOptions, geojson};
 use crate::sheet::{Content, Numbers, Sheet};
-use crate::value;
+use crate::value::{self, is_quantity};
 
 pub(super) struct List {
     pub(super) sheet: Sheet,
@@ -46,33 +46,33 @@ pub(super) struct Entry {
 }
 
 impl List {
-    pub(super) fn open(arguments: &ImportArguments, kinds: Vec<Kind>, zone: TimeZone) -> anyhow::Result<Self> {
-        Self::read(&Content::open(&arguments.file)?, arguments, kinds, zone)
+    pub(super) fn open(options: &ListOptions, kinds: Vec<Kind>, zone: TimeZone) -> anyhow::Result<Self> {
+        Self::read(&Content::open(&options.file)?, options, kinds, zone)
     }
 
     pub(super) fn read(
         content: &Content,
-        arguments: &ImportArguments,
+        options: &ListOptions,
         kinds: Vec<Kind>,
         zone: TimeZone,
     ) -> anyhow::Result<Self> {
         let mut wanted = Wanted {
-            mappings: arguments.map.clone(),
-            labels: arguments.labels.clone(),
-            skipped: arguments.skip.clone(),
-            has_district: arguments.district.is_some(),
-            is_projected: arguments.crs.as_ref().is_some_and(Crs::is_projected),
+            mappings: options.map.clone(),
+            labels: options.labels.clone(),
+            skipped: options.skip.clone(),
+            has_district: options.district.is_some(),
+            is_projected: options.crs.as_ref().is_some_and(Crs::is_projected),
         };
         let is_geojson = geojson::is_json(&content.start()?);
         let (sheet, own_crs) = if is_geojson {
-            ensure!(arguments.sheet.is_none(), "GeoJSON has no sheets: leave out --sheet");
+            ensure!(options.sheet.is_none(), "GeoJSON has no sheets: leave out --sheet");
             let geometry = Mapping { target: Target::Field(Field::Geometry), column: geojson::GEOMETRY.to_owned() };
             wanted.mappings.insert(0, geometry);
             geojson::read(content)?
         } else {
-            (read_table(content, arguments.sheet.as_deref(), &wanted)?, None)
+            (read_table(content, options.sheet.as_deref(), &wanted)?, None)
         };
-        let crs = match (&arguments.crs, own_crs) {
+        let crs = match (&options.crs, own_crs) {
             (Some(crs), _) => crs.clone(),
             (None, Some(name)) => {
                 name.parse().with_context(|| format!("{sheet}: its `crs` needs to be replaced with --crs"))?
@@ -88,7 +88,7 @@ impl List {
             "{sheet}: no row names a column `device` or `id`; the first has {header}. Name it with --map id=COLUMN"
         );
         ensure!(
-            arguments.kind.is_some() || columns.has(Field::Kind),
+            options.kind.is_some() || columns.has(Field::Kind),
             "{sheet}: there is no column `kind`: set a kind with --kind, or the column with --map kind=COLUMN"
         );
         let layouts = kinds.into_iter().map(|kind| (kind.name.clone(), Layout::new(kind, &columns, &wanted)));
@@ -96,8 +96,8 @@ impl List {
             row_word: if is_geojson { "feature" } else { "row" },
             layouts: layouts.collect(),
             numbers: Numbers::default(),
-            kind: arguments.kind.clone().unwrap_or_default(),
-            district: arguments.district.as_ref().map(|district| district.short()).unwrap_or_default(),
+            kind: options.kind.clone().unwrap_or_default(),
+            district: options.district.as_ref().map(|district| district.short()).unwrap_or_default(),
             sheet,
             wanted,
             columns,
@@ -109,10 +109,10 @@ impl List {
             "{}: the ids are personal data, and names cannot be erased: add a column `id` with running numbers",
             list.sheet
         );
-        if let Some(kind) = &arguments.kind {
+        if let Some(kind) = &options.kind {
             list.layout_named(kind).with_context(|| format!("there is no kind `{kind}`: see `kvarter kind list`"))?;
         }
-        list.numbers = list.sheet.numbers(&list.number_columns(), arguments.decimal)?;
+        list.numbers = list.sheet.numbers(&list.number_columns(), options.decimal)?;
         Ok(list)
     }
 

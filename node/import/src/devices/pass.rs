@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::stream::{FuturesOrdered, StreamExt as _};
 use kvarter_api::v1::{Device, KindClass, RegistrationOutcome, Twin};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
-use kvarter_conventions::ID_LABEL;
-use kvarter_conventions::{district_of, short};
+use kvarter_conventions::{ID_LABEL, district_of, short};
 use kvarter_kit::META_SHARD;
 use kvarter_kit::progress::Progress;
 use kvarter_model::{Kind, ValueType};
@@ -18,8 +17,7 @@ use super::hashes::Hashes;
 use super::list::{Entry, List};
 use super::property::is_equivalent;
 use super::refusal::Refusal;
-use crate::plan;
-use crate::plan::{BATCH_BYTES, BATCH_TWINS, Change};
+use crate::plan::{self, BATCH_BYTES, BATCH_TWINS, Change};
 use crate::sheet::Rows;
 
 /// Concurrent batches.
@@ -28,7 +26,7 @@ const BATCHES_MAX: usize = 4;
 const LEADER_WAIT: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Purpose {
+pub enum Purpose {
     Check,
     Register,
 }
@@ -63,15 +61,14 @@ impl<'c> Cluster<'c> {
         }
         let districts = status.districts.iter().map(|district| short(&district.name)).collect();
         let district_twins_max = status.district_devices_max as usize;
-        Ok(Self { client, kinds: plan::kinds(client).await?, districts, district_twins_max })
+        Ok(Self { client, kinds: plan::checking_kinds(&client.kinds().await?)?, districts, district_twins_max })
     }
 
     /// The registered ones among the twins with these full names.
     pub(super) async fn twins(&self, names: impl Iterator<Item = &String>) -> Result<BTreeMap<String, Twin>, ApiError> {
         let has_district = |name: &&String| district_of(name).is_some_and(|district| self.districts.contains(district));
         let names: Vec<DeviceName> = names.filter(has_district).filter_map(|name| name.parse().ok()).collect();
-        let twins = self.client.twins_named(&names, Duration::ZERO).await?;
-        Ok(twins.into_iter().filter_map(|twin| Some((twin.device.as_ref()?.name.clone(), twin))).collect())
+        Ok(plan::by_name(self.client.twins_named(&names, Duration::ZERO).await?))
     }
 
     /// Fails if `district` has no room for `new` twins of `class`.
@@ -116,13 +113,7 @@ impl<'c> Cluster<'c> {
     async fn run_batch(&self, batch: Vec<Row>, purpose: Purpose) -> Result<Vec<Outcome>, ApiError> {
         let entries = batch.iter().filter_map(|(_, entry)| entry.as_ref().ok());
         let known = self.twins(entries.map(|entry| &entry.device.name)).await?;
-        let compare = |mut entry: Entry| {
-            let twin = known.get(&entry.device.name);
-            let kind = self.kinds.get(&entry.device.kind).ok_or_else(|| Refusal::row("its kind was just removed"))?;
-            compare(&mut entry.device, twin, kind).map(|change| (entry, change))
-        };
-        let outcomes = batch.into_iter().map(|(row, entry)| Outcome { row, result: entry.and_then(compare) });
-        let mut outcomes: Vec<_> = outcomes.collect();
+        let mut outcomes = outcomes(batch, &known, &self.kinds);
         if purpose == Purpose::Register {
             self.register(&mut outcomes).await?;
         }
@@ -146,6 +137,20 @@ impl<'c> Cluster<'c> {
         }
         Ok(())
     }
+}
+
+/// Compares each row with its twin among the `known` ones.
+pub(super) fn outcomes(
+    batch: Vec<Row>,
+    known: &BTreeMap<String, Twin>,
+    kinds: &BTreeMap<String, Kind>,
+) -> Vec<Outcome> {
+    let compare = |mut entry: Entry| {
+        let twin = known.get(&entry.device.name);
+        let kind = kinds.get(&entry.device.kind).ok_or_else(|| Refusal::row("its kind was just removed"))?;
+        compare(&mut entry.device, twin, kind).map(|change| (entry, change))
+    };
+    batch.into_iter().map(|(row, entry)| Outcome { row, result: entry.and_then(compare) }).collect()
 }
 
 /// Checks a device as its shard would, and completes it with what the registered `twin` keeps.

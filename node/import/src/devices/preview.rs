@@ -14,19 +14,17 @@ use kvarter_api::v1::{
     BatchGetTwinsResponse, Kind, ListColumn, ListRow, PreviewListRequest, PreviewListResponse, Twin,
 };
 use kvarter_api::{DeviceName, DistrictName};
-use kvarter_records::conversion::kind_from_public;
 use kvarter_records::list_preview::{ListJob, ListProgress};
 use prost::Message;
 use rustix::process::{Resource, Rlimit, getrlimit, nice, setrlimit};
 
 use super::columns::Mapping;
-use super::list::{Entry, List};
-use super::pass::{Batches, Filled, Outcome, compare};
-use super::refusal::Refusal;
+use super::list::List;
+use super::pass::{Batches, Filled, Outcome, outcomes};
 use super::summary::Summary;
 use super::survey::Survey;
-use super::{ImportArguments, geojson};
-use crate::plan::Change;
+use super::{ListOptions, geojson};
+use crate::plan::{self, Change};
 use crate::sheet::{Content, DecimalMark, Sheet};
 
 const ROWS_MAX: usize = 10_000;
@@ -66,11 +64,8 @@ fn read(
     time_zone: &str,
     preview: &mut PreviewListResponse,
 ) -> anyhow::Result<()> {
-    let mut checking_kinds = BTreeMap::new();
-    for kind in &kinds {
-        checking_kinds.insert(kind.name.clone(), kind_from_public(kind)?);
-    }
-    let list = List::read(content, &arguments(request)?, kinds, TimeZone::get(time_zone)?)?;
+    let checking_kinds = plan::checking_kinds(&kinds)?;
+    let list = List::read(content, &options(request)?, kinds, TimeZone::get(time_zone)?)?;
     let mut survey = Survey::new(&list);
     let mut batches = Batches::new(&list)?;
     while let Some(batch) = batches.next()? {
@@ -81,14 +76,9 @@ fn read(
         preview.columns = columns(&list, &batches.filled);
         let entries = batch.iter().filter_map(|(_, entry)| entry.as_ref().ok());
         let known = twins(entries.map(|entry| entry.device.name.clone()).collect())?;
-        for (row, entry) in batch {
-            let result = entry.and_then(|mut entry| {
-                let twin = known.get(&entry.device.name);
-                let kind = &checking_kinds[&entry.device.kind];
-                compare(&mut entry.device, twin, kind).map(|change| (entry, change))
-            });
-            preview.rows.push(to_public(row, &result));
-            survey.add(Outcome { row, result })?;
+        for outcome in outcomes(batch, &known, &checking_kinds) {
+            preview.rows.push(to_public(&outcome));
+            survey.add(outcome)?;
         }
     }
     survey.check(&batches.filled)?;
@@ -99,9 +89,9 @@ fn read(
     Ok(())
 }
 
-fn arguments(request: &PreviewListRequest) -> anyhow::Result<ImportArguments> {
+fn options(request: &PreviewListRequest) -> anyhow::Result<ListOptions> {
     let map: Result<Vec<Mapping>, String> = request.mappings.iter().map(|mapping| mapping.parse()).collect();
-    Ok(ImportArguments {
+    Ok(ListOptions {
         file: request.file_name.clone().into(),
         kind: given(&request.kind).map(str::to_owned),
         district: given(&request.district).map(str::parse::<DistrictName>).transpose()?,
@@ -111,8 +101,6 @@ fn arguments(request: &PreviewListRequest) -> anyhow::Result<ImportArguments> {
         labels: request.labels.clone(),
         skip: request.skipped.clone(),
         decimal: request.decimal_comma.map(|is_comma| if is_comma { DecimalMark::Comma } else { DecimalMark::Point }),
-        strict: false,
-        dry_run: true,
     })
 }
 
@@ -145,7 +133,7 @@ fn columns(list: &List, filled: &Filled) -> Vec<ListColumn> {
     (0..list.columns.headings.len()).map(column).collect()
 }
 
-fn to_public(number: u64, result: &Result<(Entry, Change), Refusal>) -> ListRow {
+fn to_public(Outcome { row, result }: &Outcome) -> ListRow {
     let outcome = match result {
         Ok((_, Change::New)) => RowOutcome::New,
         Ok((_, Change::Changed)) => RowOutcome::Changed,
@@ -153,7 +141,7 @@ fn to_public(number: u64, result: &Result<(Entry, Change), Refusal>) -> ListRow 
         Err(_) => RowOutcome::Refused,
     };
     ListRow {
-        number,
+        number: *row,
         outcome: outcome.into(),
         device: result.as_ref().ok().map(|(entry, _)| entry.device.clone()),
         refusal: result.as_ref().err().map(|refusal| refusal.reason.clone()).unwrap_or_default(),
@@ -165,7 +153,7 @@ fn twins(mut names: Vec<String>) -> anyhow::Result<BTreeMap<String, Twin>> {
     names.retain(|name| name.parse::<DeviceName>().is_ok());
     send(&ListProgress { names, preview: None })?;
     let BatchGetTwinsResponse { twins, .. } = receive()?;
-    Ok(twins.into_iter().filter_map(|twin| Some((twin.device.as_ref()?.name.clone(), twin))).collect())
+    Ok(plan::by_name(twins))
 }
 
 fn send(progress: &ListProgress) -> anyhow::Result<()> {

@@ -3,8 +3,7 @@
 use jiff::tz::TimeZone;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Attribute, Value, ValueType};
-use kvarter_conventions::name_part;
-use kvarter_conventions::{last_part, unit_symbol};
+use kvarter_conventions::{last_part, name_part, unit_symbol};
 use kvarter_kit::unit;
 use serde_json::Value as Json;
 
@@ -13,7 +12,7 @@ use super::layout::PropertyColumn;
 use super::place::{self, PlaceReader, is_missing};
 use super::refusal::Refusal;
 use crate::sheet::{Numbers, is_scientific, rounded};
-use crate::value;
+use crate::value::{self, is_quantity};
 
 /// Spreadsheets keep 15 digits, so numbers that differ by a smaller share are the same.
 const DIFFERENCE_MIN: f64 = 1e-14;
@@ -69,11 +68,6 @@ impl PropertyReader<'_> {
         let name = name_part(in_district.map_or(cell, |(_, device)| device));
         if name.is_empty() { Err(format!("`{cell}` is not a device id")) } else { Ok(name.into()) }
     }
-}
-
-/// Whether the attribute's cells are numbers, with a decimal mark and perhaps a unit.
-pub(super) fn is_quantity(attribute: &Attribute) -> bool {
-    matches!(attribute.r#type(), ValueType::Number | ValueType::Integer) && !attribute.time
 }
 
 /// Other references, those of records, are stored as they are written.

@@ -11,15 +11,15 @@ use serde_json::{Value as Json, json};
 use super::layout::Layout;
 use super::list::List;
 use super::pass::Filled;
-use super::property::is_quantity;
 use super::survey::{Group, Survey};
 use crate::plan::Counts;
+use crate::value::is_quantity;
 
 /// Devices further than this from most others count as far away, in degrees. No city is so large.
 const NEAR_DEGREES: i16 = 2;
 
-pub(super) struct Summary {
-    file: String,
+pub struct Summary {
+    pub file: String,
     /// `id from Nr, kind; labels: street`
     columns: String,
     /// A line for each kind, and one for each of its properties.
@@ -27,9 +27,9 @@ pub(super) struct Summary {
     /// Reasons by heading.
     left_out: BTreeMap<String, &'static str>,
     pub(super) counts: Counts,
-    pub(super) refused: u64,
+    pub refused: u64,
     places: String,
-    pub(super) warnings: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 impl Summary {
@@ -84,7 +84,7 @@ impl Summary {
         (self.counts.new + self.counts.changed + self.counts.unchanged) as u64
     }
 
-    pub(super) fn json(&self) -> Json {
+    pub fn json(&self) -> Json {
         let Counts { new, changed, unchanged } = self.counts;
         json!({
             "devices": self.devices(), "refused": self.refused, "new": new, "changed": changed, "unchanged": unchanged,
@@ -101,12 +101,8 @@ impl fmt::Display for Summary {
             by_reason.entry(reason).or_default().push(format!("`{heading}`"));
         }
         for (reason, headings) in by_reason {
-            writeln!(
-                f,
-                "{} {} left out: {reason}",
-                headings.join(", "),
-                if headings.len() == 1 { "is" } else { "are" }
-            )?;
+            let verb = if headings.len() == 1 { "is" } else { "are" };
+            writeln!(f, "{} {verb} left out: {reason}", headings.join(", "))?;
         }
         self.kinds.iter().try_for_each(|line| writeln!(f, "{line}"))?;
         writeln!(f, "{} to register ({}), refused rows: {}", devices(self.devices()), self.counts, self.refused)?;
@@ -116,7 +112,7 @@ impl fmt::Display for Summary {
 }
 
 fn devices(count: u64) -> String {
-    if count == 1 { "1 device".to_owned() } else { format!("{count} devices") }
+    kvarter_kit::counted(count, "device")
 }
 
 /// The ranges let the user see a wrong unit that no limit of the kind catches.

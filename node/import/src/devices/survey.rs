@@ -10,10 +10,10 @@ use super::columns::Target;
 use super::layout::property_named;
 use super::list::{Entry, List};
 use super::pass::{Filled, Outcome};
-use super::property::is_quantity;
 use super::references::References;
 use super::refusal::{Refusal, Scope};
 use crate::plan::{Change, Counts};
+use crate::value::is_quantity;
 
 /// What the id in a row of sums becomes.
 const SUM_NAMES: [&str; 4] = ["total", "sum", "i-alt", "ialt"];
@@ -193,9 +193,7 @@ impl<'l> Survey<'l> {
             return Some(format!("for `{}`, {fix}", attribute.name));
         }
         let heading = &self.list.columns.headings[column].text;
-        Some(format!(
-            "for `{}`, {fix}; or keep the column as a label with --label '{heading}', or --skip it",
-            attribute.name
-        ))
+        let name = &attribute.name;
+        Some(format!("for `{name}`, {fix}; or keep the column as a label with --label '{heading}', or --skip it"))
     }
 }

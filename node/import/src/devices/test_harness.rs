@@ -1,33 +1,33 @@
 //! Runs the first pass of an import without a cluster, as if that were empty.
 
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use clap::Parser;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Device, Kind, Twin};
-use kvarter_model::Catalog;
-use kvarter_records::conversion::kind_to_public;
 
-use super::ImportArguments;
+use super::ListOptions;
 use super::list::List;
-use super::pass::{Batches, Outcome, compare};
+use super::pass::{Batches, compare, outcomes};
 use super::summary::Summary;
 use super::survey::Survey;
-use crate::plan::Change;
+use crate::plan::{Change, checking_kinds};
 
-static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::built_in);
+static CHECKING_KINDS: LazyLock<BTreeMap<String, kvarter_model::Kind>> =
+    LazyLock::new(|| checking_kinds(&KINDS).unwrap());
 
 /// The kinds that the tests use.
 pub(super) static KINDS: LazyLock<Vec<Kind>> = LazyLock::new(|| {
     let names = "battery building charging_token job lighting luminaire road_segment waste_container water_pump \
         water_tank work_order";
-    names.split(' ').map(|name| kind_to_public(CATALOG.kind(name).unwrap())).collect()
+    names.split(' ').map(kvarter_records::translation::test_harness::kind).collect()
 });
 
 #[derive(Parser)]
 struct Line {
     #[command(flatten)]
-    arguments: ImportArguments,
+    arguments: ListOptions,
 }
 
 #[derive(Debug)]
@@ -53,16 +53,12 @@ pub(super) fn import_with(kinds: Vec<Kind>, bytes: &[u8], options: &str) -> anyh
     let mut devices = Vec::new();
     let mut refused = Vec::new();
     while let Some(batch) = batches.next()? {
-        for (row, entry) in batch {
-            let result = entry.and_then(|mut entry| {
-                let kind = CATALOG.kind(&entry.device.kind).unwrap();
-                compare(&mut entry.device, None, kind).map(|change| (entry, change))
-            });
-            match &result {
+        for outcome in outcomes(batch, &BTreeMap::new(), &CHECKING_KINDS) {
+            match &outcome.result {
                 Ok((entry, _)) => devices.push(entry.device.clone()),
-                Err(refusal) => refused.push(format!("row {row}: {}", refusal.reason)),
+                Err(refusal) => refused.push(format!("row {}: {}", outcome.row, refusal.reason)),
             }
-            survey.add(Outcome { row, result })?;
+            survey.add(outcome)?;
         }
     }
     survey.check(&batches.filled)?;
@@ -71,6 +67,6 @@ pub(super) fn import_with(kinds: Vec<Kind>, bytes: &[u8], options: &str) -> anyh
 
 /// Whether importing `device` leaves the registered `twin` as it is.
 pub(super) fn is_unchanged(mut device: Device, twin: &Twin) -> bool {
-    let kind = CATALOG.kind(&device.kind).unwrap();
+    let kind = &CHECKING_KINDS[&device.kind];
     compare(&mut device, Some(twin), kind).unwrap() == Change::Unchanged
 }

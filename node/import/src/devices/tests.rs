@@ -193,6 +193,7 @@ fn a_list_that_is_wrong_as_a_whole_is_refused_with_the_cause() {
     for (list, options, reason) in [
         ("", "", "is empty"),
         ("lamp,place\n1,2\n", "", "no row names a column `device` or `id`; the first has `lamp`, `place`"),
+        ("cod;nome;a;b\n1;Norte;2;3\n;Sem id;-2,5;4,5\n2;Sul;5;6\n", BINS, "the first has `cod`, `nome`"),
         ("device\na/b\n", "", "there is no column `kind`"),
         ("device\na/b\n", "--kind lamp", "there is no kind `lamp`"),
         ("device,kind,street,street\na/b,c,d,e\n", "", "the column `street` is there twice"),
@@ -258,6 +259,11 @@ fn the_summary_shows_what_is_read_and_what_looks_wrong() {
     ] {
         assert!(summary.contains(line), "{line}\n{summary}");
     }
+}
+
+#[test]
+fn years_may_be_headings_below_a_title() {
+    assert_eq!(devices("Bins;;;\nid;2024;2025;2026\nb1;5;6;7\n", BINS).len(), 1);
 }
 
 #[test]

@@ -2,6 +2,8 @@
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::DeviceName;
+use kvarter_records::kinds::water_gauge;
+use kvarter_records::set;
 
 use super::model::Model;
 use crate::assets::{Asset, Assets, names};
@@ -41,7 +43,7 @@ fn add(model: &Model<'_>, entry: &str, default_name: &str, assets: &mut Assets) 
     let district = assets.district.short();
     let name = name.strip_prefix(&format!("{district}/")).unwrap_or(name);
     DeviceName::new(&district, name)?;
-    let properties = vec![("nodeId", id.into())];
+    let properties = vec![set(water_gauge::NODE_ID, id)];
     let mut gauge =
         assets.device(Asset { name, kind: "water_gauge", id, coordinates: node.coordinates, properties })?;
     gauge.title = named.is_none().then(|| id.to_owned());

@@ -57,6 +57,10 @@ pub(super) fn read<'t>(inp: &Inp<'t>) -> anyhow::Result<Model<'t>> {
     Ok(reader.model)
 }
 
+fn open_link(id: &str, ends: [usize; 2], kind: LinkKind) -> Link<'_> {
+    Link { id, ends, diameter_m: NOMINAL_DIAMETER_M, minor_loss: 0.0, setting: Setting::Open, kind }
+}
+
 fn head_curve(row: &Row<'_>, points: Curve) -> anyhow::Result<PumpCurve> {
     let falls = points.is_sorted_by(|one, next| one.0 < next.0 && one.1 > next.1) && points[0].1 > 0.0;
     ensure!(
@@ -246,8 +250,7 @@ impl<'t> Reader<'t> {
     }
 
     fn open_link(&self, row: &Row<'t>, kind: LinkKind) -> anyhow::Result<Link<'t>> {
-        let ends = [self.node(row, 1)?, self.node(row, 2)?];
-        Ok(Link { id: row.id(), ends, diameter_m: NOMINAL_DIAMETER_M, minor_loss: 0.0, setting: Setting::Open, kind })
+        Ok(open_link(row.id(), [self.node(row, 1)?, self.node(row, 2)?], kind))
     }
 
     fn pipe(&self, row: &Row<'t>) -> anyhow::Result<Link<'t>> {
@@ -358,14 +361,7 @@ impl<'t> Reader<'t> {
         for (junction, coefficient, exponent) in emitters {
             if coefficient > 0.0 && nodes[junction].is_junction() {
                 let Node { id, elevation_m, .. } = nodes[junction];
-                links.push(Link {
-                    id,
-                    ends: [junction, nodes.len()],
-                    diameter_m: NOMINAL_DIAMETER_M,
-                    minor_loss: 0.0,
-                    setting: Setting::Open,
-                    kind: LinkKind::Emitter { coefficient, exponent },
-                });
+                links.push(open_link(id, [junction, nodes.len()], LinkKind::Emitter { coefficient, exponent }));
                 nodes.push(Node { id, elevation_m, coordinates: None, kind: NodeKind::Reservoir { pattern: None } });
             }
         }

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use kvarter_api::v1::Value;
+use kvarter_records::kinds::{water_pipe, water_pump, water_tank};
+use kvarter_records::{Change, clear, set};
 
 use super::head_loss::hazen_williams_coefficient;
 use super::model::{HOUR_S, Link, LinkKind, Model, PumpCurve, Valve};
 use super::simulation::{Simulation, Usual};
 use super::supply::supplies;
-use crate::assets::{Asset, Assets, names, number};
+use crate::assets::{Asset, Assets, names, set_rounded};
 use crate::inp::midpoint;
 
 const HOUR: f64 = HOUR_S as f64;
@@ -25,16 +26,11 @@ fn add_tanks(model: &Model<'_>, assets: &mut Assets) -> anyhow::Result<BTreeMap<
     let mut named = BTreeMap::new();
     for ((index, node, tank), name) in tanks.clone().zip(names(tanks.map(|(_, node, _)| ("tank", node.id)))) {
         let properties = vec![
-            ("capacity", number(tank.volume_m3(tank.level_max_m))),
-            ("volumeCurve", assets.curve(node.id, &tank.volumes)),
+            set_rounded(water_tank::CAPACITY, tank.volume_m3(tank.level_max_m)),
+            set(water_tank::VOLUME_CURVE, &assets.curve(node.id, &tank.volumes)),
         ];
-        assets.add(Asset {
-            name: &name,
-            kind: "water_tank",
-            id: node.id,
-            coordinates: node.coordinates,
-            properties,
-        })?;
+        let coordinates = node.coordinates;
+        assets.add(Asset { name: &name, kind: "water_tank", id: node.id, coordinates, properties })?;
         named.insert(index, name);
     }
     Ok(named)
@@ -47,26 +43,21 @@ fn add_pumps(model: &Model<'_>, tanks: &BTreeMap<usize, String>, assets: &mut As
         let head_curve = match &link.kind {
             LinkKind::Pump { curve: PumpCurve::Points(points), .. } => {
                 let points: Vec<_> = points.iter().map(|&(flow_m3_s, head_m)| (flow_m3_s * HOUR, head_m)).collect();
-                assets.curve(link.id, &points)
+                set(water_pump::HEAD_CURVE, &assets.curve(link.id, &points))
             }
-            _ => Value::default(),
+            _ => clear(water_pump::HEAD_CURVE),
         };
-        let mut properties = vec![("headCurve", head_curve)];
+        let mut properties = vec![head_curve];
         if let Some(supply) = supplies.get(&index) {
             properties.extend([
-                ("tank", tanks[&supply.tank].as_str().into()),
-                ("startOrder", Value::from(supply.start_order)),
+                set(water_pump::TANK, tanks[&supply.tank].as_str()),
+                set(water_pump::START_ORDER, supply.start_order),
             ]);
         } else {
             assets.note("pumps that fill no tank, and that `water_supply` does not run", link.id);
         }
-        assets.add(Asset {
-            name: &name,
-            kind: "water_pump",
-            id: link.id,
-            coordinates: middle(model, link),
-            properties,
-        })?;
+        let coordinates = middle(model, link);
+        assets.add(Asset { name: &name, kind: "water_pump", id: link.id, coordinates, properties })?;
     }
     Ok(())
 }
@@ -79,43 +70,38 @@ fn add_pipes(model: &Model<'_>, simulation: &Simulation, assets: &mut Assets) ->
     for ((link, usual), name) in links.clone().zip(names(links.map(|(link, _)| (prefix(link), link.id)))) {
         let [start, end] = link.ends;
         let mut properties = vec![
-            ("startNode", Value::from(numbers[start])),
-            ("endNode", Value::from(numbers[end])),
-            ("startNodeId", Value::from(model.nodes[start].id)),
-            ("endNodeId", Value::from(model.nodes[end].id)),
-            ("usualFlow", number(usual.flow_m3_s * HOUR)),
-            ("closed", Value::from(usual.open_s == 0)),
+            set(water_pipe::START_NODE, numbers[start]),
+            set(water_pipe::END_NODE, numbers[end]),
+            set(water_pipe::START_NODE_ID, model.nodes[start].id),
+            set(water_pipe::END_NODE_ID, model.nodes[end].id),
+            set_rounded(water_pipe::USUAL_FLOW, usual.flow_m3_s * HOUR),
+            set(water_pipe::CLOSED, usual.open_s == 0),
         ];
         properties.extend(resistance(model, link, usual));
         if usual.open_s == 0 {
             assets.note("links that are closed all the time, and that `leaks` treats as closed", link.id);
         }
-        assets.add(Asset {
-            name: &name,
-            kind: "water_pipe",
-            id: link.id,
-            coordinates: middle(model, link),
-            properties,
-        })?;
+        let coordinates = middle(model, link);
+        assets.add(Asset { name: &name, kind: "water_pipe", id: link.id, coordinates, properties })?;
     }
     Ok(())
 }
 
 /// The properties that depend on the type of a link.
-fn resistance(model: &Model<'_>, link: &Link<'_>, usual: &Usual) -> Vec<(&'static str, Value)> {
-    let diameter = ("diameter", number(link.diameter_m * 1e3));
+fn resistance(model: &Model<'_>, link: &Link<'_>, usual: &Usual) -> Vec<Change> {
+    let diameter = set_rounded(water_pipe::DIAMETER, link.diameter_m * 1e3);
     match &link.kind {
         // Models do not say which pipes have a shut-off valve, so `valve` is left to people.
         LinkKind::Pipe { length_m, roughness, .. } => {
             let coefficient = hazen_williams_coefficient(&model.options, link, *roughness, usual.flow_m3_s);
-            vec![("length", number(*length_m)), diameter, ("roughness", number(coefficient))]
+            vec![set_rounded(water_pipe::LENGTH, *length_m), diameter, set_rounded(water_pipe::ROUGHNESS, coefficient)]
         }
         LinkKind::Valve(valve) => {
             let reduces = matches!(valve, Valve::Reducing) && 2 * usual.regulating_s >= usual.open_s;
-            let valve = ("valve", Value::from(if reduces { "pressureReducing" } else { "shutOff" }));
-            vec![valve, diameter, ("headLoss", number(usual.head_loss_m.abs()))]
+            let valve = if reduces { water_pipe::Valve::PressureReducing } else { water_pipe::Valve::ShutOff };
+            vec![set(water_pipe::VALVE, valve), diameter, set_rounded(water_pipe::HEAD_LOSS, usual.head_loss_m.abs())]
         }
-        LinkKind::Pump { .. } | LinkKind::Emitter { .. } => vec![("valve", Value::from("pump"))],
+        LinkKind::Pump { .. } | LinkKind::Emitter { .. } => vec![set(water_pipe::VALVE, water_pipe::Valve::Pump)],
     }
 }
 

@@ -6,7 +6,7 @@ use anyhow::{bail, ensure};
 use csv::StringRecord;
 use kvarter_kit::time;
 
-use super::{ReadingsArguments, units, values, zones};
+use super::{ReadingsOptions, units, values, zones};
 use crate::devices::{Heading, plain};
 use crate::sheet::Sheet;
 
@@ -150,8 +150,8 @@ pub(super) struct UnitColumn {
 }
 
 impl Columns {
-    pub(super) fn of(sheet: &Sheet, arguments: &ReadingsArguments) -> anyhow::Result<Self> {
-        let map = arguments.mappings();
+    pub(super) fn of(sheet: &Sheet, options: &ReadingsOptions) -> anyhow::Result<Self> {
+        let map = options.mappings();
         let headings: Vec<Heading> = sheet.header().iter().map(|text| Heading::new(text)).collect();
         let contents = contents(sheet)?;
         let is_mapped = |column: usize| map.iter().any(|(_, name)| headings[column].is_named(name));
@@ -186,16 +186,16 @@ impl Columns {
         if are_times_ends {
             fields.remove(&Field::Until);
         }
-        check_fields(sheet, &headings, &fields, arguments)?;
+        check_fields(sheet, &headings, &fields, options)?;
 
-        let has_device = fields.contains_key(&Field::Device) || arguments.device.is_some();
-        let is_single = fields.contains_key(&Field::Attribute) || (has_device && arguments.attribute.is_some());
+        let has_device = fields.contains_key(&Field::Device) || options.device.is_some();
+        let is_single = fields.contains_key(&Field::Attribute) || (has_device && options.attribute.is_some());
         let value = fields.remove(&Field::Value).filter(|_| is_single);
         let mut values: Vec<usize> =
             (0..headings.len()).filter(|column| is_free(&fields, *column) && !unit_columns.contains(column)).collect();
         if is_single {
             values.retain(|column| contents[*column] == Content::Numbers && !headings[*column].text.is_empty());
-            let only = values.first().copied().filter(|_| values.len() == 1 && arguments.attribute.is_some());
+            let only = values.first().copied().filter(|_| values.len() == 1 && options.attribute.is_some());
             let Some(value) = value.or(only) else {
                 bail!("{sheet} has no column `value`, only {}: name it with --map value=COLUMN", sheet.quoted_header());
             };
@@ -218,7 +218,7 @@ impl Columns {
             && !numbers.is_empty()
         {
             ensure!(
-                !arguments.units.is_empty(),
+                !options.units.is_empty(),
                 "{sheet}: column {} has units, but it is not clear of which values: move it behind their column, or set \
                  --unit ATTRIBUTE=UNIT",
                 unused + 1
@@ -247,16 +247,16 @@ fn check_fields(
     sheet: &Sheet,
     headings: &[Heading],
     fields: &BTreeMap<Field, usize>,
-    arguments: &ReadingsArguments,
+    options: &ReadingsOptions,
 ) -> anyhow::Result<()> {
     let found = sheet.quoted_header();
-    for (name, column) in &arguments.mappings() {
+    for (name, column) in &options.mappings() {
         let is_needed = Field::named(name).is_some() || !fields.contains_key(&Field::Attribute);
         let is_there = headings.iter().any(|heading| heading.is_named(column));
         ensure!(is_there || !is_needed, "{sheet} has no column `{column}`, only {found}");
     }
     ensure!(
-        fields.contains_key(&Field::Device) || arguments.device.is_some() || arguments.attribute.is_some(),
+        fields.contains_key(&Field::Device) || options.device.is_some() || options.attribute.is_some(),
         "{sheet} has no column `device`, only {found}: name it with --map device=COLUMN. If all rows are of one device, \
          set --device DISTRICT/DEVICE. If each device has a column, set --attribute ATTRIBUTE"
     );
@@ -265,7 +265,7 @@ fn check_fields(
         "{sheet} has no column `time`, only {found}: name it with --map time=COLUMN"
     );
     ensure!(
-        !fields.contains_key(&Field::Attribute) || arguments.attribute.is_none(),
+        !fields.contains_key(&Field::Attribute) || options.attribute.is_none(),
         "{sheet} names the attribute in each row: leave out --attribute"
     );
     Ok(())

@@ -148,11 +148,8 @@ pub(super) fn join(
         reading.value = rounded(start + reading.number()).into();
     }
     let origin = anchor.map(|anchor| format!(", which fits the reading {} in history", anchor.shown(zone)));
-    Ok(format!(
-        "{total} in all; the counter goes from {start} to {}{}",
-        readings[last].number(),
-        origin.unwrap_or_default()
-    ))
+    let end = readings[last].number();
+    Ok(format!("{total} in all; the counter goes from {start} to {end}{}", origin.unwrap_or_default()))
 }
 
 /// The use up to a time within the span: at least, if it was steady, and at most.

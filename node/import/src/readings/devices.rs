@@ -5,8 +5,7 @@ use std::collections::HashMap;
 use anyhow::ensure;
 use kvarter_api::v1::{Device, Kind, KindClass};
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
-use kvarter_conventions::last_part;
-use kvarter_conventions::{ID_LABEL, name_part};
+use kvarter_conventions::{ID_LABEL, last_part, name_part};
 
 pub(super) struct Devices {
     pub(super) kinds: Vec<Kind>,

@@ -6,11 +6,10 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, bail, ensure};
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, Zoned};
-use kvarter_kit::time;
+use kvarter_kit::{counted, time};
 
 use super::series::{Reading, Series};
 use crate::sheet::rounded;
-use crate::timetable::counted;
 
 const HOUR_US: i64 = 3_600 * 1_000_000;
 /// A reading below this share of the one before has fallen. Meters correct themselves by less.

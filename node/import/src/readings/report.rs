@@ -3,9 +3,8 @@
 use std::fmt;
 
 use jiff::Timestamp;
-use jiff::tz::TimeZone;
 use kvarter_conventions::unit_symbol;
-use kvarter_kit::time;
+use kvarter_kit::{counted, time};
 use serde::Serialize;
 use serde_json::json;
 
@@ -14,7 +13,6 @@ use super::table::Table;
 use super::upload::Comparison;
 use super::values::Values;
 use crate::sheet::Sheet;
-use crate::timetable::counted;
 
 /// Reasons for leaving something out that people read. JSON has all.
 const REASONS_MAX: usize = 20;
@@ -26,15 +24,9 @@ pub(super) struct Report {
     last: Timestamp,
     /// Devices whose readings end long before the others', each with its last time.
     ended_early: Vec<(String, Timestamp)>,
-    zone: TimeZone,
     attributes: Vec<AttributeReport>,
-    in_repeated_hour: usize,
-    missing: usize,
-    left_out: Vec<String>,
-    notes: Vec<String>,
-    counters: Vec<String>,
-    /// About the file. The comparison has those about history.
-    warnings: Vec<String>,
+    /// Its warnings are about the file. The comparison has those about history.
+    pub(super) table: Table,
     is_dry_run: bool,
     pub(super) comparison: Comparison,
     /// `None`: nothing was imported.
@@ -56,7 +48,7 @@ struct AttributeReport {
 }
 
 impl Report {
-    pub(super) fn new(sheet: &Sheet, table: &Table, is_dry_run: bool) -> Self {
+    pub(super) fn new(sheet: &Sheet, table: Table, is_dry_run: bool) -> Self {
         let ends =
             table.series.iter().flat_map(|series| series.readings.first().into_iter().chain(series.readings.last()));
         let times = ends.filter_map(|reading| Timestamp::from_microsecond(reading.time_us).ok());
@@ -65,15 +57,9 @@ impl Report {
             devices: table.series.chunk_by(|one, other| one.device == other.device).count(),
             first: times.clone().min().unwrap_or_default(),
             last: times.max().unwrap_or_default(),
-            ended_early: ended_early(table),
-            zone: table.zone.clone(),
+            ended_early: ended_early(&table),
             attributes: table.values.iter().map(AttributeReport::new).collect(),
-            in_repeated_hour: table.in_repeated_hour,
-            missing: table.missing,
-            left_out: table.left_out.clone(),
-            notes: table.notes.clone(),
-            counters: table.counters.clone(),
-            warnings: table.warnings.clone(),
+            table,
             import_id: None,
             is_dry_run,
             comparison: Comparison::default(),
@@ -82,24 +68,25 @@ impl Report {
 
     pub(super) fn to_json(&self) -> serde_json::Value {
         let Comparison { new, known, conflicting, conflicting_imports, retention_days, warnings } = &self.comparison;
+        let table = &self.table;
         json!({
             "devices": self.devices,
             "first_time": self.first.to_string(),
             "last_time": self.last.to_string(),
             "ended_early": self.ended_early.iter().map(|(device, _)| device).collect::<Vec<_>>(),
             "attributes": self.attributes,
-            "in_repeated_hour": self.in_repeated_hour,
-            "missing": self.missing,
-            "left_out": self.left_out,
-            "notes": self.notes,
-            "counters": self.counters,
+            "in_repeated_hour": table.in_repeated_hour,
+            "missing": table.missing,
+            "left_out": table.left_out,
+            "notes": table.notes,
+            "counters": table.counters,
             "import_id": self.import_id,
             "conflicting_imports": conflicting_imports,
             "new": new,
             "known": known,
             "conflicting": conflicting,
             "retention_days": retention_days,
-            "warnings": self.warnings.iter().chain(warnings).collect::<Vec<_>>(),
+            "warnings": table.warnings.iter().chain(warnings).collect::<Vec<_>>(),
             "dry_run": self.is_dry_run,
         })
     }
@@ -108,34 +95,32 @@ impl Report {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Comparison { new, known, conflicting, conflicting_imports, retention_days, warnings } = &self.comparison;
-        let [first, last] = [self.first, self.last].map(|time| time::show(time, &self.zone));
+        let table = &self.table;
+        let [first, last] = [self.first, self.last].map(|time| time::show(time, &table.zone));
         writeln!(f, "{}: readings of {} from {first} to {last}", self.file, counted(self.devices, "device"))?;
         self.attributes.iter().try_for_each(|attribute| writeln!(f, "  {attribute}"))?;
-        self.counters.iter().take(REASONS_MAX).try_for_each(|counter| writeln!(f, "  {counter}"))?;
-        if self.counters.len() > REASONS_MAX {
-            writeln!(f, "  and {} more counters, which --json lists", self.counters.len() - REASONS_MAX)?;
+        table.counters.iter().take(REASONS_MAX).try_for_each(|counter| writeln!(f, "  {counter}"))?;
+        if table.counters.len() > REASONS_MAX {
+            writeln!(f, "  and {} more counters, which --json lists", table.counters.len() - REASONS_MAX)?;
         }
-        if let Some(zone) = self.zone.iana_name() {
+        if let Some(zone) = table.zone.iana_name() {
             writeln!(f, "times without a zone of their own are read in {zone}")?;
         }
-        self.notes.iter().try_for_each(|note| writeln!(f, "{note}"))?;
-        if self.in_repeated_hour > 0 {
-            let count = self.in_repeated_hour;
+        table.notes.iter().try_for_each(|note| writeln!(f, "{note}"))?;
+        if table.in_repeated_hour > 0 {
+            let count = table.in_repeated_hour;
             writeln!(
                 f,
                 "{count} values are in the hour that occurs twice when summer time ends; the order of rows decides"
             )?;
         }
-        self.left_out.iter().take(REASONS_MAX).try_for_each(|reason| writeln!(f, "left out: {reason}"))?;
-        if self.left_out.len() > REASONS_MAX {
-            writeln!(f, "left out for {} more reasons, which --json lists", self.left_out.len() - REASONS_MAX)?;
+        table.left_out.iter().take(REASONS_MAX).try_for_each(|reason| writeln!(f, "left out: {reason}"))?;
+        if table.left_out.len() > REASONS_MAX {
+            writeln!(f, "left out for {} more reasons, which --json lists", table.left_out.len() - REASONS_MAX)?;
         }
         if *conflicting > 0 {
-            writeln!(
-                f,
-                "left out: {}: history has another value for the same time, and keeps it",
-                counted(*conflicting, "value")
-            )?;
+            let values = counted(*conflicting, "value");
+            writeln!(f, "left out: {values}: history has another value for the same time, and keeps it")?;
         }
         for id in conflicting_imports.iter().take(REASONS_MAX) {
             writeln!(f, "to replace those of the import {id}, run `kvarter import undo {id}` first")?;
@@ -144,16 +129,13 @@ impl fmt::Display for Report {
             writeln!(f, "and {} more imports, which --json lists", conflicting_imports.len() - REASONS_MAX)?;
         }
         for (device, time) in self.ended_early.iter().take(REASONS_MAX) {
-            writeln!(f, "warning: the readings of {device} end early, at {}", time::show(*time, &self.zone))?;
+            writeln!(f, "warning: the readings of {device} end early, at {}", time::show(*time, &table.zone))?;
         }
         if self.ended_early.len() > REASONS_MAX {
-            writeln!(
-                f,
-                "warning: so do those of {} more devices, which --json lists",
-                self.ended_early.len() - REASONS_MAX
-            )?;
+            let more = self.ended_early.len() - REASONS_MAX;
+            writeln!(f, "warning: so do those of {more} more devices, which --json lists")?;
         }
-        self.warnings.iter().chain(warnings).try_for_each(|warning| writeln!(f, "warning: {warning}"))?;
+        table.warnings.iter().chain(warnings).try_for_each(|warning| writeln!(f, "warning: {warning}"))?;
         if *new == 0 {
             return write!(f, "nothing is new: history has {known} of these values already");
         }

@@ -7,7 +7,7 @@ use csv::StringRecord;
 use jiff::Zoned;
 use jiff::tz::TimeZone;
 
-use super::ReadingsArguments;
+use super::ReadingsOptions;
 use super::columns::{Columns, Field, UnitColumn};
 use super::units::{self, TitleUnit};
 use super::values::{self, Values};
@@ -40,13 +40,13 @@ impl Statements {
     pub(super) fn read(
         sheet: &Sheet,
         columns: &Columns,
-        arguments: &ReadingsArguments,
+        options: &ReadingsOptions,
         now: &Zoned,
     ) -> anyhow::Result<Self> {
         let header = sheet.header();
         let titles = sheet.titles()?;
         let mut statements = Self {
-            zone: arguments.time_zone.clone().unwrap_or_else(|| now.time_zone().clone()),
+            zone: options.time_zone.clone().unwrap_or_else(|| now.time_zone().clone()),
             now: now.clone(),
             unclear_zone: None,
             title_units: Vec::new(),
@@ -63,10 +63,10 @@ impl Statements {
         let mut of_titles: Vec<_> = lines.filter_map(|text| zones::of_title(&text).map(|zone| (text, zone))).collect();
         of_titles.sort_by_key(|(_, stated)| *stated == Stated::Unclear);
         if let Some((text, stated)) = of_headings.chain(of_titles).next() {
-            statements.state_zone(stated, &text, arguments);
+            statements.state_zone(stated, &text, options);
         }
 
-        let has_other_headings = columns.index(Field::Attribute).is_some() || arguments.attribute.is_some();
+        let has_other_headings = columns.index(Field::Attribute).is_some() || options.attribute.is_some();
         for column in columns.values.iter().filter(|_| has_other_headings) {
             let text = &header[*column];
             // An id such as `pump-2-a` has no unit.
@@ -85,7 +85,7 @@ impl Statements {
     }
 
     /// Takes a row without times and numbers as a row of units. Below the first values, it must have a unit that is known.
-    pub(super) fn add_row(&mut self, row: &StringRecord, columns: &Columns, arguments: &ReadingsArguments) -> bool {
+    pub(super) fn add_row(&mut self, row: &StringRecord, columns: &Columns, options: &ReadingsOptions) -> bool {
         let cells = columns.values.iter().filter_map(|column| Some((*column, units::bare(row.get(*column)?))));
         let cells: Vec<_> = cells.filter(|(_, cell)| !cell.is_empty() && !values::is_missing(cell)).collect();
         let has_known_unit = cells.iter().any(|(_, cell)| units::is_unit(cell));
@@ -104,23 +104,23 @@ impl Statements {
         self.has_row_of_units |= has_known_unit;
         for text in [Field::Time, Field::Date].map(|field| columns.cell(row, field)) {
             if let Some(stated) = zones::of_heading(text) {
-                self.state_zone(stated, text, arguments);
+                self.state_zone(stated, text, options);
             }
         }
         true
     }
 
-    fn state_zone(&mut self, stated: Stated, text: &str, arguments: &ReadingsArguments) {
+    fn state_zone(&mut self, stated: Stated, text: &str, options: &ReadingsOptions) {
         match stated {
-            Stated::Zone(zone) => self.set_zone(zone, text, arguments),
-            Stated::Local => self.set_zone(self.now.time_zone().clone(), text, arguments),
-            Stated::StandardTime => self.set_zone(standard_time(&self.now), text, arguments),
-            Stated::Unclear => self.unclear_zone = arguments.time_zone.is_none().then(|| text.to_owned()),
+            Stated::Zone(zone) => self.set_zone(zone, text, options),
+            Stated::Local => self.set_zone(self.now.time_zone().clone(), text, options),
+            Stated::StandardTime => self.set_zone(standard_time(&self.now), text, options),
+            Stated::Unclear => self.unclear_zone = options.time_zone.is_none().then(|| text.to_owned()),
         }
     }
 
-    fn set_zone(&mut self, zone: TimeZone, text: &str, arguments: &ReadingsArguments) {
-        if arguments.time_zone.is_none() {
+    fn set_zone(&mut self, zone: TimeZone, text: &str, options: &ReadingsOptions) {
+        if options.time_zone.is_none() {
             self.notes.push(format!("the time zone is that of `{text}`"));
             self.zone = zone;
             self.unclear_zone = None;

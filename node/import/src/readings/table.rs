@@ -8,9 +8,10 @@ use anyhow::{anyhow, bail, ensure};
 use csv::StringRecord;
 use jiff::Zoned;
 use jiff::tz::TimeZone;
+use kvarter_kit::counted;
 use kvarter_kit::progress::Progress;
 
-use super::ReadingsArguments;
+use super::ReadingsOptions;
 use super::columns::{Columns, Field};
 use super::devices::{Devices, Registered};
 use super::intervals::{self, Course, Omissions};
@@ -21,7 +22,6 @@ use super::units;
 use super::values::{self, Cell, Values};
 use crate::devices::Heading;
 use crate::sheet::{Numbers, Sheet};
-use crate::timetable::counted;
 
 /// Invalid rows and unknown devices that are named.
 const EXAMPLES_MAX: usize = 5;
@@ -47,7 +47,7 @@ pub(super) struct Table {
 
 struct Reader<'a> {
     sheet: &'a Sheet,
-    arguments: &'a ReadingsArguments,
+    options: &'a ReadingsOptions,
     devices: &'a Devices,
     columns: Columns,
     numbers: Numbers,
@@ -79,11 +79,11 @@ impl Table {
     /// `now` is in the city's time zone.
     pub(super) fn read(
         sheet: &Sheet,
-        arguments: &ReadingsArguments,
+        options: &ReadingsOptions,
         devices: &Devices,
         now: &Zoned,
     ) -> anyhow::Result<Self> {
-        let mut reader = Reader::new(sheet, arguments, devices, now)?;
+        let mut reader = Reader::new(sheet, options, devices, now)?;
         let mut rows = sheet.rows()?;
         let mut progress = Progress::new();
         while let Some((line, row)) = rows.next()? {
@@ -136,26 +136,21 @@ impl Table {
 }
 
 impl<'a> Reader<'a> {
-    fn new(
-        sheet: &'a Sheet,
-        arguments: &'a ReadingsArguments,
-        devices: &'a Devices,
-        now: &Zoned,
-    ) -> anyhow::Result<Self> {
-        let columns = Columns::of(sheet, arguments)?;
-        let mapped = arguments.mappings().into_iter().filter(|(name, _)| Field::named(name).is_none());
-        for name in mapped.chain(arguments.given_units()).map(|(name, _)| name).chain(arguments.attribute.clone()) {
+    fn new(sheet: &'a Sheet, options: &'a ReadingsOptions, devices: &'a Devices, now: &Zoned) -> anyhow::Result<Self> {
+        let columns = Columns::of(sheet, options)?;
+        let mapped = options.mappings().into_iter().filter(|(name, _)| Field::named(name).is_none());
+        for name in mapped.chain(options.given_units()).map(|(name, _)| name).chain(options.attribute.clone()) {
             let mut attributes = devices.kinds.iter().flat_map(|kind| &kind.attributes);
             let is_known = attributes.any(|attribute| attribute.name.eq_ignore_ascii_case(&name));
             ensure!(is_known, "no kind has an attribute `{name}`: see `kvarter kind get KIND`");
         }
-        let statements = Statements::read(sheet, &columns, arguments, now)?;
-        let mut times = Times::new(arguments.time_format.as_deref(), now.with_time_zone(statements.zone.clone()));
-        times.is_zone_given = arguments.time_zone.is_some();
+        let statements = Statements::read(sheet, &columns, options, now)?;
+        let mut times = Times::new(options.time_format.as_deref(), now.with_time_zone(statements.zone.clone()));
+        times.is_zone_given = options.time_zone.is_some();
         times.unclear_zone.clone_from(&statements.unclear_zone);
-        times.has_ranges = arguments.per_interval && arguments.time_format.is_none();
+        times.has_ranges = options.per_interval && options.time_format.is_none();
         let find = |id: &str| devices.find(id, "").map_err(|problem| anyhow!(problem));
-        let only_device = match &arguments.device {
+        let only_device = match &options.device {
             Some(id) => Some(find(id)?.ok_or_else(|| anyhow!("--device: `{id}` is not registered"))?),
             None => None,
         };
@@ -167,9 +162,9 @@ impl<'a> Reader<'a> {
         }
         Ok(Self {
             sheet,
-            arguments,
+            options,
             devices,
-            numbers: sheet.numbers(&columns.values.iter().copied().collect(), arguments.decimal)?,
+            numbers: sheet.numbers(&columns.values.iter().copied().collect(), options.decimal)?,
             columns,
             times,
             statements,
@@ -198,7 +193,7 @@ impl<'a> Reader<'a> {
                 "it has {cells} cells for {columns} columns: put quotes around cells with a separator"
             ));
         }
-        if self.is_part_of_header(row) && self.statements.add_row(row, &self.columns, self.arguments) {
+        if self.is_part_of_header(row) && self.statements.add_row(row, &self.columns, self.options) {
             self.times.now = self.times.now.with_time_zone(self.statements.zone.clone());
             self.times.unclear_zone.clone_from(&self.statements.unclear_zone);
             return Ok(());
@@ -217,7 +212,7 @@ impl<'a> Reader<'a> {
                 continue;
             };
             let name = self.columns.index(Field::Attribute).map(|_| self.columns.cell(row, Field::Attribute));
-            let name = name.or(self.arguments.attribute.as_deref()).unwrap_or(&header[column]);
+            let name = name.or(self.options.attribute.as_deref()).unwrap_or(&header[column]);
             let Some(index) = self.find_values(device, name) else { continue };
             let values = &mut self.values[index];
             let row_unit = self.statements.row_unit(row, self.columns.units_of(column), values);
@@ -236,7 +231,7 @@ impl<'a> Reader<'a> {
         }
         let moment = self.times.read(row, &self.columns)?;
         self.has_end_of_day |= moment.is_end_of_day;
-        let end_us = if self.arguments.per_interval { self.times.read_end_us(row, &self.columns) } else { None };
+        let end_us = if self.options.per_interval { self.times.read_end_us(row, &self.columns) } else { None };
         for (device, index, value) in read {
             let values = &mut self.values[index];
             values.count(&value, line);
@@ -294,7 +289,7 @@ impl<'a> Reader<'a> {
         let meanings = &mut self.meanings[device.kind];
         if !meanings.contains_key(heading) {
             let values =
-                Values::new(heading, &self.devices.kinds[device.kind], self.arguments, &self.statements.title_units);
+                Values::new(heading, &self.devices.kinds[device.kind], self.options, &self.statements.title_units);
             let index = values.map(|values| {
                 self.values.push(values);
                 self.values.len() - 1
@@ -312,7 +307,7 @@ impl<'a> Reader<'a> {
 
     fn finish(mut self) -> anyhow::Result<Table> {
         let sheet = self.sheet;
-        if self.invalid_rows > 0 && !self.arguments.skip_invalid {
+        if self.invalid_rows > 0 && !self.options.skip_invalid {
             bail!(
                 "{sheet}: nothing is imported, since rows cannot be read ({} in all). Correct them, or leave them out with --skip-invalid.\n  {}",
                 self.invalid_rows,
@@ -345,8 +340,8 @@ impl<'a> Reader<'a> {
         };
         table.warnings.extend(table.values.iter().filter_map(Values::override_warning));
         table.check_counters().map_err(|error| anyhow!("{sheet}: {error}"))?;
-        if self.arguments.per_interval {
-            let are_ends = self.arguments.times_are_ends || self.columns.are_times_ends || self.has_end_of_day;
+        if self.options.per_interval {
+            let are_ends = self.options.times_are_ends || self.columns.are_times_ends || self.has_end_of_day;
             table.sum_use(are_ends, &self.times.now).map_err(|error| anyhow!("{sheet}: {error}"))?;
         }
         Ok(table)
@@ -357,21 +352,18 @@ impl<'a> Reader<'a> {
         if self.unknown_rows > 0 {
             let ids: Vec<_> = self.unknown_ids.iter().take(EXAMPLES_MAX).map(|id| format!("`{id}`")).collect();
             let more = if self.unknown_ids.len() > ids.len() { ", …" } else { "" };
-            let place = self.arguments.district.as_ref().map(|district| format!(" in {}", district.short()));
+            let place = self.options.district.as_ref().map(|district| format!(" in {}", district.short()));
+            let rows = counted(self.unknown_rows, "row");
+            let devices = counted(self.unknown_ids.len(), "device");
             left_out.push(format!(
-                "{} of {} without a registration{}: {}{more}",
-                counted(self.unknown_rows, "row"),
-                counted(self.unknown_ids.len(), "device"),
+                "{rows} of {devices} without a registration{}: {}{more}",
                 place.unwrap_or_default(),
                 ids.join(", ")
             ));
         }
         if self.invalid_rows > 0 {
-            left_out.push(format!(
-                "{}, such as {}",
-                counted(self.invalid_rows, "invalid row"),
-                self.invalid_examples.join("; ")
-            ));
+            let rows = counted(self.invalid_rows, "invalid row");
+            left_out.push(format!("{rows}, such as {}", self.invalid_examples.join("; ")));
         }
         left_out.extend(self.omitted.iter().map(|(reason, count)| format!("{}: {reason}", counted(*count, "value"))));
         left_out

@@ -5,15 +5,12 @@ mod statements;
 
 use jiff::Timestamp;
 use kvarter_api::v1::Device;
-use kvarter_model::Catalog;
 
 use super::*;
 use crate::value;
 
 fn devices() -> Devices {
-    let mut devices = Devices::new(
-        Catalog::built_in().kinds().map(|kind| kvarter_records::conversion::kind_to_public(kind)).collect(),
-    );
+    let mut devices = Devices::new(kvarter_records::translation::test_harness::kinds());
     for (district, name, kind, id) in [
         ("town", "bin-1", "waste_container", None),
         ("town", "moellevej-12-3", "waste_container", Some("Møllevej 12/3")),
@@ -36,7 +33,7 @@ fn table(content: &str, options: &[&str]) -> Result<Table, String> {
     #[derive(clap::Parser)]
     struct Command {
         #[command(flatten)]
-        arguments: ReadingsArguments,
+        arguments: ReadingsOptions,
     }
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, content).unwrap();

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use jiff::tz::TimeZone;
-use kvarter_api::v1::{Attribute, Kind, Value, ValueType};
+use kvarter_api::v1::{Attribute, Kind, Value};
 use kvarter_conventions::unit_symbol;
 use kvarter_kit::unit;
 use kvarter_model::Summary;
 
-use super::ReadingsArguments;
+use super::ReadingsOptions;
 use super::units::{self, TitleUnit};
 use crate::devices::Heading;
 use crate::sheet::{Numbers, rounded};
@@ -23,6 +23,7 @@ const FRACTION: [&str; 4] = ["1", "0-1", "fraction", "andel"];
 /// With so many percentages, and none above 1, they are probably fractions.
 const PERCENTAGES_MIN: usize = 10;
 
+#[derive(Default)]
 pub(super) struct Values {
     /// Of the column, or the name in the rows.
     pub(super) heading: String,
@@ -64,11 +65,11 @@ impl Values {
     pub(super) fn new(
         text: &str,
         kind: &Kind,
-        arguments: &ReadingsArguments,
+        options: &ReadingsOptions,
         titles: &[TitleUnit],
     ) -> Result<Self, String> {
         let heading = Heading::new(text);
-        let attribute = find_attribute(&heading, kind, &arguments.mappings()).ok_or_else(|| {
+        let attribute = find_attribute(&heading, kind, &options.mappings()).ok_or_else(|| {
             format!("`{text}` is not an attribute of a {}: name one with --map ATTRIBUTE=COLUMN", kind.name)
         })?;
         if attribute.derived {
@@ -77,7 +78,7 @@ impl Values {
         if attribute.property {
             return Err(format!("`{text}` is a property: set it with `kvarter twin import`"));
         }
-        let given = arguments.given_units().into_iter().find(|(name, _)| name.eq_ignore_ascii_case(&attribute.name));
+        let given = options.given_units().into_iter().find(|(name, _)| name.eq_ignore_ascii_case(&attribute.name));
         let compiled = kvarter_records::conversion::kind_from_public(kind).map_err(|invalid| invalid.to_string())?;
         let is_counter = compiled.attribute_named(&attribute.name).is_some_and(|it| it.summary() == Summary::Counter);
         let mut values = Self {
@@ -86,12 +87,9 @@ impl Values {
             attribute: attribute.clone(),
             unbounded: Attribute { minimum: None, maximum: None, ..attribute.clone() },
             given_unit: given.map(|(_, unit)| unit),
-            heading_unit: None,
-            title_units: Vec::new(),
-            overridden_unit: None,
             is_counter,
-            is_use: is_counter && arguments.per_interval,
-            statistics: Statistics::default(),
+            is_use: is_counter && options.per_interval,
+            ..Self::default()
         };
         if !text.eq_ignore_ascii_case(&attribute.name) {
             values.heading_unit = values.best_of(&units::of_heading(text)).map(str::to_owned);
@@ -128,8 +126,7 @@ impl Values {
 
     /// `None`: the cell says that there is not a value.
     pub(super) fn read(&mut self, cell: Cell<'_>, zone: &TimeZone) -> Result<Option<Value>, String> {
-        let is_number =
-            matches!(self.attribute.r#type(), ValueType::Number | ValueType::Integer) && !self.attribute.time;
+        let is_number = value::is_quantity(&self.attribute);
         let read = if is_number { self.read_number(cell, zone) } else { value::read(&self.unbounded, cell.text, zone) };
         match read {
             Ok(value) if self.is_use && value.number().is_some_and(|used| used < 0.0) => {

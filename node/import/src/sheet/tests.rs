@@ -6,9 +6,7 @@ use super::test_harness::workbook;
 use super::*;
 
 fn open(bytes: &[u8], name: Option<&str>) -> anyhow::Result<Sheet> {
-    let file = tempfile::NamedTempFile::new()?;
-    std::fs::write(&file, bytes)?;
-    Sheet::open_named(file.path(), name, |cells| usize::from(cells.contains(&"id")))
+    Sheet::read(&Content::of_bytes("list".as_ref(), bytes)?, name, |cells| usize::from(cells.contains(&"id")))
 }
 
 /// Each row as `LINE: CELL|CELL`.

@@ -13,13 +13,13 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::segment::Registered;
 
 #[derive(Default)]
-pub(super) struct Assignment {
+pub struct Assignment {
     /// By district, the name and the index of each segment.
-    pub(super) districts: BTreeMap<String, Vec<(DeviceName, usize)>>,
+    pub districts: BTreeMap<String, Vec<(DeviceName, usize)>>,
     /// Twins whose whole line is part of other segments now, since a crossing was added or removed.
-    pub(super) replaced: Vec<DeviceName>,
+    pub replaced: Vec<DeviceName>,
     /// The other twins that no segment keeps.
-    pub(super) missing: Vec<DeviceName>,
+    pub missing: Vec<DeviceName>,
 }
 
 impl Assignment {

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{Device, Point, Value};
+use kvarter_api::v1::{Device, Point};
 use kvarter_geo::streets::{Position, StreetClass, StreetNetwork, StreetSegment, StreetTags, undirected};
+use kvarter_records::kinds::road_segment::{self, RoadClass};
+use kvarter_records::{named_values, set};
 use serde::Deserialize;
 
 pub(super) const KIND: &str = "road_segment";
@@ -45,7 +47,8 @@ impl Registered {
     /// `None` for a segment that no import has registered.
     pub(super) fn from_device(device: &Device) -> Option<Self> {
         let import = device.labels.get(IMPORT_LABEL)?.clone();
-        let LineString { coordinates } = serde_json::from_str(device.properties.get("location")?.text()?).ok()?;
+        let location = device.properties.get(road_segment::LOCATION.key.name)?;
+        let LineString { coordinates } = serde_json::from_str(location.text()?).ok()?;
         let line: Vec<_> = coordinates.iter().map(|[x, y]| Position::from_degrees(*x, *y)).collect::<Option<_>>()?;
         (line.len() > 1).then_some(Self { name: device.name.parse().ok()?, import, line })
     }
@@ -93,17 +96,17 @@ fn divided(segment: &StreetSegment) -> Vec<StreetSegment> {
 pub(super) fn device(name: &DeviceName, segment: &StreetSegment, street: &StreetTags, source: Source<'_>) -> Device {
     let [start, end] = segment.ends().map(Position::crossing_number);
     let length_km = length_km(segment);
-    let properties = [
-        ("location", Some(Value::from(geojson(&segment.line)))),
-        ("startCrossing", Some(start.into())),
-        ("endCrossing", Some(end.into())),
-        ("oneWay", Some(segment.is_one_way.into())),
-        ("roadClass", Some(class_name(street.class).into())),
-        ("length", (length_km <= LENGTH_MAX_KM).then(|| length_km.into())),
-        ("roadName", street.name.clone().map(Value::from)),
-        ("maximumAllowedSpeed", street.speed_kmh.map(Value::from)),
-        ("totalLaneNumber", street.lanes.map(|lanes| i64::from(lanes).into())),
+    let mut properties = vec![
+        set(road_segment::LOCATION, &geojson(&segment.line)),
+        set(road_segment::START_CROSSING, start),
+        set(road_segment::END_CROSSING, end),
+        set(road_segment::ONE_WAY, segment.is_one_way),
+        set(road_segment::ROAD_CLASS, road_class(street.class)),
     ];
+    properties.extend((length_km <= LENGTH_MAX_KM).then(|| set(road_segment::LENGTH, length_km)));
+    properties.extend(street.name.as_deref().map(|name| set(road_segment::ROAD_NAME, name)));
+    properties.extend(street.speed_kmh.map(|speed_kmh| set(road_segment::MAXIMUM_ALLOWED_SPEED, speed_kmh)));
+    properties.extend(street.lanes.map(|lanes| set(road_segment::TOTAL_LANE_NUMBER, i64::from(lanes))));
     let mut labels = BTreeMap::from([(IMPORT_LABEL.to_owned(), source.import.to_owned())]);
     labels.extend(source.credit.map(|credit| (CREDIT_LABEL.to_owned(), credit.to_owned())));
     Device {
@@ -112,7 +115,7 @@ pub(super) fn device(name: &DeviceName, segment: &StreetSegment, street: &Street
         location: Some(middle(segment)),
         labels,
         title: street.name.clone(),
-        properties: properties.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect(),
+        properties: named_values(properties),
         route: None,
     }
 }
@@ -122,13 +125,13 @@ fn length_km(segment: &StreetSegment) -> f64 {
     segment.length_m().round() / 1_000.0
 }
 
-fn class_name(class: StreetClass) -> &'static str {
+fn road_class(class: StreetClass) -> RoadClass {
     match class {
-        StreetClass::Motorway => "NATIONAL_HIGHWAY",
-        StreetClass::Main => "MAJOR_CITY_ROAD",
-        StreetClass::Collector => "MINOR_CITY_ROAD",
-        StreetClass::Local => "OTHER_PUBLIC_ROAD",
-        StreetClass::Service => "SERVICE_ROAD",
+        StreetClass::Motorway => RoadClass::NationalHighway,
+        StreetClass::Main => RoadClass::MajorCityRoad,
+        StreetClass::Collector => RoadClass::MinorCityRoad,
+        StreetClass::Local => RoadClass::OtherPublicRoad,
+        StreetClass::Service => RoadClass::ServiceRoad,
     }
 }
 

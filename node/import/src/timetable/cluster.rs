@@ -9,7 +9,9 @@ use kvarter_api::v1::{
 };
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
 use kvarter_kit::failure::explained_if_of_a_call;
+use kvarter_kit::or_empty;
 use kvarter_model::DISTRICT_DEVICES_DEFAULT;
+use kvarter_records::kinds::timetable::{self, Status};
 
 use super::plan::{District, Plan, Stored};
 use super::record::{self, Content};
@@ -22,7 +24,7 @@ const REQUESTS_MAX: usize = 16;
 pub(super) async fn fit_to_kinds(client: &Client, twins: &mut Twins) -> anyhow::Result<()> {
     client.kind(STOP).await?;
     let kind = client.kind(record::KIND).await?;
-    for attribute in [record::ROUTE_ID, record::DIRECTION_ID] {
+    for attribute in [timetable::ROUTE_ID.key.name, timetable::DIRECTION_ID.key.name] {
         if kind.attributes.iter().all(|known| known.name != attribute) {
             twins.timetables.iter_mut().for_each(|timetable| drop(timetable.content.0.remove(attribute)));
         }
@@ -46,14 +48,7 @@ pub(super) async fn read_district(client: &Client, name: &DistrictName) -> Resul
     let mut district = District { twins_max: twins_max as usize, ..District::default() };
     for class in [KindClass::Device, KindClass::Record] {
         let mut pages = client.twins(TwinSelection { district: Some(name.clone()), class, ..TwinSelection::default() });
-        loop {
-            let twins = match pages.next().await {
-                Ok(Some(twins)) => twins,
-                Ok(None) => break,
-                // The import creates the district.
-                Err(error) if error.is_not_found() => break,
-                Err(error) => return Err(error),
-            };
+        while let Some(twins) = or_empty(pages.next().await)? {
             for mut twin in twins {
                 let Some(device) = twin.device.take() else { continue };
                 if class == KindClass::Device {
@@ -102,7 +97,7 @@ async fn apply_in_order(client: &Client, plan: &Plan, district: &District) -> an
     client.register_all(plan.changed_stops.clone()).await??;
     write(client, plan.new_timetables.iter().chain(&plan.updated)).await?;
     write(client, plan.shortened.iter()).await?;
-    let expired = Content::default().with(record::STATUS, record::EXPIRED);
+    let expired = Content::default().with(timetable::STATUS, Status::Expired.name());
     write(client, plan.expired.difference(&plan.retired).map(|name| (name, &expired))).await?;
     retire(client, retired_last).await
 }

@@ -6,9 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::civil::Date;
 use kvarter_api::v1::Device;
 use kvarter_model::check_labels;
+use kvarter_records::kinds::timetable::{self, Status};
 
 use super::calendar::Period;
-use super::record::{self, Content};
+use super::record::Content;
 use super::twins::{STOP, Twins};
 
 /// What a district holds before the import. Twins are listed by their full names.
@@ -88,8 +89,8 @@ impl Plan {
             }
         }
         plan.add_timetables(twins, &missing, district);
-        let lines: BTreeSet<&str> = twins.timetables.iter().map(|it| it.content.text(record::LINE)).collect();
-        let old_lines = plan.expired.iter().map(|name| district.timetables[name].content.text(record::LINE));
+        let lines: BTreeSet<&str> = twins.timetables.iter().map(|it| it.content.text(timetable::LINE)).collect();
+        let old_lines = plan.expired.iter().map(|name| district.timetables[name].content.text(timetable::LINE));
         plan.ended_lines = old_lines.filter(|line| !lines.contains(line)).map(str::to_owned).collect();
         // Repeating an import changes nothing.
         if plan.new_timetables.is_empty() && plan.updated.is_empty() && plan.expired.is_empty() {
@@ -143,7 +144,7 @@ impl Plan {
         let content = &stored.content;
         if !stored.is_valid() {
             // An empty one is left from an import that was interrupted.
-            let is_unused = content.text(record::STATUS) == record::EXPIRED || content.0.is_empty();
+            let is_unused = content.text(timetable::STATUS) == Status::Expired.name() || content.0.is_empty();
             if is_unused && !stored.is_edited {
                 self.retired.insert(name.to_owned());
             }
@@ -220,6 +221,6 @@ impl District {
 
 impl Stored {
     fn is_valid(&self) -> bool {
-        self.content.text(record::STATUS) == record::VALID
+        self.content.text(timetable::STATUS) == Status::Valid.name()
     }
 }

@@ -3,21 +3,14 @@
 use std::collections::BTreeMap;
 
 use jiff::civil::Date;
-use serde_json::Value as Json;
+use kvarter_records::kinds::Timetable;
+use kvarter_records::kinds::timetable::{DEPARTURE_TIMES, FIRST_DAY, OPERATING_DAYS, TRIPS};
+use kvarter_records::rows::timetable::{DepartureTimes, Trips};
+use kvarter_records::{Attribute, Kind as _, Type, rows};
 
 use super::calendar::{Period, days_after};
 
-pub(super) const KIND: &str = "timetable";
-pub(super) const STATUS: &str = "status";
-pub(super) const VALID: &str = "valid";
-pub(super) const EXPIRED: &str = "expired";
-pub(super) const LINE: &str = "line";
-pub(super) const ROUTE_ID: &str = "routeId";
-pub(super) const DIRECTION_ID: &str = "directionId";
-pub(super) const DEPARTURE_TIMES: &str = "departureTimes";
-pub(super) const TRIPS: &str = "trips";
-pub(super) const FIRST_DAY: &str = "firstDay";
-pub(super) const OPERATING_DAYS: &str = "operatingDays";
+pub(super) const KIND: &str = Timetable::NAME;
 
 const DAY_S: i64 = 24 * 3_600;
 
@@ -27,12 +20,12 @@ pub(super) struct Content(pub(super) BTreeMap<String, String>);
 
 impl Content {
     /// Empty if it is not set.
-    pub(super) fn text(&self, attribute: &str) -> &str {
-        self.0.get(attribute).map_or("", String::as_str)
+    pub(super) fn text<T: Type>(&self, attribute: Attribute<Timetable, T>) -> &str {
+        self.0.get(attribute.key.name).map_or("", String::as_str)
     }
 
-    pub(super) fn with(mut self, attribute: &str, text: impl Into<String>) -> Self {
-        self.0.insert(attribute.to_owned(), text.into());
+    pub(super) fn with<T: Type>(mut self, attribute: Attribute<Timetable, T>, text: impl Into<String>) -> Self {
+        self.0.insert(attribute.key.name.to_owned(), text.into());
         self
     }
 
@@ -58,12 +51,10 @@ impl Content {
 
     /// Whether one of its trips is under way on `day` or later. That may be a trip of the day before.
     pub(super) fn runs_from(&self, day: Date) -> bool {
-        let latest_s = |attribute| {
-            let items: Vec<Json> = serde_json::from_str(self.text(attribute)).unwrap_or_default();
-            items.iter().filter_map(Json::as_i64).max().unwrap_or(0)
-        };
-        // Starts are the only numbers in the list of trips.
-        let end_s = latest_s(TRIPS).saturating_add(latest_s(DEPARTURE_TIMES));
+        let trips: Vec<Trips> = rows::of_list(&self.text(TRIPS).into(), None);
+        let departures: Vec<DepartureTimes> = rows::of_list(&self.text(DEPARTURE_TIMES).into(), None);
+        let last_start_s = trips.iter().map(|trip| trip.start).max().unwrap_or(0);
+        let end_s = last_start_s.saturating_add(departures.iter().map(|row| row.departure).max().unwrap_or(0));
         let midnights = i32::from(u8::try_from(end_s / DAY_S).unwrap_or(0));
         self.period().is_some_and(|period| days_after(period.last, midnights) >= day)
     }

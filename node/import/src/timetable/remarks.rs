@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
+use kvarter_kit::counted;
 
 use super::calendar::DAYS_MAX;
 
@@ -21,7 +22,8 @@ pub(super) struct Remarks {
 }
 
 /// Why a trip is not imported.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
 pub(super) enum Omission {
     OnDemand,
     NoStopTimes,
@@ -30,16 +32,6 @@ pub(super) enum Omission {
 }
 
 impl Omission {
-    /// Its name in JSON.
-    pub(super) fn key(self) -> &'static str {
-        match self {
-            Self::OnDemand => "on_demand",
-            Self::NoStopTimes => "no_stop_times",
-            Self::NeverRuns => "never_runs",
-            Self::TooLong => "too_long",
-        }
-    }
-
     fn phrase(self) -> &'static str {
         match self {
             Self::OnDemand => "on demand",
@@ -82,11 +74,6 @@ impl Remarks {
         }
         sentences
     }
-}
-
-/// `1 trip`, `2 trips`
-pub fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// The first few, in quotes.

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_kit::counted;
 use serde_json::{Value as Json, json};
 
 use super::calendar::days_after;
 use super::plan::{District, Plan};
-use super::remarks::{counted, examples};
+use super::remarks::examples;
 use super::twins::Twins;
 
 pub(super) struct Report<'a> {
@@ -52,7 +53,7 @@ impl Report<'_> {
 
     pub(super) fn json(&self) -> Json {
         let Self { twins, district, plan } = self;
-        let left_out = twins.remarks.left_out.iter().map(|(omission, trips)| (omission.key(), trips.len()));
+        let left_out = twins.remarks.left_out.iter().map(|(omission, trips)| (omission, trips.len()));
         json!({
             "stops": twins.stops.len(),
             "trips": twins.trips,
@@ -91,16 +92,12 @@ impl Report<'_> {
         }
         if !plan.ended_lines.is_empty() {
             let count = counted(plan.ended_lines.len(), "line");
-            notes.push(format!(
-                "ending, since the feed has no trips for them: {count} ({})",
-                examples(&plan.ended_lines)
-            ));
+            let lines = examples(&plan.ended_lines);
+            notes.push(format!("ending, since the feed has no trips for them: {count} ({lines})"));
         }
         if plan.unserved_stops > 0 {
-            notes.push(format!(
-                "not served by the feed, and still registered: {}",
-                counted(plan.unserved_stops, "stop")
-            ));
+            let stops = counted(plan.unserved_stops, "stop");
+            notes.push(format!("not served by the feed, and still registered: {stops}"));
         }
         let edited = district.timetables.values().filter(|stored| stored.is_edited).count();
         if edited > 0 {

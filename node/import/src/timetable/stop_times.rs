@@ -77,10 +77,8 @@ pub(super) fn visits(rows: &[StopTime]) -> Result<(i32, Vec<Visit>), (u32, &'sta
             return Err((*line, "the trip has this `stop_sequence` twice"));
         }
         if visit.leaves_s < visit.arrives_s || before.is_some_and(|before| visit.arrives_s < before.leaves_s) {
-            return Err((
-                *line,
-                "a time is earlier than the one before it; after midnight, write 24:10:00 for 00:10:00",
-            ));
+            let cause = "a time is earlier than the one before it; after midnight, write 24:10:00 for 00:10:00";
+            return Err((*line, cause));
         }
         visits.push(visit);
     }

@@ -8,25 +8,27 @@ use kvarter_api::v1::Device;
 use kvarter_api::{DeviceName, DistrictName};
 use kvarter_conventions::name_part;
 use kvarter_model::{LABEL_VALUE_BYTES_MAX, TEXT_BYTES_MAX, TITLE_BYTES_MAX};
+use kvarter_records::kinds::timetable::{self, Status};
+use kvarter_records::{Attribute, Text, kinds};
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::calendar::Period;
 use super::feed::{Feed, Pattern, Trip};
-use super::record::{self, Content};
+use super::record::Content;
 use super::remarks::{Omission, Remarks};
 use super::stop_times::Visit;
 
 pub(super) const STOP: &str = "bus_stop";
 
 /// The lengths that the kind `timetable` allows for the attributes that grow with the number of stops.
-pub(super) const BYTES_MAX: [(&str, usize); 6] = [
-    ("stops", 6_000),
-    ("stopSequences", 800),
-    ("arrivalTimes", 1_200),
-    (record::DEPARTURE_TIMES, 1_200),
-    ("boarding", 400),
-    ("stopHeadSigns", 1_200),
+pub(super) const BYTES_MAX: [(Attribute<kinds::Timetable, Text>, usize); 6] = [
+    (timetable::STOPS, 6_000),
+    (timetable::STOP_SEQUENCES, 800),
+    (timetable::ARRIVAL_TIMES, 1_200),
+    (timetable::DEPARTURE_TIMES, 1_200),
+    (timetable::BOARDING, 400),
+    (timetable::STOP_HEAD_SIGNS, 1_200),
 ];
 pub(super) const TRIPS_BYTES_MAX: usize = 4_000;
 
@@ -80,17 +82,17 @@ impl Twins {
             }
             let stem = stem(&common, district);
             let common = common
-                .with(record::STATUS, record::VALID)
-                .with(record::FIRST_DAY, period.first.to_string())
-                .with(record::ROUTE_ID, remarks.cut(&pattern.route_id, TEXT_BYTES_MAX))
-                .with(record::DIRECTION_ID, remarks.cut(&pattern.direction_id, TEXT_BYTES_MAX));
+                .with(timetable::STATUS, Status::Valid.name())
+                .with(timetable::FIRST_DAY, period.first.to_string())
+                .with(timetable::ROUTE_ID, remarks.cut(&pattern.route_id, TEXT_BYTES_MAX))
+                .with(timetable::DIRECTION_ID, remarks.cut(&pattern.direction_id, TEXT_BYTES_MAX));
             for (days, mut trips) in by_days {
                 trips.sort_by_key(|trip| (trip.start_s, &trip.id));
                 trip_count += trips.len();
                 served.extend(pattern.visits.iter().map(|visit| visit.stop));
                 timetables.extend(lists(&trips, district).into_iter().map(|list| Timetable {
                     stem: stem.clone(),
-                    content: common.clone().with(record::OPERATING_DAYS, days).with(record::TRIPS, list),
+                    content: common.clone().with(timetable::OPERATING_DAYS, days).with(timetable::TRIPS, list),
                 }));
             }
         }
@@ -120,19 +122,19 @@ fn content(pattern: &Pattern, feed: &Feed, stop_names: &BTreeMap<u32, DeviceName
     let visits = &pattern.visits;
     let list = |item: &dyn Fn(&Visit) -> Json| Json::from_iter(visits.iter().map(item)).to_string();
     let mut content = Content::default()
-        .with(record::LINE, remarks.cut(&pattern.line, TEXT_BYTES_MAX))
-        .with("stops", list(&|visit| json!(stop_names[&visit.stop].short())))
-        .with("stopSequences", list(&|visit| json!(visit.sequence)))
-        .with("arrivalTimes", list(&|visit| json!(visit.arrives_s)))
-        .with(record::DEPARTURE_TIMES, list(&|visit| json!(visit.leaves_s)))
-        .with("timezone", &feed.time_zone);
+        .with(timetable::LINE, remarks.cut(&pattern.line, TEXT_BYTES_MAX))
+        .with(timetable::STOPS, list(&|visit| json!(stop_names[&visit.stop].short())))
+        .with(timetable::STOP_SEQUENCES, list(&|visit| json!(visit.sequence)))
+        .with(timetable::ARRIVAL_TIMES, list(&|visit| json!(visit.arrives_s)))
+        .with(timetable::DEPARTURE_TIMES, list(&|visit| json!(visit.leaves_s)))
+        .with(timetable::TIMEZONE, &feed.time_zone);
     let mut head_sign = |visit: &Visit| remarks.cut(&feed.head_signs[visit.head_sign as usize], TEXT_BYTES_MAX);
-    content = content.with("headSign", head_sign(&visits[0]));
+    content = content.with(timetable::HEAD_SIGN, head_sign(&visits[0]));
     let changes = (1..visits.len()).filter(|index| visits[*index].head_sign != visits[index - 1].head_sign);
     let changes: Vec<Json> =
         changes.flat_map(|index| [json!(visits[index].sequence), json!(head_sign(&visits[index]))]).collect();
     if !changes.is_empty() {
-        content = content.with("stopHeadSigns", Json::Array(changes).to_string());
+        content = content.with(timetable::STOP_HEAD_SIGNS, Json::Array(changes).to_string());
     }
     if visits.iter().any(|visit| !visit.has_pickup || !visit.has_drop_off) {
         let digits = visits.iter().map(|visit| match (visit.has_pickup, visit.has_drop_off) {
@@ -141,13 +143,13 @@ fn content(pattern: &Pattern, feed: &Feed, stop_names: &BTreeMap<u32, DeviceName
             (true, false) => '2',
             (false, false) => '3',
         });
-        content = content.with("boarding", digits.collect::<String>());
+        content = content.with(timetable::BOARDING, digits.collect::<String>());
     }
     content
 }
 
 fn stem(common: &Content, district: &DistrictName) -> String {
-    let line = name_part(common.text(record::LINE));
+    let line = name_part(common.text(timetable::LINE));
     let line = line[..line.floor_char_boundary(LINE_BYTES_MAX)].trim_end_matches('-');
     let line = if line.is_empty() { "line" } else { line };
     format!("{district}/devices/{line}-{:016x}", xxh3_64(json!(common.0).to_string().as_bytes()))

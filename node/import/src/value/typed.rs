@@ -142,13 +142,11 @@ pub fn show(attribute: &Attribute, value: &Value, zone: &TimeZone) -> String {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_model::Catalog;
-
     use super::*;
 
     /// What is shown of a text that was read.
     fn again(kind: &str, attribute: &str, text: &str) -> Result<String, String> {
-        let kind = kvarter_records::conversion::kind_to_public(Catalog::built_in().kind(kind).unwrap());
+        let kind = kvarter_records::translation::test_harness::kind(kind);
         let attribute = kind.attributes.iter().find(|known| known.name == attribute).unwrap();
         let zone = TimeZone::get("Europe/Copenhagen").unwrap();
         let value = read(attribute, text, &zone)?;

@@ -84,24 +84,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_is_named_in_its_subject_and_reached_as_localhost() {
-        let identity = Authority::new().unwrap().node(NodeId(2)).unwrap();
+    fn a_node_is_named_in_its_subject_and_reached_on_loopback_and_at_its_own_addresses() {
+        let identity = Authority::new().unwrap().node_at(NodeId(2), &["10.1.2.3".parse().unwrap()]).unwrap();
         let (_, pem) = parse_x509_pem(&identity.certificate_pem).unwrap();
         let certificate = pem.parse_x509().unwrap();
         assert_eq!(certificate.subject().iter_common_name().next().unwrap().as_str().unwrap(), "node:2");
         let names = &certificate.subject_alternative_name().unwrap().unwrap().value.general_names;
         assert!(names.contains(&GeneralName::DNSName("localhost")), "{names:?}");
         assert!(names.contains(&GeneralName::IPAddress(&[127, 0, 0, 1])), "{names:?}");
-    }
-
-    #[test]
-    fn a_node_may_be_reached_at_addresses_of_its_own() {
-        let identity = Authority::new().unwrap().node_at(NodeId(2), &["10.1.2.3".parse().unwrap()]).unwrap();
-        let (_, pem) = parse_x509_pem(&identity.certificate_pem).unwrap();
-        let certificate = pem.parse_x509().unwrap();
-        let names = &certificate.subject_alternative_name().unwrap().unwrap().value.general_names;
         assert!(names.contains(&GeneralName::IPAddress(&[10, 1, 2, 3])), "{names:?}");
-        assert!(names.contains(&GeneralName::DNSName("localhost")), "{names:?}");
     }
 
     #[test]

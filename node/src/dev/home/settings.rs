@@ -3,7 +3,7 @@ use std::path::{Path, PathBuf};
 
 use kvarter_api::Profile;
 use kvarter_cluster::NodeId;
-use kvarter_local::replace_file;
+use kvarter_kit::file::replace_file;
 use serde::Serialize;
 
 use super::{CLIENT_NAME, Home, HomeOptions};

@@ -11,10 +11,9 @@ use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, HistoryPoint, Kind, KindClass};
 use kvarter_api::{Client, DeviceName};
 use kvarter_import::sheet::{Dialect, Writer};
-use kvarter_import::timetable::counted;
 use kvarter_kit::history_pages::{HISTORY_SEARCHES_MAX, HistoryPages};
 use kvarter_kit::progress::{Progress, note};
-use kvarter_kit::time;
+use kvarter_kit::{counted, time};
 
 use super::columns::Columns;
 use super::span::{Resolution, Span};
@@ -76,11 +75,8 @@ impl Export<'_> {
         let mut silent = Vec::new();
         let mut progress = Progress::new();
         for (index, devices) in selection.devices.chunks(HISTORY_SEARCHES_MAX).enumerate() {
-            progress.show(format_args!(
-                "{} of {} devices are written",
-                index * HISTORY_SEARCHES_MAX,
-                selection.devices.len()
-            ));
+            let done = index * HISTORY_SEARCHES_MAX;
+            progress.show(format_args!("{done} of {} devices are written", selection.devices.len()));
             let opened = devices.iter().map(|(device, kind)| self.open(device, &indexed[&**kind], &borders, &columns));
             for ((device, _), series) in devices.iter().zip(try_join_all(opened).await?) {
                 let written = write_device(&mut writer, &columns, &device.short(), series).await?;
@@ -95,10 +91,8 @@ impl Export<'_> {
         if !silent.is_empty() {
             let named = silent[..silent.len().min(NAMED_MAX)].join(", ");
             let more = if silent.len() > NAMED_MAX { ", …" } else { "" };
-            note(format_args!(
-                "warning: {} without readings in this span: {named}{more}",
-                counted(silent.len(), "device")
-            ));
+            let count = counted(silent.len(), "device");
+            note(format_args!("warning: {count} without readings in this span: {named}{more}"));
         }
         Ok(())
     }
@@ -202,12 +196,8 @@ impl Export<'_> {
 
     fn report(&self, totals: &Totals, devices: usize, from: Timestamp) {
         let Totals { rows, out_of_range, uncertain, retention_days, warnings } = totals;
-        note(format_args!(
-            "{} of {}, from {}",
-            counted(*rows, "row"),
-            counted(devices, "device"),
-            time::show(from, self.span.zone())
-        ));
+        let begin = time::show(from, self.span.zone());
+        note(format_args!("{} of {}, from {begin}", counted(*rows, "row"), counted(devices, "device")));
         if *uncertain > 0 {
             note(format_args!("{uncertain} values are uncertain and count in no summary; --by raw has them"));
         }

@@ -145,7 +145,7 @@ fn duration(seconds: f64) -> String {
 }
 
 fn local(time: Option<Timestamp>, zone: &TimeZone) -> String {
-    time.map(|time| time::show(time::from_message(time), zone)).unwrap_or_default()
+    time.map(|time| time::show_message(time, zone)).unwrap_or_default()
 }
 
 fn seconds(point: &HistoryPoint) -> i64 {

@@ -80,11 +80,8 @@ fn lines_lists_times_and_records_are_read_back_unchanged() {
     ];
     for format in FORMATS {
         let devices = import(&exported(&twins, format), "").unwrap().devices;
-        assert_eq!(
-            devices.iter().map(|device| device.properties.len()).collect::<Vec<_>>(),
-            [2, 1, 1, 1],
-            "{format:?}"
-        );
+        let counts: Vec<_> = devices.iter().map(|device| device.properties.len()).collect();
+        assert_eq!(counts, [2, 1, 1, 1], "{format:?}");
         for (device, twin) in devices.into_iter().zip(&twins) {
             assert!(is_unchanged(device.clone(), twin), "{format:?}: {device:?}");
         }

@@ -10,7 +10,7 @@ use super::*;
 use crate::timetable::twins::{BYTES_MAX, TRIPS_BYTES_MAX};
 
 fn texts<'a>(twins: &'a Twins, attribute: &str) -> Vec<&'a str> {
-    twins.timetables.iter().map(|timetable| timetable.content.text(attribute)).collect()
+    twins.timetables.iter().map(|timetable| timetable.content.0.get(attribute).map_or("", String::as_str)).collect()
 }
 
 fn assert_is_the_plain_feed(twins: &Twins) {
@@ -154,7 +154,8 @@ fn what_is_left_out_or_cut_is_named() {
 #[test]
 fn the_lengths_are_those_of_the_kind() {
     let catalog = Catalog::built_in();
-    for (attribute, bytes_max) in BYTES_MAX.into_iter().chain([("trips", TRIPS_BYTES_MAX)]) {
+    let named = BYTES_MAX.map(|(attribute, bytes_max)| (attribute.key.name, bytes_max));
+    for (attribute, bytes_max) in named.into_iter().chain([("trips", TRIPS_BYTES_MAX)]) {
         let allowed = catalog.kind("timetable").unwrap().attribute_named(attribute).unwrap().bytes_max;
         assert_eq!(allowed as usize, bytes_max, "{attribute}");
     }

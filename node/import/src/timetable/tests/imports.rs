@@ -1,6 +1,7 @@
 //! What one feed after another does to a district.
 
 use kvarter_api::v1::Device;
+use kvarter_records::kinds::timetable::STATUS;
 
 use super::*;
 use crate::timetable::calendar::days_after;
@@ -41,7 +42,7 @@ fn import(twins: &Twins, district: &mut District) -> String {
 
 /// The first and last day of each valid timetable.
 fn in_force(district: &District) -> Vec<String> {
-    let valid = district.timetables.values().filter(|stored| stored.content.text("status") == "valid");
+    let valid = district.timetables.values().filter(|stored| stored.content.text(STATUS) == "valid");
     let periods = valid.filter_map(|stored| stored.content.period());
     let mut periods: Vec<_> = periods.map(|period| format!("{} {}", period.first, period.last)).collect();
     periods.sort();

@@ -1,9 +1,10 @@
 //! The report on an incident: one HTML page without scripts or other files, for the screen and for A4. Pure.
 
+use kvarter_languages::text;
 use kvarter_records::kinds::incident::CLOSED_AT;
 use maud::{DOCTYPE, PreEscaped, html};
 
-use super::dossier::Dossier;
+use super::Dossier;
 
 /// That of the monthly report, with tables for words instead of numbers.
 const STYLE: &str = concat!(
@@ -13,13 +14,10 @@ const STYLE: &str = concat!(
     "td:first-child, th:first-child { padding-left: 0; white-space: nowrap; }\n",
 );
 
-pub(super) fn html(dossier: &Dossier) -> String {
+pub fn html(dossier: &Dossier) -> String {
     let number = dossier.incident.local_name().trim_start_matches("incident-");
-    let kicker = format!("{} {number}", dossier.pick("Report on incident", "Rapport om hændelse"));
-    let caution = dossier.pick(
-        "This report is provisional: the incident is not closed.",
-        "Rapporten er foreløbig: hændelsen er ikke afsluttet.",
-    );
+    let kicker = text!(dossier.language, "incident-title", number = number);
+    let caution = text!(dossier.language, "incident-provisional");
     let page = html! {
         (DOCTYPE)
         html lang=(dossier.language.code()) {

@@ -5,25 +5,49 @@
 use std::io;
 
 use kvarter_import::sheet::{Dialect, Writer};
+use kvarter_languages::{Language, text};
 
 use super::gains::{Account, Gain, Report};
-use super::indicators::is_total;
 use super::words::Words;
-use crate::language::{Language, say};
 
-pub(super) fn csv(report: &Report, language: Language, dialect: Dialect) -> io::Result<Vec<u8>> {
+const COLUMNS: [&str; 13] = [
+    "report-csv-day",
+    "report-csv-service",
+    "report-csv-district",
+    "report-csv-measure",
+    "report-csv-unit",
+    "report-csv-gain",
+    "report-csv-money",
+    "report-csv-co2",
+    "report-csv-possible-gain",
+    "report-csv-possible-money",
+    "report-csv-possible-co2",
+    "report-csv-price",
+    "report-csv-baseline",
+];
+const INDICATOR_COLUMNS: [&str; 7] = [
+    "report-csv-name",
+    "report-csv-indicator",
+    "report-csv-standard",
+    "report-csv-summary",
+    "report-csv-unit",
+    "report-csv-value",
+    "report-csv-completeness",
+];
+
+pub fn csv(report: &Report, language: Language, dialect: Dialect) -> io::Result<Vec<u8>> {
     let words = Words { report, language };
     let mut content = Vec::new();
     let mut writer = Writer::new(&mut content, dialect)?;
-    headings(words).iter().try_for_each(|heading| writer.text(heading))?;
+    COLUMNS.into_iter().try_for_each(|id| writer.text(&text!(language, id, code = &report.currency.code)))?;
     writer.end_row()?;
     for service in &report.services {
         for district in &service.districts {
             for (date, day) in report.month.days().zip(&district.days).filter(|(_, day)| day.has_data) {
                 writer.time(date)?;
-                let texts = [words.title(service), &district.name, words.gain_title(service), words.unit(service)];
+                let texts = [words.title(service), &district.name, &words.gain_title(service), &words.unit(service)];
                 texts.into_iter().try_for_each(|text| writer.text(text))?;
-                let gains = [Account::Achieved, Account::Possible].map(|account| day.gain(account));
+                let gains = [Account::Achieved, Account::Possible].map(|account| account.gain(day));
                 let is_unpriced = gains.into_iter().flatten().any(Gain::has_unpriced_part);
                 for figure in gains.into_iter().flat_map(figures) {
                     write_figure(&mut writer, figure.map(rounded))?;
@@ -39,21 +63,17 @@ pub(super) fn csv(report: &Report, language: Language, dialect: Dialect) -> io::
 }
 
 /// A second file, with a row for each indicator.
-pub(super) fn indicators_csv(report: &Report, language: Language, dialect: Dialect) -> io::Result<Vec<u8>> {
+pub fn indicators_csv(report: &Report, language: Language, dialect: Dialect) -> io::Result<Vec<u8>> {
     let words = Words { report, language };
     let mut content = Vec::new();
     let mut writer = Writer::new(&mut content, dialect)?;
-    let headings = words.pick(
-        ["name", "indicator", "standard", "summary", "unit", "value", "completeness of the month (%)"],
-        ["navn", "nøgletal", "standard", "opgørelse", "enhed", "værdi", "datadækning for måneden (%)"],
-    );
-    headings.into_iter().try_for_each(|heading| writer.text(heading))?;
+    INDICATOR_COLUMNS.into_iter().try_for_each(|id| writer.text(&text!(language, id)))?;
     writer.end_row()?;
     for indicator in &report.indicators {
         let attribute = &indicator.attribute;
-        let title = words.translated(&attribute.title).unwrap_or(&attribute.name);
-        let summary = if is_total(attribute) { words.pick("total", "i alt") } else { words.pick("mean", "gennemsnit") };
-        let texts = [attribute.name.as_str(), title, &attribute.standard, summary, words.symbol(&attribute.unit)];
+        let title = language.translated(&attribute.title).unwrap_or(&attribute.name);
+        let summary = words.summary(attribute);
+        let texts = [attribute.name.as_str(), title, &attribute.standard, &summary, &words.symbol(&attribute.unit)];
         texts.into_iter().try_for_each(|text| writer.text(text))?;
         write_figure(&mut writer, indicator.value_in(&report.currency).map(rounded))?;
         writer.number(indicator.completeness)?;
@@ -61,25 +81,6 @@ pub(super) fn indicators_csv(report: &Report, language: Language, dialect: Diale
     }
     writer.finish()?;
     Ok(content)
-}
-
-fn headings(words: Words<'_>) -> [String; 13] {
-    let code = &words.report.currency.code;
-    [
-        say!(words, "day", "dato"),
-        say!(words, "service", "tjeneste"),
-        say!(words, "district", "distrikt"),
-        say!(words, "measure", "måltal"),
-        say!(words, "unit", "enhed"),
-        say!(words, "estimated gain", "skønnet gevinst"),
-        say!(words, "estimated money ({code})", "skønnet beløb ({code})"),
-        say!(words, "estimated CO2 (kg)", "skønnet CO2 (kg)"),
-        say!(words, "possible gain", "mulig gevinst"),
-        say!(words, "possible money ({code})", "muligt beløb ({code})"),
-        say!(words, "possible CO2 (kg)", "mulig CO2 (kg)"),
-        say!(words, "assumed price ({code})", "antaget pris ({code})"),
-        say!(words, "compared with", "sammenlignet med"),
-    ]
 }
 
 fn figures(gain: Option<Gain>) -> [Option<f64>; 3] {
@@ -94,6 +95,6 @@ fn write_figure(writer: &mut Writer<impl io::Write>, figure: Option<f64>) -> io:
 }
 
 /// To the three decimals that services report, and without a negative zero.
-pub(super) fn rounded(number: f64) -> f64 {
+pub fn rounded(number: f64) -> f64 {
     (number * 1e3).round() / 1e3 + 0.0
 }

@@ -1,14 +1,16 @@
-//! The figures of a report: gains by service, district and day, in the report's currency. Pure.
+//! The figures of a report: the cluster's gains by service, district and day, and their sums. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::Sum;
 
 use anyhow::{Context as _, ensure};
+use jiff::Timestamp;
 use jiff::civil::Date;
-use kvarter_api::v1::{Attribute, Kind};
-use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS};
+use kvarter_api::v1::{Attribute, Kind, PeriodGains, ServiceGains, ValuedGain};
+use kvarter_control::GAIN_METRICS;
+use kvarter_conventions::district_of;
+use kvarter_kit::time;
 
-use super::counters::{Counters, Extent};
 use super::currency::{Currency, EUR};
 use super::indicators::Indicator;
 use super::month::Month;
@@ -16,39 +18,43 @@ use super::month::Month;
 /// Below this share of a gain, a part without money is not mentioned: a day's money may have been rounded to 0.
 const UNPRICED_SHARE_MIN: f64 = 0.005;
 
-pub(super) struct Report {
-    pub(super) month: Month,
-    pub(super) currency: Currency,
-    pub(super) services: Vec<Service>,
-    pub(super) indicators: Vec<Indicator>,
+pub struct Report {
+    pub month: Month,
+    pub currency: Currency,
+    pub services: Vec<Service>,
+    pub indicators: Vec<Indicator>,
+    /// Why values may be missing.
+    pub warnings: BTreeSet<String>,
     pub(super) extent: Extent,
 }
 
-pub(super) struct Service {
+/// How much history there is.
+#[derive(Default)]
+pub(super) struct Extent {
+    /// The earliest time that any answer knew of.
+    pub(super) begin: Option<Timestamp>,
+    pub(super) retention_days: u64,
+}
+
+pub struct Service {
     pub(super) kind: Kind,
     /// It has a twin that the caller may read.
     pub(super) is_running: bool,
     /// Of a unit of its gain, for days without counted money.
-    pub(super) price: Option<f64>,
+    pub price: Option<f64>,
     /// Empty if it has no counter.
-    pub(super) districts: Vec<District>,
+    pub districts: Vec<District>,
 }
 
-pub(super) struct District {
-    pub(super) name: String,
+pub struct District {
+    pub name: String,
     /// One for each day of the month that has begun.
-    pub(super) days: Vec<Day>,
-}
-
-pub(super) struct Day {
-    pub(super) has_data: bool,
-    achieved: Option<Gain>,
-    possible: Option<Gain>,
+    pub(super) days: Vec<PeriodGains>,
 }
 
 /// Gains of the two accounts are never added to each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Account {
+pub enum Account {
     /// While the service was automatic.
     Achieved,
     /// While it advised.
@@ -56,18 +62,19 @@ pub(super) enum Account {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(super) struct Gain {
+pub struct Gain {
     /// In the service's unit, so it has no meaning in a sum of several services.
-    pub(super) amount: f64,
+    pub amount: f64,
     /// The part of `amount` from days without counted money.
-    pub(super) unpriced: f64,
-    pub(super) money: Option<f64>,
-    pub(super) co2_kg: Option<f64>,
+    pub unpriced: f64,
+    pub money: Option<f64>,
+    pub co2_kg: Option<f64>,
 }
 
 /// Why a service has achieved no gain.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Absence {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Absence {
     OnlyAdvised,
     Unchanged,
     NoData,
@@ -77,10 +84,9 @@ pub(super) enum Absence {
 
 impl Report {
     pub(super) fn new(month: Month, currency: Currency, services: Vec<Service>) -> Self {
-        Self { month, currency, services, indicators: Vec::new(), extent: Extent::default() }
+        Self { month, currency, services, indicators: Vec::new(), warnings: BTreeSet::new(), extent: Extent::default() }
     }
 
-    /// Call it before [`Self::add`].
     pub(super) fn set_price(&mut self, name: &str, price: f64) -> anyhow::Result<()> {
         let mut priceable: Vec<_> = self.services.iter_mut().filter(|service| service.can_have_price()).collect();
         let names = priceable.iter().map(|service| service.name()).collect::<Vec<_>>().join(", ");
@@ -93,21 +99,16 @@ impl Report {
     }
 
     /// Adds a district to the service with this index.
-    pub(super) fn add(&mut self, index: usize, counters: Counters) {
-        let service = &mut self.services[index];
-        let day = |(day, has_data): (usize, &bool)| {
-            let gain = |metrics: [&'static str; 3]| {
-                service.valued(metrics.map(|metric| counters.changes.get(&(metric, day)).copied()), &self.currency)
-            };
-            Day { has_data: *has_data, achieved: gain(GAIN_METRICS), possible: gain(POSSIBLE_GAIN_METRICS) }
-        };
-        let days = counters.has_data.iter().enumerate().map(day).collect();
-        service.districts.push(District { name: counters.district, days });
-        self.extent.add(counters.extent);
+    pub(super) fn add(&mut self, index: usize, gains: ServiceGains) {
+        let name = district_of(&gains.name).unwrap_or_default().to_owned();
+        self.services[index].districts.push(District { name, days: gains.periods });
+        self.extent.begin = self.extent.begin.into_iter().chain(gains.first_time.map(time::from_message)).min();
+        self.extent.retention_days = self.extent.retention_days.max(gains.retention_days);
+        self.warnings.extend(gains.warnings);
     }
 
     /// The services that have a gain, the most money first.
-    pub(super) fn gains(&self, account: Account) -> Vec<(&Service, Gain)> {
+    pub fn gains(&self, account: Account) -> Vec<(&Service, Gain)> {
         let gains = self.services.iter().filter_map(|service| Some((service, service.total(account)?)));
         let mut gains: Vec<_> = gains.collect();
         let money = |gain: &Gain| gain.money.unwrap_or(f64::NEG_INFINITY);
@@ -115,23 +116,23 @@ impl Report {
         gains
     }
 
-    pub(super) fn total(&self, account: Account) -> Gain {
+    pub fn total(&self, account: Account) -> Gain {
         self.services.iter().filter_map(|service| service.total(account)).sum()
     }
 
     /// Days on which any service had data.
-    pub(super) fn days_with_data(&self) -> usize {
+    pub fn days_with_data(&self) -> usize {
         let has_data = |day: &usize| self.services.iter().any(|service| service.has_data_on(*day));
         (0..self.month.day_count()).filter(has_data).count()
     }
 
     /// The first day of history, if that is after the first of the month.
-    pub(super) fn late_history_begin(&self) -> Option<Date> {
+    pub fn late_history_begin(&self) -> Option<Date> {
         self.extent.begin.map(|begin| self.month.date_of(begin)).filter(|begin| *begin > self.month.first)
     }
 
     /// The services without an achieved gain, by reason.
-    pub(super) fn absences(&self) -> Vec<(Absence, Vec<&Service>)> {
+    pub fn absences(&self) -> Vec<(Absence, Vec<&Service>)> {
         let mut absences = BTreeMap::<_, Vec<_>>::new();
         for service in self.services.iter().filter(|service| service.is_listed()) {
             if let Some(absence) = service.absence() {
@@ -148,28 +149,28 @@ impl Service {
     }
 
     /// As in the names of its twins: `water-supply`.
-    pub(super) fn name(&self) -> String {
+    pub fn name(&self) -> String {
         self.kind.name.replace('_', "-")
     }
 
     /// The attribute `gain`, if the kind has a baseline for it.
-    pub(super) fn counter(&self) -> Option<&Attribute> {
+    pub fn counter(&self) -> Option<&Attribute> {
         let gain = self.kind.attributes.iter().find(|attribute| attribute.name == GAIN_METRICS[0]);
         if self.kind.baseline.is_empty() { None } else { gain }
     }
 
     /// A service that neither runs nor has a baseline is in no part of a report.
-    pub(super) fn is_listed(&self) -> bool {
+    pub fn is_listed(&self) -> bool {
         self.is_running || self.counter().is_some()
     }
 
     /// The code of the gain's unit.
-    pub(super) fn unit(&self) -> &str {
+    pub fn unit(&self) -> &str {
         self.counter().map_or("", |counter| &counter.unit)
     }
 
     /// Whether its own unit is money.
-    pub(super) fn gains_money(&self) -> bool {
+    pub fn gains_money(&self) -> bool {
         self.unit() == EUR
     }
 
@@ -181,29 +182,12 @@ impl Service {
         self.counter().is_some() && !self.gains_money()
     }
 
-    /// The gain of a day, from the changes of its three counters.
-    fn valued(&self, changes: [Option<f64>; 3], currency: &Currency) -> Option<Gain> {
-        if changes == [None; 3] {
-            return None;
-        }
-        let [amount, eur, co2_kg] = changes;
-        let amount = amount.unwrap_or(0.0);
-        if self.gains_money() {
-            let money = amount * currency.per_eur;
-            return Some(Gain { amount: money, unpriced: 0.0, money: Some(money), co2_kg });
-        }
-        Some(match eur {
-            Some(eur) => Gain { amount, unpriced: 0.0, money: Some(eur * currency.per_eur), co2_kg },
-            None => Gain { amount, unpriced: amount, money: self.price.map(|price| price * amount), co2_kg },
-        })
-    }
-
-    pub(super) fn total(&self, account: Account) -> Option<Gain> {
+    pub fn total(&self, account: Account) -> Option<Gain> {
         sum(self.districts.iter().map(|district| district.total(account)))
     }
 
     pub(super) fn on(&self, day: usize, account: Account) -> Option<Gain> {
-        sum(self.districts.iter().map(|district| district.days[day].gain(account)))
+        sum(self.districts.iter().map(|district| account.gain(&district.days[day])))
     }
 
     pub(super) fn has_data_on(&self, day: usize) -> bool {
@@ -211,12 +195,12 @@ impl Service {
     }
 
     /// Days with data in any district.
-    pub(super) fn days_with_data(&self) -> usize {
+    pub fn days_with_data(&self) -> usize {
         let days = self.districts.first().map_or(0, |district| district.days.len());
         (0..days).filter(|day| self.has_data_on(*day)).count()
     }
 
-    pub(super) fn absence(&self) -> Option<Absence> {
+    pub fn absence(&self) -> Option<Absence> {
         if self.total(Account::Achieved).is_some() {
             None
         } else if self.counter().is_none() {
@@ -234,21 +218,22 @@ impl Service {
 }
 
 impl District {
-    pub(super) fn total(&self, account: Account) -> Option<Gain> {
-        sum(self.days.iter().map(|day| day.gain(account)))
+    pub fn total(&self, account: Account) -> Option<Gain> {
+        sum(self.days.iter().map(|day| account.gain(day)))
     }
 
-    pub(super) fn days_with_data(&self) -> usize {
+    pub fn days_with_data(&self) -> usize {
         self.days.iter().filter(|day| day.has_data).count()
     }
 }
 
-impl Day {
-    pub(super) fn gain(&self, account: Account) -> Option<Gain> {
-        match account {
-            Account::Achieved => self.achieved,
-            Account::Possible => self.possible,
-        }
+impl Account {
+    pub(super) fn gain(self, day: &PeriodGains) -> Option<Gain> {
+        let ValuedGain { amount, unpriced, money, co2_kg } = match self {
+            Self::Achieved => day.achieved?,
+            Self::Possible => day.possible?,
+        };
+        Some(Gain { amount, unpriced, money, co2_kg })
     }
 }
 

@@ -1,6 +1,7 @@
 //! Bars as inline SVG: by day, and beside a row of a table. `page.css` has their colours. Pure.
 
-use super::page::escaped;
+use maud::{Markup, PreEscaped, Render as _};
+
 use super::words::Words;
 
 /// The size of a plot by day and its margins, in pixels of a page that is as wide as A4.
@@ -45,7 +46,7 @@ impl Scale {
 }
 
 /// `values` has one item for each day that has begun, which is `None` without data.
-pub(super) fn by_day(words: Words<'_>, values: &[Option<f64>], unit: &str, label: &str) -> String {
+pub(super) fn by_day(words: Words<'_>, values: &[Option<f64>], unit: &str, label: &str) -> Markup {
     let month = &words.report.month;
     let (scale, step) = Scale::of(values.iter().flatten().copied()).rounded();
     let y = |value: f64| BOTTOM - scale.share(value) * (BOTTOM - TOP);
@@ -62,7 +63,8 @@ pub(super) fn by_day(words: Words<'_>, values: &[Option<f64>], unit: &str, label
     for tick in ticks {
         let y = y(tick);
         svg += &format!(r#"<path class="grid" d="M{LEFT} {y:.1}H{WIDTH}"/>"#);
-        svg += &format!(r#"<text class="tick" x="{}" y="{y:.1}">{}</text>"#, LEFT - 6.0, words.exactly(tick, decimals));
+        let number = escaped(&words.language.number(tick, decimals));
+        svg += &format!(r#"<text class="tick" x="{}" y="{y:.1}">{number}</text>"#, LEFT - 6.0);
     }
     for (day, value) in month.days().zip(values) {
         let Some(value) = *value else { continue };
@@ -73,22 +75,26 @@ pub(super) fn by_day(words: Words<'_>, values: &[Option<f64>], unit: &str, label
             y(value.max(0.0)),
             day_width * BAR_SHARE,
             (y(value) - y(0.0)).abs(),
-            words.language.date(day),
+            escaped(&words.language.date(day)),
             escaped(&words.quantity(Some(value), unit))
         );
     }
     for day in 1..=month.first.days_in_month() {
         svg += &format!(r#"<text x="{:.1}" y="{}">{day}</text>"#, left(day) + day_width / 2.0, HEIGHT - 5.0);
     }
-    svg + &format!(r#"<path class="zero" d="M{LEFT} {:.1}H{WIDTH}"/></svg>"#, y(0.0))
+    PreEscaped(svg + &format!(r#"<path class="zero" d="M{LEFT} {:.1}H{WIDTH}"/></svg>"#, y(0.0)))
 }
 
 /// A bar that fills a cell at the end of `scale`. Screen readers skip it, since its number is in the same row.
-pub(super) fn in_row(value: f64, scale: Scale) -> String {
+pub(super) fn in_row(value: f64, scale: Scale) -> Markup {
     let x = scale.share(value.min(0.0)) * 100.0;
     let width = (scale.share(value) - scale.share(0.0)).abs() * 100.0;
     let bar = format!(r#"<rect class="{}" x="{x:.1}%" width="{width:.1}%" height="100%"/>"#, class(value));
-    format!(r#"<svg aria-hidden="true">{bar}</svg>"#)
+    PreEscaped(format!(r#"<svg aria-hidden="true">{bar}</svg>"#))
+}
+
+fn escaped(text: &str) -> String {
+    text.render().into_string()
 }
 
 fn class(value: f64) -> &'static str {

@@ -10,19 +10,18 @@ use kvarter_kit::failure::explained_if_of_a_call;
 use kvarter_kit::history_pages::{HISTORY_SEARCHES_MAX, HistoryPages};
 use kvarter_kit::time;
 use kvarter_model::CITY;
-use serde_json::json;
+use kvarter_records::gain::may_have_changed;
 
-use super::counters::may_have_changed;
 use super::currency::{Currency, EUR};
 use super::sheet::rounded;
 
-pub(super) struct Indicator {
-    pub(super) attribute: Attribute,
+pub struct Indicator {
+    pub attribute: Attribute,
     pub(super) group: Title,
     /// The increase of a total; else the mean of the days, weighted by their completeness.
-    pub(super) value: Option<f64>,
+    pub value: Option<f64>,
     /// Percent, over all days that have begun.
-    pub(super) completeness: f64,
+    pub completeness: f64,
 }
 
 /// The indicators of a service, group after group. Most services have none.
@@ -37,7 +36,7 @@ pub(super) async fn read(
         return Ok(Vec::new());
     }
     let search = async |attribute: &str| {
-        if !may_have_changed(twin, attribute, borders[0]) {
+        if !may_have_changed(twin, attribute, borders[0].as_microsecond()) {
             let reported = twin.reported.iter().find(|reported| reported.attribute == attribute);
             let initial = reported.map(|reported| HistoryPoint { value: reported.value.clone(), ..Default::default() });
             return Ok(TwinHistory { initial, ..Default::default() });
@@ -89,19 +88,6 @@ impl Indicator {
     pub(super) fn value_in(&self, currency: &Currency) -> Option<f64> {
         let rate = if self.attribute.unit == EUR { currency.per_eur } else { 1.0 };
         self.value.map(|value| value * rate)
-    }
-
-    pub(super) fn json(&self) -> serde_json::Value {
-        let Attribute { name, group, standard, description, unit, .. } = &self.attribute;
-        json!({
-            "name": name,
-            "group": group,
-            "standard": standard,
-            "formula": description,
-            "unit": unit,
-            "value": self.value,
-            "completeness": self.completeness,
-        })
     }
 }
 

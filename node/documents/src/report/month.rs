@@ -7,22 +7,16 @@ use jiff::civil::Date;
 use jiff::{Timestamp, Zoned};
 use kvarter_kit::time;
 
-pub(super) struct Month {
-    pub(super) first: Date,
+pub struct Month {
+    pub first: Date,
     pub(super) now: Zoned,
     /// The begin of each day that has begun, and the end of the last one.
     borders: Vec<Timestamp>,
 }
 
-/// Reads `2026-12`, and returns the first day.
-pub(super) fn parse(text: &str) -> Result<Date, &'static str> {
-    let first = format!("{text}-01").parse().ok().filter(|_| text.len() == "2026-12".len());
-    first.ok_or("write the year and the month, e.g. 2026-12")
-}
-
 impl Month {
     /// Without `first`, the month before that of `now`.
-    pub(super) fn new(first: Option<Date>, now: Zoned) -> anyhow::Result<Self> {
+    pub fn new(first: Option<Date>, now: Zoned) -> anyhow::Result<Self> {
         let last_month = now.date().first_of_month().yesterday()?.first_of_month();
         let mut month = Self { first: first.unwrap_or(last_month), now, borders: Vec::new() };
         ensure!(month.first <= month.now.date(), "{month} has not begun yet");
@@ -43,11 +37,11 @@ impl Month {
         self.first.series(jiff::Span::new().days(1)).take(self.day_count())
     }
 
-    pub(super) fn day_count(&self) -> usize {
+    pub fn day_count(&self) -> usize {
         self.borders.len() - 1
     }
 
-    pub(super) fn is_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.first.last_of_month() < self.now.date()
     }
 
@@ -55,7 +49,7 @@ impl Month {
         self.now.time_zone().to_datetime(time).date()
     }
 
-    pub(super) fn zone_name(&self) -> &str {
+    pub fn zone_name(&self) -> &str {
         self.now.time_zone().iana_name().unwrap_or("UTC")
     }
 }

@@ -1,0 +1,69 @@
+//! `kvarter twin import`: registers the devices of a list.
+
+use anyhow::{Context as _, ensure};
+use kvarter_api::Client;
+use kvarter_import::devices::{ListImport, ListOptions, Purpose};
+use kvarter_import::plan::Counts;
+use kvarter_kit::failure;
+use kvarter_kit::output::Output;
+use serde_json::json;
+
+use crate::call::succeed_if;
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  kvarter twin import devices.csv --dry-run
+  kvarter twin import bins.xlsx --kind waste_container --district centre --crs EPSG:25832
+  kvarter twin import poles.geojson --kind luminaire --district harbour --map id=Pole,powerRating=Watt --label street
+
+One row names the columns, in English or Danish: device (DISTRICT/DEVICE) or id; kind; title or name; and latitude and \
+longitude, x and y, or one column with the place or with WKT. A column with the name or title of a property or \
+reference sets it, and a unit in its heading is converted, as in `Volume (m3)`; `kvarter kind get KIND` lists them. \
+The other columns become labels. An id that is not a valid name, such as urn:ngsi-ld:Streetlight:9, is converted to \
+one, and kept as the label `id`. You can import a changed file again: what it leaves out or empty stays as it is.
+
+All rows are checked before the first is registered. Nothing changes if the file is wrong as a whole: it cannot be \
+read to its end, a unit does not fit, most values of a column are refused, or a district has no room. Otherwise single \
+bad rows are refused, the others are registered, and the exit code is 1. With --strict, one bad row refuses the file.")]
+pub(crate) struct ImportArguments {
+    #[command(flatten)]
+    options: ListOptions,
+    /// Register nothing if any row is refused
+    #[arg(long)]
+    strict: bool,
+    /// Show how the file is read, and register nothing
+    #[arg(long)]
+    dry_run: bool,
+}
+
+impl ImportArguments {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
+        let import = ListImport::check(client, &self.options).await?;
+        let summary = &import.summary;
+        let print_refusal = |row: u64, reason: &str| {
+            let text = format!("{} {row} is refused: {reason}", import.row_word());
+            output.say(&json!({ "row": row, "refused": reason }), text)
+        };
+        if self.dry_run || (self.strict && summary.refused > 0) {
+            import.pass(Purpose::Check, print_refusal).await?;
+            let refused = summary.refused;
+            ensure!(self.dry_run, "{}: refused rows: {refused}; nothing was changed because of --strict", summary.file);
+            output.say(&summary.json(), summary)?;
+            return succeed_if(refused == 0);
+        }
+        if !output.is_json() {
+            output.line(summary)?;
+        }
+        let totals = import.pass(Purpose::Register, print_refusal).await.map_err(failure::explained_if_of_a_call);
+        let (counts, refused) = totals.context("the import is incomplete; repeat it when the cause is gone")?;
+        let Counts { new, changed, unchanged } = counts;
+        let registered = new + changed;
+        let json = json!({
+            "registered": registered, "unchanged": unchanged, "refused": refused, "new": new, "changed": changed,
+            "warnings": summary.warnings,
+        });
+        output.say(&json, format!("{registered} devices registered, {unchanged} unchanged, {refused} refused"))?;
+        succeed_if(refused == 0)
+    }
+}

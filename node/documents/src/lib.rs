@@ -1,0 +1,6 @@
+//! The documents that a town prints or files: the monthly [`report`], and the [`dossier`] of an incident.
+//!
+//! Each is read through the public API, and returned as HTML or CSV. Their commands are in `node/cli`.
+
+pub mod dossier;
+pub mod report;

@@ -1,0 +1,104 @@
+//! The monthly report: what the services gained, as a page for a town council and as CSV.
+//!
+//! The cluster reads its history, `gains` adds it up, and `page` and `sheet` lay it out. Nothing here knows a particular
+//! service: titles, units and baselines come from the kinds. `indicators` adds the city's indicators.
+
+mod currency;
+mod gains;
+mod indicators;
+mod month;
+mod page;
+mod plot;
+mod sheet;
+pub mod test_harness;
+#[cfg(test)]
+pub(crate) mod tests;
+mod words;
+
+use std::time::Duration;
+
+use anyhow::bail;
+use kvarter_api::v1::{Device, KindClass, ListGainsRequest};
+use kvarter_api::{Client, SERVICES_MAX};
+use kvarter_kit::progress::Progress;
+use kvarter_kit::time;
+
+pub use currency::Currency;
+pub use gains::{Absence, Account, District, Gain, Report, Service};
+pub use indicators::Indicator;
+pub use month::Month;
+pub use page::html;
+pub use sheet::{csv, indicators_csv, rounded};
+pub use words::Words;
+
+/// `prices` are by the name of a service's kind. Fails for a month without data, with the reason.
+pub async fn read(
+    client: &Client,
+    month: Month,
+    currency: Currency,
+    prices: &[(String, f64)],
+) -> anyhow::Result<Report> {
+    let kinds = client.kinds().await?.into_iter().filter(|kind| kind.class() == KindClass::Service);
+    let mut report = Report::new(month, currency, kinds.map(Service::new).collect());
+    for (service, price) in prices {
+        report.set_price(service, *price)?;
+    }
+    add_services(client, &mut report).await?;
+    if report.days_with_data() == 0 && report.indicators.iter().all(|indicator| indicator.value.is_none()) {
+        bail!(without_data(&report));
+    }
+    Ok(report)
+}
+
+/// Adds each service's twins that the caller may read.
+async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<()> {
+    let mut counting: Vec<(usize, String)> = Vec::new();
+    for twin in client.services(None, Duration::ZERO).await? {
+        let Some(Device { name, kind, .. }) = &twin.device else { continue };
+        let Some(index) = report.services.iter().position(|service| service.kind.name == *kind) else { continue };
+        report.services[index].is_running = true;
+        let indicators = indicators::read(client, &report.services[index].kind, &twin, report.month.borders()).await?;
+        report.indicators.extend(indicators);
+        if report.services[index].counter().is_some() {
+            counting.push((index, name.clone()));
+        }
+    }
+    let request = ListGainsRequest {
+        names: Vec::new(),
+        border_times: report.month.borders().iter().copied().map(time::to_message).collect(),
+        exchange_rate: report.currency.per_eur,
+        prices: report.services.iter().filter_map(|it| Some((it.kind.name.clone(), it.price?))).collect(),
+        with_readings: true,
+    };
+    let mut progress = Progress::new();
+    let mut done = 0;
+    while done < counting.len() {
+        progress.show(format_args!("{done} of {} services are read", counting.len()));
+        let names = counting[done..].iter().take(SERVICES_MAX).map(|(_, name)| name.clone()).collect();
+        for gains in client.gains(ListGainsRequest { names, ..request.clone() }).await? {
+            report.add(counting[done].0, gains);
+            done += 1;
+        }
+    }
+    Ok(())
+}
+
+/// Why there is no report for the month.
+fn without_data(report: &Report) -> String {
+    let Report { month, extent, .. } = report;
+    if report.services.iter().all(|service| service.districts.is_empty()) {
+        return "no service that counts a gain runs in a district that you may read: see `kvarter service list`"
+            .to_owned();
+    }
+    let Some(begin) = extent.begin.map(|begin| month.date_of(begin)) else {
+        return format!("no service has reported anything in {month} or later: choose another month with --month");
+    };
+    if begin <= month.first.last_of_month() {
+        return format!("no service has data for {month}: choose another month with --month");
+    }
+    format!(
+        "{month} is not in history, which begins on {begin}: choose a later month with --month\n  \
+         nodes keep history for {} days (`history.days`) or until `history.bytes` is reached; older months are gone",
+        extent.retention_days
+    )
+}

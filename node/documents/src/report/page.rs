@@ -1,0 +1,330 @@
+//! A report as one HTML page without scripts or other files, for the screen and for A4. Pure.
+
+use std::collections::BTreeSet;
+
+use kvarter_languages::{Language, text};
+use kvarter_model::CITY;
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+use super::gains::{Account, Gain, Report, Service};
+use super::indicators::Indicator;
+use super::plot::{self, Scale};
+use super::words::{MINUS, NOT_COUNTED, Words};
+
+const STYLE: &str = include_str!("page.css");
+
+/// Rows of a service's table of districts. The last one sums up all that remain.
+const DISTRICT_ROWS: usize = 12;
+
+pub fn html(report: &Report, language: Language, town: Option<&str>) -> String {
+    let words = Words { report, language };
+    let title = text!(language, "report-title", month = language.month(report.month.first));
+    let page = html! {
+        (DOCTYPE)
+        html lang=(language.code()) {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (title) }
+                style { (PreEscaped(STYLE)) }
+            }
+            body {
+                header {
+                    p { @if let Some(town) = town { (town) " · " } (text!(language, "report-kicker")) }
+                    h1 { (title) }
+                }
+                main { (totals(words)) (accounts(words)) (indicators(words)) (absences(words)) (notes(words)) }
+            }
+        }
+    };
+    page.into_string()
+}
+
+fn totals(words: Words<'_>) -> Markup {
+    let Words { report, language } = words;
+    let total = report.total(Account::Achieved);
+    let tile = |label: String, value: String, remark: String| {
+        html! {
+            div { dt { (label) } dd { (strong(&value)) " " (remark) } }
+        }
+    };
+    let remark = |figure: Option<f64>| match figure {
+        None => text!(language, "report-not-counted"),
+        Some(..0.0) => text!(language, "report-estimated-loss"),
+        Some(_) => text!(language, "report-estimate"),
+    };
+    let mut money_remark = remark(total.money);
+    let has_assumed_price = |(service, gain): &(&Service, Gain)| service.price.is_some() && gain.has_unpriced_part();
+    if report.gains(Account::Achieved).iter().any(has_assumed_price) {
+        money_remark = text!(language, "report-with-assumed-prices", remark = money_remark);
+    }
+    let span =
+        if report.month.is_complete() { text!(language, "report-in-month") } else { text!(language, "report-so-far") };
+    html! {
+        @for caution in words.cautions() { p.caution { (caution) } }
+        dl.totals {
+            (tile(text!(language, "report-money-saved"), words.money(total), money_remark))
+            (tile(text!(language, "report-co2-saved"), words.co2(total), remark(total.co2_kg)))
+            (tile(text!(language, "report-days-with-data"), words.share_of_days(report.days_with_data()), span))
+        }
+        p {
+            strong { (text!(language, "report-all-estimates")) } " " (text!(language, "report-baselines"))
+            @if let Some(scope) = scope(words) { " " (scope) }
+        }
+    }
+}
+
+/// The caller's role may cover only a part of the town.
+fn scope(words: Words<'_>) -> Option<String> {
+    let districts = words.report.services.iter().flat_map(|service| &service.districts);
+    let names: BTreeSet<&str> = districts.map(|district| district.name.as_str()).filter(|name| *name != CITY).collect();
+    Some(text!(words.language, "report-scope", count = names.len(), name = *names.first()?))
+}
+
+fn accounts(words: Words<'_>) -> Markup {
+    let language = words.language;
+    html! {
+        section {
+            h2 { (text!(language, "report-achieved")) }
+            (account(words, Account::Achieved).unwrap_or_else(|| html! { p { (text!(language, "report-no-gain")) } }))
+        }
+        @if let Some(content) = account(words, Account::Possible) {
+            section.possible {
+                h2 { (text!(language, "report-possible")) }
+                p.lead {
+                    (text!(language, "report-possible-lead")) " " strong { (text!(language, "report-not-in-totals")) }
+                }
+                (content)
+            }
+        }
+    }
+}
+
+/// A table of all services with a gain, and then each of them. `None`: there is none.
+fn account(words: Words<'_>, account: Account) -> Option<Markup> {
+    let language = words.language;
+    let gains = words.report.gains(account);
+    if gains.is_empty() {
+        return None;
+    }
+    let scale = Scale::of(gains.iter().filter_map(|(_, gain)| gain.money));
+    let total = words.report.total(account);
+    let total_name = match account {
+        Account::Achieved => text!(language, "report-total-achieved"),
+        Account::Possible => text!(language, "report-total-possible"),
+    };
+    let headings = [text!(language, "report-gain"), text!(language, "report-co2"), text!(language, "report-money")];
+    Some(html! {
+        table {
+            (head(&text!(language, "report-service"), &headings))
+            tbody {
+                @for (one, gain) in &gains {
+                    @let name = html! { (words.title(one)) " " small { (words.gain_title(one)) } };
+                    @let figures = [words.amount(one, gain.amount), words.co2(*gain), words.money(*gain)];
+                    (row(&name, &figures, gain.money.map(|money| plot::in_row(money, scale))))
+                }
+            }
+            tfoot { (row(&total_name, &[String::new(), words.co2(total), words.money(total)], None)) }
+        }
+        @for (one, gain) in &gains { (service(words, one, *gain, account)) }
+    })
+}
+
+fn service(words: Words<'_>, service: &Service, gain: Gain, account: Account) -> Markup {
+    let language = words.language;
+    let mark = match account {
+        Account::Achieved => text!(language, "report-estimate"),
+        Account::Possible => text!(language, "report-estimate-of-advice"),
+    };
+    let figure = |label: String, value: String| html! { span { (label) ": " (strong(&value)) } " " };
+    html! {
+        article {
+            h3 { (words.title(service)) " " small { (mark) } }
+            p.figures {
+                (figure(words.gain_title(service), words.amount(service, gain.amount)))
+                @if gain.money.is_some() && !service.gains_money() {
+                    (figure(text!(language, "report-money"), words.money(gain)))
+                }
+                @if gain.co2_kg.is_some() { (figure(text!(language, "report-co2"), words.co2(gain))) }
+            }
+            p {
+                (text!(language, "report-compared-with", baseline = words.baseline(service)))
+                @if gain.amount < 0.0 { " " (text!(language, "report-did-worse")) }
+                @if let Some(pricing) = words.pricing(service, gain) { " " (pricing) }
+            }
+            (days(words, service, account))
+            @if service.districts.len() > 1 { (districts(words, service, gain, account)) }
+            (method(words, service))
+        }
+    }
+}
+
+fn days(words: Words<'_>, service: &Service, account: Account) -> Markup {
+    let language = words.language;
+    let month = &words.report.month;
+    let amount = |day| service.on(day, account).map_or(0.0, |gain| gain.amount);
+    let values: Vec<_> = (0..month.day_count()).map(|day| service.has_data_on(day).then(|| amount(day))).collect();
+    let unit = words.unit(service);
+    let caption = if unit.is_empty() {
+        text!(language, "report-plot", gain = words.gain_title(service))
+    } else {
+        text!(language, "report-plot-with-unit", gain = words.gain_title(service), unit = &unit)
+    };
+    let listed = month.days().zip(&values).map(|(day, value)| {
+        let value = value.map_or_else(|| text!(language, "report-no-data"), |value| words.number(value));
+        format!("{}: {value}", day.day())
+    });
+    let label = format!("{caption}. {}", listed.collect::<Vec<_>>().join("; "));
+    html! {
+        figure {
+            figcaption {
+                (caption) " "
+                small {
+                    (text!(language, "report-plot-days", days = service.days_with_data(), total = month.day_count()))
+                    @if values.contains(&None) { ". " (text!(language, "report-plot-gaps")) }
+                }
+            }
+            (plot::by_day(words, &values, &unit, &label))
+        }
+    }
+}
+
+/// The largest gain first.
+fn districts(words: Words<'_>, service: &Service, total: Gain, account: Account) -> Markup {
+    let language = words.language;
+    let mut rows: Vec<(&String, Gain, usize)> = Vec::new();
+    for district in &service.districts {
+        let gain = district.total(account);
+        // A district that had data only in the other mode is in the other table.
+        if gain.is_some() || (account == Account::Achieved && district.days_with_data() == 0) {
+            rows.push((&district.name, gain.unwrap_or_default(), district.days_with_data()));
+        }
+    }
+    rows.sort_by(|(_, one, _), (_, other, _)| other.amount.total_cmp(&one.amount));
+    let others = if rows.len() > DISTRICT_ROWS { rows.split_off(DISTRICT_ROWS - 1) } else { Vec::new() };
+    // The gain is last, beside its bar.
+    let columns = [true, total.co2_kg.is_some(), total.money.is_some() && !service.gains_money(), true];
+    let shown = |cells: [String; 4]| -> Vec<String> {
+        cells.into_iter().zip(columns).filter(|(_, is_shown)| *is_shown).map(|(cell, _)| cell).collect()
+    };
+    let cells =
+        |gain: Gain, days| shown([days, words.co2(gain), words.money(gain), words.amount(service, gain.amount)]);
+    let scale = Scale::of(rows.iter().map(|(_, gain, _)| gain.amount));
+    let headings = ["report-days-with-data", "report-co2", "report-money", "report-gain"].map(|id| text!(language, id));
+    html! {
+        table.districts {
+            (head(&text!(language, "report-district"), &shown(headings)))
+            tbody {
+                @for (name, gain, days) in &rows {
+                    (row(*name, &cells(*gain, days.to_string()), Some(plot::in_row(gain.amount, scale))))
+                }
+                @if let Some(least) = others.iter().map(|(.., days)| *days).min() {
+                    @let name = text!(language, "report-other-districts", count = others.len());
+                    @let days = text!(language, "report-days-at-least", days = least);
+                    (row(&name, &cells(others.iter().map(|(_, gain, _)| *gain).sum(), days), None))
+                }
+            }
+        }
+    }
+}
+
+fn method(words: Words<'_>, service: &Service) -> Markup {
+    let language = words.language;
+    let Some(counter) = service.counter().filter(|counter| !counter.description.is_empty()) else { return html! {} };
+    html! {
+        p.method {
+            @if let Some(description) = language.own_text(&counter.description_in) {
+                (text!(language, "report-method", description = description.replace('`', "")))
+            } @else {
+                (text!(language, "report-method-in-english")) " "
+                span lang="en" { (counter.description.replace('`', "")) }
+            }
+        }
+    }
+}
+
+fn indicators(words: Words<'_>) -> Markup {
+    let Words { report, language } = words;
+    let headings = [text!(language, "report-value"), text!(language, "report-completeness")];
+    html! {
+        @if !report.indicators.is_empty() {
+            section {
+                h2 { (text!(language, "report-indicators")) }
+                p { (text!(language, "report-indicators-lead")) }
+                @for group in report.indicators.chunk_by(|one, next| one.attribute.group == next.attribute.group) {
+                    @let title = language.translated(&group[0].group.title).unwrap_or(&group[0].attribute.group);
+                    table.indicators {
+                        (head(title, &headings))
+                        tbody { @for one in group { (indicator(words, one)) } }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn indicator(words: Words<'_>, indicator: &Indicator) -> Markup {
+    let language = words.language;
+    let attribute = &indicator.attribute;
+    let formula = language.own_text(&attribute.description_in).unwrap_or(&attribute.description);
+    let name = html! {
+        (language.translated(&attribute.title).unwrap_or(&attribute.name)) ", " (words.summary(attribute)) " "
+        small { (formula) " " span lang="en" { (attribute.standard) } }
+    };
+    let value = match indicator.value_in(&words.report.currency) {
+        Some(value) => words.quantity(Some(value), &words.symbol(&attribute.unit)),
+        None => text!(language, "report-no-data"),
+    };
+    row(&name, &[value, words.quantity(Some(indicator.completeness), "%")], None)
+}
+
+fn absences(words: Words<'_>) -> Markup {
+    let absences = words.report.absences();
+    html! {
+        @if !absences.is_empty() {
+            section.end {
+                h2 { (text!(words.language, "report-absences")) }
+                dl {
+                    @for (absence, services) in absences {
+                        dt { (words.absence(absence)) }
+                        dd { (services.iter().map(|service| words.title(service)).collect::<Vec<_>>().join(", ")) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn notes(words: Words<'_>) -> Markup {
+    let language = words.language;
+    let month = &words.report.month;
+    let today = language.date(month.now.date());
+    html! {
+        section.end {
+            h2 { (text!(language, "report-notes")) }
+            ul {
+                li { (text!(language, "report-note-losses")) }
+                li { (text!(language, "report-note-not-counted", sign = NOT_COUNTED)) }
+                @if let Some(conversion) = words.conversion() { li { (conversion) } }
+                li { (text!(language, "report-note-days")) }
+                li { (text!(language, "report-note-made", date = today, zone = month.zone_name())) }
+            }
+        }
+    }
+}
+
+/// A figure that stands out. A loss has another colour.
+fn strong(figure: &str) -> Markup {
+    html! { strong class=[figure.starts_with(MINUS).then_some("negative")] { (figure) } }
+}
+
+/// The heading of a table whose rows come from [`row`].
+fn head(first: &str, figures: &[String]) -> Markup {
+    html! { thead { tr { th scope="col" { (first) } @for figure in figures { th scope="col" { (figure) } } td {} } } }
+}
+
+fn row(name: &impl maud::Render, figures: &[String], bar: Option<Markup>) -> Markup {
+    html! {
+        tr { th scope="row" { (name) } @for figure in figures { td { (figure) } } td.bar { (bar.unwrap_or_default()) } }
+    }
+}

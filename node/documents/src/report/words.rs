@@ -1,0 +1,145 @@
+//! The numbers, titles and sentences that the page, the CSV and the summary share, as plain text. Pure.
+
+use kvarter_api::v1::Attribute;
+use kvarter_conventions::unit_symbol;
+use kvarter_languages::{Language, text};
+
+use super::currency::EUR;
+use super::gains::{Absence, Gain, Report, Service};
+use super::indicators::is_total;
+
+/// Stands for a figure that was not counted.
+pub(super) const NOT_COUNTED: &str = "–";
+
+pub(super) const MINUS: &str = "−";
+
+/// The code of the unit, whose symbol few people outside engineering know.
+const HOURS: &str = "HUR";
+
+#[derive(Clone, Copy)]
+pub struct Words<'a> {
+    pub report: &'a Report,
+    pub language: Language,
+}
+
+impl Words<'_> {
+    pub(super) fn title(self, service: &Service) -> &str {
+        self.language.translated(&service.kind.title).unwrap_or(&service.kind.name)
+    }
+
+    pub(super) fn gain_title(self, service: &Service) -> String {
+        let title = service.counter().and_then(|counter| self.language.translated(&counter.title));
+        title.map_or_else(|| text!(self.language, "report-gain"), str::to_owned)
+    }
+
+    pub fn baseline(self, service: &Service) -> &str {
+        self.language.translated(&service.kind.baseline).unwrap_or_default()
+    }
+
+    /// How an indicator's days make its month.
+    pub(super) fn summary(self, attribute: &Attribute) -> String {
+        if is_total(attribute) { text!(self.language, "report-total") } else { text!(self.language, "report-mean") }
+    }
+
+    /// Estimates have decimals only while they are small.
+    pub(super) fn number(self, number: f64) -> String {
+        self.language.number(number, if number.abs() >= 10.0 || number.fract() == 0.0 { 0 } else { 2 })
+    }
+
+    /// A rate or a price with all its decimals, and at least two.
+    fn given(self, number: f64) -> String {
+        let decimals = number.to_string().split_once('.').map_or(0, |(_, fraction)| fraction.len());
+        self.language.number(number, decimals.max(2))
+    }
+
+    pub(super) fn unit(self, service: &Service) -> String {
+        self.symbol(service.unit())
+    }
+
+    pub(super) fn symbol(self, unit: &str) -> String {
+        match unit {
+            EUR => text!(self.language, "report-currency", code = &self.report.currency.code),
+            HOURS => text!(self.language, "report-hours"),
+            code => unit_symbol(code).to_owned(),
+        }
+    }
+
+    pub(super) fn quantity(self, number: Option<f64>, unit: &str) -> String {
+        let shown = |number| format!("{} {unit}", self.number(number)).trim_end().to_owned();
+        number.map_or_else(|| NOT_COUNTED.to_owned(), shown)
+    }
+
+    pub fn amount(self, service: &Service, amount: f64) -> String {
+        self.quantity(Some(amount), &self.unit(service))
+    }
+
+    pub fn money(self, gain: Gain) -> String {
+        self.quantity(gain.money, &self.symbol(EUR))
+    }
+
+    pub fn co2(self, gain: Gain) -> String {
+        self.quantity(gain.co2_kg, "kg")
+    }
+
+    /// `26 of 31`
+    pub fn share_of_days(self, days: usize) -> String {
+        text!(self.language, "report-share-of-days", days = days, total = self.report.month.day_count())
+    }
+
+    /// Why the figures may not cover the whole month.
+    pub fn cautions(self) -> Vec<String> {
+        let language = self.language;
+        let Report { month, warnings, .. } = self.report;
+        let mut cautions = Vec::new();
+        if !month.is_complete() {
+            let date = language.date(month.now.date());
+            cautions.push(text!(language, "report-incomplete", date = date, time = language.time(month.now.time())));
+        }
+        if let Some(begin) = self.report.late_history_begin() {
+            cautions.push(text!(language, "report-history-begins", date = language.date(begin)));
+        }
+        if !warnings.is_empty() {
+            cautions.push(text!(language, "report-history-lacks"));
+        }
+        cautions
+    }
+
+    /// `None`: nothing is converted.
+    pub fn conversion(self) -> Option<String> {
+        let currency = &self.report.currency;
+        let id = if currency.has_central_rate { "report-central-rate" } else { "report-chosen-rate" };
+        let rate = self.given(currency.per_eur);
+        (currency.code != EUR).then(|| text!(self.language, id, rate = rate, code = &currency.code))
+    }
+
+    /// Why a gain has no money, or where it comes from. `None`: the service has counted all of it.
+    pub fn pricing(self, service: &Service, gain: Gain) -> Option<String> {
+        let language = self.language;
+        let amount = self.amount(service, gain.unpriced);
+        let unit = match service.unit() {
+            HOURS => text!(language, "report-hour"),
+            code if unit_symbol(code).is_empty() => text!(language, "report-unit"),
+            code => unit_symbol(code).to_owned(),
+        };
+        Some(match (service.price, gain.money) {
+            (_, None) if service.reads_prices() => text!(language, "report-prices-unknown"),
+            (_, None) => text!(language, "report-without-price"),
+            _ if !gain.has_unpriced_part() => return None,
+            (Some(price), _) => {
+                let price = format!("{} {}", self.given(price), self.symbol(EUR));
+                text!(language, "report-price-assumed", amount = amount, price = price, unit = unit)
+            }
+            (None, _) => text!(language, "report-left-out", amount = amount),
+        })
+    }
+
+    pub fn absence(self, absence: Absence) -> String {
+        match absence {
+            Absence::OnlyAdvised => text!(self.language, "report-absence-only-advised"),
+            Absence::Unchanged => text!(self.language, "report-absence-unchanged"),
+            Absence::NoData => text!(self.language, "report-absence-no-data"),
+            Absence::NoBaseline => text!(self.language, "report-absence-no-baseline"),
+            Absence::NotRunning => text!(self.language, "report-absence-not-running"),
+        }
+    }
+}
