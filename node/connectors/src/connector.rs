@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::pin::pin;
-use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -85,8 +84,6 @@ pub(crate) struct Kit<'a> {
     /// A connector that cannot send to its devices drops this at once; their commands then fail with that reason.
     /// Others read it at all times, and keep the latest desired values of each device until the device has them.
     pub(crate) orders: mpsc::Receiver<Order>,
-    /// For the results of commands.
-    pub(crate) gateway: &'a Gateway,
     pub(crate) stop: CancellationToken,
 }
 
@@ -156,7 +153,7 @@ impl CommonArguments {
         self.recorded.is_some()
     }
 
-    pub(crate) fn run(&self, connector: impl Connector) -> anyhow::Result<ExitCode> {
+    pub(crate) fn run(&self, connector: impl Connector) -> anyhow::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         runtime.block_on(Box::pin(async {
             let client = self.connection.connect_for_outages(OUTAGE_MAX).await?;
@@ -168,7 +165,7 @@ impl CommonArguments {
         }))
     }
 
-    async fn start(&self, mut connector: impl Connector, client: &Client) -> anyhow::Result<ExitCode> {
+    async fn start(&self, mut connector: impl Connector, client: &Client) -> anyhow::Result<()> {
         let kinds = client.kinds().await?.into_iter().filter(is_for_sources);
         let kinds: Kinds = kinds.map(|kind| (kind.name.clone(), Arc::new(kind))).collect();
         connector.check(&kinds)?;
@@ -203,7 +200,7 @@ impl CommonArguments {
         let ended = serve(connector, &twin, &directory, naming, deliveries).await;
         drop(timeout(STOP_TIMEOUT, health.report_stop(&gateway, ended.as_ref().err())).await);
         gateway.close(STOP_TIMEOUT).await;
-        ended.map(|()| ExitCode::SUCCESS)
+        ended
     }
 }
 
@@ -226,8 +223,7 @@ async fn serve(
         tokio::time::sleep(STOP_TIMEOUT).await;
     };
     // The clone keeps the intake open while the connector ends.
-    let kit =
-        Kit { twin, directory, intake: intake.clone(), health: health.clone(), orders, gateway, stop: stop.clone() };
+    let kit = Kit { twin, directory, intake: intake.clone(), health: health.clone(), orders, stop: stop.clone() };
     let running = pin!(connector.run(kit));
     let failed = tokio::select! {
         ended = running => return ended,
@@ -285,9 +281,8 @@ async fn pass_order(
         room.send(Order { address: contact.address, delivery });
         return Ok(());
     }
-    directory
-        .health
-        .count_unsent("a message to a device", &format!("this connector cannot send to {}", device.short()));
+    let reason = format!("this connector cannot send to {}", device.short());
+    directory.health.count_unsent("a message to a device", &reason);
     if let Delivery::Command(command) = delivery {
         directory.gateway.complete(&command, Err("its connector cannot send to it".to_owned())).await?;
     }

@@ -2,7 +2,6 @@
 
 use std::io::{Read as _, Write as _};
 use std::path::Path;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
@@ -29,7 +28,7 @@ pub(crate) async fn run(
     connector: &impl Connector,
     mut naming: Naming,
     client: &Client,
-) -> anyhow::Result<ExitCode> {
+) -> anyhow::Result<()> {
     let recording = read(file).with_context(|| format!("{} cannot be read", file.display()))?;
     let messages = connector.recorded(&recording).with_context(|| file.display().to_string())?;
     ensure!(!messages.is_empty(), "{} has no messages", file.display());
@@ -56,7 +55,7 @@ pub(crate) async fn run(
         }
     }
     ensure!(refused == 0, "{refused} of {count} messages would be refused, at least in part");
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
 impl Preview {
@@ -79,9 +78,8 @@ async fn preview(observation: &Observation, naming: &mut Naming, client: &Client
         Ok(found) => found,
         Err(refusal) => return Ok(Preview::refused(refusal)),
     };
-    let place = device
-        .location
-        .map_or_else(|| "without a place".to_owned(), |place| format!("at {},{}", place.latitude, place.longitude));
+    let place = device.location.map(|place| format!("at {},{}", place.latitude, place.longitude));
+    let place = place.as_deref().unwrap_or("without a place");
     let time = observation.time.map_or_else(|| "the time of arrival".to_owned(), |time| time.to_string());
     let mut lines = vec![format!("  {}, a {state} {} {place}, with {time}", name.short(), kind.name)];
     let fitted = observation.fit(kind);

@@ -115,10 +115,8 @@ impl Timetable {
 }
 
 fn role_advice(district: &DistrictName) -> String {
-    format!(
-        "grant the connector the role `reader` with --district {} --kind timetable --kind bus_stop",
-        district.district()
-    )
+    let name = district.district();
+    format!("grant the connector the role `reader` with --district {name} --kind timetable --kind bus_stop")
 }
 
 impl Connector for GtfsRealtime {
@@ -140,7 +138,7 @@ impl Connector for GtfsRealtime {
         if self.server.is_none() {
             return Ok(());
         }
-        let names = naming.own_devices(client).await?;
+        let names = Vec::from_iter(naming.own_readings(client).await?.into_keys());
         for twin in through_outages(|| client.twins_named(&names, Duration::ZERO)).await? {
             if let Some(device) = &twin.device {
                 self.fleet.resume(naming.stored_address(device).id, &twin);

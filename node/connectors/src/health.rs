@@ -11,12 +11,15 @@ use jiff::Timestamp;
 use kvarter_api::v1::{Device, ReadingRejectionReason, Value};
 use kvarter_api::{AddError, Client, DeviceName, Gateway};
 use kvarter_kit::{log, printable, through_outages};
+use kvarter_records::kinds::connector::{self, Status};
+use kvarter_records::{Record, named_values, set, set_time};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 /// The kind of connectors' twins.
 pub(crate) const KIND: &str = "connector";
 
+const STATUS: &str = connector::STATUS.key.name;
 /// Changes are reported together, this often.
 const REPORT_PAUSE: Duration = Duration::from_secs(2);
 /// The status is reported this often without a change: its interval in the kind.
@@ -95,7 +98,7 @@ impl Health {
         match through_outages(|| client.twin(&self.name, Duration::ZERO)).await {
             Ok(answer) => {
                 let twin = answer.twin.unwrap_or_default();
-                self.state().has_run_before = twin.value("lastAcceptedAt").is_some();
+                self.state().has_run_before = Record::of(&twin).has(connector::LAST_ACCEPTED_AT);
                 let kind = twin.device.unwrap_or_default().kind;
                 ensure!(kind == KIND, "a {kind} has that name: choose another one with --name");
             }
@@ -108,7 +111,8 @@ impl Health {
         }
         match gateway.add_one(&self.name).await {
             Ok(added) => {
-                self.state().counts_unsent = added.kind.attributes.iter().any(|it| it.name == "messagesUnsent");
+                self.state().counts_unsent =
+                    added.kind.attributes.iter().any(|it| it.name == connector::MESSAGES_UNSENT.key.name);
                 Ok(())
             }
             Err(AddError::Call(error)) => Err(error.into()),
@@ -229,7 +233,7 @@ impl Health {
             if is_heartbeat {
                 heartbeat_at = Instant::now() + HEARTBEAT;
             }
-            let is_due = |value: &&(String, Value)| !reported.contains(*value) || (is_heartbeat && value.0 == "status");
+            let is_due = |value: &&(String, Value)| !reported.contains(*value) || (is_heartbeat && value.0 == STATUS);
             let due = values.iter().filter(is_due).cloned().collect();
             logging_outage(self.commit(gateway, due)).await?;
             reported = values;
@@ -246,8 +250,8 @@ impl Health {
     pub(crate) async fn report_stop(&self, gateway: &Gateway, error: Option<&anyhow::Error>) -> anyhow::Result<()> {
         self.state().error = error.map(|error| printable(&format!("{error:#}"), TEXT_BYTES));
         let mut values = self.state().values();
-        values.retain(|(attribute, _)| attribute != "status");
-        values.push(("status".to_owned(), "stopped".into()));
+        values.retain(|(attribute, _)| attribute != STATUS);
+        values.push((STATUS.to_owned(), Status::Stopped.name().into()));
         self.commit(gateway, values).await
     }
 
@@ -299,19 +303,19 @@ impl State {
         let cells =
             |refusal: &LastRefusal| [json!(refusal.time.as_second()), json!(refusal.origin), json!(refusal.reason)];
         let refusals: Vec<_> = self.refusals.iter().flat_map(cells).collect();
-        let mut values: Vec<(&str, Value)> = vec![
-            ("status", if self.error.is_some() { "failing" } else { "ok" }.into()),
-            ("error", self.error.clone().unwrap_or_default().into()),
-            ("source", self.source.clone().into()),
-            ("devices", i64::try_from(self.devices).unwrap_or(i64::MAX).into()),
-            ("messagesAccepted", self.accepted.into()),
-            ("messagesRefused", self.refused.into()),
-            ("messagesSent", self.sent.into()),
-            ("refusals", json!(refusals).to_string().into()),
+        let mut values = vec![
+            set(connector::STATUS, if self.error.is_some() { Status::Failing } else { Status::Ok }),
+            set(connector::ERROR, self.error.as_deref().unwrap_or_default()),
+            set(connector::SOURCE, self.source.as_str()),
+            set(connector::DEVICES, i64::try_from(self.devices).unwrap_or(i64::MAX)),
+            set(connector::MESSAGES_ACCEPTED, self.accepted),
+            set(connector::MESSAGES_REFUSED, self.refused),
+            set(connector::MESSAGES_SENT, self.sent),
+            set(connector::REFUSALS, &json!(refusals).to_string()),
         ];
         // A cluster that is being upgraded may lack it.
-        values.extend(self.counts_unsent.then(|| ("messagesUnsent", self.unsent.into())));
-        values.extend(self.last_accepted.map(|time| ("lastAcceptedAt", time.as_second().into())));
-        values.into_iter().map(|(attribute, value)| (attribute.to_owned(), value)).collect()
+        values.extend(self.counts_unsent.then(|| set(connector::MESSAGES_UNSENT, self.unsent)));
+        values.extend(self.last_accepted.map(|time| set_time(connector::LAST_ACCEPTED_AT, time)));
+        named_values(values)
     }
 }

@@ -31,7 +31,6 @@ mod test_harness;
 mod values;
 
 use std::io::Write as _;
-use std::process::ExitCode;
 
 pub use mqtt::{MqttClient, MqttMessage};
 
@@ -75,7 +74,7 @@ enum Source {
 
 impl ConnectArguments {
     /// Runs the connector until a signal stops it. Needs the process's cryptography provider.
-    pub fn run(self) -> anyhow::Result<ExitCode> {
+    pub fn run(self) -> anyhow::Result<()> {
         match self.source {
             Source::Mqtt(arguments) => self.common.run(arguments.connector(self.common.is_dry_run())?),
             Source::Http(arguments) => self.common.run(arguments.connector()?),
@@ -85,9 +84,7 @@ impl ConnectArguments {
                 self.common.run(arguments.connector(self.common.at, self.common.is_dry_run())?)
             }
             Source::GtfsRealtime(arguments) => self.common.run(arguments.connector(self.common.is_dry_run())?),
-            Source::Format { format } => {
-                Ok(std::io::stdout().write_all(format.file().as_bytes()).map(|()| ExitCode::SUCCESS)?)
-            }
+            Source::Format { format } => Ok(std::io::stdout().write_all(format.file().as_bytes())?),
         }
     }
 }

@@ -107,7 +107,7 @@ impl Connector for Mqtt {
     }
 
     async fn run(self, kit: Kit<'_>) -> anyhow::Result<()> {
-        let Kit { twin, directory, intake, health, mut orders, stop, .. } = kit;
+        let Kit { twin, directory, intake, health, mut orders, stop } = kit;
         let broker = self.broker.expect("only a dry run has no broker");
         if !self.mapping.has_release() {
             log(NO_RELEASE);

@@ -8,7 +8,8 @@ use std::time::Duration;
 use kvarter_api::v1::{AttributeCondition, Comparison, Device, Kind, KindClass, Point, Route, Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::{ID_LABEL, NAME_PART_BYTES_MAX, last_part, name_part, short};
-use kvarter_kit::{printable, through_outages};
+use kvarter_kit::{or_empty, printable, through_outages};
+use kvarter_records::kinds::connector;
 use tokio::time::Instant;
 
 use crate::connector::{Kinds, kind_named};
@@ -160,12 +161,7 @@ impl Naming {
         routed.or(device.labels.get(CONNECTOR_LABEL)).is_some_and(|name| name == self.connector())
     }
 
-    /// The devices that have this connector's route or label.
-    pub(crate) async fn own_devices(&self, client: &Client) -> Result<Vec<DeviceName>, ApiError> {
-        Ok(self.own_readings(client).await?.into_keys().collect())
-    }
-
-    /// The same, each with what it has reported.
+    /// The devices that have this connector's route or label, each with what it has reported.
     pub(crate) async fn own_readings(&self, client: &Client) -> Result<BTreeMap<DeviceName, LastReadings>, ApiError> {
         let labels = [(CONNECTOR_LABEL.to_owned(), self.connector().to_owned())].into();
         let labelled = TwinFilter { labels, ..TwinFilter::default() };
@@ -184,7 +180,7 @@ impl Naming {
     /// The other connectors of this source that do not run. This one may be meant to replace them.
     pub(crate) async fn stopped_connectors(&self, client: &Client, source: &str) -> Result<Vec<String>, ApiError> {
         let source = AttributeCondition {
-            attribute: "source".to_owned(),
+            attribute: connector::SOURCE.key.name.to_owned(),
             comparison: Comparison::Equal.into(),
             value: Some(source.into()),
         };
@@ -265,10 +261,7 @@ async fn list<T>(
         }
         Ok(devices)
     };
-    match through_outages(listing).await {
-        Err(error) if error.is_not_found() => Ok(Vec::new()),
-        listed => listed,
-    }
+    or_empty(through_outages(listing).await)
 }
 
 /// Lists write an id such as a DevEUI in capitals, or with colons.

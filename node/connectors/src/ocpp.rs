@@ -192,7 +192,8 @@ impl Connector for Ocpp {
     }
 
     async fn run(self, kit: Kit<'_>) -> anyhow::Result<()> {
-        let Kit { twin, intake, health, orders, gateway, directory, stop, .. } = kit;
+        let Kit { twin, intake, health, orders, directory, stop } = kit;
+        let gateway = directory.gateway;
         let (records, reads) = Records::open(directory.client, twin.district(), &health).await?;
         let address = self.arguments.listen;
         let listener = listen(address).with_context(|| format!("cannot listen on {address}"))?;

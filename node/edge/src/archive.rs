@@ -27,8 +27,7 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// Has the id of the cluster whose feed the files continue.
 const CLUSTER_FILE: &str = "cluster";
 
-/// A message to the writing thread.
-enum Told {
+enum WriterInput {
     Message(Box<FeedMessage>),
     /// A moment to check the age of files.
     Tick,
@@ -103,17 +102,17 @@ impl<F: Fn(&SealedFile) -> io::Result<()> + Clone + Send + 'static> Archiver<'_,
         let mut archive = tokio::task::spawn_blocking(move || Archive::open(&dir, filter, bounds, now())).await??;
         let mut feed = self.subscribe(cluster, &mut archive).await?;
 
-        let (told_tx, told) = mpsc::channel(MESSAGES_MAX);
+        let (inputs_tx, inputs) = mpsc::channel(MESSAGES_MAX);
         let on_sealed = self.on_sealed.clone();
-        let mut writing = tokio::task::spawn_blocking(move || write(archive, told, on_sealed));
+        let mut writing = tokio::task::spawn_blocking(move || write(archive, inputs, on_sealed));
         let is_restored = || ![cluster, ""].contains(&&*self.client.cluster_id());
         let end = tokio::select! {
-            end = pass_on(&mut feed, is_restored, &told_tx) => end,
+            end = pass_on(&mut feed, is_restored, &inputs_tx) => end,
             () = stop => End::Stopped,
             failed = &mut writing => return Err(failed?.err().unwrap_or_else(|| anyhow::anyhow!("the writer ended by itself"))),
         };
         // The writer seals its files and ends.
-        drop(told_tx);
+        drop(inputs_tx);
         writing.await??;
         Ok(end)
     }
@@ -154,21 +153,21 @@ fn follow_restore(dir: &Path, cluster: &str, firsts: &[Position], archive: &mut 
 }
 
 /// Passes on messages of the feed until it fails, or comes from another cluster.
-async fn pass_on(feed: &mut Subscription, is_restored: impl Fn() -> bool, told: &mpsc::Sender<Told>) -> End {
+async fn pass_on(feed: &mut Subscription, is_restored: impl Fn() -> bool, inputs: &mpsc::Sender<WriterInput>) -> End {
     let mut ticks = interval(LOOK_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         let next = tokio::select! {
             message = feed.next() => match message {
-                Ok(message) => Told::Message(Box::new(message)),
+                Ok(message) => WriterInput::Message(Box::new(message)),
                 Err(error) => return End::Failed(error),
             },
-            _ = ticks.tick() => Told::Tick,
+            _ = ticks.tick() => WriterInput::Tick,
         };
         if is_restored() {
             return End::Restored;
         }
-        if told.send(next).await.is_err() {
+        if inputs.send(next).await.is_err() {
             // The writer reports its own error.
             std::future::pending::<()>().await;
         }
@@ -178,26 +177,17 @@ async fn pass_on(feed: &mut Subscription, is_restored: impl Fn() -> bool, told: 
 /// Writes until the queue is closed, then seals the open files.
 fn write(
     mut archive: Archive,
-    mut told: mpsc::Receiver<Told>,
+    mut inputs: mpsc::Receiver<WriterInput>,
     on_sealed: impl Fn(&SealedFile) -> io::Result<()>,
 ) -> anyhow::Result<()> {
-    while let Some(next) = told.blocking_recv() {
-        match next {
-            Told::Message(message) => {
-                if let Some(sealed) = archive.take(*message, now())? {
-                    on_sealed(&sealed)?;
-                }
-            }
-            Told::Tick => {
-                for sealed in archive.seal_old(now())? {
-                    on_sealed(&sealed)?;
-                }
-            }
-        }
+    while let Some(next) = inputs.blocking_recv() {
+        let sealed = match next {
+            WriterInput::Message(message) => Vec::from_iter(archive.take(*message, now())?),
+            WriterInput::Tick => archive.seal_old(now())?,
+        };
+        sealed.iter().try_for_each(&on_sealed)?;
     }
-    for sealed in archive.seal_all(now())? {
-        on_sealed(&sealed)?;
-    }
+    archive.seal_all(now())?.iter().try_for_each(&on_sealed)?;
     Ok(())
 }
 

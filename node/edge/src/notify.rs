@@ -1,11 +1,13 @@
 //! The notifier: delivers changes of alarms to receivers. The manual is `node/docs/guide/notifications.md`.
 //!
 //! One `watcher` polls the cluster. Each webhook and each mail address is a `channel`, which compares the alarms with
-//! its `ledger` and sends the difference. Notifiers with the same receivers agree by a `lease` on which of them sends.
+//! its `ledger` and sends the difference, as `wording` writes it. Notifiers with the same receivers agree by a `lease` on
+//! which of them sends.
 
 mod channel;
 mod config;
 mod format;
+mod glossary;
 mod heartbeat;
 mod incidents;
 mod lease;
@@ -18,13 +20,13 @@ mod store;
 mod test_harness;
 mod watcher;
 mod webhook;
+mod wording;
 mod work_orders;
 
 use std::path::Path;
 use std::process::ExitCode;
 
 use futures::future::{join_all, try_join_all};
-use kvarter_kit::mail::host_name;
 use kvarter_kit::output::Output;
 use kvarter_kit::{ConnectionArguments, stop_signal};
 use serde_json::json;
@@ -32,6 +34,7 @@ use tokio::sync::watch;
 
 use self::channel::{Channel, Outcome};
 pub use self::config::Config;
+use self::glossary::Glossary;
 use self::store::Store;
 use self::watcher::{View, Watcher};
 
@@ -53,6 +56,7 @@ Example of a configuration:
   [[receiver]]
   name = \"on-call\"
   severity = \"critical\"
+  language = \"da\"                           # default: en
   mail = [\"duty@example.org\"]
 
   [[receiver]]
@@ -66,6 +70,9 @@ Example of a configuration:
   from = \"Kvarter <kvarter@example.org>\"
   user = \"kvarter\"
   password_file = \"/etc/kvarter/mail-password\"
+
+  [page]                                    # optional: where links lead; default: the nodes' `page.address`
+  address = \"https://kvarter.example.org\"
 
   [heartbeat]                               # optional: a monitor that alerts when the requests stop
   url = \"https://monitor.example.org/ping/…\"
@@ -86,14 +93,15 @@ pub async fn serve(
     let store = Store::open(dir).await?;
     let ledgers = store.load(&config.receivers)?;
     let (view_tx, view) = watch::channel(View::default());
+    let glossary = watch::Sender::new(Glossary::new(config.page.clone()));
     let mut channels = Vec::new();
     let mut outcomes = Vec::new();
     for (receiver, ledger) in config.receivers.iter().zip(ledgers) {
         let (outcome_tx, outcome) = watch::channel(Outcome::Unknown);
-        channels.push(Channel::new(receiver, &store, ledger, outcome_tx, output).run(view.clone()));
+        channels.push(Channel::new(receiver, &store, &glossary, ledger, outcome_tx, output).run(view.clone()));
         outcomes.push((receiver, outcome));
     }
-    let mut watcher = Watcher::new(store.notifier(), &outcomes, view_tx, output);
+    let mut watcher = Watcher::new(store.notifier(), &outcomes, view_tx, &glossary, output);
     let stop = stop_signal()?;
     let ended = tokio::select! {
         ended = watcher.run(connection, dir) => ended.map(drop),
@@ -106,8 +114,9 @@ pub async fn serve(
 }
 
 /// Sends a sample alarm to each receiver. Needs no cluster.
-pub async fn send_samples(config: &Config, mut output: Output) -> anyhow::Result<ExitCode> {
-    let results = join_all(config.receivers.iter().map(receiver::Receiver::send_sample)).await;
+pub async fn send_samples(config: &Config, output: Output) -> anyhow::Result<ExitCode> {
+    let glossary = watch::Sender::new(Glossary::new(config.page.clone()));
+    let results = join_all(config.receivers.iter().map(|receiver| receiver.send_sample(&glossary))).await;
     let mut is_delivered = results.iter().all(Result::is_ok);
     for (receiver, result) in config.receivers.iter().zip(results) {
         match result {
@@ -119,7 +128,7 @@ pub async fn send_samples(config: &Config, mut output: Output) -> anyhow::Result
         }
     }
     if let Some(heartbeat) = &config.heartbeat {
-        if heartbeat::send(heartbeat, &mut output).await? {
+        if heartbeat::send(heartbeat, output).await? {
             output.say(&json!({ "receiver": "", "message": "heartbeat: delivered" }), "heartbeat: delivered")?;
         } else {
             is_delivered = false;
@@ -129,7 +138,7 @@ pub async fn send_samples(config: &Config, mut output: Output) -> anyhow::Result
 }
 
 /// Prints a failure that concerns no single receiver.
-fn log_error(output: &mut Output, error: &str) -> std::io::Result<()> {
+fn log_error(output: Output, error: &str) -> std::io::Result<()> {
     output.say(&json!({ "receiver": "", "error": error }), error)
 }
 

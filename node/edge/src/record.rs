@@ -2,8 +2,11 @@
 
 use kvarter_api::v1::Twin;
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
+use kvarter_kit::or_empty;
+use kvarter_kit::time::now;
 use kvarter_model::CITY;
 use kvarter_records::Record;
+pub use kvarter_records::alarm::State;
 use kvarter_records::kinds::{self, alarm};
 use kvarter_records::rows::alarm::Members;
 use serde::{Deserialize, Serialize};
@@ -13,9 +16,10 @@ const ALARM: &str = "alarm";
 const NAMED_MEMBERS_MAX: usize = 3;
 
 /// From the least important.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Severity {
+    #[default]
     Informational,
     Low,
     Medium,
@@ -23,18 +27,7 @@ pub enum Severity {
     Critical,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum State {
-    /// Nobody has acknowledged it in time.
-    Escalated,
-    Active,
-    Acknowledged,
-    Shelved,
-    Cleared,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Alarm {
     /// Last part of its record's name.
     pub name: String,
@@ -73,6 +66,10 @@ pub(super) struct WorkDetails {
     pub(super) due_s: i64,
     /// `LATITUDE,LONGITUDE`
     pub(crate) location: Option<String>,
+    /// Its title and description. `None` in the ledgers of earlier releases.
+    pub(crate) task: Option<String>,
+    #[serde(default)]
+    pub(crate) inaccessible: bool,
     /// Personal data, which are neither sent nor stored.
     #[serde(skip)]
     pub(crate) crew: String,
@@ -100,18 +97,10 @@ impl Alarm {
             name: name.to_owned(),
             rule: name.to_owned(),
             severity,
-            state: State::Active,
             source: source.to_owned(),
             description,
-            raised_s: now_s(),
-            cleared_s: 0,
-            member_count: 0,
-            members: Vec::new(),
-            note: String::new(),
-            last_cleared_s: 0,
-            routing: Routing::default(),
-            version: 0,
-            work_order: None,
+            raised_s: now().as_second(),
+            ..Self::default()
         }
     }
 
@@ -122,17 +111,7 @@ impl Alarm {
         let number = |attribute| content.whole::<f64>(attribute).unwrap_or(0);
         let severity = <Severity as clap::ValueEnum>::from_str(content.variant(alarm::SEVERITY), true).ok()?;
         let raised_s = number(alarm::RAISED_AT);
-        let state = if content.is(alarm::STATUS, alarm::Status::Cleared) {
-            State::Cleared
-        } else if number(alarm::SHELVED_UNTIL) > now_s {
-            State::Shelved
-        } else if number(alarm::ACKNOWLEDGED_AT) >= raised_s {
-            State::Acknowledged
-        } else if content.is(alarm::ESCALATED, true) {
-            State::Escalated
-        } else {
-            State::Active
-        };
+        let state = content.state(now_s);
         Some(Self {
             name: content.local_name().to_owned(),
             rule: text(alarm::RULE),
@@ -156,14 +135,18 @@ impl Alarm {
         ![Self::OUTAGE, Self::SAMPLE].contains(&&*self.name)
     }
 
-    /// One line, such as `harbour/cabinet-3 and 1 device behind it (harbour/lamp-9): reports nothing`.
+    pub(super) fn named_members(&self) -> &[String] {
+        &self.members[..self.members.len().min(NAMED_MEMBERS_MAX)]
+    }
+
+    /// One line for the terminal, such as `harbour/cabinet-3 and 1 device behind it (harbour/lamp-9): reports nothing`.
     pub fn summary(&self) -> String {
         let who = match self.member_count {
             0 => self.source.clone(),
             1 => format!("{} and 1 device behind it", self.source),
             count => format!("{} and {count} devices behind it", self.source),
         };
-        let named = &self.members[..self.members.len().min(NAMED_MEMBERS_MAX)];
+        let named = self.named_members();
         let more = if self.member_count > named.len() as u64 { ", …" } else { "" };
         let who = if named.is_empty() { who } else { format!("{who} ({}{more})", named.join(", ")) };
         format!("{who}: {}", self.description).replace(char::is_control, " ")
@@ -173,7 +156,7 @@ impl Alarm {
 /// All alarms, cleared ones of the last weeks included: those first that need somebody most.
 pub async fn alarms(client: &Client) -> Result<Vec<Alarm>, ApiError> {
     let twins = records(client, ALARM).await?;
-    let now_s = now_s();
+    let now_s = now().as_second();
     let mut alarms: Vec<_> = twins.iter().filter_map(|twin| Alarm::of(twin, now_s)).collect();
     alarms.sort_by_key(|alarm| (alarm.state, std::cmp::Reverse((alarm.severity, alarm.raised_s))));
     Ok(alarms)
@@ -186,18 +169,10 @@ pub async fn records(client: &Client, kind: &str) -> Result<Vec<Twin>, ApiError>
         kind: Some(kind.to_owned()),
         ..TwinSelection::default()
     };
-    match client.twins(selection).collect().await {
-        // The district begins with the first record.
-        Err(error) if error.is_not_found() => Ok(Vec::new()),
-        twins => twins,
-    }
+    or_empty(client.twins(selection).collect().await)
 }
 
 /// The name of a variant, as in JSON.
 pub fn word(variant: &impl serde::Serialize) -> String {
     serde_json::json!(variant).as_str().unwrap_or_default().to_owned()
-}
-
-pub fn now_s() -> i64 {
-    jiff::Timestamp::now().as_second()
 }

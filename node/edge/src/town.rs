@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use kvarter_api::Client;
-use kvarter_local::replace_file;
+use kvarter_kit::file::replace_file;
 
 const TOWN_FILE: &str = "town";
 

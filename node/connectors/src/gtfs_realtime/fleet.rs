@@ -4,12 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-use kvarter_api::v1::{self, Twin, Value, value};
+use kvarter_api::v1::{self, Twin, value};
 use kvarter_conventions::Point;
 use kvarter_kit::gtfs_realtime::{
     ADDED, CANCELED, DELETED, DUPLICATED, FeedMessage, KMH_PER_MPS, Position, STOPPED_AT, TripDescriptor,
     VEHICLE_LABEL, VehiclePosition,
 };
+use kvarter_records::Record;
+use kvarter_records::kinds::bus;
 use serde_json::json;
 
 use super::KIND;
@@ -171,10 +173,8 @@ impl Fleet {
             latest_s = self.tracks.values().map(|track| track.at_s).max()?;
         }
         if now_s - latest_s > FROZEN_S {
-            return Some(format!(
-                "the feed is frozen: it has nothing newer than {}",
-                Timestamp::from_second(latest_s).ok()?
-            ));
+            let latest = Timestamp::from_second(latest_s).ok()?;
+            return Some(format!("the feed is frozen: it has nothing newer than {latest}"));
         }
         let (origin, _) = cause?.texts();
         self.tracks.is_empty().then(|| format!("no position can be used: the feed has {origin}"))
@@ -255,14 +255,13 @@ impl Fleet {
 
 impl Track {
     fn of(twin: &Twin) -> Option<Self> {
-        let reported = twin.reported.iter().find(|reported| reported.attribute == "currentStopSequence")?;
+        let reported =
+            twin.reported.iter().find(|reported| reported.attribute == bus::CURRENT_STOP_SEQUENCE.key.name)?;
         let Some(value::Kind::Integer(sequence)) = reported.value.as_ref()?.kind else { return None };
         let at_s = reported.observe_time?.seconds;
-        let place = match twin.value("location").and_then(|value| value.kind.as_ref()) {
-            Some(value::Kind::Point(point)) => Point::from_degrees(point.latitude, point.longitude),
-            _ => None,
-        };
-        let trip = twin.value("tripId").and_then(Value::text).filter(|trip| !trip.is_empty())?.to_owned();
+        let record = Record::of(twin);
+        let place = record.get(bus::LOCATION);
+        let trip = record.get(bus::TRIP_ID).filter(|trip| !trip.is_empty())?.to_owned();
         let sequence = sequence.try_into().ok()?;
         Some(Self { trip, at_s, place, sequence, is_under_way: true, matches: Vec::new(), listed_s: at_s })
     }
@@ -283,7 +282,7 @@ impl Track {
         Observation {
             address: Address { id, parts: Vec::new() },
             time: Timestamp::from_millisecond(self.at_s * 1_000 + 1).ok(),
-            fields: vec![Field::new("tripId", "")],
+            fields: vec![Field::new(bus::TRIP_ID.key.name, "")],
             ..Observation::default()
         }
     }
@@ -338,17 +337,19 @@ impl Entry<'_> {
 
     fn observation(&self, id: String, at_s: i64, run: &Run<'_>, best: &Match) -> Observation {
         let location = self.place().map(|place| v1::Point { latitude: place.latitude(), longitude: place.longitude() });
+        let place = location.map(|it| json!({ "latitude": it.latitude, "longitude": it.longitude }));
+        let occupancy = self.vehicle.occupancy_percentage.map(|it| f64::from(it.min(100)) / 100.0);
         let fields = vec![
-            Field::new("tripId", run.name),
-            Field::new("currentStopSequence", run.route.pattern.sequences[best.index]),
-            Field::new("currentStatus", if best.is_standing { "STOPPED_AT" } else { "IN_TRANSIT_TO" }),
-            Field::new("delay", best.delay_s.round()),
-            Field::new("line", run.route.pattern.line.as_str()),
-            Field::new("location", location.map(|it| json!({ "latitude": it.latitude, "longitude": it.longitude }))),
-            Field::new("speed", self.measured(|it| it.speed).map(|speed| (speed * KMH_PER_MPS).round())),
-            Field::new("heading", self.measured(|it| it.bearing).map(f64::round)),
-            Field::new("mileageFromOdometer", self.measured(|it| it.odometer).map(|metres| metres / 1e3)),
-            Field::new("occupancy", self.vehicle.occupancy_percentage.map(|it| f64::from(it.min(100)) / 100.0)),
+            Field::new(bus::TRIP_ID.key.name, run.name),
+            Field::new(bus::CURRENT_STOP_SEQUENCE.key.name, run.route.pattern.sequences[best.index]),
+            Field::new(bus::CURRENT_STATUS.key.name, if best.is_standing { "STOPPED_AT" } else { "IN_TRANSIT_TO" }),
+            Field::new(bus::DELAY.key.name, best.delay_s.round()),
+            Field::new(bus::LINE.key.name, run.route.pattern.line.as_str()),
+            Field::new(bus::LOCATION.key.name, place),
+            Field::new(bus::SPEED.key.name, self.measured(|it| it.speed).map(|speed| (speed * KMH_PER_MPS).round())),
+            Field::new(bus::HEADING.key.name, self.measured(|it| it.bearing).map(f64::round)),
+            Field::new(bus::MILEAGE_FROM_ODOMETER.key.name, self.measured(|it| it.odometer).map(|metres| metres / 1e3)),
+            Field::new(bus::OCCUPANCY.key.name, occupancy),
         ];
         let parts = Vec::from_iter(self.vehicle_id().map(|own| (VEHICLE_LABEL.to_owned(), own.to_owned())));
         Observation {

@@ -6,6 +6,9 @@ use std::sync::Arc;
 use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
 use kvarter_conventions::{ID_LABEL, Point, last_part, short};
+use kvarter_kit::or_empty;
+use kvarter_records::Record;
+use kvarter_records::kinds::timetable;
 use kvarter_routing::{Pattern, TripRow, repeated_trip};
 
 /// A bus may report its trip this long before the start, and this long after the planned end.
@@ -70,13 +73,14 @@ impl Trips {
             return Ok(trips);
         }
         let records = list(client, district, "timetable", |twin| {
-            let text = |name: &str| twin.value(name).and_then(Value::text);
-            if text("status") == Some("expired") {
+            let record = Record::of(twin);
+            if record.is(timetable::STATUS, timetable::Status::Expired) {
                 return None;
             }
-            let (pattern, rows) = Pattern::read(district.district(), text)?;
-            let id = text("routeId").unwrap_or(&pattern.line).to_owned();
-            let direction = text("directionId").and_then(|digit| digit.parse().ok());
+            let (pattern, rows) =
+                Pattern::read(district.district(), |name: &str| twin.value(name).and_then(Value::text))?;
+            let id = record.get(timetable::ROUTE_ID).unwrap_or(&pattern.line).to_owned();
+            let direction = record.text(timetable::DIRECTION_ID).parse().ok();
             let stops = pattern.stops.iter().map(|name| stops.get(name).cloned().unwrap_or_default()).collect();
             Some((Route { id, direction, pattern, stops }, rows))
         });
@@ -175,11 +179,8 @@ async fn list<T>(
     let district = Some(district.clone());
     let mut pages = client.twins(TwinSelection { district, kind: Some(kind.to_owned()), ..TwinSelection::default() });
     let mut listed = Vec::new();
-    loop {
-        match pages.next().await {
-            Ok(Some(page)) => listed.extend(page.iter().filter_map(&of)),
-            Err(error) if !error.is_not_found() => return Err(error),
-            _ => return Ok(listed),
-        }
+    while let Some(page) = or_empty(pages.next().await)? {
+        listed.extend(page.iter().filter_map(&of));
     }
+    Ok(listed)
 }

@@ -69,7 +69,7 @@ impl Entities {
     }
 
     fn observe(&self, id: &str, members: &Map<String, Json>) -> Result<Observation, Refusal> {
-        let value = |name: &str| members.get(name).map(|attribute| value_of(default_instance(attribute)));
+        let member = |name: &str| members.get(name).map(|attribute| value_of(default_instance(attribute)));
         let attributes = members.iter().filter(|(name, _)| !OWN_MEMBERS.contains(&name.as_str()));
         let types = members.get("type").or_else(|| members.get("@type"));
         let of_type = types.and_then(|types| types.get(0).unwrap_or(types).as_str());
@@ -77,9 +77,9 @@ impl Entities {
             address: Address { id: id.to_owned(), parts: Vec::new() },
             district: None,
             kind: self.kind.clone().or_else(|| self.kind_of(term(of_type?))),
-            title: value("name").and_then(text),
-            location: value("location").and_then(point),
-            time: TIME_MEMBERS.iter().find_map(|name| value(name).filter(|it| !it.is_null())).map(time).transpose()?,
+            title: member("name").and_then(text),
+            location: member("location").and_then(point),
+            time: TIME_MEMBERS.iter().find_map(|name| member(name).filter(|it| !it.is_null())).map(time).transpose()?,
             fields: attributes.map(|(name, attribute)| field(name, default_instance(attribute))).collect(),
         })
     }

@@ -69,10 +69,8 @@ impl Endpoint {
         let answered = if path.trim_end_matches('/').ends_with(ngsi::UPSERT_PATH) {
             self.upsert(&body).await
         } else if path.contains("/ngsi-ld/") {
-            Err(problem(
-                StatusCode::UNPROCESSABLE_ENTITY,
-                format!("of NGSI-LD, only {} is supported", ngsi::UPSERT_PATH),
-            ))
+            let detail = format!("of NGSI-LD, only {} is supported", ngsi::UPSERT_PATH);
+            Err(problem(StatusCode::UNPROCESSABLE_ENTITY, detail))
         } else if is_ignored {
             Ok(response(StatusCode::NO_CONTENT, None))
         } else {

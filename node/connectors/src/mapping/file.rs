@@ -178,7 +178,7 @@ pub(super) fn merge(base: &mut Json, own: Json) {
 }
 
 /// A JSON pointer (RFC 6901).
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(try_from = "String")]
 pub(super) struct Pointer(pub(super) String);
 

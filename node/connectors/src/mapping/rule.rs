@@ -9,7 +9,7 @@ use super::file::Pointer;
 use crate::observation::{Refusal, listed};
 use crate::values::{boolean, number, rounded, shown, text};
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Rule {
     pub(super) pointer: Pointer,
@@ -32,16 +32,7 @@ pub(super) struct Rule {
 
 impl From<Pointer> for Rule {
     fn from(pointer: Pointer) -> Self {
-        Self {
-            pointer,
-            factor: None,
-            offset: None,
-            unit: None,
-            tolerance: 0.0,
-            round: false,
-            values: BTreeMap::new(),
-            down: None,
-        }
+        Self { pointer, ..Self::default() }
     }
 }
 

@@ -61,12 +61,10 @@ impl<'a> Element<'a> {
         for (index, rule) in rules.iter().enumerate() {
             let Some(found) = self.at(&rule.pointer) else { continue };
             let field = Field {
-                name: name.to_owned(),
                 value: rule.up(found),
                 unit: rule.unit.clone(),
                 tolerance: rule.tolerance,
-                time: None,
-                is_converted: false,
+                ..Field::new(name, Json::Null)
             };
             if field.value.is_ok() {
                 return Some(field);
@@ -257,18 +255,15 @@ impl Mapping {
     }
 
     fn lacks_device(&self) -> Refusal {
-        let pointers = self.file.device.iter().flat_map(|pointers| &pointers.0);
         let topic = self.file.topic.as_deref().unwrap_or_default();
-        match self.file.device {
-            Some(_) if self.changes("device") => {
-                format!("it names no device: it has no {}", listed(pointers.map(|pointer| pointer.0.as_str())))
-            }
-            Some(_) => format!(
-                "it names no device: it has no {}, and no topic or path like {topic}. Is --format right?",
-                listed(pointers.map(|pointer| pointer.0.as_str()))
-            ),
-            None => format!("it names no device: it has no topic or path like {topic}"),
+        let Some(pointers) = &self.file.device else {
+            return format!("it names no device: it has no topic or path like {topic}");
+        };
+        let pointers = listed(pointers.0.iter().map(|pointer| pointer.0.as_str()));
+        if self.changes("device") {
+            return format!("it names no device: it has no {pointers}");
         }
+        format!("it names no device: it has no {pointers}, and no topic or path like {topic}. Is --format right?")
     }
 }
 

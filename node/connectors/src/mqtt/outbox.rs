@@ -50,6 +50,7 @@ pub(super) struct Outbox<'a> {
     pub(super) is_source_offline: bool,
 }
 
+#[derive(Default)]
 struct Recipient {
     holds: Holds,
     /// Those that are not confirmed yet.
@@ -132,7 +133,7 @@ impl<'a> Outbox<'a> {
         for Hold { attribute, .. } in &untold {
             self.refuse(device, &format!("it keeps its {attribute}: the mapping has no `down.release` for that"));
         }
-        let recipient = self.devices.entry(device.clone()).or_insert_with(Recipient::new);
+        let recipient = self.devices.entry(device.clone()).or_default();
         recipient.holds.retain(|hold| untold.iter().all(|it| it.attribute != hold.attribute));
         recipient.releases.retain(|release| settings.iter().all(|it| it.attribute != release.attribute));
         let is_told = |setting: &DesiredSetting| setting.is_released && self.mapping.can_release(&setting.attribute);
@@ -383,12 +384,6 @@ impl<'a> Outbox<'a> {
 
     fn refuse(&self, device: &DeviceName, refusal: &str) {
         self.directory.health.count_unsent(&format!("a message to {}", device.short()), refusal);
-    }
-}
-
-impl Recipient {
-    fn new() -> Self {
-        Self { holds: Holds::default(), releases: Vec::new(), lanes: Default::default() }
     }
 }
 

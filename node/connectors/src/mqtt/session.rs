@@ -175,10 +175,8 @@ impl Session<'_> {
             }
             Ok(payload) => self.mapping.convert(topic, payload, now),
             Err(bytes) => {
-                return Message::refused(
-                    topic,
-                    format!("it has {bytes} bytes, and the limit is {MQTT_MESSAGE_BYTES_MAX}"),
-                );
+                let refusal = format!("it has {bytes} bytes, and the limit is {MQTT_MESSAGE_BYTES_MAX}");
+                return Message::refused(topic, refusal);
             }
         };
         if !publish.is_retained {

@@ -4,8 +4,9 @@ use std::time::SystemTime;
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Bound, DesiredValue, Priority, Twin, Value};
+use kvarter_records::kinds::ev_charger;
 
-pub(super) const LIMIT: &str = "chargingLimit";
+pub(super) const LIMIT: &str = ev_charger::CHARGING_LIMIT.key.name;
 /// A limit is sent again after this time.
 pub(super) const RENEWAL: SignedDuration = SignedDuration::from_mins(5);
 /// For how long a service's limit above the safe state holds without the cluster.
@@ -42,8 +43,8 @@ impl Allowance {
         let own_safe_w = limits(twin).find(|desired| is_safe_state(desired)).and_then(watts);
         let property = |name| twin.value(name).and_then(Value::number);
         // Three phases are the safe guess: they give the lower current.
-        let has_one_phase = property("powerRating").is_some_and(|rating_w| rating_w <= ONE_PHASE_W)
-            && property("powerMin").is_none_or(|lowest_w| lowest_w < 2.0 * LOWEST_A * VOLTS);
+        let has_one_phase = property(ev_charger::POWER_RATING.key.name).is_some_and(|rating_w| rating_w <= ONE_PHASE_W)
+            && property(ev_charger::POWER_MIN.key.name).is_none_or(|lowest_w| lowest_w < 2.0 * LOWEST_A * VOLTS);
         Self { holds: Vec::new(), safe_w: own_safe_w.or(kind_safe_w), phases: if has_one_phase { 1 } else { 3 } }
     }
 

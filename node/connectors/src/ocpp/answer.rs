@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Twin, Value};
+use kvarter_records::Record;
+use kvarter_records::kinds::{charging_session, ev_charger};
 use serde_json::{Value as Json, json};
 use tokio::sync::mpsc;
 
@@ -202,7 +204,8 @@ impl StationLink {
             Some(outlet) => {
                 let report = self.follow_session(outlet, &before, &session, report).await?;
                 self.report(outlet, report).await?;
-                session.fill("charger", self.station.twins().get(&outlet).map(|twin| twin.short()));
+                let charger = self.station.twins().get(&outlet).map(|twin| twin.short());
+                session.fill(charging_session::CHARGER, charger.as_deref());
             }
             None if report.samples.iter().any(MeterSample::has_values) => {
                 let refusal = "a transaction has named no connector, so its meter readings are only in its session";
@@ -235,8 +238,8 @@ impl StationLink {
         report.begins_transaction = before.outlet().is_none();
         report.ends_transaction = session.has_ended();
         if session.has_ended() {
-            let twin = self.twin(outlet).await?;
-            if twin.value("energyNeeded").or(twin.value("departureTime")).is_some() {
+            let twin = Record::owning(self.twin(outlet).await?);
+            if twin.has(ev_charger::ENERGY_NEEDED) || twin.has(ev_charger::DEPARTURE_TIME) {
                 report.needs = Some(ChargingNeeds { energy_wh: Some(0.0), departure: Some(Timestamp::UNIX_EPOCH) });
             }
         } else if report.begins_transaction {
@@ -261,5 +264,5 @@ impl StationLink {
 
 /// The id of the transaction that runs at an outlet.
 pub(super) fn transaction_at(twin: &Twin) -> Option<&str> {
-    twin.value("transactionId").and_then(Value::text).filter(|id| !id.is_empty())
+    twin.value(ev_charger::TRANSACTION_ID.key.name).and_then(Value::text).filter(|id| !id.is_empty())
 }

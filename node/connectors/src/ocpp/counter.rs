@@ -5,6 +5,8 @@
 //! since the final reading can add what is missing, but nothing can take back too much. All constants are assumed.
 
 use jiff::{SignedDuration, Timestamp};
+use kvarter_records::rows;
+use kvarter_records::rows::ev_charger::MeterOffsets;
 use serde_json::{Value as Json, json};
 
 use crate::observation::Refusal;
@@ -130,10 +132,10 @@ impl Counter {
     /// From the twin's `energyActiveImportRegister` and `meterOffsets`.
     pub(super) fn restored(newest: Option<Count>, offsets: &str, is_running: bool) -> Self {
         let mut counter = Self { newest, followed: newest, is_running, ..Self::default() };
-        let cells: Vec<Json> = serde_json::from_str(offsets).unwrap_or_default();
-        for [name, offset] in cells.as_chunks::<2>().0 {
-            let Some(offset_wh) = offset.as_f64().map(|kwh| kwh * 1e3) else { continue };
-            match name.as_str().unwrap_or_default() {
+        let rows: Vec<MeterOffsets> = rows::of_list(&offsets.into(), None);
+        for row in &rows {
+            let offset_wh = row.offset * 1e3;
+            match row.readings.as_str() {
                 START => counter.start_wh = Some(offset_wh),
                 ENDS => counter.ends_offset_wh = Some(offset_wh),
                 name => {
@@ -142,7 +144,7 @@ impl Counter {
                 }
             }
         }
-        if newest.is_some() && cells.is_empty() {
+        if newest.is_some() && rows.is_empty() {
             counter.series.push(Series { origin: Origin::Register, offset_wh: 0.0 });
         }
         counter

@@ -5,6 +5,7 @@ use std::time::SystemTime;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Twin, Value};
+use kvarter_records::kinds::ev_charger;
 use serde_json::Value as Json;
 
 use super::CHARGER_KIND;
@@ -16,13 +17,13 @@ use crate::observation::{Address, Field, Observation, Refusal};
 use crate::values;
 
 pub(super) const IDLE: &str = "Idle";
-const STATUS: &str = "connectorStatus";
-const STATE: &str = "chargingState";
-const TRANSACTION: &str = "transactionId";
-const REGISTER: &str = "energyActiveImportRegister";
-const OFFSETS: &str = "meterOffsets";
-const ERROR_CODE: &str = "errorCode";
-const WARNING: &str = "warning";
+const STATUS: &str = ev_charger::CONNECTOR_STATUS.key.name;
+const STATE: &str = ev_charger::CHARGING_STATE.key.name;
+const TRANSACTION: &str = ev_charger::TRANSACTION_ID.key.name;
+const REGISTER: &str = ev_charger::ENERGY_ACTIVE_IMPORT_REGISTER.key.name;
+const OFFSETS: &str = ev_charger::METER_OFFSETS.key.name;
+const ERROR_CODE: &str = ev_charger::ERROR_CODE.key.name;
+const WARNING: &str = ev_charger::WARNING.key.name;
 
 /// A state is reported again when it is this old, so that it does not become stale.
 const RESTATE_PAUSE: SignedDuration = SignedDuration::from_mins(3);
@@ -198,7 +199,8 @@ impl Outlet {
             timed.push(self.change(&report, stated));
         }
         if let Some(AcceptedLimit { power_w, expires }) = report.limit {
-            timed.push((stated, vec![Field::new("chargingLimit", power_w), Field::new("limitExpires", expires)]));
+            let limit = Field::new(ev_charger::CHARGING_LIMIT.key.name, power_w);
+            timed.push((stated, vec![limit, Field::new(ev_charger::LIMIT_EXPIRES.key.name, expires)]));
         }
         if report.has_returned {
             timed.push((now, vec![Field::new(OFFLINE, false)]));
@@ -274,8 +276,8 @@ impl Outlet {
         let mut fields = self.state_fields(report.status, state);
         fields.extend(self.idle_fields(state));
         fields.extend(present([
-            ("energyNeeded", needs.energy_wh.and_then(kilo)),
-            ("departureTime", needs.departure.map(|time| time.as_second().into())),
+            (ev_charger::ENERGY_NEEDED.key.name, needs.energy_wh.and_then(kilo)),
+            (ev_charger::DEPARTURE_TIME.key.name, needs.departure.map(|time| time.as_second().into())),
         ]));
         let time = self.order(stated, &fields);
         self.standing.follow(report, time);
@@ -291,8 +293,8 @@ impl Outlet {
     fn idle_fields(&self, state: Option<&str>) -> Vec<Field> {
         let is_idle = state == Some(IDLE);
         present([
-            ("powerActiveImport", is_idle.then(|| 0.into())),
-            ("currentImport", (is_idle && self.measures_current).then(|| 0.into())),
+            (ev_charger::POWER_ACTIVE_IMPORT.key.name, is_idle.then(|| 0.into())),
+            (ev_charger::CURRENT_IMPORT.key.name, (is_idle && self.measures_current).then(|| 0.into())),
         ])
     }
 
@@ -335,9 +337,9 @@ impl Outlet {
         }
         self.measures_current |= sample.current_a.is_some();
         let fields = present([
-            ("powerActiveImport", sample.power_w.and_then(values::rounded)),
-            ("currentImport", sample.current_a.and_then(values::rounded)),
-            ("stateOfCharge", sample.charge_percent.and_then(values::rounded)),
+            (ev_charger::POWER_ACTIVE_IMPORT.key.name, sample.power_w.and_then(values::rounded)),
+            (ev_charger::CURRENT_IMPORT.key.name, sample.current_a.and_then(values::rounded)),
+            (ev_charger::STATE_OF_CHARGE.key.name, sample.charge_percent.and_then(values::rounded)),
         ]);
         match timed.last_mut() {
             Some((counted_at, counted)) if *counted_at == time => counted.extend(fields),
@@ -351,7 +353,7 @@ impl Outlet {
         let used_wh = (count.wh - before_wh).max(0.0);
         self.counted_wh = Some(before_wh + used_wh);
         self.needed_wh = self.needed_wh.map(|needed_wh| (needed_wh - used_wh).max(0.0));
-        present([(REGISTER, kilo(count.wh)), ("energyNeeded", self.needed_wh.and_then(kilo))])
+        present([(REGISTER, kilo(count.wh)), (ev_charger::ENERGY_NEEDED.key.name, self.needed_wh.and_then(kilo))])
     }
 
     fn keep_books(&mut self, time: Timestamp) -> (Timestamp, Vec<Field>) {

@@ -8,11 +8,12 @@ use std::time::{Duration, SystemTime};
 use jiff::Timestamp;
 use kvarter_api::v1::Value;
 use kvarter_api::{ApiError, Gateway, ReportError};
+use kvarter_records::kinds::ev_charger;
 use tokio::time::{Instant, sleep};
 
 use super::Central;
 
-pub(super) const OFFLINE: &str = "stationOffline";
+pub(super) const OFFLINE: &str = ev_charger::STATION_OFFLINE.key.name;
 /// Between two looks at all stations.
 const SWEEP_PAUSE: Duration = Duration::from_secs(2);
 /// Time for stations to find a connector that has started.

@@ -2,14 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::convert::Infallible;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
-use kvarter_api::v1::{AttributeCondition, Comparison, Device, KindClass, Twin, TwinFilter, Value};
+use kvarter_api::v1::{AttributeCondition, Comparison, Device, KindClass, Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::name_part;
-use kvarter_kit::through_outages;
+use kvarter_kit::{or_empty, through_outages};
+use kvarter_records::kinds::charging_token::{EXPIRES_AT, STATUS, Status, TOKEN};
+use kvarter_records::kinds::{self, ChargingToken, charging_session};
+use kvarter_records::{Kind as _, Record};
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
@@ -17,8 +20,6 @@ use super::session::{ChargingSession, Stage, Transaction, record_name};
 use crate::connector::CITY;
 use crate::health::Health;
 
-const SESSION_KIND: &str = "charging_session";
-const TOKEN_KIND: &str = "charging_token";
 /// A token that was blocked or removed is still accepted for this long.
 const TOKENS_KEPT: Duration = Duration::from_secs(10);
 /// Reads of twins that share a call.
@@ -59,9 +60,9 @@ impl Records {
         district: &str,
         health: &Health,
     ) -> anyhow::Result<(Self, mpsc::Receiver<TwinRead>)> {
-        for name in [SESSION_KIND, TOKEN_KIND] {
+        for name in [kinds::ChargingSession::NAME, ChargingToken::NAME] {
             let kind = client.kind(name).await.with_context(|| format!("the nodes need the kind `{name}`"))?;
-            let protects_tokens = kind.attributes.iter().any(|it| it.name == "token" && it.personal_days > 0);
+            let protects_tokens = kind.attributes.iter().any(|it| it.name == TOKEN.key.name && it.personal_days > 0);
             ensure!(protects_tokens, "the cluster's kind `{name}` is not the built-in one: it has no personal `token`");
         }
         let (reads, reads_rx) = mpsc::channel(READS_PER_CALL);
@@ -132,10 +133,7 @@ impl Records {
             filter,
             ..TwinSelection::default()
         };
-        match through_outages(|| self.client.twins(selection.clone()).collect()).await {
-            Err(error) if error.is_not_found() => Ok(Vec::new()),
-            listed => listed,
-        }
+        or_empty(through_outages(|| self.client.twins(selection.clone()).collect()).await)
     }
 
     /// A token is refused only by a list that is newer than the question, so a new card works at once.
@@ -153,8 +151,9 @@ impl Records {
     async fn list_tokens(&self) -> Result<TokenList, ApiError> {
         let mut list = TokenList { asked_at: Instant::now(), by_token: HashMap::new() };
         for district in [self.district.as_str(), CITY] {
-            for record in self.list(district, Some(TOKEN_KIND), TwinFilter::default()).await? {
-                let token = record.value("token").and_then(Value::text).map(plain);
+            for record in self.list(district, Some(ChargingToken::NAME), TwinFilter::default()).await? {
+                let record = Record::owning(record);
+                let token = record.get(TOKEN).map(plain);
                 let Some(token) = token.filter(|token| !token.is_empty()) else { continue };
                 let status = list.by_token.entry(token).or_insert(TokenStatus::Invalid);
                 *status = status_of(&record).max(*status);
@@ -205,12 +204,12 @@ impl Records {
     /// The session that has this end, or else the only one that can have it.
     async fn session_ending_with(&self, station: &str, end: &Transaction) -> Result<Option<ChargingSession>, ApiError> {
         let of_station = AttributeCondition {
-            attribute: "station".to_owned(),
+            attribute: charging_session::STATION.key.name.to_owned(),
             comparison: Comparison::Equal.into(),
             value: Some(station.into()),
         };
         let filter = TwinFilter { r#where: vec![of_station], ..TwinFilter::default() };
-        let records = self.list(&self.district, Some(SESSION_KIND), filter).await?;
+        let records = self.list(&self.district, Some(kinds::ChargingSession::NAME), filter).await?;
         let mut sessions: Vec<_> = records.into_iter().map(ChargingSession::from).collect();
         if let Some(repeated) = sessions.iter().find(|session| session.contains(end)) {
             return Ok(Some(repeated.clone()));
@@ -223,7 +222,7 @@ impl Records {
     pub(super) async fn store(&self, station: &str, session: &ChargingSession) -> anyhow::Result<()> {
         let record = Device {
             name: DeviceName::new(&self.district, &record_name(station, session.id()))?.to_string(),
-            kind: SESSION_KIND.to_owned(),
+            kind: kinds::ChargingSession::NAME.to_owned(),
             title: Some(session.title()),
             properties: session.0.clone().into_iter().collect(),
             ..Device::default()
@@ -246,11 +245,10 @@ fn plain(token: &str) -> String {
     token.replace([' ', ':', '-'], "").to_lowercase()
 }
 
-fn status_of(token: &Twin) -> TokenStatus {
-    let end = token.value("expiresAt").and_then(Value::time);
-    if token.value("status").and_then(Value::text).is_some_and(|status| status != "active") {
+fn status_of(token: &Record<'_, ChargingToken>) -> TokenStatus {
+    if token.has(STATUS) && !token.is(STATUS, Status::Active) {
         TokenStatus::Blocked
-    } else if end.is_some_and(|end| end <= SystemTime::from(Timestamp::now())) {
+    } else if token.time(EXPIRES_AT).is_some_and(|end| end <= Timestamp::now()) {
         TokenStatus::Expired
     } else {
         TokenStatus::Accepted

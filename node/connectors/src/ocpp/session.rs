@@ -7,6 +7,11 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use kvarter_api::v1::{Twin, Value};
+use kvarter_records::kinds::charging_session::{
+    AUTHORIZED, ENDED_AT, ENERGY, METER_START, METER_STOP, OUTLET, STARTED_AT, STATION, STATUS, STOP_REASON, Status,
+    TIME_ESTIMATED, TOKEN, TRANSACTION_ID,
+};
+use kvarter_records::{Attribute, Change, Type, kinds, named_values, set};
 use ring::digest::{SHA256, digest};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -34,6 +39,8 @@ pub(super) struct Transaction {
     pub(super) register_wh: Option<f64>,
     pub(super) reason: Option<String>,
 }
+
+type SessionAttribute<T> = Attribute<kinds::ChargingSession, T>;
 
 /// By the names of the attributes of `charging_session`.
 #[derive(Clone, Debug, PartialEq)]
@@ -71,100 +78,106 @@ impl From<Twin> for ChargingSession {
 
 impl ChargingSession {
     pub(super) fn new(station: &str, id: &str) -> Self {
-        Self([("station".to_owned(), station.into()), ("transactionId".to_owned(), id.into())].into())
+        Self(named_values([set(STATION, station), set(TRANSACTION_ID, id)]))
     }
 
-    pub(super) fn text(&self, attribute: &str) -> &str {
-        self.0.get(attribute).and_then(Value::text).unwrap_or_default()
+    fn value<T: Type>(&self, attribute: SessionAttribute<T>) -> Option<&Value> {
+        self.0.get(attribute.key.name)
     }
 
-    fn number(&self, attribute: &str) -> Option<f64> {
-        self.0.get(attribute)?.number()
+    fn text<T: Type>(&self, attribute: SessionAttribute<T>) -> &str {
+        self.value(attribute).and_then(Value::text).unwrap_or_default()
+    }
+
+    fn number<T: Type>(&self, attribute: SessionAttribute<T>) -> Option<f64> {
+        self.value(attribute)?.number()
     }
 
     pub(super) fn id(&self) -> &str {
-        self.text("transactionId")
+        self.text(TRANSACTION_ID)
     }
 
     pub(super) fn outlet(&self) -> Option<u32> {
-        self.number("outlet")?.to_string().parse().ok()
+        self.number(OUTLET)?.to_string().parse().ok()
     }
 
     /// Such as `CP7-1, 2026-03-01 12:00 UTC`, which suits every language.
     pub(super) fn title(&self) -> String {
         let outlet = self.outlet().map(|number| format!("-{number}")).unwrap_or_default();
-        let time = self.0.get("startedAt").or(self.0.get("endedAt")).and_then(Value::time);
+        let time = self.value(STARTED_AT).or(self.value(ENDED_AT)).and_then(Value::time);
         let time = time.and_then(|time| Timestamp::try_from(time).ok());
         let time = time.map(|time| time.strftime(", %F %R UTC").to_string()).unwrap_or_default();
-        format!("{}{outlet}{time}", self.text("station"))
+        format!("{}{outlet}{time}", self.text(STATION))
     }
 
     pub(super) fn is_stored(&self) -> bool {
-        self.0.contains_key("status")
+        self.value(STATUS).is_some()
     }
 
     pub(super) fn is_active(&self) -> bool {
-        self.text("status") == "active"
+        self.text(STATUS) == Status::Active.name()
     }
 
     pub(super) fn has_ended(&self) -> bool {
-        self.0.contains_key("endedAt")
+        self.value(ENDED_AT).is_some()
     }
 
     pub(super) fn has_accepted(&self, token: &str) -> bool {
-        self.text("token").eq_ignore_ascii_case(token) && self.0.get("authorized") == Some(&true.into())
+        self.text(TOKEN).eq_ignore_ascii_case(token) && self.value(AUTHORIZED) == Some(&true.into())
     }
 
     /// Whether it already has this start or end.
     pub(super) fn contains(&self, message: &Transaction) -> bool {
-        let is_at = |name| message.time.is_none_or(|time| self.0.get(name) == Some(&time.as_second().into()));
-        let has_time = |name| self.0.contains_key("timeEstimated") || is_at(name);
+        let is_at = |attribute| message.time.is_none_or(|time| self.value(attribute) == Some(&time.as_second().into()));
+        let has_time = |attribute| self.value(TIME_ESTIMATED).is_some() || is_at(attribute);
         if message.stage == Stage::Ended {
-            return self.has_ended() && has_time("endedAt") && self.number("meterStop") == message.register_wh.map(kwh);
+            return self.has_ended() && has_time(ENDED_AT) && self.number(METER_STOP) == message.register_wh.map(kwh);
         }
-        self.outlet() == message.outlet
-            && has_time("startedAt")
-            && self.number("meterStart") == message.start_wh.map(kwh)
+        self.outlet() == message.outlet && has_time(STARTED_AT) && self.number(METER_START) == message.start_wh.map(kwh)
     }
 
     /// A station may end several transactions with one id of its own. An end that differs only in its time is a repeat.
     pub(super) fn has_other_end(&self, message: &Transaction) -> bool {
-        let has_meter = message.register_wh.is_some_and(|wh| self.number("meterStop") == Some(kwh(wh)));
+        let has_meter = message.register_wh.is_some_and(|wh| self.number(METER_STOP) == Some(kwh(wh)));
         message.stage == Stage::Ended && self.has_ended() && !has_meter && !self.contains(message)
     }
 
     /// Whether an end that names no transaction can be its end.
     pub(super) fn can_end_with(&self, end: &Transaction) -> bool {
-        let is_later = end.time.is_none_or(|time| self.number("startedAt") <= Some(time.as_second() as f64));
-        let has_token = end.token.as_ref().is_none_or(|token| token.eq_ignore_ascii_case(self.text("token")));
-        self.is_active() && is_later && has_token && self.number("meterStart") <= end.register_wh.map(kwh)
+        let is_later = end.time.is_none_or(|time| self.number(STARTED_AT) <= Some(time.as_second() as f64));
+        let has_token = end.token.as_ref().is_none_or(|token| token.eq_ignore_ascii_case(self.text(TOKEN)));
+        self.is_active() && is_later && has_token && self.number(METER_START) <= end.register_wh.map(kwh)
     }
 
     /// Sets an attribute unless it has a value.
-    pub(super) fn fill(&mut self, attribute: &str, value: Option<impl Into<Value>>) {
-        if let Some(value) = value {
-            self.0.entry(attribute.to_owned()).or_insert_with(|| value.into());
+    pub(super) fn fill<T: Type>(&mut self, attribute: SessionAttribute<T>, value: Option<T::Value<'_>>) {
+        if let (None, Some(value)) = (self.value(attribute), value) {
+            self.replace(set(attribute, value));
         }
+    }
+
+    fn replace(&mut self, (attribute, value): Change) {
+        self.0.insert(attribute.to_owned(), value);
     }
 
     /// `is_accepted` is about the message's token.
     pub(super) fn apply(&mut self, message: &Transaction, is_accepted: Option<bool>, now: Timestamp) {
         // A transaction that begins with its authorisation has no meter until it has an outlet.
         let gets_outlet = self.is_active() && self.outlet().is_none() && message.stage == Stage::Updated;
-        self.fill("meterStart", message.start_wh.map(kwh));
+        self.fill(METER_START, message.start_wh.map(kwh));
         if message.stage == Stage::Started || gets_outlet {
-            self.fill("meterStart", message.register_wh.map(kwh));
+            self.fill(METER_START, message.register_wh.map(kwh));
         }
-        self.fill("status", Some("active"));
-        self.fill("outlet", message.outlet.map(i64::from));
+        self.fill(STATUS, Some(Status::Active));
+        self.fill(OUTLET, message.outlet.map(i64::from));
         self.note_token(message, is_accepted);
         match message.stage {
-            Stage::Started => self.fill_time("startedAt", message, now),
+            Stage::Started => self.fill_time(STARTED_AT, message, now),
             Stage::Updated => {}
             Stage::Ended => {
-                self.fill_time("endedAt", message, now);
-                self.fill("meterStop", message.register_wh.map(kwh));
-                self.fill("stopReason", Some(message.reason.as_deref().unwrap_or("Local")));
+                self.fill_time(ENDED_AT, message, now);
+                self.fill(METER_STOP, message.register_wh.map(kwh));
+                self.fill(STOP_REASON, Some(message.reason.as_deref().unwrap_or("Local")));
             }
         }
         if self.has_ended() {
@@ -176,22 +189,22 @@ impl ChargingSession {
     fn note_token(&mut self, message: &Transaction, is_accepted: Option<bool>) {
         let (Some(token), Some(is_accepted)) = (&message.token, is_accepted) else { return };
         let is_second_try = is_accepted && message.stage == Stage::Updated;
-        if self.0.get("authorized").is_none_or(|before| is_second_try && *before == false.into()) {
-            self.0.insert("token".to_owned(), token.as_str().into());
-            self.0.insert("authorized".to_owned(), is_accepted.into());
+        if self.value(AUTHORIZED).is_none_or(|before| is_second_try && *before == false.into()) {
+            self.replace(set(TOKEN, token.as_str()));
+            self.replace(set(AUTHORIZED, is_accepted));
         }
     }
 
-    fn fill_time(&mut self, attribute: &str, message: &Transaction, now: Timestamp) {
+    fn fill_time(&mut self, attribute: SessionAttribute<i64>, message: &Transaction, now: Timestamp) {
         self.fill(attribute, Some(message.time.unwrap_or(now).as_second()));
-        self.fill("timeEstimated", message.time.is_none().then_some(true));
+        self.fill(TIME_ESTIMATED, message.time.is_none().then_some(true));
     }
 
     /// An end that arrives later can still complete it.
     pub(super) fn close(&mut self) {
-        let meters = self.number("meterStart").zip(self.number("meterStop"));
+        let meters = self.number(METER_START).zip(self.number(METER_STOP));
         let energy = meters.filter(|(start, stop)| start <= stop).map(|(start, stop)| kwh((stop - start) * 1e3));
-        self.fill("energy", energy);
-        self.0.insert("status".to_owned(), if energy.is_some() { "ended" } else { "incomplete" }.into());
+        self.fill(ENERGY, energy);
+        self.replace(set(STATUS, if energy.is_some() { Status::Ended } else { Status::Incomplete }));
     }
 }

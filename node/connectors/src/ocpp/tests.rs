@@ -180,7 +180,7 @@ fn a_session_with_a_wrong_clock_and_a_meter_that_ran_backwards_says_so() {
     let mut session = ChargingSession::new("CP", "7");
     session.apply(&start, None, now());
     session.apply(&stop, None, now());
-    assert_eq!((session.text("status"), session.0.get("energy")), ("incomplete", None));
+    assert_eq!((session.0["status"].text(), session.0.get("energy")), (Some("incomplete"), None));
     assert_eq!(session.0["timeEstimated"], true.into());
     let before = session.clone();
     session.apply(&start, None, now() + SignedDuration::from_hours(1));

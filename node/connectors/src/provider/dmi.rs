@@ -1,6 +1,7 @@
 //! The request and the answer of DMI's forecast model HARMONIE DINI, through its EDR interface. Pure.
 
 use kvarter_api::v1::Point;
+use kvarter_records::kinds::weather;
 use serde_json::Value as Json;
 use url::Url;
 
@@ -14,12 +15,12 @@ pub(super) const CREDIT: &str = "Based on data from DMI (www.dmi.dk), CC BY 4.0"
 
 /// The provider's name, the attribute, and the factor and offset to its unit.
 const INSTANTS: [(&str, &str, f64, f64); 6] = [
-    ("temperature-2m", "temperature", 1.0, -273.15),
-    ("relative-humidity-2m", "relativeHumidity", 0.01, 0.0),
-    ("pressure-sealevel", "atmosphericPressure", 0.01, 0.0),
-    ("wind-speed-10m", "windSpeed", 1.0, 0.0),
-    ("wind-dir-10m", "windDirection", 1.0, 0.0),
-    ("gust-wind-speed-10m", "gustSpeed", 1.0, 0.0),
+    ("temperature-2m", weather::TEMPERATURE.key.name, 1.0, -273.15),
+    ("relative-humidity-2m", weather::RELATIVE_HUMIDITY.key.name, 0.01, 0.0),
+    ("pressure-sealevel", weather::ATMOSPHERIC_PRESSURE.key.name, 0.01, 0.0),
+    ("wind-speed-10m", weather::WIND_SPEED.key.name, 1.0, 0.0),
+    ("wind-dir-10m", weather::WIND_DIRECTION.key.name, 1.0, 0.0),
+    ("gust-wind-speed-10m", weather::GUST_SPEED.key.name, 1.0, 0.0),
 ];
 /// Millimetres since the model's run began.
 const PRECIPITATION: &str = "total-precipitation";

@@ -1,6 +1,7 @@
 //! The request and the answer of MET Norway's Locationforecast 2.0. Pure.
 
 use kvarter_api::v1::Point;
+use kvarter_records::kinds::weather;
 use serde_json::Value as Json;
 use url::Url;
 
@@ -14,12 +15,12 @@ pub(super) const CREDIT: &str = "Based on data from MET Norway (api.met.no), CC 
 
 /// The provider's name, the attribute, and the factor to its unit.
 const INSTANTS: [(&str, &str, f64); 6] = [
-    ("air_temperature", "temperature", 1.0),
-    ("relative_humidity", "relativeHumidity", 0.01),
-    ("air_pressure_at_sea_level", "atmosphericPressure", 1.0),
-    ("wind_speed", "windSpeed", 1.0),
-    ("wind_from_direction", "windDirection", 1.0),
-    ("wind_speed_of_gust", "gustSpeed", 1.0),
+    ("air_temperature", weather::TEMPERATURE.key.name, 1.0),
+    ("relative_humidity", weather::RELATIVE_HUMIDITY.key.name, 0.01),
+    ("air_pressure_at_sea_level", weather::ATMOSPHERIC_PRESSURE.key.name, 1.0),
+    ("wind_speed", weather::WIND_SPEED.key.name, 1.0),
+    ("wind_from_direction", weather::WIND_DIRECTION.key.name, 1.0),
+    ("wind_speed_of_gust", weather::GUST_SPEED.key.name, 1.0),
 ];
 
 pub(super) fn request(base: &Url, place: Point) -> Request {

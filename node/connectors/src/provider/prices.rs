@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail, ensure};
 use jiff::ToSpan as _;
 use kvarter_kit::text_file::read_secret;
+use kvarter_records::kinds::electricity_price::{CO2_INTENSITY, COMING_PRICES, PRICE, QUARTER_PRICES};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use url::Url;
@@ -245,13 +246,13 @@ impl Provider for Prices {
         let quarter_s = floor(now_s, QUARTER_S);
         let hour_s = floor(now_s, HOUR_S);
         let mut fields = Vec::new();
-        fields.extend(self.price(known, quarter_s).map(|price| field_at("price", rounded(price, 2), quarter_s)));
+        fields.extend(self.price(known, quarter_s).map(|price| field_at(PRICE.key.name, rounded(price, 2), quarter_s)));
         let coming = self.coming_prices(known, hour_s);
         if !fields.is_empty() || !coming.is_empty() {
-            fields.push(field_at("comingPrices", coming, hour_s));
-            fields.push(field_at("quarterPrices", self.quarter_prices(known, hour_s), hour_s));
+            fields.push(field_at(COMING_PRICES.key.name, coming, hour_s));
+            fields.push(field_at(QUARTER_PRICES.key.name, self.quarter_prices(known, hour_s), hour_s));
         }
-        fields.extend(known.co2.get(&quarter_s).map(|grams| field_at("co2Intensity", *grams, quarter_s)));
+        fields.extend(known.co2.get(&quarter_s).map(|grams| field_at(CO2_INTENSITY.key.name, *grams, quarter_s)));
         fields
     }
 

@@ -5,6 +5,7 @@ use std::fmt;
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::Point;
+use kvarter_records::kinds::weather;
 use serde::{Deserialize, Serialize};
 use url::Url;
 
@@ -107,10 +108,8 @@ impl Forecast {
         let from_s = self.first_s.max(newer.first_s);
         if newer.usable_hours(from_s) < self.usable_hours(from_s) {
             let fault = if newer.first_s < self.first_s { "older" } else { "less complete" };
-            return Err(format!(
-                "the answer is {fault} than the forecast of {}, which is kept",
-                timestamp(self.first_s)
-            ));
+            let first = timestamp(self.first_s);
+            return Err(format!("the answer is {fault} than the forecast of {first}, which is kept"));
         }
         let before_s = newer.first_s - HOUR_S;
         let keep = |old: &Series, new: &mut Series| new.extend(old.get_key_value(&before_s));
@@ -127,7 +126,7 @@ impl Forecast {
 
     /// How many hours from `from_s` on have the values that services need.
     fn usable_hours(&self, from_s: i64) -> usize {
-        let Some(temperatures) = self.instants.get("temperature") else { return 0 };
+        let Some(temperatures) = self.instants.get(weather::TEMPERATURE.key.name) else { return 0 };
         let hours = steps(from_s, self.first_s + FORECAST_AGE_MAX_S, HOUR_S);
         hours.filter(|hour_s| temperatures.contains_key(hour_s) && self.precipitation_ahead(*hour_s).is_some()).count()
     }
@@ -151,7 +150,7 @@ fn interpolated(attribute: &str, series: &Series, time_s: i64) -> Option<f64> {
     let before = *series.get(&hour_s)?;
     let after = if time_s == hour_s { before } else { *series.get(&(hour_s + HOUR_S))? };
     let share = (time_s - hour_s) as f64 / HOUR_S as f64;
-    if attribute == "windDirection" {
+    if attribute == weather::WIND_DIRECTION.key.name {
         let turn = (after - before + 180.0).rem_euclid(360.0) - 180.0;
         return Some((before + turn * share).rem_euclid(360.0));
     }
@@ -197,8 +196,8 @@ impl Provider for Weather {
         let time_s = floor(now_s, STEP_S);
         let instants = known.instants.iter().map(|(name, series)| (name.as_str(), interpolated(name, series, time_s)));
         let values = instants.chain([
-            ("solarRadiation", known.radiation.get(&floor(time_s, HOUR_S)).copied()),
-            ("precipitationForecast", known.precipitation_ahead(time_s)),
+            (weather::SOLAR_RADIATION.key.name, known.radiation.get(&floor(time_s, HOUR_S)).copied()),
+            (weather::PRECIPITATION_FORECAST.key.name, known.precipitation_ahead(time_s)),
         ]);
         values.filter_map(|(name, value)| Some(field_at(name, rounded(value?, 2), time_s))).collect()
     }
@@ -212,7 +211,7 @@ impl Provider for Weather {
             return vec![format!("the forecast of {} is more than {hours} hours old", timestamp(known.first_s))];
         }
         let fields = self.fields(known, now_s);
-        let needed = ["temperature", "precipitationForecast"].into_iter();
+        let needed = [weather::TEMPERATURE.key.name, weather::PRECIPITATION_FORECAST.key.name].into_iter();
         let missing = needed.filter(|name| !fields.iter().any(|field| field.name == *name));
         missing.map(|name| format!("the forecast gives no {name} for this time")).collect()
     }

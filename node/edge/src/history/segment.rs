@@ -5,10 +5,11 @@
 //! consistent state.
 
 use std::fs::{File, OpenOptions};
-use std::io::{self, Seek, SeekFrom, Write};
+use std::io::{Seek, SeekFrom, Write};
 use std::path::Path;
 
 use kvarter_api::v1::{FeedFilter, FeedMessage, HistoryFacts, HistoryHeader, Position, history_record::Record};
+use kvarter_kit::file::directory_of;
 use prost_types::Timestamp;
 
 use super::account::Account;
@@ -99,7 +100,8 @@ impl Segment {
         }
         let sealed = self.file.sealed();
         let finished = self.written.sync_all().and_then(|()| std::fs::rename(&self.file.path, &sealed));
-        finished.and_then(|()| sync_directory(&sealed)).map_err(|reason| HistoryError::io(&sealed, reason))?;
+        let synced = finished.and_then(|()| File::open(directory_of(&sealed))?.sync_all());
+        synced.map_err(|reason| HistoryError::io(&sealed, reason))?;
         let file = HistoryFile { is_open: false, path: sealed, ..self.file };
         Ok(SealedFile { file, account: self.account })
     }
@@ -107,12 +109,5 @@ impl Segment {
     /// Whether there is anything to seal.
     pub(super) fn has_moved(&self) -> bool {
         place(self.account.next) > place(self.account.first())
-    }
-}
-
-fn sync_directory(file: &Path) -> io::Result<()> {
-    match file.parent() {
-        Some(directory) => File::open(directory)?.sync_all(),
-        None => Ok(()),
     }
 }

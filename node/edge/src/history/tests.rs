@@ -73,9 +73,12 @@ fn behind(feed: &[FeedMessage], cursor: Position) -> Vec<FeedMessage> {
     feed.iter().filter(is_new).cloned().collect()
 }
 
+fn open(dir: &Path, filter: FeedFilter, bytes: u64) -> Result<Archive, HistoryError> {
+    Archive::open(dir, filter, SegmentBounds { bytes, age: std::time::Duration::from_secs(60) }, time(1_000))
+}
+
 fn archive(dir: &Path, bytes: u64) -> Archive {
-    let bounds = SegmentBounds { bytes, age: std::time::Duration::from_secs(60) };
-    Archive::open(dir, FeedFilter::default(), bounds, time(1_000)).expect("opened")
+    open(dir, FeedFilter::default(), bytes).expect("opened")
 }
 
 /// All facts and gaps in the files of `dir`, which are also checked for continuity.
@@ -232,8 +235,7 @@ fn an_archive_does_not_go_on_behind_a_damaged_file() {
     let file = sealed(dir.path(), some_facts(1..=3));
     let bytes = std::fs::read(&file.path).expect("read");
     std::fs::write(&file.path, &bytes[..bytes.len() - 1]).expect("written");
-    let bounds = SegmentBounds { bytes: 1, age: std::time::Duration::from_secs(60) };
-    let refused = Archive::open(dir.path(), FeedFilter::default(), bounds, time(0)).err().expect("refused").to_string();
+    let refused = open(dir.path(), FeedFilter::default(), 1).err().expect("refused").to_string();
     assert!(refused.contains("is damaged at byte"), "{refused}");
 }
 
@@ -245,13 +247,12 @@ fn a_missing_file_and_another_filter_and_a_second_writer_are_noticed() {
     let error = read::<HistoryError>(&second, Some(at(2, u32::MAX)), |_| Ok(())).err().expect("refused").to_string();
     assert!(error.ends_with("begins at 3:3:4294967295, but the file before it ends at 3:2:4294967295"), "{error}");
 
-    let bounds = SegmentBounds { bytes: 1, age: std::time::Duration::from_secs(60) };
     let filter = FeedFilter { districts: vec!["districts/harbour".to_owned()], ..FeedFilter::default() };
-    let refused = Archive::open(dir.path(), filter, bounds, time(0)).err().expect("refused");
+    let refused = open(dir.path(), filter, 1).err().expect("refused");
     assert!(matches!(refused, HistoryError::OtherFilter { .. }), "{refused}");
 
     let _first = archive(dir.path(), 1);
-    let refused = Archive::open(dir.path(), FeedFilter::default(), bounds, time(0)).err().expect("refused");
+    let refused = open(dir.path(), FeedFilter::default(), 1).err().expect("refused");
     assert!(matches!(refused, HistoryError::Locked { .. }), "{refused}");
 }
 
@@ -299,12 +300,7 @@ fn the_format_of_files_does_not_change_unnoticed() {
 fn only_files_that_are_ahead_of_a_restored_feed_are_set_aside() {
     let dir = TempDir::new().expect("a directory");
     let folder = dir.path().join("cluster-wrong");
-    let message = |index| FeedMessage {
-        shard: SHARD,
-        facts: vec![fact_at(index, 0)],
-        next: Some(at(index, 0)),
-        ..Default::default()
-    };
+    let message = |index| some_facts(index..=index).remove(0);
     let mut archive = archive(dir.path(), 1);
     archive.take(message(20), time(1_000)).expect("written");
     assert!(!archive.set_aside(&[at(30, u32::MAX)], &folder).expect("checked"), "a gap will do");

@@ -4,12 +4,14 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use kvarter_kit::output::Output;
+use kvarter_kit::time::now;
 use kvarter_model::CITY;
 use kvarter_records::link::is_same_crew;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use super::format::Format;
+use super::glossary::Glossary;
 use super::lease::Role;
 use super::ledger::Ledger;
 use super::notice::{Change, Event, Notice};
@@ -18,7 +20,7 @@ use super::receiver::{Receiver, Topic};
 use super::store::Store;
 use super::watcher::{Snapshot, View};
 use super::webhook::Refused;
-use crate::record::{Alarm, now_s};
+use crate::record::Alarm;
 
 const PAUSE_MIN: Duration = Duration::from_secs(2);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
@@ -43,6 +45,7 @@ pub(super) enum Outcome {
 pub(super) struct Channel<'a> {
     receiver: &'a Receiver,
     store: &'a Store,
+    glossary: &'a watch::Sender<Glossary>,
     ledger: Ledger,
     /// The ledger as it is on disk.
     saved: Ledger,
@@ -59,6 +62,7 @@ impl<'a> Channel<'a> {
     pub(super) fn new(
         receiver: &'a Receiver,
         store: &'a Store,
+        glossary: &'a watch::Sender<Glossary>,
         ledger: Ledger,
         outcome: watch::Sender<Outcome>,
         output: Output,
@@ -68,6 +72,7 @@ impl<'a> Channel<'a> {
         Self {
             receiver,
             store,
+            glossary,
             saved: ledger.clone(),
             ledger,
             sent: None,
@@ -131,13 +136,19 @@ impl<'a> Channel<'a> {
     fn must_wait(&self, view: &View) -> bool {
         let is_paced =
             self.receiver.topic == Topic::Alarms && !self.receiver.format().is_some_and(Format::tracks_alarms);
-        is_paced && view.outage.is_none() && view.latest().is_some_and(|it| self.pace.must_wait(&it.alarms, now_s()))
+        is_paced
+            && view.outage.is_none()
+            && view.latest().is_some_and(|it| self.pace.must_wait(&it.alarms, now().as_second()))
     }
 
     fn next_notice(&mut self, view: &View, role: &Role) -> Option<Notice> {
         let format = self.receiver.format();
         let tracks_alarms = format.is_some_and(Format::tracks_alarms);
+        let glossary = self.glossary.borrow();
+        let wording = self.receiver.wording(&glossary);
         if *role == Role::Holder && self.ledger.pending.is_some() {
+            // Earlier releases stored it without its text.
+            self.ledger.pending = self.ledger.pending.take().map(|notice| wording.complete(notice));
             return self.ledger.pending.clone();
         }
         let mut changes = self.changes(view, role);
@@ -148,20 +159,20 @@ impl<'a> Channel<'a> {
         changes.truncate(self.changes_max);
         if self.receiver.topic != Topic::Alarms {
             // A crew cannot look up the work orders that a text only counts.
-            changes.truncate(Notice::described(&changes));
+            changes.truncate(wording.described(&changes));
         }
         let needs_refresh = matches!(format, Some(Format::Alertmanager))
             && *role == Role::Holder
             && self.ledger.open().next().is_some()
             && self.sent.is_none_or(|sent| sent.elapsed() >= REFRESH_INTERVAL);
-        let notice = (!changes.is_empty() || needs_refresh).then(|| Notice::new(changes));
+        let notice = (!changes.is_empty() || needs_refresh).then(|| wording.complete(Notice::new(changes)));
         self.ledger.pending = if tracks_alarms { None } else { notice.clone() };
         notice
     }
 
     fn changes(&mut self, view: &View, role: &Role) -> Vec<Change> {
         let severity = self.receiver.severity;
-        let mut changes = Vec::from_iter(self.ledger.outage_change(view.outage.as_ref(), now_s()));
+        let mut changes = Vec::from_iter(self.ledger.outage_change(view.outage.as_ref(), now().as_second()));
         // During an outage every notifier repeats the alerts that it knows, so it has to resolve them, too.
         let has_repeated_alerts =
             matches!(self.receiver.format(), Some(Format::Alertmanager)) && self.ledger.known(Alarm::OUTAGE).is_some();
@@ -169,12 +180,12 @@ impl<'a> Channel<'a> {
         match role {
             Role::Holder => {
                 if let Some(alarms) = view.latest().and_then(|it| self.relevant(it)) {
-                    changes.extend(self.ledger.changes(&alarms, severity, now_s()));
+                    changes.extend(self.ledger.changes(&alarms, severity, now().as_second()));
                 }
             }
             Role::Standby { delivered } => {
                 if let Some(alarms) = view.snapshot(delivered).and_then(|it| self.relevant(it)) {
-                    self.ledger.adopt(&alarms, severity, now_s());
+                    self.ledger.adopt(&alarms, severity, now().as_second());
                 }
             }
         }
@@ -203,9 +214,9 @@ impl<'a> Channel<'a> {
     }
 
     async fn send(&mut self, notice: &Notice) -> anyhow::Result<()> {
-        self.receiver.send(notice, &self.ledger).await?;
+        self.receiver.send(notice, &self.ledger, self.glossary).await?;
         self.sent = Some(Instant::now());
-        self.pace.note_message(now_s());
+        self.pace.note_message(now().as_second());
         self.ledger.pending = None;
         notice.changes.iter().for_each(|change| self.ledger.confirm(change));
         let count = notice.changes.len();

@@ -7,7 +7,9 @@ use std::sync::Arc;
 use anyhow::{Context as _, bail, ensure};
 use kvarter_kit::mail::{MailServer, MailSettings};
 use kvarter_kit::text_file::secret_toml;
+use kvarter_languages::Languages;
 use lettre::message::Mailbox;
+use reqwest::Url;
 use serde::Deserialize;
 
 use super::format::Format;
@@ -19,6 +21,8 @@ pub struct Config {
     /// One for each webhook and each mail address.
     pub(super) receivers: Vec<Receiver>,
     pub(super) heartbeat: Option<Webhook>,
+    /// The origin of links. `None`: that which the cluster names.
+    pub(super) page: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -28,12 +32,14 @@ struct Settings {
     receiver: Vec<ReceiverSettings>,
     mail_server: Option<MailSettings>,
     heartbeat: Option<HeartbeatSettings>,
+    page: Option<PageSettings>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct ReceiverSettings {
     name: String,
+    language: Option<String>,
     severity: Option<Severity>,
     #[serde(default)]
     work_orders: bool,
@@ -53,13 +59,19 @@ struct HeartbeatSettings {
     url: String,
 }
 
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct PageSettings {
+    address: String,
+}
+
 impl Config {
-    pub fn read(path: &Path) -> anyhow::Result<Self> {
+    pub fn read(path: &Path, languages: Languages) -> anyhow::Result<Self> {
         let text = std::fs::read_to_string(path).with_context(|| path.display().to_string())?;
-        Self::parse(&text).with_context(|| path.display().to_string())
+        Self::parse(&text, languages).with_context(|| path.display().to_string())
     }
 
-    pub(super) fn parse(text: &str) -> anyhow::Result<Self> {
+    pub(super) fn parse(text: &str, languages: Languages) -> anyhow::Result<Self> {
         let settings: Settings = secret_toml(text)?;
         ensure!(!settings.receiver.is_empty(), "there is no [[receiver]]: see `kvarter alarm notify --help`");
         let mail_server = settings.mail_server.map(MailServer::new).transpose().context("[mail_server]")?.map(Arc::new);
@@ -69,14 +81,29 @@ impl Config {
             let name = receiver.name.clone();
             let severity = receiver.severity.unwrap_or(Severity::Medium);
             ensure!(names.insert(name.clone()), "receiver `{name}` is defined twice");
-            let topic = receiver.topic().with_context(|| format!("receiver `{name}`"))?;
-            let destinations =
-                receiver.destinations(mail_server.as_ref()).with_context(|| format!("receiver `{name}`"))?;
-            receivers
-                .extend(destinations.into_iter().map(|it| Receiver::new(name.clone(), severity, topic.clone(), it)));
+            let context = || format!("receiver `{name}`");
+            let topic = receiver.topic().with_context(context)?;
+            let language = receiver.language.as_ref().map_or(Ok(languages.english()), |tag| languages.find(tag));
+            let language = language.with_context(context)?;
+            for destination in receiver.destinations(mail_server.as_ref()).with_context(context)? {
+                receivers.push(Receiver::new(name.clone(), severity, topic.clone(), language, destination));
+            }
         }
+        let page = settings.page.map(|page| page.origin()).transpose().context("[page]")?;
         let heartbeat = settings.heartbeat.map(|heartbeat| Webhook::new(&heartbeat.url, &BTreeMap::new()));
-        Ok(Self { receivers, heartbeat: heartbeat.transpose().context("[heartbeat]")? })
+        Ok(Self { receivers, page, heartbeat: heartbeat.transpose().context("[heartbeat]")? })
+    }
+}
+
+impl PageSettings {
+    fn origin(&self) -> anyhow::Result<String> {
+        let is_origin = |url: &Url| {
+            let origin = url.origin().ascii_serialization();
+            matches!(url.scheme(), "http" | "https") && url.as_str() == format!("{origin}/")
+        };
+        let url = Url::parse(&self.address).ok().filter(is_origin);
+        let url = url.context("`address` must be such as https://kvarter.example, without a path")?;
+        Ok(url.origin().ascii_serialization())
     }
 }
 
@@ -113,6 +140,8 @@ impl ReceiverSettings {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_languages::test_harness::languages;
+
     use super::super::test_harness::use_ring;
     use super::*;
 
@@ -129,6 +158,8 @@ mod tests {
             ("webhok = 'https://hooks.example/s3cret'".to_owned(), "line 3: unknown field `webhok`"),
             (format!("{hook}\nheaders = 'Bearer s3cret'"), "line 4: invalid type: string \"…\", expected a map"),
             (format!("{hook}\nheaders = {{ Key = \"s3cret\\n\" }}"), "header `Key` has a character"),
+            (format!("{hook}\nlanguage = 'de'"), "receiver `a`: there is no language \"de\"; there are en, da"),
+            (format!("{hook}\n[page]\naddress = 'https://k.example/open?link=s3cret'"), "[page]: `address` must"),
             (format!("{hook}\ncrew = 'Roads'"), "only with `work_orders = true`"),
             (format!("{hook}\nwork_orders = true\nseverity = 'high'"), "work orders have no `severity`"),
             (format!("{hook}\nformat = 'discord'"), "`format` must be kvarter, slack, teams"),
@@ -143,7 +174,8 @@ mod tests {
             (format!("{mail}\nserver = 'smtps://mail.example'\npassword_file = '/no/file'"), "/no/file"),
         ];
         for (settings, expected) in cases {
-            let error = Config::parse(&format!("[[receiver]]\nname = 'a'\n{settings}")).err().expect(&settings);
+            let error =
+                Config::parse(&format!("[[receiver]]\nname = 'a'\n{settings}"), languages()).err().expect(&settings);
             let error = format!("{error:#}");
             assert!(error.contains(expected) && !error.contains("s3cret"), "{settings}: {error}");
         }

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::ledger::Ledger;
 use super::notice::{Change, Event, Notice, time};
+use super::wording::Wording;
 use crate::record::{Alarm, Severity, State};
 
 const PAGERDUTY_SUMMARY_BYTES_MAX: usize = 1_024;
@@ -54,37 +55,42 @@ impl Format {
     }
 
     /// The requests for a notice, in order. `ledger` has what was delivered before it.
-    pub(super) fn bodies(&self, notice: &Notice, ledger: &Ledger, now_s: i64) -> Vec<Value> {
+    pub(super) fn bodies(&self, notice: &Notice, ledger: &Ledger, wording: Wording<'_>, now_s: i64) -> Vec<Value> {
         match self {
-            Self::Kvarter => vec![json!({ "id": notice.id, "text": notice.text(), "news": notice.changes })],
+            Self::Kvarter => vec![json!({ "id": notice.id, "text": notice.text, "news": notice.changes })],
             Self::Slack => vec![slack(notice)],
-            Self::Teams => vec![teams(notice)],
+            Self::Teams => vec![teams(notice, wording)],
             Self::PagerDuty { routing_key } => {
-                notice.changes.iter().flat_map(|change| pagerduty(change, routing_key)).collect()
+                notice.changes.iter().flat_map(|change| pagerduty(change, routing_key, wording)).collect()
             }
-            Self::Alertmanager => vec![alertmanager(notice, ledger, now_s)],
+            Self::Alertmanager => vec![alertmanager(notice, ledger, wording, now_s)],
         }
     }
 }
 
 /// Slack reads `<…>` as a mention or a link, also without Markdown.
 fn slack(notice: &Notice) -> Value {
-    let text = notice.text().replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
+    let text = notice.text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     json!({ "text": text, "mrkdwn": false, "unfurl_links": false })
 }
 
 /// An Adaptive Card. A `TextRun` has no Markdown, unlike a `TextBlock`; `{{` would begin a date function in both.
-fn teams(notice: &Notice) -> Value {
+fn teams(notice: &Notice, wording: Wording<'_>) -> Value {
+    let page = wording.glossary.link("/");
     let paragraph = |line: &str| {
         let is_detail = line.starts_with(' ');
-        let run = json!({ "type": "TextRun", "text": line.trim().replace('{', "{\u{200b}"), "isSubtle": is_detail });
+        let mut run =
+            json!({ "type": "TextRun", "text": line.trim().replace('{', "{\u{200b}"), "isSubtle": is_detail });
+        if page.as_ref().is_some_and(|page| line.trim().starts_with(page.as_str())) {
+            run["selectAction"] = json!({ "type": "Action.OpenUrl", "url": line.trim() });
+        }
         json!({ "type": "RichTextBlock", "inlines": [run], "spacing": if is_detail { "none" } else { "default" } })
     };
     let card = json!({
         "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
         "type": "AdaptiveCard",
         "version": "1.2",
-        "body": notice.text().lines().map(paragraph).collect::<Vec<_>>(),
+        "body": notice.text.lines().map(paragraph).collect::<Vec<_>>(),
     });
     let attachment =
         json!({ "contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": null, "content": card });
@@ -92,14 +98,17 @@ fn teams(notice: &Notice) -> Value {
 }
 
 /// Events API v2: one request for each event.
-fn pagerduty(change: &Change, routing_key: &str) -> Vec<Value> {
+fn pagerduty(change: &Change, routing_key: &str, wording: Wording<'_>) -> Vec<Value> {
     let alarm = &change.alarm;
     let dedup_key = format!("kvarter/{}", alarm.name);
     let event = |action| json!({ "routing_key": routing_key, "dedup_key": dedup_key, "event_action": action });
     let trigger = || {
-        let summary = alarm.summary();
+        let summary = wording.one_line(alarm);
         let mut trigger = event("trigger");
         trigger["client"] = "Kvarter".into();
+        if let Some(link) = wording.link(alarm) {
+            trigger["client_url"] = link.into();
+        }
         trigger["payload"] = json!({
             "summary": summary[..summary.floor_char_boundary(PAGERDUTY_SUMMARY_BYTES_MAX)],
             "source": alarm.source,
@@ -125,15 +134,19 @@ fn pagerduty(change: &Change, routing_key: &str) -> Vec<Value> {
 
 /// API v2: all alerts that fire after the notice, and those that it resolves. Labels are the identity of an alert, so
 /// a change of severity resolves one alert and fires another.
-fn alertmanager(notice: &Notice, before: &Ledger, now_s: i64) -> Value {
+fn alertmanager(notice: &Notice, before: &Ledger, wording: Wording<'_>, now_s: i64) -> Value {
     let labels = |alarm: &Alarm| json!({ "alertname": alarm.rule, "alarm": alarm.name, "severity": alarm.severity, "source": alarm.source });
     let alert = |alarm: &Alarm, ends_s: i64| {
-        json!({
+        let mut alert = json!({
             "labels": labels(alarm),
-            "annotations": { "summary": alarm.summary(), "state": alarm.state, "note": alarm.note },
+            "annotations": { "summary": wording.one_line(alarm), "state": alarm.state, "note": alarm.note },
             "startsAt": time(alarm.raised_s.min(now_s)),
             "endsAt": time(ends_s),
-        })
+        });
+        if let Some(link) = wording.link(alarm) {
+            alert["generatorURL"] = link.into();
+        }
+        alert
     };
     let mut after = before.clone();
     notice.changes.iter().for_each(|change| after.confirm(change));
@@ -147,11 +160,22 @@ fn alertmanager(notice: &Notice, before: &Ledger, now_s: i64) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_languages::test_harness::language;
+
+    use super::super::glossary::Glossary;
     use super::super::test_harness::{alarm, raised};
     use super::*;
 
+    const LINK: &str = "https://kvarter.example/alarms/a";
+
+    fn bodies_after(ledger: &Ledger, format: &Format, notice: &Notice) -> Vec<Value> {
+        let glossary = Glossary::new(Some("https://kvarter.example".to_owned()));
+        let wording = Wording { language: language("en"), glossary: &glossary };
+        format.bodies(&wording.complete(notice.clone()), ledger, wording, 100)
+    }
+
     fn bodies(format: &Format, notice: &Notice) -> Vec<Value> {
-        format.bodies(notice, &Ledger::default(), 100)
+        bodies_after(&Ledger::default(), format, notice)
     }
 
     fn described(description: &str) -> Alarm {
@@ -160,13 +184,12 @@ mod tests {
 
     #[test]
     fn kvarters_json_keeps_its_released_members_and_has_a_text() {
-        let notice = raised([alarm("a")]);
+        let text = "a text";
+        let notice = Notice { text: text.to_owned(), ..raised([alarm("a")]) };
         let alarm = json!({
             "name": "a", "severity": "high", "state": "active", "source": "quay/pump", "description": "is blocked",
             "raised_s": 5, "cleared_s": 0, "member_count": 0, "members": [], "note": "", "rule": "a",
         });
-        let text = "raised high: quay/pump: is blocked\n  \
-                    since 1970-01-01T00:00:05Z; to acknowledge it: kvarter alarm acknowledge a\n";
         let expected = json!({ "id": notice.id, "text": text, "news": [{ "event": "raised", "alarm": alarm }] });
         assert_eq!(bodies(&Format::Kvarter, &notice), [expected]);
     }
@@ -177,7 +200,9 @@ mod tests {
         let slack = &bodies(&Format::Slack, &notice)[0];
         assert!(slack["text"].as_str().unwrap().contains("&lt;!channel&gt; &amp; ") && slack["mrkdwn"] == false);
         let teams = &bodies(&Format::Teams, &notice)[0];
-        let run = &teams["attachments"][0]["content"]["body"][0]["inlines"][0];
+        let lines = teams["attachments"][0]["content"]["body"].as_array().unwrap();
+        assert_eq!(lines.last().unwrap()["inlines"][0]["selectAction"]["url"], LINK);
+        let run = &lines[1]["inlines"][0];
         let text = run["text"].as_str().unwrap();
         assert!(run["type"] == "TextRun" && text.contains("[a](b)") && !text.contains("{{"), "{run}");
     }
@@ -202,7 +227,8 @@ mod tests {
         assert!(sent.iter().all(|event| event["routing_key"] == "key" && event["dedup_key"] == "kvarter/a"));
         let payload = &sent[0]["payload"];
         assert!(payload["severity"] == "error" && payload["source"] == *long.source);
-        assert_eq!(payload["summary"].as_str().unwrap().len(), 1_023);
+        assert!((1_023..=1_024).contains(&payload["summary"].as_str().unwrap().len()));
+        assert_eq!(sent[0]["client_url"], LINK);
     }
 
     #[test]
@@ -211,7 +237,8 @@ mod tests {
         raised([alarm("ends"), alarm("grows"), alarm("stays")]).changes.iter().for_each(|it| ledger.confirm(it));
         let grown = Change { event: Event::Changed, alarm: Alarm { severity: Severity::Critical, ..alarm("grows") } };
         let notice = Notice::new(vec![grown, Change::ended(&alarm("ends"), 90)]);
-        let body = &Format::Alertmanager.bodies(&notice, &ledger, 100)[0];
+        let body = &bodies_after(&ledger, &Format::Alertmanager, &notice)[0];
+        assert_eq!(body[0]["generatorURL"], "https://kvarter.example/alarms/ends");
         let brief = |alert: &Value| json!([alert["labels"]["alarm"], alert["labels"]["severity"], alert["endsAt"]]);
         let (ended, later) = (time(100 - CLOCK_ERROR_MAX_S), time(100 + ALERT_LIFETIME_S));
         let expected = json!([

@@ -20,21 +20,21 @@ pub(super) async fn run(
     monitor: Option<&Webhook>,
     mut view: watch::Receiver<View>,
     outcomes: &Outcomes<'_>,
-    mut output: Output,
+    output: Output,
 ) -> anyhow::Result<Infallible> {
     let Some(monitor) = monitor else { return std::future::pending().await };
     loop {
         view.changed().await?;
         let is_delivering = outcomes.iter().any(|(_, outcome)| matches!(*outcome.borrow(), Outcome::Delivered(_)));
         if view.borrow().outage.is_none() && is_delivering {
-            send(monitor, &mut output).await?;
+            send(monitor, output).await?;
             sleep(INTERVAL).await;
         }
     }
 }
 
 /// Returns whether the monitor has accepted the request, and logs the cause if not.
-pub(super) async fn send(monitor: &Webhook, output: &mut Output) -> std::io::Result<bool> {
+pub(super) async fn send(monitor: &Webhook, output: Output) -> std::io::Result<bool> {
     let Err(error) = monitor.get().await else { return Ok(true) };
     log_error(output, &format!("heartbeat: not delivered: {error:#}"))?;
     Ok(false)

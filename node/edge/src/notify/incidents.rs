@@ -14,11 +14,12 @@ use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_control::playbook::{SERVICE, Step};
 use kvarter_conventions::last_part;
+use kvarter_kit::time::now;
 use kvarter_records::Record;
 use kvarter_records::kinds::{Incident, incident, incident_step, operations};
 
 use crate::record;
-use crate::record::{Alarm, Routing, Severity, State, now_s, records};
+use crate::record::{Alarm, Routing, Severity, State, records};
 
 /// Their rules. No kind can have a rule with a hyphen.
 pub(super) const INCIDENT: &str = "open-incident";
@@ -38,7 +39,16 @@ pub(super) async fn alarms(client: &Client) -> Result<Vec<Alarm>, ApiError> {
     let steps = if incidents.is_empty() { Vec::new() } else { records(client, "incident_step").await? };
     let is_automatic = service.value("mode").and_then(Value::text) == Some("automatic");
     let checked_s = is_automatic.then(|| Record::of(&service).get(operations::CHECKED_UNTIL).unwrap_or_default());
-    Ok(combine(alarms, &incidents, &steps, checked_s, now_s()))
+    Ok(combine(alarms, &incidents, &steps, checked_s, now().as_second()))
+}
+
+/// The name of the incident that `alarm` stands for, or whose message it is.
+pub(super) fn incident_of(alarm: &Alarm) -> Option<&str> {
+    match &*alarm.rule {
+        INCIDENT => Some(&alarm.name),
+        MESSAGE => Some(alarm.name.rsplit_once("-step-")?.0),
+        _ => None,
+    }
 }
 
 /// `checked_s`: when the newest alarm that the service has seen was raised. `None` while it is not automatic.

@@ -5,18 +5,19 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_api::v1::{Device, ErrorReason, PatchDesiredRequest, Priority, Twin};
+use kvarter_api::v1::{ErrorReason, PatchDesiredRequest, Priority, Twin};
 use kvarter_api::{ApiError, Client, DeviceName};
+use kvarter_kit::mail::host_name;
+use kvarter_kit::printable;
+use kvarter_kit::time::now;
 use kvarter_model::CITY;
+use kvarter_records::kinds::receiver::Status;
 use kvarter_records::kinds::{self, receiver};
-use kvarter_records::{Change, Record, patch, set};
+use kvarter_records::{Change, Kind as _, Record, new_record, patch, set};
 
 use super::channel::Outcome;
-use super::host_name;
 use super::receiver::Receiver;
-use crate::record::{now_s, records, word};
-
-const KIND: &str = "receiver";
+use crate::record::records;
 
 const RENEWAL_S: i64 = 10;
 const LEASE_S: i64 = 30;
@@ -35,22 +36,12 @@ pub(super) enum Role {
     },
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
-#[serde(rename_all = "lowercase")]
-pub(super) enum Status {
-    Served,
-    /// The last holder has stopped, or there was none yet.
-    #[default]
-    Released,
-    /// The last holder's configuration no longer has the receiver.
-    Removed,
-}
-
 /// The content of a receiver's record.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Lease {
     version: u64,
-    status: Status,
+    /// `Removed`: the last holder's configuration no longer has the receiver. `None` before the first holder.
+    status: Option<Status>,
     notifier: String,
     acquired_s: i64,
     renewed_s: i64,
@@ -61,16 +52,15 @@ pub(super) struct Lease {
 /// The leases by the last part of their records' names.
 pub(super) async fn leases(client: &Client) -> Result<BTreeMap<String, Lease>, ApiError> {
     let named = |twin: &Twin| (Record::<kinds::Receiver>::of(twin).local_name().to_owned(), Lease::of(twin));
-    Ok(records(client, KIND).await?.iter().map(named).collect())
+    Ok(records(client, kinds::Receiver::NAME).await?.iter().map(named).collect())
 }
 
 impl Lease {
     fn of(twin: &Twin) -> Self {
         let content = Record::of(twin);
-        let is_named = |status: &Status| word(status) == content.variant(receiver::STATUS);
         Self {
             version: twin.version,
-            status: [Status::Served, Status::Removed].into_iter().find(is_named).unwrap_or(Status::Released),
+            status: content.get(receiver::STATUS),
             notifier: content.text(receiver::NOTIFIER).to_owned(),
             acquired_s: content.whole(receiver::ACQUIRED_AT).unwrap_or(0),
             renewed_s: content.whole(receiver::RENEWED_AT).unwrap_or(0),
@@ -80,11 +70,11 @@ impl Lease {
     }
 
     pub(super) fn is_held_by(&self, notifier: &str) -> bool {
-        self.status == Status::Served && self.notifier == notifier
+        self.status == Some(Status::Served) && self.notifier == notifier
     }
 
     pub(super) fn was_last_held_by(&self, notifier: &str) -> bool {
-        self.status != Status::Removed && self.notifier == notifier
+        self.status != Some(Status::Removed) && self.notifier == notifier
     }
 
     /// The lease as `notifier` should write it now; `None` if it belongs to another.
@@ -93,7 +83,7 @@ impl Lease {
         if self.is_held_by(notifier) {
             next.note(outcome);
         } else if self.is_available(now_s) {
-            next.status = Status::Served;
+            next.status = Some(Status::Served);
             next.notifier = notifier.to_owned();
             next.acquired_s = now_s;
         } else {
@@ -109,7 +99,7 @@ impl Lease {
         // A holder whose clock is ahead must not block the others.
         let is_expired = (now_s - self.renewed_s).abs() > LEASE_S;
         let has_had_its_turn = !self.error.is_empty() && now_s - self.acquired_s > FAILING_TURN_S;
-        self.status != Status::Served || is_expired || has_had_its_turn
+        self.status != Some(Status::Served) || is_expired || has_had_its_turn
     }
 
     fn note(&mut self, outcome: &Outcome) {
@@ -119,7 +109,7 @@ impl Lease {
                 self.error.clear();
             }
             // The first error stays: each new text would be another message to all other receivers.
-            Outcome::Failed(error) if self.error.is_empty() => self.error = shortened(error, ERROR_BYTES_MAX),
+            Outcome::Failed(error) if self.error.is_empty() => self.error = printable(error, ERROR_BYTES_MAX),
             Outcome::Failed(_) | Outcome::Unknown => {}
         }
     }
@@ -133,13 +123,13 @@ impl Lease {
         outcome: &Outcome,
     ) -> Result<Role, ApiError> {
         let standby = Role::Standby { delivered: self.delivered.clone() };
-        let Some(next) = self.next(notifier, outcome, now_s()) else { return Ok(standby) };
+        let Some(next) = self.next(notifier, outcome, now().as_second()) else { return Ok(standby) };
         if next == *self {
             return Ok(Role::Holder);
         }
         let values = [
-            (receiver::STATUS.key.name, word(&next.status).into()),
-            set(receiver::RECEIVER, &shortened(&receiver.to_string(), NAME_BYTES_MAX)),
+            set(receiver::STATUS, Status::Served),
+            set(receiver::RECEIVER, &printable(&receiver.to_string(), NAME_BYTES_MAX)),
             set(receiver::NOTIFIER, &next.notifier),
             set(receiver::HOST, &host_name()),
             set(receiver::ACQUIRED_AT, next.acquired_s),
@@ -164,7 +154,7 @@ impl Lease {
     ) -> Result<(), ApiError> {
         let mut last = self.clone();
         last.note(outcome);
-        let values = [(receiver::STATUS.key.name, word(&status).into()), set(receiver::DELIVERED, &last.delivered)];
+        let values = [set(receiver::STATUS, status), set(receiver::DELIVERED, &last.delivered)];
         self.write(client, record, values.into()).await
     }
 
@@ -178,21 +168,13 @@ impl Lease {
 
 /// Creates the records of `receivers`, without a holder.
 pub(super) async fn register(client: &Client, receivers: &[&Receiver]) -> anyhow::Result<()> {
-    let device =
-        |receiver: &&Receiver| Device { name: full_name(&receiver.record), kind: KIND.to_owned(), ..Device::default() };
+    let device = |receiver: &&Receiver| new_record::<kinds::Receiver>(&full_name(&receiver.record), []);
     client.register_all(receivers.iter().map(device).collect()).await??;
     Ok(())
 }
 
 fn full_name(record: &str) -> String {
     DeviceName::in_full(&format!("{CITY}/{record}"))
-}
-
-fn shortened(text: &str, bytes_max: usize) -> String {
-    if text.len() <= bytes_max {
-        return text.to_owned();
-    }
-    format!("{}…", &text[..text.floor_char_boundary(bytes_max - '…'.len_utf8())])
 }
 
 #[cfg(test)]
@@ -208,7 +190,7 @@ mod tests {
         let lease = held_by_a();
         assert_eq!(lease.next("b", &Outcome::Unknown, 1_030), None);
         assert!(lease.next("b", &Outcome::Unknown, 1_031).unwrap().is_held_by("b"));
-        let released = Lease { status: Status::Released, ..lease };
+        let released = Lease { status: Some(Status::Released), ..lease };
         assert!(released.next("b", &Outcome::Unknown, 1_001).unwrap().is_held_by("b"));
     }
 

@@ -4,16 +4,20 @@ use std::fmt;
 use std::sync::Arc;
 
 use kvarter_kit::mail::{Mail, MailServer};
+use kvarter_kit::time::now;
+use kvarter_languages::Language;
 use lettre::message::Mailbox;
 use serde_json::{Value, json};
+use tokio::sync::watch;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::format::Format;
-use super::host_name;
+use super::glossary::Glossary;
 use super::ledger::Ledger;
 use super::notice::{Change, Event, Notice};
 use super::webhook::Webhook;
-use crate::record::{Alarm, Severity, now_s};
+use super::wording::Wording;
+use crate::record::{Alarm, Severity};
 
 /// Characters of the receiver's name within the name of its record.
 const READABLE_CHARS_MAX: usize = 24;
@@ -23,8 +27,9 @@ pub(super) struct Receiver {
     /// The lowest severity that it wants.
     pub(super) severity: Severity,
     pub(super) topic: Topic,
+    language: Language,
     pub(super) destination: Destination,
-    /// Last part of the name of its record in the cluster. Notifiers have the same only if they would send the same.
+    /// Last part of the name of its record in the cluster. Notifiers have the same only if they would send the same changes.
     pub(super) record: String,
 }
 
@@ -43,7 +48,13 @@ pub(super) enum Destination {
 }
 
 impl Receiver {
-    pub(super) fn new(name: String, severity: Severity, topic: Topic, destination: Destination) -> Self {
+    pub(super) fn new(
+        name: String,
+        severity: Severity,
+        topic: Topic,
+        language: Language,
+        destination: Destination,
+    ) -> Self {
         let mut target = match &destination {
             Destination::Webhook { webhook, format } => format!("{} {}", webhook.identity(), json!(format)),
             Destination::Mail { to, .. } => to.email.to_string(),
@@ -55,7 +66,7 @@ impl Receiver {
         let hash = xxh3_64(format!("{name} {} {target}", json!(severity)).as_bytes()) >> 32;
         let readable = |sign: char| if sign.is_ascii_alphanumeric() { sign.to_ascii_lowercase() } else { '-' };
         let readable: String = name.chars().map(readable).take(READABLE_CHARS_MAX).collect();
-        Self { record: format!("receiver-{readable}-{hash:08x}"), name, severity, topic, destination }
+        Self { record: format!("receiver-{readable}-{hash:08x}"), name, severity, topic, language, destination }
     }
 
     pub(super) fn mail_address(&self) -> Option<&str> {
@@ -73,11 +84,21 @@ impl Receiver {
         }
     }
 
+    pub(super) fn wording<'a>(&self, glossary: &'a Glossary) -> Wording<'a> {
+        Wording { language: self.language, glossary }
+    }
+
     /// Returns when the destination has accepted the notice. `ledger` has what was delivered before it.
-    pub(super) async fn send(&self, notice: &Notice, ledger: &Ledger) -> anyhow::Result<()> {
+    pub(super) async fn send(
+        &self,
+        notice: &Notice,
+        ledger: &Ledger,
+        glossary: &watch::Sender<Glossary>,
+    ) -> anyhow::Result<()> {
         match &self.destination {
             Destination::Webhook { webhook, format } => {
-                for body in format.bodies(notice, ledger, now_s()) {
+                let bodies = format.bodies(notice, ledger, self.wording(&glossary.borrow()), now().as_second());
+                for body in bodies {
                     webhook.post(&body, &notice.id).await?;
                 }
                 Ok(())
@@ -85,8 +106,8 @@ impl Receiver {
             Destination::Mail { server, to } => {
                 let mail = Mail {
                     id: notice.id.clone(),
-                    subject: notice.subject(),
-                    text: notice.text(),
+                    subject: notice.subject.clone(),
+                    text: notice.text.clone(),
                     unsubscribe_url: None,
                 };
                 server.send(to, mail).await
@@ -95,14 +116,15 @@ impl Receiver {
     }
 
     /// Sends a sample alarm. It does not stay open in systems that track alarms.
-    pub(super) async fn send_sample(&self) -> anyhow::Result<()> {
-        let description = format!("this is a test from {}; nothing is wrong", host_name());
+    pub(super) async fn send_sample(&self, glossary: &watch::Sender<Glossary>) -> anyhow::Result<()> {
+        let description = format!("this is a test from {}; nothing is wrong", glossary.borrow().host);
         let alarm = Alarm::local(Alarm::SAMPLE, self.severity, "kvarter alarm notify --test", description);
         let mut changes = vec![Change { event: Event::Raised, alarm: alarm.clone() }];
         if matches!(self.format(), Some(Format::PagerDuty { .. })) {
-            changes.push(Change::ended(&alarm, now_s()));
+            changes.push(Change::ended(&alarm, now().as_second()));
         }
-        self.send(&Notice::new(changes), &Ledger::default()).await
+        let notice = self.wording(&glossary.borrow()).complete(Notice::new(changes));
+        self.send(&notice, &Ledger::default(), glossary).await
     }
 
     /// A line of `--json` output about this receiver.

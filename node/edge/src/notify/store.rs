@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use kvarter_local::replace_file;
+use kvarter_kit::file::replace_file;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep};
 

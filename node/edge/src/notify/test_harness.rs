@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
+use kvarter_languages::test_harness::languages;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
@@ -18,7 +19,7 @@ pub(super) fn use_ring() {
 
 pub(super) fn config(text: &str) -> Config {
     use_ring();
-    Config::parse(text).unwrap()
+    Config::parse(text, languages()).unwrap()
 }
 
 pub(super) fn alarm(name: &str) -> Alarm {

@@ -10,17 +10,19 @@ use futures::future::join_all;
 use kvarter_api::{ApiError, Client, ProfileError};
 use kvarter_kit::ConnectionArguments;
 use kvarter_kit::output::Output;
+use kvarter_records::kinds::receiver::Status;
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::channel::Outcome;
+use super::glossary::{self, Glossary, Wanted};
 use super::incidents::alarms;
-use super::lease::{self, Lease, Role, Status, leases};
+use super::lease::{self, Lease, Role, leases};
+use super::log_error;
 use super::receiver::{Receiver, Topic};
 use super::work_orders::{self, WorkOrders};
-use super::{host_name, log_error};
 use crate::record::{Alarm, Severity};
 use crate::town;
 
@@ -56,6 +58,7 @@ pub(super) struct Watcher<'a> {
     notifier: &'a str,
     outcomes: &'a Outcomes<'a>,
     view: watch::Sender<View>,
+    glossary: &'a watch::Sender<Glossary>,
     output: Output,
     client: Option<Client>,
     answered: Instant,
@@ -107,9 +110,10 @@ impl<'a> Watcher<'a> {
         notifier: &'a str,
         outcomes: &'a Outcomes<'a>,
         view: watch::Sender<View>,
+        glossary: &'a watch::Sender<Glossary>,
         output: Output,
     ) -> Self {
-        Self { notifier, outcomes, view, output, client: None, answered: Instant::now(), logged: None }
+        Self { notifier, outcomes, view, glossary, output, client: None, answered: Instant::now(), logged: None }
     }
 
     /// Ends only if the client profile is unusable, or the output or `dir` cannot be written.
@@ -119,15 +123,18 @@ impl<'a> Watcher<'a> {
         let orders = watch::Sender::default();
         let wants_orders = self.outcomes.iter().any(|(receiver, _)| receiver.topic != Topic::Alarms);
         let following = work_orders::follow(&client, &orders, self.output);
+        let (wanted_tx, wanted) = watch::channel(Wanted::default());
+        let looking_up = Box::pin(glossary::follow(&client, wanted, self.glossary, self.output));
         let polling = async {
             loop {
                 let latest = orders.borrow().clone();
-                self.poll(&client, latest).await?;
+                self.poll(&client, latest, &wanted_tx).await?;
                 sleep(POLL_INTERVAL).await;
             }
         };
         tokio::select! {
             ended = polling => ended,
+            ended = looking_up => ended,
             ended = following, if wants_orders => ended,
             never = connection.follow_certificate(&client) => match never {},
         }
@@ -155,14 +162,21 @@ impl<'a> Watcher<'a> {
         }
     }
 
-    async fn poll(&mut self, client: &Client, orders: WorkOrders) -> std::io::Result<()> {
+    async fn poll(
+        &mut self,
+        client: &Client,
+        orders: WorkOrders,
+        wanted: &watch::Sender<Wanted>,
+    ) -> std::io::Result<()> {
         let snapshot = match alarms(client).await {
             Ok(alarms) => Snapshot::new(alarms, orders),
             Err(error) => return self.on_failure(&error.to_string()),
         };
         self.answered = Instant::now();
         let mut roles = BTreeMap::new();
-        match self.maintain_leases(client, &mut roles).await {
+        let ((), maintained) =
+            tokio::join!(glossary::look_up(&snapshot, wanted, self.glossary), self.maintain_leases(client, &mut roles));
+        match maintained {
             Ok(()) => self.logged = None,
             Err(error) => self.log(format!("delivering without a lease, so messages may arrive twice: {error:#}"))?,
         }
@@ -173,8 +187,8 @@ impl<'a> Watcher<'a> {
 
     fn on_failure(&mut self, error: &str) -> std::io::Result<()> {
         if self.answered.elapsed() >= OUTAGE_DELAY {
-            let description =
-                format!("does not answer the notifier on {}, so alarms cannot be read: {error}", host_name());
+            let host = self.glossary.borrow().host.clone();
+            let description = format!("does not answer the notifier on {host}, so alarms cannot be read: {error}");
             let outage = Alarm::local(Alarm::OUTAGE, Severity::Critical, "cluster", description);
             self.view.send_modify(|view| view.outage = view.outage.take().or(Some(outage)));
         }
@@ -224,7 +238,7 @@ impl<'a> Watcher<'a> {
         drop(timeout(RELEASE_TIMEOUT, release).await);
     }
 
-    fn log_new_standby_roles(&mut self, roles: &BTreeMap<String, Role>) -> std::io::Result<()> {
+    fn log_new_standby_roles(&self, roles: &BTreeMap<String, Role>) -> std::io::Result<()> {
         let is_standby = |role: Option<&Role>| matches!(role, Some(Role::Standby { .. }));
         for (receiver, _) in self.outcomes {
             if is_standby(roles.get(&receiver.record)) && !is_standby(self.view.borrow().roles.get(&receiver.record)) {
@@ -237,7 +251,7 @@ impl<'a> Watcher<'a> {
 
     fn log(&mut self, error: String) -> std::io::Result<()> {
         if self.logged.as_ref() != Some(&error) {
-            log_error(&mut self.output, &error)?;
+            log_error(self.output, &error)?;
             self.logged = Some(error);
         }
         Ok(())

@@ -29,7 +29,7 @@ pub(super) type WorkOrders = Option<Arc<[Alarm]>>;
 pub(super) async fn follow(
     client: &Client,
     orders: &watch::Sender<WorkOrders>,
-    mut output: Output,
+    output: Output,
 ) -> anyhow::Result<Infallible> {
     let mut is_failing = false;
     loop {
@@ -38,7 +38,7 @@ pub(super) async fn follow(
         match &twins {
             Ok(twins) => drop(orders.send_replace(Some(twins.iter().filter_map(read).collect()))),
             Err(_) if is_failing => {}
-            Err(error) => log_error(&mut output, &format!("cannot read the work orders: {error}"))?,
+            Err(error) => log_error(output, &format!("cannot read the work orders: {error}"))?,
         }
         is_failing = twins.is_err();
         sleep(POLL_INTERVAL).await;
@@ -53,13 +53,15 @@ pub(super) fn read(twin: &Twin) -> Option<Alarm> {
     let status = Some(content.variant(work_order::STATUS)).filter(|it| !it.is_empty()).unwrap_or("open").to_owned();
     let due_s = content.whole(work_order::EXPECTED_BY).unwrap_or(0);
     let mut parts = vec![record.title.clone().unwrap_or_default(), content.text(work_order::DESCRIPTION).to_owned()];
+    parts.retain(|part| !part.is_empty());
+    let task = Some(parts.join("; "));
     if due_s > 0 {
         parts.push(format!("due {}", time(due_s)));
     }
-    if content.is(work_order::INACCESSIBLE, true) {
+    let inaccessible = content.is(work_order::INACCESSIBLE, true);
+    if inaccessible {
         parts.push("the crew could not get to it".to_owned());
     }
-    parts.retain(|part| !part.is_empty());
     let description = if parts.is_empty() { "no description".to_owned() } else { parts.join("; ") };
     let device = content.text(work_order::DEVICE);
     let source = if device.is_empty() { name.clone() } else { kvarter_control::resolve(device, &name) };
@@ -73,6 +75,8 @@ pub(super) fn read(twin: &Twin) -> Option<Alarm> {
             status,
             due_s,
             location,
+            task,
+            inaccessible,
             crew: content.text(work_order::ASSIGNED_TO).to_owned(),
         }),
         ..Alarm::local(&name, Severity::Medium, &source, description)

@@ -128,7 +128,7 @@ async fn late_prices_are_asked_for_again_and_are_a_failure_from_four_o_clock() {
 #[tokio::test(start_paused = true)]
 async fn during_an_outage_known_prices_are_reported_until_they_end_and_calls_become_rare() {
     let harness = TestHarness::new("2026-06-01T10:30", |path, now_s, _| {
-        let down = Failure { reason: "down".to_owned(), retry_at_s: None };
+        let down = Failure::from("down".to_owned());
         if now_s < at("2026-06-01T10:40") { Ok(market(path, now_s, "2026-06-01T11:00")) } else { Err(down) }
     });
     harness.run(&energinet(&[]), tempfile::tempdir().unwrap().path(), 14 * HOUR_S).await;
@@ -188,7 +188,7 @@ async fn a_process_that_is_killed_in_each_call_or_has_no_cache_calls_at_most_onc
 async fn a_short_outage_is_logged_once_and_is_no_failure_while_data_remains() {
     let harness = TestHarness::new("2026-06-01T10:01", |_, now_s, _| {
         if (at("2026-06-01T10:30")..at("2026-06-01T10:40")).contains(&now_s) {
-            return Err(Failure { reason: "429".to_owned(), retry_at_s: None });
+            return Err(Failure::from("429".to_owned()));
         }
         Ok(Answer { body: Some(met_answer("2026-06-01T10:00", 24)), ..Answer::default() })
     });
@@ -203,8 +203,7 @@ async fn a_short_outage_is_logged_once_and_is_no_failure_while_data_remains() {
 
 #[tokio::test(start_paused = true)]
 async fn a_failed_call_is_a_failure_at_once_if_data_is_lacking() {
-    let harness =
-        TestHarness::new("2026-06-01T10:01", |_, _, _| Err(Failure { reason: "429".to_owned(), retry_at_s: None }));
+    let harness = TestHarness::new("2026-06-01T10:01", |_, _, _| Err(Failure::from("429".to_owned())));
     harness.run(&weather(Institute::Met), tempfile::tempdir().unwrap().path(), 30).await;
     assert!(harness.problems_at("2026-06-01T10:02").starts_with("there is no forecast yet; Locationforecast: 429"));
 }

@@ -15,6 +15,7 @@ struct Setup {
     store: Store,
     dir: TempDir,
     view: watch::Sender<View>,
+    glossary: watch::Sender<Glossary>,
 }
 
 impl Setup {
@@ -23,14 +24,14 @@ impl Setup {
         let config = config(&format!("[[receiver]]\nname = 'room'\nformat = '{format}'\nwebhook = '{}'", server.url));
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).await.unwrap();
-        Self { server, config, store, dir, view: watch::Sender::default() }
+        Self { server, config, store, dir, view: watch::Sender::default(), glossary: watch::Sender::default() }
     }
 
     /// A channel as after a restart.
     fn channel(&self) -> Channel<'_> {
         let ledger = self.store.load(&self.config.receivers).unwrap().remove(0);
         let outcome = watch::Sender::new(Outcome::Unknown);
-        Channel::new(&self.config.receivers[0], &self.store, ledger, outcome, Output::new(false))
+        Channel::new(&self.config.receivers[0], &self.store, &self.glossary, ledger, outcome, Output::new(false))
     }
 
     async fn poll(&self, channel: &mut Channel<'_>, alarms: &[Alarm], role: Role) -> anyhow::Result<()> {
@@ -51,6 +52,7 @@ impl Setup {
 async fn a_retry_is_the_same_request_also_after_a_restart_and_more_alarms() {
     let setup = Setup::new("kvarter", &["503 Busy"]).await;
     setup.poll(&mut setup.channel(), &[alarm("a")], Role::Holder).await.unwrap_err();
+    setup.glossary.send_modify(|glossary| glossary.configured_page = Some("https://kvarter.example".to_owned()));
     let grown = Alarm { member_count: 5, ..alarm("a") };
     setup.poll(&mut setup.channel(), &[grown, alarm("b")], Role::Holder).await.unwrap();
     assert_eq!(setup.received(), ["raised a", "raised a", "raised b"]);
@@ -151,8 +153,8 @@ async fn a_crew_gets_each_change_of_its_own_work_orders_once_across_restarts() {
     }
     let bodies = setup.server.bodies();
     let headlines: Vec<_> = bodies.iter().filter_map(|body| body["text"].as_str()?.lines().next()).collect();
-    let events = ["to do", "done", "to do", "reassigned or removed"];
-    assert_eq!(headlines, events.map(|event| format!("work order {event}: quay/lamp: Dark")));
+    let events = ["to do", "closed (done)", "to do", "reassigned or removed"];
+    assert_eq!(headlines, events.map(|event| format!("Work order {event}: Dark – quay/lamp")));
     assert_ne!(bodies[0]["id"], bodies[2]["id"], "a reopened order is no repeat");
     assert!(!bodies[0].to_string().contains("hold"));
 }
@@ -161,7 +163,7 @@ async fn a_crew_gets_each_change_of_its_own_work_orders_once_across_restarts() {
 async fn messages_are_spaced_only_during_a_storm_and_none_is_lost() {
     let setup = Setup::new("kvarter", &[]).await;
     let mut channel = setup.channel();
-    let mut member = Alarm { raised_s: now_s(), ..alarm("member") };
+    let mut member = Alarm { raised_s: now().as_second(), ..alarm("member") };
     member.routing.incident = "city/incident-1".to_owned();
     member.routing.is_muted = true;
     let mut alarms = vec![member; 20];
