@@ -7,10 +7,9 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use ipnet::IpNet;
 use kvarter_kit::{ConnectionArguments, text_file};
+use kvarter_languages::Source;
 use kvarter_voting::Escrow;
 use url::Url;
-
-use crate::Language;
 
 /// A flood can take no more processors than these, and one for photos, from nodes on the same machine.
 const THREADS: usize = 2;
@@ -78,9 +77,9 @@ pub struct PortalArguments {
     /// GeoJSON file with streets and areas for the map, in degrees. Default: the streets in the cluster
     #[arg(long, value_name = "FILE", env = "KVARTER_PORTAL_MAP")]
     pub(crate) map: Option<PathBuf>,
-    /// Language for clients that ask for neither Danish nor English
-    #[arg(long, value_enum, ignore_case = true, env = "KVARTER_PORTAL_LANGUAGE", default_value = "en")]
-    pub(crate) language: Language,
+    /// Language for clients that ask for none of the portal's: en, da, or one that the town has added
+    #[arg(long, env = "KVARTER_PORTAL_LANGUAGE", default_value = "en")]
+    pub(crate) language: String,
     /// Telephone number for reports of danger
     #[arg(long, value_name = "NUMBER", env = "KVARTER_PORTAL_EMERGENCY_NUMBER", default_value = "112")]
     pub(crate) emergency_number: String,
@@ -111,9 +110,9 @@ pub struct PortalArguments {
 
 impl PortalArguments {
     /// Serves until a signal stops it. Needs the process's cryptography provider.
-    pub fn run(self) -> anyhow::Result<ExitCode> {
+    pub fn run(self, languages: &Source) -> anyhow::Result<ExitCode> {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(THREADS).enable_all().build()?;
-        let ended = runtime.block_on(Box::pin(crate::portal::run(self)));
+        let ended = runtime.block_on(Box::pin(crate::portal::run(self, languages.load())));
         // A thread may still wait for standard input.
         runtime.shutdown_background();
         ended.map(|()| ExitCode::SUCCESS)

@@ -1,4 +1,4 @@
-//! The files in the program: the modules' styles and scripts, and the font and icons of the staff's page.
+//! The files in the program: the modules' styles and scripts, and the font and icons from `node/assets`.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -11,11 +11,11 @@ use maud::{Markup, html};
 
 use crate::{Answer, MODULES, Problem};
 
-const FONT: &[u8] = include_bytes!("../../page/web/vendor/inter.woff2");
+const FONT: &[u8] = include_bytes!("../../assets/inter.woff2");
 
 /// Path data by name. The file has a line `"name":"data",` for each.
 static ICONS: LazyLock<BTreeMap<&str, &str>> = LazyLock::new(|| {
-    let lines = include_str!("../../page/web/vendor/icons.js").lines();
+    let lines = include_str!("../../assets/icons.js").lines();
     lines.filter_map(|line| line.strip_prefix('"')?.strip_suffix("\",")?.split_once("\":\"")).collect()
 });
 

@@ -9,19 +9,20 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvarter_api::v1::{Caller, ClusterStatus, Device, ErrorReason, Kind, PatchDesiredRequest, Twin};
+use kvarter_api::v1::{Caller, ClusterStatus, Device, ErrorReason, Kind, PatchDesiredRequest, Twin, Value};
 use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
 use kvarter_kit::guard::RateLimit;
-use kvarter_records::{Change, patch};
+use kvarter_records::catalog::Kinds;
+use kvarter_records::{Change, Record, patch};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
 pub(crate) use self::cached::Snapshot;
 use self::cached::{Cached, Fetched};
-use crate::Problem;
 use crate::limits::{Refusals, SparseLog};
 use crate::monitoring::{Metrics, count_outcome};
+use crate::{Language, Problem};
 
 /// Twins of one kind in the copy.
 const LISTED_MAX: usize = 200_000;
@@ -39,14 +40,17 @@ const WRITES_MAX: u32 = 80;
 
 /// What a module keeps of each twin of a kind.
 pub(crate) trait Listed: Sized + Send + Sync + 'static {
-    const KIND: &'static str;
+    type Kind: kvarter_control::Kind;
+    const KIND: &'static str = <Self::Kind as kvarter_control::Kind>::NAME;
     /// The age at which the list is read again.
     const REFRESH: Duration;
-    /// Whether it has [`Self::with_rows`].
-    const HAS_ROWS: bool = false;
 
     /// `None` leaves the twin out. Rows are empty: [`City::decode`] adds them.
-    fn of(twin: &Twin) -> Option<Self>;
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self>;
+
+    fn of(twin: &Twin) -> Option<Self> {
+        Self::read(&Record::of(twin))
+    }
 
     /// Adds the rows of the twin's lists, by the columns of the cluster's kind.
     fn with_rows(self, _twin: &Twin, _kind: Option<&Kind>) -> Option<Self> {
@@ -63,6 +67,8 @@ pub(crate) struct City {
     /// The one used last is first.
     twins: Mutex<VecDeque<(DeviceName, CachedTwin)>>,
     published: published::Copies,
+    /// For the schemas of published files.
+    english: Language,
     writes_by_kind: Mutex<BTreeMap<String, u64>>,
 }
 
@@ -70,7 +76,7 @@ struct Calls {
     client: Client,
     /// Only reads, which end with the process.
     tasks: TaskTracker,
-    kinds: Cached<BTreeMap<String, Kind>>,
+    kinds: Cached<Kinds>,
     reads: Mutex<RateLimit>,
     writes: Mutex<RateLimit>,
     refusals: Refusals,
@@ -79,7 +85,7 @@ struct Calls {
 }
 
 impl City {
-    pub(crate) fn new(client: Client, metrics: Metrics) -> Self {
+    pub(crate) fn new(client: Client, metrics: Metrics, english: Language) -> Self {
         let calls = Calls {
             client,
             tasks: TaskTracker::new(),
@@ -95,6 +101,7 @@ impl City {
             lists: Mutex::default(),
             twins: Mutex::default(),
             published: published::Copies::default(),
+            english,
             writes_by_kind: Mutex::default(),
         }
     }
@@ -156,7 +163,7 @@ impl City {
         cached
     }
 
-    pub(crate) async fn kinds(&self) -> Result<Snapshot<BTreeMap<String, Kind>>, Problem> {
+    pub(crate) async fn kinds(&self) -> Result<Snapshot<Kinds>, Problem> {
         self.calls.kinds().await
     }
 
@@ -164,7 +171,7 @@ impl City {
     pub(crate) async fn decode<T: Listed>(&self, twin: Option<&Twin>) -> Result<T, Problem> {
         let twin = twin.ok_or(Problem::NotFound)?;
         let one = T::of(twin).ok_or(Problem::NotFound)?;
-        one.with_rows(twin, self.kinds().await?.get(T::KIND)).ok_or(Problem::NotFound)
+        one.with_rows(twin, self.kinds().await?.named(T::KIND)).ok_or(Problem::NotFound)
     }
 
     /// Creates a record, or sets the given values of the one with that name.
@@ -179,8 +186,13 @@ impl City {
     }
 
     /// Sets or clears values with the priority of an operator.
-    pub(crate) async fn patch(&self, twin: &Twin, changes: impl IntoIterator<Item = Change>) -> Result<(), Problem> {
-        self.write(twin, patch("", changes)).await.map(drop)
+    pub(crate) async fn patch<'a>(
+        &self,
+        twin: &Twin,
+        changes: impl IntoIterator<Item = (&'a str, Value)>,
+    ) -> Result<(), Problem> {
+        let device = twin.device.as_ref().ok_or(Problem::NotFound)?;
+        self.write(device, patch(&device.name, changes)).await.map(drop)
     }
 
     /// As [`Self::patch`], but changes nothing and returns false if the twin has changed since it was read.
@@ -189,12 +201,12 @@ impl City {
         twin: &Twin,
         changes: impl IntoIterator<Item = Change>,
     ) -> Result<bool, Problem> {
-        self.write(twin, PatchDesiredRequest { if_version: twin.version, ..patch("", changes) }).await
+        let device = twin.device.as_ref().ok_or(Problem::NotFound)?;
+        self.write(device, PatchDesiredRequest { if_version: twin.version, ..patch(&device.name, changes) }).await
     }
 
-    async fn write(&self, twin: &Twin, request: PatchDesiredRequest) -> Result<bool, Problem> {
-        let device = twin.device.as_ref().ok_or(Problem::NotFound)?;
-        let request = PatchDesiredRequest { name: device.name.clone(), as_portal: true, ..request };
+    async fn write(&self, device: &Device, request: PatchDesiredRequest) -> Result<bool, Problem> {
+        let request = PatchDesiredRequest { as_portal: true, ..request };
         self.calls.spend(&self.calls.writes)?;
         let patch = async {
             match self.calls.client.patch_desired(request).await {
@@ -238,11 +250,10 @@ impl Calls {
         .await
     }
 
-    async fn kinds(self: &Arc<Self>) -> Result<Snapshot<BTreeMap<String, Kind>>, Problem> {
+    async fn kinds(self: &Arc<Self>) -> Result<Snapshot<Kinds>, Problem> {
         let calls = Arc::clone(self);
         let read = async move {
-            let kinds = calls.observe(calls.client.kinds()).await?;
-            let value = kinds.into_iter().map(|kind| (kind.name.clone(), kind)).collect();
+            let value = Kinds::new(calls.observe(calls.client.kinds()).await?);
             Ok(Fetched { value, fresh_for: KINDS_REFRESH, pause: LIST_PAUSE })
         };
         self.kinds.get(&self.tasks, 0, read).await
@@ -253,10 +264,12 @@ impl Calls {
         let mut value = Vec::new();
         let mut pause = LIST_PAUSE;
         while let Some(page) = self.observe(pages.next()).await? {
-            let kinds = if T::HAS_ROWS && !page.is_empty() { Some(self.kinds().await?) } else { None };
-            let kind = kinds.as_ref().and_then(|kinds| kinds.get(T::KIND));
+            if page.is_empty() {
+                continue;
+            }
+            let kinds = self.kinds().await?;
             for twin in &page {
-                value.extend(T::of(twin).and_then(|one| one.with_rows(twin, kind)));
+                value.extend(T::of(twin).and_then(|one| one.with_rows(twin, kinds.named(T::KIND))));
                 pause += LIST_PAUSE_PER_TWIN;
             }
             if value.len() > LISTED_MAX {

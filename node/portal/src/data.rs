@@ -26,11 +26,11 @@ pub(crate) use self::response::{preflight, public};
 pub(crate) use self::set::{DataSet, Part};
 pub(crate) use self::span::Span;
 pub(crate) use self::table::Table;
-use crate::{Answer, Entry, Module, Problem, Snapshot, Visit};
+use crate::{Answer, Entry, Module, Problem, Snapshot, Visit, text};
 
 pub(crate) const MODULE: Module = Module {
     routes,
-    entry: Some(Entry { path: "/data", icon: "database", title: ("Open data", "Åbne data") }),
+    entry: Some(Entry { path: "/data", icon: "database", title: "portal-data-title" }),
     assets: &[("data.css", include_str!("../web/data.css"))],
 };
 
@@ -57,9 +57,8 @@ async fn file(visit: Visit, Path((id, name)): Path<(String, String)>, request: H
         let span = Span::named(stem, visit.now).ok_or(Problem::NotFound)?;
         visit.city().published_history(&set, span).await?.get(format)
     };
-    let too_large =
-        visit.pick("This file would be too large. Try Parquet.", "Filen ville blive for stor. Prøv Parquet.");
-    let mut response = file.ok_or_else(|| Problem::TooLarge(too_large.to_owned()))?.respond(&request);
+    let too_large = || Problem::TooLarge(text!(visit, "portal-data-file-too-large"));
+    let mut response = file.ok_or_else(too_large)?.respond(&request);
     let is_fresh = if set.is_fresh(visit.now) { "true" } else { "false" };
     response.headers_mut().insert("kvarter-fresh", HeaderValue::from_static(is_fresh));
     Ok(response)

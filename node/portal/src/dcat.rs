@@ -11,7 +11,7 @@ use jiff::SignedDuration;
 use url::form_urlencoded::byte_serialize;
 
 use crate::data::{DataSet, Format, Part, public};
-use crate::{Answer, Language, Module, Portal, Problem, Visit};
+use crate::{Answer, Language, Module, Portal, Problem, Visit, text};
 use graph::Object::{In, Iri, Text, Time};
 use graph::{Graph, Object};
 
@@ -19,6 +19,11 @@ pub(crate) const MODULE: Module = Module { routes, entry: None, assets: &[] };
 
 /// The code lists of the EU.
 const AUTHORITY: &str = "http://publications.europa.eu/resource/authority";
+
+/// The tags of European languages, each with its code in the EU's list.
+const LANGUAGES: &str = "bg:BUL ca:CAT cs:CES cy:CYM da:DAN de:DEU el:ELL en:ENG es:SPA et:EST eu:EUS fi:FIN fo:FAO \
+    fr:FRA ga:GLE gl:GLG hr:HRV hu:HUN is:ISL it:ITA kl:KAL lb:LTZ lt:LIT lv:LAV mk:MKD mt:MLT nb:NOB nl:NLD nn:NNO \
+    no:NOR pl:POL pt:POR ro:RON sk:SLK sl:SLV sq:SQI sr:SRP sv:SWE tr:TUR uk:UKR";
 
 /// Codes of frequencies, each with its longest interval in minutes.
 const FREQUENCIES: [(&str, i64); 7] = [
@@ -68,20 +73,22 @@ async fn catalog(visit: &Visit) -> Result<Graph, Problem> {
     let owner = oldest.map_or_else(|| visit.portal.url(""), |set| set.publisher.clone());
     let themes = [("dct:title", In("en", "Data theme".into()))];
     let mut properties = vec![
-        ("dct:title", In("en", format!("Open data of {owner}"))),
-        ("dct:title", In("da", format!("Åbne data fra {owner}"))),
-        ("dct:description", In("en", "Current values and history from the town's systems.".into())),
-        ("dct:description", In("da", "Aktuelle værdier og historik fra byens systemer.".into())),
         ("dct:publisher", catalog.publisher(&owner)),
-        ("dct:language", catalog.code("language/ENG", "dct:LinguisticSystem")),
-        ("dct:language", catalog.code("language/DAN", "dct:LinguisticSystem")),
         ("foaf:homepage", catalog.page("/data")),
         ("dcat:themeTaxonomy", catalog.graph.add(&format!("{AUTHORITY}/data-theme"), "skos:ConceptScheme", themes)),
     ];
+    for code in ["en", visit.portal.languages.local_tag()].into_iter().filter_map(language_code) {
+        properties.push(("dct:language", catalog.code(&format!("language/{code}"), "dct:LinguisticSystem")));
+    }
+    for language in catalog.languages() {
+        properties.push(("dct:title", In(language.code(), text!(language, "portal-catalog-title", owner = &owner))));
+        properties.push(("dct:description", In(language.code(), text!(language, "portal-catalog-description"))));
+    }
     properties.extend(oldest.map(|set| ("dct:issued", Time(set.issued))));
     for set in sets.iter() {
-        let keyword = |language| Some(In(language, kinds.get(&set.kind)?.title.get(language)?.clone()));
-        properties.push(("dcat:dataset", catalog.data_set(set, ["en", "da"].into_iter().filter_map(keyword))));
+        let keyword = |code| Some(In(code, kinds.named(&set.kind)?.title.get(code)?.clone()));
+        let keywords = catalog.languages().into_iter().map(Language::code).filter_map(keyword);
+        properties.push(("dcat:dataset", catalog.data_set(set, keywords)));
     }
     catalog.graph.add(&visit.portal.url("/data#catalog"), "dcat:Catalog", properties);
     Ok(catalog.graph)
@@ -93,16 +100,17 @@ struct Catalog<'a> {
 }
 
 impl Catalog<'_> {
+    /// Those in which the catalog is translated. Others would label English texts as their own.
+    fn languages(&self) -> Vec<Language> {
+        self.portal.languages.iter().filter(|language| language.ids().contains("portal-catalog-title")).collect()
+    }
+
     fn data_set(&mut self, set: &DataSet, keywords: impl Iterator<Item = Object>) -> Object {
         let url = self.portal.url(&set.path());
         let contact =
             [("vcard:fn", Text(set.publisher.clone())), ("vcard:hasEmail", Iri(format!("mailto:{}", set.contact)))];
         let mut properties = vec![
             ("dct:identifier", Text(url.clone())),
-            ("dct:title", In("en", set.title.clone())),
-            ("dct:title", In("da", set.title_da.clone())),
-            ("dct:description", In("en", set.description.clone())),
-            ("dct:description", In("da", set.description_da.clone())),
             ("dct:publisher", self.publisher(&set.publisher)),
             ("dcatdk:datasetResponsibleOrganisation", self.publisher(&set.publisher)),
             ("dcat:contactPoint", self.graph.add(&format!("{url}#contact"), "vcard:Kind", contact)),
@@ -111,6 +119,7 @@ impl Catalog<'_> {
             ("dct:accrualPeriodicity", self.code(&format!("frequency/{}", frequency(set.interval)), "dct:Frequency")),
             ("dct:issued", Time(set.issued)),
         ];
+        properties.extend(texts(set, self.portal.languages.local_tag()));
         properties.extend(set.updated.map(|updated| ("dct:modified", Time(updated.max(set.issued)))));
         properties.extend(keywords.map(|keyword| ("dcat:keyword", keyword)));
         properties.extend(self.theme(&set.theme).map(|theme| ("dcat:theme", theme)));
@@ -131,7 +140,8 @@ impl Catalog<'_> {
             ("dcat:mediaType", self.graph.add(&media_type, "dct:MediaType", [])),
             ("dct:license", self.graph.add(&set.licence, "dct:LicenseDocument", [])),
         ];
-        for (language, title) in [(Language::En, &set.title), (Language::Da, &set.title_da)] {
+        for language in self.languages() {
+            let title = set.title_in(language);
             let name = format!("{} ({})", part.title(language), format.title());
             properties.push(("dct:description", In(language.code(), format!("{title}: {name}"))));
             properties.push(("dct:title", In(language.code(), name)));
@@ -165,7 +175,36 @@ impl Catalog<'_> {
     }
 }
 
+fn texts(set: &DataSet, local_tag: &'static str) -> [(&'static str, Object); 4] {
+    [
+        ("dct:title", In("en", set.title.clone())),
+        ("dct:title", In(local_tag, set.title_da.clone())),
+        ("dct:description", In("en", set.description.clone())),
+        ("dct:description", In(local_tag, set.description_da.clone())),
+    ]
+}
+
+/// `None`: the catalog leaves out the optional `dct:language`. Its texts have their tags in any case.
+fn language_code(tag: &str) -> Option<&'static str> {
+    let language = tag.split('-').next()?;
+    LANGUAGES.split(' ').find_map(|entry| entry.strip_prefix(language)?.strip_prefix(':'))
+}
+
 /// An interval between two codes gets the slower one, which it keeps.
 fn frequency(interval: SignedDuration) -> &'static str {
     FREQUENCIES.into_iter().find(|(_, minutes)| interval.as_mins() <= *minutes).map_or("IRREG", |(code, _)| code)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_german_towns_data_set_is_labelled_german() {
+        let set = DataSet { title: "Bins".into(), title_da: "Tonnen".into(), ..DataSet::default() };
+        let mut graph = Graph::default();
+        graph.add("urn:bins", "dcat:Dataset", texts(&set, "de"));
+        assert!(graph.turtle().ends_with("dct:title \"Tonnen\"@de, \"Bins\"@en .\n"));
+        assert_eq!(["de-AT", "da", "tlh"].map(language_code), [Some("DEU"), Some("DAN"), None]);
+    }
 }

@@ -13,15 +13,19 @@ use axum::extract::Path;
 use axum::routing::get;
 use jiff::Timestamp;
 use kvarter_api::Warning;
-use kvarter_api::v1::{Point, Priority, Twin};
+use kvarter_api::v1::{Kind, Point, Priority, Twin};
+use kvarter_control::Mode;
 use kvarter_conventions::{district_of_short, name_part};
+use kvarter_records::Record;
+use kvarter_records::kinds::bus_stop::ARRIVALS;
+use kvarter_records::kinds::{self, BusStop, public_transport};
 use maud::{Markup, html};
 
 use self::board::{Bus, Departure, Prediction, SILENT_MAX_S, Timetable};
 pub(crate) use self::realtime::Editions;
 use crate::search::Search;
 use crate::warnings::notice;
-use crate::{Answer, Content as _, Entry, Listed, Module, Page, Problem, Visit, icon, say};
+use crate::{Answer, Entry, Listed, Module, Page, Problem, Visit, icon, text};
 
 pub(crate) const MODULE: Module = Module {
     routes: || {
@@ -30,7 +34,7 @@ pub(crate) const MODULE: Module = Module {
             .route("/stops/{district}/{stop}", get(show))
             .route("/gtfs-realtime/{district}/{file}", get(realtime::feed))
     },
-    entry: Some(Entry { path: "/stops", icon: "bus", title: ("Departures", "Afgange") }),
+    entry: Some(Entry { path: "/stops", icon: "bus", title: "portal-departures-title" }),
     assets: &[("boards.css", include_str!("../web/boards.css"))],
 };
 
@@ -58,40 +62,47 @@ impl Predicted {
 }
 
 impl Listed for Stop {
-    const KIND: &str = "bus_stop";
+    type Kind = BusStop;
     const REFRESH: Duration = Duration::from_secs(5);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        // What a sign reports, and what stays after the service has released the stop, may be old.
-        let arrivals = twin.desired.iter().find(|it| it.attribute == "arrivals" && it.priority() != Priority::Default);
-        let predictions = Prediction::decode(arrivals.and_then(|it| it.value.as_ref()?.text()).unwrap_or_default());
-        let title = twin.heading();
+    fn read(stop: &Record<'_, Self::Kind>) -> Option<Self> {
+        let title = stop.heading();
         Some(Self {
-            name: twin.name(),
-            id: entities::stop_id(twin),
+            name: stop.name(),
+            id: entities::stop_id(stop),
             key: name_part(&title),
             title,
-            place: twin.device.as_ref()?.location,
-            predictions,
+            place: stop.device.as_ref()?.location,
+            predictions: Vec::new(),
         })
+    }
+
+    fn with_rows(self, twin: &Twin, kind: Option<&Kind>) -> Option<Self> {
+        let name = ARRIVALS.key.name;
+        let stored = kind.and_then(|kind| kind.attributes.iter().find(|it| it.name == name));
+        // What a sign reports, and what stays after the service has released the stop, may be old.
+        let arrivals = twin.desired.iter().find(|it| it.attribute == name && it.priority() != Priority::Default);
+        let predictions = arrivals.and_then(|it| Some(Prediction::decode(it.value.as_ref()?, stored)));
+        Some(Self { predictions: predictions.unwrap_or_default(), ..self })
     }
 }
 
 impl Listed for Predicted {
-    const KIND: &str = "public_transport";
+    type Kind = kinds::PublicTransport;
     const REFRESH: Duration = Duration::from_secs(10);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        (twin.text("mode") == "automatic").then_some(Self(twin.time("observedAt")?))
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        let is_automatic = Twin::value(record, Mode::ATTRIBUTE)?.text() == Some(Mode::Automatic.name());
+        is_automatic.then_some(Self(record.time(public_transport::OBSERVED_AT)?))
     }
 }
 
 impl Listed for Warning {
-    const KIND: &str = "warning";
+    type Kind = kinds::Warning;
     const REFRESH: Duration = Duration::from_secs(5);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        Self::of(twin)
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        Self::of(record)
     }
 }
 
@@ -109,8 +120,8 @@ async fn find(visit: Visit) -> Answer {
             }
         }
     }
-    Ok(Page::new(&visit, visit.pick("Departures", "Afgange")).asset("boards.css").render(html! {
-        (search.form(visit.pick("Name of the stop", "Stoppestedets navn")))
+    Ok(Page::new(&visit, text!(visit, "portal-departures-title")).asset("boards.css").render(html! {
+        (search.form(&text!(visit, "portal-departures-search")))
         ul.rows {
             @for stop in &search.found {
                 li { a href={ "/stops/" (stop.name) } {
@@ -143,15 +154,14 @@ async fn show(visit: Visit, Path((district, stop)): Path<(String, String)>) -> A
     let departures = board::departures(&name, &timetables, predictions, &buses, now_s);
     let mut warnings = Warning::in_force(&warnings, now_s);
     warnings.retain(|warning| warning.covers(district_of_short(&name), stop.place));
-    let clock = visit.clock(stops.read_at);
-    let subtitle = say!(visit, "Departures · updated {clock}", "Afgange · opdateret {clock}");
+    let subtitle = text!(visit, "portal-departures-updated", time = visit.clock(stops.read_at));
     let page = Page::new(&visit, &stop.title).subtitle(subtitle).read_at(stops.read_at).read_at(buses.read_at);
     Ok(page.live().asset("boards.css").render(html! {
         section hidden[warnings.is_empty()] { @for warning in &warnings { (notice(&visit, warning)) } }
         ol.rows { @for departure in &departures { (row(&visit, departure)) } }
         section {
-            @if departures.is_empty() { p { (visit.pick("No departures within 24 hours.", "Ingen afgange det næste døgn.")) } }
-            a.button href="/stops" { (icon("search")) (visit.pick("Find another stop", "Find et andet stoppested")) }
+            @if departures.is_empty() { p { (text!(visit, "portal-departures-none")) } }
+            a.button href="/stops" { (icon("search")) (text!(visit, "portal-departures-other-stop")) }
         }
     }))
 }
@@ -160,11 +170,11 @@ fn row(visit: &Visit, departure: &Departure<'_>) -> Markup {
     let planned = Timestamp::from_second(departure.planned_s).unwrap_or_default();
     let is_tomorrow = planned > visit.now && !visit.is_today(planned);
     let timetable = if is_tomorrow {
-        visit.pick("Timetable, tomorrow", "Køreplan, i morgen")
+        text!(visit, "portal-departures-tomorrow")
     } else if departure.is_overdue(visit.now.as_second()) {
-        visit.pick("Late; no live time", "Forsinket; ingen realtid")
+        text!(visit, "portal-departures-overdue")
     } else {
-        visit.pick("Timetable; no live time", "Køreplan; ingen realtid")
+        text!(visit, "portal-departures-timetable")
     };
     let is_live = departure.expected_s.is_some();
     html! {
@@ -177,7 +187,10 @@ fn row(visit: &Visit, departure: &Departure<'_>) -> Markup {
             }
             @if let Some(at_s) = departure.expected_s {
                 @let minutes = (at_s - visit.now.as_second()) / 60;
-                span.big.current { @if minutes > 0 { (minutes) " min" } @else { (visit.pick("Now", "Nu")) } }
+                span.big.current {
+                    @if minutes > 0 { (text!(visit, "portal-departures-in-minutes", minutes = minutes)) }
+                    @else { (text!(visit, "portal-departures-now")) }
+                }
             }
             span.big.lasting[is_live] { (visit.clock(planned)) }
         }
@@ -187,9 +200,9 @@ fn row(visit: &Visit, departure: &Departure<'_>) -> Markup {
 fn punctuality(visit: &Visit, delay_s: i64) -> Markup {
     let minutes = (delay_s.abs() + 30) / 60;
     let (tone, text) = match delay_s {
-        _ if delay_s.abs() < LATE_S => ("good", visit.pick("On time", "Til tiden").to_owned()),
-        ..0 => ("warning", say!(visit, "{minutes} min early", "{minutes} min før tid")),
-        _ => ("warning", say!(visit, "{minutes} min late", "{minutes} min forsinket")),
+        _ if delay_s.abs() < LATE_S => ("good", text!(visit, "portal-departures-on-time")),
+        ..0 => ("warning", text!(visit, "portal-departures-early", minutes = minutes)),
+        _ => ("warning", text!(visit, "portal-departures-late", minutes = minutes)),
     };
     html! { p.quiet.current.(tone) { (text) } }
 }

@@ -6,7 +6,6 @@
 mod orders;
 mod round;
 mod route;
-mod sentences;
 mod tour;
 mod view;
 
@@ -18,11 +17,11 @@ use axum::response::IntoResponse as _;
 use axum::routing::get;
 use http::StatusCode;
 use http::header::CONTENT_DISPOSITION;
-use kvarter_api::v1::Twin;
 use kvarter_records::link::{self, Assignment, Link};
+use kvarter_records::{Record, kinds};
 
 use self::round::{Round, Tap};
-use crate::{Answer, Form, Listed, Module, Problem, Visit, download, warnings};
+use crate::{Answer, Form, Listed, Module, Problem, Visit, download, text, warnings};
 
 pub(crate) const MODULE: Module = Module {
     routes: || Router::new().route("/go/{secret}", get(page).post(tap)).route("/go/{secret}/route.gpx", get(gpx)),
@@ -36,11 +35,11 @@ pub(crate) const MODULE: Module = Module {
 };
 
 impl Listed for Link {
-    const KIND: &str = link::KIND;
+    type Kind = kinds::Link;
     const REFRESH: Duration = Duration::from_secs(2);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        Self::of(twin)
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        Self::of(record)
     }
 }
 
@@ -62,7 +61,7 @@ async fn gpx(visit: Visit, Path(secret): Path<String>) -> Answer {
 /// Safe to repeat. 409 is final, and its text is for the driver.
 async fn tap(visit: Visit, Path(secret): Path<String>, form: Form) -> Answer {
     let assignment = authorize(&visit, &secret).await?;
-    let invalid = || Problem::Invalid(visit.pick("Please reload the page.", "Genindlæs siden.").to_owned());
+    let invalid = || Problem::Invalid(text!(visit, "portal-drivers-reload"));
     let tap = Tap::read(&form, visit.now).ok_or_else(invalid)?;
     let outcome = match assignment {
         Assignment::Vehicle(vehicle) => tour::store(&visit, &vehicle, tap).await?,
@@ -83,13 +82,7 @@ async fn read_round(visit: &Visit, secret: &str) -> Result<Round, Problem> {
 
 /// The copy turns strangers away. Only the cluster admits, so that a revocation takes effect at once.
 async fn authorize(visit: &Visit, secret: &str) -> Result<Assignment, Problem> {
-    let ended = || {
-        let text = visit.pick(
-            "This link has ended. Ask the office for a new one.",
-            "Linket gælder ikke længere. Bed kontoret om et nyt.",
-        );
-        Problem::Forbidden(text.to_owned())
-    };
+    let ended = || Problem::Forbidden(text!(visit, "portal-drivers-link-ended"));
     let digest = link::digest(secret);
     let links = visit.city().all::<Link>().await?;
     let known = links.iter().find(|link| link.digest == digest).ok_or(Problem::NotFound)?;

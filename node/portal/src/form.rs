@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use url::form_urlencoded;
 
 use crate::limits::Share;
-use crate::{Language, Problem, Visit, say, secret};
+use crate::{Language, Problem, Visit, secret, text};
 
 /// A form without files, and all names and texts of one with files.
 const FORM_BYTES_MAX: usize = 64 << 10;
@@ -34,9 +34,9 @@ impl Fields {
         Self(form_urlencoded::parse(encoded).into_owned().take(FIELDS_MAX + 1).collect())
     }
 
-    pub(crate) fn check_count(&self) -> Result<(), Problem> {
+    pub(crate) fn check_count(&self, language: Language) -> Result<(), Problem> {
         if self.0.len() > FIELDS_MAX {
-            return Err(Problem::Invalid(format!("A request can have at most {FIELDS_MAX} fields.")));
+            return Err(Problem::Invalid(text!(language, "portal-form-too-many-fields", most = FIELDS_MAX)));
         }
         Ok(())
     }
@@ -119,7 +119,7 @@ impl<S: Sync> FromRequest<S> for Form {
             Some(boundary) => parts(pieces, boundary, language).await?,
             None => (Fields::parse(&pieces.concat()), Vec::new()),
         };
-        fields.check_count()?;
+        fields.check_count(language)?;
         Ok(Self { fields, files, _share: share })
     }
 }
@@ -160,7 +160,7 @@ async fn parts(pieces: Vec<Vec<u8>>, boundary: String, language: Language) -> Re
             return Err(too_large(language));
         }
         fields.0.push((name, decoded(text)));
-        fields.check_count()?;
+        fields.check_count(language)?;
         if is_file && !content.is_empty() {
             files.push(content);
         }
@@ -171,37 +171,31 @@ async fn parts(pieces: Vec<Vec<u8>>, boundary: String, language: Language) -> Re
 fn too_large(language: Language) -> Problem {
     let megabytes = UPLOAD_BYTES_MAX >> 20;
     let kilobytes = FORM_BYTES_MAX >> 10;
-    Problem::TooLarge(say!(
-        language,
-        "That is too large: photos can have {megabytes} MB together, and text {kilobytes} kB. Go back and send less.",
-        "Det er for stort: fotos må tilsammen fylde {megabytes} MB og tekst {kilobytes} kB. Gå tilbage, og send mindre."
-    ))
+    Problem::TooLarge(text!(language, "portal-form-too-large", megabytes = megabytes, kilobytes = kilobytes))
 }
 
 fn incomplete(language: Language) -> Problem {
-    Problem::Invalid(say!(
-        language,
-        "The form arrived incomplete. Please send it again.",
-        "Formularen kom ikke helt frem. Send den igen."
-    ))
+    Problem::Invalid(text!(language, "portal-form-incomplete"))
 }
 
 #[cfg(test)]
 mod tests {
+    use kvarter_languages::test_harness::language;
+
     use super::*;
 
     async fn count_files(parameters: &str, content_bytes: usize) -> Result<usize, Problem> {
         let content = "x".repeat(content_bytes);
         let part = format!("--b\r\nContent-Disposition: form-data; {parameters}\r\n\r\n{content}\r\n");
         let body = part.repeat(2) + "--b--\r\n";
-        parts(vec![body.into_bytes()], "b".to_owned(), Language::En).await.map(|(_, files)| files.len())
+        parts(vec![body.into_bytes()], "b".to_owned(), language("en")).await.map(|(_, files)| files.len())
     }
 
     #[tokio::test]
     async fn the_names_and_texts_of_a_form_share_one_limit() {
         let half = FORM_BYTES_MAX / 2;
         assert_eq!(count_files("name=a", half - 1).await, Ok(0));
-        assert_eq!(count_files("name=a", half).await, Err(too_large(Language::En)));
+        assert_eq!(count_files("name=a", half).await, Err(too_large(language("en"))));
         assert_eq!(count_files("name=a; filename=b", FORM_BYTES_MAX).await, Ok(2));
     }
 }

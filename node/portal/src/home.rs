@@ -5,11 +5,11 @@ use std::time::Duration;
 use axum::Router;
 use axum::response::Response;
 use axum::routing::get;
-use kvarter_api::v1::Twin;
 use kvarter_conventions::Point;
+use kvarter_records::{Record, kinds};
 use maud::html;
 
-use crate::{Content as _, Listed, MODULES, Module, Page, Visit, assets, icon, warnings};
+use crate::{Listed, MODULES, Module, Page, Visit, assets, icon, text, warnings};
 
 pub(crate) const MODULE: Module = Module {
     routes,
@@ -17,7 +17,7 @@ pub(crate) const MODULE: Module = Module {
     assets: &[
         ("portal.css", include_str!("../web/portal.css")),
         ("portal.js", include_str!("../web/portal.js")),
-        ("icon.svg", include_str!("../../page/web/icon.svg")),
+        ("icon.svg", include_str!("../../assets/icon.svg")),
     ],
 };
 
@@ -31,14 +31,14 @@ pub(crate) struct District {
 }
 
 impl Listed for District {
-    const KIND: &str = "district";
+    type Kind = kinds::District;
     const REFRESH: Duration = Duration::from_secs(60);
 
-    fn of(twin: &Twin) -> Option<Self> {
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
         Some(Self {
-            is_whole_town: twin.name() == "city/district",
-            title: twin.title().to_owned(),
-            place: twin.place(),
+            is_whole_town: record.name() == "city/district",
+            title: record.title().to_owned(),
+            place: record.place(),
         })
     }
 }
@@ -51,14 +51,14 @@ async fn front(visit: Visit) -> Response {
     let (districts, notices) = futures::join!(visit.city().all::<District>(), warnings::notices(&visit));
     let districts = districts.map(|districts| districts.value).unwrap_or_default();
     let town = districts.iter().find(|district| district.is_whole_town && !district.title.is_empty());
-    let title = town.map_or(visit.pick("Your town", "Din by"), |town| &town.title);
-    Page::new(&visit, title).subtitle(visit.pick("How can we help?", "Hvad kan vi hjælpe med?")).render(html! {
+    let title = town.map_or_else(|| text!(visit, "portal-home-title"), |town| town.title.clone());
+    Page::new(&visit, title).subtitle(text!(visit, "portal-home-subtitle")).render(html! {
         (notices)
         ul.rows.menu {
             @for entry in MODULES.iter().filter_map(|module| module.entry.as_ref()) {
                 li { a href=(entry.path) {
                     (icon(entry.icon))
-                    span.grow { (visit.pick(entry.title.0, entry.title.1)) }
+                    span.grow { (text!(visit, entry.title)) }
                     (icon("chevron-right"))
                 } }
             }

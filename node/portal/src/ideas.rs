@@ -13,15 +13,15 @@ use axum::routing::{get, post};
 use kvarter_records::idea::{Idea, STAGES};
 use maud::{Markup, html};
 
-use self::record::{Ideas, Round};
-use crate::{Answer, Entry, Map, Mark, Module, Page, Problem, Tone, Visit, icon};
+use self::record::Ideas;
+use crate::voting::round::Round;
+use crate::{Answer, Entry, Map, Mark, Module, Page, Problem, Tone, Visit, icon, text};
 
-const TITLE: (&str, &str) = ("Ideas for the town", "Forslag til byen");
 const PAGE_ROWS: usize = 25;
 
 pub(crate) const MODULE: Module = Module {
     routes,
-    entry: Some(Entry { path: "/ideas", icon: "lightbulb", title: TITLE }),
+    entry: Some(Entry { path: "/ideas", icon: "lightbulb", title: "portal-ideas-title" }),
     assets: &[("ideas.css", include_str!("../web/ideas.css"))],
 };
 
@@ -48,14 +48,14 @@ async fn list(visit: Visit) -> Answer {
     for (number, place) in shown.iter().rev().filter_map(|(number, idea)| Some((*number, idea.place?))) {
         map = map.mark(place, Mark::Number(number), Tone::Accent);
     }
-    let map = map.render(&visit, visit.pick("Map of the listed ideas", "Kort over de viste forslag")).await;
-    Ok(frame(&visit, visit.pick(TITLE.0, TITLE.1)).read_at(ideas.all.read_at).render(html! {
+    let map = map.render(&visit, &text!(visit, "portal-ideas-map")).await;
+    Ok(frame(&visit, &text!(visit, "portal-ideas-title")).read_at(ideas.all.read_at).render(html! {
         (map)
         section {
-            @for round in ideas.rounds.iter().filter(|round| round.record.is_open(visit.now)) { (round_link(&visit, round)) }
-            a.button href="/ideas/new" { (icon("plus")) (visit.pick("Propose an idea", "Stil et forslag")) }
+            @for round in ideas.rounds().filter(|round| round.twin.is_open(visit.now)) { (round_link(&visit, round)) }
+            a.button href="/ideas/new" { (icon("plus")) (text!(visit, "portal-ideas-propose")) }
             (filters(&visit, &ideas))
-            @if shown.is_empty() { p { (visit.pick("There are no ideas here yet.", "Her er endnu ingen forslag.")) } }
+            @if shown.is_empty() { p { (text!(visit, "portal-ideas-none")) } }
         }
         ul.rows.ideas {
             @for (number, idea) in &shown {
@@ -67,7 +67,7 @@ async fn list(visit: Visit) -> Answer {
             }
         }
         @if next < found.len() {
-            div.actions { a.button href=(visit.query.with(&[("from", &next.to_string())])) { (visit.pick("More ideas", "Flere forslag")) } }
+            div.actions { a.button href=(visit.query.with(&[("from", &next.to_string())])) { (text!(visit, "portal-ideas-more")) } }
         }
     }))
 }
@@ -87,27 +87,27 @@ fn matching<'a>(visit: &Visit, ideas: &'a Ideas<'_>) -> Vec<&'a Idea> {
 fn filters(visit: &Visit, ideas: &Ideas<'_>) -> Markup {
     html! {
         form.search {
-            label { (visit.pick("Word or street", "Ord eller vej")) input type="search" name="q" value=(visit.query.text("q")); }
+            label { (text!(visit, "portal-ideas-search")) input type="search" name="q" value=(visit.query.text("q")); }
             label {
-                "Status"
+                (text!(visit, "portal-ideas-status"))
                 select name="stage" {
-                    option value="" { (visit.pick("All", "Alle")) }
+                    option value="" { (text!(visit, "portal-ideas-any-status")) }
                     @for stage in STAGES {
                         option value=(stage) selected[visit.query.text("stage") == stage] { (ideas.stage_title(stage)) }
                     }
                 }
             }
-            button { "Find" }
+            button { (text!(visit, "portal-find")) }
         }
     }
 }
 
 fn round_link(visit: &Visit, round: &Round) -> Markup {
     html! {
-        @if round.record.is_open(visit.now) {
-            a.button.primary href={ "/vote/" (round.id) } { (visit.pick("Vote: ", "Stem: ")) (round.title) }
+        @if round.twin.is_open(visit.now) {
+            a.button.primary href={ "/vote/" (round.id) } { (text!(visit, "portal-ideas-vote-link", round = &round.title)) }
         } @else {
-            a.button href={ "/vote/" (round.id) "/result" } { (visit.pick("Result: ", "Resultat: ")) (round.title) }
+            a.button href={ "/vote/" (round.id) "/result" } { (text!(visit, "portal-ideas-result-link", round = &round.title)) }
         }
     }
 }

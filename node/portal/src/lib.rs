@@ -6,11 +6,11 @@
 //! ```
 //!
 //! A feature is a file with a `Module`, and a line in `MODULES`; `home.rs` is the smallest. Handlers get a `Visit`.
+//! Its texts are in `node/locales/en/portal`.
 
 mod arguments;
 mod assets;
 mod city;
-mod content;
 mod data;
 mod dcat;
 mod departures;
@@ -36,19 +36,21 @@ mod town;
 mod visit;
 mod voting;
 mod warnings;
+mod words;
 mod xml;
 
 pub use arguments::PortalArguments;
 use assets::{download, icon};
 use city::{Listed, Snapshot};
-use content::{Content, in_words};
 use form::Form;
-use kvarter_kit::language::{Language, say};
+use kvarter_languages::{Language, text};
+use kvarter_records::titles::in_words;
 use map::{Map, Mark, Tone};
 use page::Page;
 use portal::Portal;
 use problem::{Answer, Problem};
 use visit::Visit;
+use words::{dotted, entered, rich_text};
 use xml::xml_text;
 
 /// In the order of the front page.
@@ -80,6 +82,6 @@ struct Module {
 struct Entry {
     path: &'static str,
     icon: &'static str,
-    /// In English and in Danish.
-    title: (&'static str, &'static str),
+    /// The id of a text.
+    title: &'static str,
 }

@@ -79,6 +79,8 @@ pub(crate) struct Limits {
     pub(crate) supporting: tokio::sync::Mutex<()>,
     /// Queries of entities take turns, since each keeps a thread busy with all twins of its types.
     pub(crate) querying: tokio::sync::Mutex<()>,
+    /// Photos take turns at the decoder.
+    pub(crate) decoding: Arc<tokio::sync::Mutex<()>>,
     pub(crate) posts: Rate,
     pub(crate) connections: Arc<Quota>,
     pub(crate) uploads: Arc<Quota>,
@@ -105,6 +107,7 @@ impl Limits {
             ideas: Rate::new(named("ideas"), hourly(settings.reports_max), hourly(settings.client_reports_max)),
             supporting: tokio::sync::Mutex::default(),
             querying: tokio::sync::Mutex::default(),
+            decoding: Arc::default(),
             // The server limits the total, by closing the oldest.
             connections: Quota::new(named("connections"), usize::MAX, CLIENT_CONNECTIONS_MAX),
             records: named("records"),

@@ -13,7 +13,7 @@ pub(crate) use self::streets::Streets;
 use self::streets::{Feature, Layer};
 pub(crate) use self::view::{Bounds, View};
 use self::view::{HEIGHT, WIDTH};
-use crate::{Visit, icon};
+use crate::{Visit, icon, text};
 
 /// A view with more streets and areas draws main roads first, then the longest streets.
 const FEATURES_DRAWN: usize = 4_000;
@@ -105,8 +105,8 @@ impl Map {
                     @for overlay in &self.overlays { (overlay) }
                 }
                 figcaption {
-                    @if is_wide { (format!("{:.0} km ", view.width_m / 1_000.0)) } @else { (format!("{:.0} m ", view.width_m)) }
-                    (visit.pick("across", "på tværs"))
+                    @if is_wide { (text!(visit, "portal-map-width-km", width = (view.width_m / 1_000.0).round())) }
+                    @else { (text!(visit, "portal-map-width-m", width = view.width_m.round())) }
                     @for credit in credits { " · " (credit) }
                 }
             }

@@ -24,7 +24,8 @@ use serde_json::{Value as Json, json};
 use crate::data::{self, DataSet};
 use crate::{Module, Visit};
 use entity::{CORE_CONTEXT, Entity, Model};
-pub(crate) use error::Error;
+use error::Error;
+pub(crate) use error::problem;
 use request::{Query, Request};
 
 pub(crate) const MODULE: Module = Module { routes, entry: None, assets: &[] };
@@ -57,7 +58,7 @@ async fn published(visit: &Visit, is_wanted: impl Fn(&str) -> bool) -> Result<Ve
     let sets = visit.city().all::<DataSet>().await?.value;
     let mut published = Vec::new();
     for set in sets.iter().filter(|set| !set.is_counts) {
-        if let Some(model) = kinds.get(&set.kind).map(Model::of).filter(|model| is_wanted(&model.name)) {
+        if let Some(model) = kinds.named(&set.kind).map(Model::of).filter(|model| is_wanted(&model.name)) {
             published.push(Published { model, twins: data::twins(visit, set).await?.value });
         }
     }
@@ -110,7 +111,7 @@ async fn types(visit: Visit, headers: HeaderMap) -> Result<Response, Error> {
     let request = Request::new(&visit.query, &headers, &[])?;
     let kinds = visit.city().kinds().await?.value;
     let sets = visit.city().all::<DataSet>().await?.value;
-    let kinds = sets.iter().filter(|set| !set.is_counts).filter_map(|set| kinds.get(&set.kind));
+    let kinds = sets.iter().filter(|set| !set.is_counts).filter_map(|set| kinds.named(&set.kind));
     let names: BTreeSet<_> = kinds.map(|kind| Model::of(kind).name).collect();
     let list = json!({ "id": "urn:ngsi-ld:EntityTypeList:published", "type": "EntityTypeList", "typeList": names });
     Ok(respond(&request, CORE_CONTEXT, &request.in_context(list, CORE_CONTEXT)))

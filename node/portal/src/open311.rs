@@ -19,7 +19,7 @@ pub(crate) use self::format::error;
 use self::format::{respond, without_format};
 use crate::reports::catalog::Catalog;
 use crate::reports::record::Report;
-use crate::{Answer, Module, Problem, Visit};
+use crate::{Answer, Module, Problem, Visit, text};
 
 pub(crate) const MODULE: Module = Module { routes, entry: None, assets: &[] };
 
@@ -135,7 +135,7 @@ fn describe(visit: &Visit, catalog: &Catalog, report: &Report) -> Json {
     json!({
         "service_request_id": report.id,
         "status": status(report.is_open()),
-        "status_notes": format!("{}. {}", catalog.status(report), report.answer).trim_end(),
+        "status_notes": text!(visit, "portal-report-update", event = catalog.status(report), answer = &report.answer).trim_end(),
         "service_name": catalog.title(&report.category),
         "service_code": report.category,
         "description": public.description,

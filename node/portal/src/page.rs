@@ -4,7 +4,7 @@ use axum::response::Response;
 use jiff::{SignedDuration, Timestamp};
 use maud::{DOCTYPE, Markup, html};
 
-use crate::{Language, Visit, download, icon, say};
+use crate::{Visit, download, icon, text};
 
 /// A page with data older than this says so.
 const OLD: SignedDuration = SignedDuration::from_secs(45);
@@ -84,29 +84,26 @@ impl<'a> Page<'a> {
         if !is_old && !self.is_live {
             return html! {};
         }
-        let moment = self.visit.moment(self.read_at);
-        let text = say!(
-            self.visit,
-            "This may be out of date. It was last updated {moment}.",
-            "Dette kan være forældet. Det blev sidst opdateret {moment}."
-        );
+        let text = text!(self.visit, "portal-out-of-date", moment = self.visit.moment(self.read_at));
         html! { p.notice id="age" role="status" hidden[!is_old] { (icon("clock")) (text) } }
     }
 
     fn footer(&self) -> Markup {
         let visit = self.visit;
         let settings = &visit.portal.settings;
-        let other = visit.pick(Language::Da, Language::En);
+        let others = visit.portal.languages.iter().filter(|other| *other != visit.language);
         html! {
             footer.no-print {
-                a href="/" { (visit.pick("Front page", "Forside")) }
-                a href=(visit.query.with(&[("lang", other.code())])) lang=(other.code()) { (other.pick("English", "Dansk")) }
-                @if let Some(url) = &settings.privacy_url { a href=(url) { (visit.pick("Privacy", "Privatliv")) } }
+                a href="/" { (text!(visit, "portal-front-page")) }
+                @for other in others {
+                    a href=(visit.query.with(&[("lang", other.code())])) lang=(other.code()) translate="no" { (other.name()) }
+                }
+                @if let Some(url) = &settings.privacy_url { a href=(url) { (text!(visit, "portal-privacy")) } }
                 @if let Some(url) = &settings.accessibility_url {
-                    a href=(url) { (visit.pick("Accessibility", "Tilgængelighed")) }
+                    a href=(url) { (text!(visit, "portal-accessibility")) }
                 }
                 @if self.is_live {
-                    label hidden { input id="live" type="checkbox" checked; (visit.pick("Keep updated", "Hold opdateret")) }
+                    label hidden { input id="live" type="checkbox" checked; (text!(visit, "portal-keep-updated")) }
                 }
             }
         }

@@ -6,17 +6,19 @@ use std::time::Duration;
 use axum::Router;
 use axum::routing::get;
 use jiff::Timestamp;
-use kvarter_api::v1::{Twin, Value};
+use kvarter_api::v1::Value;
 use kvarter_conventions::{Point, district_of_short, name_part};
+use kvarter_records::Record;
+use kvarter_records::kinds::{self, garage, parking_bay};
 use kvarter_records::plan::ADDRESS_LABELS;
 use maud::{Markup, html};
 
 use crate::search::Search;
-use crate::{Answer, Content as _, Entry, Listed, Map, Mark, Module, Page, Tone, Visit, in_words, say};
+use crate::{Answer, Entry, Listed, Map, Mark, Module, Page, Tone, Visit, in_words, text};
 
 pub(crate) const MODULE: Module = Module {
     routes: || Router::new().route("/parking", get(show)),
-    entry: Some(Entry { path: "/parking", icon: "square-parking", title: ("Parking places", "Ledige p-pladser") }),
+    entry: Some(Entry { path: "/parking", icon: "square-parking", title: "portal-parking-title" }),
     assets: &[],
 };
 
@@ -52,33 +54,33 @@ struct Site<'a> {
 }
 
 impl Listed for Garage {
-    const KIND: &str = "garage";
+    type Kind = kinds::Garage;
     const REFRESH: Duration = Duration::from_secs(10);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        let count = |attribute| Some((twin.observed_at(attribute)?, twin.current(attribute)?.number()?));
-        let by_cars =
-            count("occupiedSpotNumber").zip(twin.number("totalSpotNumber")).map(|((at, cars), all)| (at, all - cars));
-        let latest = by_cars.into_iter().chain(count("availableSpotNumber")).max_by_key(|(at, _)| *at);
-        let places = match twin.current("status").and_then(Value::text) {
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        let count = |attribute| Some((record.observed_at(attribute)?, record.current(attribute)?.number()?));
+        let total = record.value(garage::TOTAL_SPOT_NUMBER).and_then(Value::number);
+        let by_cars = count(garage::OCCUPIED_SPOT_NUMBER).zip(total).map(|((at, cars), all)| (at, all - cars));
+        let latest = by_cars.into_iter().chain(count(garage::AVAILABLE_SPOT_NUMBER)).max_by_key(|(at, _)| *at);
+        let places = match record.current(garage::STATUS).and_then(Value::text) {
             Some("closed" | "closedAbnormal") => Places::Closed,
             Some("full" | "fullAtEntrance") => Places::Free(0.0),
             _ => latest.map_or(Places::Unknown, |(_, free)| Places::Free(free.max(0.0))),
         };
-        Some(Self { title: twin.heading(), place: twin.place(), places, counted: latest.map(|(at, _)| at) })
+        Some(Self { title: record.heading(), place: record.place(), places, counted: latest.map(|(at, _)| at) })
     }
 }
 
 impl Listed for Bay {
-    const KIND: &str = "parking_bay";
+    type Kind = kinds::ParkingBay;
     const REFRESH: Duration = Duration::from_secs(10);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        let labels = &twin.device.as_ref()?.labels;
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        let labels = &record.device.as_ref()?.labels;
         let street = ADDRESS_LABELS.iter().rev().find_map(|label| labels.get(*label)).cloned();
-        let status = twin.current("status").and_then(Value::text).filter(|status| *status != "unknown");
-        let area = street.unwrap_or_else(|| in_words(district_of_short(&twin.name())));
-        Some(Self { area, place: twin.place(), is_free: status.map(|status| status == "free") })
+        let status = record.current(parking_bay::STATUS).and_then(Value::text).filter(|status| *status != "unknown");
+        let area = street.unwrap_or_else(|| in_words(district_of_short(&record.name())));
+        Some(Self { area, place: record.place(), is_free: status.map(|status| status == "free") })
     }
 }
 
@@ -97,13 +99,11 @@ async fn show(visit: Visit) -> Answer {
     {
         map = map.mark(place, Mark::Number(number), Tone::Accent);
     }
-    let map = map.render(&visit, visit.pick("Map of the places in the list", "Kort over stederne på listen")).await;
-    let page = Page::new(&visit, visit.pick("Parking places", "Ledige p-pladser"))
-        .read_at(garages.read_at)
-        .read_at(bays.read_at);
+    let map = map.render(&visit, &text!(visit, "portal-parking-map")).await;
+    let page = Page::new(&visit, text!(visit, "portal-parking-title")).read_at(garages.read_at).read_at(bays.read_at);
     Ok(page.live().asset("boards.css").render(html! {
         (map)
-        (search.form(visit.pick("Street or car park", "Vej eller p-hus")))
+        (search.form(&text!(visit, "portal-parking-search")))
         ol.rows { @for (number, site) in (1..).zip(&search.found) { (site.row(&visit, number)) } }
         (search.remark())
     }))
@@ -112,8 +112,8 @@ async fn show(visit: Visit) -> Answer {
 impl<'a> Site<'a> {
     fn of_garage(visit: &Visit, garage: &'a Garage) -> Self {
         let detail = match garage.counted.map(|time| visit.clock(time)) {
-            Some(clock) => say!(visit, "Car park · counted at {clock}", "P-hus · talt kl. {clock}"),
-            None => visit.pick("Car park · no current count", "P-hus · ingen aktuel optælling").to_owned(),
+            Some(clock) => text!(visit, "portal-parking-counted", time = clock),
+            None => text!(visit, "portal-parking-not-counted"),
         };
         // The space sorts car parks before streets.
         let key = format!(" {}", name_part(&garage.title));
@@ -123,25 +123,22 @@ impl<'a> Site<'a> {
     fn of_bays(visit: &Visit, title: &'a str, bays: &[&Bay]) -> Self {
         let [free, unknown] = [Some(true), None].map(|state| bays.iter().filter(|bay| bay.is_free == state).count());
         let all = bays.len();
-        let mut detail = say!(visit, "Street parking · {all} in all", "Gadeparkering · {all} i alt");
-        if unknown > 0 {
-            detail += &say!(visit, " · {unknown} unknown", " · {unknown} uden status");
-        }
+        let detail = text!(visit, "portal-parking-street", all = all, unknown = unknown);
         let places = if unknown == all { Places::Unknown } else { Places::Free(free as f64) };
         Self { title, key: name_part(title), detail, place: bays.iter().find_map(|bay| bay.place), places }
     }
 
     fn row(&self, visit: &Visit, number: usize) -> Markup {
-        let unknown = visit.pick("Unknown", "Ukendt");
+        let unknown = text!(visit, "portal-parking-unknown");
         html! {
             li {
                 span.badge { (number) }
                 div.grow { strong { (self.title) } p.quiet { (self.detail) } }
                 @match self.places {
                     Places::Free(count) => span.big.current.good[count > 0.0] {
-                        (count) " " (visit.pick("free", if count == 1.0 { "ledig" } else { "ledige" }))
+                        (text!(visit, "portal-parking-free", count = count))
                     },
-                    Places::Closed => span.current.warning { (visit.pick("Closed", "Lukket")) },
+                    Places::Closed => span.current.warning { (text!(visit, "portal-parking-closed")) },
                     Places::Unknown => span.current { (unknown) },
                 }
                 span.lasting { (unknown) }
@@ -152,7 +149,7 @@ impl<'a> Site<'a> {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_api::v1::{Device, Quality, ReportedAttribute};
+    use kvarter_api::v1::{Device, Quality, ReportedAttribute, Twin};
 
     use super::*;
 

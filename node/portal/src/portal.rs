@@ -11,6 +11,7 @@ use kvarter_kit::guard::Tokens;
 use kvarter_kit::mail::MailServer;
 use kvarter_kit::tls::KeyPair;
 use kvarter_kit::{log, stop_signal, text_file, tls};
+use kvarter_languages::Languages;
 use tokio::net::TcpListener;
 
 use crate::arguments::DEFAULT_PHOTOS;
@@ -19,14 +20,15 @@ use crate::departures::Editions;
 use crate::limits::Limits;
 use crate::map::Streets;
 use crate::monitoring::{self, Metrics};
+use crate::reports::danger::DangerWords;
 use crate::reports::mailer;
-use crate::reports::photos::{Photos, sweep};
+use crate::reports::photos::sweep;
 use crate::reports::record::Report;
 use crate::store::Store;
 use crate::town::{self, Town};
 use crate::voting::vault::Vault;
 use crate::voting::{closing, custody};
-use crate::{Listed as _, PortalArguments, server};
+use crate::{Language, Listed as _, PortalArguments, server};
 
 const ROLE: &str = "portal";
 
@@ -35,15 +37,19 @@ pub(crate) struct Portal {
     pub(crate) city: City,
     pub(crate) editions: Editions,
     pub(crate) zone: TimeZone,
+    pub(crate) languages: Languages,
+    pub(crate) default_language: Language,
+    pub(crate) danger_words: DangerWords,
     pub(crate) limits: Limits,
     pub(crate) metrics: Metrics,
     /// The content of `--map`.
     pub(crate) streets: Option<Streets>,
     pub(crate) town: Town,
     pub(crate) store: Arc<Store>,
-    pub(crate) photos: Option<Photos>,
+    /// The store, if reports can have photos.
+    pub(crate) photos: Option<Arc<Store>>,
     pub(crate) vault: Vault,
-    pub(crate) identity_provider: Option<kvarter_page::Provider>,
+    pub(crate) identity_provider: Option<kvarter_login::Provider>,
     pub(crate) mail: Option<MailServer>,
     pub(crate) api_keys: Option<Tokens>,
     origin: String,
@@ -60,7 +66,8 @@ impl Portal {
     }
 }
 
-pub(crate) async fn run(settings: PortalArguments) -> anyhow::Result<()> {
+pub(crate) async fn run(settings: PortalArguments, languages: Languages) -> anyhow::Result<()> {
+    let default_language = languages.find(&settings.language).context("--language")?;
     let tls = KeyPair::of(settings.certificate.as_deref(), settings.key.as_deref()).map(tls::acceptor).transpose()?;
     let streets = settings.map.as_deref().map(Streets::read).transpose()?;
     let mail = settings.mail.as_deref().map(mailer::server).transpose()?;
@@ -90,7 +97,10 @@ pub(crate) async fn run(settings: PortalArguments) -> anyhow::Result<()> {
     let zone = &status.time_zone;
     let metrics = Metrics::new();
     let portal = Arc::new(Portal {
-        city: City::new(client.clone(), metrics.clone()),
+        city: City::new(client.clone(), metrics.clone(), languages.english()),
+        languages,
+        default_language,
+        danger_words: DangerWords::of(languages),
         editions: Editions::default(),
         zone: if zone.is_empty() { TimeZone::UTC } else { TimeZone::get(zone)? },
         limits: Limits::new(&settings, &metrics),
@@ -98,7 +108,7 @@ pub(crate) async fn run(settings: PortalArguments) -> anyhow::Result<()> {
         metrics,
         streets,
         town: Town::new(status.town_id()),
-        photos: takes_photos.then(|| Photos::new(Arc::clone(&store))),
+        photos: takes_photos.then(|| Arc::clone(&store)),
         vault: Vault::new(Arc::clone(&store), escrow),
         store,
         identity_provider,

@@ -6,7 +6,7 @@ use http::{HeaderValue, StatusCode};
 use kvarter_api::ApiError;
 use maud::html;
 
-use crate::{Language, Page, Visit, ngsi_ld, open311};
+use crate::{Language, Page, Visit, ngsi_ld, open311, text};
 
 pub(crate) type Answer = Result<Response, Problem>;
 
@@ -21,6 +21,9 @@ pub(crate) enum Problem {
     Invalid(String),
     TooLarge(String),
     Forbidden(String),
+    /// A data set is beyond this limit. That is cached for visitors of all languages.
+    TooManyDevices(usize),
+    TooManySeries(usize),
 }
 
 impl Problem {
@@ -30,26 +33,19 @@ impl Problem {
             Self::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
             Self::Busy => StatusCode::TOO_MANY_REQUESTS,
             Self::Invalid(_) => StatusCode::BAD_REQUEST,
-            Self::TooLarge(_) => StatusCode::PAYLOAD_TOO_LARGE,
+            Self::TooLarge(_) | Self::TooManyDevices(_) | Self::TooManySeries(_) => StatusCode::PAYLOAD_TOO_LARGE,
             Self::Forbidden(_) => StatusCode::FORBIDDEN,
         }
     }
 
-    pub(crate) fn text(&self, language: Language) -> &str {
+    pub(crate) fn text(&self, language: Language) -> String {
         match self {
-            Self::NotFound => language.pick(
-                "There is nothing at this address. The link may be incomplete or too old.",
-                "Der er intet på denne adresse. Linket kan være ufuldstændigt eller for gammelt.",
-            ),
-            Self::Unavailable => language.pick(
-                "The town's system does not answer right now. Please try again in a minute.",
-                "Kommunens system svarer ikke lige nu. Prøv igen om et minut.",
-            ),
-            Self::Busy => language.pick(
-                "There are too many requests right now. Please try again in a few minutes.",
-                "Der er for mange henvendelser lige nu. Prøv igen om et par minutter.",
-            ),
-            Self::Invalid(text) | Self::TooLarge(text) | Self::Forbidden(text) => text,
+            Self::NotFound => text!(language, "portal-problem-not-found"),
+            Self::Unavailable => text!(language, "portal-problem-unavailable"),
+            Self::Busy => text!(language, "portal-problem-busy"),
+            Self::Invalid(text) | Self::TooLarge(text) | Self::Forbidden(text) => text.clone(),
+            Self::TooManyDevices(most) => text!(language, "portal-problem-too-many-devices", most = *most),
+            Self::TooManySeries(most) => text!(language, "portal-problem-too-many-series", most = *most),
         }
     }
 
@@ -58,7 +54,7 @@ impl Problem {
         let mut response = if is_open311 {
             open311::error(visit, self)
         } else if visit.uri.path().starts_with(ngsi_ld::PREFIX) {
-            ngsi_ld::Error::from(self.clone()).into_response()
+            ngsi_ld::problem(visit, self)
         } else {
             (self.status(), self.page(visit)).into_response()
         };
@@ -70,8 +66,8 @@ impl Problem {
 
     fn page(&self, visit: &Visit) -> Response {
         let title = match self {
-            Self::NotFound => visit.pick("Not found", "Ikke fundet"),
-            _ => visit.pick("That did not work", "Det lykkedes ikke"),
+            Self::NotFound => text!(visit, "portal-problem-not-found-title"),
+            _ => text!(visit, "portal-problem-title"),
         };
         Page::new(visit, title).render(html! { section { p { (self.text(visit.language)) } } })
     }

@@ -20,13 +20,11 @@ use axum::routing::get;
 use maud::html;
 
 use self::catalog::Catalog;
-use crate::{Answer, Entry, Module, Page, Visit, icon, say, secret};
-
-const TITLE: (&str, &str) = ("Report a problem", "Anmeld et problem");
+use crate::{Answer, Entry, Module, Page, Visit, dotted, icon, secret, text};
 
 pub(crate) const MODULE: Module = Module {
     routes,
-    entry: Some(Entry { path: "/report", icon: "message-square-warning", title: TITLE }),
+    entry: Some(Entry { path: "/report", icon: "message-square-warning", title: "portal-report-title" }),
     assets: &[
         ("report.css", include_str!("../web/report.css")),
         ("report-place.js", include_str!("../web/report-place.js")),
@@ -45,19 +43,16 @@ fn routes() -> Router {
 }
 
 /// The frame of a step, with what was chosen so far.
-fn step<'a>(visit: &'a Visit, number: u8, chosen: &[&str]) -> Page<'a> {
-    let step = say!(visit, "Step {number} of 3", "Trin {number} af 3");
-    Page::new(visit, visit.pick(TITLE.0, TITLE.1)).subtitle(joined(&[&step, &joined(chosen)])).asset("report.css")
-}
-
-/// The parts that are not empty, on one line.
-pub(crate) fn joined(parts: &[&str]) -> String {
-    parts.iter().copied().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" · ")
+fn step<'a>(visit: &'a Visit, number: u32, chosen: &[&str]) -> Page<'a> {
+    let step = text!(visit, "portal-step", number = number, all = 3);
+    Page::new(visit, text!(visit, "portal-report-title"))
+        .subtitle(dotted(&[&step, &dotted(chosen)]))
+        .asset("report.css")
 }
 
 async fn categories(visit: Visit) -> Answer {
     let catalog = Catalog::read(visit.city(), visit.language).await?;
-    Ok(step(&visit, 1, &[visit.pick("What is it about?", "Hvad drejer det sig om?")]).render(html! {
+    Ok(step(&visit, 1, &[&text!(visit, "portal-report-category-question")]).render(html! {
         p.notice { (danger::advice(&visit)) }
         ul.rows.menu {
             @for code in catalog.offered() {

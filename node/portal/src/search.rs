@@ -3,7 +3,7 @@
 use kvarter_conventions::name_part;
 use maud::{Markup, html};
 
-use crate::{Problem, Visit, say};
+use crate::{Problem, Visit, text};
 
 const ROWS: usize = 50;
 
@@ -33,7 +33,7 @@ impl<'a, T> Search<'a, T> {
         html! {
             form.search role="search" {
                 label { (label) input type="search" name="q" value=(self.visit.query.text("q")); }
-                button.primary { (self.visit.pick("Search", "Søg")) }
+                button.primary { (text!(self.visit, "portal-search")) }
             }
         }
     }
@@ -43,9 +43,9 @@ impl<'a, T> Search<'a, T> {
         let count = self.left_out;
         html! {
             @if self.found.is_empty() {
-                section { p { (self.visit.pick("Nothing was found.", "Intet blev fundet.")) } }
+                section { p { (text!(self.visit, "portal-search-nothing")) } }
             } @else if count > 0 {
-                section { p.quiet { (say!(self.visit, "Search to find {count} more.", "Søg for at finde {count} mere.")) } }
+                section { p.quiet { (text!(self.visit, "portal-search-more", count = count)) } }
             }
         }
     }

@@ -116,7 +116,7 @@ impl Server {
 
     async fn route(&self, mut request: Request<Incoming>, visit: &Visit) -> Answer {
         self.portal.limits.requests.admit(visit.client)?;
-        visit.query.check_count()?;
+        visit.query.check_count(visit.language)?;
         request.extensions_mut().insert(visit.clone());
         let Ok(mut response) = self.routes.call(request).await;
         if let Some(problem) = response.extensions_mut().remove::<Problem>() {

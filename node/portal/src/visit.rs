@@ -10,12 +10,13 @@ use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Uri};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use kvarter_languages::Argument;
 
 use crate::city::City;
 use crate::form::Fields;
 use crate::limits::ClientAddress;
 use crate::map::Streets;
-use crate::{Language, Portal, say};
+use crate::{Language, Portal, text};
 
 #[derive(Clone)]
 pub(crate) struct Visit {
@@ -33,15 +34,16 @@ impl Visit {
     pub(crate) fn new(portal: &Arc<Portal>, uri: &Uri, headers: &HeaderMap, peer: IpAddr) -> Self {
         let query = Fields::parse(uri.query().unwrap_or_default().as_bytes());
         let header = |name| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
-        let of_cookie = || header(COOKIE).split(';').find_map(|pair| language_of(pair.trim().strip_prefix("lang=")?));
-        let language =
-            language_of(query.text("lang")).or_else(of_cookie).or_else(|| preferred(header(ACCEPT_LANGUAGE)));
+        let named = |tag: &str| portal.languages.find(tag).ok();
+        let of_cookie = || header(COOKIE).split(';').find_map(|pair| named(pair.trim().strip_prefix("lang=")?));
+        let of_browser = || portal.languages.preferred(header(ACCEPT_LANGUAGE));
+        let language = query.get("lang").and_then(named).or_else(of_cookie).or_else(of_browser);
         Self {
             portal: Arc::clone(portal),
             client: ClientAddress::behind(&portal.settings.trusted_proxy, peer, headers),
             uri: uri.clone(),
             query: Arc::new(query),
-            language: language.unwrap_or(portal.settings.language),
+            language: language.unwrap_or(portal.default_language),
             zone: portal.zone.clone(),
             now: Timestamp::now(),
         }
@@ -49,7 +51,7 @@ impl Visit {
 
     /// Keeps a chosen language until the browser is closed.
     pub(crate) fn language_cookie(&self) -> Option<HeaderValue> {
-        let code = language_of(self.query.text("lang"))?.code();
+        let code = self.portal.languages.find(self.query.get("lang")?).ok()?.code();
         format!("lang={code}; Path=/; SameSite=Lax; HttpOnly").parse().ok()
     }
 
@@ -65,8 +67,9 @@ impl Visit {
         }
     }
 
-    pub(crate) fn pick<T>(&self, english: T, danish: T) -> T {
-        self.language.pick(english, danish)
+    /// For `text!(visit, …)`.
+    pub(crate) fn format(&self, id: &str, arguments: &[(&str, Argument)]) -> String {
+        self.language.format(id, arguments)
     }
 
     pub(crate) fn is_today(&self, time: Timestamp) -> bool {
@@ -75,26 +78,28 @@ impl Visit {
 
     /// `09:40`
     pub(crate) fn clock(&self, time: Timestamp) -> String {
-        self.zone.to_datetime(time).strftime(self.pick("%H:%M", "%H.%M")).to_string()
+        self.language.time(self.zone.to_datetime(time).time())
     }
 
     /// `Friday 8 January`, with the year if it is not this one.
     pub(crate) fn day(&self, time: Timestamp) -> String {
-        let day = self.zone.to_datetime(time).date();
-        let this_year = format!(" {}", self.zone.to_datetime(self.now).year());
-        format!("{} {}", self.language.weekday(day), self.language.date(day).trim_end_matches(&this_year))
+        let date = self.zone.to_datetime(time).date();
+        let weekday = date.weekday().to_monday_one_offset();
+        if date.year() == self.zone.to_datetime(self.now).year() {
+            return text!(self, "portal-day", weekday = weekday, day = date.day(), month = date.month());
+        }
+        let year = date.year().to_string();
+        text!(self, "portal-day-with-year", weekday = weekday, day = date.day(), month = date.month(), year = year)
     }
 
     /// `yesterday at 22:14`
     pub(crate) fn moment(&self, time: Timestamp) -> String {
         let days_ago = (self.zone.to_datetime(self.now).date() - self.zone.to_datetime(time).date()).get_days();
-        let day = match days_ago {
-            0 => self.pick("today", "i dag").to_owned(),
-            1 => self.pick("yesterday", "i går").to_owned(),
-            _ => self.day(time),
-        };
-        let clock = self.clock(time);
-        say!(self, "{day} at {clock}", "{day} kl. {clock}")
+        match days_ago {
+            0 => text!(self, "portal-moment-today", time = self.clock(time)),
+            1 => text!(self, "portal-moment-yesterday", time = self.clock(time)),
+            _ => text!(self, "portal-moment", day = self.day(time), time = self.clock(time)),
+        }
     }
 }
 
@@ -103,32 +108,5 @@ impl<S: Sync> FromRequestParts<S> for Visit {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
         Ok(parts.extensions.get::<Self>().expect("the server adds it to each request").clone())
-    }
-}
-
-/// The language of a tag such as `da-DK`.
-pub(crate) fn language_of(tag: &str) -> Option<Language> {
-    let code = tag.trim().split(['-', '_']).next()?;
-    [Language::En, Language::Da].into_iter().find(|language| language.code().eq_ignore_ascii_case(code))
-}
-
-fn preferred(accept_language: &str) -> Option<Language> {
-    let weighted = accept_language.rsplit(',').filter_map(|item| {
-        let (tag, weight) = item.split_once(';').unwrap_or((item, "q=1"));
-        let weight: f32 = weight.trim().strip_prefix("q=")?.parse().ok()?;
-        (weight > 0.0).then_some((language_of(tag)?, weight))
-    });
-    weighted.max_by(|one, other| one.1.total_cmp(&other.1)).map(|(language, _)| language)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_browser_gets_the_language_that_it_prefers() {
-        assert_eq!(preferred("da-DK,en"), Some(Language::Da));
-        assert_eq!(preferred("de, da;q=0.5, EN-gb; q=0.8"), Some(Language::En));
-        assert_eq!(preferred("de,da;q=0"), None);
     }
 }

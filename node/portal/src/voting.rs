@@ -19,13 +19,11 @@ use axum::routing::get;
 use maud::html;
 
 use self::round::{Round, Stage};
-use crate::{Answer, Entry, Module, Page, Visit, icon};
-
-const TITLE: (&str, &str) = ("Vote on ideas", "Stem om forslag");
+use crate::{Answer, Entry, Module, Page, Visit, icon, text};
 
 pub(crate) const MODULE: Module = Module {
     routes,
-    entry: Some(Entry { path: "/vote", icon: "list-checks", title: TITLE }),
+    entry: Some(Entry { path: "/vote", icon: "list-checks", title: "portal-vote-title" }),
     assets: &[("voting.css", include_str!("../web/voting.css"))],
 };
 
@@ -47,9 +45,9 @@ async fn rounds(visit: Visit) -> Answer {
     let all = visit.city().all::<Round>().await?;
     let mut rounds: Vec<_> = all.iter().filter(|round| round.has_ballot()).collect();
     rounds.sort_by_key(|round| (round.stage(visit.now) == Stage::Open, round.registered_at()));
-    Ok(Page::new(&visit, visit.pick(TITLE.0, TITLE.1)).read_at(all.read_at).render(html! {
+    Ok(Page::new(&visit, text!(visit, "portal-vote-title")).read_at(all.read_at).render(html! {
         @if rounds.is_empty() {
-            section { p { (visit.pick("There is no vote at the moment.", "Der er ingen afstemning lige nu.")) } }
+            section { p { (text!(visit, "portal-vote-none")) } }
         }
         ul.rows {
             @for round in rounds.iter().rev() {

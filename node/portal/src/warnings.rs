@@ -5,13 +5,15 @@ use axum::extract::Path;
 use axum::routing::get;
 use jiff::Timestamp;
 use kvarter_api::Warning;
+use kvarter_records::kinds::Playbook;
+use kvarter_records::translation::of_pair;
 use maud::{Markup, html};
 
-use crate::{Answer, Entry, Module, Page, Problem, Visit, download, icon, xml_text};
+use crate::{Answer, Entry, Module, Page, Problem, Visit, download, icon, text, xml_text};
 
 pub(crate) const MODULE: Module = Module {
     routes,
-    entry: Some(Entry { path: "/warnings", icon: "triangle-alert", title: ("Warnings", "Varsler") }),
+    entry: Some(Entry { path: "/warnings", icon: "triangle-alert", title: "portal-warnings-title" }),
     assets: &[],
 };
 
@@ -28,19 +30,18 @@ fn routes() -> Router {
 async fn page(visit: Visit) -> Answer {
     let all = visit.city().all::<Warning>().await?;
     let in_force = Warning::in_force(&all, visit.now.as_second());
-    Ok(Page::new(&visit, visit.pick("Warnings", "Varsler")).read_at(all.read_at).live().render(html! {
+    Ok(Page::new(&visit, text!(visit, "portal-warnings-title")).read_at(all.read_at).live().render(html! {
         @if in_force.is_empty() {
-            section { p { (visit.pick("The town has no warning in force.", "Kommunen har ingen gældende varsler.")) } }
+            section { p { (text!(visit, "portal-warnings-none")) } }
         }
         @for warning in in_force.iter().rev() {
-            @let text = visit.pick(&warning.english, &warning.danish);
             section {
-                h2 { (prefix(&visit, warning)) (text.headline) }
-                p { (text.instruction) }
+                h2 { (headline(&visit, warning)) }
+                p { (instruction(&visit, warning)) }
                 p.quiet { (extent(&visit, warning)) }
             }
         }
-        section { a.button href=(FEED) { (visit.pick("Feed for other systems", "Feed til andre systemer")) } }
+        section { a.button href=(FEED) { (text!(visit, "portal-warnings-feed")) } }
     }))
 }
 
@@ -56,14 +57,13 @@ pub(crate) async fn notices(visit: &Visit) -> Markup {
 }
 
 pub(crate) fn notice(visit: &Visit, warning: &Warning) -> Markup {
-    let text = visit.pick(&warning.english, &warning.danish);
     html! {
         p.notice {
             (icon("triangle-alert"))
             span {
-                strong { @if warning.is_exercise { (visit.pick("Exercise: ", "Øvelse: ")) } (text.headline) }
+                strong { (headline(visit, warning)) }
                 br;
-                (text.instruction)
+                (instruction(visit, warning))
                 br;
                 (extent(visit, warning))
             }
@@ -73,7 +73,7 @@ pub(crate) fn notice(visit: &Visit, warning: &Warning) -> Markup {
 
 /// Where and until when it applies.
 fn extent(visit: &Visit, warning: &Warning) -> String {
-    format!("{} · {} {}", warning.area, visit.pick("until", "til"), visit.moment(time(warning.expires_s)))
+    text!(visit, "portal-warning-extent", area = &warning.area, moment = visit.moment(time(warning.expires_s)))
 }
 
 /// The warnings in force, and the cancellations that have not expired; the newest first.
@@ -90,7 +90,7 @@ async fn feed(visit: Visit) -> Answer {
     let changes = all.iter().map(|warning| if warning.expires_s <= now_s { warning.expires_s } else { warning.sent_s });
     let updated = time(changes.max().unwrap_or(now_s));
     let address = xml_text(&visit.portal.url(FEED));
-    let title = visit.pick("Warnings", "Varsler");
+    let title = xml_text(&text!(visit, "portal-warnings-title"));
     let language = visit.language.code();
     let feed = format!(
         r#"<?xml version="1.0" encoding="UTF-8"?>
@@ -106,15 +106,15 @@ async fn feed(visit: Visit) -> Answer {
 }
 
 fn entry(visit: &Visit, warning: &Warning) -> String {
-    let text = visit.pick(&warning.english, &warning.danish);
     let address = xml_text(&visit.portal.url(&format!("/warnings/{}.xml", warning.identifier())));
-    let [headline, summary, sender] = [&text.headline, &text.instruction, &warning.sender].map(|it| xml_text(it));
-    let prefix = prefix(visit, warning);
+    let headline = xml_text(&headline(visit, warning));
+    let summary = xml_text(instruction(visit, warning));
+    let sender = xml_text(&warning.sender);
     let sent = time(warning.sent_s);
     format!(
         r#"  <entry>
     <id>{address}</id>
-    <title>{prefix}{headline}</title>
+    <title>{headline}</title>
     <updated>{sent}</updated>
     <author><name>{sender}</name></author>
     <summary>{summary}</summary>
@@ -127,13 +127,23 @@ fn entry(visit: &Visit, warning: &Warning) -> String {
 async fn file(visit: Visit, Path(file): Path<String>) -> Answer {
     let all = visit.city().all::<Warning>().await?;
     let warning = all.iter().find(|warning| file.strip_suffix(".xml") == Some(&warning.identifier()));
-    Ok(download(CAP, warning.ok_or(Problem::NotFound)?.to_cap()))
+    Ok(download(CAP, warning.ok_or(Problem::NotFound)?.to_cap_in(visit.portal.languages.local_tag())))
 }
 
-fn prefix(visit: &Visit, warning: &Warning) -> String {
-    let exercise = if warning.is_exercise { visit.pick("Exercise: ", "Øvelse: ") } else { "" };
-    let cancelled = if warning.is_cancellation() { visit.pick("Cancelled: ", "Aflyst: ") } else { "" };
-    [exercise, cancelled].concat()
+fn instruction<'a>(visit: &Visit, warning: &'a Warning) -> &'a str {
+    of_pair::<Playbook>(visit.language, &warning.english.instruction, &warning.danish.instruction)
+}
+
+fn headline(visit: &Visit, warning: &Warning) -> String {
+    let mut headline =
+        of_pair::<Playbook>(visit.language, &warning.english.headline, &warning.danish.headline).to_owned();
+    if warning.is_cancellation() {
+        headline = text!(visit, "portal-warning-cancelled", headline = headline);
+    }
+    if warning.is_exercise {
+        headline = text!(visit, "portal-warning-exercise", headline = headline);
+    }
+    headline
 }
 
 fn time(seconds: i64) -> Timestamp {

@@ -47,10 +47,9 @@ function drawRows() {
 
 /** @param {HTMLElement} row */
 function drawNext(row) {
-  const { number = "", distance, detail, place, verb } = row.dataset;
-  const { progress = "", next } = find("#round").dataset;
-  write(find("header p"), progress.replace("#", number).replace("#", rows().at(-1)?.dataset.number ?? ""));
-  write(find("#lead"), distance && !ids.picked ? `${next}, ${distance}` : next);
+  const { progress, lead, detail, place, verb } = row.dataset;
+  write(find("header p"), progress);
+  write(find("#lead"), lead && !ids.picked ? lead : find("#round").dataset.next);
   write(find("#next h2"), titleOf(row));
   write(find("#detail"), detail);
   write(find("#done span"), verb);

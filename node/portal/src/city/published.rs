@@ -11,6 +11,7 @@ use kvarter_api::v1::{
     Attribute, GetPublishedHistoryRequest, GetTwinHistoryRequest, HistoryPoint, ListPublishedTwinsRequest,
     ReportedAttribute, Twin, TwinHistory,
 };
+use kvarter_records::kinds::data_set;
 use parking_lot::Mutex;
 use prost::Message as _;
 use tokio::sync::Semaphore;
@@ -145,15 +146,14 @@ impl City {
         let calls = Arc::clone(&self.calls);
         let twins_max = twins_max(set);
         let set = set.clone();
+        let english = self.english;
         let read = Box::pin(async move {
             let _reading = copies.reading.lock().await;
             let twins = if set.is_counts { Vec::new() } else { calls.published_twins(&set).await? };
             let pause = LIST_PAUSE + LIST_PAUSE_PER_TWIN.mul_f64(twins.len() as f64);
             let fetched = |value| Ok(Fetched { value, fresh_for: CURRENT_REFRESH, pause });
             if twins.len() > twins_max {
-                return fetched(Err(Problem::TooLarge(format!(
-                    "A data set with these attributes has at most {twins_max} devices. The town can publish it by district."
-                ))));
+                return fetched(Err(Problem::TooManyDevices(twins_max)));
             }
             let id = set.id.clone();
             let render = move || {
@@ -162,7 +162,7 @@ impl City {
                 } else {
                     Table::of_twins(&twins, &attributes)
                 };
-                Current::new(twins, Files::of(table))
+                Current::new(twins, Files::of(table, english))
             };
             let current = in_thread(render).await?;
             if current.bytes > copies.room_for(&selection) {
@@ -185,11 +185,9 @@ impl City {
         let mut attributes = self.attributes_of(set).await?;
         attributes.retain(|attribute| !attribute.property);
         if twins.len() * attributes.len() > SERIES_MAX {
-            let text = format!(
-                "History has at most {SERIES_MAX} series of values. The town can publish this data set by district."
-            );
-            return Err(Problem::TooLarge(text));
+            return Err(Problem::TooManySeries(SERIES_MAX));
         }
+        let english = self.english;
         let copy = self.published.history((set.selection(), span));
         let search =
             Search { calls: Arc::clone(&self.calls), pace: Arc::clone(&self.published.pace), set: set.clone() };
@@ -202,7 +200,7 @@ impl City {
             } else {
                 search.values(&twins, &attributes, span).await?
             };
-            let value = in_thread(|| Files::of(table)).await?;
+            let value = in_thread(move || Files::of(table, english)).await?;
             // One file keeps the cluster busy for at most a tenth of the time.
             Ok(Fetched { value, fresh_for: HISTORY_REFRESH, pause: 9 * began.elapsed() })
         });
@@ -212,7 +210,7 @@ impl City {
     /// Fails until the copy of the kinds has all of them.
     async fn attributes_of(&self, set: &DataSet) -> Result<Vec<Attribute>, Problem> {
         let kinds = self.kinds().await?;
-        let find = |name: &String| kinds.get(&set.kind)?.attributes.iter().find(|it| it.name == *name).cloned();
+        let find = |name: &String| kinds.attribute(&set.kind, name).cloned();
         set.attributes.iter().map(find).collect::<Option<_>>().ok_or(Problem::Unavailable)
     }
 }
@@ -273,7 +271,7 @@ impl Search {
         const LATE_S: i64 = 2 * 86_400;
         let request = GetTwinHistoryRequest {
             name: self.set.record(),
-            attribute: "counts".to_owned(),
+            attribute: data_set::COUNTS.key.name.to_owned(),
             begin_time: Some(time(seconds.start).into()),
             end_time: Some(time(seconds.end + LATE_S).into()),
             points_max: 10_000,
@@ -304,6 +302,7 @@ fn time(seconds: i64) -> SystemTime {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_languages::test_harness::language;
     use tokio_util::task::TaskTracker;
 
     use super::*;
@@ -311,7 +310,7 @@ mod tests {
     #[tokio::test]
     async fn data_sets_share_the_memory_and_each_can_replace_its_own_copy() {
         let copies = CurrentCopies::default();
-        let current = Arc::new(Current::new(vec![Twin::default(); 1_000], Files::of(Table::of_history(&[]))));
+        let current = Arc::new(Current::new(vec![Twin::default(); 1_000], Files::of(Table::default(), language("en"))));
         let bytes = current.bytes;
         assert!(bytes > 1_000 * size_of::<Twin>());
         for (selection, value) in

@@ -12,6 +12,7 @@ use serde_json::{Value as Json, json};
 
 use super::response::PublicFile;
 use super::table::{CellType, Column, Table, as_text};
+use crate::Language;
 use crate::limits::CLIENT_BUFFERED_BYTES_MAX;
 
 const PREVIEW_ROWS: usize = 10;
@@ -58,13 +59,13 @@ pub(crate) struct Files {
 }
 
 impl Files {
-    pub(crate) fn of(mut table: Table) -> Self {
+    pub(crate) fn of(mut table: Table, english: Language) -> Self {
         let by_format = Format::ALL.map(|format| {
             let bytes = match format {
                 Format::Csv => csv(&table).expect("all rows have the same length"),
                 Format::GeoJson => geojson(&table).into_bytes(),
                 Format::Parquet => parquet(&table).expect("the cells fit their columns"),
-                Format::Schema => schema(&table).to_string().into_bytes(),
+                Format::Schema => schema(&table, english).to_string().into_bytes(),
             };
             let fits = bytes.len() <= CLIENT_BUFFERED_BYTES_MAX;
             fits.then(|| PublicFile::new(format.media_type(), bytes.into_boxed_slice().into()))
@@ -116,7 +117,7 @@ fn geojson(table: &Table) -> String {
     text + "]}"
 }
 
-fn schema(table: &Table) -> Json {
+fn schema(table: &Table, english: Language) -> Json {
     let field = |column: &Column| {
         let field_type = match column.cell_type {
             CellType::Text | CellType::Geometry => "string",
@@ -125,7 +126,7 @@ fn schema(table: &Table) -> Json {
             CellType::Boolean => "boolean",
             CellType::Time => "datetime",
         };
-        json!({ "name": column.name, "type": field_type, "title": column.english })
+        json!({ "name": column.name, "type": field_type, "title": column.title(english) })
     };
     json!({ "fields": table.columns.iter().map(field).collect::<Json>(), "missingValues": [""] })
 }
@@ -177,6 +178,7 @@ fn write<T: DataType>(
 
 #[cfg(test)]
 mod tests {
+    use kvarter_languages::test_harness::language;
     use parquet::file::reader::{FileReader as _, SerializedFileReader};
     use parquet::record::RowAccessor as _;
 
@@ -196,7 +198,7 @@ mod tests {
     #[test]
     fn the_counts_of_a_span_are_the_same_in_csv_and_parquet() {
         let lists = [r#"[0,"quay",5]"#, r#"[3600,"quay",10]"#, "[7200]", ""];
-        let files = Files::of(Table::of_counts(lists, &(3_600..)));
+        let files = Files::of(Table::of_counts(lists, &(3_600..)), language("en"));
         assert_eq!(files.get(Format::Csv).unwrap().bytes, "district,time,count\nquay,1970-01-01T01:00:00Z,10\n");
         let reader = SerializedFileReader::new(files.get(Format::Parquet).unwrap().bytes).unwrap();
         let row = reader.get_row_iter(None).unwrap().next().unwrap().unwrap();

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::v1::Twin;
+use kvarter_records::kinds::data_set::{self, DESCRIPTION, DESCRIPTION_DA, TITLE_DA};
+use kvarter_records::{Record, kinds};
 
 use super::Format;
-use crate::{Content as _, Language, Listed};
+use crate::{Language, Listed, entered, text};
 
 /// The service `open_data` notes an update at most this late.
 const CHECK_LAG: SignedDuration = SignedDuration::from_mins(1);
@@ -39,35 +40,35 @@ pub(crate) struct DataSet {
 }
 
 impl Listed for DataSet {
-    const KIND: &str = "data_set";
+    type Kind = kinds::DataSet;
     const REFRESH: Duration = Duration::from_millis(500);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        if twin.text("status") != "published" {
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        if !record.is(data_set::STATUS, data_set::Status::Published) {
             return None;
         }
-        let first_of = |attributes: &[&str]| {
-            let text = attributes.iter().map(|attribute| twin.text(attribute)).find(|text| !text.trim().is_empty());
-            text.map_or_else(|| twin.heading(), str::to_owned)
+        let first_of = |attributes: &[_]| {
+            let text = attributes.iter().map(|attribute| record.text(*attribute)).find(|text| !text.trim().is_empty());
+            text.map_or_else(|| record.heading(), str::to_owned)
         };
         Some(Self {
-            id: twin.name().strip_prefix("city/data-")?.to_owned(),
-            kind: twin.value("publishedKind")?.text()?.to_owned(),
-            district: twin.text("publishedDistrict").to_owned(),
-            attributes: twin.text("publishedAttributes").split_terminator(',').map(str::to_owned).collect(),
-            title: twin.heading(),
-            title_da: first_of(&["titleDa"]),
-            description: first_of(&["description"]),
-            description_da: first_of(&["descriptionDa", "description", "titleDa"]),
-            publisher: twin.text("publisher").to_owned(),
-            contact: twin.text("contact").to_owned(),
-            licence: twin.text("licence").to_owned(),
-            theme: twin.text("theme").to_owned(),
-            interval: SignedDuration::try_from_secs_f64(twin.number("interval")?).ok()?,
-            is_counts: twin.text("content") != "values",
-            counts: twin.text("counts").to_owned(),
-            issued: twin.registered_at(),
-            updated: twin.time("updatedAt"),
+            id: record.name().strip_prefix("city/data-")?.to_owned(),
+            kind: record.get(data_set::PUBLISHED_KIND)?.to_owned(),
+            district: record.text(data_set::PUBLISHED_DISTRICT).to_owned(),
+            attributes: record.text(data_set::PUBLISHED_ATTRIBUTES).split_terminator(',').map(str::to_owned).collect(),
+            title: record.heading(),
+            title_da: first_of(&[TITLE_DA]),
+            description: first_of(&[DESCRIPTION]),
+            description_da: first_of(&[DESCRIPTION_DA, DESCRIPTION, TITLE_DA]),
+            publisher: record.text(data_set::PUBLISHER).to_owned(),
+            contact: record.text(data_set::CONTACT).to_owned(),
+            licence: record.text(data_set::LICENCE).to_owned(),
+            theme: record.variant(data_set::THEME).to_owned(),
+            interval: SignedDuration::from_secs(record.whole(data_set::INTERVAL)?),
+            is_counts: !record.is(data_set::CONTENT, data_set::Content::Values),
+            counts: record.text(data_set::COUNTS).to_owned(),
+            issued: record.registered_at(),
+            updated: record.time(data_set::UPDATED_AT),
         })
     }
 }
@@ -75,6 +76,10 @@ impl Listed for DataSet {
 impl DataSet {
     pub(crate) fn record(&self) -> String {
         format!("districts/city/devices/data-{}", self.id)
+    }
+
+    pub(crate) fn title_in(&self, language: Language) -> &str {
+        entered(language, &self.title, &self.title_da).as_str()
     }
 
     pub(crate) fn path(&self) -> String {
@@ -113,10 +118,10 @@ impl Part {
         }
     }
 
-    pub(crate) fn title(self, language: Language) -> &'static str {
+    pub(crate) fn title(self, language: Language) -> String {
         match self {
-            Self::Current => language.pick("Current state", "Aktuel tilstand"),
-            Self::History => language.pick("The last seven days", "De seneste syv dage"),
+            Self::Current => text!(language, "portal-data-current"),
+            Self::History => text!(language, "portal-data-history"),
         }
     }
 }

@@ -4,10 +4,12 @@ use std::ops::RangeBounds;
 
 use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, HistoryPoint, Twin, Value, ValueType, value};
-use kvarter_conventions::unit_symbol;
+use kvarter_conventions::{short, unit_symbol};
+use kvarter_records::rows::data_set::Counts;
+use kvarter_records::rows::of_list;
 use serde_json::{Value as Json, json};
 
-use crate::Content as _;
+use crate::{Language, text};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum CellType {
@@ -24,8 +26,26 @@ pub(super) enum CellType {
 pub(super) struct Column {
     pub(super) name: String,
     pub(super) cell_type: CellType,
-    pub(super) english: String,
-    pub(super) danish: String,
+    heading: Heading,
+}
+
+enum Heading {
+    /// The id of a text.
+    Text(&'static str),
+    Attribute(Box<Attribute>),
+    /// The cells are names of these attributes.
+    Legend(Vec<Attribute>),
+}
+
+impl Column {
+    pub(super) fn title(&self, language: Language) -> String {
+        let explained = |attribute: &Attribute| format!("{}: {}", attribute.name, title(attribute, language));
+        match &self.heading {
+            Heading::Text(id) => text!(language, id),
+            Heading::Attribute(attribute) => title(attribute, language),
+            Heading::Legend(attributes) => attributes.iter().map(explained).collect::<Vec<_>>().join("; "),
+        }
+    }
 }
 
 #[derive(Default)]
@@ -42,27 +62,27 @@ impl Table {
     /// A row for each twin.
     pub(crate) fn of_twins(twins: &[Twin], attributes: &[Attribute]) -> Self {
         let mut table = Self::default();
-        table.add_column("id", CellType::Text, "District and name", "Distrikt og navn");
+        table.add_column("id", CellType::Text, Heading::Text("portal-data-column-id"));
         for attribute in attributes {
             table.add_attribute(attribute);
         }
-        table.add_column("title", CellType::Text, "Title", "Titel");
+        table.add_column("title", CellType::Text, Heading::Text("portal-data-column-title"));
         table.add_place();
         for twin in twins {
-            let mut row = vec![json!(twin.name())];
+            let mut row = vec![id_cell(twin)];
             for attribute in attributes {
                 row.push(cell(twin.value(&attribute.name), attribute));
                 if !attribute.property {
                     table.measurements += 1;
                     table.current_measurements += usize::from(row.last() != Some(&Json::Null));
                     let reported = twin.reported.iter().find(|reported| reported.attribute == attribute.name);
-                    row.push(time_cell(twin.observed_at(&attribute.name)));
+                    row.push(time_cell(reported.and_then(|it| Timestamp::from_second(it.observe_time?.seconds).ok())));
                     row.push(json!(
                         reported.map(|it| it.quality().as_str_name().replace("QUALITY_", "").to_lowercase())
                     ));
                 }
             }
-            row.push(if twin.title().is_empty() { Json::Null } else { twin.title().into() });
+            row.push(json!(twin.device.as_ref().map(|device| device.title()).filter(|title| !title.is_empty())));
             row.extend(match attributes.iter().find(|attribute| attribute.r#type() == ValueType::Point) {
                 Some(position) => reported_place(twin.value(&position.name)),
                 None => registered_place(twin),
@@ -74,23 +94,13 @@ impl Table {
 
     /// Without rows; see [`Self::add_series`].
     pub(crate) fn of_history(attributes: &[Attribute]) -> Self {
-        let legend = |language| {
-            let entries =
-                attributes.iter().map(|attribute| format!("{}: {}", attribute.name, title(attribute, language)));
-            entries.collect::<Vec<_>>().join("; ")
-        };
         let mut table = Self::default();
-        table.add_column("id", CellType::Text, "District and name", "Distrikt og navn");
-        table.add_column("time", CellType::Time, "When it was observed", "Hvornår det blev målt");
-        table.add_column("attribute", CellType::Text, &legend("en"), &legend("da"));
-        table.add_column("value", CellType::Number, "The value, if it is a number", "Værdien, hvis den er et tal");
-        table.add_column("text", CellType::Text, "Any other value", "Andre værdier");
-        table.add_column(
-            "period_s",
-            CellType::Integer,
-            "It is the last value in a period of this many seconds",
-            "Det er den sidste værdi i en periode på så mange sekunder",
-        );
+        table.add_column("id", CellType::Text, Heading::Text("portal-data-column-id"));
+        table.add_column("time", CellType::Time, Heading::Text("portal-data-column-time"));
+        table.add_column("attribute", CellType::Text, Heading::Legend(attributes.to_vec()));
+        table.add_column("value", CellType::Number, Heading::Text("portal-data-column-value"));
+        table.add_column("text", CellType::Text, Heading::Text("portal-data-column-text"));
+        table.add_column("period_s", CellType::Integer, Heading::Text("portal-data-column-period"));
         table.add_place();
         table
     }
@@ -99,7 +109,7 @@ impl Table {
         for point in points {
             let time = point.time.and_then(|time| Timestamp::from_second(time.seconds).ok());
             let value = cell(point.value.as_ref(), attribute);
-            let mut row = vec![json!(twin.name()), time_cell(time), json!(attribute.name)];
+            let mut row = vec![id_cell(twin), time_cell(time), json!(attribute.name)];
             row.extend([json!(value.as_f64()), json!(value.as_str()), json!(period_s)]);
             let is_position = attribute.r#type() == ValueType::Point;
             row.extend(if is_position { reported_place(point.value.as_ref()) } else { registered_place(twin) });
@@ -110,21 +120,13 @@ impl Table {
     /// From values of a data set's `counts`, with the periods that begin within `seconds`.
     pub(crate) fn of_counts<'a>(lists: impl IntoIterator<Item = &'a str>, seconds: &impl RangeBounds<i64>) -> Self {
         let mut table = Self::default();
-        table.add_column("district", CellType::Text, "District", "Distrikt");
-        table.add_column("time", CellType::Time, "Start of the hour or day", "Timens eller døgnets begyndelse");
-        table.add_column(
-            "count",
-            CellType::Integer,
-            "Count, rounded down to fives",
-            "Antal, rundet ned til nærmeste fem",
-        );
-        for list in lists {
-            let cells: Vec<Json> = serde_json::from_str(list).unwrap_or_default();
-            let Some(start) = cells.first().and_then(Json::as_i64).filter(|start| seconds.contains(start)) else {
-                continue;
-            };
-            let time = time_cell(Timestamp::from_second(start).ok());
-            table.rows.extend(cells[1..].chunks_exact(2).map(|row| vec![row[0].clone(), time.clone(), row[1].clone()]));
+        table.add_column("district", CellType::Text, Heading::Text("portal-data-column-district"));
+        table.add_column("time", CellType::Time, Heading::Text("portal-data-column-start"));
+        table.add_column("count", CellType::Integer, Heading::Text("portal-data-column-count"));
+        for row in lists.into_iter().flat_map(|list| of_list::<Counts>(&Value::from(list), None)) {
+            if row.time.is_some_and(|start| seconds.contains(&start.as_second())) {
+                table.rows.push(vec![json!(row.district), time_cell(row.time), json!(row.count)]);
+            }
         }
         table
     }
@@ -151,34 +153,34 @@ impl Table {
             ValueType::Point | ValueType::Geometry => CellType::Geometry,
             _ => CellType::Text,
         };
-        self.add_column(name, cell_type, &title(attribute, "en"), &title(attribute, "da"));
+        self.add_column(name, cell_type, Heading::Attribute(Box::new(attribute.clone())));
         if !attribute.property {
-            self.add_column(&format!("{name}_time"), CellType::Time, "Observed", "Målt");
-            self.add_column(&format!("{name}_quality"), CellType::Text, "Quality", "Kvalitet");
+            self.add_column(&format!("{name}_time"), CellType::Time, Heading::Text("portal-data-column-observed"));
+            self.add_column(&format!("{name}_quality"), CellType::Text, Heading::Text("portal-data-column-quality"));
         }
     }
 
     fn add_place(&mut self) {
-        self.add_column("latitude", CellType::Number, "Latitude", "Breddegrad");
-        self.add_column("longitude", CellType::Number, "Longitude", "Længdegrad");
+        self.add_column("latitude", CellType::Number, Heading::Text("portal-data-column-latitude"));
+        self.add_column("longitude", CellType::Number, Heading::Text("portal-data-column-longitude"));
     }
 
     /// A name that is taken gets an underscore. SQL ignores letter case.
-    fn add_column(&mut self, name: &str, cell_type: CellType, english: &str, danish: &str) {
+    fn add_column(&mut self, name: &str, cell_type: CellType, heading: Heading) {
         let mut name = name.to_owned();
         while self.columns.iter().any(|column| column.name.eq_ignore_ascii_case(&name)) {
             name.push('_');
         }
-        self.columns.push(Column { name, cell_type, english: english.to_owned(), danish: danish.to_owned() });
+        self.columns.push(Column { name, cell_type, heading });
     }
 }
 
 /// With its unit, or else its range.
-fn title(attribute: &Attribute, language: &str) -> String {
-    let title = attribute.title.get(language).unwrap_or(&attribute.name);
+fn title(attribute: &Attribute, language: Language) -> String {
+    let title = language.translated(&attribute.title).unwrap_or(&attribute.name);
     match (unit_symbol(&attribute.unit), attribute.minimum.zip(attribute.maximum)) {
-        _ if attribute.time => title.clone(),
-        ("", None) => title.clone(),
+        _ if attribute.time => title.to_owned(),
+        ("", None) => title.to_owned(),
         ("", Some((minimum, maximum))) => format!("{title} ({minimum}–{maximum})"),
         (unit, _) => format!("{title} ({unit})"),
     }
@@ -196,6 +198,10 @@ fn cell(value: Option<&Value>, attribute: &Attribute) -> Json {
         }
         None => Json::Null,
     }
+}
+
+fn id_cell(twin: &Twin) -> Json {
+    json!(twin.device.as_ref().map(|device| short(&device.name)))
 }
 
 fn time_cell(time: Option<Timestamp>) -> Json {

@@ -5,12 +5,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_api::v1::{Twin, Value, value};
+use kvarter_api::v1::{Attribute, Twin, Value};
 use kvarter_conventions::district_of_short;
+use kvarter_records::Record;
+use kvarter_records::kinds::{self, bus, timetable};
+use kvarter_records::rows::{self, bus_stop::Arrivals};
 use kvarter_routing::{Pattern, TripRow};
 
 use super::entities::Vehicle;
-use crate::{Content as _, Listed};
+use crate::Listed;
 
 /// A bus that is silent for longer has no live time.
 pub(super) const SILENT_MAX_S: i64 = 180;
@@ -59,32 +62,33 @@ pub(super) struct Departure<'a> {
 }
 
 impl Listed for Timetable {
-    const KIND: &str = "timetable";
+    type Kind = kinds::Timetable;
     const REFRESH: Duration = Duration::from_secs(60);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        let (pattern, trips) = Pattern::read(district_of_short(&twin.name()), |name| twin.value(name)?.text())?;
-        (twin.text("status") != "expired").then_some(Self { pattern, trips })
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        let (pattern, trips) =
+            Pattern::read(district_of_short(&record.name()), |name| Twin::value(record, name)?.text())?;
+        (!record.is(timetable::STATUS, timetable::Status::Expired)).then_some(Self { pattern, trips })
     }
 }
 
 impl Listed for Bus {
-    const KIND: &str = "bus";
+    type Kind = kinds::Bus;
     const REFRESH: Duration = Duration::from_secs(5);
 
     #[expect(clippy::cast_possible_truncation, reason = "whole seconds")]
-    fn of(twin: &Twin) -> Option<Self> {
-        let Some(value::Kind::Integer(sequence)) = twin.value("currentStopSequence")?.kind else { return None };
-        let seen_s = twin.observed_at("currentStopSequence")?.as_second();
-        let label = twin.device.as_ref()?.labels.get("timetable").cloned();
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        let seen_s = record.observed_at(bus::CURRENT_STOP_SEQUENCE)?.as_second();
+        let seconds = |delay: &Value| Some(i64::from(delay.number()? as i32));
+        let label = record.device.as_ref()?.labels.get("timetable").cloned();
         Some(Self {
-            trip: twin.text("tripId").to_owned(),
-            home: label.unwrap_or_else(|| district_of_short(&twin.name()).to_owned()),
-            sequence: sequence.try_into().ok()?,
+            trip: record.text(bus::TRIP_ID).to_owned(),
+            home: label.unwrap_or_else(|| district_of_short(&record.name()).to_owned()),
+            sequence: record.get(bus::CURRENT_STOP_SEQUENCE)?.try_into().ok()?,
             seen_s,
-            vehicle: Vehicle::of(twin, seen_s),
-            delay_s: twin.current("delay").and_then(Value::number).map(|delay_s| i64::from(delay_s as i32)),
-            last_delay_s: twin.value("delay").and_then(Value::number).map_or(0, |delay_s| i64::from(delay_s as i32)),
+            vehicle: Vehicle::of(record, seen_s),
+            delay_s: record.current(bus::DELAY).and_then(seconds),
+            last_delay_s: record.value(bus::DELAY).and_then(seconds).unwrap_or(0),
         })
     }
 }
@@ -96,16 +100,9 @@ impl Bus {
 }
 
 impl Prediction {
-    pub(super) fn decode(list: &str) -> Vec<Self> {
-        let cells: Vec<serde_json::Value> = serde_json::from_str(list).unwrap_or_default();
-        let row = |[line, _destination, trip, arrival]: &[serde_json::Value; 4]| {
-            Some(Self {
-                line: line.as_str()?.to_owned(),
-                trip: trip.as_str()?.to_owned(),
-                arrival_s: arrival.as_i64()?,
-            })
-        };
-        cells.as_chunks().0.iter().filter_map(row).collect()
+    pub(super) fn decode(list: &Value, stored: Option<&Attribute>) -> Vec<Self> {
+        let of_row = |row: Arrivals| Some(Self { line: row.line, trip: row.trip, arrival_s: row.arrival?.as_second() });
+        rows::of_list(list, stored).into_iter().filter_map(of_row).collect()
     }
 
     /// An import names each departure of a repeated trip `ID HH:MM:SS`.
@@ -260,7 +257,7 @@ mod tests {
     }
 
     fn predicted(trip: &str, minute: i64) -> Vec<Prediction> {
-        Prediction::decode(&format!(r#"["2A","Harbour","{trip}",{}]"#, EIGHT_S + 60 * minute))
+        Prediction::decode(&format!(r#"["2A","Harbour","{trip}",{}]"#, EIGHT_S + 60 * minute).as_str().into(), None)
     }
 
     fn bus(sequence: u32, minute: i64, delay_s: Option<i64>) -> [Bus; 1] {

@@ -13,11 +13,12 @@ use kvarter_kit::gtfs_realtime::{
     StopTimeUpdate, TimeRange, TranslatedString, Translation, TripDescriptor, TripUpdate, VEHICLE_LABEL,
     VehicleDescriptor, VehiclePosition,
 };
+use kvarter_records::Record;
+use kvarter_records::kinds::{self, bus};
 use kvarter_routing::{Pattern, repeated_trip};
 
 use super::Stop;
 use super::board::{Bus, DEVIATION_S, SILENT_MAX_S, Timetable, leaves_s};
-use crate::Content as _;
 
 /// An import cuts ids to the last whole character within 64 bytes, so a longer one than this may be incomplete.
 const WHOLE_ID_BYTES: usize = 60;
@@ -68,7 +69,7 @@ pub(super) fn stop_id(twin: &Twin) -> Option<String> {
 impl Vehicle {
     /// With the values that are as recent as the bus's stop at `seen_s`, since an entity has one timestamp.
     #[expect(clippy::cast_possible_truncation, reason = "the format has 32 bits")]
-    pub(super) fn of(twin: &Twin, seen_s: i64) -> Self {
+    pub(super) fn of(twin: &Record<'_, kinds::Bus>, seen_s: i64) -> Self {
         const SAME_REPORT_S: i64 = 30;
         let recent = |name: &str| {
             let reported = twin.reported.iter().find(|it| it.attribute == name)?;
@@ -76,18 +77,18 @@ impl Vehicle {
             (is_usable && seen_s - reported.observe_time?.seconds <= SAME_REPORT_S).then_some(reported.value.as_ref()?)
         };
         let number = |name, most: f64| recent(name)?.number().filter(|number| (0.0..=most).contains(number));
-        let position = match recent("location").and_then(|location| location.kind.as_ref()) {
+        let position = match recent(bus::LOCATION.key.name).and_then(|location| location.kind.as_ref()) {
             Some(value::Kind::Point(point)) => Some(Position {
                 latitude: point.latitude as f32,
                 longitude: point.longitude as f32,
-                bearing: number("heading", 360.0).map(|degrees| degrees as f32),
-                speed: number("speed", 150.0).map(|speed| (speed / KMH_PER_MPS) as f32),
+                bearing: number(bus::HEADING.key.name, 360.0).map(|degrees| degrees as f32),
+                speed: number(bus::SPEED.key.name, 150.0).map(|speed| (speed / KMH_PER_MPS) as f32),
                 odometer: None,
             }),
             _ => None,
         };
         let label = twin.device.as_ref().and_then(|device| device.labels.get(VEHICLE_LABEL));
-        let status = STOP_STATUSES.into_iter().find(|(_, name)| *name == twin.text("currentStatus"));
+        let status = STOP_STATUSES.into_iter().find(|(_, name)| *name == twin.variant(bus::CURRENT_STATUS));
         Self { id: label.cloned().unwrap_or_else(|| twin.name()), position, status: status.map(|(number, _)| number) }
     }
 }
@@ -208,19 +209,19 @@ impl<'a> Network<'a> {
     }
 
     /// Each warning in force, for the stops whose boards show it. The format cannot mark an exercise, so it has none.
-    pub(super) fn alerts(&self, warnings: &[Warning], page: &str) -> Vec<FeedEntity> {
+    pub(super) fn alerts(&self, warnings: &[Warning], page: &str, local_tag: &str) -> Vec<FeedEntity> {
         let real = Warning::in_force(warnings, self.now_s).into_iter().filter(|warning| !warning.is_exercise);
-        real.filter_map(|warning| self.alert(warning, page)).collect()
+        real.filter_map(|warning| self.alert(warning, page, local_tag)).collect()
     }
 
-    fn alert(&self, warning: &Warning, page: &str) -> Option<FeedEntity> {
+    fn alert(&self, warning: &Warning, page: &str, local_tag: &str) -> Option<FeedEntity> {
         let covered = self.stops.values().filter(|stop| stop.id.is_some() && warning.covers(self.district, stop.place));
         let alert = Alert {
             active_period: vec![TimeRange { start: Some(warning.sent_s), end: Some(warning.expires_s) }],
             informed_entity: covered.map(|stop| EntitySelector { stop_id: stop.id.clone() }).collect(),
-            url: translated(&format!("{page}?lang=da"), &format!("{page}?lang=en")),
-            header_text: translated(&warning.danish.headline, &warning.english.headline),
-            description_text: translated(&warning.danish.instruction, &warning.english.instruction),
+            url: translated(local_tag, &format!("{page}?lang={local_tag}"), &format!("{page}?lang=en")),
+            header_text: translated(local_tag, &warning.danish.headline, &warning.english.headline),
+            description_text: translated(local_tag, &warning.danish.instruction, &warning.english.instruction),
         };
         let has_stops = !alert.informed_entity.is_empty();
         has_stops.then(|| FeedEntity { id: warning.identifier(), alert: Some(alert.into()), ..FeedEntity::default() })
@@ -259,8 +260,8 @@ impl Run<'_> {
     }
 }
 
-fn translated(danish: &str, english: &str) -> Option<TranslatedString> {
-    let texts = [("da", danish), ("en", english)].into_iter().filter(|(_, text)| !text.is_empty());
+fn translated(local_tag: &str, local: &str, english: &str) -> Option<TranslatedString> {
+    let texts = [(local_tag, local), ("en", english)].into_iter().filter(|(_, text)| !text.is_empty());
     let translation: Vec<_> =
         texts.map(|(code, text)| Translation { text: text.to_owned(), language: Some(code.to_owned()) }).collect();
     (!translation.is_empty()).then_some(TranslatedString { translation })

@@ -57,7 +57,7 @@ pub(super) async fn feed(visit: Visit, Path((district, file)): Path<(String, Str
     if (now_s - edition.made_s).abs() >= EDITION_S {
         let network = Network::new(&district, &timetables, &stops, now_s);
         let (updates, positions) = network.buses(&buses, service.iter().any(|it| it.is_current(now_s)));
-        let alerts = network.alerts(&warnings, &visit.portal.url("/warnings"));
+        let alerts = network.alerts(&warnings, &visit.portal.url("/warnings"), visit.portal.languages.local_tag());
         *edition = Edition { made_s: now_s, feeds: [updates, positions, alerts].map(|it| encode(it, now_s)) };
     }
     let body = download("application/x-protobuf", edition.feeds[index].clone());

@@ -4,17 +4,16 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::DeviceName;
-use kvarter_api::v1::Twin;
 use kvarter_conventions::Point;
 use kvarter_records::kinds::work_order::{self, INACCESSIBLE, STATUS, Status, VISITED_AT};
 use kvarter_records::link::is_same_crew;
+use kvarter_records::sentences::Sentences;
 use kvarter_records::work_order::is_closed;
-use kvarter_records::{Change, Record, clear, set, set_time};
+use kvarter_records::{Change, Record, clear, kinds, set, set_time};
 use kvarter_routing::StopId;
 
-use super::round::{Refusal, Round, State, Tap, Task, dotted};
-use super::sentences::{Description, Templates};
-use crate::{Content as _, Listed, Problem, Visit, in_words, say};
+use super::round::{Description, Refusal, Round, State, Tap, Task};
+use crate::{Listed, Problem, Visit, dotted, in_words, text};
 
 /// For about a shift, a mark is shown and can be undone. An inaccessible order is then to be tried again.
 const SHOWN: SignedDuration = SignedDuration::from_hours(12);
@@ -41,23 +40,22 @@ struct Order {
 }
 
 impl Listed for Order {
-    const KIND: &str = "work_order";
+    type Kind = kinds::WorkOrder;
     const REFRESH: Duration = Duration::from_secs(5);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        let record = Record::of(twin);
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
         let crew = record.text(work_order::ASSIGNED_TO);
         (!crew.is_empty()).then(|| Self {
-            id: StopId::of(&format!("{} {}", twin.name(), twin.registered_at())),
-            name: twin.name(),
+            id: StopId::of(&format!("{} {}", record.name(), record.registered_at())),
+            name: record.name(),
             crew: crew.to_owned(),
-            title: twin.title().to_owned(),
+            title: record.title().to_owned(),
             device: in_words(record.text(work_order::DEVICE)),
-            description: Description::of(twin),
-            place: twin.place(),
+            description: Description::of(record, work_order::DESCRIPTION),
+            place: record.place(),
             due: record.time(work_order::EXPECTED_BY),
             status: record.variant(STATUS).to_owned(),
-            is_requested: twin
+            is_requested: record
                 .outranked
                 .iter()
                 .any(|it| it.attribute == STATUS.key.name && it.value == Some("open".into())),
@@ -123,23 +121,23 @@ pub(super) async fn read(visit: &Visit, crew: &str) -> Result<Round, Problem> {
     own.sort_by_key(|(order, _)| order.due.unwrap_or(Timestamp::MAX));
     let streets = visit.streets().await;
     let kinds = visit.city().kinds().await?;
-    let templates = Templates::of(kinds.values(), visit.language);
+    let sentences = Sentences::without_twins(visit.language, &kinds, &visit.zone);
     let task = |(order, state): (&Order, State)| {
         let street = order.place.and_then(|place| streets.name_near(place)).unwrap_or_default();
-        let (title, detail) = order.words(&templates.write(&order.description), street);
-        let due = order.due.map(|due| visit.day(due)).map(|day| say!(visit, "Due {day}", "Frist {day}"));
+        let (title, detail) = order.words(&order.description.shown(sentences), street);
+        let due = order.due.map(|due| text!(visit, "portal-drivers-due", day = visit.day(due)));
         Task {
             id: order.id,
-            title: if title.is_empty() { visit.pick("Work order", "Opgave").to_owned() } else { title },
+            title: if title.is_empty() { text!(visit, "portal-drivers-order") } else { title },
             detail: dotted(&[&detail, &due.unwrap_or_default()]),
-            verb: visit.pick("Done", "Udført"),
+            verb: text!(visit, "portal-drivers-order-done"),
             place: order.place,
             state,
             ..Task::default()
         }
     };
-    let title = if crew.is_empty() { visit.pick("Work orders", "Opgaver") } else { crew };
-    Ok(Round { title: title.to_owned(), tasks: own.into_iter().map(task).collect(), ..Round::default() })
+    let title = if crew.is_empty() { text!(visit, "portal-drivers-orders") } else { crew.to_owned() };
+    Ok(Round { title, tasks: own.into_iter().map(task).collect(), ..Round::default() })
 }
 
 pub(super) async fn store(visit: &Visit, crew: &str, tap: Tap) -> Result<Result<(), Refusal>, Problem> {

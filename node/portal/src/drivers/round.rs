@@ -1,13 +1,16 @@
 //! What tours and work orders have in common: a list of tasks, and the taps that change their states.
 
-use std::hash::{DefaultHasher, Hash, Hasher as _};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use jiff::Timestamp;
+use kvarter_control::{Attribute, Kind, Text};
 use kvarter_conventions::Point;
+use kvarter_records::Record;
+use kvarter_records::sentences::Sentences;
 use kvarter_routing::StopId;
 use maud::Markup;
 
-use crate::{Form, Language};
+use crate::{Form, Language, text};
 
 /// Its texts are in the visitor's language.
 #[derive(Debug, Default)]
@@ -43,7 +46,7 @@ pub(super) struct Task {
     pub(super) title: String,
     pub(super) detail: String,
     /// On the button for [`State::Done`].
-    pub(super) verb: &'static str,
+    pub(super) verb: String,
     pub(super) place: Option<Point>,
     pub(super) time: Option<Timestamp>,
     pub(super) level_percent: Option<f64>,
@@ -72,6 +75,24 @@ pub(super) enum Refusal {
     NotYours,
     Final,
     LogbookFull,
+}
+
+/// Of a job or a work order.
+#[derive(Default)]
+pub(super) struct Description {
+    text: String,
+    is_by_service: bool,
+}
+
+impl Description {
+    pub(super) fn of<K: Kind>(record: &Record<'_, K>, attribute: Attribute<K, Text>) -> Self {
+        Self { text: record.text(attribute).to_owned(), is_by_service: record.is_by_service(attribute) }
+    }
+
+    /// What people have written stays as it is.
+    pub(super) fn shown(&self, sentences: Sentences<'_>) -> String {
+        if self.is_by_service { sentences.translate(&self.text) } else { self.text.clone() }
+    }
 }
 
 impl Round {
@@ -106,25 +127,31 @@ impl Tap {
 }
 
 impl Refusal {
-    pub(super) fn text(&self, language: Language) -> &'static str {
+    pub(super) fn text(&self, language: Language) -> String {
         match self {
-            Self::NotYours => language.pick(
-                "Not saved, since it is no longer on your list. Please tell the office.",
-                "Ikke gemt, da opgaven ikke længere er på din liste. Giv kontoret besked.",
-            ),
-            Self::Final => language.pick(
-                "It is too late to change this here. Please tell the office.",
-                "Det er for sent at ændre det her. Giv kontoret besked.",
-            ),
-            Self::LogbookFull => language.pick(
-                "Not saved, since today's logbook is full. Please tell the office.",
-                "Ikke gemt, da dagens kørebog er fuld. Giv kontoret besked.",
-            ),
+            Self::NotYours => text!(language, "portal-drivers-refused-not-yours"),
+            Self::Final => text!(language, "portal-drivers-refused-final"),
+            Self::LogbookFull => text!(language, "portal-drivers-refused-logbook-full"),
         }
     }
 }
 
-/// The parts that are not empty, with dots between them.
-pub(super) fn dotted(parts: &[&str]) -> String {
-    parts.iter().copied().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" · ")
+#[cfg(test)]
+mod tests {
+    use jiff::tz::TimeZone;
+    use kvarter_languages::test_harness::language;
+    use kvarter_records::catalog::Kinds;
+    use kvarter_records::translation::test_harness::kind;
+
+    use super::*;
+
+    #[test]
+    fn only_the_descriptions_of_services_are_translated() {
+        let kinds = Kinds::new([kind("sharing")]);
+        let shown = |is_by_service| {
+            let description = Description { text: "Move 3 bicycles.".to_owned(), is_by_service };
+            description.shown(Sentences::without_twins(language("da"), &kinds, &TimeZone::UTC))
+        };
+        assert_eq!([true, false].map(shown), ["Flyt 3 cykler.", "Move 3 bicycles."]);
+    }
 }

@@ -2,31 +2,28 @@
 
 use std::time::Duration;
 
-use kvarter_api::v1::{Twin, value};
 use kvarter_conventions::Point;
+use kvarter_records::Record;
+use kvarter_records::kinds::{self, road_segment};
 use kvarter_routing::{Street, Streets, line_from_geojson};
 use maud::Markup;
 
 use super::round::{Round, State};
-use crate::{Content as _, Listed, Map, Mark, Problem, Tone, Visit};
+use crate::{Listed, Map, Mark, Problem, Tone, Visit, text};
 
 /// More would cover each other on a phone.
 const STOPS_DRAWN: usize = 24;
 const STOPS_BEHIND: usize = 4;
 
 impl Listed for Street {
-    const KIND: &str = "road_segment";
+    type Kind = kinds::RoadSegment;
     const REFRESH: Duration = Duration::from_secs(300);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        let crossing = |attribute| match twin.value(attribute)?.kind {
-            Some(value::Kind::Integer(number)) => Some(number),
-            _ => None,
-        };
+    fn read(road: &Record<'_, Self::Kind>) -> Option<Self> {
         Some(Self {
-            crossings: [crossing("startCrossing")?, crossing("endCrossing")?],
-            line: line_from_geojson(twin.text("location"))?,
-            is_one_way: twin.flag("oneWay"),
+            crossings: [road.get(road_segment::START_CROSSING)?, road.get(road_segment::END_CROSSING)?],
+            line: line_from_geojson(road.text(road_segment::LOCATION))?,
+            is_one_way: road.is(road_segment::ONE_WAY, true),
         })
     }
 }
@@ -48,7 +45,7 @@ pub(super) async fn map(visit: &Visit, round: &Round) -> Result<Markup, Problem>
     if let Some(position) = round.position {
         map = map.mark(position, Mark::Icon("truck"), Tone::Ink);
     }
-    Ok(map.render(visit, visit.pick("Map of the stops in the list", "Kort over stoppene på listen")).await)
+    Ok(map.render(visit, &text!(visit, "portal-drivers-map")).await)
 }
 
 /// From each place to the next; straight where there are no streets.

@@ -4,15 +4,16 @@ mod stops;
 
 use jiff::Timestamp;
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{self, Device, Twin};
-use kvarter_conventions::Point;
-use kvarter_model::CITY;
+use kvarter_api::v1::{Device, Twin};
+use kvarter_records::conversion::value::point_to_public;
 use kvarter_records::kinds::logbook::{INACCESSIBLE, LAST_STOP, SERVED, STATUS, Status};
+use kvarter_records::kinds::{WorkOrder, work_order};
 use kvarter_records::{Record, set};
 use kvarter_routing::{Logbook, UNDO_S, vehicle_record};
 
 use super::round::{Refusal, Round, State, Tap, Task};
-use crate::{Problem, Visit, say};
+use crate::reports::record::{in_city, with_given};
+use crate::{Problem, Visit, text};
 
 /// Marks from before midnight are kept for this long, so that the services get them.
 const KEPT_S: i64 = 3_600;
@@ -44,7 +45,7 @@ pub(super) async fn store(visit: &Visit, vehicle: &DeviceName, tap: Tap) -> Resu
     let Some([served, inaccessible]) = logbook.encode() else { return Ok(Err(Refusal::LogbookFull)) };
     // The logbook is written last, since a repeated tap stops when it finds its mark.
     if was_inaccessible || tap.state == State::Inaccessible {
-        visit.city().register(work_order(visit, &plan.round, task, tap.state)).await?;
+        visit.city().register(work_order(visit, &plan.round, task, tap.state)?).await?;
     }
     let mut content = vec![set(STATUS, Status::Open), set(SERVED, &served), set(INACCESSIBLE, &inaccessible)];
     if let Some(place) = task.place
@@ -118,35 +119,30 @@ async fn open_logbook(visit: &Visit, vehicle: &DeviceName) -> Result<Twin, Probl
 }
 
 /// Tells the staff of a stop that could not be reached, or withdraws that.
-fn work_order(visit: &Visit, round: &Round, task: &Task, state: State) -> Device {
-    let vehicle = &round.title;
-    let stop = &task.title;
-    let day = visit.day(visit.now);
-    let description =
-        say!(visit, "{vehicle} could not get to {stop} on {day}.", "{vehicle} kunne ikke komme til {stop} {day}.");
-    let status = if state == State::Inaccessible { "open" } else { "withdrawn" };
-    let content = [("status", status), ("description", &description), ("device", &task.subject)];
-    let content = content.into_iter().filter(|(_, text)| !text.is_empty());
-    let date = visit.zone.to_datetime(visit.now).date();
-    Device {
-        name: DeviceName::in_full(&format!("{CITY}/inaccessible-{date}-{}", task.id.0)),
-        kind: "work_order".to_owned(),
-        title: Some(
-            visit.pick("A driver could not get to a stop", "En chauffør kunne ikke komme til et stop").to_owned(),
-        ),
-        location: task.place.map(to_message),
-        properties: content.map(|(attribute, text)| (attribute.to_owned(), text.into())).collect(),
-        ..Device::default()
-    }
+fn work_order(visit: &Visit, round: &Round, task: &Task, state: State) -> Result<Device, Problem> {
+    let description = text!(
+        visit,
+        "portal-drivers-missed-stop",
+        vehicle = &round.title,
+        stop = &task.title,
+        day = visit.day(visit.now)
+    );
+    let status = if state == State::Inaccessible { work_order::Status::Open } else { work_order::Status::Withdrawn };
+    let content = [
+        set(work_order::STATUS, status),
+        set(work_order::DESCRIPTION, &description),
+        set(work_order::DEVICE, &task.subject),
+    ];
+    let name = in_city(&format!("inaccessible-{}-{}", visit.zone.to_datetime(visit.now).date(), task.id.0))?;
+    Ok(Device {
+        title: Some(text!(visit, "portal-drivers-missed-stop-title")),
+        location: task.place.map(point_to_public),
+        ..with_given::<WorkOrder>(&name, content)
+    })
 }
 
 fn record_of(kind: &str, vehicle: &DeviceName) -> Result<DeviceName, Problem> {
-    let name = kvarter_control::record_name(&vehicle_record(kind, &vehicle.short()));
-    DeviceName::new(CITY, &name).map_err(|_malformed| Problem::NotFound)
-}
-
-fn to_message(place: Point) -> v1::Point {
-    v1::Point { latitude: place.latitude(), longitude: place.longitude() }
+    in_city(&kvarter_control::record_name(&vehicle_record(kind, &vehicle.short())))
 }
 
 #[cfg(test)]

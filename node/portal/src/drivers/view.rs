@@ -3,52 +3,43 @@
 use kvarter_conventions::Point;
 use maud::{Markup, html};
 
-use super::round::{NextTour, Round, State, Task, dotted};
+use super::round::{NextTour, Round, State, Task};
 use super::route;
-use crate::{Answer, Page, Visit, icon, say, xml_text};
+use crate::{Answer, Page, Visit, dotted, icon, rich_text, text, xml_text};
 
 /// A bin from this level on is drawn as full.
 const FULL_PERCENT: f64 = 85.0;
 
 pub(super) async fn page(visit: &Visit, round: &Round, notices: &Markup) -> Answer {
     let map = route::map(visit, round).await?;
-    let end = round.end.map(|end| visit.clock(end)).map(|end| say!(visit, "done about {end}", "færdig ca. {end}"));
-    let progress = if round.is_tour {
-        visit.pick("Stop # of #", "Stop # af #")
-    } else {
-        visit.pick("Job # of #", "Opgave # af #")
-    };
     let previous_places = std::iter::once(None).chain(round.tasks.iter().map(|task| task.place));
     let page = Page::new(visit, &round.title).subtitle(visit.day(visit.now)).asset("drivers.css").asset("drivers.js");
     Ok(page.render(html! {
         p.notice.no-print id="offline" role="status" hidden {
             (icon("unplug"))
-            span {
-                (visit.pick("No connection. Go on: your taps are sent later. Last updated ", "Ingen forbindelse. Fortsæt bare: dine tryk sendes senere. Senest opdateret "))
-                time data-zone=[visit.zone.iana_name()] {}
-            }
+            span { (rich_text!(visit, "portal-drivers-offline", time = html! { time data-zone=[visit.zone.iana_name()] {} })) }
         }
-        noscript { p.notice { (visit.pick("Switch JavaScript on to mark stops.", "Slå JavaScript til for at markere stop.")) } }
+        noscript { p.notice { (text!(visit, "portal-drivers-needs-scripts")) } }
         div id="warnings" aria-live="polite" { (notices) }
         div id="route" { (map) }
         section.no-print id="next" aria-live="polite" tabindex="-1" hidden {
             p.quiet id="lead" {}
             h2 {}
-            div { p.quiet.grow id="detail" {} a.button { (icon("send")) (visit.pick("Navigate", "Vis vej")) } }
+            div { p.quiet.grow id="detail" {} a.button { (icon("send")) (text!(visit, "portal-drivers-navigate")) } }
         }
-        div id="round" data-version=(round.version(notices)) data-progress=(dotted(&[progress, &end.unwrap_or_default()]))
-            data-day=(visit.day(visit.now)) data-next=(visit.pick("Next", "Næste")) {
+        div id="round" data-version=(round.version(notices)) data-day=(visit.day(visit.now))
+            data-next=(text!(visit, "portal-drivers-next")) {
             section id="finished" hidden[!round.tasks.is_empty()] { (finished(visit, round)) }
             ol.rows id="ahead" {
                 @for ((number, task), previous) in (round.earlier + 1..).zip(&round.tasks).zip(previous_places) {
-                    (row(visit, number, task, previous))
+                    (row(visit, round, number, task, previous))
                 }
             }
-            ol.rows id="behind" aria-label=(visit.pick("Marked", "Markeret")) {}
+            ol.rows id="behind" aria-label=(text!(visit, "portal-drivers-marked")) {}
         }
         section.tools.no-print {
-            button id="print" type="button" { (icon("file-text")) (visit.pick("Print", "Udskriv")) }
-            a.button href={ (visit.uri.path()) "/route.gpx" } download { (icon("download")) "GPX" }
+            button id="print" type="button" { (icon("file-text")) (text!(visit, "portal-drivers-print")) }
+            a.button href={ (visit.uri.path()) "/route.gpx" } download translate="no" { (icon("download")) "GPX" }
         }
         (actions(visit))
     }))
@@ -56,57 +47,61 @@ pub(super) async fn page(visit: &Visit, round: &Round, notices: &Markup) -> Answ
 
 fn finished(visit: &Visit, round: &Round) -> Markup {
     let heading = if !round.tasks.is_empty() || round.earlier > 0 {
-        visit.pick("Nothing is left", "Der er ikke mere")
+        text!(visit, "portal-drivers-finished")
     } else if round.next.is_some() {
-        visit.pick("Your tour has not begun", "Din tur er ikke begyndt")
+        text!(visit, "portal-drivers-not-begun")
     } else if round.is_tour {
-        visit.pick("No tour right now", "Ingen tur lige nu")
+        text!(visit, "portal-drivers-no-tour")
     } else {
-        visit.pick("No work right now", "Ingen opgaver lige nu")
+        text!(visit, "portal-drivers-no-work")
     };
     html! {
         h2.big { (heading) }
         @if let Some(next) = &round.next {
             (next_tour(visit, next))
         } @else {
-            p.quiet { (visit.pick("New work appears here by itself.", "Nye opgaver vises her af sig selv.")) }
+            p.quiet { (text!(visit, "portal-drivers-waiting")) }
         }
     }
 }
 
 fn next_tour(visit: &Visit, tour: &NextTour) -> Markup {
-    let day = visit.day(tour.begin);
-    let clock = visit.clock(tour.begin);
-    let begin = say!(visit, "Next tour: {day} at {clock}", "Næste tur: {day} kl. {clock}");
-    let bins = match tour.bins {
-        1 => visit.pick("1 bin", "1 beholder").to_owned(),
-        count => say!(visit, "{count} bins", "{count} beholdere"),
-    };
-    let length = format!("{:.1} km", tour.length_km).replace('.', visit.pick(".", ","));
+    let begin = text!(visit, "portal-drivers-next-tour", day = visit.day(tour.begin), time = visit.clock(tour.begin));
+    let size =
+        text!(visit, "portal-drivers-tour-size", bins = tour.bins, length = visit.language.number(tour.length_km, 1));
     let stops = if tour.is_binding {
-        visit.pick("Its stops appear here on that day.", "Stoppene vises her på dagen.")
+        text!(visit, "portal-drivers-tour-binding")
     } else {
-        visit.pick(
-            "This is a forecast. The stops come when the shift begins.",
-            "Dette er en prognose. Stoppene kommer, når vagten begynder.",
-        )
+        text!(visit, "portal-drivers-tour-forecast")
     };
     html! {
-        p id="next-tour" { strong { (begin) } br; (dotted(&[&bins, &length])) }
+        p id="next-tour" { strong { (begin) } br; (size) }
         p.quiet { (stops) }
     }
 }
 
-fn row(visit: &Visit, number: usize, task: &Task, previous: Option<Point>) -> Markup {
-    let level = task.level_percent.map(|level| say!(visit, "{level} % full", "{level} % fuld")).unwrap_or_default();
+/// The subtitle while the task with this number is the next one.
+fn progress(visit: &Visit, round: &Round, number: usize) -> String {
+    let all = round.earlier + round.tasks.len();
+    let count = if round.is_tour {
+        text!(visit, "portal-drivers-stop-number", number = number, all = all)
+    } else {
+        text!(visit, "portal-drivers-job-number", number = number, all = all)
+    };
+    let end = round.end.map(|end| text!(visit, "portal-drivers-end", time = visit.clock(end)));
+    dotted(&[&count, &end.unwrap_or_default()])
+}
+
+fn row(visit: &Visit, round: &Round, number: usize, task: &Task, previous: Option<Point>) -> Markup {
+    let level = task.level_percent.map(|level| text!(visit, "portal-drivers-level", level = level)).unwrap_or_default();
     let place = task.place.map(|at| format!("{:.5},{:.5}", at.latitude(), at.longitude()));
-    let distance = previous.zip(task.place).map(|(from, to)| match from.distance_m(to) {
-        metres @ ..995.0 => format!("{:.0} m", (metres / 10.0).round() * 10.0),
-        metres => format!("{:.1} km", metres / 1e3).replace('.', visit.pick(".", ",")),
+    let lead = previous.zip(task.place).map(|(from, to)| match from.distance_m(to) {
+        metres @ ..995.0 => text!(visit, "portal-drivers-next-in-m", distance = (metres / 10.0).round() * 10.0),
+        metres => text!(visit, "portal-drivers-next-in-km", distance = visit.language.number(metres / 1e3, 1)),
     });
     html! {
-        li data-id=(task.id.0) data-number=(number) data-stored=(task.state.name()) data-verb=(task.verb) data-distance=[distance]
-            data-place=[&place] data-detail=(dotted(&[&task.detail, &level])) {
+        li data-id=(task.id.0) data-number=(number) data-stored=(task.state.name()) data-verb=(task.verb) data-lead=[lead]
+            data-place=[&place] data-detail=(dotted(&[&task.detail, &level])) data-progress=(progress(visit, round, number)) {
             button type="button" {
                 span.number { (number) }
                 span.grow {
@@ -116,7 +111,7 @@ fn row(visit: &Visit, number: usize, task: &Task, previous: Option<Point>) -> Ma
                 }
                 @if let Some(level) = task.level_percent {
                     meter.full[level >= FULL_PERCENT] max="100" value=(level) aria-hidden="true" {}
-                    span.level { (level) " %" }
+                    span.level { (text!(visit, "portal-drivers-percent", level = level)) }
                 }
                 @if let Some(time) = task.time { span.quiet { (visit.clock(time)) } }
             }
@@ -126,14 +121,14 @@ fn row(visit: &Visit, number: usize, task: &Task, previous: Option<Point>) -> Ma
 
 fn actions(visit: &Visit) -> Markup {
     html! {
-        div.actions id="actions" hidden data-unsent=(visit.pick("not sent yet", "ikke sendt endnu")) {
-            div id="refused" role="alert" hidden { p.alarm.grow {} button type="button" { "OK" } }
+        div.actions id="actions" hidden data-unsent=(text!(visit, "portal-drivers-unsent")) {
+            div id="refused" role="alert" hidden { p.alarm.grow {} button type="button" { (text!(visit, "portal-drivers-dismiss")) } }
             div id="last" hidden {
                 p.quiet.grow role="status" {}
-                button id="undo" type="button" { (icon("undo-2")) (visit.pick("Undo", "Fortryd")) }
+                button id="undo" type="button" { (icon("undo-2")) (text!(visit, "portal-drivers-undo")) }
             }
             button.primary id="done" type="button" { (icon("check")) span {} }
-            button id="inaccessible" type="button" { (visit.pick("Cannot get to it", "Kan ikke komme til")) }
+            button id="inaccessible" type="button" { (text!(visit, "portal-drivers-inaccessible")) }
         }
     }
 }

@@ -12,8 +12,7 @@ use maud::{Markup, html};
 
 use super::record::{self, Ideas};
 use super::{frame, round_link, support};
-use crate::reports::joined;
-use crate::{Answer, Form, Listed as _, Map, Mark, Problem, Tone, Visit, icon, say, secret};
+use crate::{Answer, Form, Listed as _, Map, Mark, Problem, Tone, Visit, dotted, icon, rich_text, secret, text};
 
 const MAP_WIDTH_M: f64 = 500.0;
 
@@ -24,7 +23,7 @@ async fn own(visit: &Visit, id: &str) -> Result<Option<(Record<'static, kinds::I
     let twin = visit.city().current_twin(&record::name_of(id)?).await?;
     let idea = twin.as_ref().and_then(Idea::of).filter(|idea| idea.key_digest == secret::digest([key]));
     let Some((twin, idea)) = twin.zip(idea) else { return Ok(None) };
-    let idea = idea.with_steps(&twin, visit.city().kinds().await?.get(Idea::KIND));
+    let idea = idea.with_steps(&twin, visit.city().kinds().await?.named(Idea::KIND));
     Ok(Some((Record::owning(twin), idea)))
 }
 
@@ -43,26 +42,27 @@ pub(super) async fn page(visit: Visit, Path(id): Path<String>, headers: HeaderMa
         || Map::fitting(&[]),
         |place| Map::around(place, MAP_WIDTH_M).mark(place, Mark::Icon("lightbulb"), Tone::Accent),
     );
-    let map = map.render(&visit, visit.pick("Map of the place", "Kort over stedet")).await;
+    let map = map.render(&visit, &text!(visit, "portal-map-of-place")).await;
     let cost = ideas.cost(idea);
-    let page = frame(&visit, if title.is_empty() { visit.pick("Your idea", "Dit forslag") } else { title });
-    let subtitle = joined(&[&say!(visit, "Idea {id}", "Forslag {id}"), &idea.street]);
+    let untitled = text!(visit, "portal-idea-untitled");
+    let page = frame(&visit, if title.is_empty() { &untitled } else { title });
+    let subtitle = dotted(&[&text!(visit, "portal-idea-number", id = &id), &idea.street]);
     Ok(page.subtitle(subtitle).read_at(ideas.all.read_at).render(html! {
         (map)
         section {
             p.written { (text) }
             div.card { h2.big { (ideas.stage_title(&idea.status)) } (outlook(&visit, &ideas, idea)) }
             (support::offer(&visit, &headers, idea))
-            @for round in ideas.rounds.iter().filter(|round| round.ballot.contains_key(&id)) { (round_link(&visit, round)) }
+            @for round in ideas.rounds().filter(|round| round.project(&id).is_some()) { (round_link(&visit, round)) }
             @if cost.is_some() || !idea.answer.is_empty() {
-                h2 { (visit.pick("The town's answer", "Kommunens svar")) }
+                h2 { (text!(visit, "portal-idea-answer")) }
                 p.written { (idea.answer) }
-                @if let Some(cost) = cost { p { (visit.pick("Cost: ", "Pris: ")) strong { (cost) } } }
+                @if let Some(cost) = cost { p { (rich_text!(visit, "portal-idea-cost", cost = html! { strong { (cost) } })) } }
             }
             @if !idea.steps.is_empty() { (steps(&visit, idea)) }
             @if let Some((twin, _)) = &own { (for_author(&visit, twin, idea)) }
         }
-        div.actions { a.button href="/ideas" { (visit.pick("All ideas", "Alle forslag")) } }
+        div.actions { a.button href="/ideas" { (text!(visit, "portal-idea-all")) } }
     }))
 }
 
@@ -71,23 +71,11 @@ fn outlook(visit: &Visit, ideas: &Ideas<'_>, idea: &Idea) -> Markup {
     let until = idea.support_until.map(|time| visit.day(time)).unwrap_or_default();
     let due = idea.answer_by.map(|time| visit.day(time)).unwrap_or_default();
     let text = match idea.status.as_str() {
-        "new" => say!(
-            visit,
-            "Thank you. It is public when we have read it.",
-            "Tak. Det bliver offentligt, når vi har læst det."
-        ),
-        "support" => say!(
-            visit,
-            "The town answers if it has enough by {until}.",
-            "Kommunen svarer, hvis det har nok senest {until}."
-        ),
-        "review" if idea.answer_by < Some(visit.now) => {
-            say!(visit, "Our answer was due on {due}. We are sorry.", "Vi skulle have svaret {due}. Vi beklager.")
-        }
-        "review" => say!(visit, "The town answers by {due}.", "Kommunen svarer senest {due}."),
-        "ready" => {
-            say!(visit, "It can be on the ballot of a coming round.", "Det kan komme med i en kommende afstemning.")
-        }
+        "new" => text!(visit, "portal-idea-new"),
+        "support" => text!(visit, "portal-idea-needs-support", until = until),
+        "review" if idea.answer_by < Some(visit.now) => text!(visit, "portal-idea-answer-overdue", due = due),
+        "review" => text!(visit, "portal-idea-answer-due", due = due),
+        "ready" => text!(visit, "portal-idea-ready"),
         _ => return html! {},
     };
     html! {
@@ -100,10 +88,11 @@ fn outlook(visit: &Visit, ideas: &Ideas<'_>, idea: &Idea) -> Markup {
 
 fn steps(visit: &Visit, idea: &Idea) -> Markup {
     html! {
-        h2 { (visit.pick("The work", "Arbejdet")) }
+        h2 { (text!(visit, "portal-idea-work")) }
         ol.history reversed {
             @for (time, text) in idea.steps.iter().rev() {
-                li { p { (text) } p.quiet { @if *time > visit.now { (visit.pick("Planned for ", "Planlagt til ")) } (visit.day(*time)) } }
+                @let day = visit.day(*time);
+                li { p { (text) } p.quiet { @if *time > visit.now { (text!(visit, "portal-idea-step-planned", day = day)) } @else { (day) } } }
             }
         }
     }
@@ -111,20 +100,18 @@ fn steps(visit: &Visit, idea: &Idea) -> Markup {
 
 fn for_author(visit: &Visit, twin: &Record<'_, kinds::Idea>, idea: &Idea) -> Markup {
     let public = format!("/ideas/{}", idea.id);
+    let link = html! { a href=(public) translate="no" { (visit.portal.url(&public)) } };
     html! {
         form.card method="post" {
-            p.fact { (icon("key-round")) (visit.pick(
-                "Save the address of this page to follow your idea, and keep it to yourself. We cannot send it again.",
-                "Gem denne sides adresse for at følge dit forslag, og hold den for dig selv. Vi kan ikke sende den igen.",
-            )) }
-            @if idea.is_public() { p { (visit.pick("To share: ", "Til deling: ")) a href=(public) { (visit.portal.url(&public)) } } }
+            p.fact { (icon("key-round")) (text!(visit, "portal-idea-own-link")) }
+            @if idea.is_public() { p { (rich_text!(visit, "portal-idea-share", link = link)) } }
             @if !twin.text(CONTACT).is_empty() {
-                button name="action" value="erase" { (visit.pick("Erase my e-mail address", "Slet min e-mailadresse")) }
+                button name="action" value="erase" { (text!(visit, "portal-idea-erase-address")) }
             }
             @if idea.can_be_withdrawn() {
                 details {
-                    summary { (visit.pick("Withdraw the idea", "Træk forslaget tilbage")) }
-                    button name="action" value="withdraw" { (visit.pick("Withdraw and erase it for good", "Træk det tilbage, og slet det")) }
+                    summary { (text!(visit, "portal-idea-withdraw")) }
+                    button name="action" value="withdraw" { (text!(visit, "portal-idea-withdraw-confirm")) }
                 }
             }
         }
@@ -143,10 +130,7 @@ pub(super) async fn act(visit: Visit, Path(id): Path<String>, form: Form) -> Ans
                 return Err(Problem::Busy);
             }
         }
-        _ => {
-            let text = say!(visit, "The town has answered already.", "Kommunen har allerede svaret.");
-            return Err(Problem::Invalid(text));
-        }
+        _ => return Err(Problem::Invalid(text!(visit, "portal-idea-answered"))),
     }
     Ok(Redirect::to(&format!("{}{}", visit.uri.path(), visit.query.with(&[]))).into_response())
 }

@@ -14,16 +14,16 @@ use crate::form::Fields;
 use crate::reports::details::token;
 use crate::reports::intake::{check_in_town, locate, plain};
 use crate::reports::record::with_given;
-use crate::reports::{followers, joined, place};
-use crate::{Answer, Form, Listed as _, Page, Problem, Visit, icon, say, secret};
+use crate::reports::{followers, place};
+use crate::{Answer, Form, Listed as _, Page, Problem, Visit, dotted, icon, secret, text};
 
 /// In UTF-16 units, as browsers count. Each takes at most three bytes of the room in the kind.
 const TITLE_LENGTH_MAX: usize = 80;
 const TEXT_LENGTH_MAX: usize = 1_000;
 
-fn step<'a>(visit: &'a Visit, number: u8, street: &str) -> Page<'a> {
-    let step = say!(visit, "Step {number} of 2", "Trin {number} af 2");
-    super::frame(visit, visit.pick("Propose an idea", "Stil et forslag")).subtitle(joined(&[&step, street]))
+fn step<'a>(visit: &'a Visit, number: u32, street: &str) -> Page<'a> {
+    let step = text!(visit, "portal-step", number = number, all = 2);
+    super::frame(visit, &text!(visit, "portal-ideas-propose")).subtitle(dotted(&[&step, street]))
 }
 
 pub(super) async fn place(visit: Visit) -> Answer {
@@ -34,9 +34,9 @@ pub(super) async fn place(visit: Visit) -> Answer {
         (chooser)
         div.actions {
             @if let Some(pin) = pin {
-                a.button.primary href={ "/ideas/new/details?at=" (place::coordinates(pin)) } { (visit.pick("It is here", "Det er her")) }
+                a.button.primary href={ "/ideas/new/details?at=" (place::coordinates(pin)) } { (text!(visit, "portal-place-confirm")) }
             } @else {
-                a.button href="/ideas/new/details" { (visit.pick("Describe the place in words", "Beskriv stedet med ord")) }
+                a.button href="/ideas/new/details" { (text!(visit, "portal-place-in-words")) }
             }
         }
     }))
@@ -60,10 +60,11 @@ async fn store(visit: &Visit, form: &Fields, key: &str) -> Result<String, Proble
     let text = plain(form.text("text"));
     let fits = |text: &str, most| (1..=most).contains(&text.encode_utf16().count());
     if !fits(&title, TITLE_LENGTH_MAX) || !fits(&text, TEXT_LENGTH_MAX) {
-        return Err(Problem::Invalid(say!(
+        return Err(Problem::Invalid(text!(
             visit,
-            "Write a title of at most {TITLE_LENGTH_MAX} characters, and a text of at most {TEXT_LENGTH_MAX}.",
-            "Skriv en titel på højst {TITLE_LENGTH_MAX} tegn og en tekst på højst {TEXT_LENGTH_MAX}."
+            "portal-proposal-length",
+            title = TITLE_LENGTH_MAX,
+            text = TEXT_LENGTH_MAX
         )));
     }
     if let Some(email) = form.get("email") {
@@ -82,10 +83,7 @@ async fn store(visit: &Visit, form: &Fields, key: &str) -> Result<String, Proble
         None => visit.city().register(idea).await?,
         Some(earlier) if earlier.key_digest == secret::digest([key]) => {}
         // Two keys have the same number.
-        Some(_) => {
-            let text = say!(visit, "Please change a word, and send it again.", "Ret et ord, og send igen.");
-            return Err(Problem::Invalid(text));
-        }
+        Some(_) => return Err(Problem::Invalid(text!(visit, "portal-send-changed"))),
     }
     Ok(id)
 }
@@ -98,13 +96,10 @@ async fn admit(visit: &Visit) -> Result<(), Problem> {
     let all = visit.city().all::<Idea>().await?;
     let unmoderated = all.iter().filter(|idea| idea.status == "new").count();
     let kept = all.iter().filter(|idea| !is_discarded(Idea::KIND, &idea.status)).count();
-    limits.records.unless(kept < IDEAS_MAX && unmoderated < NEW_IDEAS_MAX).map_err(|_busy| {
-        Problem::Forbidden(say!(
-            visit,
-            "The town has more ideas than it can handle now. Please keep your text, and try another day.",
-            "Kommunen har flere forslag, end den kan behandle nu. Gem din tekst, og prøv en anden dag."
-        ))
-    })
+    limits
+        .records
+        .unless(kept < IDEAS_MAX && unmoderated < NEW_IDEAS_MAX)
+        .map_err(|_busy| Problem::Forbidden(text!(visit, "portal-proposal-too-many")))
 }
 
 async fn render(visit: &Visit, typed: &Fields, problem: Option<&Problem>) -> Answer {
@@ -116,28 +111,21 @@ async fn render(visit: &Visit, typed: &Fields, problem: Option<&Problem>) -> Ans
             section {
                 @if let Some(problem) = problem { p.notice.alarm role="alert" { (icon("triangle-alert")) (problem.text(visit.language)) } }
                 label {
-                    (visit.pick("Title", "Titel"))
+                    (text!(visit, "portal-proposal-title"))
                     input name="title" value=(typed.text("title")) maxlength=(TITLE_LENGTH_MAX) autocomplete="off" required;
                 }
                 label {
-                    (visit.pick("What should the town do, where, and why?", "Hvad skal kommunen gøre, hvor og hvorfor?"))
+                    (text!(visit, "portal-proposal-text"))
                     textarea name="text" rows="7" required { (typed.text("text")) }
-                    span.quiet { (say!(
-                        visit,
-                        "At most {TEXT_LENGTH_MAX} characters, and no names, please. Our staff read it before it is public.",
-                        "Højst {TEXT_LENGTH_MAX} tegn, og undgå navne. Vi læser teksten, før den bliver offentlig."
-                    )) }
+                    span.quiet { (text!(visit, "portal-proposal-text-hint", most = TEXT_LENGTH_MAX)) }
                 }
                 label {
-                    (visit.pick("E-mail, in case we have questions (optional)", "E-mail, hvis vi har spørgsmål (valgfrit)"))
+                    (text!(visit, "portal-proposal-address"))
                     input type="email" name="email" value=(typed.text("email")) autocomplete="email";
-                    span.quiet { (visit.pick(
-                        "It is never public. We erase it after a year, and you can erase it sooner.",
-                        "Den bliver aldrig offentlig. Vi sletter den efter et år, og du kan selv slette den før.",
-                    )) }
+                    span.quiet { (text!(visit, "portal-proposal-privacy")) }
                 }
             }
-            div.actions { button.primary { (icon("send")) (visit.pick("Send the idea", "Send forslaget")) } }
+            div.actions { button.primary { (icon("send")) (text!(visit, "portal-proposal-send")) } }
         }
     }))
 }

@@ -12,7 +12,7 @@ use maud::{Markup, html};
 
 use super::record;
 use crate::reports::details::token;
-use crate::{Answer, Form, Problem, Visit, icon, say, secret};
+use crate::{Answer, Form, Problem, Visit, icon, secret, text};
 
 /// The kind has room for 500 keys of this length.
 const KEY_DIGITS: usize = 8;
@@ -33,16 +33,13 @@ fn key(idea: &Idea, token: &str) -> String {
 pub(super) fn offer(visit: &Visit, headers: &HeaderMap, idea: &Idea) -> Markup {
     html! {
         @if cookie(headers).is_some_and(|token| idea.supporter_keys.contains(&key(idea, token))) {
-            p.notice.good role="status" { (icon("check")) (visit.pick("You support this idea.", "Du støtter dette forslag.")) }
+            p.notice.good role="status" { (icon("check")) (text!(visit, "portal-support-given")) }
         } @else if idea.takes_support(visit.now) {
             form.card method="post" action={ "/ideas/" (idea.id) "/support" } {
                 // Two clicks count once, also before there is a cookie.
                 input type="hidden" name="token" value=(secret::random());
-                button.primary { (visit.pick("Support this idea", "Støt forslaget")) }
-                p.quiet { (visit.pick(
-                    "Each person may support it once. We do not ask who you are; a cookie remembers your support for a year.",
-                    "Hver person må støtte én gang. Vi spørger ikke, hvem du er; en cookie husker din støtte i et år.",
-                )) }
+                button.primary { (text!(visit, "portal-support")) }
+                p.quiet { (text!(visit, "portal-support-privacy")) }
             }
         }
     }
@@ -73,8 +70,7 @@ async fn count(visit: &Visit, id: &str, token: &str) -> Result<(), Problem> {
             return Ok(());
         }
         if !idea.takes_support(visit.now) {
-            let text = say!(visit, "This idea no longer gathers support.", "Forslaget samler ikke længere støtte.");
-            return Err(Problem::Invalid(text));
+            return Err(Problem::Invalid(text!(visit, "portal-support-ended")));
         }
         let keys = format!("{} {key}", idea.supporter_keys);
         let values = [set(SUPPORTERS, idea.supporters + 1), set(SUPPORTER_KEYS, keys.trim())];

@@ -6,15 +6,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use kvarter_api::v1::Twin;
 use kvarter_conventions::{Point, name_part};
 use kvarter_kit::text_file;
+use kvarter_records::Record;
+use kvarter_records::kinds::{self, road_segment};
 use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::view::{Bounds, View};
 use crate::search::bare_vowels;
-use crate::{Content as _, Listed, Snapshot};
+use crate::{Listed, Snapshot};
 
 /// A place further than this from a street is not named after it.
 const NEAR_M: f64 = 100.0;
@@ -89,13 +90,13 @@ impl Feature {
 }
 
 impl Listed for Feature {
-    const KIND: &str = "road_segment";
+    type Kind = kinds::RoadSegment;
     const REFRESH: Duration = Duration::from_secs(300);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        let feature =
-            Self::new(twin.text("roadName"), Layer::of_road(twin.text("roadClass")), lines(twin.text("location")))?;
-        Some(Self { credit: twin.device.as_ref()?.labels.get("credit").cloned().unwrap_or_default(), ..feature })
+    fn read(road: &Record<'_, Self::Kind>) -> Option<Self> {
+        let layer = Layer::of_road(road.variant(road_segment::ROAD_CLASS));
+        let feature = Self::new(road.text(road_segment::ROAD_NAME), layer, lines(road.text(road_segment::LOCATION)))?;
+        Some(Self { credit: road.label("credit").to_owned(), ..feature })
     }
 }
 

@@ -5,7 +5,7 @@ use http::StatusCode;
 use http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, CONTENT_TYPE};
 use serde_json::json;
 
-use crate::{Language, Problem};
+use crate::{Problem, Visit};
 
 #[derive(Debug)]
 pub(crate) enum Error {
@@ -37,22 +37,27 @@ impl IntoResponse for Error {
             Self::NotAcceptable => {
                 (StatusCode::NOT_ACCEPTABLE, "InvalidRequest", "accept application/json or application/ld+json")
             }
-            Self::Portal(problem) => {
-                let name = match problem {
-                    Problem::NotFound => "ResourceNotFound",
-                    Problem::Unavailable | Problem::Busy => "InternalError",
-                    _ => "InvalidRequest",
-                };
-                (problem.status(), name, problem.text(Language::En))
-            }
+            Self::Portal(problem) => return problem.clone().into_response(),
         };
-        let body = json!({
-            "type": format!("https://uri.etsi.org/ngsi-ld/errors/{name}"),
-            "title": status.canonical_reason(),
-            "status": status.as_u16(),
-            "detail": detail,
-        });
-        (status, [(CONTENT_TYPE, "application/json"), (ACCESS_CONTROL_ALLOW_ORIGIN, "*")], body.to_string())
-            .into_response()
+        respond(status, name, detail)
     }
+}
+
+pub(crate) fn problem(visit: &Visit, problem: &Problem) -> Response {
+    let name = match problem {
+        Problem::NotFound => "ResourceNotFound",
+        Problem::Unavailable | Problem::Busy => "InternalError",
+        _ => "InvalidRequest",
+    };
+    respond(problem.status(), name, &problem.text(visit.portal.languages.english()))
+}
+
+fn respond(status: StatusCode, name: &str, detail: &str) -> Response {
+    let body = json!({
+        "type": format!("https://uri.etsi.org/ngsi-ld/errors/{name}"),
+        "title": status.canonical_reason(),
+        "status": status.as_u16(),
+        "detail": detail,
+    });
+    (status, [(CONTENT_TYPE, "application/json"), (ACCESS_CONTROL_ALLOW_ORIGIN, "*")], body.to_string()).into_response()
 }

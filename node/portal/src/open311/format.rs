@@ -25,7 +25,9 @@ pub(super) fn respond(visit: &Visit, root: &str, content: &Json) -> Response {
 pub(crate) fn error(visit: &Visit, problem: &Problem) -> Response {
     let status = if matches!(problem, Problem::TooLarge(_)) { StatusCode::BAD_REQUEST } else { problem.status() };
     let description = match problem {
-        Problem::NotFound => "The service_code, service_request_id or path is unknown; see /open311/v2/services.xml.",
+        Problem::NotFound => {
+            "The service_code, service_request_id or path is unknown; see /open311/v2/services.xml.".to_owned()
+        }
         _ => problem.text(visit.language),
     };
     (status, respond(visit, "errors", &json!([{ "code": status.as_u16(), "description": description }])))

@@ -8,10 +8,11 @@ use serde_json::json;
 use super::filter;
 use super::format::respond;
 use crate::arguments::web_url;
+use crate::form::Fields;
+use crate::reports::catalog;
 use crate::reports::intake::{Comment, Submission};
 use crate::reports::record::Report;
-use crate::reports::{catalog, danger};
-use crate::{Answer, Form, Problem, Visit, say, secret};
+use crate::{Answer, Form, Problem, Visit, secret, text};
 
 /// Statuses of FixMyStreet that say nothing about whether the problem is gone.
 const NEUTRAL_STATUSES: [&str; 9] = [
@@ -51,19 +52,16 @@ pub(super) async fn request(visit: Visit, form: Form) -> Answer {
         address,
         description: form.text("description"),
         email: form.text("email"),
+        further: &Fields::default(),
         photos: &form.files,
         photo_urls: media_urls(&form)?,
     };
     let id = submission.store(&visit).await?;
     let link = visit.portal.url(&format!("/reports/{id}"));
-    let mut notice = say!(visit, "Follow the report at {link}", "Følg henvendelsen på {link}");
-    if danger::is_in(submission.description) {
-        let number = &visit.portal.settings.emergency_number;
-        notice = say!(
-            visit,
-            "If anybody is in danger, call {number}. {notice}",
-            "Ring {number}, hvis nogen er i fare. {notice}"
-        );
+    let mut notice = text!(visit, "portal-open311-follow", link = link);
+    if visit.portal.danger_words.are_in(submission.description) {
+        notice =
+            text!(visit, "portal-open311-danger", number = &visit.portal.settings.emergency_number, notice = notice);
     }
     let created = json!([{ "service_request_id": id, "service_notice": notice, "account_id": null }]);
     Ok((StatusCode::CREATED, respond(&visit, "service_requests", &created)).into_response())
@@ -85,11 +83,7 @@ pub(super) async fn update(visit: Visit, form: Form) -> Answer {
     let mut lines = vec![description.to_owned()];
     lines.extend(media_urls(&form)?);
     if !form.files.is_empty() {
-        lines.push(say!(
-            visit,
-            "(A photo came with this. It was not stored.)",
-            "(Der fulgte et foto med. Det blev ikke gemt.)"
-        ));
+        lines.push(text!(visit, "portal-open311-photo-dropped"));
     }
     let sender_id = form.get("update_id").map_or_else(|| form.digest(), str::to_owned);
     let comment = Comment {

@@ -1,19 +1,19 @@
 //! What can be reported, and the words for a report's progress in one language. Both come from the cluster.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use kvarter_api::v1::{Attribute, Kind, Title, Twin};
+use kvarter_api::v1::{Attribute, Title, Twin};
 use kvarter_conventions::name_part;
 use kvarter_records::Record;
+use kvarter_records::catalog::Kinds;
 use kvarter_records::kinds::report_category::{DEVICE_KINDS, TITLE_DA, TITLE_EN};
 use kvarter_records::kinds::{ReportCategory, report};
-use kvarter_records::report::Update;
+use kvarter_records::report::{Update, form_fields};
 
 use super::record::Report;
 use crate::city::City;
-use crate::{Content as _, Language, Listed, Problem, Snapshot, say};
+use crate::{Language, Listed, Problem, Snapshot, entered, text};
 
 pub(super) const OTHER: &str = "other";
 
@@ -37,18 +37,19 @@ struct Category {
 }
 
 impl Listed for Category {
-    const KIND: &str = "report_category";
+    type Kind = ReportCategory;
     const REFRESH: Duration = Duration::from_secs(10);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        Some(Self { code: twin.name().strip_prefix("city/category-")?.to_owned(), twin: Record::owning(twin.clone()) })
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        let code = record.name().strip_prefix("city/category-")?.to_owned();
+        Some(Self { code, twin: Record::owning(Twin::clone(record)) })
     }
 }
 
 pub(crate) struct Catalog {
-    kinds: Snapshot<BTreeMap<String, Kind>>,
+    kinds: Snapshot<Kinds>,
     categories: Snapshot<Vec<Category>>,
-    language: Language,
+    pub(super) language: Language,
 }
 
 /// As the service reads a report's category.
@@ -68,7 +69,7 @@ impl Catalog {
 
     /// The codes of the categories that citizens can choose.
     pub(crate) fn offered(&self) -> Vec<&str> {
-        let built_in = self.kinds.get(Category::KIND).into_iter().flat_map(|kind| kind.texts.keys());
+        let built_in = self.kinds.named(Category::KIND).into_iter().flat_map(|kind| kind.texts.keys());
         let mut codes: Vec<_> = built_in.chain(self.categories.iter().map(|it| &it.code)).map(String::as_str).collect();
         codes.retain(|code| self.record(code).is_none_or(|category| category.is_offered()));
         let rank = |code| BUILT_IN.iter().position(|(own, ..)| *own == code).unwrap_or(BUILT_IN.len());
@@ -81,12 +82,17 @@ impl Catalog {
         if self.offered().contains(&code) { Ok(()) } else { Err(Problem::NotFound) }
     }
 
+    /// What staff have entered, or else the title of a built-in category, which the kind has in all languages.
     pub(crate) fn title<'a>(&'a self, code: &'a str) -> &'a str {
-        let [own, other] = self.language.pick([TITLE_EN, TITLE_DA], [TITLE_DA, TITLE_EN]);
-        let mut entered =
-            self.record(code).into_iter().flat_map(|twin| [twin.text(own), twin.text(other), twin.title()]);
-        let built_in = || self.translated(self.kinds.get(Category::KIND)?.texts.get(code)?);
-        entered.find(|title| !title.is_empty()).or_else(built_in).unwrap_or(code)
+        let built_in = self.kinds.named(Category::KIND).and_then(|kind| self.translated(kind.texts.get(code)?));
+        let Some(record) = self.record(code) else { return built_in.unwrap_or(code) };
+        let attributes = entered(self.language, [TITLE_EN, TITLE_DA], [TITLE_DA, TITLE_EN]);
+        match attributes.into_iter().find(|attribute| !record.text(*attribute).is_empty()) {
+            Some(attribute) if record.is_by_service(attribute) => built_in.unwrap_or(record.text(attribute)),
+            Some(attribute) => record.text(attribute),
+            None if record.title().is_empty() => built_in.unwrap_or(code),
+            None => record.title(),
+        }
     }
 
     pub(super) fn has_devices_of(&self, code: &str, kind: &str) -> bool {
@@ -97,46 +103,59 @@ impl Catalog {
     }
 
     /// `None` for the cluster's own rules, which are about connections and data.
-    pub(super) fn fault(&self, kind: &str, rule: &str) -> Option<&str> {
-        if self.kinds.get("alarm")?.alarm_titles.contains_key(rule) {
+    pub(super) fn fault(&self, kind: &str, rule: &str) -> Option<String> {
+        if self.kinds.named("alarm")?.alarm_titles.contains_key(rule) {
             return None;
         }
-        let title = self.kinds.get(kind)?.alarm_titles.get(rule).and_then(|title| self.translated(title));
-        Some(title.unwrap_or(self.language.pick("Fault", "Fejl")))
+        let title = self.kinds.named(kind)?.alarm_titles.get(rule).and_then(|title| self.translated(title));
+        Some(title.map_or_else(|| text!(self.language, "portal-known-fault"), str::to_owned))
     }
 
     /// `Forwarded to the Road Directorate`
     pub(crate) fn status(&self, report: &Report) -> String {
-        self.outcome(report, self.attribute(report::STATUS.key.name), &report.status)
+        self.outcome(report, self.kinds.stored(report::STATUS.key), &report.status)
     }
 
     /// `Delayed. Expected by 8 January 2027.`, and the staff's answer.
     pub(crate) fn update(&self, report: &Report, update: &Update, zone: &TimeZone) -> String {
-        let events = self
-            .attribute(report::UPDATES.key.name)
-            .and_then(|list| list.columns.iter().find(|column| column.name == "event"));
-        let mut text = self.outcome(report, events, &update.event) + ".";
-        if update.is_open
-            && let Some(time) = update.expected_by
-        {
-            let date = self.language.date(zone.to_datetime(time).date());
-            text += &say!(self.language, " Expected by {date}.", " Forventes udbedret senest {date}.");
-        }
-        format!("{text} {}", update.answer).trim_end().to_owned()
+        let columns = self.kinds.stored(report::UPDATES.key).map_or(&[][..], |list| &list.columns);
+        let event = self.outcome(report, columns.iter().find(|column| column.name == "event"), &update.event);
+        let text = match update.expected_by {
+            Some(time) if update.is_open => {
+                let date = self.language.date(zone.to_datetime(time).date());
+                text!(
+                    self.language,
+                    "portal-report-update-with-date",
+                    event = event,
+                    date = date,
+                    answer = &update.answer
+                )
+            }
+            _ => text!(self.language, "portal-report-update", event = event, answer = &update.answer),
+        };
+        text.trim_end().to_owned()
+    }
+
+    /// The further fields of the form, with their titles.
+    pub(super) fn fields(&self) -> Vec<(&Attribute, &str)> {
+        let fields = form_fields(self.kinds.named(Report::KIND)).into_iter();
+        fields.map(|field| (field, self.language.translated(&field.title).unwrap_or(&field.name))).collect()
     }
 
     fn outcome(&self, report: &Report, attribute: Option<&Attribute>, value: &str) -> String {
         let title =
             attribute.and_then(|attribute| self.translated(attribute.value_titles.get(value)?)).unwrap_or(value);
-        let receiver = &report.forwarded_to;
-        if value == "forwarded" && !receiver.is_empty() {
-            return say!(self.language, "{title} to {receiver}", "{title} til {receiver}");
+        if value == "forwarded" && !report.forwarded_to.is_empty() {
+            return text!(self.language, "portal-report-forwarded", status = title, receiver = &report.forwarded_to);
         }
         title.to_owned()
     }
 
-    fn attribute(&self, name: &str) -> Option<&Attribute> {
-        self.kinds.get(Report::KIND)?.attributes.iter().find(|attribute| attribute.name == name)
+    #[cfg(test)]
+    pub(super) fn without_titles(language: Language) -> Self {
+        let read_at = jiff::Timestamp::UNIX_EPOCH;
+        let kinds = Snapshot { value: Kinds::default().into(), read_at };
+        Self { kinds, categories: Snapshot { value: Vec::new().into(), read_at }, language }
     }
 
     fn record(&self, code: &str) -> Option<&Record<'static, ReportCategory>> {
@@ -144,6 +163,6 @@ impl Catalog {
     }
 
     fn translated<'a>(&self, title: &'a Title) -> Option<&'a str> {
-        title.title.get(self.language.code()).map(String::as_str)
+        self.language.translated(&title.title)
     }
 }

@@ -1,30 +1,39 @@
 //! Recognises words of danger, for which a report is too slow. `web/report-details.js` does the same while people type.
 
+use kvarter_languages::Languages;
 use maud::{Markup, html};
 
-use crate::{Visit, icon};
+use crate::{Visit, icon, rich_text, text};
 
-/// In English and Danish. A space stands for the beginning or the end of a word.
-pub(super) const WORDS: &str = " fire | flames| smoke| burning| gas |danger|explo|injur|unconscious|bleeding|drown|trapped|\
-collaps|accident| sparks| sparking| live wire|electric shock| ild | brand |ildebrand| brænder| flammer| røg |gaslugt|gasudslip|\
-gaslæk| fare |farlig|livsfare|eksplo|tilskade| til skade|bevidstløs| bløder |drukn|fastklemt|styrte|ulykke|gnist|strømførende";
+/// Those of all languages, since people may write in another than that of the page. They have `|` between them, and a space
+/// stands for the beginning or the end of a word.
+pub(crate) struct DangerWords(pub(super) String);
 
-pub(crate) fn is_in(text: &str) -> bool {
-    let words = format!(" {} ", text.to_lowercase().replace(|letter: char| !letter.is_alphabetic(), " "));
-    WORDS.split('|').any(|word| words.contains(word))
+impl DangerWords {
+    pub(crate) fn of(languages: Languages) -> Self {
+        let lists: Vec<_> = languages.iter().map(|language| text!(language, "portal-danger-words")).collect();
+        let words =
+            lists.iter().flat_map(|list| list.split([',', '|'])).filter(|word| word.contains(char::is_alphabetic));
+        Self(words.map(|word| bare(word.trim())).collect::<Vec<_>>().join("|"))
+    }
+
+    pub(crate) fn are_in(&self, text: &str) -> bool {
+        let text = format!(" {} ", bare(text));
+        self.0.split('|').any(|word| text.contains(word))
+    }
+}
+
+/// In lower case, with a space for each sign that is no letter.
+fn bare(text: &str) -> String {
+    text.to_lowercase().replace(|letter: char| !letter.is_alphabetic(), " ")
 }
 
 /// The content of a notice.
 pub(super) fn advice(visit: &Visit) -> Markup {
     let number = &visit.portal.settings.emergency_number;
-    html! {
-        (icon("siren"))
-        span {
-            (visit.pick("Is anybody in danger? ", "Er nogen i fare? "))
-            a href={ "tel:" (number.replace(' ', "")) } { strong { (visit.pick("Call ", "Ring ")) (number) } }
-            (visit.pick(". Reports are not read at once.", ". Henvendelser bliver ikke læst med det samme."))
-        }
-    }
+    let label = text!(visit, "portal-danger-call", number = number);
+    let call = html! { a href={ "tel:" (number.replace(' ', "")) } { strong { (label) } } };
+    html! { (icon("siren")) span { (rich_text!(visit, "portal-danger-advice", call = call)) } }
 }
 
 #[cfg(test)]
@@ -32,12 +41,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_of_danger_count_in_both_languages_but_not_inside_harmless_ones() {
-        for text in ["The bin is on FIRE!", "Der er gaslugt", "Livsfarligt hul", "RØG fra skabet"] {
-            assert!(is_in(text), "{text}");
+    fn words_of_danger_count_in_all_languages_but_not_inside_harmless_ones() {
+        let words = DangerWords::of(kvarter_languages::test_harness::languages());
+        for text in ["The bin is on FIRE!", "Der er gaslugt", "Livsfarligt hul", "RØG fra skabet", "ĝáš"] {
+            assert!(words.are_in(text), "{text}");
         }
         for text in ["Lampen på Gasværksvej er slukket", "A child's bike", "Skilt på Strøget", ""] {
-            assert!(!is_in(text), "{text}");
+            assert!(!words.are_in(text), "{text}");
         }
     }
 }

@@ -5,10 +5,10 @@ use axum::response::{IntoResponse as _, Redirect};
 use maud::html;
 
 use super::catalog::Catalog;
-use super::intake::{DESCRIPTION_CHARACTERS_MAX, PHOTOS_MAX, Submission};
+use super::intake::{DESCRIPTION_CHARACTERS_MAX, PHOTOS_MAX, Submission, bytes_max, input_name};
 use super::{danger, followers, photos, place, secret};
 use crate::form::Fields;
-use crate::{Answer, Form, Visit, icon, say};
+use crate::{Answer, Form, Visit, icon, text};
 
 pub(super) async fn page(visit: Visit, Path(category): Path<String>) -> Answer {
     render(&visit, &category, &Fields::default(), None).await
@@ -26,6 +26,7 @@ pub(super) async fn submit(visit: Visit, Path(category): Path<String>, form: For
         address: form.text("address"),
         description: form.text("description"),
         email: form.text("email"),
+        further: &form,
         photos: &form.files,
         photo_urls: Vec::new(),
     };
@@ -36,9 +37,9 @@ pub(super) async fn submit(visit: Visit, Path(category): Path<String>, form: For
         }
         Err(problem) => problem,
     };
-    let mut error = problem.text(visit.language).to_owned();
+    let mut error = problem.text(visit.language);
     if !form.files.is_empty() {
-        error += visit.pick(" Choose your photos again.", " Vælg dine fotos igen.");
+        error = text!(visit, "portal-report-photos-again", problem = error);
     }
     Ok((problem.status(), render(&visit, &category, &form, Some(&error)).await?).into_response())
 }
@@ -47,43 +48,51 @@ pub(crate) fn token(typed: &Fields) -> String {
     typed.get("token").filter(|token| secret::is_well_formed(token)).map_or_else(secret::random, str::to_owned)
 }
 
+pub(super) fn label(visit: &Visit, title: String, is_required: bool) -> String {
+    if is_required { title } else { text!(visit, "portal-optional", label = title) }
+}
+
 async fn render(visit: &Visit, category: &str, typed: &Fields, error: Option<&str>) -> Answer {
     let catalog = Catalog::read(visit.city(), visit.language).await?;
     catalog.check_offered(category)?;
     let place = place::given(visit)?;
     let streets = visit.streets().await;
     let street = place.and_then(|place| streets.name_near(place)).unwrap_or_default();
-    let optional = visit.pick(" (optional)", " (valgfrit)");
+    let danger_words = &visit.portal.danger_words;
     let description = typed.text("description");
     Ok(super::step(visit, 3, &[catalog.title(category), street]).asset("report-details.js").render(html! {
         form.details method="post" enctype="multipart/form-data" {
             input type="hidden" name="token" value=(token(typed));
             section {
-                p.notice.alarm id="danger" role="alert" data-words=(danger::WORDS) hidden[!danger::is_in(description)] {
+                p.notice.alarm id="danger" role="alert" data-words=(danger_words.0) hidden[!danger_words.are_in(description)] {
                     (danger::advice(visit))
                 }
                 @if let Some(error) = error { p.notice.alarm role="alert" { (icon("triangle-alert")) (error) } }
                 label {
-                    (visit.pick("What is wrong?", "Hvad er der galt?")) (optional)
+                    (label(visit, text!(visit, "portal-report-description"), false))
                     textarea name="description" rows="4" maxlength=(DESCRIPTION_CHARACTERS_MAX) { (description) }
                 }
                 label {
-                    (visit.pick("Address or landmark", "Adresse eller kendetegn")) @if place.is_some() { (optional) }
+                    (label(visit, text!(visit, "portal-report-address"), place.is_none()))
                     input name="address" value=(typed.text("address")) maxlength="200" autocomplete="off" required[place.is_none()];
+                }
+                @for (field, title) in catalog.fields() {
+                    @let name = input_name(field);
+                    label {
+                        (label(visit, title.to_owned(), false))
+                        input name=(name) value=(typed.text(&name)) maxlength=(bytes_max(field)) autocomplete="off";
+                    }
                 }
                 @if visit.portal.photos.is_some() {
                     label {
-                        (say!(visit, "Up to {PHOTOS_MAX} photos", "Op til {PHOTOS_MAX} fotos")) (optional)
+                        (label(visit, text!(visit, "portal-report-photos", most = PHOTOS_MAX), false))
                         input type="file" name="photo" accept="image/jpeg,image/png" multiple data-side=(photos::SIDE_MAX);
                     }
                 }
-                p.quiet { (visit.pick(
-                    "The category and the pin are public at once. Your text and photos are public only if our staff publish them. Please leave out names and faces.",
-                    "Kategorien og nålen er offentlige med det samme. Din tekst og dine fotos er kun offentlige, hvis vi offentliggør dem. Undgå navne og ansigter.",
-                )) }
+                p.quiet { (text!(visit, "portal-report-privacy")) }
                 @if visit.portal.mail.is_some() { (followers::field(visit, typed.text("email"), false)) }
             }
-            div.actions { button.primary { (icon("send")) (visit.pick("Send the report", "Send henvendelsen")) } }
+            div.actions { button.primary { (icon("send")) (text!(visit, "portal-report-send")) } }
         }
     }))
 }

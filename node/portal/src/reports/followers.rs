@@ -13,30 +13,23 @@ use kvarter_records::{Record, clear, set};
 use lettre::Address;
 use maud::{Markup, html};
 
-use super::{record, secret};
+use super::{details, record, secret};
 use crate::city::City;
-use crate::visit::language_of;
-use crate::{Answer, Content as _, Form, Language, Listed, Page, Problem, Visit, say};
+use crate::{Answer, Form, Listed, Page, Problem, Visit, text};
 
 /// RFC 5321.
 const ADDRESS_BYTES: usize = 254;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Consent {
-    Unconfirmed,
-    Confirmed,
-    Ended,
-}
-
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Follower {
     pub(super) id: String,
-    pub(super) consent: Consent,
+    pub(super) consent: Status,
     pub(super) report: String,
     /// Empty once it is erased.
     pub(super) email: String,
     pub(super) secret: String,
-    pub(super) language: Language,
+    /// Its tag. The town may have removed that language since.
+    pub(super) language: String,
     pub(super) since: Timestamp,
     /// The number of the last update that was sent; 0 after the request to confirm.
     pub(super) mailed: Option<i64>,
@@ -45,23 +38,18 @@ pub(super) struct Follower {
 }
 
 impl Listed for Follower {
-    const KIND: &str = "report_follower";
+    type Kind = ReportFollower;
     const REFRESH: Duration = Duration::from_secs(30);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        let record = Record::of(twin);
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
         Some(Self {
-            id: twin.name().strip_prefix("city/follower-")?.to_owned(),
-            consent: match record.get(follower::STATUS) {
-                Some(Status::Active) => Consent::Confirmed,
-                Some(Status::Ended) => Consent::Ended,
-                _ => Consent::Unconfirmed,
-            },
+            id: record.name().strip_prefix("city/follower-")?.to_owned(),
+            consent: record.get(follower::STATUS).unwrap_or(Status::Unconfirmed),
             report: record::id_of(record.text(follower::REPORT))?,
             email: record.text(follower::EMAIL).to_owned(),
             secret: record.text(follower::SECRET).to_owned(),
-            language: language_of(record.text(follower::LANGUAGE)).unwrap_or(Language::En),
-            since: twin.registered_at(),
+            language: record.text(follower::LANGUAGE).to_owned(),
+            since: record.registered_at(),
             mailed: record.get(follower::MAILED_UPDATE),
             attempts: record.get(follower::ATTEMPTS).unwrap_or(0),
             retry_at: record.time(follower::RETRY_AT),
@@ -76,12 +64,9 @@ pub(super) fn name_of(id: &str) -> Result<DeviceName, Problem> {
 pub(super) fn field(visit: &Visit, typed: &str, is_required: bool) -> Markup {
     html! {
         label {
-            (visit.pick("E-mail for updates", "E-mail til opdateringer")) @if !is_required { (visit.pick(" (optional)", " (valgfrit)")) }
+            (details::label(visit, text!(visit, "portal-follow-address"), is_required))
             input type="email" name="email" value=(typed) autocomplete="email" required[is_required];
-            span.quiet { (visit.pick(
-                "It is never public. We erase it with the report, or when you unsubscribe.",
-                "Den bliver aldrig offentlig. Vi sletter den sammen med henvendelsen, eller når du afmelder dig.",
-            )) }
+            span.quiet { (text!(visit, "portal-follow-privacy")) }
         }
     }
 }
@@ -90,13 +75,7 @@ pub(crate) fn address(visit: &Visit, typed: &str) -> Result<Address, Problem> {
     // Quotes could carry a message, and the other signs a route to another host.
     let is_plain = typed.len() <= ADDRESS_BYTES && !typed.contains(['"', '[', '%', '!', '/', '|']);
     let address = typed.parse().ok().filter(|address: &Address| is_plain && address.domain().contains('.'));
-    address.ok_or_else(|| {
-        Problem::Invalid(say!(
-            visit,
-            "The e-mail address is not valid. Write it like name@example.org.",
-            "E-mailadressen er ikke gyldig. Skriv den som navn@example.org."
-        ))
-    })
+    address.ok_or_else(|| Problem::Invalid(text!(visit, "portal-address-invalid")))
 }
 
 /// The mailer then asks the address to confirm, or ends the record if the address follows already. A portal without a
@@ -133,27 +112,20 @@ async fn find(visit: &Visit, id: &str, given: &str) -> Result<(Twin, Follower), 
 pub(super) async fn page(visit: Visit, Path((id, secret)): Path<(String, String)>) -> Answer {
     let (_, Follower { consent, report, .. }) = find(&visit, &id, &secret).await?;
     let text = match consent {
-        Consent::Unconfirmed => {
-            visit.pick("Do you want e-mails about this report?", "Vil du have e-mails om denne henvendelse?")
-        }
-        Consent::Confirmed => {
-            visit.pick("We write to you when something happens.", "Vi skriver til dig, når der sker noget.")
-        }
-        Consent::Ended => visit.pick(
-            "You get no more e-mails about this report, and your address is erased.",
-            "Du får ikke flere e-mails om denne henvendelse, og din adresse er slettet.",
-        ),
+        Status::Unconfirmed => text!(visit, "portal-follow-unconfirmed"),
+        Status::Active => text!(visit, "portal-follow-confirmed"),
+        Status::Ended => text!(visit, "portal-follow-ended"),
     };
-    let page = Page::new(&visit, visit.pick("Updates by e-mail", "Besked på e-mail"));
-    Ok(page.subtitle(say!(visit, "Report {report}", "Henvendelse {report}")).render(html! {
+    let page = Page::new(&visit, text!(visit, "portal-follow-title"));
+    Ok(page.subtitle(text!(visit, "portal-report-number", id = &report)).render(html! {
         section { p { (text) } }
         form.actions method="post" {
-            @if consent == Consent::Unconfirmed {
-                button.primary name="action" value="confirm" { (visit.pick("Yes, keep me informed", "Ja, hold mig orienteret")) }
+            @if consent == Status::Unconfirmed {
+                button.primary name="action" value="confirm" { (text!(visit, "portal-follow-confirm")) }
             }
-            a.button href={ "/reports/" (report) } { (visit.pick("See the report", "Se henvendelsen")) }
-            @if consent != Consent::Ended {
-                button name="action" value="end" { (visit.pick("Unsubscribe and erase my address", "Afmeld, og slet min adresse")) }
+            a.button href={ "/reports/" (report) } { (text!(visit, "portal-follow-see-report")) }
+            @if consent != Status::Ended {
+                button name="action" value="end" { (text!(visit, "portal-follow-end")) }
             }
         }
     }))
@@ -162,9 +134,9 @@ pub(super) async fn page(visit: Visit, Path((id, secret)): Path<(String, String)
 pub(super) async fn act(visit: Visit, Path((id, secret)): Path<(String, String)>, form: Form) -> Answer {
     let (twin, follower) = find(&visit, &id, &secret).await?;
     let is_one_click = form.get("List-Unsubscribe").is_some();
-    if form.text("action") == "confirm" && follower.consent == Consent::Unconfirmed {
+    if form.text("action") == "confirm" && follower.consent == Status::Unconfirmed {
         visit.city().patch(&twin, [set(follower::STATUS, Status::Active)]).await?;
-    } else if (form.text("action") == "end" || is_one_click) && follower.consent != Consent::Ended {
+    } else if (form.text("action") == "end" || is_one_click) && follower.consent != Status::Ended {
         end(visit.city(), &twin).await?;
     }
     // RFC 8058 forbids a redirect.

@@ -5,19 +5,21 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{self, Device, Twin};
+use kvarter_api::v1::{Attribute, Device};
 use kvarter_conventions::Point;
 use kvarter_conventions::citizens::{REPORT_RECORDS_MAX, is_discarded};
 use kvarter_kit::printable;
-use kvarter_records::kinds::{self, report, report_comment};
+use kvarter_records::conversion::value::point_to_public;
+use kvarter_records::kinds::{self, report, report_comment, report_follower};
 use kvarter_records::report::{KEY_LABEL, STREET_LABEL, reopening};
 use kvarter_records::{Record, clear, set};
 
 use super::catalog::Catalog;
-use super::followers::{self, Consent, Follower};
+use super::followers::{self, Follower};
 use super::record::{self, Report};
 use super::{photos, secret};
-use crate::{Content as _, Listed, Problem, Visit, say};
+use crate::form::Fields;
+use crate::{Language, Listed, Problem, Visit, text};
 
 /// As in Open311.
 pub(super) const DESCRIPTION_CHARACTERS_MAX: usize = 4_000;
@@ -42,6 +44,8 @@ pub(crate) struct Submission<'a> {
     pub(crate) address: &'a str,
     pub(crate) description: &'a str,
     pub(crate) email: &'a str,
+    /// The form, for the further fields that the kind asks for.
+    pub(crate) further: &'a Fields,
     pub(crate) photos: &'a [Bytes],
     /// Photos elsewhere. The portal never fetches them.
     pub(crate) photo_urls: Vec<String>,
@@ -50,9 +54,11 @@ pub(crate) struct Submission<'a> {
 impl Submission<'_> {
     /// Returns the report's id.
     pub(crate) async fn store(&self, visit: &Visit) -> Result<String, Problem> {
-        Catalog::read(visit.city(), visit.language).await?.check_offered(self.category)?;
+        let catalog = Catalog::read(visit.city(), visit.language).await?;
+        catalog.check_offered(self.category)?;
         let id = secret::number(self.key);
-        let record = self.record(visit, &id).await?;
+        let mut record = self.record(visit, &id).await?;
+        self.add_fields(visit, &catalog, &mut record)?;
         let email = if self.email.is_empty() { None } else { Some(followers::address(visit, self.email)?) };
         admit(visit, self.is_trusted).await?;
         match visit.city().current_twin(&record::name_of(&id)?).await? {
@@ -60,15 +66,9 @@ impl Submission<'_> {
                 photos::store(visit, &id, self.key, self.photos).await?;
                 visit.city().register(record).await?;
             }
-            Some(earlier) if earlier.place() == self.place => {}
+            Some(earlier) if Record::<kinds::Report>::of(&earlier).place() == self.place => {}
             // Two keys have the same number, about once in a million reports.
-            Some(_) => {
-                return Err(Problem::Invalid(say!(
-                    visit,
-                    "Please change a word, and send it again.",
-                    "Ret et ord, og send igen."
-                )));
-            }
+            Some(_) => return Err(Problem::Invalid(text!(visit, "portal-send-changed"))),
         }
         if let Some(email) = email {
             followers::subscribe(visit, &id, &email, true).await?;
@@ -97,19 +97,25 @@ impl Submission<'_> {
         Ok(record)
     }
 
+    fn add_fields(&self, visit: &Visit, catalog: &Catalog, record: &mut Device) -> Result<(), Problem> {
+        for (field, title) in catalog.fields() {
+            let text = field_text(visit.language, field, title, self.further.text(&input_name(field)))?;
+            if !text.is_empty() {
+                record.properties.insert(field.name.clone(), text.as_str().into());
+            }
+        }
+        Ok(())
+    }
+
     async fn check(&self, visit: &Visit) -> Result<(), String> {
         if self.place.is_none() && plain(self.address).is_empty() {
-            return Err(say!(visit, "Please say where it is.", "Skriv, hvor det er."));
+            return Err(text!(visit, "portal-report-no-place"));
         }
         if self.address.len() > ADDRESS_BYTES_MAX {
-            return Err(say!(
-                visit,
-                "The address is too long: at most {ADDRESS_BYTES_MAX} bytes.",
-                "Adressen er for lang: højst {ADDRESS_BYTES_MAX} byte."
-            ));
+            return Err(text!(visit, "portal-report-address-too-long", bytes = ADDRESS_BYTES_MAX));
         }
         if self.photos.len() > PHOTOS_MAX {
-            return Err(say!(visit, "Send at most {PHOTOS_MAX} photos.", "Send højst {PHOTOS_MAX} fotos."));
+            return Err(text!(visit, "portal-report-too-many-photos", most = PHOTOS_MAX));
         }
         if self.photo_urls.join(" ").len() > URLS_BYTES_MAX {
             return Err(format!("The links to photos can have {URLS_BYTES_MAX} bytes together."));
@@ -118,10 +124,29 @@ impl Submission<'_> {
     }
 }
 
+/// Of a further field. It differs from those of the form's own inputs.
+pub(super) fn input_name(field: &Attribute) -> String {
+    format!("field-{}", field.name)
+}
+
+pub(super) fn bytes_max(field: &Attribute) -> usize {
+    if field.bytes_max == 0 { kvarter_control::TEXT_BYTES_MAX } else { field.bytes_max as usize }
+}
+
+/// The kind's limit is in bytes, but the citizen is told how many of the typed characters fit.
+fn field_text(language: Language, field: &Attribute, title: &str, typed: &str) -> Result<String, Problem> {
+    let text = plain(typed).replace('\n', " ");
+    if text.len() <= bytes_max(field) {
+        return Ok(text);
+    }
+    let count = text[..text.floor_char_boundary(bytes_max(field))].chars().count();
+    Err(Problem::Invalid(text!(language, "portal-report-field-too-long", field = title, count = count)))
+}
+
 /// Gives a record its location and its street.
 pub(crate) async fn locate(visit: &Visit, record: &mut Device, place: Option<Point>) {
     if let Some(place) = place {
-        record.location = Some(v1::Point { latitude: place.latitude(), longitude: place.longitude() });
+        record.location = Some(point_to_public(place));
         if let Some(street) = visit.streets().await.name_near(place) {
             record.labels.insert(STREET_LABEL.to_owned(), printable(street, LABEL_BYTES));
         }
@@ -132,7 +157,7 @@ pub(crate) async fn check_in_town(visit: &Visit, place: Option<Point>) -> Result
     if let Some((place, town)) = place.zip(visit.streets().await.bounds())
         && place.distance_m(town.centre()) > town.diagonal_m() / 2.0 + OUTSIDE_M
     {
-        return Err(say!(visit, "That place is far outside of the town.", "Stedet ligger langt uden for kommunen."));
+        return Err(text!(visit, "portal-place-outside"));
     }
     Ok(())
 }
@@ -154,11 +179,11 @@ struct StoredComment {
 }
 
 impl Listed for StoredComment {
-    const KIND: &str = "report_comment";
+    type Kind = kinds::ReportComment;
     const REFRESH: Duration = Duration::from_secs(60);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        Some(Self { is_discarded: is_discarded(Self::KIND, Record::of(twin).variant(report_comment::STATUS)) })
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        Some(Self { is_discarded: is_discarded(Self::KIND, record.variant(report_comment::STATUS)) })
     }
 }
 
@@ -188,7 +213,8 @@ impl Comment<'_> {
         let text = description(visit, self.text)?;
         admit(visit, self.is_trusted).await?;
         // The text is stored first, since a report that is open again takes none from its author.
-        let stored_at = city.current_twin(&name).await?.map(|earlier| earlier.registered_at());
+        let stored_at =
+            city.current_twin(&name).await?.map(|earlier| Record::<kinds::ReportComment>::of(&earlier).registered_at());
         if stored_at.is_none() {
             let claim = (report_comment::CLAIM.key.name, self.claim.into());
             let texts = [set(report_comment::REPORT, &report.short()), set(report_comment::DESCRIPTION, &text), claim];
@@ -220,7 +246,7 @@ pub(super) async fn admit(visit: &Visit, is_trusted: bool) -> Result<(), Problem
     let (reports, comments, followers) = tokio::try_join!(
         city.count(|report: &Report| !is_discarded(Report::KIND, &report.status)),
         city.count(|comment: &StoredComment| !comment.is_discarded),
-        city.count(|follower: &Follower| follower.consent != Consent::Ended),
+        city.count(|follower: &Follower| follower.consent != report_follower::Status::Ended),
     )?;
     limits.records.unless(reports + comments + followers < REPORT_RECORDS_MAX)
 }
@@ -228,10 +254,11 @@ pub(super) async fn admit(visit: &Visit, is_trusted: bool) -> Result<(), Problem
 fn description(visit: &Visit, typed: &str) -> Result<String, Problem> {
     let text = plain(typed);
     if text.chars().count() > DESCRIPTION_CHARACTERS_MAX || text.len() > DESCRIPTION_BYTES_MAX {
-        return Err(Problem::Invalid(say!(
+        return Err(Problem::Invalid(text!(
             visit,
-            "The description is too long: at most {DESCRIPTION_CHARACTERS_MAX} characters and {DESCRIPTION_BYTES_MAX} bytes.",
-            "Beskrivelsen er for lang: højst {DESCRIPTION_CHARACTERS_MAX} tegn og {DESCRIPTION_BYTES_MAX} byte."
+            "portal-report-description-too-long",
+            characters = DESCRIPTION_CHARACTERS_MAX,
+            bytes = DESCRIPTION_BYTES_MAX
         )));
     }
     Ok(text)
@@ -242,4 +269,19 @@ pub(crate) fn plain(typed: &str) -> String {
     let is_directional = |character| matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     let is_dropped = |character: char| (character.is_control() && character != '\n') || is_directional(character);
     typed.replace('\t', " ").replace(is_dropped, "").trim().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_languages::test_harness::language;
+
+    use super::*;
+
+    #[test]
+    fn the_limit_of_a_field_is_said_in_characters() {
+        let field = Attribute { bytes_max: 7, ..Attribute::default() };
+        let stored = |typed| field_text(language("en"), &field, "Pole", typed);
+        assert_eq!(stored("øøø1"), Ok("øøø1".to_owned()));
+        assert_eq!(stored("øøøø"), Err(Problem::Invalid("“Pole” is too long. Shorten it to 3 characters.".into())));
+    }
 }

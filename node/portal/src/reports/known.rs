@@ -3,16 +3,15 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use kvarter_api::v1::Twin;
 use kvarter_conventions::Point;
 use kvarter_records::Record;
-use kvarter_records::kinds::alarm;
+use kvarter_records::kinds::{self, alarm};
 use maud::{Markup, html};
 
 use super::catalog::Catalog;
 use super::record::Report;
 use super::{place, progress};
-use crate::{Content as _, Listed, Visit, say};
+use crate::{Listed, Visit, text};
 
 /// The citizen decides what is a duplicate: most reports this near to each other are about different things.
 const SHOWN: usize = 5;
@@ -28,19 +27,18 @@ pub(super) struct Fault {
 }
 
 impl Listed for Fault {
-    const KIND: &str = "alarm";
+    type Kind = kinds::Alarm;
     const REFRESH: Duration = Duration::from_secs(15);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        let record = Record::of(twin);
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
         if !record.is(alarm::STATUS, alarm::Status::Active) {
             return None;
         }
         Some(Self {
-            kind: twin.device.as_ref()?.labels.get("about_kind")?.clone(),
+            kind: record.device.as_ref()?.labels.get("about_kind")?.clone(),
             rule: record.text(alarm::RULE).to_owned(),
             device: record.text(alarm::ALERT_SOURCE).to_owned(),
-            place: twin.place()?,
+            place: record.place()?,
             since: record.time(alarm::RAISED_AT)?,
         })
     }
@@ -97,14 +95,13 @@ impl Known<'_> {
                 (catalog.fault(&fault.kind, &fault.rule), place::details_path(category, fault.place))
             }
         };
-        let title = title.unwrap_or(catalog.title(category));
-        let distance_m = self.distance_m;
+        let title = title.unwrap_or_else(|| catalog.title(category).to_owned());
         let heading = format!("known-{number}");
         html! {
             div.card {
                 h3.fact id=(heading) {
                     span.number { (number) }
-                    (say!(visit, "{title}, {distance_m:.0} m away", "{title}, {distance_m:.0} m væk"))
+                    (text!(visit, "portal-known-title", title = title, distance = self.distance_m.round()))
                 }
                 @match self.source {
                     Source::Report(report) => {
@@ -114,7 +111,7 @@ impl Known<'_> {
                     Source::Fault(fault) => p.quiet { (progress::told_by_device(visit, category, fault.since)) },
                 }
                 a.button.primary href=(link) aria-describedby=(heading) {
-                    (visit.pick("Yes, tell me when it is repaired", "Ja, giv mig besked, når det er ordnet"))
+                    (text!(visit, "portal-known-follow"))
                 }
             }
         }

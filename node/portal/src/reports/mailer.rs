@@ -9,20 +9,21 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::Twin;
 use kvarter_conventions::Backoff;
 use kvarter_kit::mail::{Mail, MailServer, MailSettings};
 use kvarter_kit::{log, text_file};
-use kvarter_records::kinds::report_follower::{ATTEMPTS, MAILED_UPDATE, RETRY_AT};
+use kvarter_records::kinds::report_follower::{ATTEMPTS, MAILED_UPDATE, RETRY_AT, Status};
 use kvarter_records::{clear, set, set_time};
 use tokio::time::sleep;
 
 use super::catalog::Catalog;
-use super::followers::{self, Consent, Follower};
+use super::followers::{self, Follower};
 use super::record::{self, Report};
 use crate::monitoring::count_outcome;
-use crate::{Listed as _, Portal, Problem, say, town};
+use crate::{Listed as _, Portal, Problem, dotted, text, town};
 
 const ROUND_PAUSE: Duration = Duration::from_secs(3);
 /// Without a mail server, there are only addresses from earlier runs to erase.
@@ -63,7 +64,7 @@ fn plan<'a>(followers: &'a [Follower], reports: &'a [Report], now: Timestamp) ->
     let mut subscriptions = BTreeSet::new();
     let mut unconfirmed = BTreeMap::<String, usize>::new();
     let mut task_of = |follower: &'a Follower| {
-        let is_confirmed = follower.consent == Consent::Confirmed;
+        let is_confirmed = follower.consent == Status::Active;
         let is_expired = !is_confirmed && now.duration_since(follower.since) > CONFIRMATION_TIME_MAX;
         if is_expired
             || follower.email.is_empty()
@@ -84,7 +85,7 @@ fn plan<'a>(followers: &'a [Follower], reports: &'a [Report], now: Timestamp) ->
         }
         (may_send && follower.mailed.is_none()).then_some(Task::AskToConfirm(report))
     };
-    let current = followers.iter().filter(|follower| follower.consent != Consent::Ended);
+    let current = followers.iter().filter(|follower| follower.consent != Status::Ended);
     current.filter_map(|follower| Some((follower, task_of(follower)?))).collect()
 }
 
@@ -131,13 +132,14 @@ async fn round(portal: &Portal) -> Result<(), Problem> {
 async fn send(portal: &Portal, twin: &Twin, follower: &Follower, report: &Report) -> Result<(), Problem> {
     let Some(server) = &portal.mail else { return Ok(()) };
     let Ok(to) = follower.email.parse() else { return followers::end(&portal.city, twin).await };
-    let catalog = Catalog::read(&portal.city, follower.language).await?;
+    let language = portal.languages.find(&follower.language).unwrap_or(portal.languages.english());
+    let catalog = Catalog::read(&portal.city, language).await?;
     let attempts = follower.attempts.saturating_add(1);
     let retry_at = Timestamp::now() + RETRY.longest(attempts.try_into().unwrap_or(u32::MAX));
     if !portal.city.patch_unchanged(twin, [set(ATTEMPTS, attempts), set_time(RETRY_AT, retry_at)]).await? {
         return Ok(());
     }
-    let (mail, number) = compose(portal, &catalog, follower, report);
+    let (mail, number) = compose(&portal.url(""), &portal.zone, &catalog, follower, report);
     let sent = Box::pin(server.send(&to, mail)).await;
     count_outcome(&portal.metrics.mails, &sent);
     if let Err(error) = sent {
@@ -148,45 +150,44 @@ async fn send(portal: &Portal, twin: &Twin, follower: &Follower, report: &Report
     portal.city.patch(twin, [set(MAILED_UPDATE, number), clear(ATTEMPTS), clear(RETRY_AT)]).await
 }
 
-/// The mail, and the number of the last update in it.
-fn compose(portal: &Portal, catalog: &Catalog, follower: &Follower, report: &Report) -> (Mail, i64) {
-    let language = follower.language;
-    let id = &report.id;
-    let about = super::joined(&[catalog.title(&report.category), &report.street]);
-    let settings = portal.url(&format!("/mails/{}/{}", follower.id, follower.secret));
-    let mail = |number: i64, subject: &str, text: String| {
-        let text = say!(language, "Report {id}: {about}\n\n{text}\n", "Henvendelse {id}: {about}\n\n{text}\n");
+/// The mail, and the number of the last update in it. Links begin with `origin`.
+fn compose(origin: &str, zone: &TimeZone, catalog: &Catalog, follower: &Follower, report: &Report) -> (Mail, i64) {
+    let language = catalog.language;
+    let about = dotted(&[catalog.title(&report.category), &report.street]);
+    let settings = format!("{origin}/mails/{}/{}", follower.id, follower.secret);
+    let mail = |number: i64, subject: String, text: String| {
         let id = format!("{}.{number}", follower.id);
-        (Mail { id, subject: format!("{subject}: {about}"), text, unsubscribe_url: Some(settings.clone()) }, number)
+        (Mail { id, subject, text: text + "\n", unsubscribe_url: Some(settings.clone()) }, number)
     };
-    if follower.consent == Consent::Unconfirmed {
+    if follower.consent == Status::Unconfirmed {
         let hours = CONFIRMATION_TIME_MAX.as_hours();
-        let text = say!(
-            language,
-            "Confirm that you want e-mails about this report:\n{settings}\n\n\
-             If you have not asked for them, do nothing. We then erase your address after {hours} hours.",
-            "Bekræft, at du vil have e-mails om denne henvendelse:\n{settings}\n\n\
-             Hvis du ikke har bedt om dem, skal du ikke gøre noget. Så sletter vi din adresse efter {hours} timer."
-        );
-        return mail(0, language.pick("Please confirm", "Bekræft venligst"), text);
+        let subject = text!(language, "portal-mail-confirm-subject", about = &about);
+        let text =
+            text!(language, "portal-mail-confirm", id = &report.id, about = about, link = &settings, hours = hours);
+        return mail(0, subject, text);
     }
     let unsent = report.updates.iter().filter(|update| Some(update.number) > follower.mailed);
-    let updates: String = unsent.map(|update| catalog.update(report, update, &portal.zone) + "\n").collect();
-    let page = portal.url(&report.path());
-    let text = say!(
+    let updates = unsent.map(|update| catalog.update(report, update, zone)).collect::<Vec<_>>().join("\n");
+    let page = format!("{origin}{}", report.path());
+    let subject = text!(language, "portal-mail-update-subject", status = catalog.status(report), about = &about);
+    let text = text!(
         language,
-        "{updates}\nSee the report:\n{page}\n\nUnsubscribe and erase your address:\n{settings}",
-        "{updates}\nSe henvendelsen:\n{page}\n\nAfmeld, og slet din adresse:\n{settings}"
+        "portal-mail-update",
+        id = &report.id,
+        about = about,
+        updates = updates,
+        page = page,
+        link = &settings
     );
-    mail(report.updates.last().map_or(0, |update| update.number), &catalog.status(report), text)
+    mail(report.updates.last().map_or(0, |update| update.number), subject, text)
 }
 
 #[cfg(test)]
 mod tests {
+    use kvarter_languages::test_harness::{language, untranslated};
     use kvarter_records::report::Update;
 
     use super::*;
-    use crate::Language;
 
     const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);
     const SECOND: SignedDuration = SignedDuration::from_secs(1);
@@ -194,11 +195,11 @@ mod tests {
     fn follower(email: &str) -> Follower {
         Follower {
             id: String::new(),
-            consent: Consent::Unconfirmed,
+            consent: Status::Unconfirmed,
             report: "7".into(),
             email: email.into(),
             secret: String::new(),
-            language: Language::En,
+            language: String::new(),
             since: NOW,
             mailed: None,
             attempts: 0,
@@ -211,6 +212,23 @@ mod tests {
             [Report { id: "7".into(), updates: vec![Update { number: 2, ..Update::default() }], ..Report::default() }];
         let name = |(_, task): (_, Task<'_>)| format!("{task:?}").split('(').next().unwrap().to_owned();
         plan(followers, &reports, NOW).into_iter().map(name).collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn each_mail_is_wholly_in_its_language() {
+        let update =
+            Update { number: 1, event: "2".into(), expected_by: Some(NOW), is_open: true, ..Update::default() };
+        let report = Report { id: "7".into(), category: "3".into(), updates: vec![update; 2], ..Report::default() };
+        let mail = |tag, consent| {
+            let follower = Follower { consent, ..follower("") };
+            let (mail, _) = compose("", &TimeZone::UTC, &Catalog::without_titles(language(tag)), &follower, &report);
+            format!("{}\n{}", mail.subject, mail.text)
+        };
+        assert_eq!(untranslated(&mail("en-XA", Status::Unconfirmed)), ["mails"]);
+        assert_eq!(untranslated(&mail("en-XA", Status::Active)), ["reports", "mails"]);
+        let updates = "2. Expected by 15 January 2027.\n".repeat(2);
+        let links = "See the report:\n/reports/7\n\nUnsubscribe and erase your address:\n/mails//\n";
+        assert_eq!(mail("en", Status::Active), format!(": 3\nReport 7: 3\n\n{updates}\n{links}"));
     }
 
     #[test]
@@ -229,7 +247,7 @@ mod tests {
     #[test]
     fn updates_go_once_to_those_who_confirmed_and_wait_for_a_claim() {
         let asked = Follower { mailed: Some(0), ..follower("a@example.org") };
-        let confirmed = Follower { consent: Consent::Confirmed, ..asked.clone() };
+        let confirmed = Follower { consent: Status::Active, ..asked.clone() };
         assert_eq!(tasks(&[asked]), "");
         assert_eq!(tasks(&[Follower { mailed: Some(2), ..confirmed.clone() }]), "");
         assert_eq!(tasks(&[Follower { retry_at: Some(NOW + SECOND), ..confirmed.clone() }]), "");

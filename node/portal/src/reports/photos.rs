@@ -13,50 +13,32 @@ use axum::extract::Path;
 use axum::response::IntoResponse as _;
 use bytes::Bytes;
 use kvarter_conventions::portal_store;
-use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 pub(super) use self::encoding::SIDE_MAX;
 use self::encoding::{MEGAPIXELS_MAX, PhotoError, reencode};
 use super::record::{self, Report};
 use super::secret;
-use crate::store::Store;
-use crate::{Answer, Listed as _, Problem, Visit, download, say, town};
+use crate::{Answer, Listed as _, Problem, Visit, download, text, town};
 
 /// Time that a photo waits for the decoder, which takes one at a time to bound the memory.
 const DECODER_WAIT_MAX: Duration = Duration::from_secs(15);
 
-pub(crate) struct Photos {
-    store: Arc<Store>,
-    decoder: Arc<Semaphore>,
-}
-
-impl Photos {
-    pub(crate) fn new(store: Arc<Store>) -> Self {
-        Self { store, decoder: Arc::new(Semaphore::new(1)) }
-    }
-
-    async fn reencode(&self, visit: &Visit, upload: Bytes) -> Result<Vec<u8>, Problem> {
-        let turn = timeout(DECODER_WAIT_MAX, Arc::clone(&self.decoder).acquire_owned()).await;
-        visit.portal.limits.decoder.unless(turn.is_ok())?;
-        // The turn lasts as long as the work, also if the visitor leaves.
-        let work = tokio::task::spawn_blocking(move || {
-            let _turn = turn;
-            reencode(&upload)
-        });
-        work.await.unwrap_or(Err(PhotoError::Unreadable)).map_err(|error| match error {
-            PhotoError::Unreadable => Problem::Invalid(say!(
-                visit,
-                "We cannot read that photo. Send it as JPEG or PNG.",
-                "Vi kan ikke læse fotoet. Send det som JPEG eller PNG."
-            )),
-            PhotoError::TooManyPixels => Problem::TooLarge(say!(
-                visit,
-                "That photo is too large: at most {MEGAPIXELS_MAX} megapixels.",
-                "Fotoet er for stort: højst {MEGAPIXELS_MAX} megapixel."
-            )),
-        })
-    }
+async fn reencode_in_turn(visit: &Visit, upload: Bytes) -> Result<Vec<u8>, Problem> {
+    let limits = &visit.portal.limits;
+    let turn = timeout(DECODER_WAIT_MAX, Arc::clone(&limits.decoding).lock_owned()).await;
+    limits.decoder.unless(turn.is_ok())?;
+    // The turn lasts as long as the work, also if the visitor leaves.
+    let work = tokio::task::spawn_blocking(move || {
+        let _turn = turn;
+        reencode(&upload)
+    });
+    work.await.unwrap_or(Err(PhotoError::Unreadable)).map_err(|error| match error {
+        PhotoError::Unreadable => Problem::Invalid(text!(visit, "portal-photo-unreadable")),
+        PhotoError::TooManyPixels => {
+            Problem::TooLarge(text!(visit, "portal-photo-too-large", megapixels = MEGAPIXELS_MAX))
+        }
+    })
 }
 
 fn file_of(report: &str, id: &str) -> String {
@@ -82,14 +64,14 @@ pub(super) async fn store(visit: &Visit, report: &str, key: &str, uploads: &[Byt
     if uploads.is_empty() {
         return Ok(());
     }
-    let refused = || Problem::Invalid(say!(visit, "This town takes no photos.", "Kommunen modtager ikke fotos."));
+    let refused = || Problem::Invalid(text!(visit, "portal-photo-refused"));
     let photos = visit.portal.photos.as_ref().ok_or_else(refused)?;
     let mut jpegs = Vec::new();
     for upload in uploads {
-        jpegs.push(photos.reencode(visit, upload.clone()).await?);
+        jpegs.push(reencode_in_turn(visit, upload.clone()).await?);
     }
     for (jpeg, secret) in jpegs.into_iter().zip(secrets(key, uploads.len())) {
-        photos.store.write(&file_of(report, &secret::digest([secret])), jpeg).await?;
+        photos.write(&file_of(report, &secret::digest([secret])), jpeg).await?;
     }
     Ok(())
 }
@@ -99,7 +81,7 @@ pub(super) async fn delete(visit: &Visit, report: &Report) -> Result<(), Problem
     let Some(photos) = &visit.portal.photos else { return Ok(()) };
     for id in &report.photo_ids {
         town::ask(&visit.portal).await?;
-        photos.store.erase(&file_of(&report.id, id)).await?;
+        photos.erase(&file_of(&report.id, id)).await?;
     }
     Ok(())
 }
@@ -111,7 +93,7 @@ pub(super) async fn serve(visit: Visit, Path((report, file)): Path<(String, Stri
     let given = file.trim_end_matches(".jpg");
     let is_given = |id: &&String| **id == secret::digest([given]) || (report.is_published && *id == given);
     let file = file_of(&report.id, report.photo_ids.iter().find(is_given).ok_or(Problem::NotFound)?);
-    let jpeg = photos.store.read(&file).await?.ok_or(Problem::NotFound)?;
+    let jpeg = photos.read(&file).await?.ok_or(Problem::NotFound)?;
     // The staff's page is on another host.
     Ok(([("cross-origin-resource-policy", "cross-origin")], download("image/jpeg", jpeg)).into_response())
 }

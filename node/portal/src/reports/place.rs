@@ -12,7 +12,7 @@ use super::known::{self, Fault, Known};
 use super::record::Report;
 use crate::home::District;
 use crate::map::{Bounds, Streets, View};
-use crate::{Answer, Map, Mark, Problem, Tone, Visit, icon, say};
+use crate::{Answer, Map, Mark, Problem, Tone, Visit, icon, text};
 
 const WIDTH_M: f64 = 400.0;
 /// How far an arrow moves the pin, in units of the picture.
@@ -40,7 +40,7 @@ pub(super) async fn page(visit: Visit, Path(category): Path<String>) -> Answer {
         (map)
         @if !known.is_empty() {
             section {
-                h2 { (visit.pick("Is it this one? We know of it.", "Er det dette? Vi kender til det.")) }
+                h2 { (text!(visit, "portal-place-known")) }
                 @for (number, known) in (1..).zip(&known) { (known.card(&visit, &catalog, &category, number)) }
             }
         }
@@ -48,12 +48,12 @@ pub(super) async fn page(visit: Visit, Path(category): Path<String>) -> Answer {
         div.actions {
             @if let Some(pin) = pin {
                 a.button.primary[known.is_empty()] href=(details_path(&category, pin)) {
-                    @if known.is_empty() { (visit.pick("It is here", "Det er her")) }
-                    @else { (visit.pick("No, mine is another", "Nej, mit er et andet")) }
+                    @if known.is_empty() { (text!(visit, "portal-place-confirm")) }
+                    @else { (text!(visit, "portal-place-another")) }
                 }
             } @else {
                 a.button href={ "/report/" (category) "/details" } {
-                    (visit.pick("Describe the place in words", "Beskriv stedet med ord"))
+                    (text!(visit, "portal-place-in-words"))
                 }
             }
         }
@@ -96,7 +96,7 @@ fn point(text: &str) -> Option<Point> {
 
 /// The place in the query, if it has one.
 pub(crate) fn given(visit: &Visit) -> Result<Option<Point>, Problem> {
-    let invalid = || Problem::Invalid(say!(visit, "The link has no valid place.", "Linket har ikke et gyldigt sted."));
+    let invalid = || Problem::Invalid(text!(visit, "portal-place-invalid"));
     visit.query.get("at").map(|text| point(text).ok_or_else(invalid)).transpose()
 }
 
@@ -130,16 +130,16 @@ async fn picker(visit: &Visit, streets: &Streets, chosen: Option<View>, known: &
     if let Some(pin) = pin {
         map = map.mark(pin, Mark::Icon("map-pin"), Tone::Accent);
     }
-    let map = map.render(visit, visit.pick("Map for choosing the place", "Kort til at vælge stedet")).await;
+    let map = map.render(visit, &text!(visit, "portal-place-map")).await;
     let moved = |offset| View::new(view.place_at(offset), view.width_m);
     let zoomed = |factor: f64| View::new(view.centre, view.width_m * factor);
     let controls = [
-        ("west", "arrow-right", moved([-ARROW_STEP, 0.0]), visit.pick("Move west", "Flyt mod vest")),
-        ("north", "arrow-right", moved([0.0, -ARROW_STEP]), visit.pick("Move north", "Flyt mod nord")),
-        ("south", "arrow-right", moved([0.0, ARROW_STEP]), visit.pick("Move south", "Flyt mod syd")),
-        ("east", "arrow-right", moved([ARROW_STEP, 0.0]), visit.pick("Move east", "Flyt mod øst")),
-        ("closer", "plus", zoomed(0.5), visit.pick("Zoom in", "Zoom ind")),
-        ("wider", "minus", zoomed(2.0), visit.pick("Zoom out", "Zoom ud")),
+        ("west", "arrow-right", moved([-ARROW_STEP, 0.0]), text!(visit, "portal-place-west")),
+        ("north", "arrow-right", moved([0.0, -ARROW_STEP]), text!(visit, "portal-place-north")),
+        ("south", "arrow-right", moved([0.0, ARROW_STEP]), text!(visit, "portal-place-south")),
+        ("east", "arrow-right", moved([ARROW_STEP, 0.0]), text!(visit, "portal-place-east")),
+        ("closer", "plus", zoomed(0.5), text!(visit, "portal-place-zoom-in")),
+        ("wider", "minus", zoomed(2.0), text!(visit, "portal-place-zoom-out")),
     ];
     html! {
         div.picker data-query=(query(view)) {
@@ -154,28 +154,24 @@ async fn picker(visit: &Visit, streets: &Streets, chosen: Option<View>, known: &
 fn search(visit: &Visit, found: &[(&str, Point)], has_pin: bool, has_streets: bool) -> Markup {
     let typed = visit.query.text("q");
     let more = found.len().saturating_sub(STREETS_SHOWN);
-    let no_position = visit.pick(
-        "Your position is not available. Choose the place in another way.",
-        "Din position er ikke tilgængelig. Vælg stedet på en anden måde.",
-    );
     html! {
         section {
-            @if has_pin { p.quiet { (visit.pick("Tap the map or use the arrows to move the pin.", "Tryk på kortet, eller brug pilene til at flytte nålen.")) } }
-            @else { h2 { (visit.pick("Where is it?", "Hvor er det?")) } }
+            @if has_pin { p.quiet { (text!(visit, "portal-place-hint")) } }
+            @else { h2 { (text!(visit, "portal-place-question")) } }
             button.primary[!has_pin] id="locate" type="button" hidden {
-                (icon("map-pin")) (visit.pick("Use my position", "Brug min position"))
+                (icon("map-pin")) (text!(visit, "portal-place-locate"))
             }
-            p.notice id="no-position" role="alert" hidden { (icon("triangle-alert")) (no_position) }
+            p.notice id="no-position" role="alert" hidden { (icon("triangle-alert")) (text!(visit, "portal-place-no-position")) }
             form.search {
                 label {
-                    @if has_streets { (visit.pick("Street", "Vej")) }
-                    @else { (visit.pick("Coordinates, such as 56.15, 10.21", "Koordinater, fx 56.15, 10.21")) }
+                    @if has_streets { (text!(visit, "portal-place-street")) }
+                    @else { (text!(visit, "portal-place-coordinates")) }
                     input type="search" name="q" value=(typed) required;
                 }
-                button { (visit.pick("Find", "Find")) }
+                button { (text!(visit, "portal-find")) }
             }
             @if !typed.is_empty() && found.is_empty() && !has_pin {
-                p role="alert" { (visit.pick("We cannot find that. Try again, or describe the place in words.", "Det kan vi ikke finde. Prøv igen, eller beskriv stedet med ord.")) }
+                p role="alert" { (text!(visit, "portal-place-not-found")) }
             }
         }
         @if found.len() > 1 {
@@ -183,7 +179,7 @@ fn search(visit: &Visit, found: &[(&str, Point)], has_pin: bool, has_streets: bo
                 @for (name, place) in found.iter().take(STREETS_SHOWN) {
                     li { a href=(query(View::new(*place, WIDTH_M))) { span.grow { (name) } (icon("chevron-right")) } }
                 }
-                @if more > 0 { li.quiet { (say!(visit, "{more} more: type more of the name.", "{more} mere: skriv mere af navnet.")) } }
+                @if more > 0 { li.quiet { (text!(visit, "portal-place-more", more = more)) } }
             }
         }
     }

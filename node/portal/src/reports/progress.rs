@@ -3,15 +3,17 @@
 use axum::extract::Path;
 use axum::response::{IntoResponse as _, Redirect};
 use jiff::Timestamp;
+use kvarter_api::v1::{Attribute, Value};
+use kvarter_records::Record;
 use kvarter_records::kinds::report;
-use kvarter_records::{Record, clear};
+use kvarter_records::report::form_fields;
 use maud::{Markup, html};
 
 use super::catalog::{Catalog, icon_of};
 use super::intake::{self, Comment, DESCRIPTION_CHARACTERS_MAX};
 use super::record::{self, Account, Report};
-use super::{danger, followers, joined, photos, secret};
-use crate::{Answer, Form, Map, Mark, Page, Problem, Tone, Visit, icon, say};
+use super::{danger, followers, photos, secret};
+use crate::{Answer, Form, Map, Mark, Page, Problem, Tone, Visit, dotted, icon, rich_text, text};
 
 const MAP_WIDTH_M: f64 = 400.0;
 
@@ -24,23 +26,28 @@ pub(super) async fn page(visit: Visit, Path(id): Path<String>) -> Answer {
         && let Some(twin) = &*twin
     {
         account = Account::of(&Record::of(twin), &id, &photos::secrets(key, report.photo_ids.len()));
+        let filled =
+            |(field, title): (&Attribute, &str)| Some((title.to_owned(), twin.value(&field.name)?.text()?.to_owned()));
+        account.fields = catalog.fields().into_iter().filter_map(filled).collect();
     }
     let map = match report.place {
         Some(place) => {
             let map = Map::around(place, MAP_WIDTH_M).mark(place, Mark::Icon(icon_of(&report.category)), Tone::Accent);
-            map.render(&visit, visit.pick("Map of the place", "Kort over stedet")).await
+            map.render(&visit, &text!(visit, "portal-map-of-place")).await
         }
         None => html! {},
     };
     let may_have_text = account != Account::default() || report.updates.iter().any(|update| update.event == "reopened");
-    let subtitle = joined(&[&report.street, &say!(visit, "Report {id}", "Henvendelse {id}")]);
+    let subtitle = dotted(&[&report.street, &text!(visit, "portal-report-number", id = &id)]);
     let page = Page::new(&visit, catalog.title(&report.category)).subtitle(subtitle).asset("report.css");
     // The parts are always the same, so that an update of one leaves the forms in the others alone.
     Ok(page.read_at(report.read_at).live().render(html! {
         section {
             @if key.is_some() && report.is_open() {
-                @if danger::is_in(&account.description) { p.notice.alarm role="alert" { (danger::advice(&visit)) } }
-                h2 { (visit.pick("Thank you. We have your report.", "Tak. Vi har modtaget din henvendelse.")) }
+                @if visit.portal.danger_words.are_in(&account.description) {
+                    p.notice.alarm role="alert" { (danger::advice(&visit)) }
+                }
+                h2 { (text!(visit, "portal-report-thanks")) }
             }
             div.card id="summary" {
                 (summary(&visit, &catalog, &report))
@@ -68,11 +75,7 @@ pub(super) async fn act(visit: Visit, Path(id): Path<String>, form: Form) -> Ans
             mail = "asked";
         }
         _ if own_key(&visit, &report).is_none() => {
-            return Err(Problem::Forbidden(say!(
-                visit,
-                "This needs the link that you got with your report.",
-                "Det kræver det link, du fik med din henvendelse."
-            )));
+            return Err(Problem::Forbidden(text!(visit, "portal-report-needs-link")));
         }
         "reopen" if report.can_be_reopened() => {
             let key = &comment_key(&report, report.updated_at());
@@ -103,32 +106,27 @@ async fn erase(visit: &Visit, report: &Report) -> Result<(), Problem> {
     for update in &report.updates {
         Comment::erase(visit, report, &comment_key(report, update.time)).await?;
     }
-    let attributes = [report::DESCRIPTION, report::ADDRESS, report::PHOTOS, report::PHOTO_LINKS];
-    if attributes.iter().any(|attribute| Record::of(twin).has(*attribute)) {
-        visit.city().patch(twin, attributes.map(clear)).await?;
+    let kinds = visit.city().kinds().await?;
+    let mut names =
+        [report::DESCRIPTION, report::ADDRESS, report::PHOTOS, report::PHOTO_LINKS].map(|it| it.key.name).to_vec();
+    names.extend(form_fields(kinds.iter()).into_iter().map(|field| field.name.as_str()));
+    if names.iter().any(|name| twin.value(name).is_some()) {
+        let cleared: Vec<_> = names.into_iter().map(|name| (name, Value::default())).collect();
+        visit.city().patch(twin, cleared).await?;
     }
     photos::delete(visit, report).await
 }
 
 pub(super) fn told_by_device(visit: &Visit, category: &str, since: Timestamp) -> String {
-    let device = match category {
-        "lamp" => visit.pick("The lamp", "Lampen"),
-        "signal" => visit.pick("The traffic light", "Trafiklyset"),
-        "bin" => visit.pick("The bin", "Skraldespanden"),
-        _ => visit.pick("A sensor", "En sensor"),
-    };
-    let moment = visit.moment(since);
-    say!(visit, "{device} told us {moment}.", "{device} gav os besked {moment}.")
+    text!(visit, "portal-report-told-by-device", category = category, moment = visit.moment(since))
 }
 
 /// The status, the promise, and since when the town knows.
 pub(super) fn summary(visit: &Visit, catalog: &Catalog, report: &Report) -> Markup {
     let promise = match report.expected_by.map(|time| visit.day(time)) {
-        Some(day) => say!(visit, "Expected by {day}", "Forventes udbedret senest {day}"),
-        None if report.updates.is_empty() => {
-            say!(visit, "A date will appear here shortly", "Der kommer snart en dato her")
-        }
-        None => say!(visit, "We cannot promise a date", "Vi kan ikke love en dato"),
+        Some(day) => text!(visit, "portal-report-expected", day = day),
+        None if report.updates.is_empty() => text!(visit, "portal-report-date-soon"),
+        None => text!(visit, "portal-report-no-date"),
     };
     let symbol = match &*report.status {
         "done" => "circle-check",
@@ -141,35 +139,27 @@ pub(super) fn summary(visit: &Visit, catalog: &Catalog, report: &Report) -> Mark
         @if report.is_open() { p.fact { (icon("calendar-clock")) (promise) } }
         p.quiet {
             @if let Some(since) = report.known_since { (told_by_device(visit, &report.category, since)) " " }
-            (visit.pick("Reported ", "Anmeldt ")) (visit.moment(report.reported_at)) "."
+            (text!(visit, "portal-report-reported", moment = visit.moment(report.reported_at)))
         }
     }
 }
 
 fn own_link(visit: &Visit, report: &Report, key: &str) -> Markup {
-    html! {
-        p.quiet {
-            (visit.pick("Bookmark ", "Gem "))
-            a href={ (report.path()) "?key=" (key) } { (visit.pick("your own link", "dit eget link")) }
-            (visit.pick(" to see what happens. To tell your neighbours, share ", " for at følge med. Til naboerne kan du dele "))
-            a href=(report.path()) { (visit.pick("the public link", "det offentlige link")) } "."
-        }
-    }
+    let own = html! { a href={ (report.path()) "?key=" (key) } { (text!(visit, "portal-report-own-link")) } };
+    let public = html! { a href=(report.path()) { (text!(visit, "portal-report-public-link")) } };
+    html! { p.quiet { (rich_text!(visit, "portal-report-links", own = own, public = public)) } }
 }
 
 fn following(visit: &Visit, is_own: bool) -> Markup {
     html! {
         @if visit.portal.mail.is_none() {
-            @if !is_own { p.quiet { (visit.pick("Bookmark this page to see what happens.", "Gem denne side for at følge med.")) } }
+            @if !is_own { p.quiet { (text!(visit, "portal-report-bookmark")) } }
         } @else if visit.query.get("mail").is_some() {
-            p.notice { (icon("inbox")) (visit.pick(
-                "To get updates, open the link in the e-mail that we send you. If none comes, confirm our earlier ones, and ask again.",
-                "Åbn linket i den e-mail, vi sender dig, for at få besked. Hvis der ikke kommer nogen, så bekræft de tidligere, og prøv igen.",
-            )) }
+            p.notice { (icon("inbox")) (text!(visit, "portal-follow-asked")) }
         } @else {
             form.card method="post" {
                 (followers::field(visit, "", true))
-                button.primary name="action" value="follow" { (visit.pick("Keep me informed", "Hold mig orienteret")) }
+                button.primary name="action" value="follow" { (text!(visit, "portal-follow")) }
             }
         }
     }
@@ -178,10 +168,11 @@ fn following(visit: &Visit, is_own: bool) -> Markup {
 fn written(visit: &Visit, report: &Report, account: &Account) -> Markup {
     html! {
         @if *account != Account::default() {
-            h2 { (visit.pick("The report", "Henvendelsen")) }
+            h2 { (text!(visit, "portal-report-text-title")) }
             @for text in [&account.description, &account.address] { @if !text.is_empty() { p.written { (text) } } }
-            @for path in &account.photo_paths { img.photo src=(path) alt=(visit.pick("Photo of the problem", "Foto af problemet")); }
-            @if !report.is_published { p.quiet { (visit.pick("Only you and our staff see this.", "Kun du og vores medarbejdere kan se dette.")) } }
+            @for (title, text) in &account.fields { p.written { strong { (title) } br; (text) } }
+            @for path in &account.photo_paths { img.photo src=(path) alt=(text!(visit, "portal-report-photo")); }
+            @if !report.is_published { p.quiet { (text!(visit, "portal-report-private")) } }
         }
     }
 }
@@ -189,7 +180,7 @@ fn written(visit: &Visit, report: &Report, account: &Account) -> Markup {
 fn history(visit: &Visit, catalog: &Catalog, report: &Report) -> Markup {
     html! {
         @if !report.updates.is_empty() {
-            h2 { (visit.pick("What has happened", "Det er der sket")) }
+            h2 { (text!(visit, "portal-report-history")) }
             ol.history reversed {
                 @for update in report.updates.iter().rev() {
                     li { p.written { (catalog.update(report, update, &visit.zone)) } p.quiet { (visit.moment(update.time)) } }
@@ -203,10 +194,10 @@ fn reopening(visit: &Visit) -> Markup {
     html! {
         form.card method="post" {
             label {
-                (visit.pick("Is it still wrong? Tell us how.", "Er det stadig galt? Fortæl hvordan."))
+                (text!(visit, "portal-report-reopen-question"))
                 textarea name="description" rows="2" maxlength=(DESCRIPTION_CHARACTERS_MAX) required {}
             }
-            button name="action" value="reopen" { (visit.pick("Reopen the report", "Genåbn henvendelsen")) }
+            button name="action" value="reopen" { (text!(visit, "portal-report-reopen")) }
         }
     }
 }
@@ -216,9 +207,9 @@ fn erasing(visit: &Visit) -> Markup {
         form.card method="post" {
             label.fact {
                 input type="checkbox" required;
-                (visit.pick("Erase my text and photos for good. The work goes on.", "Slet min tekst og mine fotos permanent. Arbejdet fortsætter."))
+                (text!(visit, "portal-report-erase-confirm"))
             }
-            button name="action" value="erase" { (visit.pick("Erase", "Slet")) }
+            button name="action" value="erase" { (text!(visit, "portal-report-erase")) }
         }
     }
 }

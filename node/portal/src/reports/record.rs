@@ -10,7 +10,7 @@ use kvarter_records::kinds::{self, report};
 use kvarter_records::report::{KEY_LABEL, STREET_LABEL, Update, can_be_reopened, is_open};
 use kvarter_records::{Change, Record, new_record};
 
-use crate::{Content as _, Listed, Problem, Snapshot, Visit};
+use crate::{Listed, Problem, Snapshot, Visit};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Report {
@@ -42,6 +42,8 @@ pub(crate) struct Account {
     pub(crate) description: String,
     pub(crate) address: String,
     pub(crate) photo_paths: Vec<String>,
+    /// The titles and texts of further fields, only for the author.
+    pub(super) fields: Vec<(String, String)>,
 }
 
 impl Account {
@@ -51,18 +53,17 @@ impl Account {
             description: record.text(report::DESCRIPTION).to_owned(),
             address: record.text(report::ADDRESS).to_owned(),
             photo_paths: photos.iter().map(|photo| super::photos::path(id, photo)).collect(),
+            fields: Vec::new(),
         }
     }
 }
 
 impl Listed for Report {
-    const KIND: &str = "report";
+    type Kind = kinds::Report;
     const REFRESH: Duration = Duration::from_secs(3);
-    const HAS_ROWS: bool = true;
 
-    fn of(twin: &Twin) -> Option<Self> {
-        let id = id_of(&twin.name())?;
-        let record = Record::<kinds::Report>::of(twin);
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        let id = id_of(&record.name())?;
         // The links are personal data. Photos end with them.
         let photos = if record.text(report::PHOTO_LINKS).is_empty() { "" } else { record.text(report::PHOTOS) };
         let photo_ids: Vec<_> = photos.split_whitespace().map(str::to_owned).collect();
@@ -70,14 +71,14 @@ impl Listed for Report {
         Some(Self {
             category: super::catalog::code(record.text(report::CATEGORY)),
             status: record.status().to_owned(),
-            place: twin.place(),
+            place: record.place(),
             street: record.label(STREET_LABEL).to_owned(),
             reported_at: record.reported_at(),
             expected_by: record.time(report::EXPECTED_BY),
             answer: record.text(report::ANSWER).to_owned(),
             forwarded_to: record.text(report::FORWARDED_TO).to_owned(),
             updates: Vec::new(),
-            public: if is_published { Account::of(&record, &id, &photo_ids) } else { Account::default() },
+            public: if is_published { Account::of(record, &id, &photo_ids) } else { Account::default() },
             is_published,
             is_duplicate: !record.text(report::DUPLICATE_OF).is_empty(),
             device: record.text(report::DEVICE).to_owned(),
@@ -144,7 +145,7 @@ pub(super) fn name_of(id: &str) -> Result<DeviceName, Problem> {
 }
 
 pub(crate) fn in_city(name: &str) -> Result<DeviceName, Problem> {
-    DeviceName::new("city", name).or(Err(Problem::NotFound))
+    DeviceName::new(kvarter_model::CITY, name).or(Err(Problem::NotFound))
 }
 
 /// A new record, without the texts that are empty.

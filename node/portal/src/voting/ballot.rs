@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use super::boxes::{self, Standing};
 use super::round::{Round, Stage};
 use super::{frame, login};
-use crate::{Answer, Form, Visit, say, secret};
+use crate::{Answer, Form, Visit, secret, text};
 
 pub(super) async fn page(visit: Visit, Path(id): Path<String>) -> Answer {
     let round = Round::find(visit.city(), &id).await?;
@@ -31,18 +31,14 @@ pub(super) async fn submit(visit: Visit, Path(id): Path<String>, form: Form) -> 
         return Ok(answer(&visit, &round, code, &vote(None).await?));
     }
     let Some(ballot) = ticked(&round, &form) else {
-        let text = visit
-            .pick("Choose at least one of the ideas on this ballot.", "Vælg mindst ét af forslagene på stemmesedlen.");
-        return Ok((StatusCode::BAD_REQUEST, paper(&visit, &round, code, &[], Some(text))).into_response());
+        let text = text!(visit, "portal-ballot-empty");
+        return Ok((StatusCode::BAD_REQUEST, paper(&visit, &round, code, &[], Some(&text))).into_response());
     };
     Ok(match vote(Some(&ballot)).await {
         Ok(standing) => answer(&visit, &round, code, &standing),
         Err(problem) => {
-            let text = visit.pick(
-                "We could not confirm your vote. Send it again in a minute, or later if that fails too: it counts only once.",
-                "Vi kunne ikke bekræfte din stemme. Send den igen om et minut, eller senere, hvis det heller ikke lykkes: Den tæller kun én gang.",
-            );
-            (problem.status(), paper(&visit, &round, code, &ballot, Some(text))).into_response()
+            let text = text!(visit, "portal-ballot-unconfirmed");
+            (problem.status(), paper(&visit, &round, code, &ballot, Some(&text))).into_response()
         }
     })
 }
@@ -61,36 +57,19 @@ pub(super) fn answer(visit: &Visit, round: &Round, code: &str, standing: &Standi
     let text = match standing {
         Standing::MayVote => return paper(visit, round, code, &[], None),
         Standing::UnknownCode => {
-            let text = visit.pick(
-                "That code is not valid in this vote. Check it, and type it again.",
-                "Koden gælder ikke til denne afstemning. Tjek den, og skriv den igen.",
-            );
-            return entrance(visit, round, Some(text));
+            let text = text!(visit, "portal-vote-code-invalid");
+            return entrance(visit, round, Some(&text));
         }
-        Standing::Received => {
-            visit.pick("Thank you. Your vote is in the ballot box.", "Tak. Din stemme er i stemmeurnen.")
-        }
-        Standing::VotedBefore => visit.pick(
-            "You have already voted. Your first ballot counts, and cannot be changed.",
-            "Du har allerede stemt. Din første stemmeseddel tæller og kan ikke ændres.",
-        ),
-        Standing::Closed => visit.pick(
-            "This vote is not open, and takes no ballots now.",
-            "Afstemningen er ikke åben og modtager ikke stemmer nu.",
-        ),
-        Standing::CodesChanged => visit.pick(
-            "This vote takes no ballots now, because its codes were changed after it began. Please contact the town.",
-            "Afstemningen modtager ikke stemmer nu, fordi koderne er ændret undervejs. Kontakt kommunen.",
-        ),
-        Standing::BoxFull => visit.pick(
-            "Your vote was not stored, because the ballot box is full. Please contact the town.",
-            "Din stemme blev ikke gemt, fordi stemmeurnen er fuld. Kontakt kommunen.",
-        ),
+        Standing::Received => text!(visit, "portal-ballot-received"),
+        Standing::VotedBefore => text!(visit, "portal-ballot-voted-before"),
+        Standing::Closed => text!(visit, "portal-ballot-closed"),
+        Standing::CodesChanged => text!(visit, "portal-ballot-codes-changed"),
+        Standing::BoxFull => text!(visit, "portal-ballot-box-full"),
     };
     let status = if matches!(standing, Standing::Received) { StatusCode::OK } else { StatusCode::CONFLICT };
     let page = frame(visit, round).render(html! {
         section { p.big role="status" { (text) } }
-        div.actions { a.button href={ (round.path()) "/result" } { (visit.pick("The result, after the count", "Resultatet, efter optællingen")) } }
+        div.actions { a.button href={ (round.path()) "/result" } { (text!(visit, "portal-ballot-result-link")) } }
     });
     (status, page).into_response()
 }
@@ -105,24 +84,23 @@ pub(super) fn entrance(visit: &Visit, round: &Round, problem: Option<&str>) -> R
     let page = frame(visit, round).render(html! {
         section {
             (alert(problem))
-            p { (say!(visit,
-                "Help decide how {budget} are spent. You can vote once, and your vote is secret.",
-                "Vær med til at fordele {budget}. Du kan stemme én gang, og din stemme er hemmelig.")) }
+            p { (text!(visit, "portal-vote-invitation", budget = budget)) }
             @if has_login {
-                a.button.primary href={ (round.path()) "/login" } { (visit.pick("Log in to vote", "Log ind for at stemme")) }
+                a.button.primary href={ (round.path()) "/login" } { (text!(visit, "portal-vote-login")) }
             }
             @if round.code_key().is_some() {
                 form.card method="post" action=(round.path()) {
                     label {
-                        (visit.pick("Your printed code", "Din trykte kode"))
-                        input name="code" required autocomplete="off" autocapitalize="characters" spellcheck="false" placeholder="XXXX-XXXX-XXXX-XXXX";
+                        (text!(visit, "portal-vote-code"))
+                        input name="code" required autocomplete="off" autocapitalize="characters" spellcheck="false"
+                            translate="no" placeholder="XXXX-XXXX-XXXX-XXXX";
                     }
-                    button.primary[!has_login] { (visit.pick("Show my ballot", "Vis min stemmeseddel")) }
+                    button.primary[!has_login] { (text!(visit, "portal-vote-show-ballot")) }
                 }
             } @else if !has_login {
-                p.notice { (visit.pick("The town has not issued codes for this vote yet.", "Kommunen har endnu ikke udstedt koder til afstemningen.")) }
+                p.notice { (text!(visit, "portal-vote-no-codes")) }
             }
-            h2 { (visit.pick("On the ballot", "På stemmesedlen")) }
+            h2 { (text!(visit, "portal-vote-ideas")) }
         }
         ul.rows {
             @for project in &round.projects {
@@ -143,10 +121,8 @@ fn paper(visit: &Visit, round: &Round, code: &str, ticked: &[usize], problem: Op
             input type="hidden" name="cast" value="1";
             section {
                 (alert(problem))
-                h2 id="task" { (visit.pick("Choose all the ideas that you want", "Vælg alle de forslag, du ønsker")) }
-                p { (visit.pick(
-                    "You need not add up the costs. Each voter has an equal share of the budget, and yours goes only to ideas that you choose.",
-                    "Du behøver ikke lægge priserne sammen. Hver vælger har en lige stor andel af budgettet, og din går kun til forslag, du vælger.")) }
+                h2 id="task" { (text!(visit, "portal-ballot-task")) }
+                p { (text!(visit, "portal-ballot-hint")) }
             }
             ul.rows aria-labelledby="task" {
                 @for (index, project) in projects {
@@ -158,10 +134,8 @@ fn paper(visit: &Visit, round: &Round, code: &str, ticked: &[usize], problem: Op
                 }
             }
             div.actions {
-                p.quiet { (visit.pick(
-                    "You cannot change your vote. After the count, all ballots are published without names.",
-                    "Du kan ikke ændre din stemme. Efter optællingen offentliggøres alle stemmesedler uden navne.")) }
-                button.primary { (visit.pick("Cast my vote", "Afgiv min stemme")) }
+                p.quiet { (text!(visit, "portal-ballot-final")) }
+                button.primary { (text!(visit, "portal-ballot-cast")) }
             }
         }
     });

@@ -11,7 +11,7 @@ use ring::rand::{SystemRandom, generate};
 use super::round::{Round, Stage};
 use super::{custody, losses};
 use crate::reports::record::{in_city, with_given};
-use crate::{Content as _, Portal, Problem};
+use crate::{Portal, Problem};
 
 /// Each conflict means that another ballot was stored in the box.
 const ATTEMPTS_MAX: usize = 9;
@@ -82,8 +82,8 @@ pub(super) async fn vote(
             (None, Some(ballot)) => envelopes.add(voter, ballot.clone()),
         }
         let nonce = generate(&SystemRandom::new()).expect("the system has random numbers").expose();
-        let Some(encrypted) = key.encrypt(&twin.name(), &envelopes, nonce) else {
-            vault.failure(format_args!("the box {} is full: the round has too many voters", twin.name()));
+        let Some(encrypted) = key.encrypt(&name.short(), &envelopes, nonce) else {
+            vault.failure(format_args!("the box {} is full: the round has too many voters", name.short()));
             return Ok(Standing::BoxFull);
         };
         let count = envelopes.ballots().len() as i64;
@@ -111,8 +111,8 @@ pub(super) fn is_open(twin: &Twin) -> bool {
 
 /// Fails if ballots were changed or removed.
 pub(super) fn open(portal: &Portal, key: &BallotKey, twin: &Twin) -> Result<Envelopes, Problem> {
-    let name = twin.name();
-    let record = Record::of(twin);
+    let record = Record::<BallotBox>::of(twin);
+    let name = record.name();
     let is_whole = |envelopes: &Envelopes| envelopes.ballots().len() as i64 == record.whole(BALLOTS).unwrap_or(0);
     let envelopes = key.decrypt(&name, record.text(ENVELOPES)).filter(is_whole);
     envelopes.ok_or_else(|| portal.vault.failure(format_args!("the ballots in {name} were changed or erased")))

@@ -14,7 +14,7 @@ use kvarter_api::v1::{ClusterStatus, Twin};
 use kvarter_conventions::portal_store::{VOTE_BALLOTS, VOTE_KEY, VOTE_OUTCOME, VOTE_SEALED_KEY};
 use kvarter_kit::log;
 use kvarter_records::kinds::ballot_box::{ENVELOPES, ROLL, ROUND, STATUS, Status};
-use kvarter_records::kinds::idea_round;
+use kvarter_records::kinds::{BallotBox, idea_round};
 use kvarter_records::{Change, Record, clear, set, set_time};
 use kvarter_voting::{BOX_KIND, Election, Outcome, pabulib};
 use tokio::time::sleep;
@@ -23,21 +23,21 @@ use super::losses::Losses;
 use super::round::{Round, Stage};
 use super::vault::Count;
 use super::{boxes, custody};
-use crate::{Content as _, Language, Listed, Portal, Problem, town};
+use crate::{Listed, Portal, Problem, town};
 
 const POLL_PAUSE: Duration = Duration::from_secs(3);
 /// With the pause, this leaves half of the portal's writes to its visitors.
 const WRITES_AT_ONCE: usize = 20;
 const WRITE_PAUSE: Duration = Duration::from_millis(500);
 
-struct BallotBox(Twin);
+type StoredBox = Record<'static, BallotBox>;
 
-impl Listed for BallotBox {
-    const KIND: &str = BOX_KIND;
+impl Listed for StoredBox {
+    type Kind = BallotBox;
     const REFRESH: Duration = Duration::ZERO;
 
-    fn of(twin: &Twin) -> Option<Self> {
-        Some(Self(twin.clone()))
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        Some(Self::owning(Twin::clone(record)))
     }
 }
 
@@ -108,21 +108,21 @@ fn result(round: &Round, outcome: &Outcome) -> Vec<Change> {
     ]
 }
 
-async fn boxes_of(portal: &Portal, round: &Round) -> Result<Vec<Twin>, Problem> {
-    let all = portal.city.current_all::<BallotBox>().await?.into_iter().map(|BallotBox(twin)| twin);
-    Ok(all.filter(|twin| Record::of(twin).text(ROUND) == round.twin.name()).collect())
+async fn boxes_of(portal: &Portal, round: &Round) -> Result<Vec<StoredBox>, Problem> {
+    let all = portal.city.current_all::<StoredBox>().await?.into_iter();
+    Ok(all.filter(|twin| twin.text(ROUND) == round.twin.name()).collect())
 }
 
 /// Returns the boxes once no ballot can enter them.
-async fn seal_boxes(portal: &Portal, round: &Round) -> Result<Vec<Twin>, Problem> {
+async fn seal_boxes(portal: &Portal, round: &Round) -> Result<Vec<StoredBox>, Problem> {
     let mut open = boxes_of(portal, round).await?;
-    open.retain(boxes::is_open);
+    open.retain(|twin| boxes::is_open(twin));
     for twins in open.chunks(WRITES_AT_ONCE) {
         try_join_all(twins.iter().map(|twin| portal.city.patch_unchanged(twin, [set(STATUS, Status::Sealed)]))).await?;
         sleep(WRITE_PAUSE).await;
     }
     let twins = boxes_of(portal, round).await?;
-    if twins.iter().any(boxes::is_open) { Err(Problem::Busy) } else { Ok(twins) }
+    if twins.iter().any(|twin| boxes::is_open(twin)) { Err(Problem::Busy) } else { Ok(twins) }
 }
 
 /// Counts the boxes that this cluster has. It replaces a stored count, which may be of another timeline.
@@ -137,11 +137,10 @@ async fn count(portal: &Portal, round: &Round, status: &ClusterStatus) -> Result
         election.ballots.extend(envelopes.ballots().cloned());
         receipts.extend(envelopes.receipts(&key));
     }
-    let filled: Vec<_> =
-        twins.iter().filter(|twin| !Record::of(twin).text(ENVELOPES).is_empty()).map(Twin::name).collect();
+    let filled: Vec<_> = twins.iter().filter(|it| !it.text(ENVELOPES).is_empty()).map(|it| it.name()).collect();
     // The count goes on after a loss, since nothing would bring those ballots back.
     let losses = Losses::find(&portal.store, round, &receipts, &filled, &status.restores).await?;
-    let comment = losses.in_words(Language::En, &TimeZone::UTC).join(" ");
+    let comment = losses.in_words(portal.languages.english(), &TimeZone::UTC).join(" ");
     let own = round.clone();
     let counted = tokio::task::spawn_blocking(move || {
         let outcome = election.count();
@@ -180,7 +179,7 @@ async fn keep_published(portal: &Portal, round: &Round, status: &ClusterStatus) 
 async fn publish(portal: &Portal, round: &Round, count: Count) -> Result<Outcome, Problem> {
     let json = serde_json::to_string(&count).expect("it has only numbers and lists");
     portal.vault.write(round, VOTE_OUTCOME, json).await?;
-    for sentence in count.losses.in_words(Language::En, &TimeZone::UTC) {
+    for sentence in count.losses.in_words(portal.languages.english(), &TimeZone::UTC) {
         log(format_args!("warning: the round `{}`: {sentence}", round.id));
     }
     Ok(count.outcome)
@@ -201,7 +200,7 @@ async fn end_counted(portal: &Portal, round: &Round, status: &ClusterStatus) -> 
 
 async fn destroy_secrets(portal: &Portal, round: &Round) -> Result<(), Problem> {
     let mut filled = boxes_of(portal, round).await?;
-    filled.retain(|twin| !Record::of(twin).is(STATUS, Status::Emptied));
+    filled.retain(|twin| !twin.is(STATUS, Status::Emptied));
     let emptied = [set(STATUS, Status::Emptied), clear(ENVELOPES), clear(ROLL)];
     for twins in filled.chunks(WRITES_AT_ONCE) {
         may_go_on(portal).await?;

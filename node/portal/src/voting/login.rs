@@ -7,13 +7,13 @@ use axum::extract::Path;
 use axum::response::{IntoResponse as _, Redirect};
 use http::HeaderMap;
 use http::header::{COOKIE, SET_COOKIE};
-use kvarter_page::{Attempt, OidcConfig, Provider, Refusal, is_safe_address};
+use kvarter_login::{Attempt, OidcConfig, Provider, Refusal, is_safe_address};
 use kvarter_voting::Roll;
 
 use super::ballot;
 use super::boxes::{self, Standing};
 use super::round::{Round, Stage};
-use crate::{Answer, Problem, Visit, say, secret};
+use crate::{Answer, Problem, Visit, secret, text};
 
 pub(super) const CALLBACK: &str = "/login/callback";
 /// Time that a person has at the provider.
@@ -116,7 +116,7 @@ pub(super) async fn finish(mut visit: Visit, headers: HeaderMap) -> Answer {
     let round = Round::find(visit.city(), id).await?;
     let Some(provider) = provider(&visit, &round) else { return Ok(Redirect::to(&round.path()).into_response()) };
     let attempt = Attempt::new(value, visit.portal.url(CALLBACK));
-    let failed = say!(visit, "You were not logged in. Please try again.", "Du blev ikke logget ind. Prøv igen.");
+    let failed = text!(visit, "portal-vote-login-failed");
     if query.text("state") != attempt.state || query.get("code").is_none() {
         return Ok(ballot::entrance(&visit, &round, Some(&failed)));
     }
@@ -139,11 +139,8 @@ async fn admit(visit: &Visit, round: &Round, person: &str) -> Answer {
     };
     Ok(match boxes::vote(&visit.portal, &round, &code, None).await? {
         Standing::UnknownCode => {
-            let text = visit.pick(
-                "You are not on the list of voters. Use your code if you have one, or contact the town.",
-                "Du står ikke på valglisten. Brug din kode, hvis du har en, eller kontakt kommunen.",
-            );
-            ballot::entrance(visit, &round, Some(text))
+            let text = text!(visit, "portal-vote-not-on-list");
+            ballot::entrance(visit, &round, Some(&text))
         }
         standing => ballot::answer(visit, &round, &code, &standing),
     })

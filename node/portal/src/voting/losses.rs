@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::round::Round;
 use crate::store::Store;
-use crate::{Language, Problem, say, secret};
+use crate::{Language, Problem, secret, text};
 
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -60,33 +60,17 @@ impl Losses {
         let Self { ballots, boxes, periods, predates_restore } = self;
         let mut sentences = Vec::new();
         if *ballots > 0 {
-            sentences.push(say!(
-                language,
-                "Some votes are not in this result. Confirmed ballots that were lost before the count: {ballots}.",
-                "Nogle stemmer er ikke med i resultatet. Bekræftede stemmesedler, der gik tabt før optællingen: {ballots}."
-            ));
+            sentences.push(text!(language, "portal-result-lost-ballots", ballots = *ballots));
         }
         if *boxes > 0 {
-            sentences.push(say!(
-                language,
-                "Some votes are not in this result. Ballot boxes that were lost before the count: {boxes}.",
-                "Nogle stemmer er ikke med i resultatet. Stemmeurner, der gik tabt før optællingen: {boxes}."
-            ));
+            sentences.push(text!(language, "portal-result-lost-boxes", boxes = *boxes));
         }
         for period in periods {
             let [from, until] = [period.start, period.end].map(|time_s| moment(time_s, zone));
-            sentences.push(say!(
-                language,
-                "The town's system was restored from a backup. Ballots that were cast from {from} to {until} may be lost.",
-                "Kommunens system er gendannet fra en sikkerhedskopi. Stemmer, der er afgivet fra {from} til {until}, kan være gået tabt."
-            ));
+            sentences.push(text!(language, "portal-result-restored", from = from, until = until));
         }
         if *predates_restore {
-            sentences.push(say!(
-                language,
-                "This result was counted and published before the town's system was restored from a backup. It stands, because the ballots cannot be opened again.",
-                "Resultatet blev optalt og offentliggjort, før kommunens system blev gendannet fra en sikkerhedskopi. Det står ved magt, fordi stemmesedlerne ikke kan åbnes igen."
-            ));
+            sentences.push(text!(language, "portal-result-before-restore"));
         }
         sentences
     }
@@ -150,7 +134,7 @@ mod tests {
         }
         let counted = ["C".to_owned(), "D".to_owned()].into();
         let losses = Losses::find(&store, &after, &counted, &[], &[restore(60, Some(9_000))]).await.unwrap();
-        let said = losses.in_words(Language::En, &TimeZone::UTC).join(" ");
+        let said = losses.in_words(kvarter_languages::test_harness::language("en"), &TimeZone::UTC).join(" ");
         assert!(said.contains("lost before the count: 2."), "{said}");
         assert!(said.contains("from 1970-01-01 00:01 UTC to 1970-01-01 02:00 UTC"), "{said}");
     }

@@ -8,7 +8,7 @@ use maud::{Markup, html};
 
 use super::frame;
 use super::round::{Round, Stage};
-use crate::{Answer, Problem, Visit, download, say};
+use crate::{Answer, Problem, Visit, download, rich_text, text};
 
 /// A smaller difference is rounding.
 const CENT: f64 = 0.01;
@@ -36,14 +36,12 @@ pub(super) async fn page(visit: Visit, Path(id): Path<String>) -> Answer {
                 (explanation(&visit, &round, &count.outcome))
             }));
         }
-        Stage::Cancelled => visit.pick("The town has cancelled this vote.", "Kommunen har aflyst afstemningen."),
-        Stage::Planned => visit.pick("Voting has not begun.", "Afstemningen er ikke begyndt."),
-        Stage::Open | Stage::Counting => {
-            visit.pick("The result will be here after the count.", "Resultatet kommer her efter optællingen.")
-        }
+        Stage::Cancelled => text!(visit, "portal-result-cancelled"),
+        Stage::Planned => text!(visit, "portal-result-planned"),
+        Stage::Open | Stage::Counting => text!(visit, "portal-result-pending"),
     };
     Ok(frame(&visit, &round).render(html! {
-        section { p { (text) } a.button href=(round.path()) { (visit.pick("To the vote", "Til afstemningen")) } }
+        section { p { (text) } a.button href=(round.path()) { (text!(visit, "portal-result-vote-link")) } }
     }))
 }
 
@@ -53,17 +51,12 @@ fn explanation(visit: &Visit, round: &Round, outcome: &Outcome) -> Markup {
     losers.sort_by_key(|index| std::cmp::Reverse(tallies[*index].votes));
     let spent = round.money(visit, outcome.spent);
     let budget = round.money(visit, round.budget);
-    let groups = [
-        (visit.pick("Funded, in the order chosen", "Valgt, i rækkefølge"), winners),
-        (visit.pick("Not funded", "Ikke valgt"), &losers),
-    ];
+    let groups = [(text!(visit, "portal-result-funded"), winners), (text!(visit, "portal-result-not-funded"), &losers)];
     html! {
         section {
-            p.big { (say!(visit, "{spent} of {budget} go to ideas", "{spent} af {budget} går til forslag")) }
+            p.big { (text!(visit, "portal-result-spent", spent = spent, budget = budget)) }
             @if round.budget - outcome.spent >= 1.0 { (remainder(visit, round, outcome, &losers)) }
-            p { (say!(visit,
-                "Voters who got at least one of their ideas: {satisfied_voters} of {voters}.",
-                "Vælgere, der fik mindst ét af deres forslag: {satisfied_voters} af {voters}.")) }
+            p { (text!(visit, "portal-result-satisfied", satisfied = *satisfied_voters, voters = *voters)) }
             @if *voters > 0 { (method(visit, round, outcome)) }
         }
         @for (heading, indexes) in groups.into_iter().filter(|(_, indexes)| !indexes.is_empty()) {
@@ -73,12 +66,11 @@ fn explanation(visit: &Visit, round: &Round, outcome: &Outcome) -> Markup {
             }
         }
         section {
-            h2 { (visit.pick("Count it yourself", "Tæl selv efter")) }
+            h2 { (text!(visit, "portal-result-recount")) }
             p {
-                (visit.pick("The file has all ballots without names, in Pabulib's format: ", "Filen har alle stemmesedler uden navne, i Pabulibs format: "))
-                code { "kvarter vote count ballots.pb" }
+                (rich_text!(visit, "portal-result-file", command = html! { code { "kvarter vote count ballots.pb" } }))
             }
-            a.button href={ (round.path()) "/ballots.pb" } download { (visit.pick("Download the ballots", "Hent stemmesedlerne")) }
+            a.button href={ (round.path()) "/ballots.pb" } download { (text!(visit, "portal-result-download")) }
         }
     }
 }
@@ -89,11 +81,9 @@ fn remainder(visit: &Visit, round: &Round, outcome: &Outcome, losers: &[usize]) 
     let left = round.money(visit, left);
     html! {
         p {
-            (say!(visit, "The count leaves {left} unspent. ", "Der er {left} til overs efter optællingen. "))
+            (text!(visit, "portal-result-unspent", left = left)) " "
             @if losers.iter().any(would_fit) {
-                (visit.pick(
-                    "That would cover an idea that lost, but an idea can only be paid from the shares of its own voters.",
-                    "Det ville række til et forslag, der tabte, men et forslag kan kun betales af dets egne vælgeres andele."))
+                (text!(visit, "portal-result-unspent-reason"))
             }
         }
     }
@@ -103,31 +93,26 @@ fn method(visit: &Visit, round: &Round, outcome: &Outcome) -> Markup {
     let share = round.money(visit, round.budget / outcome.voters as f64);
     let purse = round.money(visit, outcome.purse);
     html! {
-        h2 { (visit.pick("How Equal Shares counts", "Sådan tælles der med lige andele")) }
+        h2 { (text!(visit, "portal-result-method-title")) }
         p {
-            (say!(visit, "Each voter got {share} of the budget. ", "Hver vælger fik {share} af budgettet. "))
+            (text!(visit, "portal-result-share", share = &share)) " "
             @if purse != share {
-                (say!(visit,
-                    "Since not everybody could spend theirs, all shares were raised to {purse}. ",
-                    "Da ikke alle kunne bruge deres, blev alle andele hævet til {purse}. "))
+                (text!(visit, "portal-result-share-raised", purse = &purse)) " "
             }
             @if outcome.tallies.iter().filter(|tally| tally.votes > 0).count() > outcome.winners.len() {
-                (visit.pick("With higher shares, the winners would cost more than the budget. ", "Med større andele ville vinderne koste mere end budgettet. "))
+                (text!(visit, "portal-result-share-limit")) " "
             }
-            (visit.pick(
-                "An idea wins if its voters can pay for it together. The idea with the most voters who still have money goes first.",
-                "Et forslag vinder, hvis dets vælgere kan betale det sammen. Forslaget med flest vælgere, der stadig har penge, kommer først."))
+            (text!(visit, "portal-result-method"))
         }
     }
 }
 
 fn card(visit: &Visit, round: &Round, project: &Project, tally: &Tally, purse: f64) -> Markup {
     let (Verdict::Won { funds, .. } | Verdict::Lost { funds, .. }) = tally.verdict;
-    let votes = if tally.votes == 1 { visit.pick("vote", "stemme") } else { visit.pick("votes", "stemmer") };
     html! {
         article.card.won[matches!(tally.verdict, Verdict::Won { .. })] {
             h3 { a href={ "/ideas/" (project.id) } { (project.name) } }
-            p.quiet { (tally.votes) " " (votes) " · " (visit.pick("costs ", "koster ")) (round.money(visit, project.cost)) }
+            p.quiet { (text!(visit, "portal-result-votes", votes = tally.votes, cost = round.money(visit, project.cost))) }
             svg.funds aria-hidden="true" { rect height="100%" width=(format!("{:.0}%", 100.0 * (funds / project.cost).min(1.0))) {} }
             p { (reason(visit, round, project, tally, purse)) }
         }
@@ -136,17 +121,15 @@ fn card(visit: &Visit, round: &Round, project: &Project, tally: &Tally, purse: f
 
 fn reason(visit: &Visit, round: &Round, project: &Project, tally: &Tally, purse: f64) -> String {
     match tally.verdict {
-        _ if tally.votes == 0 => say!(visit, "Nobody voted for it.", "Ingen stemte på det."),
+        _ if tally.votes == 0 => text!(visit, "portal-result-no-votes"),
         Verdict::Won { funds, price } => {
             let is_even = price * tally.votes as f64 - project.cost < CENT;
-            let or_less =
-                if is_even { "" } else { visit.pick(", or what they had left", " eller det, de havde tilbage") };
             let [funds, price] = [funds, price].map(|amount| round.money(visit, amount));
-            say!(
-                visit,
-                "Its voters had {funds}, which was enough. Each paid {price}{or_less}.",
-                "Dets vælgere havde {funds}, og det var nok. Hver betalte {price}{or_less}."
-            )
+            if is_even {
+                text!(visit, "portal-result-won", funds = funds, price = price)
+            } else {
+                text!(visit, "portal-result-won-unevenly", funds = funds, price = price)
+            }
         }
         Verdict::Lost { funds, spent_on } => {
             // Other ideas are the cause only if the whole shares would have been enough.
@@ -155,16 +138,8 @@ fn reason(visit: &Visit, round: &Round, project: &Project, tally: &Tally, purse:
             // Rounding up could show as much as the cost.
             let funds = round.money(visit, (funds + CENT * CENT).floor());
             match spent_on.map(|index| &round.projects[index].name) {
-                Some(other) => say!(
-                    visit,
-                    "Its voters had {funds} left, which was too little. They had paid for other ideas of theirs, most for “{other}”.",
-                    "Dets vælgere havde {funds} tilbage, og det var for lidt. De havde betalt for andre af deres forslag, mest for “{other}”."
-                ),
-                None => say!(
-                    visit,
-                    "It had too few votes for its cost: its voters had {funds} together.",
-                    "Det fik for få stemmer i forhold til prisen: Dets vælgere havde {funds} tilsammen."
-                ),
+                Some(other) => text!(visit, "portal-result-lost-to-others", funds = funds, other = other),
+                None => text!(visit, "portal-result-lost", funds = funds),
             }
         }
     }

@@ -12,34 +12,32 @@ use kvarter_voting::{CodeKey, Project};
 
 use crate::city::City;
 use crate::reports::record::in_city;
-use crate::{Content as _, Listed, Problem, Visit, say};
+use crate::{Listed, Problem, Visit, text};
 
 /// Smaller amounts are shown with their hundredths.
 const WHOLE_FROM: f64 = 100.0;
 
 #[derive(Clone)]
 pub(crate) struct Round {
-    pub(super) id: String,
-    pub(super) title: String,
+    pub(crate) id: String,
+    pub(crate) title: String,
     pub(super) budget: f64,
     pub(super) projects: Vec<Project>,
-    pub(super) twin: Record<'static, IdeaRound>,
+    pub(crate) twin: Record<'static, IdeaRound>,
 }
 
 impl Listed for Round {
-    const KIND: &str = "idea_round";
+    type Kind = IdeaRound;
     const REFRESH: Duration = Duration::from_secs(2);
-    const HAS_ROWS: bool = true;
 
-    fn of(twin: &Twin) -> Option<Self> {
-        let twin = Record::<IdeaRound>::owning(twin.clone());
-        let title = twin.text(idea_round::TITLE);
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        let title = record.text(idea_round::TITLE);
         Some(Self {
-            id: twin.name().strip_prefix("city/round-")?.to_owned(),
-            title: if title.is_empty() { twin.heading() } else { title.to_owned() },
-            budget: twin.ballot_budget(),
+            id: record.name().strip_prefix("city/round-")?.to_owned(),
+            title: if title.is_empty() { record.heading() } else { title.to_owned() },
+            budget: record.ballot_budget(),
             projects: Vec::new(),
-            twin,
+            twin: Record::owning(Twin::clone(record)),
         })
     }
 
@@ -71,8 +69,13 @@ impl Round {
         self.twin.registered_at()
     }
 
-    pub(super) fn has_ballot(&self) -> bool {
+    pub(crate) fn has_ballot(&self) -> bool {
         !self.projects.is_empty()
+    }
+
+    /// `None` if the idea is not on the ballot, or has no title there.
+    pub(crate) fn project(&self, idea: &str) -> Option<&Project> {
+        self.projects.iter().find(|project| project.id == idea && !project.name.is_empty())
     }
 
     pub(super) fn code_key(&self) -> Option<CodeKey> {
@@ -89,7 +92,7 @@ impl Round {
         let twin = &self.twin;
         let ends =
             [twin.time(idea_round::CLOSES_AT), twin.time(idea_round::SEALED_AT), twin.time(idea_round::CANCELLED_AT)];
-        let begin = twin.observed_at(idea_round::BALLOT.key.name).unwrap_or_else(|| self.registered_at());
+        let begin = twin.observed_at(idea_round::BALLOT).unwrap_or_else(|| self.registered_at());
         begin..ends.into_iter().flatten().min().unwrap_or(Timestamp::MAX)
     }
 
@@ -99,24 +102,21 @@ impl Round {
 
     pub(super) fn stage_in_words(&self, visit: &Visit) -> String {
         match (self.stage(visit.now), self.twin.time(idea_round::CLOSES_AT).map(|end| visit.moment(end))) {
-            (Stage::Planned, _) => say!(visit, "Not open yet", "Ikke åben endnu"),
-            (Stage::Open, Some(end)) => say!(visit, "Open until {end}", "Åben indtil {end}"),
-            (Stage::Open, None) => say!(visit, "Open for votes", "Åben for stemmer"),
-            (Stage::Counting, _) => say!(visit, "Being counted", "Tælles op"),
-            (Stage::Counted, _) => say!(visit, "Result", "Resultat"),
-            (Stage::Cancelled, _) => say!(visit, "Cancelled", "Aflyst"),
+            (Stage::Planned, _) => text!(visit, "portal-vote-planned"),
+            (Stage::Open, Some(end)) => text!(visit, "portal-vote-open-until", end = end),
+            (Stage::Open, None) => text!(visit, "portal-vote-open"),
+            (Stage::Counting, _) => text!(visit, "portal-vote-counting"),
+            (Stage::Counted, _) => text!(visit, "portal-vote-counted"),
+            (Stage::Cancelled, _) => text!(visit, "portal-vote-cancelled"),
         }
     }
 
     /// `12,500 DKK`
     pub(super) fn money(&self, visit: &Visit, amount: f64) -> String {
-        let decimals = if amount < WHOLE_FROM { 2 } else { 0 };
-        let digits = format!("{amount:.decimals$}");
-        let mut text = digits.trim_end_matches(".00").replace('.', visit.pick(".", ","));
-        for end in (1..digits.find('.').unwrap_or(digits.len())).rev().skip(2).step_by(3) {
-            text.insert(end, visit.pick(',', '.'));
-        }
-        format!("{text}\u{a0}{}", self.twin.text(idea_round::CURRENCY)).trim_end().to_owned()
+        let has_hundredths = amount < WHOLE_FROM && (amount * 100.0).round() % 100.0 > 0.0;
+        let amount = visit.language.number(amount, if has_hundredths { 2 } else { 0 });
+        let money = text!(visit, "portal-vote-money", amount = amount, currency = self.twin.text(idea_round::CURRENCY));
+        money.trim_end().to_owned()
     }
 }
 

@@ -6,15 +6,16 @@ use std::time::Duration;
 use jiff::{Timestamp, Zoned};
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, Twin, Value, value};
-use kvarter_conventions::{Point, short};
-use kvarter_records::kinds::{tour, waste_container};
+use kvarter_conventions::short;
+use kvarter_records::conversion::value::point_from_public;
+use kvarter_records::kinds::{self, FleetVehicle, fleet_vehicle, job, tour, waste_container};
+use kvarter_records::sentences::Sentences;
 use kvarter_records::{Record, plan};
 use kvarter_routing::{Action, Stop, StopId};
 
 use super::{Plan, record_of};
-use crate::drivers::round::{NextTour, Round, State, Task, dotted};
-use crate::drivers::sentences::{Description, Templates};
-use crate::{Content as _, Listed, Problem, Visit, in_words, say};
+use crate::drivers::round::{Description, NextTour, Round, State, Task};
+use crate::{Listed, Problem, Visit, dotted, in_words, text};
 
 struct Bin {
     name: String,
@@ -31,40 +32,41 @@ struct Job {
 }
 
 impl Listed for Bin {
-    const KIND: &str = "waste_container";
+    type Kind = kinds::WasteContainer;
     const REFRESH: Duration = Duration::from_secs(30);
 
-    fn of(twin: &Twin) -> Option<Self> {
+    fn read(bin: &Record<'_, Self::Kind>) -> Option<Self> {
+        let level = bin.current(waste_container::FILLING_LEVEL).and_then(Value::number);
         Some(Self {
-            name: twin.name(),
-            title: title_of(twin.device.as_ref()?),
-            level_percent: twin.current("fillingLevel").and_then(Value::number).map(|level| (level * 100.0).round()),
-            twin: (Record::of(twin).text(waste_container::PLANNED_EMPTYINGS).len() > "[]".len())
-                .then(|| Box::new(twin.clone())),
+            name: bin.name(),
+            title: title_of(bin.device.as_ref()?),
+            level_percent: level.map(|level| (level * 100.0).round()),
+            twin: (bin.text(waste_container::PLANNED_EMPTYINGS).len() > "[]".len()).then(|| Box::new(Twin::clone(bin))),
         })
     }
 }
 
 impl Listed for Job {
-    const KIND: &str = "job";
+    type Kind = kinds::Job;
     const REFRESH: Duration = Duration::from_secs(5);
 
-    fn of(twin: &Twin) -> Option<Self> {
-        Some(Self { name: twin.name(), title: twin.title().to_owned(), description: Description::of(twin) })
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        let description = Description::of(record, job::DESCRIPTION);
+        Some(Self { name: record.name(), title: record.title().to_owned(), description })
     }
 }
 
 pub(super) async fn read(visit: &Visit, name: &DeviceName) -> Result<Plan, Problem> {
     let vehicle = visit.city().twin(name).await?;
-    let vehicle = vehicle.as_ref().ok_or(Problem::NotFound)?;
-    let position = match vehicle.current("location").and_then(|value| value.kind.as_ref()) {
-        Some(value::Kind::Point(at)) => Point::from_degrees(at.latitude, at.longitude),
+    let vehicle = &Record::<FleetVehicle>::of(vehicle.as_ref().ok_or(Problem::NotFound)?);
+    let position = match vehicle.current(fleet_vehicle::LOCATION).and_then(|value| value.kind.as_ref()) {
+        Some(value::Kind::Point(at)) => point_from_public(at),
         _ => None,
     };
     let mut round = Round { title: vehicle.heading(), is_tour: true, position, ..Round::default() };
     let is_sheet = add_sheet(visit, vehicle, &mut round).await?;
     if !is_sheet && let Some(record) = visit.city().twin(&record_of("tour", name)?).await?.as_ref() {
-        add_dispatched(visit, vehicle, record, &mut round).await?;
+        add_dispatched(visit, name, record, &mut round).await?;
     }
     Ok(Plan { round, is_sheet })
 }
@@ -84,35 +86,33 @@ fn next_tour(tours: &[plan::Tour], now: &Zoned) -> Option<NextTour> {
 /// Adds its sheet of today and its next tour. Returns whether it has such a sheet.
 async fn add_sheet(visit: &Visit, truck: &Twin, round: &mut Round) -> Result<bool, Problem> {
     let kinds = visit.city().kinds().await?;
-    let attribute = |kind: &str, name: &str| {
-        kinds.get(kind).and_then(|kind| kind.attributes.iter().find(|it| it.name == name)).ok_or(Problem::Unavailable)
-    };
+    let attribute = |key| kinds.stored(key).ok_or(Problem::Unavailable);
     let mut tours =
-        plan::read_tours(std::slice::from_ref(truck), attribute("fleet_vehicle", "plannedTours")?, &visit.zone);
+        plan::read_tours(std::slice::from_ref(truck), attribute(fleet_vehicle::PLANNED_TOURS.key)?, &visit.zone);
     round.next = next_tour(&tours, &visit.now.to_zoned(visit.zone.clone()));
     tours.retain(|tour| tour.status == "binding" && visit.is_today(tour.begin.timestamp()));
     let Some(end) = tours.first().map(|tour| tour.end.timestamp()) else { return Ok(false) };
     let bins = visit.city().all::<Bin>().await?;
     let bins = bins.iter().filter_map(|bin| bin.twin.as_deref());
-    plan::add_stops(&mut tours, bins, attribute(Bin::KIND, "plannedEmptyings")?, &visit.zone)
+    plan::add_stops(&mut tours, bins, attribute(waste_container::PLANNED_EMPTYINGS.key)?, &visit.zone)
         .map_err(|_being_replaced| Problem::Unavailable)?;
-    let waste_kinds = &attribute(Bin::KIND, "storedWasteKind")?.value_titles;
+    let waste_kinds = &attribute(waste_container::STORED_WASTE_KIND.key)?.value_titles;
     round.end = Some(end);
     for stop in &tours[0].stops {
         let name = short(&stop.device.name);
         let time = stop.time.timestamp();
         let mut task = Task {
             id: StopId::on_sheet(&name, time.as_second()),
-            place: stop.device.location.and_then(|at| Point::from_degrees(at.latitude, at.longitude)),
+            place: stop.device.location.as_ref().and_then(point_from_public),
             // As on the printed sheet.
             time: time.round(jiff::Unit::Minute).ok(),
             level_percent: stop.level_percent,
             ..task_for(visit, if stop.is_unloading { Action::Unload } else { Action::Empty })
         };
         if let Some(bin) = stop.bin() {
-            let waste = waste_kinds.get(&stop.waste_kind).and_then(|it| it.title.get(visit.language.code()));
+            let waste = waste_kinds.get(&stop.waste_kind).and_then(|it| visit.language.translated(&it.title));
             task.title = title_of(bin);
-            task.detail = waste.cloned().unwrap_or_default();
+            task.detail = waste.map(str::to_owned).unwrap_or_default();
             task.subject = name;
         }
         round.tasks.push(task);
@@ -120,7 +120,7 @@ async fn add_sheet(visit: &Visit, truck: &Twin, round: &mut Round) -> Result<boo
     Ok(true)
 }
 
-async fn add_dispatched(visit: &Visit, vehicle: &Twin, record: &Twin, round: &mut Round) -> Result<(), Problem> {
+async fn add_dispatched(visit: &Visit, vehicle: &DeviceName, record: &Twin, round: &mut Round) -> Result<(), Problem> {
     let record = Record::of(record);
     round.end = record.time(tour::EXPECTED_BY).filter(|end| visit.is_today(*end));
     let is_current = match record.get(tour::STATUS) {
@@ -128,7 +128,7 @@ async fn add_dispatched(visit: &Visit, vehicle: &Twin, record: &Twin, round: &mu
         Some(tour::Status::Done) => round.end.is_some(),
         _ => false,
     };
-    if !is_current || record.text(tour::ASSIGNED_TO) != vehicle.name() {
+    if !is_current || record.text(tour::ASSIGNED_TO) != vehicle.short() {
         return Ok(());
     }
     let served: BTreeSet<StopId> = serde_json::from_str(record.text(tour::SERVED_STOPS)).unwrap_or_default();
@@ -137,7 +137,7 @@ async fn add_dispatched(visit: &Visit, vehicle: &Twin, record: &Twin, round: &mu
     let jobs = visit.city().all::<Job>().await?;
     let streets = visit.streets().await;
     let kinds = visit.city().kinds().await?;
-    let templates = Templates::of(kinds.values(), visit.language);
+    let sentences = Sentences::without_twins(visit.language, &kinds, &visit.zone);
     for stop in Stop::decode(record.text(tour::STOPS)).unwrap_or_default() {
         let mut task = task_for(visit, stop.action);
         if let Some(bin) = bins.get(&*stop.subject) {
@@ -145,8 +145,8 @@ async fn add_dispatched(visit: &Visit, vehicle: &Twin, record: &Twin, round: &mu
             task.level_percent = bin.level_percent;
         } else if let Some(job) = jobs.iter().find(|job| job.name == stop.subject) {
             let count = stop.quantity;
-            let pieces = if count > 1 { say!(visit, "{count} pieces", "{count} kolli") } else { String::new() };
-            let goods = dotted(&[&job.title, &templates.write(&job.description)]);
+            let pieces = if count > 1 { text!(visit, "portal-drivers-pieces", count = count) } else { String::new() };
+            let goods = dotted(&[&job.title, &job.description.shown(sentences)]);
             // The driver has to tell the goods apart.
             let goods = if goods.is_empty() { in_words(&job.name) } else { goods };
             task.title = dotted(&[&task.title, streets.name_near(stop.place).unwrap_or(&job.title)]);
@@ -156,7 +156,7 @@ async fn add_dispatched(visit: &Visit, vehicle: &Twin, record: &Twin, round: &mu
             && earliest > visit.now
         {
             let moment = visit.moment(earliest);
-            task.detail = dotted(&[&task.detail, &say!(visit, "Not before {moment}", "Tidligst {moment}")]);
+            task.detail = dotted(&[&task.detail, &text!(visit, "portal-drivers-not-before", moment = moment)]);
         }
         let state = if served.contains(&stop.id) { State::Done } else { State::Open };
         round.tasks.push(Task { id: stop.id, subject: stop.subject, place: Some(stop.place), state, ..task });
@@ -166,13 +166,13 @@ async fn add_dispatched(visit: &Visit, vehicle: &Twin, record: &Twin, round: &mu
 
 fn task_for(visit: &Visit, action: Action) -> Task {
     let [title, verb] = match action {
-        Action::Empty => visit.pick(["Empty a bin", "Emptied"], ["Tøm en beholder", "Tømt"]),
-        Action::Unload => visit.pick(["Unload at the depot", "Unloaded"], ["Læs af på depotet", "Læsset af"]),
-        Action::PickUp => visit.pick(["Pick up", "Picked up"], ["Afhent", "Afhentet"]),
-        Action::Deliver => visit.pick(["Deliver", "Delivered"], ["Levér", "Leveret"]),
-        Action::Wait => visit.pick(["Wait here for a job", "Arrived"], ["Vent her på en opgave", "Fremme"]),
+        Action::Empty => [text!(visit, "portal-drivers-empty"), text!(visit, "portal-drivers-empty-done")],
+        Action::Unload => [text!(visit, "portal-drivers-unload"), text!(visit, "portal-drivers-unload-done")],
+        Action::PickUp => [text!(visit, "portal-drivers-pick-up"), text!(visit, "portal-drivers-pick-up-done")],
+        Action::Deliver => [text!(visit, "portal-drivers-deliver"), text!(visit, "portal-drivers-deliver-done")],
+        Action::Wait => [text!(visit, "portal-drivers-wait"), text!(visit, "portal-drivers-wait-done")],
     };
-    Task { title: title.to_owned(), verb, ..Task::default() }
+    Task { title, verb, ..Task::default() }
 }
 
 /// Many bins share a street, so one without a title also has its name.

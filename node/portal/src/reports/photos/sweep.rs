@@ -8,9 +8,8 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use kvarter_api::v1::Twin;
 use kvarter_records::Record;
-use kvarter_records::kinds::report;
+use kvarter_records::kinds::{self, report};
 use tokio::time::sleep;
 
 use super::parts_of;
@@ -38,15 +37,14 @@ struct Owner {
 }
 
 impl Listed for Owner {
-    const KIND: &str = Report::KIND;
+    type Kind = kinds::Report;
     const REFRESH: Duration = Duration::ZERO;
 
-    fn of(twin: &Twin) -> Option<Self> {
-        if twin.device.as_ref()?.kind != Self::KIND {
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        if !record.has_its_kind() {
             return None;
         }
-        let report = Report::of(twin)?;
-        let record = Record::of(twin);
+        let report = Report::read(record)?;
         Some(Self {
             photo_ids: record.text(report::PHOTOS).split_whitespace().map(str::to_owned).collect(),
             has_links: !record.text(report::PHOTO_LINKS).is_empty(),
@@ -129,7 +127,7 @@ async fn sweep(portal: &Portal) -> Result<(), Problem> {
         if status.cluster == listed_in { Ok(()) } else { Err(Problem::Busy) }
     };
     may_destroy().await?;
-    let kept_days = city.kinds().await?.get(Report::KIND).ok_or(Problem::NotFound)?.kept_days;
+    let kept_days = city.kinds().await?.named(Report::KIND).ok_or(Problem::NotFound)?.kept_days;
     let kept_days = if kept_days == 0 { KEPT_DAYS_DEFAULT } else { kept_days };
     let terms = Terms { now_s: Timestamp::now().as_second(), kept_s: i64::from(kept_days) * DAY_S };
     for file in &files {
