@@ -1,5 +1,6 @@
 // Makes the files of `../web/vendor`, or of the directory that is given: what `vendor/` exports, minified, the font and the
 // icons, each with the licences of its packages. Run it after a change of `vendor/` or `package-lock.json`.
+// In `../web/vendor`, the font and the icons are links, so their files in `node/assets` are written.
 import { copyFile, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -12,6 +13,7 @@ const directory = resolve(process.argv[2] ?? join(here, "../web/vendor"));
 const { metafile, outputFiles } = await build({
   absWorkingDir: here,
   entryPoints: [
+    { in: "vendor/fluent.js", out: "fluent" },
     { in: "vendor/ol.js", out: "ol" },
     { in: "vendor/preact.js", out: "preact" },
     { in: "vendor/uplot.js", out: "uplot" },
@@ -55,10 +57,16 @@ await writeFile(join(directory, "icons.d.ts"), "export const ICONS: Record<strin
  * @param {string} path
  */
 async function licence(path) {
-  const { name, version } = JSON.parse(await readFile(join(here, path, "package.json"), "utf8"));
+  const { name, version, license, author } = JSON.parse(await readFile(join(here, path, "package.json"), "utf8"));
   const file = (await readdir(join(here, path))).find((entry) => /^licen[cs]e/i.test(entry));
-  if (!file) throw new Error(`${name} ${version} has no licence file`);
-  const text = await readFile(join(here, path, file), "utf8");
+  if (!file && license !== "Apache-2.0") throw new Error(`${name} ${version} has no licence file`);
+  const text = file ? await readFile(join(here, path, file), "utf8") : `By ${author}\n\n${await apacheTerms()}`;
   if (text.includes("*/")) throw new Error(`the licence of ${name} ${version} would end the comment that it is put in`);
   return `${name} ${version}\n\n${text.trim()}`;
+}
+
+/** For a package that names this licence without including it. */
+async function apacheTerms() {
+  const text = await readFile(join(here, "node_modules/htm/LICENSE"), "utf8");
+  return text.split("APPENDIX")[0];
 }

@@ -4,33 +4,8 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use ring::digest::Digest;
-use serde::{Deserialize, Serialize};
 
-use crate::Session;
-
-/// Why somebody is not let in. The texts are for that person.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
-    /// The session has expired or was revoked, or a login has failed. A new one may help.
-    #[error("{0}")]
-    Unauthenticated(String),
-    /// Only an admin can help.
-    #[error("{0}")]
-    Forbidden(String),
-    /// The cluster or the identity provider does not answer.
-    #[error("{0}")]
-    Unavailable(String),
-}
-
-/// A person for whom the identity provider vouches.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Account {
-    /// The issuer, a space, and the person's id there.
-    pub id: String,
-    pub name: String,
-    /// Groups and roles.
-    pub groups: Vec<String>,
-}
+use crate::{Account, Refusal, Session};
 
 /// Why somebody gets a session.
 #[derive(Clone, Debug)]

@@ -3,6 +3,7 @@
 //!
 //! Supported are single calls with JSON, by POST and for reads by GET, and streamed answers with JSON or Protobuf.
 
+use std::convert::Infallible;
 use std::future::ready;
 use std::io::Write as _;
 use std::time::Duration;
@@ -16,7 +17,7 @@ use flate2::write::GzEncoder;
 use futures::stream::{self, StreamExt as _};
 use http::header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
 use http::uri::PathAndQuery;
-use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, Uri};
+use http::{HeaderMap, HeaderValue, Method, Request, StatusCode};
 use prost_reflect::prost::Message as _;
 use prost_reflect::prost_types::method_options::IdempotencyLevel;
 use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, MethodDescriptor};
@@ -27,6 +28,7 @@ use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
 use crate::files::{tag, takes_gzip, unchanged};
+use crate::login::parameter;
 use crate::{BrowserAddress, Session};
 
 /// Largest request; the API's own limits are lower.
@@ -53,15 +55,11 @@ fn end(status: Option<&Status>) -> Bytes {
 
 /// The node's API.
 pub(crate) struct Api {
-    router: Router,
-    pool: DescriptorPool,
+    pub(crate) router: Router,
+    pub(crate) pool: DescriptorPool,
 }
 
 impl Api {
-    pub(crate) fn new(router: Router, pool: DescriptorPool) -> Self {
-        Self { router, pool }
-    }
-
     /// Calls a method in the name of `session`.
     pub(crate) async fn call(&self, request: Request<Body>, session: &Session, from: BrowserAddress) -> Response {
         let path = request.uri().path().to_owned();
@@ -80,13 +78,9 @@ impl Api {
             return refused(&Status::invalid_argument("call this method by POST"));
         }
         let media = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-        let format = match media.split(';').next().unwrap_or_default() {
-            JSON_STREAM => Format::Json,
-            PROTO_STREAM => Format::Proto,
-            _ => Format::Json,
-        };
+        let format = if media.split(';').next() == Some(PROTO_STREAM) { Format::Proto } else { Format::Json };
         let body = if is_get {
-            query_message(request.uri()).unwrap_or_default()
+            parameter(request.uri(), "message").unwrap_or_default().into()
         } else {
             match tokio::time::timeout(REQUEST_WAIT, to_bytes(request.into_body(), REQUEST_BYTES_MAX)).await {
                 Ok(Ok(body)) => body,
@@ -150,9 +144,8 @@ impl Api {
         }
         let is_compressed = answer.len() >= COMPRESSED_FROM && takes_gzip(headers);
         let body = if is_compressed { compressed(&answer) } else { answer.into() };
-        let mut response = Response::new(Body::from(body));
+        let mut response = crate::answer(StatusCode::OK, JSON, body);
         let headers = response.headers_mut();
-        headers.insert(CONTENT_TYPE, HeaderValue::from_static(JSON));
         if is_compressed {
             headers.insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
         }
@@ -211,9 +204,8 @@ fn call_of(message: Bytes, session: &Session, from: BrowserAddress) -> tonic::Re
 }
 
 fn stream_of(format: Format, frames: impl futures::Stream<Item = Bytes> + Send + 'static) -> Response {
-    let mut response = Response::new(Body::from_stream(frames.map(Ok::<_, std::convert::Infallible>)));
     let media = if format == Format::Json { JSON_STREAM } else { PROTO_STREAM };
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(media));
+    let mut response = crate::answer(StatusCode::OK, media, Body::from_stream(frames.map(Ok::<_, Infallible>)));
     response.headers_mut().insert("connect-content-encoding", HeaderValue::from_static("gzip"));
     // Otherwise nginx holds messages back until its buffer is full.
     response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
@@ -236,12 +228,6 @@ pub(crate) fn compressed(content: &[u8]) -> Bytes {
 
 fn path_of(path: &str) -> PathAndQuery {
     PathAndQuery::try_from(path).expect("it was the path of a request")
-}
-
-/// The `message` of a read by GET.
-fn query_message(uri: &Uri) -> Option<Bytes> {
-    let mut pairs = url::form_urlencoded::parse(uri.query()?.as_bytes());
-    pairs.find(|(key, _)| key == "message").map(|(_, value)| value.into_owned().into())
 }
 
 /// How long the browser waits.
@@ -272,9 +258,7 @@ fn error_of(status: &Status) -> serde_json::Value {
 }
 
 fn refused(status: &Status) -> Response {
-    let mut response = Response::new(Body::from(error_of(status).to_string()));
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(JSON));
-    *response.status_mut() = match status.code() {
+    let http_status = match status.code() {
         Code::InvalidArgument | Code::FailedPrecondition | Code::OutOfRange => StatusCode::BAD_REQUEST,
         Code::Unauthenticated => StatusCode::UNAUTHORIZED,
         Code::PermissionDenied => StatusCode::FORBIDDEN,
@@ -288,7 +272,7 @@ fn refused(status: &Status) -> Response {
             StatusCode::INTERNAL_SERVER_ERROR
         }
     };
-    response
+    crate::answer(http_status, JSON, error_of(status).to_string())
 }
 
 fn code(code: Code) -> &'static str {

@@ -1,4 +1,4 @@
-//! The files of the page, which the program includes. `build.rs` lists them.
+//! The files of the page, which the program includes and `build.rs` lists, and its texts in the node's languages.
 
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -6,18 +6,14 @@ use std::sync::LazyLock;
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
-use http::header::{ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
+use http::header::{ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, ETAG, IF_NONE_MATCH};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use kvarter_languages::{Language, Languages};
+use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::connect::compressed;
 use crate::text;
-
-macro_rules! files {
-    ($($name:literal),*) => {
-        [$(($name, include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/web/", $name)).as_slice())),*]
-    };
-}
 
 const FILES: &[(&str, &[u8])] = &include!(concat!(env!("OUT_DIR"), "/files.rs"));
 
@@ -26,26 +22,61 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     FILES.iter().map(|(name, _)| *name)
 }
 
+/// How the lines begin that define a text of the page, or a term that one may use.
+const OF_PAGE: [&str; 3] = ["page-", "format-locale", "-"];
+
 struct Packed {
     name: &'static str,
+    content: Bytes,
     compressed: Bytes,
     tag: HeaderValue,
 }
 
-static PACKED: LazyLock<Vec<Packed>> = LazyLock::new(|| {
-    let packed =
-        FILES.iter().map(|(name, content)| Packed { name, compressed: compressed(content), tag: tag(content) });
-    packed.collect()
-});
+impl Packed {
+    fn new(name: &'static str, content: Bytes) -> Self {
+        Self { name, compressed: compressed(&content), tag: tag(&content), content }
+    }
+
+    fn answer(&self, headers: &HeaderMap) -> Response {
+        if headers.get(IF_NONE_MATCH) == Some(&self.tag) {
+            return unchanged(&self.tag);
+        }
+        let accepts_gzip = takes_gzip(headers);
+        let body = if accepts_gzip { &self.compressed } else { &self.content };
+        let mut response = answer(self.name, body.clone());
+        response.headers_mut().insert(ETAG, self.tag.clone());
+        if accepts_gzip {
+            response.headers_mut().insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+        }
+        response
+    }
+}
+
+static PACKED: LazyLock<Vec<Packed>> =
+    LazyLock::new(|| FILES.iter().map(|&(name, content)| Packed::new(name, Bytes::from_static(content))).collect());
+
+/// The module that `web/catalogues.d.ts` declares.
+fn catalogues(languages: Languages) -> Packed {
+    let is_of_page = |content: &&str| content.lines().any(|line| OF_PAGE.iter().any(|start| line.starts_with(start)));
+    let catalogue = |language: Language| {
+        let fluent = language.layers().flat_map(Language::files).filter(|file| file.path.ends_with(".ftl"));
+        let files: Vec<_> = fluent.map(|file| file.content.as_str()).filter(is_of_page).collect();
+        let is_local = language.code() == languages.local_tag();
+        json!({ "tag": language.code(), "name": language.name(), "isLocal": is_local, "files": files })
+    };
+    let all: Value = languages.iter().map(catalogue).collect();
+    Packed::new("catalogues.js", format!("export default {all};\n").into())
+}
 
 pub(crate) struct Files {
     /// The files here are served instead of the built-in ones.
     dir: Option<PathBuf>,
+    catalogues: Packed,
 }
 
 impl Files {
-    pub(crate) fn new(dir: Option<PathBuf>) -> Self {
-        Self { dir }
+    pub(crate) fn new(dir: Option<PathBuf>, languages: Languages) -> Self {
+        Self { dir, catalogues: catalogues(languages) }
     }
 
     /// Views have addresses of their own, without a dot. All of them are the same file.
@@ -54,27 +85,18 @@ impl Files {
             return text(StatusCode::METHOD_NOT_ALLOWED, "only GET is answered");
         }
         let name = Some(path.trim_start_matches('/')).filter(|name| name.contains('.')).unwrap_or("index.html");
+        if name == self.catalogues.name {
+            return self.catalogues.answer(headers);
+        }
         if let Some(dir) = &self.dir
             && is_plain(name)
         {
             return from_disk(&dir.join(name)).await;
         }
-        let Some((place, (_, content))) = FILES.iter().enumerate().find(|(_, (known, _))| *known == name) else {
-            return text(StatusCode::NOT_FOUND, "there is no such file");
-        };
-        let packed = &PACKED[place];
-        debug_assert_eq!(packed.name, name, "both lists have the same order");
-        if headers.get(IF_NONE_MATCH) == Some(&packed.tag) {
-            return unchanged(&packed.tag);
+        match PACKED.iter().find(|packed| packed.name == name) {
+            Some(packed) => packed.answer(headers),
+            None => text(StatusCode::NOT_FOUND, "there is no such file"),
         }
-        let accepts_gzip = takes_gzip(headers);
-        let body = if accepts_gzip { packed.compressed.clone() } else { Bytes::from_static(content) };
-        let mut response = answer(name, body);
-        response.headers_mut().insert(ETAG, packed.tag.clone());
-        if accepts_gzip {
-            response.headers_mut().insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
-        }
-        response
     }
 }
 
@@ -106,8 +128,7 @@ pub(crate) fn answer(name: &str, content: Bytes) -> Response {
         Some("geojson") => "application/geo+json",
         _ => "application/octet-stream",
     };
-    let mut response = Response::new(Body::from(content));
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(media));
+    let mut response = crate::answer(StatusCode::OK, media, content);
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     response
 }

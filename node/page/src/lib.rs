@@ -11,7 +11,6 @@ mod connection;
 mod files;
 mod login;
 mod notice;
-mod oidc;
 mod origin;
 mod session;
 mod streets;
@@ -25,27 +24,26 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::body::Body;
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use futures::{Stream, StreamExt as _};
 use http::header::{
-    ALLOW, AUTHORIZATION, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, COOKIE, SET_COOKIE, USER_AGENT,
+    ACCEPT_LANGUAGE, ALLOW, AUTHORIZATION, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, COOKIE, SET_COOKIE,
+    USER_AGENT,
 };
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, Request, StatusCode};
+use kvarter_languages::{Language, Languages};
+pub use kvarter_login::{Account, OidcConfig, Provider, Refusal, is_safe_address};
 use prost_reflect::DescriptorPool;
 use serde_json::json;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-pub use self::admission::{Account, Admission, ApiAddress, Begun, Evidence, Refusal};
+pub use self::admission::{Admission, ApiAddress, Begun, Evidence};
 pub use self::browser_address::{BrowserAddress, Proxies};
 use self::connect::Api;
 use self::files::Files;
-pub use self::login::{TokenProof, TokenRequest, TokenResponse, challenge_of};
-#[cfg(fuzzing)]
-pub use self::oidc::fuzz as fuzz_tokens;
-pub use self::oidc::{Attempt, OidcConfig, Provider, ProviderError, is_safe_address};
 pub use self::origin::origin_of;
 pub use self::session::{Links, Neighbour, Nodes, Session};
 
@@ -76,6 +74,7 @@ pub struct PageConfig {
     pub units: BTreeMap<&'static str, &'static str>,
     /// For work on the page: files in this directory replace the built-in ones.
     pub files: Option<PathBuf>,
+    pub languages: Languages,
 }
 
 /// The page of a node.
@@ -86,6 +85,7 @@ pub struct Page {
     proxies: Proxies,
     links: Arc<Links>,
     files: Files,
+    languages: Languages,
     portal: Option<String>,
     map: Option<PathBuf>,
     units: BTreeMap<&'static str, &'static str>,
@@ -98,18 +98,10 @@ impl Page {
     /// If the descriptors are damaged.
     pub fn new(config: PageConfig, links: Arc<Links>) -> Self {
         let pool = DescriptorPool::decode(config.descriptors).expect("the API's own descriptors decode");
-        let PageConfig { api, admission, provider, proxies, map, portal, units, files, .. } = config;
-        Self {
-            api: Api::new(api, pool),
-            admission,
-            provider,
-            proxies,
-            links,
-            files: Files::new(files),
-            portal,
-            map,
-            units,
-        }
+        let PageConfig { api, admission, provider, proxies, map, portal, units, files, languages, .. } = config;
+        let api = Api { router: api, pool };
+        let files = Files::new(files, languages);
+        Self { api, admission, provider, proxies, links, files, languages, portal, map, units }
     }
 
     /// Answers browsers until `stop`. Each connection comes with the address of its other end.
@@ -154,8 +146,10 @@ impl Page {
         let from = self.proxies.browser(peer, request.headers());
         let mut response = match (request.method(), request.uri().path()) {
             (&Method::OPTIONS, _) => text(StatusCode::NO_CONTENT, ""),
-            // The notices for browsers without a session have it too.
-            (&Method::GET, icon @ "/icon.svg") => self.files.get(&Method::GET, icon, request.headers()).await,
+            // The notices for browsers without a session have the icon too, and texts are no secret.
+            (&Method::GET, path @ ("/icon.svg" | "/catalogues.js")) => {
+                self.files.get(&Method::GET, path, request.headers()).await
+            }
             (_, "/open") => self.open(request).await,
             (&Method::GET, "/login") => self.begin_login(&request.into_parts().0).await,
             (&Method::GET, login::CALLBACK_PATH) => self.finish_login(&request.into_parts().0, from.0).await,
@@ -203,7 +197,7 @@ impl Page {
     fn refuse(&self, request: &Parts, refusal: Option<&Refusal>) -> Response {
         if request.method != Method::GET || !is_view(request.uri.path()) {
             return match refusal {
-                Some(refusal) => text(refusal.status(), refusal.to_string()),
+                Some(refusal) => text(notice::status_of(refusal), refusal.to_string()),
                 None => text(StatusCode::UNAUTHORIZED, "no session: log in, or open the page with `kvarter page open`"),
             };
         }
@@ -212,7 +206,21 @@ impl Page {
         if refusal.is_none() && is_cross_site(&request.headers) {
             return notice::forward(view);
         }
-        notice::refused(refusal, self.provider.is_some().then_some(view))
+        let mut response = self.refusal_notice(&request.headers, refusal, view);
+        if view != "/" {
+            response.headers_mut().insert(SET_COOKIE, self.view_cookie(view, login::VIEW_KEPT_S));
+        }
+        response
+    }
+
+    /// `view` is where a login leads.
+    fn refusal_notice(&self, headers: &HeaderMap, refusal: Option<&Refusal>, view: &str) -> Response {
+        notice::refused(self.language(headers), refusal, self.provider.is_some().then_some(view))
+    }
+
+    fn language(&self, headers: &HeaderMap) -> Language {
+        let accepted = headers.get(ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
+        accepted.and_then(|tags| self.languages.preferred(tags)).unwrap_or(self.languages.english())
     }
 
     /// Exchanges a link's secret for a cookie.
@@ -227,24 +235,30 @@ impl Page {
             return notice::forward(&format!("/open?link={secret}"));
         }
         if self.would_displace_person(secret, &request.headers).await {
-            return notice::logged_in();
+            return notice::logged_in(self.language(&request.headers));
         }
+        let view = self.refused_view(&request.headers);
         match self.redeem(secret).await {
             Ok(session) => {
-                let mut response = notice::forward("/");
+                let mut response = notice::forward(&view);
                 response.headers_mut().insert(SET_COOKIE, self.cookie(&session));
+                if view != "/" {
+                    response.headers_mut().append(SET_COOKIE, self.view_cookie("", 0));
+                }
                 response
             }
             // A browser that already has the cookie may open a used link again.
-            Err(Refusal::Unauthenticated(_)) if self.session(&request.headers).is_some() => notice::forward("/"),
-            Err(refusal) => notice::refused(Some(&refusal), self.provider.is_some().then_some("/")),
+            Err(Refusal::UnusableLink | Refusal::SessionEnded(_)) if self.session(&request.headers).is_some() => {
+                notice::forward("/")
+            }
+            Err(refusal) => self.refusal_notice(&request.headers, Some(&refusal), &view),
         }
     }
 
     /// Uses up a link, unless its session does not count. A person who gets a role later then needs no new link.
     async fn redeem(&self, link: &str) -> Result<Session, Refusal> {
-        self.admission.check(&self.links.peek(link).ok_or_else(unusable_link)?).await?;
-        self.links.redeem(link).await.map_err(|error| use_not_stored(&error))?.ok_or_else(unusable_link)
+        self.admission.check(&self.links.peek(link).ok_or(Refusal::UnusableLink)?).await?;
+        self.links.redeem(link).await.map_err(|error| use_not_stored(&error))?.ok_or(Refusal::UnusableLink)
     }
 
     /// Whether `link` would replace a person's session that still counts, other than by a new one of her own.
@@ -286,10 +300,6 @@ impl Page {
     }
 }
 
-fn unusable_link() -> Refusal {
-    Refusal::Unauthenticated("this link is used, has expired, or is incomplete".to_owned())
-}
-
 fn use_not_stored(error: &std::io::Error) -> Refusal {
     tracing::error!(%error, "the used links of the page cannot be stored");
     Refusal::Unavailable(format!("this node cannot store that the link or code is used: {error}. Try another node"))
@@ -329,16 +339,15 @@ fn cookies<'a>(headers: &'a HeaderMap, name: &'a str) -> impl Iterator<Item = &'
 }
 
 fn json(content: &impl serde::Serialize) -> Response {
-    let mut response = Response::new(Body::from(serde_json::to_vec(content).expect("plain data")));
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    response
+    answer(StatusCode::OK, "application/json", serde_json::to_vec(content).expect("plain data"))
 }
 
 fn text(status: StatusCode, text: impl Into<Body>) -> Response {
-    let mut response = Response::new(text.into());
-    *response.status_mut() = status;
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
-    response
+    answer(status, "text/plain; charset=utf-8", text)
+}
+
+fn answer(status: StatusCode, media_type: &'static str, body: impl Into<Body>) -> Response {
+    (status, [(CONTENT_TYPE, HeaderValue::from_static(media_type))], body.into()).into_response()
 }
 
 #[cfg(test)]

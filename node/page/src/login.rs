@@ -13,17 +13,16 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::header::{LOCATION, SET_COOKIE};
 use http::request::Parts;
-use http::{HeaderValue, Request, StatusCode, Uri};
+use http::{HeaderMap, HeaderValue, Request, StatusCode, Uri};
+use kvarter_login::{Attempt, Provider, TokenProof, TokenRequest, TokenResponse, challenge_of};
 use ring::digest::{Digest, SHA256, digest};
 use serde::{Deserialize, Serialize};
 use tonic::Code;
 use url::form_urlencoded;
 
-use crate::oidc::{Attempt, Provider};
 use crate::session::{Purpose, random};
 use crate::{
-    Account, ApiAddress, Begun, BrowserAddress, Evidence, Page, Refusal, cookies, json, notice, text, unusable_link,
-    use_not_stored,
+    Account, ApiAddress, Begun, BrowserAddress, Evidence, Page, Refusal, cookies, json, notice, text, use_not_stored,
 };
 
 pub(crate) const CALLBACK_PATH: &str = "/login/callback";
@@ -41,6 +40,8 @@ const TOKEN_REQUEST_WAIT: Duration = Duration::from_secs(10);
 const TOKEN_BYTES_MIN: usize = 32;
 /// A longer address of a view would not fit into the cookie.
 const VIEW_BYTES_MAX: usize = 1_500;
+/// How long a link leads to the view that the browser was refused. An admin may first have to make the link.
+pub(crate) const VIEW_KEPT_S: i64 = 3600;
 /// The session's cookie after a logout. The next login then asks for the password, since computers are shared.
 const LOGGED_OUT: &str = "out";
 
@@ -70,38 +71,6 @@ struct LoginCode {
     issued_s: i64,
 }
 
-/// The body of `POST /login/token`.
-#[derive(Serialize, Deserialize)]
-pub struct TokenRequest {
-    /// What the command line will send to the API.
-    pub token: String,
-    #[serde(flatten)]
-    pub proof: TokenProof,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum TokenProof {
-    Code(String),
-    /// The secret of a personal link.
-    Link(String),
-}
-
-/// The answer to a [`TokenRequest`].
-#[derive(Serialize, Deserialize)]
-pub struct TokenResponse {
-    pub name: String,
-    /// Seconds since 1970.
-    pub until: i64,
-    pub endpoints: Vec<String>,
-    pub ca_pem: String,
-}
-
-/// The challenge with which a command line begins the login for `token`.
-pub fn challenge_of(token: &str) -> String {
-    URL_SAFE_NO_PAD.encode(digest_of(token))
-}
-
 fn digest_of(token: &str) -> Digest {
     digest(&SHA256, token.as_bytes())
 }
@@ -118,7 +87,7 @@ impl Page {
         let address = async { self.provider()?.login_address(&attempt, asks_again, self.links.now()).await };
         let address = match address.await {
             Ok(address) => address,
-            Err(refusal) => return self.login_failed(&then, &refusal),
+            Err(refusal) => return self.login_failed(request, &then, &refusal),
         };
         let pending = self.links.seal(Purpose::Login, Pending { secret, then }, LOGIN_MAX_S);
         let mut response = text(StatusCode::SEE_OTHER, "");
@@ -140,11 +109,11 @@ impl Page {
                 LOGIN_MAX_S / 60,
                 self.links.address()
             );
-            return self.login_failed(&Destination::View("/".to_owned()), &Refusal::Unauthenticated(problem));
+            return self.login_failed(request, &Destination::View("/".to_owned()), &Refusal::Unauthenticated(problem));
         };
         let attempt = self.attempt(&secret);
         let finished = self.let_in(&request.uri, &attempt, &then, from).await;
-        let mut response = finished.unwrap_or_else(|refusal| self.login_failed(&then, &refusal));
+        let mut response = finished.unwrap_or_else(|refusal| self.login_failed(request, &then, &refusal));
         response.headers_mut().append(SET_COOKIE, self.pending_cookie(&attempt, "", 0));
         response
     }
@@ -181,9 +150,9 @@ impl Page {
         }
     }
 
-    fn login_failed(&self, then: &Destination, refusal: &Refusal) -> Response {
+    fn login_failed(&self, request: &Parts, then: &Destination, refusal: &Refusal) -> Response {
         match then {
-            Destination::View(view) => notice::refused(Some(refusal), self.provider.is_some().then_some(view)),
+            Destination::View(view) => self.refusal_notice(&request.headers, Some(refusal), view),
             Destination::CommandLine { port, challenge } => {
                 to_command_line(*port, challenge, "error", &refusal.to_string())
             }
@@ -201,7 +170,7 @@ impl Page {
         };
         match self.begin_token_session(request, from).await {
             Ok(response) => json(&response),
-            Err(refusal) => text(refusal.status(), refusal.to_string()),
+            Err(refusal) => text(notice::status_of(&refusal), refusal.to_string()),
         }
     }
 
@@ -230,7 +199,7 @@ impl Page {
 
     /// The link is used up last, so that it still works if the session cannot be stored.
     async fn begin_by_link(&self, link: &str, token: &str, from: IpAddr) -> Result<Begun, Refusal> {
-        let linked = self.links.peek_unused(link).await.ok_or_else(unusable_link)?;
+        let linked = self.links.peek_unused(link).await.ok_or(Refusal::UnusableLink)?;
         if !linked.is_personal {
             let problem = "this link is for a browser: ask an admin for one from `kvarter page open --for NAME`";
             return Err(Refusal::Forbidden(problem.to_owned()));
@@ -274,6 +243,23 @@ impl Page {
         Attempt::new(secret, format!("{}{CALLBACK_PATH}", self.links.address()))
     }
 
+    /// Remembers a view that was refused, until the browser opens a link.
+    pub(crate) fn view_cookie(&self, view: &str, age_s: i64) -> HeaderValue {
+        let value = URL_SAFE_NO_PAD.encode(view);
+        self.set_cookie(&format!("{}={value}; Path=/open; Max-Age={age_s}; SameSite=Strict", self.view_cookie_name()))
+    }
+
+    /// The view of [`Self::view_cookie`], or else the first view.
+    pub(crate) fn refused_view(&self, headers: &HeaderMap) -> String {
+        let name = self.view_cookie_name();
+        let view = cookies(headers, &name).find_map(|value| URL_SAFE_NO_PAD.decode(value).ok()).unwrap_or_default();
+        own_view(&String::from_utf8_lossy(&view)).to_owned()
+    }
+
+    fn view_cookie_name(&self) -> String {
+        format!("{}-view", self.links.cookie_name())
+    }
+
     /// Each tab's login has a cookie of its own.
     fn pending_cookie_name(&self, state: &str) -> String {
         format!("{}-{}", self.links.cookie_name(), state.get(..8).unwrap_or_default())
@@ -313,7 +299,7 @@ fn to_command_line(port: u16, challenge: &str, name: &str, value: &str) -> Respo
     notice::forward(&format!("http://127.0.0.1:{port}/?{query}"))
 }
 
-fn parameter(uri: &Uri, name: &str) -> Option<String> {
+pub(crate) fn parameter(uri: &Uri, name: &str) -> Option<String> {
     let mut pairs = form_urlencoded::parse(uri.query()?.as_bytes());
     pairs.find(|(key, _)| key == name).map(|(_, value)| value.into_owned())
 }

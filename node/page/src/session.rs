@@ -242,7 +242,7 @@ impl Links {
     }
 
     /// The origin at which browsers find this node's page.
-    pub(crate) fn address(&self) -> &str {
+    pub fn address(&self) -> &str {
         &self.address
     }
 

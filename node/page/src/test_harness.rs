@@ -105,6 +105,7 @@ pub(crate) fn page(links: Arc<Links>, admission: &Arc<Everybody>, provider: Opti
         portal: None,
         units: BTreeMap::new(),
         files: None,
+        languages: kvarter_languages::test_harness::languages(),
     };
     Page::new(config, links)
 }

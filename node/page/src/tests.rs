@@ -95,6 +95,23 @@ async fn scanners_and_previews_do_not_use_up_a_link() {
     }
 }
 
+#[tokio::test]
+async fn a_browser_without_a_session_gets_a_notice_in_its_language_and_the_texts_once() {
+    let page = page(links("one", &Arc::default()), &Arc::default(), None);
+    let get = |path: &str, header: &str, value: &str| {
+        page.answer(Request::get(path).header(header, value).body(Body::empty()).unwrap(), BROWSER)
+    };
+    let notice = get("/open?link=guessed", "accept-language", "tlh, da-DK;q=0.9, en;q=0.8").await;
+    let notice = axum::body::to_bytes(notice.into_body(), usize::MAX).await.unwrap();
+    let notice = String::from_utf8_lossy(&notice);
+    assert!(notice.contains("<html lang=da>") && notice.contains("<p role=alert>Dette link er brugt"), "{notice}");
+
+    let texts = get("/catalogues.js", "accept-encoding", "gzip").await;
+    assert_eq!(texts.headers()["content-encoding"], "gzip");
+    let again = get("/catalogues.js", "if-none-match", texts.headers()["etag"].to_str().unwrap()).await;
+    assert_eq!(again.status(), StatusCode::NOT_MODIFIED);
+}
+
 #[test]
 fn an_address_is_written_as_browsers_write_its_origin() {
     for address in ["city.example", "City.example:443", "https://city.example/"] {
@@ -179,7 +196,7 @@ async fn a_directory_serves_new_files_and_none_outside_of_it() {
     for name in ["web/views/new.js", "web/.hidden.js", "outside.js"] {
         std::fs::write(root.path().join(name), "").unwrap();
     }
-    let served = files::Files::new(Some(root.path().join("web")));
+    let served = files::Files::new(Some(root.path().join("web")), kvarter_languages::test_harness::languages());
     let headers = http::HeaderMap::new();
     assert_eq!(served.get(&Method::GET, "/views/new.js", &headers).await.status(), StatusCode::OK);
     let absolute = format!("/{}", root.path().join("outside.js").display());

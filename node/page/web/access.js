@@ -3,9 +3,9 @@
 // Scopes are matched as in `actors/access/src/scope.rs`, and changes need the permissions of `actors/src/authorization.rs`.
 import { CallError, isSignedOut, read } from "./api.js";
 import { computed, signal } from "./vendor/preact.js";
+import { pause } from "./wait.js";
 
 /**
- * @typedef {import("./types.js").Attribute} Attribute @typedef {import("./types.js").Kind} Kind
  * @typedef {"read" | "read-personal" | "register" | "steer" | "edit-records" | "configure" | "manage-nodes" | "grant" | "audit" | "manage-clients"} Permission
  * @typedef {{districts?: string[], kinds?: string[], labels?: Record<string, string>}} Scope
  * @typedef {{
@@ -36,17 +36,8 @@ export async function followCaller() {
   while (!isSignedOut.value) {
     // After a failure, the next round asks again.
     await loadCaller().catch(() => {});
-    await new Promise((resolve) => setTimeout(resolve, caller.value ? CALLER_EVERY_MS : FIRST_RETRY_MS));
+    await pause(caller.value ? CALLER_EVERY_MS : FIRST_RETRY_MS);
   }
-}
-
-/** Returns when the user's rights meet a condition. @param {() => boolean} isMet */
-export async function until(isMet) {
-  let stop = () => {};
-  await new Promise((resolve) => {
-    stop = caller.subscribe(() => isMet() && resolve(null));
-  });
-  stop();
 }
 
 /** Without any permission, every other call is denied. */
@@ -99,7 +90,7 @@ export function mayLeadIncidents() {
 /** Whether a call may have failed for lack of rights. A twin that the user may not read seems not to exist. @param {unknown} error */
 export function mayBeDenial(error) {
   const reason = error instanceof CallError ? error.reason : "";
-  return reason === "ERROR_REASON_FORBIDDEN" || (reason === "ERROR_REASON_NOT_FOUND" && !mayEverywhere("read"));
+  return reason === "FORBIDDEN" || (reason === "NOT_FOUND" && !mayEverywhere("read"));
 }
 
 /** Whether the permission can hold for a twin of this district and kind. @param {Permission} permission @param {{district?: string, kind?: string}} [some] */

@@ -2,15 +2,20 @@
 import { may, maySome, visibility } from "./access.js";
 import { contact } from "./api.js";
 import { GONE, city, version } from "./city.js";
+import { Content } from "./content.js";
 import { getTwins, kinds, patch } from "./parts.js";
 import { place } from "./place.js";
 import { recordNames } from "./records.js";
+import { alarmState } from "./rules.js";
 import { computed, signal } from "./vendor/preact.js";
+import { pause, until } from "./wait.js";
 import { plainValue, short, titleOf } from "./words.js";
 
 const SEVERITIES = ["informational", "low", "medium", "high", "critical"];
 const STATES = ["escalated", "active", "acknowledged", "shelved", "cleared"];
-const INTERVAL_MS = 3000;
+const INTERVAL_MS = 2500;
+/** Between two looks, however often the map changes. */
+const PAUSE_MS = 1000;
 /** Browsers open as many connections to a node. */
 const CHANGES_AT_ONCE = 6;
 
@@ -65,38 +70,30 @@ export function ruleTitle({ rule }, kind = "") {
   return titleOf({ name: rule, title: titleIn(kind) ?? titleIn("alarm") });
 }
 
-/** @param {import("./types.js").Twin} twin @returns {Alarm} */
-function alarmOf({ device, desired = [] }) {
-  const values = new Map(desired.map((one) => [one.attribute, plainValue(one.value)]));
-  const text = (/** @type {string} */ name) => String(values.get(name) ?? "");
-  const ms = (/** @type {string} */ name) => Number(values.get(name) ?? 0) * 1000;
-  const holder = (/** @type {string} */ name) => desired.find((one) => one.attribute === name)?.holder;
-  /** @type {Alarm["state"]} */
-  let state = "active";
-  if (text("status") === "cleared") state = "cleared";
-  else if (ms("shelvedUntil") > Date.now()) state = "shelved";
-  else if (ms("acknowledgedAt") >= ms("raisedAt")) state = "acknowledged";
-  else if (values.get("escalated") === true) state = "escalated";
-  const severity = /** @type {Alarm["severity"]} */ (SEVERITIES.includes(text("severity")) ? text("severity") : "informational");
+/** @param {Twin} twin @returns {Alarm} */
+function alarmOf(twin) {
+  const { device } = twin;
+  const record = new Content("alarm", twin);
+  const severity = /** @type {Alarm["severity"]} */ (SEVERITIES.includes(record.text("severity")) ? record.text("severity") : "informational");
   return {
     name: device.name,
-    rule: text("rule"),
+    rule: record.text("rule"),
     severity,
-    state,
-    source: text("alertSource"),
-    description: text("description"),
-    raisedMs: ms("raisedAt"),
-    clearedMs: ms("clearedAt"),
-    members: JSON.parse(text("members") || "[]"),
-    memberCount: Number(values.get("memberCount") ?? 0),
-    note: text("note"),
-    incident: text("incident"),
+    state: /** @type {Alarm["state"]} */ (twin.recordState?.status ?? alarmState((name) => plainValue(record.value(name)), Date.now() / 1000)),
+    source: record.text("alertSource"),
+    description: record.text("description"),
+    raisedMs: record.ms("raisedAt"),
+    clearedMs: record.ms("clearedAt"),
+    members: record.rows("members").map(({ member }) => member),
+    memberCount: record.number("memberCount"),
+    note: record.text("note"),
+    incident: record.text("incident"),
     place: device.location,
     labels: device.labels,
-    acknowledgedMs: ms("acknowledgedAt"),
-    acknowledgedBy: holder("acknowledgedAt"),
-    shelvedUntilMs: ms("shelvedUntil"),
-    shelvedBy: holder("shelvedUntil"),
+    acknowledgedMs: record.ms("acknowledgedAt"),
+    acknowledgedBy: record.holder("acknowledgedAt"),
+    shelvedUntilMs: record.ms("shelvedUntil"),
+    shelvedBy: record.holder("shelvedUntil"),
   };
 }
 
@@ -134,14 +131,12 @@ export async function followAlarms() {
   for (;;) {
     if (!document.hidden && contact.value.since === null) areAlarmsOld.value = await lookAtAlarms().then(() => false, () => true);
     const seen = version.value;
-    for (let waited = 0; waited < INTERVAL_MS && version.value === seen; waited += 500) {
-      await new Promise((resolve) => setTimeout(resolve, 500));
-    }
-    await new Promise((resolve) => setTimeout(resolve, 500));
+    await until(() => version.value !== seen, INTERVAL_MS);
+    await pause(PAUSE_MS);
   }
 }
 
-/** @param {Alarm} alarm @param {"acknowledgedAt" | "shelvedUntil"} attribute @param {number} ms @param {string} note */
+/** @param {Alarm} alarm @param {import("./content.js").Name<"alarm">} attribute @param {number} ms @param {string} note */
 function setTime(alarm, attribute, ms, note) {
   const set = [{ attribute, value: { number: Math.ceil(ms / 1000) } }];
   return patch({ name: alarm.name, set: note ? [...set, { attribute: "note", value: { text: note } }] : set });

@@ -1,5 +1,7 @@
 // Calls of the API, at whichever node answers. When a node dies, the page goes on at another one.
+import { t } from "./language.js";
 import { signal } from "./vendor/preact.js";
+import { pause } from "./wait.js";
 
 /**
  * @typedef {{
@@ -97,6 +99,17 @@ async function errorOf(response) {
   }
 }
 
+/** @param {Response} response @returns {Promise<any>} @throws {CallError} */
+async function answerOf(response) {
+  if (!response.ok) throw await errorOf(response);
+  return response.json();
+}
+
+/** The request of a call. @param {object} message @param {Record<string, string>} [headers] */
+function posted(message, headers) {
+  return { method: "POST", headers: { "content-type": "application/json", ...headers }, body: JSON.stringify(message) };
+}
+
 /** Finds a node that answers, however long that takes. */
 export function moveOn() {
   moving ??= search().finally(() => {
@@ -125,7 +138,7 @@ async function search() {
       }
     }
     contact.value = { ...contact.value, since };
-    await new Promise((resolve) => setTimeout(resolve, 500));
+    await pause(500);
   }
 }
 
@@ -137,20 +150,16 @@ async function search() {
  * @returns {Promise<any>}
  */
 export async function read(method, message, signal) {
-  const body = JSON.stringify(message);
-  const address = `/kvarter.v1.${method}?encoding=json&message=${encodeURIComponent(body)}`;
+  const address = `/kvarter.v1.${method}?encoding=json&message=${encodeURIComponent(JSON.stringify(message))}`;
   const isLong = address.length > ADDRESS_MAX;
   const path = isLong ? `/kvarter.v1.${method}` : address;
-  /** @type {RequestInit} */
-  const request = isLong ? { method: "POST", headers: { "content-type": "application/json" }, body, signal } : { signal };
+  const request = isLong ? { ...posted(message), signal } : { signal };
   // A node that answers may be cut off from the rest of the cluster.
   const others = otherNodes();
   let [where, lost] = [base, 0];
   for (;;) {
     try {
-      const response = await send(where, path, request, TIMEOUT_MS);
-      if (!response.ok) throw await errorOf(response);
-      return await response.json();
+      return await answerOf(await send(where, path, request, TIMEOUT_MS));
     } catch (error) {
       if (signal?.aborted) throw error;
       if (error instanceof CallError) {
@@ -167,43 +176,24 @@ export async function read(method, message, signal) {
   }
 }
 
-/**
- * Calls a method that changes something, once.
- * @param {string} method
- * @param {object} message
- * @returns {Promise<any>}
- */
+/** Calls a method that changes something, once. @param {string} method @param {object} message */
 export async function change(method, message) {
-  const body = JSON.stringify(message);
-  const headers = { "content-type": "application/json" };
-  const response = await send(base, `/kvarter.v1.${method}`, { method: "POST", headers, body }, TIMEOUT_MS);
-  if (!response.ok) throw await errorOf(response);
-  return response.json();
+  return answerOf(await send(base, `/kvarter.v1.${method}`, posted(message), TIMEOUT_MS));
 }
 
-/**
- * Calls a method that only reads and may take long, once.
- * @param {string} method @param {object} message @param {AbortSignal} [signal]
- * @returns {Promise<any>}
- */
+/** Calls a method that only reads and may take long, once. @param {string} method @param {object} message @param {AbortSignal} [signal] */
 export async function readSlowly(method, message, signal) {
-  const headers = { "content-type": "application/json", "connect-timeout-ms": String(SLOW_TIMEOUT_MS) };
-  const response = await send(base, `/kvarter.v1.${method}`, { method: "POST", headers, body: JSON.stringify(message), signal }, SLOW_TIMEOUT_MS + TIMEOUT_MS);
-  if (!response.ok) throw await errorOf(response);
-  return response.json();
+  const request = { ...posted(message, { "connect-timeout-ms": String(SLOW_TIMEOUT_MS) }), signal };
+  return answerOf(await send(base, `/kvarter.v1.${method}`, request, SLOW_TIMEOUT_MS + TIMEOUT_MS));
 }
 
 /**
  * Asks one node about itself. Its answer says nothing of the session: a node that has just started may not know it yet.
  * @param {string} address @param {string} method @param {AbortSignal} signal
- * @returns {Promise<any>}
  */
 export async function readFrom(address, method, signal) {
-  const headers = { "content-type": "application/json", "authorization": `Bearer ${session.value?.pass}` };
-  const request = { method: "POST", headers, body: "{}", signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]) };
-  const response = await fetch(`${address}/kvarter.v1.${method}`, request);
-  if (!response.ok) throw await errorOf(response);
-  return response.json();
+  const request = posted({}, { authorization: `Bearer ${session.value?.pass}` });
+  return answerOf(await fetch(`${address}/kvarter.v1.${method}`, { ...request, signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]) }));
 }
 
 /** Ends the session. */
@@ -220,11 +210,9 @@ export async function logOut() {
   }
 }
 
-/** The file with the city's streets. @returns {Promise<any>} */
+/** The file with the city's streets. */
 export async function readStreets() {
-  const response = await send(base, "/streets.geojson", {}, 0);
-  if (!response.ok) throw await errorOf(response);
-  return response.json();
+  return answerOf(await send(base, "/streets.geojson", {}, 0));
 }
 
 /**
@@ -255,7 +243,7 @@ export async function* stream(method, message, { isBinary = false, signal } = {}
     }
     yield isBinary ? content : JSON.parse(new TextDecoder().decode(content));
   }
-  throw new CallError("unavailable", "the stream broke off");
+  throw new CallError("unavailable", t("frame-stream-broke"));
 }
 
 /**

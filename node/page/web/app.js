@@ -15,11 +15,11 @@ import { language, t } from "./words.js";
 function Content() {
   if (!caller.value) return null;
   const offered = offeredViews();
-  if (offered.length === 0) return html`<section class="page"><p class="empty">${hasRole() ? t().frame.noViews : withCode(t().frame.noRole)}</p></section>`;
+  if (offered.length === 0) return html`<section class="page"><p class="empty">${hasRole() ? t("frame-no-views") : withCode(t("frame-no-role"))}</p></section>`;
   const { view, parameters, base } = currentView();
   if (offered.includes(view)) return html`<${view.View} key=${base} ...${parameters} />`;
   if (base === "/") return html`<${offered[0].View} />`;
-  return html`<section class="page"><p class="empty">${t().frame.viewNotOffered}</p></section>`;
+  return html`<section class="page"><p class="empty">${t("frame-view-not-offered")}</p></section>`;
 }
 
 function App() {
@@ -45,7 +45,7 @@ effect(() => {
 effect(() => {
   document.documentElement.lang = language.value;
   const { view, parameters } = currentView();
-  document.title = `${view.title?.(parameters) ?? t().views[view.id]} · Kvarter`;
+  document.title = `${view.title?.(parameters) ?? t(`view-${view.id}`)} · Kvarter`;
 });
 
 followLinks();

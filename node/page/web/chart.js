@@ -3,14 +3,12 @@ import { formatTime, fromWall, localTime, offsetMs } from "./clock.js";
 import { colour, scheme } from "./theme.js";
 import uPlot from "./vendor/uplot.js";
 import { html, useEffect, useMemo, useRef, useState } from "./vendor/preact.js";
-import { number, plainValue, shortMoment, shown, t, timeOfDay, unit } from "./words.js";
+import { language, locale, number, plainValue, shortMoment, shown, t, timeOfDay, unit } from "./words.js";
 
 /**
- * @typedef {import("./types.js").Attribute} Attribute
- * @typedef {import("./types.js").Value} Value
  * @typedef {{
  *   time: string, value?: Value, minimum?: number, mean?: number, maximum?: number, count?: string, beginTime?: string, endTime?: string,
- *   increase?: number, uncertain?: boolean, states?: {value?: Value, durationS?: number}[], sentences?: import("./types.js").Title,
+ *   increase?: number, uncertain?: boolean, states?: {value?: Value, durationS?: number}[], sentences?: Title,
  * }} Point
  * @typedef {{table: (number | null)[][], line: object, scale: object, axis: {values: (chart: any, splits: number[]) => string[], [option: string]: unknown}}} Drawing
  *   Columns, and options of uPlot for them.
@@ -97,7 +95,7 @@ function states(points, attribute) {
     }
     steps.push([Math.max(time, seconds(point.time)), stateName(point.value, attribute)]);
   }
-  const names = [...new Set(steps.map(([, name]) => name))].sort((one, other) => one.localeCompare(other, t().locale, { numeric: true }));
+  const names = [...new Set(steps.map(([, name]) => name))].sort((one, other) => one.localeCompare(other, locale(), { numeric: true }));
   return {
     table: lineColumns(steps.map(([time, name]) => [time, names.indexOf(name)])),
     line: { paths: uPlot.paths.stepped?.({ align: 1 }), points: { show: points.length < 60, size: 5 } },
@@ -151,7 +149,7 @@ export function timeSplits(from, to, step) {
 function timeLabels(_, splits) {
   return splits.map((split) => {
     const isMidnight = localTime(split * 1000).endsWith("T00:00:00");
-    return isMidnight ? formatTime(split * 1000, t().locale, { day: "numeric", month: "short" }) : timeOfDay(split * 1000);
+    return isMidnight ? formatTime(split * 1000, locale(), { day: "numeric", month: "short" }) : timeOfDay(split * 1000);
   });
 }
 
@@ -162,7 +160,7 @@ function markNow(chart, now, stroke) {
   ctx.save();
   Object.assign(ctx, { fillStyle: stroke, font: `${12 * window.devicePixelRatio}px ${FONT_FAMILY}`, textAlign: "center", textBaseline: "bottom" });
   ctx.fillRect(x, bbox.top, window.devicePixelRatio, bbox.height);
-  ctx.fillText(t().device.now, x, bbox.top - 2);
+  ctx.fillText(t("device-now"), x, bbox.top - 2);
   ctx.restore();
 }
 
@@ -212,7 +210,7 @@ function Plot({ draw, content, from, to, label, height, mark }) {
       resize.disconnect();
       chart.destroy();
     };
-  }, [content, from, to, height, scheme.value, t()]);
+  }, [content, from, to, height, scheme.value, language.value]);
   return html`<div class="chart" role="img" aria-label=${label} style=${{ minHeight: `${height}px` }}>
     <div ref=${element}></div><span class="chart-readout">${readout}</span>
   </div>`;

@@ -1,8 +1,9 @@
 // Where everything in the city is and how it is, in columns, as `MapService.WatchMap` streams it.
-import { loadCaller, maySome, until } from "./access.js";
+import { loadCaller, maySome } from "./access.js";
 import { isSignedOut, lastHeard, moveOn, stream } from "./api.js";
-import { untilVisible } from "./place.js";
+import { t } from "./language.js";
 import { computed, signal } from "./vendor/preact.js";
+import { pause, until, untilVisible } from "./wait.js";
 
 export const NORMAL = 1;
 export const WARNING = 2;
@@ -11,6 +12,7 @@ export const NO_CONTACT = 4;
 export const NEVER_REPORTED = 5;
 export const GONE = 6;
 
+const UNKNOWN_LEVEL = 255;
 /** Latitude of a device without a known place. */
 const NOWHERE = 2147483647;
 /** Nodes send something at least every 5 s. */
@@ -54,6 +56,26 @@ export class City {
     if (!name) return -1;
     for (; this.numberedCount < this.names.length; this.numberedCount += 1) this.numbers.set(this.names[this.numberedCount], this.numberedCount);
     return this.numbers.get(name) ?? -1;
+  }
+
+  /** Empty if there is no such twin. @param {string} name `{district}/{device}` */
+  kindOf(name) {
+    return this.kinds[this.kind[this.numberOf(name)]] ?? "";
+  }
+
+  /** The numbers of the twins of some kinds, without retired devices and closed records. @param {(kind: string) => boolean} isWanted */
+  twinsOf(isWanted) {
+    const wanted = this.kinds.map(isWanted);
+    const found = [];
+    for (let device = 0; device < this.count; device += 1) {
+      if (wanted[this.kind[device]] && this.state[device] !== GONE) found.push(device);
+    }
+    return found;
+  }
+
+  /** @param {number} device */
+  isSilent(device) {
+    return this.state[device] === NO_CONTACT || this.state[device] === NEVER_REPORTED;
   }
 
   /** @param {number} count */
@@ -119,15 +141,26 @@ export function present() {
   return city.value;
 }
 
-/** How many twins each kind has, without retired devices and closed records. A kind without any is absent. */
-export const twinCounts = computed(() => {
-  const { count, kind, kinds, state } = present();
-  const counts = new Uint32Array(kinds.length);
-  for (let device = 0; device < count; device += 1) {
-    if (state[device] !== GONE) counts[kind[device]] += 1;
+/** By kind, without retired devices and closed records. Only devices in contact have a level. */
+export const tallies = computed(() => {
+  const all = present();
+  const byKind = all.kinds.map(() => ({ twins: 0, silent: 0, levelSum: 0, levels: 0 }));
+  for (let device = 0; device < all.count; device += 1) {
+    if (all.state[device] === GONE) continue;
+    const tally = byKind[all.kind[device]];
+    tally.twins += 1;
+    if (all.isSilent(device)) {
+      tally.silent += 1;
+    } else if (all.level[device] !== UNKNOWN_LEVEL) {
+      tally.levelSum += all.level[device];
+      tally.levels += 1;
+    }
   }
-  return new Map(kinds.flatMap((name, index) => (counts[index] > 0 ? [[name, counts[index]]] : [])));
+  return new Map(all.kinds.map((name, index) => [name, byKind[index]]));
 });
+
+/** How many twins each kind has. A kind without any is absent. */
+export const twinCounts = computed(() => new Map([...tallies.value].flatMap(([name, { twins }]) => (twins > 0 ? [[name, twins]] : []))));
 
 /** How far the clock of a device is behind. @param {number} device -1: of most devices. */
 export function behindMs(device) {
@@ -144,6 +177,9 @@ export function deviceNow(device = -1) {
 
 /** The stream of the map keeps failing: since when there is no update, and why. @type {import("./vendor/preact.js").Signal<{since: number, cause: string} | null>} */
 export const streamFailure = signal(null);
+
+/** Whether the city is still on its way. Until then, a twin that is not in it may exist. */
+export const isCityAwaited = computed(() => !present().isComplete && maySome("read") && !streamFailure.value);
 
 /** When the last update came, milliseconds since 1970. */
 let updated = Date.now();
@@ -166,7 +202,7 @@ export async function watchCity() {
     // The first attempt after a stream that worked comes at once, so that the page moves quickly when its node dies.
     if (updated - began > PAUSE_MAX_MS) pauseMs = 0;
     if (pauseMs > 0 && updated < began) streamFailure.value = { since: updated, cause };
-    await new Promise((resolve) => setTimeout(resolve, pauseMs * (1 + Math.random() / 2)));
+    await pause(pauseMs * (1 + Math.random() / 2));
     pauseMs = Math.min(Math.max(2 * pauseMs, PAUSE_MIN_MS), PAUSE_MAX_MS);
     // It fails only when the session is over, which ends the loop.
     await moveOn().catch(() => {});
@@ -181,7 +217,7 @@ async function followStream() {
   const abort = new AbortController();
   const watch = setInterval(() => {
     const isStalled = Date.now() - Math.max(began, updated) > STALLED_MS;
-    if (document.hidden || isStalled || Date.now() - lastHeard() > SILENCE_MS) abort.abort(new Error("timeout"));
+    if (document.hidden || isStalled || Date.now() - lastHeard() > SILENCE_MS) abort.abort(new Error(t("frame-stream-timeout")));
   }, 1000);
   try {
     const fresh = new City();
@@ -193,99 +229,70 @@ async function followStream() {
       updated = Date.now();
       streamFailure.value = null;
     }
-    return "the stream ended";
+    return t("frame-stream-ended");
   } finally {
     clearInterval(watch);
   }
 }
 
+/** @param {Uint8Array} bytes */
+function varints(bytes) {
+  const values = [];
+  let value = 0;
+  let factor = 1;
+  for (const byte of bytes) {
+    value += (byte & 127) * factor;
+    factor *= 128;
+    if (byte >= 128) continue;
+    values.push(value);
+    value = 0;
+    factor = 1;
+  }
+  return values;
+}
+
+/** The contents by field number of a protobuf message that has only varints and fields with a length. @param {Uint8Array} bytes */
+function fieldsOf(bytes) {
+  /** @type {Uint8Array[][]} */
+  const fields = [];
+  let place = 0;
+  const take = (/** @type {number} */ count) => {
+    place += count;
+    return bytes.subarray(place - count, place);
+  };
+  const takeVarint = () => take(bytes.subarray(place).findIndex((byte) => byte < 128) + 1);
+  while (place < bytes.length) {
+    const [tag] = varints(takeVarint());
+    const first = takeVarint();
+    const hasLength = (tag & 7) !== 0;
+    fields[tag >> 3] ??= [];
+    fields[tag >> 3].push(hasLength ? take(varints(first)[0]) : first);
+  }
+  return fields;
+}
+
 /** Reads a `MapUpdate`; see `map.proto`. @param {Uint8Array} bytes */
 function decode(bytes) {
-  const update = {
-    devices: new Uint32Array(0),
-    latitudes: new Int32Array(0),
-    longitudes: new Int32Array(0),
-    states: /** @type {number[]} */ ([]),
-    levels: /** @type {number[]} */ ([]),
-    names: "",
-    newFrom: 0,
-    kinds: /** @type {number[]} */ ([]),
-    kindNames: /** @type {string[]} */ ([]),
-    recorded: /** @type {number[]} */ ([]),
-    behindMs: 0,
-    recordedBehindMs: 0,
-    isComplete: false,
-  };
+  const fields = fieldsOf(bytes);
+  const field = (/** @type {number} */ number) => fields[number]?.[0] ?? new Uint8Array(0);
+  // A copy, since the numbers may stand at any place.
+  const fixed = (/** @type {number} */ number) => field(number).slice().buffer;
+  // The seconds follow the tag of their field.
+  const durationMs = (/** @type {number} */ number) => (varints(field(number))[1] ?? 0) * 1000;
   const text = new TextDecoder();
-  let place = 0;
-  const varint = () => {
-    let value = 0;
-    for (let factor = 1; ; factor *= 128) {
-      const byte = bytes[place];
-      place += 1;
-      value += (byte & 127) * factor;
-      if (byte < 128) return value;
-    }
+  return {
+    devices: new Uint32Array(fixed(1)),
+    latitudes: new Int32Array(fixed(2)),
+    longitudes: new Int32Array(fixed(3)),
+    states: varints(field(4)),
+    levels: varints(field(5)),
+    names: text.decode(field(6)),
+    newFrom: varints(field(7))[0] ?? 0,
+    kinds: varints(field(8)),
+    kindNames: (fields[9] ?? []).map((name) => text.decode(name)),
+    behindMs: durationMs(10),
+    isComplete: varints(field(11))[0] === 1,
+    recorded: varints(field(12)),
+    recordedBehindMs: durationMs(13),
   };
-  /** @param {number} end */
-  const varints = (end) => {
-    const values = [];
-    while (place < end) values.push(varint());
-    return values;
-  };
-  const durationMs = () => {
-    // The tag of its first field, which has the seconds.
-    place += 1;
-    return varint() * 1000;
-  };
-  while (place < bytes.length) {
-    const tag = varint();
-    if ((tag & 7) === 0) {
-      const value = varint();
-      if (tag >> 3 === 7) update.newFrom = value;
-      if (tag >> 3 === 11) update.isComplete = value === 1;
-      continue;
-    }
-    const length = varint();
-    const end = place + length;
-    // A copy, since the numbers may stand at any place.
-    const numbers = () => bytes.slice(place, end).buffer;
-    switch (tag >> 3) {
-      case 1:
-        update.devices = new Uint32Array(numbers());
-        break;
-      case 2:
-        update.latitudes = new Int32Array(numbers());
-        break;
-      case 3:
-        update.longitudes = new Int32Array(numbers());
-        break;
-      case 4:
-        update.states = varints(end);
-        break;
-      case 5:
-        update.levels = varints(end);
-        break;
-      case 6:
-        update.names = text.decode(bytes.subarray(place, end));
-        break;
-      case 8:
-        update.kinds = varints(end);
-        break;
-      case 9:
-        update.kindNames.push(text.decode(bytes.subarray(place, end)));
-        break;
-      case 10:
-        update.behindMs = durationMs();
-        break;
-      case 12:
-        update.recorded = varints(end);
-        break;
-      case 13:
-        update.recordedBehindMs = durationMs();
-        break;
-    }
-    place = end;
-  }
-  return update;
 }

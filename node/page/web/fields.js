@@ -11,7 +11,6 @@ import { html, useId, useRef, useState } from "./vendor/preact.js";
 import { plainValue, short, t, titleOf, twinTitle, unitOf, valueTitle } from "./words.js";
 
 /**
- * @typedef {import("./types.js").Attribute} Attribute @typedef {import("./types.js").Value} Value
  * @typedef {{attribute: Attribute, initial?: Value, district?: string, name?: string, id?: string, label?: string, isOptional?: boolean}} Props
  *   `district`: references are to twins of this district, and leave it out. `label` is for a field without a visible one.
  */
@@ -27,9 +26,9 @@ export function ValueInput(props) {
   if (type === "VALUE_TYPE_LIST") return html`<${RowsInput} ...${props} />`;
   if (attribute.time) return html`<${TimeInput} ...${props} common=${common} />`;
   if (attribute.refersTo) return html`<${ReferenceInput} ...${props} common=${common} />`;
-  if (type === "VALUE_TYPE_GEOMETRY") return html`<input ...${common} size="40" placeholder=${t().forms.geometryHint} />`;
+  if (type === "VALUE_TYPE_GEOMETRY") return html`<input ...${common} size="40" placeholder=${t("forms-geometry-hint")} />`;
   if (type === "VALUE_TYPE_ENUM" || type === "VALUE_TYPE_BOOLEAN") {
-    const choices = type === "VALUE_TYPE_ENUM" ? values.map((one) => [one, valueTitle(attribute, one)]) : [["true", t().yes], ["false", t().no]];
+    const choices = type === "VALUE_TYPE_ENUM" ? values.map((one) => [one, valueTitle(attribute, one)]) : [["true", t("yes")], ["false", t("no")]];
     return html`<select id=${id} name=${name} aria-label=${label}>
       ${choices.map(([one, title]) => html`<option value=${one} selected=${one === text}>${title}</option>`)}
     </select>`;
@@ -62,9 +61,9 @@ function ReferenceInput({ attribute, initial, district, common }) {
   const request = { search: useSettled(text.trim()), max: SUGGESTIONS_MAX, district, kinds };
   const { data } = usePolled(searchDevices, isFocused ? request : null, 60_000);
   const nameOf = (/** @type {string} */ name) => (district ? name.split("/")[3] : short(name));
-  return html`<input ...${common} size="30" list=${listId} value=${text} placeholder=${t().forms.referenceHint}
+  return html`<input ...${common} size="30" list=${listId} value=${text} placeholder=${t("forms-reference-hint")}
       onInput=${(/** @type {any} */ event) => setText(event.target.value)} onFocus=${() => setFocused(true)} onBlur=${() => setFocused(false)} />
-    <datalist id=${listId}>${(data ?? []).map((/** @type {import("./types.js").Device} */ one) => html`<option value=${nameOf(one.name)}>${twinTitle(one)}</option>`)}</datalist>`;
+    <datalist id=${listId}>${(data ?? []).map((/** @type {Device} */ one) => html`<option value=${nameOf(one.name)}>${twinTitle(one)}</option>`)}</datalist>`;
 }
 
 /** A list as rows of fields. @param {Props} props */
@@ -89,17 +88,17 @@ function RowsInput({ attribute, initial, id }) {
   return html`<div class="row-fields" id=${id} ref=${element} role="group" aria-label=${titleOf(attribute)}>
     ${shared.map((column, index) => html`<label>${heading(column)} <${ValueInput} attribute=${column} name=${fieldName(attribute, column)} initial=${table.shared[index]} isOptional /></label>`)}
     ${rows.length > 0 && html`<div class="rows"><table>
-      <thead><tr>${own.map((column) => html`<th>${heading(column)}</th>`)}<th><span class="unseen">${t().actions}</span></th></tr></thead>
+      <thead><tr>${own.map((column) => html`<th>${heading(column)}</th>`)}<th><span class="unseen">${t("actions")}</span></th></tr></thead>
       <tbody>${rows.map(({ key, cells }, index) => html`<tr key=${key}>
         ${own.map((column, place) => html`<td>
-          <${ValueInput} attribute=${column} name=${fieldName(attribute, column)} label=${t().forms.cell(titleOf(column), index + 1)} initial=${cells[place]} isOptional />
+          <${ValueInput} attribute=${column} name=${fieldName(attribute, column)} label=${t("forms-cell", { column: titleOf(column), row: String(index + 1) })} initial=${cells[place]} isOptional />
         </td>`)}
         <td class="actions">
-          ${index > 0 && html`<button type="button" class="plain" aria-label=${t().forms.moveRowUp(index + 1)} onClick=${() => moveUp(index)}>↑</button>`}
-          <button type="button" class="plain" aria-label=${t().forms.removeRow(index + 1)} onClick=${() => change(rows.toSpliced(index, 1))}>×</button>
+          ${index > 0 && html`<button type="button" class="plain" aria-label=${t("forms-move-row-up", { row: String(index + 1) })} onClick=${() => moveUp(index)}>↑</button>`}
+          <button type="button" class="plain" aria-label=${t("forms-remove-row", { row: String(index + 1) })} onClick=${() => change(rows.toSpliced(index, 1))}>×</button>
         </td>
       </tr>`)}</tbody>
     </table></div>`}
-    <button type="button" onClick=${add}>${t().forms.addRow}</button>
+    <button type="button" onClick=${add}>${t("forms-add-row")}</button>
   </div>`;
 }

@@ -4,7 +4,7 @@ import { InputError, isTitle, parseValue } from "./parse.js";
 import { kinds } from "./parts.js";
 import { t } from "./words.js";
 
-/** @typedef {{attribute: string, comparison: string, value: import("./types.js").Value}} Condition */
+/** @typedef {{attribute: string, comparison: string, value: Value}} Condition */
 /** @typedef {{parent: string, kind: string, filter: {where: Condition[], labels: Record<string, string>} | undefined}} Selection As in `ListTwins` and `OrderPlan`. */
 
 /** @type {Record<string, string>} */
@@ -20,8 +20,8 @@ export function selectionOf(query) {
   if (kinds.value.size === 0) return { selection: null, error: "" };
   try {
     const [kind, district, where, label] = ["kind", "district", "where", "label"].map((name) => onlyValue(query, name));
-    if (kind && !kinds.value.has(kind)) throw new InputError(t().forms.unknownKind(kind));
-    if (district && !maySome("read", { district })) throw new InputError(t().forms.foreignDistrict(district));
+    if (kind && !kinds.value.has(kind)) throw new InputError(t("forms-unknown-kind", { name: kind }));
+    if (district && !maySome("read", { district })) throw new InputError(t("forms-foreign-district", { name: district }));
     const filter = where || label ? { where: where ? [condition(where, kind)] : [], labels: label ? labels(label) : {} } : undefined;
     return { selection: { parent: `districts/${district || "-"}`, kind, filter }, error: "" };
   } catch (error) {
@@ -32,23 +32,23 @@ export function selectionOf(query) {
 
 /** @param {URLSearchParams} query @param {string} name */
 function onlyValue(query, name) {
-  if (query.getAll(name).length > 1) throw new InputError(t().forms.repeatedInAddress(name));
+  if (query.getAll(name).length > 1) throw new InputError(t("forms-repeated-in-address", { name }));
   return (query.get(name) ?? "").trim();
 }
 
 /** `dimmingLevel > 50` or `Light level > 50` as the API has it. @param {string} text @param {string} kind Empty: any. */
 function condition(text, kind) {
   const found = /^([^!<=>]+?)\s*(!=|<=|>=|=|<|>)\s*([^\s<=>][^<=>]*)$/.exec(text);
-  if (!found) throw new InputError(`${t().forms.condition}: ${t().forms.notA(text, t().forms.expected.condition)}`);
+  if (!found) throw new InputError(t("forms-not-condition", { label: t("forms-condition"), typed: text }));
   const [, name, sign, typed] = found;
   const candidates = [...kinds.value.values()].filter((one) => !kind || one.name === kind);
   const attributes = candidates.flatMap((one) => one.attributes ?? []).filter((one) => one.name === name || isTitle(name, one.title));
   /** @type {unknown} */
-  let refusal = new InputError(`${t().forms.condition}: ${t().forms.unknownAttribute(name)}`);
+  let refusal = new InputError(t("forms-unknown-attribute", { label: t("forms-condition"), name }));
   // Kinds may have attributes of the same name and different types.
   for (const attribute of attributes) {
     try {
-      return { attribute: attribute.name, comparison: `COMPARISON_${COMPARISONS[sign]}`, value: parseValue(attribute, typed, t().forms.condition) };
+      return { attribute: attribute.name, comparison: `COMPARISON_${COMPARISONS[sign]}`, value: parseValue(attribute, typed, t("forms-condition")) };
     } catch (error) {
       refusal = error;
     }
@@ -59,6 +59,6 @@ function condition(text, kind) {
 /** `street=Algade` as the API has it. @param {string} text */
 function labels(text) {
   const found = /^([^\s!<=>]+)\s*=\s*([^\s=].*)$/.exec(text);
-  if (!found) throw new InputError(`${t().label}: ${t().forms.notA(text, t().forms.expected.label)}`);
+  if (!found) throw new InputError(t("forms-not-label", { label: t("label"), typed: text }));
   return { [found[1]]: found[2] };
 }

@@ -7,14 +7,14 @@ import { timeZone } from "./clock.js";
 import { Account } from "./frame/account.js";
 import { Menu } from "./frame/menu.js";
 import { Attention, Clock, Health } from "./frame/status.js";
-import { usePolled } from "./parts.js";
+import { soughtKinds, usePolled } from "./parts.js";
 import { Segmented } from "./parts/choices.js";
 import { go, place } from "./place.js";
 import { Search } from "./search.js";
 import { choose, theme } from "./theme.js";
 import { html, useEffect, useRef, useState } from "./vendor/preact.js";
 import { addressOf, offeredViews } from "./views.js";
-import { duration, language, moment, speak, t } from "./words.js";
+import { LANGUAGES, duration, language, moment, speak, t, titled } from "./words.js";
 
 /** How long it is said that the page has found another node. */
 const FOUND_MS = 15_000;
@@ -33,10 +33,10 @@ function Notices() {
   const failure = streamFailure.value;
   const isFresh = gap && (gap.ms > 1500 || gap.wasTold) && Date.now() - gap.end < FOUND_MS;
   return html`<div class="notices" role="status">
-    ${isSignedOut.value && html`<p class="notice alarm">${t().frame.signedOut}</p>`}
-    ${!isSignedOut.value && since !== null && html`<p class="notice alarm">${t().frame.lost(moment(since))}</p>`}
-    ${!isSignedOut.value && since === null && failure && html`<p class="notice alarm">${t().frame.streamFails(moment(failure.since), failure.cause)}</p>`}
-    ${since === null && !failure && isFresh && html`<p class="notice">${t().frame.found(node, duration(gap.ms))}</p>`}
+    ${isSignedOut.value && html`<p class="notice alarm">${t("frame-signed-out")}</p>`}
+    ${!isSignedOut.value && since !== null && html`<p class="notice alarm">${t("frame-lost", { time: moment(since) })}</p>`}
+    ${!isSignedOut.value && since === null && failure && html`<p class="notice alarm">${t("frame-stream-fails", { time: moment(failure.since), cause: failure.cause })}</p>`}
+    ${since === null && !failure && isFresh && html`<p class="notice">${t("frame-found", { node: String(node), time: duration(gap.ms) })}</p>`}
   </div>`;
 }
 
@@ -50,7 +50,7 @@ function Announcer() {
     const before = known.current;
     const fresh = before ? open.filter((one) => !before.has(one)).length : 0;
     known.current = new Set([...(before ?? []), ...open]);
-    if (fresh > 0) setText(`${t().frame.announced(fresh)} (${moment(Date.now())})`);
+    if (fresh > 0) setText(`${t("frame-announced", { count: fresh })} (${moment(Date.now())})`);
   }, [alarms.value]);
   return html`<div class="unseen" aria-live="polite">${text}</div>`;
 }
@@ -59,21 +59,20 @@ function Announcer() {
 function Help({ close }) {
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   useEffect(() => dialog.current?.showModal(), []);
-  const keys = t().frame.keys;
-  const themes = Object.entries(t().frame.theme).map(([id, title]) => ({ id, title }));
-  return html`<dialog ref=${dialog} onClose=${close} aria-label=${t().frame.help}>
-    <h2>${t().frame.keyboard}</h2>
-    <p class="shortcuts"><label><input type="checkbox" defaultChecked=${hasShortcuts()} onChange=${storeShortcuts} />${t().frame.useShortcuts}</label></p>
+  const themes = titled("theme", ["auto", "dark", "light"]);
+  return html`<dialog ref=${dialog} onClose=${close} aria-label=${t("frame-help")}>
+    <h2>${t("frame-keyboard")}</h2>
+    <p class="shortcuts"><label><input type="checkbox" defaultChecked=${hasShortcuts()} onChange=${storeShortcuts} />${t("frame-use-shortcuts")}</label></p>
     <dl>
-      <dt><kbd>/</kbd></dt><dd>${keys.search}</dd>
-      <dt><kbd>g</kbd></dt><dd>${keys.view}<br />${offeredViews().map(({ id, key }) => key && html`<kbd>${key}</kbd> ${t().views[id]} `)}</dd>
-      <dt><kbd>←</kbd><kbd>→</kbd><kbd>↑</kbd><kbd>↓</kbd></dt><dd>${keys.map}</dd>
-      <dt><kbd>Esc</kbd></dt><dd>${keys.back}</dd>
-      <dt><kbd>?</kbd></dt><dd>${keys.help}</dd>
+      <dt><kbd>/</kbd></dt><dd>${t("frame-keys-search")}</dd>
+      <dt><kbd>g</kbd></dt><dd>${t("frame-keys-view")}<br />${offeredViews().map(({ id, key }) => key && html`<kbd>${key}</kbd> ${t(`view-${id}`)} `)}</dd>
+      <dt><kbd>←</kbd><kbd>→</kbd><kbd>↑</kbd><kbd>↓</kbd></dt><dd>${t("frame-keys-map")}</dd>
+      <dt><kbd>Esc</kbd></dt><dd>${t("frame-keys-back")}</dd>
+      <dt><kbd>?</kbd></dt><dd>${t("frame-keys-help")}</dd>
     </dl>
-    <h2>${t().frame.appearance}</h2>
-    <div class="fields"><${Segmented} label=${t().frame.appearance} choices=${themes} chosen=${theme.value} onChoose=${choose} /></div>
-    <button class="main" onClick=${() => dialog.current?.close()}>${t().close}</button>
+    <h2>${t("frame-appearance")}</h2>
+    <div class="fields"><${Segmented} label=${t("frame-appearance")} choices=${themes} chosen=${theme.value} onChoose=${choose} /></div>
+    <button class="main" onClick=${() => dialog.current?.close()}>${t("close")}</button>
   </dialog>`;
 }
 
@@ -89,8 +88,9 @@ export function Frame({ children }) {
   const { path } = place.value;
   const [hasHelp, setHelp] = useState(false);
   const { data, error } = usePolled(readStatus, hasRole() ? {} : null, 5000);
-  const awaitsZone = hasRole() && !data && !error;
-  const content = awaitsZone ? null : children;
+  // Without the town's time zone and the kinds, a view would show wrong times, and names in place of titles.
+  const isAwaiting = hasRole() && (!(data || error) || !soughtKinds.value);
+  const content = isAwaiting ? null : children;
   useEffect(() => {
     let isGoing = false;
     const press = (/** @type {KeyboardEvent} */ event) => {
@@ -110,19 +110,20 @@ export function Frame({ children }) {
     return () => document.removeEventListener("keydown", press);
   }, []);
   const isLost = contact.value.since !== null || isSignedOut.value || streamFailure.value !== null;
-  const otherLanguage = language.value === "da" ? "en" : "da";
   if (path === "/wall" && (!caller.value || maySome("read"))) return html`<${Notices} /><main class=${isLost ? "lost" : ""}>${content}</main>`;
   return html`
-    <a class="skip" href="#main" onClick=${(/** @type {Event} */ event) => { event.preventDefault(); document.querySelector("main")?.focus(); }}>${t().frame.skip}</a>
+    <a class="skip" href="#main" onClick=${(/** @type {Event} */ event) => { event.preventDefault(); document.querySelector("main")?.focus(); }}>${t("frame-skip")}</a>
     <header class="top">
       ${maySome("read") && html`<${Search} />`}
       <div class="statuses">
         ${!isLost && html`<${Attention} />`}
         <${Health} status=${data} isOld=${error !== null || contact.value.since !== null} />
         ${data && html`<${Clock} />`}
-        ${session.value && !session.value.control && html`<span class="tag" title=${t().frame.readOnlyHint}>${t().frame.readOnly}</span>`}
+        ${session.value && !session.value.control && html`<span class="tag" title=${t("frame-read-only-hint")}>${t("frame-read-only")}</span>`}
       </div>
-      <button type="button" class="chip" lang=${otherLanguage} onClick=${() => speak(otherLanguage)}>${t().frame.otherLanguage}</button>
+      <select class="language" aria-label=${t("frame-language")} value=${language.value} onInput=${(/** @type {any} */ event) => speak(event.target.value)}>
+        ${LANGUAGES.map(({ tag, name }) => html`<option value=${tag} lang=${tag} translate=${false}>${name}</option>`)}
+      </select>
       <${Account} showHelp=${() => setHelp(true)} />
     </header>
     <${Menu} isOpenToAll=${Boolean(data?.openToCertificates)} />

@@ -1,12 +1,12 @@
-// What services gained against their baselines, as `kvarter report` counts it. Nothing here knows a particular service.
+// Asks the cluster what services gained against their baselines, and adds up districts and periods. Nothing here knows a particular service.
+import { readSlowly } from "./api.js";
 import { deviceNow } from "./city.js";
 import { timeZone } from "./clock.js";
 import { bordersOf, periodOf } from "./gains/calendar.js";
-import { readCounter } from "./gains/counter.js";
-import { Detail, attributeOf, errorText, kinds, usePolled } from "./parts.js";
-import { modeOf } from "./services.js";
+import { Detail, ReadStatus, attributeOf, kinds, usePolled } from "./parts.js";
+import { sum } from "./rules.js";
 import { districtOf, readCurrency } from "./town.js";
-import { html, signal, useRef } from "./vendor/preact.js";
+import { html, signal } from "./vendor/preact.js";
 import { money, quantity, t, translated } from "./words.js";
 
 /**
@@ -18,17 +18,19 @@ import { money, quantity, t, translated } from "./words.js";
  * @typedef {{
  *   borders: number[], current: number, currency: string, services: ServiceGains[], firstMs: number, warnings: string[],
  * }} Gains `current`: the index of the present period, or -1. `firstMs`: when history begins, or 0.
- * @typedef {import("./gains/calendar.js").Span & {isBrief?: boolean}} Scope `isBrief`: possible gains are read only where a service advises now.
+ * @typedef {import("./gains/calendar.js").Span} Span
+ * @typedef {Partial<Record<"achieved" | "possible", {amount?: number, unpriced?: number, money?: number, co2Kg?: number}>>} PeriodGains
+ * @typedef {{name: string, periods: PeriodGains[], firstTime?: string, warnings?: string[]}} DistrictGains
  * @typedef {{gains: Gains | null, error: Error | null, unasked: number}} Reading `unasked`: so many twins are not read until the user asks.
  */
 
-const COUNTERS = { achieved: ["gain", "gainMoney", "gainCo2"], possible: ["possibleGain", "possibleGainMoney", "possibleGainCo2"] };
-const SEARCHES_AT_ONCE = 3;
+const SERVICES_MAX = 1000;
 /** Each twin takes about three searches of history, so more than these are read only on request. */
 const TWINS_MAX = 300;
 const CURRENCY_EVERY_MS = 60_000;
-/** Adding up asks no node, unless a period has begun. */
-const SUM_EVERY_MS = 4000;
+/** Each read searches history, so many twins and long spans are read less often. */
+const PAUSE_PER_TWIN_MS = { hour: 1000, day: 5000, month: 20_000 };
+const PAUSE_MIN_MS = 4000;
 
 const isAskedFor = signal(false);
 
@@ -43,78 +45,60 @@ export function gainersFirst(services) {
 }
 
 /**
- * @param {Service[] | null} services @param {Scope} span
+ * @param {Service[] | null} services @param {Span} span
  * @returns {Reading}
  */
 export function useGains(services, span) {
-  const counted = useRef(/** @type {Service[]} */ ([]));
-  counted.current = services?.filter(hasBaseline) ?? [];
-  const names = counted.current.flatMap(({ twins }) => twins.map(({ device }) => device.name));
-  const unasked = names.length > TWINS_MAX && !isAskedFor.value ? names.length : 0;
+  const counted = services?.filter(hasBaseline).map(({ kind, twins }) => ({ kind: kind.name, names: twins.map(({ device }) => device.name) })) ?? [];
+  const count = counted.flatMap(({ names }) => names).length;
+  const unasked = count > TWINS_MAX && !isAskedFor.value ? count : 0;
   const currency = usePolled((_, stop) => readCurrency(stop), {}, CURRENCY_EVERY_MS);
-  const request = currency.data && names.length > 0 && !unasked ? { span, currency: currency.data, names } : null;
-  const { data, error } = usePolled((_, stop) => readGains(counted.current, span, currency.data, stop), request, SUM_EVERY_MS);
+  const request = currency.data && count > 0 && !unasked ? { span, currency: currency.data, services: counted } : null;
+  const { data, error } = usePolled(readGains, request, Math.max(PAUSE_MIN_MS, count * PAUSE_PER_TWIN_MS[span.unit]));
   return { gains: error ? null : data, error: error ?? currency.error, unasked };
 }
 
 /**
- * @param {Service[]} services @param {Scope} span
- * @param {Awaited<ReturnType<typeof readCurrency>>} currency @param {AbortSignal} stop
- * @returns {Promise<Gains>}
+ * @param {{span: Span, currency: Awaited<ReturnType<typeof readCurrency>>, services: {kind: string, names: string[]}[]}} request
+ * @param {AbortSignal} stop @returns {Promise<Gains>}
  */
-async function readGains(services, span, currency, stop) {
+async function readGains({ span, currency, services }, stop) {
   const borders = bordersOf(span, timeZone.value, deviceNow());
-  const countersOf = (/** @type {import("./types.js").Twin} */ twin) =>
-    (span.isBrief && modeOf(twin) !== "advise" ? COUNTERS.achieved : Object.values(COUNTERS).flat());
-  const queue = services.flatMap(({ twins }) => twins.flatMap((twin) => countersOf(twin).map((name) => ({ twin, name })))).values();
-  /** @type {Map<string, import("./gains/counter.js").Counter>} */
-  const counters = new Map();
-  const work = async () => {
-    for (const { twin, name } of queue) {
-      const counter = await readCounter(twin, name, borders, stop);
-      if (counter) counters.set(`${twin.device.name} ${name}`, counter);
-    }
-  };
-  await Promise.all(Array.from({ length: SEARCHES_AT_ONCE }, work));
-  const account = (/** @type {Service} */ { kind, twins }, /** @type {string[]} */ names) => {
-    const rows = twins.map(({ device }) => borders.slice(1).map((_, period) => {
-      const changes = names.map((name) => counters.get(`${device.name} ${name}`)?.changes[period] ?? 0);
-      return valued(changes, isMoney(kind.name), currency.perEuro);
-    }));
-    const periods = rows[0].map((_, period) => sum(rows.map((row) => row[period])));
-    return { total: sum(periods), periods, districts: Object.fromEntries(twins.map(({ device }, index) => [districtOf(device), sum(rows[index])])) };
-  };
-  const begins = [...counters.values()].flatMap((counter) => counter.firstMs ?? []);
+  const request = { borderTimes: borders.map((ms) => new Date(ms).toISOString()), exchangeRate: currency.perEuro };
+  const asked = services.flatMap(({ names }) => names);
+  /** @type {DistrictGains[]} */
+  const all = [];
+  while (all.length < asked.length) {
+    const names = asked.slice(all.length, all.length + SERVICES_MAX);
+    all.push(...(await readSlowly("ServiceResults/ListGains", { ...request, names }, stop)).services);
+  }
+  const begins = all.flatMap(({ firstTime }) => (firstTime ? [Date.parse(firstTime)] : []));
   return {
     borders,
     current: periodOf(borders, deviceNow()),
     currency: currency.code,
-    services: services.map((one) => ({ kind: one.kind.name, achieved: account(one, COUNTERS.achieved), possible: account(one, COUNTERS.possible) })),
+    services: services.map(({ kind, names }) => {
+      const districts = all.filter(({ name }) => names.includes(name));
+      return { kind, achieved: accountOf(districts, "achieved"), possible: accountOf(districts, "possible") };
+    }),
     firstMs: begins.length > 0 ? Math.min(...begins) : 0,
-    warnings: [...new Set([...counters.values()].flatMap((counter) => counter.warnings))],
+    warnings: [...new Set(all.flatMap(({ warnings = [] }) => warnings))],
   };
+}
+
+/** @param {DistrictGains[]} districts @param {keyof PeriodGains} account @returns {Account} */
+function accountOf(districts, account) {
+  const rows = districts.map(({ periods }) => periods.map((period) => {
+    const { amount = 0, unpriced = 0, money: worth = null, co2Kg = null } = period[account] ?? {};
+    return { amount, unpriced, money: worth, co2: co2Kg };
+  }));
+  const periods = rows[0].map((_, period) => sum(rows.map((row) => row[period])));
+  return { total: sum(periods), periods, districts: Object.fromEntries(districts.map((district, index) => [districtOf(district), sum(rows[index])])) };
 }
 
 /** Whether the service's own unit is money. @param {string} kind */
 export function isMoney(kind) {
   return attributeOf(kind, "gain")?.unit === "EUR";
-}
-
-/** @param {number[]} changes of the three counters @param {boolean} isInEuros @param {number} perEuro @returns {Gain} */
-function valued([amount, euros, co2], isInEuros, perEuro) {
-  const worth = (isInEuros ? amount : euros) * perEuro;
-  return { amount: isInEuros ? worth : amount, unpriced: worth ? 0 : amount, money: worth || null, co2: co2 || null };
-}
-
-/** @param {Gain[]} gains @returns {Gain} */
-export function sum(gains) {
-  const add = (/** @type {number | null} */ one, /** @type {number | null} */ other) => (one === null ? other : one + (other ?? 0));
-  return gains.reduce((all, gain) => ({
-    amount: all.amount + gain.amount,
-    unpriced: all.unpriced + gain.unpriced,
-    money: add(all.money, gain.money),
-    co2: add(all.co2, gain.co2),
-  }), { amount: 0, unpriced: 0, money: null, co2: null });
 }
 
 /** @param {Gain} gain */
@@ -129,10 +113,7 @@ export function amountFigure(kind, amount, currency) {
 
 /** @param {number | null} amount @param {string} currency */
 export function moneyFigure(amount, currency) {
-  if (amount === null) return { value: "–", unit: "" };
-  const text = money(amount, currency);
-  const unit = text.replace(/^[-−]|[-−]?\d+([.,]\d+)*/g, "").trim();
-  return { value: text.replace(unit, "").replace(/\s/g, ""), unit };
+  return amount === null ? { value: "–", unit: "" } : money(amount, currency);
 }
 
 /** @param {number | null} kilograms */
@@ -147,15 +128,15 @@ export function inLine({ value, unit }) {
 
 /** Marks a gain as an estimate, and names its baseline. @param {string} kind */
 export function baselineNote(kind) {
-  return t().gains.against(translated(kinds.value.get(kind)?.baseline) ?? "");
+  return t("gains-against", { baseline: translated(kinds.value.get(kind)?.baseline) ?? "" });
 }
 
 /** Why gains are missing or incomplete. @param {{reading: Reading}} props */
 export function GainsNotice({ reading: { gains, error, unasked } }) {
-  if (error) return html`<p class="error" role="alert">${errorText(error)}</p>`;
+  if (error) return html`<${ReadStatus} error=${error} />`;
   if (unasked > 0) {
-    return html`<p class="facts"><span class="quiet">${t().gains.tooMany(unasked)}</span>
-      <button type="button" onClick=${() => { isAskedFor.value = true; }}>${t().gains.addUp}</button></p>`;
+    return html`<p class="facts"><span class="quiet">${t("gains-too-many", { count: unasked })}</span>
+      <button type="button" onClick=${() => { isAskedFor.value = true; }}>${t("gains-add-up")}</button></p>`;
   }
-  return gains && gains.warnings.length > 0 ? html`<p class="error" role="status">${t().gains.incomplete} <${Detail} text=${gains.warnings.join("; ")} /></p>` : null;
+  return gains && gains.warnings.length > 0 ? html`<p class="error" role="status">${t("gains-incomplete")} <${Detail} text=${gains.warnings.join("; ")} /></p>` : null;
 }

@@ -3,7 +3,7 @@ import { caller, maySome } from "./access.js";
 import { read } from "./api.js";
 import { isService, kindName } from "./parts.js";
 import { signal } from "./vendor/preact.js";
-import { t, titleOf } from "./words.js";
+import { optionalText, t, titleOf } from "./words.js";
 
 const NAMES_EVERY_MS = 60_000;
 /** So much of a pseudonym tells colleagues apart. */
@@ -33,12 +33,12 @@ export function serviceOf(holder = "") {
 
 /** The words that follow "by". @param {string} [holder] See `DesiredValue.holder`. */
 export function holderTitle(holder = "") {
-  if (holder === caller.value?.subject) return t().device.you;
+  if (holder === caller.value?.subject) return t("device-you");
   if (holder.startsWith("client:")) return holder.slice("client:".length);
-  if (holder.startsWith("command ")) return t().device.aCommand;
-  if (holder.startsWith("person:")) return nameOf(holder) ?? t().device.aColleague(holder.slice("person:".length).slice(0, PSEUDONYM_SHOWN));
+  if (holder.startsWith("command ")) return t("device-a-command");
+  if (holder.startsWith("person:")) return nameOf(holder) ?? t("device-a-colleague", { code: holder.slice("person:".length).slice(0, PSEUDONYM_SHOWN) });
   if (holder.includes("/")) return serviceOf(holder) ? kindName(serviceOf(holder)) : titleOf({ name: holder.split("/")[1] });
-  return new Map(Object.entries(t().device.holders)).get(holder) ?? (holder || t().device.aClient);
+  return optionalText(`holder-${holder.replace(" ", "-")}`) ?? (holder || t("device-a-client"));
 }
 
 /** The user's own name, as others would type it. */

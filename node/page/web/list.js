@@ -1,9 +1,6 @@
 // Lists as tables. A list is stored as flat JSON: the shared columns once, then the other columns row after row.
 
-/**
- * @typedef {import("./types.js").Attribute} Attribute @typedef {import("./types.js").Value} Value
- * @typedef {{shared: Value[], rows: Value[][]}} Table
- */
+/** @typedef {{shared: Value[], rows: Value[][]}} Table */
 
 /** The columns whose value holds for all rows, and the others. A list that declares none has one column of any type. @param {Attribute} attribute */
 export function columnsOf({ name, title, columns, sharedColumns = 0 }) {
@@ -39,4 +36,39 @@ export function listOf({ shared, rows }) {
   // An integer keeps its digits, which a JavaScript number may not hold.
   const items = cells.map((cell) => cell.integer ?? JSON.stringify(cell.number ?? cell.boolean ?? cell.text));
   return { text: `[${items.join(",")}]` };
+}
+
+/** @param {Attribute} column */
+function cellType({ type }) {
+  if (type === "VALUE_TYPE_BOOLEAN") return "boolean";
+  return type === "VALUE_TYPE_NUMBER" || type === "VALUE_TYPE_INTEGER" ? "number" : "string";
+}
+
+/**
+ * The rows of a list, with the names of its columns. A list lacks the last columns if an operator has added them
+ * since it was written, or if a service writes it.
+ * @param {Attribute | undefined} attribute @param {Value | undefined} list @returns {any[]}
+ */
+export function namedRows(attribute, list) {
+  const { columns = [], sharedColumns = 0 } = attribute ?? {};
+  const cells = /** @type {unknown[]} */ (JSON.parse(list?.text || "[]"));
+  // A service writes `null` for a text that is not set.
+  const fits = (/** @type {unknown} */ cell, /** @type {number} */ index) => cell === null || typeof cell === cellType(columns[index]);
+  for (let width = columns.length - sharedColumns; width > 0; width -= 1) {
+    if ((cells.length - sharedColumns) % width !== 0) continue;
+    const rows = [];
+    for (let first = sharedColumns; first < cells.length; first += width) rows.push([...cells.slice(0, sharedColumns), ...cells.slice(first, first + width)]);
+    // Shards check the rows only of properties, so some may be invalid.
+    const valid = rows.filter((row) => row.every(fits));
+    if (valid.length > rows.length / 2) return valid.map((row) => Object.fromEntries(row.map((cell, index) => [columns[index].name, cell ?? ""])));
+  }
+  return [];
+}
+
+/** The list with these rows. A cell that a row lacks is 0, false or empty. @param {Attribute | undefined} attribute @param {Record<string, unknown>[]} rows @returns {Value} */
+export function listOfNamed(attribute, rows) {
+  const { columns = [], sharedColumns = 0 } = attribute ?? {};
+  const empty = { number: 0, boolean: false, string: "" };
+  const cells = rows.flatMap((row, index) => columns.slice(index === 0 ? 0 : sharedColumns).map((column) => row[column.name] ?? empty[cellType(column)]));
+  return { text: JSON.stringify(cells) };
 }

@@ -12,7 +12,7 @@ import { streetsCredit, streetsProblem } from "./streets.js";
 import { useDevices, useSettled } from "./twins.js";
 import { fromLonLat, toLonLat } from "./vendor/ol.js";
 import { html, useEffect, useRef, useSignal, useState } from "./vendor/preact.js";
-import { t, twinTitle } from "./words.js";
+import { language, t, twinTitle } from "./words.js";
 
 /** @typedef {{latitude?: number, longitude?: number}} Location @typedef {import("./map/painter.js").Mark} Mark */
 
@@ -99,7 +99,7 @@ export function CityMap({ system, tours, selected = "", onSelect, at = "", onMov
     });
     setCamera(own);
     return () => own.dispose();
-  }, [t()]);
+  }, [language.value]);
 
   useEffect(() => {
     if (at !== reported.current) camera?.goTo(at);
@@ -131,12 +131,12 @@ export function CityMap({ system, tours, selected = "", onSelect, at = "", onMov
   const leave = () => (hovered.value = { name: "", pixel: [0, 0] });
   return html`<div class=${picker.picked || onPlace ? "map picking" : "map"} onKeyDown=${press}>
     <div class="map-view">
-      <div class="map-canvas" ref=${element} tabindex="0" role="application" aria-label=${t().map.mapLabel}
+      <div class="map-canvas" ref=${element} tabindex="0" role="application" aria-label=${t("map-map-label")}
         onPointerDownCapture=${focusForMouse} onPointerLeave=${leave}></div>
       <div class="map-top">
         ${children}
         ${streetsProblem.value && html`<p class="notice error" role="status">${streetsProblem.value}</p>`}
-        ${scene.crowded.length > 0 && html`<p class="tag">${t().map.zoomForDetails(scene.crowded.map(kindName).join(", "))}</p>`}
+        ${scene.crowded.length > 0 && html`<p class="tag">${t("map-zoom-for-details", { kinds: scene.crowded.map(kindName).join(", ") })}</p>`}
       </div>
       <div class="map-bottom"><${Picker} picker=${picker} /></div>
       <${Tip} hovered=${hovered} />

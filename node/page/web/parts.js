@@ -1,15 +1,18 @@
 // Pieces that several views share.
-import { hasRole, mayBeDenial, until } from "./access.js";
+import { hasRole, mayBeDenial } from "./access.js";
 import { CallError, change, read } from "./api.js";
+import { city, present } from "./city.js";
 import { InputError } from "./parse.js";
-import { place, untilVisible } from "./place.js";
+import { place } from "./place.js";
 import { html, signal, useEffect, useLayoutEffect, useRef, useState } from "./vendor/preact.js";
-import { t, titleOf } from "./words.js";
+import { pause, until, untilVisible } from "./wait.js";
+import { PENDING, locale, optionalText, t, titleOf } from "./words.js";
 
 /** So many twins can be read at once. */
 const BATCH_MAX = 1000;
 /** After a denial, a view asks this many times less often, since many denials raise an alarm. */
 const DENIAL_BACKOFF = 4;
+const FAILURE_PAUSE_MAX_MS = 30_000;
 const DENIAL_PAUSE_MAX_MS = 120_000;
 
 /**
@@ -54,10 +57,10 @@ export function usePolled(load, message, everyMs) {
         } catch (error) {
           if (abort.signal.aborted) return;
           last = "";
-          pauseMs = mayBeDenial(error) ? Math.max(everyMs, Math.min(pauseMs * DENIAL_BACKOFF, DENIAL_PAUSE_MAX_MS)) : everyMs;
+          pauseMs = mayBeDenial(error) ? Math.max(everyMs, Math.min(pauseMs * DENIAL_BACKOFF, DENIAL_PAUSE_MAX_MS)) : Math.min(everyMs, FAILURE_PAUSE_MAX_MS);
           setAnswer((old) => ({ key, data: old.key === key ? old.data : null, error: /** @type {Error} */ (error) }));
         }
-        await new Promise((resolve) => setTimeout(resolve, pauseMs));
+        await pause(pauseMs);
       }
     };
     look();
@@ -68,25 +71,39 @@ export function usePolled(load, message, everyMs) {
 }
 
 /**
- * The pages of `ListTwins`, until there are `max` twins.
- * @param {object} request @param {{max?: number, signal?: AbortSignal}} [options]
- * @returns {Promise<{twins: import("./types.js").Twin[], isMore: boolean}>}
+ * The pages of a list, until there are `max` items. `member` has them in each answer.
+ * @param {string} method @param {string} member @param {object} request @param {{max?: number, signal?: AbortSignal}} [options]
  */
-export async function listTwins(request, { max = Infinity, signal } = {}) {
-  const twins = [];
+export async function readPages(method, member, request, { max = Infinity, signal } = {}) {
+  const items = [];
   let pageToken = "";
   do {
-    const page = await read("TwinService/ListTwins", { pageSize: 1000, consistency: { stalenessMaxMs: 2000 }, ...request, pageToken }, signal);
-    twins.push(...(page.twins ?? []));
+    const page = await read(method, { ...request, pageToken }, signal);
+    items.push(...(page[member] ?? []));
     pageToken = page.nextPageToken ?? "";
-  } while (pageToken && twins.length < max);
-  return { twins, isMore: pageToken !== "" };
+  } while (pageToken && items.length < max);
+  return { items, isMore: pageToken !== "" };
+}
+
+/** @param {object} request @param {{max?: number, signal?: AbortSignal}} [options] @returns {Promise<{twins: Twin[], isMore: boolean}>} */
+export async function listTwins(request, options) {
+  const { items, isMore } = await readPages("TwinService/ListTwins", "twins", { pageSize: 1000, consistency: { stalenessMaxMs: 2000 }, ...request }, options);
+  return { twins: items, isMore };
+}
+
+/**
+ * Like `useRead`, for `listTwins`.
+ * @param {object | null} request @param {number} max @param {number} everyMs
+ * @returns {{data: Awaited<ReturnType<typeof listTwins>> | null, error: Error | null}}
+ */
+export function useList(request, max, everyMs) {
+  return usePolled((asked, signal) => listTwins(asked, { max, signal }), request, everyMs);
 }
 
 /**
  * The twins of these names that are registered.
  * @param {string[]} names in full @param {AbortSignal} [signal] @param {{stalenessMaxMs: number}} [consistency] Absent: linearizable.
- * @returns {Promise<import("./types.js").Twin[]>}
+ * @returns {Promise<Twin[]>}
  */
 export async function getTwins(names, signal, consistency) {
   // Nodes refuse a name that is listed twice.
@@ -99,12 +116,21 @@ export async function getTwins(names, signal, consistency) {
   return twins;
 }
 
-/** The catalog, by name. @type {import("./vendor/preact.js").Signal<Map<string, import("./types.js").Kind>>} */
+/** The catalog, by name. @type {import("./vendor/preact.js").Signal<Map<string, Kind>>} */
 export const kinds = signal(new Map());
+
+/** The kinds that the city had when the catalog was last asked for; `null` until the first answer or failure. */
+export const soughtKinds = signal(/** @type {string[] | null} */ (null));
+
+/** Whether the next reading of the catalog will bring a kind. @param {string} name */
+function isAwaited(name) {
+  if (kinds.value.has(name)) return false;
+  return !soughtKinds.value || (present().kinds.includes(name) && !soughtKinds.value.includes(name));
+}
 
 /** The title of a kind. @param {string} name */
 export function kindName(name) {
-  return titleOf(kinds.value.get(name) ?? { name });
+  return isAwaited(name) ? PENDING : titleOf(kinds.value.get(name) ?? { name });
 }
 
 /** @param {string} kind @param {string} name */
@@ -112,7 +138,7 @@ export function attributeOf(kind, name) {
   return kinds.value.get(kind)?.attributes?.find((attribute) => attribute.name === name);
 }
 
-/** Whether a command of the kind sets an attribute. @param {import("./types.js").Kind | undefined} kind @param {string} attribute */
+/** Whether a command of the kind sets an attribute. @param {Kind | undefined} kind @param {string} attribute */
 export function isCommanded(kind, attribute) {
   return (kind?.commands ?? []).some((command) => Object.values(command.sets ?? {}).includes(attribute));
 }
@@ -132,40 +158,48 @@ export function isRecord(kind) {
   return kinds.value.get(kind)?.class === "KIND_CLASS_RECORD";
 }
 
-/** Reads the catalog again from time to time: kinds may be added. */
+/** Reads the catalog again from time to time, and as soon as the city has a twin of a new kind. */
 export async function followKinds() {
   for (;;) {
     await until(hasRole);
     await untilVisible();
+    const sought = city.value.kinds;
     try {
       const { kinds: all = [] } = await read("KindService/ListKinds", {});
-      kinds.value = new Map(all.map((/** @type {import("./types.js").Kind} */ kind) => [kind.name, kind]));
+      kinds.value = new Map(all.map((/** @type {Kind} */ kind) => [kind.name, kind]));
     } catch {
       // It is read again soon.
     }
-    await new Promise((resolve) => setTimeout(resolve, kinds.value.size ? 60_000 : 1000));
+    soughtKinds.value = sought;
+    await until(() => present().kinds.some(isAwaited), kinds.value.size ? 60_000 : 1000);
   }
 }
 
 /** English text with ids, shown on request. @param {{text: string}} props */
 export function Detail({ text }) {
   const [isOpen, setOpen] = useState(false);
-  return html`<button type="button" class="plain technical-toggle" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>${t().device.technical}</button>
+  return html`<button type="button" class="plain technical-toggle" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>${t("device-technical")}</button>
     ${isOpen && html` <span lang="en">${withCode(text)}</span>`}`;
 }
 
 /** Why a call has failed, in people's words. @param {Error} error */
 export function errorText(error) {
   if (error instanceof InputError) return error.message;
-  const { byReason, byCode, other } = /** @type {{byReason: Record<string, string>, byCode: Record<string, string>, other: string}} */ (t().refusals);
-  const sentence = error instanceof CallError ? (byReason[error.reason] ?? byCode[error.code]) : undefined;
-  return html`${sentence ?? other} <${Detail} text=${error.message} />`;
+  const sentence = error instanceof CallError ? (optionalText(`refusal-reason-${error.reason}`) ?? optionalText(`refusal-code-${error.code}`)) : undefined;
+  return html`${sentence ?? t("refusal-other")} <${Detail} text=${error.message} />`;
+}
+
+/** Why nothing was read, or that it is still being read. @param {{error?: Error | null, isLoading?: boolean, isPadded?: boolean}} props */
+export function ReadStatus({ error, isLoading = false, isPadded = false }) {
+  const padding = isPadded ? "padded " : "";
+  if (error) return html`<p class=${`${padding}error`} role="alert">${errorText(error)}</p>`;
+  return isLoading && html`<p class=${`${padding}quiet`}>${t("loading")}</p>`;
 }
 
 /** Why a change has failed, or that its outcome is unknown. An `InputError` is followed by its cause. @param {unknown} error @returns {unknown} */
 function failureText(error) {
   if (error instanceof InputError && error.cause) return html`${error.message} ${failureText(error.cause)}`;
-  return error instanceof CallError || error instanceof InputError ? errorText(error) : t().unknownOutcome;
+  return error instanceof CallError || error instanceof InputError ? errorText(error) : t("unknown-outcome");
 }
 
 /** Runs `work` once at a time, and shows why it failed. */
@@ -186,7 +220,12 @@ export function useWork() {
       isBusy.current = false;
     }
   };
-  return { ...state, run };
+  /** The handler of a form, for `onSubmit`. @param {(form: FormData) => Promise<void>} work */
+  const submitting = (work) => (/** @type {any} */ event) => {
+    event.preventDefault();
+    run(() => work(new FormData(event.target)));
+  };
+  return { ...state, run, submitting };
 }
 
 /**
@@ -205,8 +244,8 @@ export function Act({ work, children, class: name = "", label }) {
  * A form that a button has opened. Its first field takes the focus, which returns to the button when the form closes.
  * @param {{submit: (form: FormData) => Promise<void>, close: () => void, action?: string, children: any}} props
  */
-export function InlineForm({ submit, close, action = t().take, children }) {
-  const { isBusy, error, run } = useWork();
+export function InlineForm({ submit, close, action = t("set"), children }) {
+  const { isBusy, error, submitting } = useWork();
   const element = useRef(/** @type {HTMLFormElement | null} */ (null));
   useLayoutEffect(() => {
     const opener = document.activeElement;
@@ -217,15 +256,10 @@ export function InlineForm({ submit, close, action = t().take, children }) {
       if (opener instanceof HTMLElement) opener.focus();
     };
   }, []);
-  const onSubmit = (/** @type {any} */ event) => {
-    event.preventDefault();
-    const form = new FormData(event.target);
-    run(() => submit(form).then(close));
-  };
-  return html`<form class="inline" ref=${element} onSubmit=${onSubmit}>
+  return html`<form class="inline" ref=${element} onSubmit=${submitting((form) => submit(form).then(close))}>
     ${children}
     <button class="main" disabled=${isBusy}>${action}</button>
-    <button type="button" class="plain" onClick=${close}>${t().cancel}</button>
+    <button type="button" class="plain" onClick=${close}>${t("cancel")}</button>
     ${error && html`<span class="error" role="alert">${error}</span>`}
   </form>`;
 }
@@ -239,7 +273,7 @@ const SHAPES = { normal: "●", warning: "▲", alarm: "◆", noContact: "○", 
 
 /** A state as shape, colour and word. @param {{state: keyof typeof SHAPES, children?: any}} props */
 export function Badge({ state, children }) {
-  return html`<span class=${`badge ${state}`}><span aria-hidden="true">${SHAPES[state]}</span> ${children ?? t().states[state]}</span>`;
+  return html`<span class=${`badge ${state}`}><span aria-hidden="true">${SHAPES[state]}</span> ${children ?? t(`state-${state}`)}</span>`;
 }
 
 /** A text in which names and commands are between backticks. @param {string} text */
@@ -254,14 +288,14 @@ export function isDoubted(reported) {
 
 /** Marks a reported value that services do not use. @param {{quality?: string}} props */
 export function Quality({ quality }) {
-  if (quality === "QUALITY_OUT_OF_RANGE") return html` <${Badge} state="warning">${t().outOfRange}<//>`;
-  if (quality === "QUALITY_UNCERTAIN") return html` <span title=${t().uncertainHint}><${Badge} state="warning">${t().uncertain}<//></span>`;
+  if (quality === "QUALITY_OUT_OF_RANGE") return html` <${Badge} state="warning">${t("out-of-range")}<//>`;
+  if (quality === "QUALITY_UNCERTAIN") return html` <span title=${t("uncertain-hint")}><${Badge} state="warning">${t("uncertain")}<//></span>`;
   return null;
 }
 
-/** Choices of kinds. @param {{value: string, filter?: (kind: import("./types.js").Kind) => boolean, onChange: (kind: string) => void, id?: string, any?: string}} props */
-export function KindChoice({ value, filter = () => true, onChange, id, any = t().any }) {
-  const all = [...kinds.value.values()].filter(filter).sort((one, other) => kindName(one.name).localeCompare(kindName(other.name), t().locale));
+/** Choices of kinds. @param {{value: string, filter?: (kind: Kind) => boolean, onChange: (kind: string) => void, id?: string, any?: string}} props */
+export function KindChoice({ value, filter = () => true, onChange, id, any = t("any") }) {
+  const all = [...kinds.value.values()].filter(filter).sort((one, other) => kindName(one.name).localeCompare(kindName(other.name), locale()));
   return html`<select id=${id} value=${value} onInput=${(/** @type {any} */ event) => onChange(event.target.value)}>
     <option value="">${any}</option>
     ${all.map((kind) => html`<option value=${kind.name} selected=${kind.name === value}>${kindName(kind.name)}</option>`)}

@@ -12,11 +12,6 @@ window.addEventListener("popstate", () => {
   place.value = current();
 });
 
-/** Returns at once, or when the browser shows the page's tab again. */
-export async function untilVisible() {
-  if (document.hidden) await new Promise((resolve) => document.addEventListener("visibilitychange", resolve, { once: true }));
-}
-
 /** Shows another view. @param {string} address */
 export function go(address) {
   window.history.pushState(null, "", address);

@@ -1,13 +1,11 @@
 // A service's reason as a sentence, with titles for the twins that it names.
 import { city } from "./city.js";
 import { isCommanded, kinds } from "./parts.js";
-import { nameOf } from "./sentences.js";
+import { nameOf, reasonOf, reasonText } from "./sentences.js";
 import { districtOf } from "./town.js";
 import { useDevices } from "./twins.js";
 import { html, useMemo } from "./vendor/preact.js";
-import { reasonOf, t, twinTitle } from "./words.js";
-
-/** @typedef {import("./types.js").Twin} Twin */
+import { PENDING, t, twinTitle } from "./words.js";
 
 /** The values of a reason such as `waste.on_tour truck=truck-1` that may be the names of twins. */
 const NAMED = /(?<==)[a-z][a-z0-9/-]*(?= |$)/g;
@@ -18,8 +16,10 @@ export function WithTitles({ text, ids, twin }) {
   const names = useMemo(() => new Map(ids.map((id) => [id, nameOf(id, districtOf(twin.device))])), [String(ids), twin.device.name, city.value.isComplete]);
   const devices = useDevices([...names.values()].filter(Boolean));
   return text.replace(/[\p{L}\d/-]+/gu, (word) => {
-    const device = devices.get(names.get(word) ?? "");
-    return device ? twinTitle(device) : word;
+    const name = names.get(word) ?? "";
+    const device = devices.get(name);
+    if (device) return twinTitle(device);
+    return device === undefined && city.value.kindOf(name) ? PENDING : word;
   });
 }
 
@@ -33,8 +33,9 @@ function isOverridden({ device, desired = [], outranked = [] }) {
 
 /** The paragraph with a twin's reason. @param {{twin: Twin, isAsked?: boolean}} props `isAsked`: a button has the question already. */
 export function Reason({ twin, isAsked }) {
-  const would = isOverridden(twin) && reasonOf(twin.reported?.map((one) => ({ sentences: one.replacedSentences })));
-  const lead = would ? t().device.serviceWould : !isAsked && `${t().why}?`;
-  const ids = twin.reported?.find((one) => one.sentences)?.value?.text?.match(NAMED) ?? [];
-  return html`<p class="why">${lead && html`<strong>${lead}</strong> `}<${WithTitles} text=${would || (reasonOf(twin.reported) ?? "")} ids=${ids} twin=${twin} /></p>`;
+  const { value, replacedSentences } = twin.reported?.find((one) => one.sentences) ?? {};
+  const would = isOverridden(twin) && reasonText(twin.device.kind, { value, sentences: replacedSentences });
+  const lead = would ? t("device-service-would") : !isAsked && t("why");
+  const ids = value?.text?.match(NAMED) ?? [];
+  return html`<p class="why">${lead && html`<strong>${lead}</strong> `}<${WithTitles} text=${would || (reasonOf(twin) ?? "")} ids=${ids} twin=${twin} /></p>`;
 }

@@ -46,15 +46,15 @@ export function Search() {
   const remark = (/** @type {unknown} */ said) => said && html`<div role="option" aria-selected="false" aria-disabled="true" class="quiet">${said}</div>`;
   return html`<div class="search" role="search">
     <${Icon} name="search" />
-    <input id="search" type="search" role="combobox" aria-expanded=${typed !== ""} aria-controls="found" aria-autocomplete="list" aria-label=${t().search.label}
-      aria-activedescendant=${matches[chosen] ? `found-${chosen}` : undefined} placeholder=${t().search.examples} value=${text} autocomplete="off"
+    <input id="search" type="search" role="combobox" aria-expanded=${typed !== ""} aria-controls="found" aria-autocomplete="list" aria-label=${t("search-label")}
+      aria-activedescendant=${matches[chosen] ? `found-${chosen}` : undefined} placeholder=${t("search-examples")} value=${text} autocomplete="off"
       onInput=${(/** @type {any} */ event) => write(event.target.value)} onKeyDown=${press} />
     <span class="search-key" aria-hidden="true">/</span>
-    <div id="found" role="listbox" aria-label=${t().search.label} hidden=${!typed}>
-      ${groups.map((group) => html`<div key=${group.id} role="group" aria-label=${t().search.groups[group.id]}>
-        <p aria-hidden="true">${t().search.groups[group.id]}</p>${group.matches.map(option)}${remark(group.remark)}
+    <div id="found" role="listbox" aria-label=${t("search-label")} hidden=${!typed}>
+      ${groups.map((group) => html`<div key=${group.id} role="group" aria-label=${t(`search-group-${group.id}`)}>
+        <p aria-hidden="true">${t(`search-group-${group.id}`)}</p>${group.matches.map(option)}${remark(group.remark)}
       </div>`)}
-      ${typed && remark((error && errorText(error)) ?? (data ? matches.length === 0 && t().search.nothing : `${t().loading}…`))}
+      ${typed && remark((error && errorText(error)) ?? (data ? matches.length === 0 && t("search-nothing") : t("loading")))}
     </div>
   </div>`;
 }

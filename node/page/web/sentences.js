@@ -1,15 +1,15 @@
 // What the cluster says, in the page's language and with titles for twins, attributes and kinds. The sentences themselves are in the kinds.
-import { city } from "./city.js";
+import { city, isCityAwaited, present } from "./city.js";
 import { Detail, kindName, kinds } from "./parts.js";
-import { allIn, listOf, namesOfTwins, recognise, split } from "./sentences/templates.js";
+import { allIn, listOf, namesOfTwins, recognise, split, withOneTask } from "./sentences/templates.js";
 import { districtOf } from "./town.js";
 import { isTwinName, useDevices } from "./twins.js";
 import { html, useMemo } from "./vendor/preact.js";
-import { districtTitle, duration, language, moment, number, shown, t, titleOf, translated, twinTitle, valueTitle } from "./words.js";
+import { PENDING, districtTitle, duration, language, moment, number, ownText, shown, t, titleOf, titleOfName, translated, twinTitle, valueTitle } from "./words.js";
 
 /**
- * @typedef {import("./sentences/templates.js").Part} Part @typedef {import("./types.js").Attribute} Attribute
- * @typedef {{kinds: string[], twin: (id: string) => {name: string, device?: import("./types.js").Device | null}}} Context
+ * @typedef {import("./sentences/templates.js").Part} Part
+ * @typedef {{kinds: string[], twin: (id: string) => {name: string, device?: Device | null}}} Context
  *   `kinds`: those whose attributes a text may mean, the likeliest first.
  */
 
@@ -46,15 +46,28 @@ function attributesOf(names) {
   return [...new Set([...names, ...inputs])].flatMap((name) => kinds.value.get(name)?.attributes ?? []);
 }
 
+/** The title of an attribute or an enum's value, in quotes. @param {string} name @param {Attribute[]} attributes */
+function quotedTitle(name, attributes) {
+  const attribute = attributes.find((one) => one.name === name);
+  if (attribute) return t("services-quoted", { title: titleOf(attribute) });
+  const choice = attributes.find(({ values }) => values?.includes(name));
+  return choice && t("services-quoted", { title: valueTitle(choice, name) });
+}
+
 /** Words with titles for the attributes and enum values between backticks. Others, such as commands, stay code. @param {string} words @param {Attribute[]} attributes */
 function withTitles(words, attributes) {
-  return words.split(/`([^`]+)`/).map((part, index) => {
-    if (index % 2 === 0) return part.replaceAll("`", "");
-    const attribute = attributes.find(({ name }) => name === part);
-    if (attribute) return t().services.quoted(titleOf(attribute));
-    const choice = attributes.find(({ values }) => values?.includes(part));
-    return choice ? t().services.quoted(valueTitle(choice, part)) : html`<code>${part}</code>`;
-  });
+  return words.split(/`([^`]+)`/).map((part, index) => (index % 2 === 0 ? part.replaceAll("`", "") : (quotedTitle(part, attributes) ?? html`<code>${part}</code>`)));
+}
+
+/** Why a service decided as it did about a twin of a kind. The reason's value begins with that service. @param {string} kind @param {{value?: Value, sentences?: Title}} [reason] */
+export function reasonText(kind, { value, sentences } = {}) {
+  const service = value?.text?.split(".")[0] ?? "";
+  return translated(sentences)?.replace(/`([^`]*)`/g, (_, name) => quotedTitle(name, attributesOf([kind, service])) ?? name);
+}
+
+/** @param {Twin | undefined} twin */
+export function reasonOf(twin) {
+  return twin && reasonText(twin.device.kind, twin.reported?.find((one) => one.sentences));
 }
 
 /** @param {string} id @param {Context} context @param {string} otherwise */
@@ -66,8 +79,8 @@ function link(id, context, otherwise) {
 /** @param {string} value @param {Context} context */
 function links(value, context) {
   const { ids, more } = listOf(value);
-  const titled = ids.map((id, index) => [index > 0 && "; ", link(id, context, titleOf({ name: id.split("/")[1] ?? id }))]);
-  return [titled, more && ` ${t().services.andMore(number(Number(more)))}`];
+  const titled = ids.map((id, index) => [index > 0 && "; ", link(id, context, titleOfName(id, context.twin(id).device))]);
+  return [titled, more && ` ${t("services-and-more", { count: Number(more) })}`];
 }
 
 /** @param {Part} part @param {Context} outer @returns {unknown} */
@@ -76,7 +89,7 @@ function written(part, outer) {
     return part.split(ID).map((one, index) => (index % 2 ? link(one, outer, one) : html`<span lang="en">${withTitles(one, attributesOf(outer.kinds))}</span>`));
   }
   const { template, values, nested } = part;
-  const named = namesOfTwins([part]).flatMap((id) => outer.twin(id).device?.kind ?? []);
+  const named = namesOfTwins([part]).flatMap((id) => city.value.kindOf(outer.twin(id).name) || []);
   const context = { ...outer, kinds: [...named, ...outer.kinds] };
   const attributes = attributesOf([...context.kinds, template.kind]);
   const attribute = (/** @type {string} */ name) => attributes.find((one) => one.name === name);
@@ -88,10 +101,10 @@ function written(part, outer) {
       case "attribute": {
         const title = titleOf(attribute(value) ?? { name: value });
         const isSubject = !template.before && template.slots[0].name === name;
-        return isSubject ? title : t().services.quoted(title);
+        return isSubject ? title : t("services-quoted", { title });
       }
       case "value": return Number.isNaN(Number(value)) ? valueTitle(attribute(values.attribute), value) : shown({ number: Number(value) }, attribute(values.attribute));
-      case "kind": return value.split(" or ").map((kind) => t().services.quoted(kindName(kind))).join(" / ");
+      case "kind": return value.split(" or ").map((kind) => t("services-quoted", { title: kindName(kind) })).join(" / ");
       case "district": return listOf(value).ids.map(districtTitle).join(", ");
       case "duration": return duration(parseInt(value) * (value.endsWith("min") ? 60_000 : 1000));
       case "time": return moment(Date.parse(value));
@@ -104,7 +117,7 @@ function written(part, outer) {
   // A `without` has no placeholders, even if it has braces.
   const { before, slots } = template.slots.length > 0 ? split(translation.replace(/`(\{[^}]*\})`/g, "$1")) : { before: translation, slots: [] };
   const words = [withTitles(before, attributes), slots.map((slot) => [filled(slot), withTitles(slot.after, attributes)])];
-  return template.title[language.value] ? words : html`<span lang="en">${words}</span>`;
+  return ownText(template.title) ? words : html`<span lang="en">${words}</span>`;
 }
 
 /**
@@ -113,9 +126,10 @@ function written(part, outer) {
  *   `kind` and `district`: of the twin that it is about. `devices`: those of `twinsIn`, if the caller reads them for many texts at once.
  */
 export function Sentences({ text, kind = "", district = "", devices }) {
-  const parts = useMemo(() => recognise(text), [text, kinds.value]);
-  const names = useMemo(() => new Map(idsIn(parts).map((id) => [id, nameOf(id, district)])), [parts, district, city.value.isComplete]);
-  const read = useDevices(devices ? [] : [...names.values()].filter(isTwinName));
+  const parts = useMemo(() => recognise(withOneTask(text)), [text, kinds.value, language.value]);
+  const names = useMemo(() => new Map(idsIn(parts).map((id) => [id, nameOf(id, district)])), [parts, district, present().count]);
+  const read = useDevices(devices ? [] : [...names.values()]);
+  if (names.size > 0 && isCityAwaited.value) return PENDING;
   const twin = (/** @type {string} */ id) => {
     const name = names.get(id) ?? "";
     return { name, device: (devices ?? read).get(name) };
@@ -130,14 +144,14 @@ export function isByService(holder = "") {
   return isTwinName(holder);
 }
 
-/** The description of a record. @param {{twin: import("./types.js").Twin, text: string}} props */
+/** The description of a record. @param {{twin: Twin, text: string}} props */
 export function RecordText({ twin: { device, desired }, text }) {
   if (!isByService(desired?.find(({ attribute }) => attribute === "description")?.holder)) return text;
   return html`<${Sentences} text=${text} kind=${device.labels?.about_kind} district=${districtOf(device)} />`;
 }
 
-/** A description from a kind. @param {{english?: string, others?: import("./types.js").Title, kinds: string[]}} props */
+/** A description from a kind. @param {{english?: string, others?: Title, kinds: string[]}} props */
 export function Prose({ english = "", others = {}, kinds: meant }) {
-  const own = others[language.value];
+  const own = ownText(others);
   return html`<span lang=${own ? undefined : "en"}>${withTitles(own ?? english, attributesOf(meant))}</span>`;
 }

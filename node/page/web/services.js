@@ -1,15 +1,13 @@
 // The twins of the city's services, read only while a view shows them, and what they say about themselves.
 import { present } from "./city.js";
 import { getTwins, kinds } from "./parts.js";
-import { place, untilVisible } from "./place.js";
+import { place } from "./place.js";
 import { districtOf, namesOf } from "./town.js";
 import { signal, useEffect } from "./vendor/preact.js";
+import { pause, until, untilVisible } from "./wait.js";
 import { full, plainValue } from "./words.js";
 
-/**
- * @typedef {import("./types.js").Twin} Twin
- * @typedef {{kind: import("./types.js").Kind, twins: Twin[]}} Service A service, with its twins in some districts.
- */
+/** @typedef {{kind: Kind, twins: Twin[]}} Service A service, with its twins in some districts. */
 
 const INTERVAL_MIN_MS = 4000;
 /** The interval grows with the square root of the number of twins: 30 s for 100. */
@@ -28,10 +26,9 @@ let reading = new AbortController();
 async function follow(stop) {
   while (!stop.aborted) {
     await untilVisible();
-    const isReady = present().isComplete && kinds.value.size > 0;
-    if (isReady) await look(stop);
-    const intervalMs = Math.max(INTERVAL_MIN_MS, INTERVAL_FACTOR_MS * Math.sqrt(answer.value.twins?.length ?? 0));
-    await new Promise((resolve) => setTimeout(resolve, isReady ? intervalMs : 50));
+    await until(() => present().isComplete && kinds.value.size > 0);
+    await look(stop);
+    await pause(Math.max(INTERVAL_MIN_MS, INTERVAL_FACTOR_MS * Math.sqrt(answer.value.twins?.length ?? 0)));
   }
 }
 
@@ -119,13 +116,13 @@ export function sumOf({ twins }, name) {
   return numbers.length > 0 ? numbers.reduce((sum, value) => sum + value) : null;
 }
 
-/** The numbers that a service reports, without its gains. @param {import("./types.js").Kind} kind */
+/** The numbers that a service reports, without its gains. @param {Kind} kind */
 export function metricsOf({ attributes = [] }) {
   const numeric = attributes.filter(({ type }) => ["VALUE_TYPE_NUMBER", "VALUE_TYPE_INTEGER"].includes(type));
   return numeric.filter(({ number = 0, name, writable }) => number >= OWN_FROM && !writable && !/^(gain|possibleGain)(Money|Co2)?$/.test(name));
 }
 
-/** The metric that says most about a service. Its values can be added over districts. @param {import("./types.js").Kind} kind */
+/** The metric that says most about a service. Its values can be added over districts. @param {Kind} kind */
 export function headlineOf(kind) {
   const named = /\{(\w+)\}/.exec(kind.headline ?? "")?.[1];
   return kind.attributes?.find((one) => one.name === named) ?? metricsOf(kind).at(0);

@@ -1,6 +1,6 @@
 // CSV files for spreadsheets, in the dialect of the page's language. Texts stay texts, as in `node/import/src/sheet/writer.rs`.
 import { localTime } from "./clock.js";
-import { t } from "./words.js";
+import { decimalSign } from "./words.js";
 
 /** @typedef {string | number | Date} Cell */
 
@@ -16,14 +16,14 @@ const INNER_FORMULA = /([,;\t\n\r])(?=['" ]*(?:[=@]|[+-][^,;\t\n\r]*[\p{L}(]))/g
 /** @param {Cell} cell */
 function written(cell) {
   if (cell instanceof Date) return localTime(cell.getTime()).replace("T", " ");
-  if (typeof cell === "number") return String(cell).replace(".", t().forms.decimalSign);
+  if (typeof cell === "number") return String(cell).replace(".", decimalSign());
   const text = (MISREAD.test(cell) ? "'" : "") + cell.replace(INNER_FORMULA, "$1'");
   return /[",;\t\n\r]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
 /** Lets the browser save the rows. @param {string} name without `.csv` @param {Cell[][]} rows */
 export function saveSpreadsheet(name, rows) {
-  const separator = t().forms.decimalSign === "," ? ";" : ",";
+  const separator = decimalSign() === "," ? ";" : ",";
   const lines = rows.map((row) => `${row.map(written).join(separator)}\r\n`);
   const href = URL.createObjectURL(new Blob([BYTE_ORDER_MARK, ...lines], { type: "text/csv" }));
   Object.assign(document.createElement("a"), { href, download: `${name}.csv` }).click();

@@ -1,8 +1,9 @@
 // The lines and areas below the devices of the map: those of the file `page.map`, or of the twins that have a geometry.
 import { read, readStreets, session } from "./api.js";
-import { GONE, city, version } from "./city.js";
+import { city, twinCounts, version } from "./city.js";
 import { valueOf } from "./map/details.js";
 import { isDeviceKind, kinds } from "./parts.js";
+import { namesOf } from "./town.js";
 import { fromLonLat, toLonLat } from "./vendor/ol.js";
 import { signal } from "./vendor/preact.js";
 import { t } from "./words.js";
@@ -32,7 +33,7 @@ let asked = { contents: "", box: /** @type {Box | undefined} */ (undefined), isW
 
 /** Names the sources of the streets. */
 export function streetsCredit() {
-  return credits.value.map((credit) => (credit === OPENSTREETMAP ? t().map.streetsBy : credit)).join(" · ");
+  return credits.value.map((credit) => (credit === OPENSTREETMAP ? t("map-streets-by") : credit)).join(" · ");
 }
 
 /** @param {string} kind */
@@ -91,7 +92,7 @@ async function loadFile() {
   credits.value = attribution ? [String(attribution)] : [];
 }
 
-/** None for a twin without a geometry. @param {import("./types.js").Twin} twin */
+/** None for a twin without a geometry. @param {Twin} twin */
 export function linesOf(twin) {
   const text = (/** @type {string} */ name) => String(valueOf(twin, name) ?? "");
   const shape = text(geometryOf(twin.device.kind) ?? "");
@@ -130,7 +131,7 @@ async function loadTwins(counts) {
       twinCount += twins.length;
       pageToken = nextPageToken;
     } while (pageToken && twinCount < TWINS_MAX);
-    if (pageToken && count > TWINS_MAX) streetsProblem.value = t().map.tooManyStreets(twinCount);
+    if (pageToken && count > TWINS_MAX) streetsProblem.value = t("map-too-many-streets", { count: twinCount });
   }
   request.isWhole = !streetsProblem.value;
   streets.value = found;
@@ -139,16 +140,8 @@ async function loadTwins(counts) {
 
 /** The number of twins of each kind with a geometry, and a text that changes when one is registered or retired. */
 function countLines() {
-  const { count, kind, state, kinds: names } = city.value;
-  const hasGeometry = names.map((name) => isLine(name) && isDeviceKind(name));
-  const counts = /** @type {Map<string, number>} */ (new Map());
-  let newest = "";
-  for (let device = 0; device < count; device += 1) {
-    if (!hasGeometry[kind[device]] || state[device] === GONE) continue;
-    const name = names[kind[device]];
-    counts.set(name, (counts.get(name) ?? 0) + 1);
-    newest = city.value.names[device];
-  }
+  const counts = new Map([...twinCounts.value].filter(([kind]) => isLine(kind) && isDeviceKind(kind)));
+  const newest = namesOf((kind) => counts.has(kind)).at(-1);
   return { counts, contents: `${[...counts]} ${newest}` };
 }
 
@@ -187,7 +180,7 @@ export function followStreets(viewed) {
     streetsProblem.value = "";
     (hasFile ? loadFile() : loadTwins(counts)).catch((error) => {
       if (request.abort.signal.aborted) return;
-      streetsProblem.value = t().map.noStreets(error.message);
+      streetsProblem.value = t("map-no-streets", { cause: error.message });
       request.contents = "";
       if (!hasFile) updateAfter(RETRY_MS);
     });

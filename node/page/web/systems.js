@@ -1,50 +1,49 @@
 // The city's systems: which services and kinds belong together, and their icons. A kind or a service that is not listed here still appears.
 import { twinCounts } from "./city.js";
 import { isService, kindName, kinds } from "./parts.js";
-import { both } from "./text/both.js";
 import { computed } from "./vendor/preact.js";
-import { language } from "./words.js";
+import { inAllLanguages, t } from "./words.js";
 
 /** @typedef {{id: string, icon: string, title: string, services: string[], kinds: string[]}} System Only the services and kinds that the city has. */
 
 /**
  * Services and kinds, each with its icon. `uses`: kinds of other systems that this one shows too.
- * @type {{id: string, icon: string, title: {en: string, da: string}, services: Record<string, string>, kinds: Record<string, string>, uses?: string[]}[]}
+ * @type {{id: import("./language.js").Member<"system-title">, icon: string, services: Record<string, string>, kinds: Record<string, string>, uses?: string[]}[]}
  */
 const TABLE = [
   {
-    id: "lighting", icon: "lightbulb", title: both("Lighting", "Belysning"),
+    id: "lighting", icon: "lightbulb",
     services: { lighting: "lightbulb" },
     kinds: { luminaire: "lightbulb", cabinet: "toggle-right", presence_sensor: "radar" },
   },
   {
-    id: "traffic", icon: "traffic-cone", title: both("Traffic", "Trafik"),
+    id: "traffic", icon: "traffic-cone",
     services: { signals: "traffic-cone", congestion: "car" },
     kinds: { traffic_signal: "traffic-cone", traffic_flow_sensor: "car", road_segment: "route" },
   },
   {
-    id: "buses", icon: "bus", title: both("Buses", "Busser"),
+    id: "buses", icon: "bus",
     services: { public_transport: "bus" },
     kinds: { bus: "bus", bus_stop: "signpost", timetable: "calendar-clock" },
   },
   {
-    id: "parking", icon: "square-parking", title: both("Parking", "Parkering"),
+    id: "parking", icon: "square-parking",
     services: { parking_guidance: "square-parking" },
     kinds: { garage: "square-parking", parking_bay: "circle-parking", parking_sign: "signpost" },
   },
   {
-    id: "waste", icon: "trash-2", title: both("Waste", "Affald"),
+    id: "waste", icon: "trash-2",
     services: { waste: "trash-2", bin_forecast: "chart-line" },
     kinds: { waste_container: "trash-2" },
     uses: ["fleet_vehicle", "tour", "zone"],
   },
   {
-    id: "fleets", icon: "truck", title: both("Fleets", "Flåder"),
+    id: "fleets", icon: "truck",
     services: { fleet: "truck", sharing: "bike" },
     kinds: { fleet_vehicle: "truck", sharing_station: "bike", tour: "route", logbook: "list-checks", job: "package", zone: "leaf" },
   },
   {
-    id: "energy", icon: "zap", title: both("Energy", "Energi"),
+    id: "energy", icon: "zap",
     services: { grid: "zap", charging: "plug-zap", charging_budget: "gauge" },
     kinds: {
       transformer: "utility-pole", solar: "solar-panel", wind_turbine: "fan", battery: "battery-charging", ev_charger: "plug-zap",
@@ -52,12 +51,12 @@ const TABLE = [
     },
   },
   {
-    id: "heat", icon: "flame", title: both("Heat and buildings", "Varme og bygninger"),
+    id: "heat", icon: "flame",
     services: { district_heating: "flame", buildings: "building-2" },
     kinds: { heat_plant: "factory", heat_source: "flame", heat_meter: "thermometer", building: "building-2" },
   },
   {
-    id: "water", icon: "droplets", title: both("Water and floods", "Vand og skybrud"),
+    id: "water", icon: "droplets",
     services: { water_supply: "droplet", leaks: "droplets", flood: "waves" },
     kinds: {
       water_pipe: "git-commit-horizontal", water_tank: "cylinder", water_pump: "circle-arrow-up", water_gauge: "gauge", water_meter: "droplet",
@@ -65,29 +64,27 @@ const TABLE = [
     },
   },
   {
-    id: "air", icon: "wind", title: both("Air and noise", "Luft og støj"),
+    id: "air", icon: "wind",
     services: { hot_spots: "wind" },
     kinds: { air_quality: "wind", noise: "volume-2", weather: "cloud-sun" },
   },
   {
-    id: "citizens", icon: "users", title: both("Citizens", "Borgere"),
+    id: "citizens", icon: "users",
     services: { reports: "inbox", ideas: "hand" },
     kinds: { report: "message-square-warning", report_category: "shapes", citizen_reports: "inbox", idea: "hand", idea_round: "list-checks" },
   },
   {
-    id: "data", icon: "database", title: both("Open data", "Åbne data"),
+    id: "data", icon: "database",
     services: { open_data: "database" },
     kinds: { data_set: "database" },
   },
   {
-    id: "operations", icon: "wrench", title: both("Operations", "Drift"),
+    id: "operations", icon: "wrench",
     services: { maintenance: "wrench", city_figures: "chart-column", alarms: "bell", operations: "siren" },
     kinds: { receiver: "send", probe: "flask-conical" },
     uses: ["work_order"],
   },
 ];
-
-const OTHER = { id: "other", icon: "shapes", title: both("Other", "Andet") };
 
 /** Kinds that have a view of their own, and no system. */
 const APART = { ballot_box: "inbox", alarm: "bell", link: "key-round", work_order: "clipboard-list", bulk_order: "list-checks", connector: "database", district: "map" };
@@ -111,13 +108,12 @@ const presentKinds = computed(() => [...twinCounts.value.keys()].sort().join());
 
 /** The systems of which the user may read a twin, in the order of the menu. @type {import("./vendor/preact.js").ReadonlySignal<System[]>} */
 export const systems = computed(() => {
-  const spoken = language.value === "da" ? "da" : "en";
   const present = presentKinds.value.split(",").filter((kind) => kinds.value.has(kind));
   const existing = (/** @type {string[]} */ names) => [...new Set(names)].filter((name) => present.includes(name));
   const listed = TABLE.filter((row) => existing(Object.keys({ ...row.services, ...row.kinds })).length > 0).map((row) => ({
     id: row.id,
     icon: row.icon,
-    title: row.title[spoken],
+    title: t(`system-title-${row.id}`),
     services: existing(Object.keys(row.services)),
     kinds: existing([...Object.keys(row.kinds), ...(row.uses ?? [])]),
   }));
@@ -131,7 +127,7 @@ export const systems = computed(() => {
     kinds: existing(kinds.value.get(service)?.inputs?.map((input) => input.kind) ?? []),
   }));
   const rest = unlisted.filter((kind) => !isService(kind) && !added.some((system) => system.kinds.includes(kind)));
-  const other = { ...OTHER, title: OTHER.title[spoken], services: [], kinds: rest };
+  const other = { id: "other", icon: "shapes", title: t("system-title-other"), services: [], kinds: rest };
   return [...listed, ...added, ...(rest.length > 0 ? [other] : [])];
 });
 
@@ -143,7 +139,7 @@ export function systemOf(kind) {
 
 /** In all languages. @param {System} system */
 export function titlesOf({ id, title }) {
-  return Object.values(TABLE.find((row) => row.id === id)?.title ?? { title });
+  return [title, ...Object.values(inAllLanguages(`system-title-${id}`))];
 }
 
 /** @param {{id: string}} system @param {string} [tab] */

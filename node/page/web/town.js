@@ -1,24 +1,19 @@
 // What the town says about itself in records: the titles of its districts, and its currency.
 import { visibility } from "./access.js";
-import { GONE, city, present } from "./city.js";
+import { city, isCityAwaited, present } from "./city.js";
 import { getTwins } from "./parts.js";
 import { computed, effect, signal } from "./vendor/preact.js";
 import { full } from "./words.js";
 
 const INTERVAL_MS = 60_000;
 
-/** By the id of the district. That of `city` names the town. @type {import("./vendor/preact.js").Signal<Map<string, string>>} */
-export const districtTitles = signal(new Map());
+/** By the id of the district. That of `city` names the town. `null` until they are read. */
+export const districtTitles = signal(/** @type {Map<string, string> | null} */ (null));
 
 /** `{district}/{device}` of the twins of some kinds, from the map: a list would have to look at every device. @param {(kind: string) => boolean} isWanted */
 export function namesOf(isWanted) {
-  const { count, kind, kinds, names, state } = city.peek();
-  const wanted = kinds.map(isWanted);
-  const found = [];
-  for (let device = 0; device < count; device += 1) {
-    if (wanted[kind[device]] && state[device] !== GONE) found.push(names[device]);
-  }
-  return found;
+  const all = city.peek();
+  return all.twinsOf(isWanted).map((device) => all.names[device]);
 }
 
 /** @param {{name: string}} device */
@@ -26,7 +21,7 @@ export function districtOf({ name }) {
   return name.split("/")[1];
 }
 
-/** `{district}/{device}` of a twin that another one names. @param {string} name @param {import("./types.js").Twin} twin */
+/** `{district}/{device}` of a twin that another one names. @param {string} name @param {Twin} twin */
 export function resolved(name, twin) {
   return name.includes("/") ? name : `${districtOf(twin.device)}/${name}`;
 }
@@ -39,17 +34,23 @@ export function followDistricts() {
     const own = kinds.indexOf("district");
     return own < 0 ? "" : [...new Set(names.filter((_, device) => kind[device] === own))].join();
   });
-  const look = async () => {
+  const read = async () => {
     const records = await getTwins(listed.peek().split(",").filter(Boolean).map(full));
-    const titles = records.flatMap(({ device }) => (device.title ? [/** @type {const} */ ([districtOf(device), device.title])] : []));
-    if (JSON.stringify(titles) !== JSON.stringify([...districtTitles.peek()])) districtTitles.value = new Map(titles);
+    return records.flatMap(({ device }) => (device.title ? [/** @type {const} */ ([districtOf(device), device.title])] : []));
   };
-  // After a failure, the old titles stay until the next round.
+  const look = async () => {
+    // After a failure, the old titles stay until the next round.
+    const titles = await read().catch(() => [...(districtTitles.peek() ?? [])]);
+    const old = districtTitles.peek();
+    const isChanged = !old || JSON.stringify(titles) !== JSON.stringify([...old]);
+    if (isChanged && !isCityAwaited.peek()) districtTitles.value = new Map(titles);
+  };
   effect(() => {
     void [listed.value, visibility.value];
-    setTimeout(() => look().catch(() => {}));
+    if (isCityAwaited.value) districtTitles.value = null;
+    else setTimeout(look);
   });
-  setInterval(() => document.hidden || look().catch(() => {}), INTERVAL_MS);
+  setInterval(() => document.hidden || isCityAwaited.peek() || look(), INTERVAL_MS);
 }
 
 /** The krone's central rate in ERM II. */
@@ -58,7 +59,7 @@ const DKK_PER_EURO = 7.46038;
 /** The currency in which money is shown. Services count in euros. @param {AbortSignal} [signal] */
 export async function readCurrency(signal) {
   const [forecast] = await getTwins([full("city/forecast")], signal);
-  const { currency, exchangeRate } = forecast?.device.properties ?? {};
+  const { currency, exchangeRate } = /** @type {import("./content.js").Values<"forecast">} */ (forecast?.device.properties ?? {});
   const code = currency?.text?.toUpperCase() ?? "";
   const perEuro = exchangeRate?.number || (code === "DKK" ? DKK_PER_EURO : 0);
   return /^[A-Z]{3}$/.test(code) && perEuro > 0 ? { code, perEuro } : { code: "EUR", perEuro: 1 };

@@ -1,9 +1,10 @@
 // Finds twins by name or by search, links to them, and registers them.
 import { CallError, change } from "./api.js";
+import { present } from "./city.js";
 import { InputError } from "./parse.js";
 import { getTwins, listTwins, usePolled } from "./parts.js";
 import { html, useEffect, useRef, useState } from "./vendor/preact.js";
-import { full, short, t, titleOf, twinTitle } from "./words.js";
+import { full, short, t, titleOfName } from "./words.js";
 
 const NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\/[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 /** A search reads the whole city, so it waits for a pause in the typing. */
@@ -18,15 +19,21 @@ export function isTwinName(text) {
 /**
  * The registered data of twins, by name: `null` if there is no such twin, and no entry while that is not known.
  * @param {string[]} names `{district}/{device}`
- * @returns {Map<string, import("./types.js").Device | null>}
+ * @returns {Map<string, Device | null>}
  */
 export function useDevices(names) {
   const asked = [...new Set(names)].sort();
-  const { data } = usePolled(readDevices, asked.length > 0 ? asked : null, TITLES_EVERY_MS);
+  const { data, error } = usePolled(readDevices, asked.length > 0 ? asked : null, TITLES_EVERY_MS);
   // The previous answer stays while other names are read, so that titles do not flicker.
-  const latest = useRef([]);
+  const latest = useRef(/** @type {ReturnType<typeof onMap>} */ ([]));
   if (data) latest.current = data;
-  return new Map(latest.current);
+  return new Map([...(error ? asked.flatMap(onMap) : []), ...latest.current]);
+}
+
+/** Twins cannot be read while their shard has no leader, but the map has their kinds. @param {string} name @returns {[string, Device | null][]} */
+function onMap(name) {
+  const kind = present().kindOf(name);
+  return kind || present().isComplete ? [[name, kind ? { name: full(name), kind } : null]] : [];
 }
 
 /** @param {string[]} names @param {AbortSignal} signal */
@@ -57,25 +64,25 @@ export async function searchDevices({ search, max, district = "-", kinds = [""] 
   return answers.flatMap(({ twins }) => twins.slice(0, max).map((twin) => twin.device));
 }
 
-/** A link with the title of `{district}/{device}`. @param {{name: string, device?: import("./types.js").Device | null}} props `device` is as `useDevices` has it. */
+/** A link with the title of `{district}/{device}`. @param {{name: string, device?: Device | null}} props `device` is as `useDevices` has it. */
 export function TwinLink({ name, device }) {
-  // Titles cannot be read while a shard has no leader.
-  return html`<a href=${`/device/${name}`}>${device ? twinTitle(device) : titleOf({ name: name.split("/")[1] ?? name })}</a>`;
+  return html`<a href=${`/device/${name}`}>${titleOfName(name, device)}</a>`;
 }
 
 /**
  * What a new registration of a twin has to repeat, since it replaces the location and the labels.
- * @param {string} name in full @returns {Promise<import("./types.js").Device>}
+ * @param {string} name in full @returns {Promise<Device>}
  */
 export async function readRegistration(name) {
   const [twin] = await getTwins([name]);
-  if (!twin) throw new InputError(t().add.notEditable);
+  if (!twin) throw new InputError(t("add-not-editable"));
   const { kind, location, labels } = twin.device;
   return { name, kind, location, labels };
 }
 
-/** @param {import("./types.js").Device} device */
-export async function register(device) {
-  const [{ error }] = (await change("TwinService/BatchRegisterDevices", { devices: [device] })).registrations;
-  if (error) throw new CallError("invalid_argument", error);
+/** Fails with the first refusal. @param {Device[]} devices */
+export async function register(...devices) {
+  for (const { error } of (await change("TwinService/BatchRegisterDevices", { devices })).registrations) {
+    if (error) throw new CallError("invalid_argument", error);
+  }
 }

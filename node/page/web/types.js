@@ -1,6 +1,6 @@
 /**
  * What the API answers, as JSON: https://protobuf.dev/programming-guides/json. Absent fields have their default value, and
- * 64-bit numbers are texts.
+ * 64-bit numbers are texts. This file is no module, so all others see its types.
  *
  * @typedef {{number?: number, integer?: string, boolean?: boolean, text?: string, point?: {latitude?: number, longitude?: number}}} Value
  * @typedef {{
@@ -13,6 +13,7 @@
  *   device: Device, reported?: Reported[], desired?: Desired[], outranked?: Desired[], releases?: {attribute: string, value?: Value}[],
  *   connectivity?: {connected?: boolean, changeTime?: string}, version?: string, registerTime?: string, openCommands?: string[],
  *   activity?: {running?: boolean, stepTime?: string},
+ *   recordState?: {status: string, unreviewed?: boolean, overdue?: boolean, countableUntilTime?: string},
  * }} Twin
  *
  * @typedef {"quiet" | "accent" | "good" | "warning" | "alarm"} Tone A colour with a meaning; `data-tone` gives it to an element.
@@ -49,4 +50,3 @@
  *   latestBackup?: string, leaderChanges?: LeaderChange[], openToCertificates?: boolean,
  * }} ClusterStatus
  */
-export {};

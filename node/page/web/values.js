@@ -6,10 +6,7 @@ import { TwinLink, useDevices } from "./twins.js";
 import { html, useState } from "./vendor/preact.js";
 import { full, shown, t, titleOf } from "./words.js";
 
-/**
- * @typedef {import("./types.js").Attribute} Attribute @typedef {import("./types.js").Value} Value
- * @typedef {{attribute: Attribute, value: Value | undefined, district: string}} Props `district`: of the twin that has the value.
- */
+/** @typedef {{attribute: Attribute, value: Value | undefined, district: string}} Props `district`: of the twin that has the value. */
 
 /** The name `{district}/{device}` that a value refers to; empty if it is no reference. @param {Props} props */
 function targetOf({ attribute, value, district }) {
@@ -25,10 +22,10 @@ function Cell({ attribute, value, district, devices }) {
   // A twin that the user may not read is missing, too.
   const isHidden = device === null && !attribute.refersTo?.every((kind) => may("read", { name: full(target), kind }));
   if (isHidden) return html`${value?.text}`;
-  if (device === null) return html`${value?.text} <${Badge} state="warning">${t().forms.noSuchTwin}<//>`;
+  if (device === null) return html`${value?.text} <${Badge} state="warning">${t("forms-no-such-twin")}<//>`;
   const isOtherKind = device && !attribute.refersTo?.some((kind) => kind === "any" || kind === device.kind);
   return html`<${TwinLink} name=${target} device=${device} />
-    ${isOtherKind && html` <${Badge} state="warning">${t().forms.wrongKind(kindName(device.kind))}<//>`}`;
+    ${isOtherKind && html` <${Badge} state="warning">${t("forms-wrong-kind", { kind: kindName(device.kind) })}<//>`}`;
 }
 
 /** A value in one line. Of a list, that is its length. @param {Props} props */
@@ -55,7 +52,7 @@ export function ListTable({ attribute, value, district, caption }) {
   const targets = table ? [...targetsIn(shared, table.shared), ...table.rows.flatMap((row) => targetsIn(own, row))] : [];
   const devices = useDevices(targets.filter(Boolean));
   const [hasAll, setHasAll] = useState(false);
-  if (!table) return html`<p><${Badge} state="warning">${t().notRows}<//> ${itemsOf(value).map((item) => shown(item)).join("; ")}</p>`;
+  if (!table) return html`<p><${Badge} state="warning">${t("not-rows")}<//> ${itemsOf(value).map((item) => shown(item)).join("; ")}</p>`;
   if (table.rows.length === 0) return null;
   const cell = (/** @type {Attribute} */ column, /** @type {Value} */ content) =>
     html`<${Cell} attribute=${column} value=${content} district=${district} devices=${devices} />`;
@@ -70,11 +67,11 @@ export function ListTable({ attribute, value, district, caption }) {
       ${shared.map((column, index) => html`<span><span class="quiet">${titleOf(column)}</span> ${cell(column, table.shared[index])}</span>`)}
     </p>
     <div class="rows" tabindex="0" role="group" aria-label=${titleOf(attribute)}><table>
-      <thead><tr><th class="number">${t().forms.rowNumber}</th>${visible.map((column) => html`<th class=${alignment(column)}>${titleOf(column)}</th>`)}</tr></thead>
+      <thead><tr><th class="number">${t("forms-row-number")}</th>${visible.map((column) => html`<th class=${alignment(column)}>${titleOf(column)}</th>`)}</tr></thead>
       <tbody>${table.rows.map((row, index) => html`<tr>
         <td class="number quiet">${index + 1}</td>
         ${cellsOf(row)}
       </tr>`)}</tbody>
     </table></div>
-    ${own.some(isTechnical) && html`<button type="button" class="plain small" onClick=${() => setHasAll(!hasAll)}>${hasAll ? t().device.fewerColumns : t().device.allColumns}</button>`}`;
+    ${own.some(isTechnical) && html`<button type="button" class="plain small" onClick=${() => setHasAll(!hasAll)}>${hasAll ? t("device-fewer-columns") : t("device-all-columns")}</button>`}`;
 }

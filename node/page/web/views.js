@@ -5,9 +5,8 @@ import { twinCounts } from "./city.js";
 import { isService, kinds } from "./parts.js";
 import { matchRoute, place } from "./place.js";
 import { systems } from "./systems.js";
-import { html } from "./vendor/preact.js";
-import { AddView, EditView } from "./views/add.js";
-import { AlarmsView } from "./views/alarms.js";
+import { DeviceForm, EditView } from "./views/add.js";
+import { AlarmView, AlarmsView } from "./views/alarms.js";
 import { ClusterView } from "./views/cluster.js";
 import { ConnectorsView, maySeeConnectors } from "./views/connectors.js";
 import { DeviceView } from "./views/device.js";
@@ -19,7 +18,8 @@ import { IncidentsView } from "./views/incidents.js";
 import { maySeeIncidents } from "./views/incidents/record.js";
 import { IndicatorsView } from "./views/indicators.js";
 import { LinksView, mayMakeLinks } from "./views/links.js";
-import { OrdersView, isOrderable } from "./views/orders.js";
+import { OrdersView } from "./views/orders.js";
+import { isOrderable } from "./views/orders/selection.js";
 import { ReportsView, maySeeReports, reportBadge } from "./views/reports.js";
 import { RolesView, maySeeRoles } from "./views/roles.js";
 import { ServicesView } from "./views/services.js";
@@ -31,14 +31,14 @@ import { t } from "./words.js";
 
 /**
  * @typedef {object} View
- * @property {keyof typeof import("./text.js").en.views} id Names its title, and the entry of the menu that is marked while it is shown.
+ * @property {import("./language.js").Member<"view">} id Names its title, and the entry of the menu that is marked while it is shown.
  * @property {string} route See `matchRoute`. The parameters are the properties of `View`.
  * @property {(parameters: any) => any} View
  * @property {"top" | "bottom"} [menu] Absent: it is not in the menu.
  * @property {string} [icon]
  * @property {string} [key] Opens it after `g`.
  * @property {() => boolean} [isOffered] Absent: to all who may read something.
- * @property {() => {count: number, tone?: import("./types.js").Tone}} [badge] Beside its entry in the menu.
+ * @property {() => {count: number, tone?: Tone}} [badge] Beside its entry in the menu.
  * @property {(parameters: any) => string | undefined} [title] Of the browser's tab.
  */
 
@@ -48,37 +48,33 @@ const VIEWS = [
   { id: "incidents", route: "/incidents", View: IncidentsView, menu: "top", icon: "siren", isOffered: maySeeIncidents, badge: incidentBadge },
   { id: "incidents", route: "/incidents/:number", View: IncidentView, isOffered: maySeeIncidents },
   { id: "alarms", route: "/alarms", View: AlarmsView, menu: "top", icon: "bell", key: "a", badge: alarmBadge },
+  { id: "alarms", route: "/alarms/:name", View: AlarmView },
   { id: "work", route: "/work", View: WorkView, menu: "top", icon: "clipboard-list", key: "j", isOffered: maySeeWork, badge: workBadge },
-  { id: "work", route: "/links", View: LinksView, isOffered: mayMakeLinks, title: () => t().links.title },
+  { id: "work", route: "/links", View: LinksView, isOffered: mayMakeLinks, title: () => t("links-title") },
   { id: "reports", route: "/reports", View: ReportsView, menu: "top", icon: "inbox", isOffered: maySeeReports, badge: reportBadge },
   { id: "ideas", route: "/ideas", View: IdeasView, isOffered: maySeeIdeas },
   { id: "orders", route: "/orders", View: OrdersView, menu: "top", icon: "list-checks", key: "o", isOffered: mayOrder },
   { id: "devices", route: "/devices", View: DevicesView, menu: "top", icon: "cpu", key: "d" },
-  { id: "devices", route: "/add", View: AddView, isOffered: mayAdd, title: () => t().add.addDevice },
+  { id: "devices", route: "/add", View: DeviceForm, isOffered: mayAdd, title: () => t("add-add-device") },
   { id: "devices", route: "/edit/:district/:device", View: EditView, isOffered: mayAdd },
-  { id: "devices", route: "/import", View: ImportView, isOffered: mayAdd, title: () => t().add.importList },
-  { id: "devices", route: "/device/:district/:device", View: OneDevice },
+  { id: "devices", route: "/import", View: ImportView, isOffered: mayAdd, title: () => t("add-import-list") },
+  { id: "devices", route: "/device/:district/:device", View: DeviceView },
   { id: "systems", route: "/systems/:system/:tab?", View: SystemView, title: ({ system }) => systems.value.find(({ id }) => id === system)?.title },
   { id: "services", route: "/services", View: ServicesView, key: "s", isOffered: maySeeServices },
-  { id: "services", route: "/indicators", View: IndicatorsView, isOffered: maySeeServices, title: () => t().indicators.title },
+  { id: "services", route: "/indicators", View: IndicatorsView, isOffered: maySeeServices, title: () => t("indicators-title") },
   { id: "cluster", route: "/cluster", View: ClusterView, menu: "bottom", icon: "server", key: "k", isOffered: maySeeCluster },
   { id: "connectors", route: "/connectors", View: ConnectorsView, menu: "bottom", icon: "database", isOffered: maySeeConnectors },
   { id: "roles", route: "/roles", View: RolesView, menu: "bottom", icon: "key-round", isOffered: maySeeRoles },
   { id: "wall", route: "/wall", View: WallView, menu: "bottom", icon: "monitor", key: "w" },
 ];
 
-/** @param {{district: string, device: string}} parameters */
-function OneDevice({ district, device }) {
-  return html`<${DeviceView} name=${`${district}/${device}`} />`;
-}
-
-/** @returns {{count: number, tone: import("./types.js").Tone}} */
+/** @returns {{count: number, tone: Tone}} */
 function alarmBadge() {
   const open = alarms.value?.filter(isOpen) ?? [];
   return { count: open.length, tone: open.some(isSerious) ? "alarm" : "warning" };
 }
 
-/** @returns {{count: number, tone: import("./types.js").Tone}} */
+/** @returns {{count: number, tone: Tone}} */
 function incidentBadge() {
   return { count: twinCounts.value.get("incident") ?? 0, tone: "alarm" };
 }
@@ -91,7 +87,7 @@ function maySeeWork() {
   return maySome("read", { kind: "work_order" });
 }
 
-/** Until the kinds are known, any counts. @param {(kind: import("./types.js").Kind) => boolean} isWanted */
+/** Until the kinds are known, any counts. @param {(kind: Kind) => boolean} isWanted */
 function hasKind(isWanted) {
   return kinds.value.size === 0 || [...kinds.value.values()].some(isWanted);
 }

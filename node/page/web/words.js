@@ -1,43 +1,28 @@
-// The page's language, and how it writes numbers, units, times and names.
+// How the page's language writes numbers, units, times and names. Views get the texts of `language.js` from here too.
 import { session } from "./api.js";
 import { deviceNow } from "./city.js";
 import { dayOf, formatTime } from "./clock.js";
+import { language, locale, t } from "./language.js";
 import { tableOf } from "./list.js";
 import { isRecord, isService, kindName } from "./parts.js";
-import { da, en } from "./text.js";
 import { districtTitles } from "./town.js";
-import { computed, signal } from "./vendor/preact.js";
 
-/** @typedef {import("./types.js").Attribute} Attribute */
-/** @typedef {import("./types.js").Value} Value */
+export * from "./language.js";
 
-const LANGUAGE = "kvarter-language";
-
-/** @type {import("./vendor/preact.js").Signal<string>} */
-export const language = signal(window.localStorage.getItem(LANGUAGE) ?? (navigator.language.startsWith("da") ? "da" : "en"));
-
-/** @param {string} chosen */
-export function speak(chosen) {
-  window.localStorage.setItem(LANGUAGE, chosen);
-  language.value = chosen;
-}
-
-const words = computed(() => (language.value === "da" ? da : en));
-
-/** The texts of the page's language. */
-export function t() {
-  return words.value;
-}
+/** Stands for a title that is still being read. The name would be an English word in every language. */
+export const PENDING = "…";
 
 /** @param {number} value @param {number} [digits] after the decimal sign, at most */
 export function number(value, digits = 2) {
-  return value.toLocaleString(t().locale, { maximumFractionDigits: digits, signDisplay: "negative" });
+  return value.toLocaleString(locale(), { maximumFractionDigits: digits, signDisplay: "negative" });
 }
 
-/** An amount with the sign of its currency; from 10 on without decimals. @param {number} amount @param {string} [currency] ISO 4217 */
+/** An amount, and the sign of its currency apart; from 10 on without decimals. @param {number} amount @param {string} [currency] ISO 4217 */
 export function money(amount, currency = "EUR") {
   const maximumFractionDigits = Math.abs(amount) >= 10 ? 0 : 2;
-  return amount.toLocaleString(t().locale, { style: "currency", currency, currencyDisplay: "narrowSymbol", maximumFractionDigits, signDisplay: "negative" });
+  const parts = new Intl.NumberFormat(locale(), { style: "currency", currency, currencyDisplay: "narrowSymbol", maximumFractionDigits, signDisplay: "negative" }).formatToParts(amount);
+  const digits = parts.filter(({ type }) => type !== "currency" && type !== "literal");
+  return { value: digits.map(({ value }) => value).join(""), unit: parts.find(({ type }) => type === "currency")?.value ?? currency };
 }
 
 /** @param {number} amount */
@@ -66,7 +51,7 @@ export function unitOf(attribute) {
 export function shown(value, attribute) {
   const plain = plainValue(value);
   if (plain === null) return "–";
-  if (typeof plain === "boolean") return plain ? t().yes : t().no;
+  if (typeof plain === "boolean") return plain ? t("yes") : t("no");
   if (typeof plain === "string") return attribute ? shownText(plain, attribute) : plain;
   if (attribute?.time) return plain > 0 ? moment(plain * 1000) : "–";
   // Older kinds of operators do not mark their times.
@@ -101,19 +86,19 @@ function shownText(text, attribute) {
   if (attribute.type === "VALUE_TYPE_ENUM") return valueTitle(attribute, text);
   if (attribute.type === "VALUE_TYPE_LIST") {
     const table = tableOf(attribute, { text });
-    return table ? t().rowCount(table.rows.length) : t().notRows;
+    return table ? t("row-count", { count: table.rows.length }) : t("not-rows");
   }
   if (attribute.type === "VALUE_TYPE_GEOMETRY") {
     const { type, coordinates } = JSON.parse(text);
-    return `${shapeName(type)}, ${t().pointCount(pointCount(coordinates))}`;
+    return `${shapeName(type)}, ${t("point-count", { count: pointCount(coordinates) })}`;
   }
   return text;
 }
 
 /** @param {string} type of a GeoJSON geometry */
 function shapeName(type) {
-  if (type.endsWith("Polygon")) return t().shapes.area;
-  return type.endsWith("LineString") ? t().shapes.line : t().shapes.points;
+  if (type.endsWith("Polygon")) return t("shape-area");
+  return type.endsWith("LineString") ? t("shape-line") : t("shape-points");
 }
 
 /** @param {any[]} coordinates of GeoJSON @returns {number} */
@@ -135,12 +120,17 @@ function asWords(name) {
   return spaced.charAt(0).toUpperCase() + spaced.slice(1);
 }
 
-/** The text of a title in the page's language, or else in another one. @param {import("./types.js").Title} [title] @returns {string | undefined} */
-export function translated(title = {}) {
-  return title[language.value] ?? title.en ?? Object.values(title)[0];
+/** The text of a title in the page's language, or in the parent of a regional one. @param {Title} title @returns {string | undefined} */
+export function ownText(title) {
+  return title[language.value] ?? title[language.value.split("-")[0]];
 }
 
-/** The title of a kind, an attribute or a command; without one, its name as words. @param {{name: string, title?: import("./types.js").Title}} item */
+/** The text of a title in the page's language, or else in another one. @param {Title} [title] @returns {string | undefined} */
+export function translated(title = {}) {
+  return ownText(title) ?? title.en ?? Object.values(title)[0];
+}
+
+/** The title of a kind, an attribute or a command; without one, its name as words. @param {{name: string, title?: Title}} item */
 export function titleOf({ name, title }) {
   return translated(title) ?? asWords(name);
 }
@@ -153,7 +143,8 @@ export function valueTitle(attribute, value) {
 /** @param {string} name `harbour` or `districts/harbour` */
 export function districtTitle(name) {
   const district = name.replace("districts/", "");
-  return district === "city" ? t().allDistricts : (districtTitles.value.get(district) ?? asWords(district));
+  if (district === "city") return t("all-districts");
+  return districtTitles.value ? (districtTitles.value.get(district) ?? asWords(district)) : PENDING;
 }
 
 /** The number at the end of an id: "12" of `lamp-12`, "L5" of `l5`, "B-4-07" of `pole-b-4-07`. Empty if there is none. @param {string} id */
@@ -162,7 +153,7 @@ function numberIn(id) {
   return /\d/.test(afterWords) ? afterWords.toUpperCase() : "";
 }
 
-/** What people call a twin: its own title, or else such as "Street lamp 12, Algade". @param {import("./types.js").Device} device */
+/** What people call a twin: its own title, or else such as "Street lamp 12, Algade". @param {Device} device */
 export function twinTitle({ name, kind, title, labels }) {
   if (title) return title;
   const [district, id] = short(name).split("/");
@@ -176,9 +167,10 @@ export function twinTitle({ name, kind, title, labels }) {
   return `${kindName(kind)}${ordinal ? ` ${ordinal}` : ""}, ${where}`;
 }
 
-/** Why a service decided as it did, in the page's language. @param {{sentences?: import("./types.js").Title}[]} [values] such as `twin.reported` */
-export function reasonOf(values = []) {
-  return translated(values.find((one) => one.sentences)?.sentences)?.replaceAll("`", "");
+/** The title of a twin that may not exist. @param {string} name `{district}/{device}` @param {Device | null} [device] as `useDevices` has it */
+export function titleOfName(name, device) {
+  if (device === undefined) return PENDING;
+  return device ? twinTitle(device) : asWords(name.split("/")[1] ?? name);
 }
 
 /** `districts/harbour/devices/lamp-1` as `harbour/lamp-1`. @param {string} name */
@@ -195,11 +187,11 @@ export function full(name) {
 
 /** Days, hours, minutes and seconds, from the first that is not 0; later ones that are 0 are empty. @param {number} ms */
 function durationParts(ms) {
-  if (ms < 9950) return [`${number(Math.max(0, ms) / 1000, 1)} s`];
+  if (ms < 9950) return [t("duration-seconds", { count: Math.round(Math.max(0, ms) / 100) / 10 })];
   const seconds = Math.round(ms / 1000);
   const amounts = [Math.floor(seconds / 86400), Math.floor(seconds / 3600) % 24, Math.floor(seconds / 60) % 60, seconds % 60];
-  const symbols = ["", t().hourSymbol, "min", "s"];
-  const parts = amounts.map((amount, index) => (amount === 0 ? "" : index === 0 ? t().days(amount) : `${amount} ${symbols[index]}`));
+  const units = /** @type {const} */ (["days", "hours", "minutes", "seconds"]);
+  const parts = amounts.map((count, index) => (count === 0 ? "" : t(`duration-${units[index]}`, { count })));
   return parts.slice(parts.findIndex(Boolean));
 }
 
@@ -216,17 +208,17 @@ export function exactDuration(ms) {
 /** "5 min ago" or "in 2 h", in the largest unit. @param {number} ms @param {number} [now] */
 export function relative(ms, now = Date.now()) {
   const [length] = durationParts(Math.round(Math.abs(ms - now) / 1000) * 1000);
-  return ms > now ? t().within(length) : t().ago(length);
+  return ms > now ? t("time-from-now", { time: length }) : t("time-ago", { time: length });
 }
 
 /** "06:52" @param {number} ms */
 export function timeOfDay(ms) {
-  return formatTime(ms, t().locale, { hour: "2-digit", minute: "2-digit" });
+  return formatTime(ms, locale(), { hour: "2-digit", minute: "2-digit" });
 }
 
 /** "Wed 06:52" @param {number} ms */
 export function weekdayTime(ms) {
-  return `${formatTime(ms, t().locale, { weekday: "short" })} ${timeOfDay(ms)}`;
+  return `${formatTime(ms, locale(), { weekday: "short" })} ${timeOfDay(ms)}`;
 }
 
 /** @param {number} ms @param {number} now */
@@ -234,14 +226,14 @@ const yearStyle = (ms, now) => (dayOf(ms).slice(0, 4) === dayOf(now).slice(0, 4)
 
 /** "Friday 8 January", with the year if that is another one. @param {number} ms */
 export function day(ms) {
-  return formatTime(ms, t().locale, { weekday: "long", day: "numeric", month: "long", year: yearStyle(ms, Date.now()) });
+  return formatTime(ms, locale(), { weekday: "long", day: "numeric", month: "long", year: yearStyle(ms, Date.now()) });
 }
 
 /** The time of day, with the date if that is another one. @param {number} ms @param {number} [now] */
 export function moment(ms, now = Date.now()) {
   /** @type {Intl.DateTimeFormatOptions} */
   const rest = dayOf(ms) === dayOf(now) ? { second: "2-digit" } : { day: "numeric", month: "short", year: yearStyle(ms, now) };
-  return formatTime(ms, t().locale, { hour: "2-digit", minute: "2-digit", ...rest });
+  return formatTime(ms, locale(), { hour: "2-digit", minute: "2-digit", ...rest });
 }
 
 /** Like `moment`, without seconds. @param {number} ms */

@@ -2,18 +2,15 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import axe from "axe-core";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, cookieFor, until } from "./cluster.js";
-import { listedDevices, openPage, show } from "./page.js";
+import { PATIENCE_MS, cookieFor, until } from "./cluster.js";
+import { browser, cluster, problems, start, stop } from "./harness.js";
+import { listedDevices, openPage, show, violations } from "./page.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
 const NUMBER = "VALUE_TYPE_NUMBER";
 const FAN = {
   name: "fan",
-  description: "Moves air.",
-  source: "this test",
   attributes: [
     { number: 1, name: "heat", type: NUMBER },
     { number: 2, name: "speed", type: NUMBER, writable: true },
@@ -24,20 +21,12 @@ const FAN = {
   commands: [{ name: "stop" }],
   alarms: ["hot high: heat > 90"],
 };
-const HEATER = { ...FAN, name: "heater", description: "Heats air." };
+const HEATER = { ...FAN, name: "heater" };
 const DEVICES = ["north/fan", "north/heater", "south/fan", "south/heater"];
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
-/** Errors in pages. The browser logs one for each call that is denied. @type {string[]} */
-const problems = [];
-
 before(async () => {
-  browser = await launchBrowser();
-  cluster = await Cluster.start(1);
-  for (const kind of [HEATER, FAN]) await cluster.call("KindService/PutKind", { kind });
+  await start(1);
+  await cluster.putKinds(HEATER, FAN);
   for (const name of DEVICES) await cluster.run("twin", "register", name, "--kind", name.split("/")[1], "neighbour=heater");
   await cluster.run("twin", "register", "north/tower", "--kind", "water_tank");
   await cluster.run("twin", "register", "north/pump", "--kind", "water_pump", "tank=tower");
@@ -45,10 +34,7 @@ before(async () => {
   await until("two alarms", async () => /north\/fan[^]*south\/heater|south\/heater[^]*north\/fan/.test(await cluster.run("alarm", "list")));
 }, { timeout: 2 * PATIENCE_MS });
 
-after(async () => {
-  await browser?.close();
-  await cluster?.stop();
-});
+after(stop);
 
 afterEach(async () => {
   const found = problems.splice(0);
@@ -112,6 +98,17 @@ test("a vendor sees and steers its own kind, and nothing else", async () => {
   await show(page, "/alarms", ".alarms li");
   await page.getByRole("button", { name: "Acknowledge" }).click();
   await page.getByText("Acknowledged").waitFor();
+
+  // Views ask less often after such an answer.
+  assert.deepEqual(problems, []);
+  const areDenials = await page.evaluate(async () => {
+    const [{ mayBeDenial }, { read }] = await Promise.all([import("/access.js"), import("/api.js")]);
+    const calls = [read("TwinService/GetTwin", { name: "districts/north/devices/heater" }), read("AuditService/ListAuditEntries", {}), read("TwinService/GetTwin", {})];
+    return Promise.all(calls.map((call) => call.catch(mayBeDenial)));
+  });
+  assert.deepEqual(areDenials, [true, true, false]);
+  await until("the browser has logged the refusals", () => problems.length === 3);
+  problems.length = 0;
 });
 
 test("an operator sees the name of the colleague who has shelved an alarm, and a reader does not", async () => {
@@ -146,9 +143,7 @@ test("a reader sees the whole city without a control, and is warned of the open 
   await page.locator(".account summary").click();
   await page.getByText("Reader: the whole city").waitFor();
   assert.ok(((await page.getByRole("button", { name: "Log out" }).boundingBox())?.x ?? -1) >= 0);
-  await page.evaluate(axe.source);
-  const { violations } = await page.evaluate(() => /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run({ preload: false }));
-  assert.deepEqual(violations.map(({ id }) => id), []);
+  assert.deepEqual(await violations(page), []);
 });
 
 test("an operator of one district who reads all has controls only there", async () => {

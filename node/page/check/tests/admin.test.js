@@ -4,10 +4,9 @@ import { spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import axe from "axe-core";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, cookieFor, until } from "./cluster.js";
-import { openPage, show } from "./page.js";
+import { PATIENCE_MS, cookieFor, fullName, until } from "./cluster.js";
+import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
+import { openPage, show, violations } from "./page.js";
 
 /** @typedef {import("playwright-core").Page} Page @typedef {import("playwright-core").Locator} Locator */
 
@@ -26,34 +25,24 @@ const BINS = Buffer.from([
   "B-003;Torvet 3;575.240,55;6.223.556,01;stor;Torvet",
 ].join("\r\n"), "latin1");
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
 /** @type {Page} */
 let page;
 /** @type {Page} */
 let phone;
-/** @type {string[]} */
-const problems = [];
 let clicks = 0;
 
 before(async () => {
-  browser = await launchBrowser();
-  cluster = await Cluster.start(1);
-  await cluster.call("TwinService/BatchRegisterDevices", { devices: [NEIGHBOUR] });
+  await start(1);
+  await cluster.register([NEIGHBOUR]);
   page = await openPage(browser, cluster, "/devices", { problems });
   phone = await openPage(browser, cluster, "/devices", { problems, locale: "da-DK", viewport: { width: 390, height: 844 }, hasTouch: true });
 }, { timeout: 2 * PATIENCE_MS });
 
-after(async () => {
-  await browser?.close();
-  await cluster?.stop();
-});
+after(stop);
 
 afterEach(() => {
   clicks = 0;
-  assert.deepEqual(problems.splice(0), []);
+  assertNoProblems();
 });
 
 /** @param {Locator} target */
@@ -82,15 +71,13 @@ function chooseFile(shown, buffer) {
 
 /** @param {string} name `{district}/{device}` @returns {Promise<any>} */
 async function deviceOf(name) {
-  const { twins } = await cluster.call("TwinService/BatchGetTwins", { names: [`districts/${name.replace("/", "/devices/")}`] });
+  const { twins } = await cluster.call("TwinService/BatchGetTwins", { names: [fullName(name)] });
   return twins?.[0].device;
 }
 
 /** @param {Page} shown */
 async function assertAccessible(shown) {
-  await shown.evaluate(axe.source);
-  const { violations } = await shown.evaluate(() => /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run({ resultTypes: ["violations"], preload: false }));
-  assert.deepEqual(violations.map(({ id, nodes }) => `${id} at ${nodes[0].target}`), []);
+  assert.deepEqual(await violations(shown), []);
   assert.ok(await shown.locator("main").evaluate((main) => main.scrollWidth <= window.innerWidth));
 }
 
@@ -139,7 +126,7 @@ test("a device is moved, keeps what others changed meanwhile, and is retired onl
   await page.locator('[name="binCapacity"]').waitFor();
   const before = await deviceOf("old-town/bin-8");
   const meanwhile = { ...before, title: "At the church", labels: { street: "Algade", owner: "parish" } };
-  await cluster.call("TwinService/BatchRegisterDevices", { devices: [meanwhile] });
+  await cluster.register([meanwhile]);
   await page.locator("canvas.city").waitFor();
   await page.locator(".map-canvas").click({ position: { x: 100, y: 300 } });
   await until("the pin has moved", async () => !(await page.getByLabel("Position").inputValue()).includes(String(before.location.longitude)));
@@ -207,6 +194,8 @@ test("the usual mistakes of a list are named in Danish", async () => {
   const remarks = await phone.locator("main :is(.complaint, .row)").allInnerTexts();
   assert.equal(remarks.length, 15);
   assert.deepEqual(remarks.filter((remark) => /\b(is|has|the|device|binCapacity)\b/.test(remark)), []);
+  await chooseFile(phone, Buffer.from("Nr;Type;Distrikt;Volumen\nA;waste_container;quay;stor\nB;waste_container;quay;lille"));
+  await phone.getByText(/på grund af kolonnen Volumen. Række 2: .*stor er ikke et antal l/).waitFor();
 });
 
 test("a preview tells changed from unchanged rows, and refuses those outside of the user's role", async () => {
@@ -259,6 +248,7 @@ test("a connector shows the message that it has refused, and that it is gone", a
   assert.deepEqual([await post('{"fillingLevel": 0.4}'), await post('{"fillingLevel": "full"}')], [204, 400]);
 
   await page.getByRole("link", { name: "Connectors" }).click();
+  await page.locator(".row", { hasText: "bin-7" }).getByRole("button", { name: "Technical details" }).click();
   await page.locator(".row", { hasText: "bin-7" }).getByText("fillingLevel").waitFor();
   await page.locator(".figure", { hasText: "Refused messages" }).getByText("1", { exact: true }).waitFor();
   await page.locator(".standing").getByText("OK").waitFor();

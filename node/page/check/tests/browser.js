@@ -4,7 +4,7 @@ import { delimiter, join } from "node:path";
 import { chromium } from "playwright-core";
 
 /**
- * Starts the `chromium` on the PATH, in which every host but 127.0.0.1 is mapped to none.
+ * Starts the Chromium on the PATH, in which every host but 127.0.0.1 is mapped to none.
  * @param {string[]} [rules] Exceptions, such as `MAP kvarter.example:443 127.0.0.1:8443`.
  */
 export function launchBrowser(rules = []) {
@@ -21,7 +21,9 @@ export function launchBrowser(rules = []) {
 }
 
 function chromiumPath() {
-  const paths = (process.env.PATH ?? "").split(delimiter).map((directory) => join(directory, "chromium"));
+  const directories = (process.env.PATH ?? "").split(delimiter);
+  // The shell is the same engine without windows, and needs less processor time.
+  const paths = ["chromium-headless-shell", "chromium"].flatMap((name) => directories.map((directory) => join(directory, name)));
   const path = paths.find((candidate) => {
     try {
       accessSync(candidate, constants.X_OK);

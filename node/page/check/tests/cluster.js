@@ -1,7 +1,9 @@
 // A cluster in a temporary directory, run by the program that the variable KVARTER names.
+import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -30,6 +32,23 @@ export async function until(what, look) {
   }
 }
 
+/** @param {string} name `{district}/{device}` */
+export const fullName = (name) => `districts/${name.replace("/", "/devices/")}`;
+
+/**
+ * A twin to register. Texts and integers in `content` become its properties, and lists their JSON.
+ * @param {string} name `{district}/{device}` @param {string} kind @param {Record<string, unknown>} [content] @param {object} [more]
+ */
+export function twin(name, kind, content = {}, more = {}) {
+  const valueOf = (/** @type {unknown} */ value) => (typeof value === "number" ? { integer: value } : { text: typeof value === "string" ? value : JSON.stringify(value) });
+  const properties = Object.fromEntries(Object.entries(content).map(([attribute, value]) => [attribute, valueOf(value)]));
+  return { name: fullName(name), kind, properties, ...more };
+}
+
+/** In this zone it is about noon, so no day or month ends during the tests. The names of these zones have the opposite sign. */
+export const NOON_AHEAD_HOURS = 12 - new Date().getUTCHours();
+export const NOON_ZONE = `Etc/GMT${NOON_AHEAD_HOURS > 0 ? "-" : "+"}${Math.abs(NOON_AHEAD_HOURS)}`;
+
 export class Cluster {
   /** Addresses of the pages of nodes that were not killed, by their ids. @type {Map<number, string>} */
   pages = new Map();
@@ -48,8 +67,9 @@ export class Cluster {
   static async launch(settings = {}, nodeCount = 3) {
     if (!program) throw new Error("KVARTER has to name the program under test, such as target/debug/kvarter");
     const directory = await mkdtemp(join(tmpdir(), "kvarter-page-"));
-    // The disk of the machine may be full.
-    const env = { ...process.env, KVARTER_NODE__DISK__FREE_MIN_PERCENT: "0", ...settings };
+    // The disk of the machine may be full, and a leader may have to wait for a processor.
+    const timeouts = { KVARTER_NODE__CLUSTER__ELECTION_TIMEOUT_MIN_MS: "1000", KVARTER_NODE__CLUSTER__ELECTION_TIMEOUT_MAX_MS: "1500" };
+    const env = { ...process.env, KVARTER_NODE__DISK__FREE_MIN_PERCENT: "0", ...timeouts, ...settings };
     const options = ["dev", "--idle", "--nodes", String(nodeCount), "--data", directory];
     return new Cluster(directory, spawn(program, options, { env, stdio: "ignore" }), nodeCount);
   }
@@ -73,13 +93,22 @@ export class Cluster {
       const answer = await fetch(new URL("/session", link), { headers: { cookie: this.cookie } });
       const { nodes } = /** @type {{nodes: {id: number, address: string}[]}} */ (await answer.json());
       this.pages = new Map(nodes.map(({ id, address }) => [id, address]));
-      const { shards, nodes: known } = await this.call("ClusterAdmin/GetClusterStatus");
+      return nodes.length === this.nodeCount;
+    });
+    // A node refuses the cookie until it has the key of the node that signed it.
+    await this.everywhere("ClusterAdmin/GetClusterStatus", {}, ({ shards, nodes }) => {
       const isLed = shards.every((/** @type {{leader?: string}} */ shard) => shard.leader);
-      const isWhole = known.every((/** @type {{reachable?: boolean}} */ node) => node.reachable);
-      return nodes.length === this.nodeCount && isLed && isWhole;
+      return isLed && nodes.every((/** @type {{reachable?: boolean}} */ node) => node.reachable);
     });
     // The last kinds of a new cluster.
-    await until("the kind of alarms", () => this.call("KindService/GetKind", { name: "alarm" }).catch(() => null));
+    await this.everywhere("KindService/GetKind", { name: "alarm" }, Boolean);
+  }
+
+  /** Waits at each node for an expected answer. @param {string} method @param {object} message @param {(answer: any) => boolean} isExpected */
+  async everywhere(method, message, isExpected) {
+    for (const address of this.pages.values()) {
+      await until(`${method} at ${address}`, () => this.call(method, message, address).then(isExpected, () => false));
+    }
   }
 
   /** The address of the portal, once it answers. */
@@ -87,6 +116,21 @@ export class Cluster {
     const url = await readFile(join(this.directory, "portal.url"), "utf8");
     await until("the portal", () => fetch(`${url}/readyz`).catch(() => null));
     return url;
+  }
+
+  /** Starts another portal, with the same narrow role as that of `dev`. The caller ends it. @param {string[]} options */
+  async startPortal(...options) {
+    const portal = spawn(program, ["portal", "--listen", "127.0.0.1:0", "--profile", join(this.directory, "dev-portal/client.toml"), ...options]);
+    /** @type {string[]} */
+    const log = [];
+    await once(createInterface({ input: portal.stderr }).on("line", (line) => log.push(line)), "line");
+    return { process: portal, address: /^listening on (.*)/.exec(log[0])?.[1] ?? assert.fail(log[0]), log };
+  }
+
+  /** Where the page of a node listens, whatever its public address is. @param {number} node */
+  async listenAddress(node) {
+    const settings = await readFile(join(this.directory, `node${node}.toml`), "utf8");
+    return /\[page\]\s+listen = "(.+)"/.exec(settings)?.[1] ?? assert.fail(settings);
   }
 
   /** What a command of the program prints. @param {string[]} words */
@@ -104,16 +148,51 @@ export class Cluster {
    * Calls the API.
    * @param {string} method such as `TwinService/GetTwin`
    * @param {object} [message]
+   * @param {string} [address] of a node's page
    * @returns {Promise<any>}
    */
-  async call(method, message = {}) {
-    const [address] = this.pages.values();
+  async call(method, message = {}, address = [...this.pages.values()][0]) {
     const headers = { cookie: this.cookie, "content-type": "application/json", "connect-timeout-ms": "60000" };
     const body = JSON.stringify(message);
     const response = await fetch(`${address}/kvarter.v1.${method}`, { method: "POST", headers, body });
     const text = await response.text();
     if (!response.ok) throw new Error(`${method}: ${text}`);
     return JSON.parse(text);
+  }
+
+  /** Fails unless all are registered. @param {object[]} devices at most 1,000 */
+  async register(devices) {
+    const { registrations } = await this.call("TwinService/BatchRegisterDevices", { devices });
+    assert.deepEqual(registrations.filter((/** @type {any} */ one) => one.error), []);
+  }
+
+  /** Adds or extends kinds, which need no description. Returns when all nodes have them. @param {object[]} kinds */
+  async putKinds(...kinds) {
+    for (const kind of kinds) {
+      const { name, attributes } = await this.call("KindService/PutKind", { kind: { description: "A test needs it.", source: "this test", ...kind } });
+      await this.everywhere("KindService/GetKind", { name }, (known) => known.attributes?.length === attributes?.length);
+    }
+  }
+
+  /** @param {string} name `{district}/{device}` */
+  async twin(name) {
+    return (await this.call("TwinService/GetTwin", { name: fullName(name) })).twin;
+  }
+
+  /** The desired value in force, with its holder and its end. @param {string} name `{district}/{device}` @param {string} attribute */
+  async desired(name, attribute) {
+    return (await this.twin(name)).desired?.find((/** @type {any} */ one) => one.attribute === attribute);
+  }
+
+  /** A service takes a step. @param {string} name in full @param {string} kind @param {object} [content] */
+  async step(name, kind, content) {
+    const { cursor } = await this.call("ServiceSteps/GetServiceState", { name });
+    await this.call("ServiceSteps/StepService", { name, kind, expected: cursor, cursor, observeTime: new Date().toISOString(), ...content });
+  }
+
+  /** Sets a desired value as an operator. @param {string} name `{district}/{device}` @param {string} attribute @param {object} value */
+  set(name, attribute, value) {
+    return this.call("TwinService/PatchDesired", { name: fullName(name), set: [{ attribute, value }], priority: "PRIORITY_OPERATOR" });
   }
 
   /** Kills the process of a node. It starts again after 10 s. @param {number} node */
@@ -178,4 +257,17 @@ export async function cookieFor(link) {
   const response = await fetch(link);
   const [cookie = ""] = response.headers.getSetCookie();
   return cookie.split(";")[0];
+}
+
+/** Returns the port, which is a free one. @param {import("node:net").Server} server */
+export async function listen(server) {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return /** @type {import("node:net").AddressInfo} */ (server.address()).port;
+}
+
+export async function freePort() {
+  const server = createServer();
+  const port = await listen(server);
+  await once(server.close(), "close");
+  return port;
 }

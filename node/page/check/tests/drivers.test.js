@@ -1,29 +1,24 @@
 // On a phone: drive a tour through a dead spot, do a crew's work, and look up a bus and a parking place.
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import axe from "axe-core";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, until } from "./cluster.js";
-import { openPage, show } from "./page.js";
+import { NOON_AHEAD_HOURS, NOON_ZONE, PATIENCE_MS, listen, twin, until } from "./cluster.js";
+import { browser, cluster, start, stop } from "./harness.js";
+import { WCAG_AA, newWindow, openPage, show, violations } from "./page.js";
+import { assertTranslated } from "./portal.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
-/** It is about noon in the town, so its day does not end during the tests. The names of these zones have the opposite sign. */
-const AHEAD_HOURS = 12 - new Date().getUTCHours();
-const ZONE = `Etc/GMT${AHEAD_HOURS > 0 ? "-" : "+"}${Math.abs(AHEAD_HOURS)}`;
 const BINS = ["Vesterbro Torv", "Ny Munkegade", "Nørre Allé <b> & Co"];
 const WARNING = {
   messageType: "Alert", sender: "town.example", category: "Met", urgency: "Expected", severity: "Moderate", certainty: "Likely",
   event: "High water", eventDa: "Højvande", headlineDa: "Højvande", instruction: "Buses may be diverted.", area: "By the river",
 };
+const WARNED = `${Object.values(WARNING)} in centre harbour`;
+/** The browser writes the time of the last update, and has no pseudo-language. */
+const WEEKDAY = new Date().toLocaleString("en", { weekday: "long", timeZone: NOON_ZONE });
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
 /** @type {Page} */
 let office;
 let portalPort = 0;
@@ -42,25 +37,19 @@ const network = createServer((phone) => {
 
 /** @param {string} name @param {string} kind @param {string} title @param {Record<string, unknown>} [content] @param {number} [step] Moves it by some 100 m. */
 async function register(name, kind, title, content = {}, step = 0) {
-  const valueOf = (/** @type {unknown} */ value) => (typeof value === "number" ? { integer: value } : { text: typeof value === "string" ? value : JSON.stringify(value) });
-  const properties = Object.fromEntries(Object.entries(content).map(([attribute, value]) => [attribute, valueOf(value)]));
   const location = { latitude: 56.15 + step / 1000, longitude: 10.2 + step ** 2 / 1000 };
-  const devices = [{ name: `districts/${name.replace("/", "/devices/")}`, kind, title, location, properties }];
-  assert.equal((await cluster.call("TwinService/BatchRegisterDevices", { devices })).registrations[0].error, undefined);
+  await cluster.register([twin(name, kind, content, { title, location })]);
 }
 
 /** @param {string} record of the district `city` @param {string} attribute @returns {Promise<string>} */
 async function stored(record, attribute) {
-  const { twin } = await cluster.call("TwinService/GetTwin", { name: `districts/city/devices/${record}` }).catch(() => ({}));
-  return twin?.desired?.find((/** @type {any} */ one) => one.attribute === attribute)?.value.text ?? "";
+  return (await cluster.desired(`city/${record}`, attribute).catch(() => null))?.value.text ?? "";
 }
 
 /** @param {string} url @param {import("playwright-core").BrowserContextOptions} [options] */
 async function openPhone(url, options) {
   await until("the portal knows the address", async () => (await fetch(url)).ok);
-  const context = await browser.newContext({ viewport: { width: 390, height: 800 }, locale: "en-GB", ...options });
-  context.setDefaultTimeout(PATIENCE_MS);
-  const phone = await context.newPage();
+  const phone = await newWindow(browser, { viewport: { width: 390, height: 800 }, ...options });
   phone.on("pageerror", (error) => errors.push(error));
   await phone.goto(url);
   return phone;
@@ -69,10 +58,7 @@ async function openPhone(url, options) {
 /** With the variable SCREENSHOTS, it also saves a picture in that directory. @param {Page} page @param {string} name */
 async function checkAccessible(page, name) {
   if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}.png` });
-  await page.evaluate(axe.source);
-  /** @type {axe.AxeResults} */
-  const { violations } = await page.evaluate('axe.run({ runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"] })');
-  assert.deepEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`), [], name);
+  assert.deepEqual(await violations(page, { runOnly: WCAG_AA, preload: true }), [], name);
   assert.deepEqual(errors, []);
 }
 
@@ -80,10 +66,9 @@ async function checkAccessible(page, name) {
 const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
 
 before(async () => {
-  [cluster, browser] = await Promise.all([Cluster.start(1, { KVARTER_NODE__CITY__TIME_ZONE: ZONE }), launchBrowser()]);
+  await start(1, { KVARTER_NODE__CITY__TIME_ZONE: NOON_ZONE });
   portalPort = Number(new URL(await cluster.portal()).port);
-  await once(network.listen(0, "127.0.0.1"), "listening");
-  portal = `http://127.0.0.1:${/** @type {import("node:net").AddressInfo} */ (network.address()).port}`;
+  portal = `http://127.0.0.1:${await listen(network)}`;
   await until("the kind of links", () => cluster.call("KindService/GetKind", { name: "link" }).catch(() => null));
   for (const [index, title] of BINS.entries()) await register(`centre/bin-${index}`, "waste_container", title, {}, index + 1);
   await register("depot/truck", "fleet_vehicle", "Truck 1", { serviceProvided: "garbageCollection" });
@@ -91,20 +76,19 @@ before(async () => {
 }, { timeout: 2 * PATIENCE_MS });
 
 after(async () => {
-  await browser?.close();
-  await cluster?.stop();
+  await stop();
   network.close();
 });
 
 test("a board has live times, the timetable and warnings, and no live time while it gets no updates", async () => {
   const nowS = Math.round(Date.now() / 1000);
-  const localS = nowS + AHEAD_HOURS * 3600;
+  const localS = nowS + NOON_AHEAD_HOURS * 3600;
   await register("centre/stop-1", "bus_stop", "Bøgevej");
   await register("centre/bus", "bus", "");
   await register("centre/line", "timetable", "", {
     line: "2A", headSign: "Harbour", stops: ["centre/stop-1", "centre/stop-2"], stopSequences: [1, 2], arrivalTimes: [0, 300], departureTimes: [0, 300],
     trips: ["first", (localS % 86_400) + 600, "", "second", (localS % 86_400) + 1800, ""],
-    firstDay: new Date(localS * 1000).toISOString().slice(0, 10), operatingDays: "1", timezone: ZONE,
+    firstDay: new Date(localS * 1000).toISOString().slice(0, 10), operatingDays: "1", timezone: NOON_ZONE,
   });
   for (const district of ["centre", "harbour"]) {
     const warning = { ...WARNING, sentAt: nowS, expiresAt: nowS + 3600, districts: [district] };
@@ -122,6 +106,7 @@ test("a board has live times, the timetable and warnings, and no live time while
   assert.match(board, /High water in the centre.*\d+ min\s+2A\s+Harbour\s+Timetable; no live time\s+\d\d:\d\d/s);
   assert.doesNotMatch(board, /in the harbour/);
   await checkAccessible(phone, "board");
+  for (const url of [`${portal}/stops`, phone.url(), `${portal}/warnings`]) await assertTranslated(browser, url, `Bøgevej Harbour ${WARNED}`);
   await phone.getByLabel("Keep updated").uncheck();
   await phone.getByText("3 min late").waitFor({ state: "hidden" });
   await phone.close();
@@ -131,15 +116,16 @@ test("a parking place without a reading is unknown", async () => {
   await register("centre/garage", "garage", "Rådhuset", { totalSpotNumber: 100 }, 2);
   await register("centre/bay", "parking_bay", "");
   (await cluster.device("centre/garage")).types("occupiedSpotNumber=58");
-  await until("the count", async () => (await cluster.call("TwinService/GetTwin", { name: "districts/centre/devices/garage" })).twin.reported);
+  await until("the count", async () => (await cluster.twin("centre/garage")).reported);
   const phone = await openPhone(`${portal}/parking`, { locale: "da" });
   assert.match(await phone.locator("ol").innerText(), /Rådhuset.*42 ledige.*1 uden status\s+Ukendt/s);
   await checkAccessible(phone, "parking");
+  await assertTranslated(browser, phone.url(), "Rådhuset Centre");
   await phone.close();
 });
 
 test("a driver with only a phone drives a tour through a dead spot", async () => {
-  await until("the service", () => cluster.call("TwinService/GetTwin", { name: "districts/city/devices/waste" }).catch(() => null));
+  await until("the service", () => cluster.twin("city/waste").catch(() => null));
   await cluster.run("twin", "set", "city/waste", "mode=automatic", "period=1");
   await office.getByRole("link", { name: "Links for drivers and crews" }).click();
   await office.locator("select[name=whose]").selectOption("Truck 1");
@@ -151,6 +137,7 @@ test("a driver with only a phone drives a tour through a dead spot", async () =>
   const phone = await openPhone(link);
   await phone.getByText("Stop 1 of 4").waitFor();
   await checkAccessible(phone, "tour");
+  await assertTranslated(browser, link, `Truck ${BINS} ${WARNED} ${WEEKDAY}`);
   const gpx = await (await fetch(`${link}/route.gpx`)).text();
   const names = await phone.evaluate((gpx) => [...new DOMParser().parseFromString(gpx, "text/xml").querySelectorAll("rtept name")].map((name) => name.textContent?.slice(2)), gpx);
   assert.deepEqual(names.slice(0, 3).sort(), [...BINS].sort());
@@ -197,6 +184,7 @@ test("a crew closes its own work orders, and no others", async () => {
   await phone.getByText("Løst dæksel: Ikke gemt").waitFor();
   assert.equal(await stored("order-2", "status"), "open");
   await checkAccessible(phone, "crew");
+  await assertTranslated(browser, phone.url(), `hold øst Mørk lampe Skæv mast Løst dæksel Ved indkørslen ${WARNED} ${WEEKDAY}`);
 });
 
 test("a link reaches no further than its author's role, and ends with it", async () => {

@@ -1,16 +1,14 @@
 // Forms send what was typed. The tests type as people do, while a device keeps reporting and the page is drawn again.
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, until } from "./cluster.js";
+import { PATIENCE_MS, twin, until } from "./cluster.js";
+import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
 import { listedDevices, openPage, redraw, show, type } from "./page.js";
 
 const NUMBER = "VALUE_TYPE_NUMBER";
 const LEVEL = { name: "level", type: NUMBER, minimum: 0, maximum: 100 };
 const FOUNTAIN = {
   name: "fountain",
-  description: "Has a value of each type.",
-  source: "this test",
   attributes: [
     { number: 1, ...LEVEL, writable: true },
     { number: 2, name: "pattern", type: "VALUE_TYPE_ENUM", values: ["jet", "mist", "wave"], writable: true },
@@ -23,28 +21,18 @@ const FOUNTAIN = {
   alarms: ["hot high: heat > 90"],
 };
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
 /** @type {import("playwright-core").Page} */
 let page;
 /** @type {import("./cluster.js").Device} */
 let fountain;
 /** @type {NodeJS.Timeout} */
 let reporting;
-/** @type {string[]} */
-const problems = [];
 
 before(async () => {
-  browser = await launchBrowser();
-  cluster = await Cluster.start(1);
-  await cluster.call("KindService/PutKind", { kind: FOUNTAIN });
-  const devices = ["Algade", "Torvet"].map((street, index) => {
-    return { name: `districts/park/devices/fountain-${index}`, kind: "fountain", labels: { street } };
-  });
-  const order = { name: "districts/park/devices/order-1", kind: "work_order" };
-  await cluster.call("TwinService/BatchRegisterDevices", { devices: [...devices, order] });
+  await start(1);
+  await cluster.putKinds(FOUNTAIN);
+  const devices = ["Algade", "Torvet"].map((street, index) => twin(`park/fountain-${index}`, "fountain", {}, { labels: { street } }));
+  await cluster.register([...devices, twin("park/order-1", "work_order")]);
   fountain = await cluster.device("park/fountain-0");
   let round = 0;
   reporting = setInterval(() => {
@@ -56,11 +44,10 @@ before(async () => {
 
 after(async () => {
   clearInterval(reporting);
-  await browser?.close();
-  await cluster?.stop();
+  await stop();
 });
 
-afterEach(() => assert.deepEqual(problems.splice(0), []));
+afterEach(assertNoProblems);
 
 /** Opens the form of an attribute, and returns its field. @param {string} title */
 async function openForm(title) {
@@ -73,8 +60,7 @@ async function submit(device, attribute) {
   await redraw(page);
   await page.locator("form").getByRole("button", { name: /^(Set|Take over)$/ }).click();
   await page.locator("form").waitFor({ state: "detached" });
-  const { twin } = await cluster.call("TwinService/GetTwin", { name: `districts/${device.replace("/", "/devices/")}` });
-  return twin.desired.find((/** @type {any} */ one) => one.attribute === attribute);
+  return cluster.desired(device, attribute);
 }
 
 /** Waits until the page shows another reported value. @param {string} title */

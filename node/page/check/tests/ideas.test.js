@@ -2,22 +2,19 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, afterEach, before, test } from "node:test";
-import axe from "axe-core";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, until } from "./cluster.js";
-import { openPage, show } from "./page.js";
+import { PATIENCE_MS, fullName, until } from "./cluster.js";
+import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
+import { newWindow, openPage, show, violations } from "./page.js";
+import { assertTranslated } from "./portal.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
 const viewport = { width: 390, height: 844 };
 const BENCH = "A <b>bench</b> by the church";
 const POND = "A pond";
+const ENTERED = `${BENCH} ${POND} For a rest. Call. Oak lasts longest. DKK Spring Painted Put up`;
 const PRIVATE = /12345678|author@example/;
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
 /** @type {Page} */
 let staff;
 /** @type {Page} */
@@ -25,38 +22,28 @@ let citizen;
 let portal = "";
 /** The authors' links. */
 const links = { bench: "", pond: "" };
-/** @type {string[]} */
-const problems = [];
 
 before(async () => {
-  browser = await launchBrowser();
-  cluster = await Cluster.start(1);
+  await start(1);
   portal = await cluster.portal();
   staff = await openPage(browser, cluster, "/", { problems, viewport });
-  citizen = await browser.newPage({ viewport, locale: "en-GB" });
-  citizen.setDefaultTimeout(PATIENCE_MS);
+  citizen = await newWindow(browser, { viewport });
 }, { timeout: 2 * PATIENCE_MS });
 
-after(async () => {
-  await browser?.close();
-  await cluster?.stop();
-});
-
-afterEach(() => assert.deepEqual(problems.splice(0), []));
+after(stop);
+afterEach(assertNoProblems);
 
 const publicLink = (/** @type {string} */ link) => link.split("?")[0];
 const nameOf = (/** @type {string} */ link) => `city/idea-${publicLink(link).split("/").at(-1)}`;
-const fullName = (/** @type {string} */ name) => `districts/${name.replace("/", "/devices/")}`;
 const read = async (/** @type {string} */ url) => (await fetch(url, { headers: { "accept-language": "en" } })).text();
 const post = (/** @type {string} */ url, /** @type {Record<string, string>} */ form) => fetch(url, { method: "POST", body: new URLSearchParams(form) });
 const press = (/** @type {Page} */ page, /** @type {string} */ name) => page.getByRole("button", { name, exact: true }).last().click();
 const showIdea = (/** @type {string} */ link, /** @type {string} */ title) => show(staff, `/ideas?chosen=${nameOf(link)}`, `h1:text-is("${title}")`);
 
-/** @param {Page} page */
+/** Of a page of the portal, it also checks the translation. @param {Page} page */
 async function assertAccessible(page) {
-  await page.evaluate(axe.source);
-  const { violations } = /** @type {import("axe-core").AxeResults} */ (await page.evaluate("axe.run({ preload: false })"));
-  assert.deepEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`), []);
+  assert.deepEqual(await violations(page), []);
+  if (page === citizen) await assertTranslated(browser, page.url(), ENTERED);
 }
 
 /** Opens a page of the portal once it has the text. @param {string} url @param {string} text */
@@ -102,9 +89,7 @@ test("an idea is public only after moderation, and without what staff have remov
   assert.equal((await post(`${portal}/ideas/new/details`, { ...pond, text: "x".repeat(1001) })).status, 400);
 
   await staff.getByText("2 new ideas").waitFor();
-  await cluster.call("TwinService/PatchDesired", {
-    name: "districts/city/devices/ideas", priority: "PRIORITY_OPERATOR", set: [{ attribute: "supportNeeded", value: { integer: "6" } }],
-  });
+  await cluster.set("city/ideas", "supportNeeded", { integer: "6" });
   await staff.locator(".system-states").getByRole("link", { name: "Citizens" }).click();
   await staff.getByRole("link", { name: "Settings" }).click();
   await staff.getByText("Supporters needed").first().waitFor();
@@ -123,7 +108,7 @@ test("an idea is public only after moderation, and without what staff have remov
 
 test("only its author withdraws an idea, which erases it", async () => {
   const { url } = await post(`${portal}/ideas/new/details`, { title: "Call 12345678", text: "12345678", email: "author@example.org" });
-  const stored = async () => JSON.stringify(await cluster.call("TwinService/GetTwin", { name: fullName(nameOf(url)) }));
+  const stored = async () => JSON.stringify(await cluster.twin(nameOf(url)));
   assert.equal((await post(publicLink(url), { action: "withdraw" })).status, 404);
   assert.match(await stored(), PRIVATE);
   await post(url, { action: "withdraw" });
@@ -164,9 +149,7 @@ test("staff run a round, whose ballot no later change reaches", async () => {
   assert.equal(codes.length, 2);
   await confirm("Open the vote");
   await visit(publicLink(links.bench), "Vote: Spring");
-  await cluster.call("TwinService/PatchDesired", {
-    name: fullName(nameOf(links.bench)), priority: "PRIORITY_OPERATOR", set: [{ attribute: "cost", value: { integer: "999999" } }],
-  });
+  await cluster.set(nameOf(links.bench), "cost", { integer: "999999" });
   await assert.rejects(cluster.run("twin", "set", new URL(staff.url()).searchParams.get("chosen") ?? "", "budget=1"), /was fixed/);
   await citizen.getByRole("link", { name: "Vote: Spring" }).click();
   await citizen.waitForURL(/\/vote\//);
@@ -197,14 +180,14 @@ test("citizens follow the work, and the town counts it", async () => {
   await assertAccessible(citizen);
   await assertAccessible(staff);
   await until("the figure", async () => {
-    const { twin } = await cluster.call("TwinService/GetTwin", { name: "districts/city/devices/ideas" });
-    return twin.reported.some((/** @type {any} */ { attribute, value }) => attribute === "completedIdeas" && value.integer === "1");
+    const { reported } = await cluster.twin("city/ideas");
+    return reported.some((/** @type {any} */ { attribute, value }) => attribute === "completedIdeas" && value.integer === "1");
   });
 });
 
 test("a prank locks nobody out once staff have rejected it in one step", async () => {
   const prank = (/** @type {number} */ number) => ({ name: fullName(`city/idea-${number}`), kind: "idea", properties: { proposal: { text: number < 20 ? "Free beer" : "Free pizza" } } });
-  await cluster.call("TwinService/BatchRegisterDevices", { devices: Array.from({ length: 500 }, (_, number) => prank(number)) });
+  await cluster.register(Array.from({ length: 500 }, (_, number) => prank(number)));
   const propose = async () => (await post(`${portal}/ideas/new/details`, { title: "A swing", text: "By the school." })).status;
   await until("the alarm", async () => (await cluster.run("alarm", "list", "--json")).includes("moderation_nearly_full"));
   const rejectAll = ["inbox", "reject-all", "No.", "--ideas", "--containing", "PIZZA", "--json"];

@@ -1,26 +1,21 @@
 // The control room leads a cloudburst from Today to its end, and the portal serves only what was released.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import axe from "axe-core";
-import { launchBrowser } from "./browser.js";
-import { Cluster, cookieFor, until } from "./cluster.js";
-import { openPage } from "./page.js";
+import { cookieFor, until } from "./cluster.js";
+import { browser, cluster, problems, start, stop } from "./harness.js";
+import { openPage, violations } from "./page.js";
 
 const HEADLINE = "Water <b>&</b> mud";
 const location = { latitude: 56.15, longitude: 10.2 };
 
 test("an operator takes a cloudburst, approves a step, releases and cancels a warning, and closes it", async (context) => {
-  const cluster = await Cluster.start(1);
-  context.after(() => cluster.stop());
+  context.after(stop);
+  await start(1);
   await cluster.run("incident", "playbook", "apply", "--examples");
   const reports = Array.from({ length: 6 }, (_, number) => ({ name: `districts/city/devices/report-${number}`, kind: "report", location, properties: { category: { text: "flooding" } } }));
   const devices = [{ name: "districts/quay/devices/district", kind: "district", title: "Kajen", location }, { name: "districts/quay/devices/lamp", kind: "luminaire", location }];
-  await cluster.call("TwinService/BatchRegisterDevices", { devices });
-  await cluster.call("TwinService/BatchRegisterDevices", { devices: reports });
-  const browser = await launchBrowser();
-  context.after(() => browser.close());
-  /** @type {string[]} */
-  const problems = [];
+  await cluster.register(devices);
+  await cluster.register(reports);
   const page = await openPage(browser, cluster, "/", { problems, viewport: { width: 390, height: 844 } });
   const click = (/** @type {string} */ name, within = "main") => page.locator(within).getByRole("button", { name, exact: true }).click();
   const portal = await cluster.portal();
@@ -38,14 +33,11 @@ test("an operator takes a cloudburst, approves a step, releases and cancels a wa
   await click("Review warning");
   await page.getByLabel("Headline in English").fill(HEADLINE);
   await page.getByLabel("Sender").fill("town.example");
-  await page.evaluate(axe.source);
-  const faults = await page.evaluate(async () => (await /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run("main", { preload: false })).violations.map(({ id }) => id));
-  assert.deepEqual(faults, []);
+  assert.deepEqual(await violations(page, {}, "main"), []);
   await page.getByText("Done · 1 device").waitFor();
   await page.getByText("Sets “Light level” to 100").waitFor();
   // The page's polling must not learn of the warning before the dialog does.
-  const withoutWarning = (/** @type {string | null} */ text) => text?.replaceAll("-warning", "-unknown");
-  await page.route(/BatchGetTwins/, (route, request) => route.continue({ url: withoutWarning(request.url()), postData: withoutWarning(request.postData()) }));
+  await page.route(/ListWarnings.*stalenessMaxMs/, (route) => route.fulfill({ json: {} }));
   await click("Release to the public");
   const released = await until("the warning in the feed", async () => /cap\+xml" href="([^"]+)"/.exec(await feed())?.[1]);
   assert.match(await (await fetch(released)).text(), /<headline>Water &lt;b&gt;&amp;&lt;\/b&gt; mud<\/headline>/);

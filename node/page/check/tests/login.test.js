@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { copyFile, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer, request as send } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,8 +11,9 @@ import { pipeline } from "node:stream";
 import { after, afterEach, before, test } from "node:test";
 import { promisify } from "node:util";
 import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, until } from "./cluster.js";
-import { CLIENT_SECRET, IdentityProvider, listen } from "./provider.js";
+import { Cluster, PATIENCE_MS, listen, until } from "./cluster.js";
+import { newWindow } from "./page.js";
+import { CLIENT_SECRET, IdentityProvider } from "./provider.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -49,10 +50,7 @@ before(async () => {
     KVARTER_NODE__OIDC__ROLES_CLAIM: "/realm_access/roles",
   });
   await until("a lamp is registered", () => cluster.run("twin", "register", "quay/lamp-1", "--kind", "luminaire").catch(() => null));
-  nodes = await Promise.all([1, 2, 3].map(async (node) => {
-    const settings = await readFile(join(cluster.directory, `node${node}.toml`), "utf8");
-    return `http://${/\[page\]\s+listen = "(.+)"/.exec(settings)?.[1]}`;
-  }));
+  nodes = await Promise.all([1, 2, 3].map(async (node) => `http://${await cluster.listenAddress(node)}`));
   proxy.on("request", forward);
   await until("all nodes serve their pages", () => cluster.form().then(() => true, () => false));
   await until("all nodes know each other's keys", async () => {
@@ -97,9 +95,7 @@ async function sessionsOf(subject) {
 
 /** Opens `url` in a browser without cookies. @param {string} url */
 async function open(url) {
-  const context = await browser.newContext({ locale: "en-GB" });
-  context.setDefaultTimeout(PATIENCE_MS);
-  const page = await context.newPage();
+  const page = await newWindow(browser);
   await page.goto(url);
   return page;
 }
@@ -193,7 +189,7 @@ test("roles in the access token count, also after the provider has changed its k
 
 test("somebody without a role learns which subjects could get one, and is not stored", async () => {
   const page = await logIn("guest");
-  assert.match(await page.getByRole("alert").innerText(), /person:guest@city.example has no role.*group:\/visitors/);
+  assert.match(await page.locator("details").innerText(), /person:guest@city.example has no role.*group:\/visitors/);
   const revoked = cluster.call("AccessService/RevokeCredentials", { subject: "guest@city.example" });
   await assert.rejects(revoked, /is not known to this cluster/);
 });
@@ -214,8 +210,10 @@ test("a personal link works once the person has a role, and revoking it ends the
   const page = await open(link.address);
   await page.getByText("has no role").waitFor();
   await grant("reader", "eva@city.example");
+  // She has followed a link to a view before.
+  await page.goto(`${address}/devices?kind=luminaire`);
   await page.goto(link.address);
-  await page.locator(".map-legend").getByText("Lamps").waitFor();
+  await showsLamp(page);
   assert.equal((await callAs(page, "AccessService/GetCaller")).subject, link.subject);
   assert.deepEqual((await sessionsOf("eva@city.example")).map(({ id }) => id), [link.credential]);
   assert.equal((await fetch(link.address)).status, 401);

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { Space } from "../../web/map/space.js";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, until } from "./cluster.js";
+import { PATIENCE_MS, until } from "./cluster.js";
+import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
 import { openPage, pixelsOf, show } from "./page.js";
 
 /** Colours of the dark map. */
@@ -24,14 +24,8 @@ const at = ({ latitude, longitude }) => `at=${latitude},${longitude},17`;
 /** @param {string} id */
 const full = (id) => `districts/town/devices/${id}`;
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
 /** @type {import("playwright-core").Page} */
 let page;
-/** @type {string[]} */
-const problems = [];
 
 /** @param {string} name @param {{latitude: number, longitude: number}[]} places */
 function street(name, places) {
@@ -47,16 +41,14 @@ function set(name, values) {
 /** Three kilns at one place, of which the second is too hot. Alarms take a while, so this comes first. */
 async function heatKilns() {
   const attributes = [{ number: 1, name: "heat", type: "VALUE_TYPE_NUMBER" }];
-  const kind = { name: "kiln", description: "Burns clay.", source: "this test", attributes, alarms: ["warm low: heat > 10", "hot critical: heat > 90"] };
-  await cluster.call("KindService/PutKind", { kind });
+  await cluster.putKinds({ name: "kiln", attributes, alarms: ["warm low: heat > 10", "hot critical: heat > 90"] });
   const heats = { "kiln-1": 20, "kiln-2": 95, "kiln-3": 20 };
-  await cluster.call("TwinService/BatchRegisterDevices", { devices: Object.keys(heats).map((id) => ({ name: full(id), kind: "kiln", location: POTTERY })) });
+  await cluster.register(Object.keys(heats).map((id) => ({ name: full(id), kind: "kiln", location: POTTERY })));
   await Promise.all(Object.entries(heats).map(async ([id, heat]) => (await cluster.device(`town/${id}`)).types(`heat=${heat}`)));
 }
 
 before(async () => {
-  browser = await launchBrowser();
-  cluster = await Cluster.start(1);
+  await start(1);
   await heatKilns();
   const twins = {
     "road-1": street("Algade", [SOUTH, CORNER]),
@@ -72,20 +64,15 @@ before(async () => {
     "tour-1": { kind: "tour" },
   };
   const devices = Object.entries(twins).map(([id, twin]) => ({ ...twin, name: full(id) }));
-  const { registrations } = await cluster.call("TwinService/BatchRegisterDevices", { devices });
-  assert.deepEqual(registrations.flatMap((/** @type {{error?: string}} */ one) => one.error ?? []), []);
+  await cluster.register(devices);
   const [lamp, bus] = await Promise.all(["town/lamp-1", "town/bus-1"].map((name) => cluster.device(name)));
   lamp.types("dimmingLevel=100");
   bus.types("location=56.1505,10.201 line=2A tripId=morning delay=200");
   page = await openPage(browser, cluster, "/", { problems });
 }, { timeout: 2 * PATIENCE_MS });
 
-after(async () => {
-  await browser?.close();
-  await cluster?.stop();
-});
-
-afterEach(() => assert.deepEqual(problems.splice(0), []));
+after(stop);
+afterEach(assertNoProblems);
 
 /** @param {string} colour @param {number} [radius] */
 const shows = (colour, radius) => until(`the map has the colour ${colour}`, async () => (await pixelsOf(page, colour, radius)) > 0);
@@ -148,7 +135,7 @@ test("icons at one place stand above each other, as long as there is room", () =
 test("the first view of a small town leaves out a device at 0,0 and one with swapped coordinates", async () => {
   const places = [{ latitude: 0, longitude: 0 }, { latitude: 10.2, longitude: 56.15 }];
   const devices = places.map((location, index) => ({ name: full(`misplaced-${index}`), kind: "waste_container", location }));
-  await cluster.call("TwinService/BatchRegisterDevices", { devices });
+  await cluster.register(devices);
   await until("the page has them", () => page.evaluate(async () => (await import("/city.js")).city.value.names.includes("town/misplaced-1")));
   await show(page, "/devices", ".device-list");
   await show(page, "/systems/waste", ".system canvas.city");

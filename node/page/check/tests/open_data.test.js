@@ -1,22 +1,16 @@
 // Open data in an empty town: what an engineer can publish, what readers get, and what stays closed.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
-import { createServer } from "node:net";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { after, before, test } from "node:test";
-import axe from "axe-core";
-import { launchBrowser } from "./browser.js";
-import { Cluster, cookieFor, until } from "./cluster.js";
-import { openPage } from "./page.js";
+import { cookieFor, freePort, until } from "./cluster.js";
+import { browser, cluster, start, stop } from "./harness.js";
+import { WCAG_AA, openPage, violations } from "./page.js";
+import { assertTranslated } from "./portal.js";
 
 const TERMS = ["--licence", "CC-BY-4.0", "--contact", "data@example.org", "--interval", "1d", "--publisher", "Example Municipality"];
 const DATA_SET = "districts/city/devices/data-wells";
 
-/** @type {Cluster} */
-let cluster;
 let url = "";
 
 const profileOf = (/** @type {string} */ role) => join(cluster.directory, `${role}.toml`);
@@ -40,7 +34,7 @@ async function putWell(about, further = "") {
 }
 
 before(async () => {
-  cluster = await Cluster.start(1);
+  await start(1);
   url = await cluster.portal();
   for (const role of ["engineer", "operator"]) {
     await cluster.run("client", "add", role, "--out", profileOf(role));
@@ -48,7 +42,7 @@ before(async () => {
   }
   await putWell("");
   const well = { kind: "well", title: "=Bøgevej, 1", location: { latitude: 56.15, longitude: 10.21 }, labels: { key: "secret" } };
-  await cluster.call("TwinService/BatchRegisterDevices", { devices: ["north", "south"].map((district) => ({ ...well, name: `districts/${district}/devices/well` })) });
+  await cluster.register(["north", "south"].map((district) => ({ ...well, name: `districts/${district}/devices/well` })));
   for (const [name, line] of [["north/well", "level=42 flow=7 code=secret"], ["south/well", "level=999"]]) {
     const device = await cluster.device(name);
     device.types(line);
@@ -56,7 +50,7 @@ before(async () => {
   }
 });
 
-after(() => cluster?.stop());
+after(stop);
 
 test("only engineers publish, and only what kinds allow", async () => {
   await assert.rejects(publish("bins waste_container", "operator"), /role engineer/);
@@ -81,8 +75,7 @@ test("sums over households stay closed for every client, until an admin removes 
   const chosen = await publish("figures city_figures");
   assert.match(chosen, /pm10Completeness/);
   assert.doesNotMatch(chosen, /vehicleEnergy|buildingEnergySaved|badHeatInstallations|moneySaved|co2Saved/);
-  const set = [{ attribute: "publishedAttributes", value: { text: "moneySaved" } }];
-  const patch = () => cluster.call("TwinService/PatchDesired", { name: "districts/city/devices/data-figures", set, priority: "PRIORITY_OPERATOR" });
+  const patch = () => cluster.set("city/data-figures", "publishedAttributes", { text: "moneySaved" });
   await assert.rejects(patch(), /one household/);
   const file = join(cluster.directory, "figures.yaml");
   await writeFile(file, (await cluster.run("kind", "get", "city_figures", "--yaml")).replaceAll("about_people: true", "about_people: false"));
@@ -138,18 +131,13 @@ test("caches, other sites and readers of ranges are served", async () => {
 });
 
 test("the calls to the cluster depend on time, and not on the readers", async (context) => {
-  const free = createServer().listen(0, "127.0.0.1");
-  await once(free, "listening");
-  const admin = `127.0.0.1:${/** @type {import("node:net").AddressInfo} */ (free.address()).port}`;
-  await once(free.close(), "close");
-  const options = ["--listen", "127.0.0.1:0", "--admin-listen", admin, "--no-photos", "--rate-max", "9999", "--client-rate-max", "9999"];
-  const portal = spawn(process.env.KVARTER ?? "", ["portal", "--profile", profileOf("dev-portal/client"), ...options]);
-  context.after(() => portal.kill());
-  const [line] = await once(createInterface({ input: portal.stderr }), "line");
+  const admin = `127.0.0.1:${await freePort()}`;
+  const portal = await cluster.startPortal("--admin-listen", admin, "--no-photos", "--rate-max", "9999", "--client-rate-max", "9999");
+  context.after(() => portal.process.kill());
   const began = Date.now();
   await Promise.all(Array.from({ length: 20 }, async (_, reader) => {
     for (let round = 0; round < 25; round += 1) {
-      const response = await fetch(`${line.split(" ").at(-1)}/data/wells/${reader % 2 ? "current" : "history"}.csv?${round}`);
+      const response = await fetch(`${portal.address}/data/wells/${reader % 2 ? "current" : "history"}.csv?${round}`);
       assert.match(await response.text(), /north/);
     }
   }));
@@ -160,17 +148,13 @@ test("the calls to the cluster depend on time, and not on the readers", async (c
   assert.ok(calls <= 10 + (callsPerSecond * (Date.now() - began)) / 1000, `${calls} calls`);
 });
 
-test("citizens and staff see the data sets", async (context) => {
-  const browser = await launchBrowser();
-  context.after(() => browser.close());
+test("citizens and staff see the data sets", async () => {
   await until("the service", async () => (await cluster.run("data", "list")).includes("fresh"));
   const phone = await browser.newPage({ viewport: { width: 360, height: 740 } });
   for (const path of ["/data", "/data/reports", "/data/wells?lang=da"]) {
     await phone.goto(url + path);
-    await phone.evaluate(axe.source);
-    const options = { runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"], preload: false };
-    const { violations } = await phone.evaluate((options) => /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run(options), options);
-    assert.deepEqual(violations.map(({ id }) => `${path}: ${id}`), []);
+    assert.deepEqual(await violations(phone, { runOnly: WCAG_AA }), [], path);
+    await assertTranslated(browser, url + path.split("?")[0], "reports wells south level flow Example Municipality data@example.org");
   }
   assert.equal(await phone.locator("h1").textContent(), "<b>wells</b>");
   assert.equal(await phone.getByRole("cell", { name: "42.0" }).count(), 1);
@@ -179,9 +163,7 @@ test("citizens and staff see the data sets", async (context) => {
   await staff.getByRole("listitem").filter({ hasText: "<b>wells</b>" }).getByText("Up to date").waitFor();
 });
 
-test("an indicator has its value, and one without sensors has none", async (context) => {
-  const browser = await launchBrowser();
-  context.after(() => browser.close());
+test("an indicator has its value, and one without sensors has none", async () => {
   await cluster.run("twin", "register", "north/repair", "--kind", "work_order", "status=open");
   const staff = await openPage(browser, cluster, "/indicators");
   await staff.getByRole("row").filter({ hasText: "Open work orders" }).getByText("1", { exact: true }).waitFor();

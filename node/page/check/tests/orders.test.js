@@ -1,10 +1,9 @@
 // Orders on the page: a street is dimmed, halted and undone. The test plays the lamps.
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import axe from "axe-core";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, until } from "./cluster.js";
-import { openPage, show } from "./page.js";
+import { PATIENCE_MS, twin, until } from "./cluster.js";
+import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
+import { openPage, show, violations } from "./page.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -12,45 +11,27 @@ import { openPage, show } from "./page.js";
 const STREETS = ["Bøgevej", "Bøgevej", "Bøgevej", "Algade"];
 const MARKUP = "<img src=x onerror=alert(1)>";
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
-/** @type {string[]} */
-const problems = [];
-
-const lamp = (/** @type {number} */ index) => `districts/park/devices/lamp-${index}`;
-
 /** The value that a person or an order holds. @param {number} index */
 async function held(index) {
-  const { twin } = await cluster.call("TwinService/GetTwin", { name: lamp(index) });
-  return twin.desired?.find((/** @type {{priority: string}} */ one) => one.priority === "PRIORITY_OPERATOR");
+  const { desired } = await cluster.twin(`park/lamp-${index}`);
+  return desired?.find((/** @type {{priority: string}} */ one) => one.priority === "PRIORITY_OPERATOR");
 }
 
 /** @param {Page} page */
-async function violations(page) {
-  await page.evaluate(axe.source);
-  return page.evaluate(async () => {
-    const found = await /** @type {any} */ (window).axe.run({ resultTypes: ["violations"], preload: false });
-    const isTooWide = [document.documentElement, ...document.querySelectorAll("main")].some((one) => one.scrollWidth > one.clientWidth);
-    return [...found.violations.map((/** @type {{id: string}} */ one) => one.id), ...(isTooWide ? ["too wide"] : [])];
-  });
+async function assertAccessible(page) {
+  assert.deepEqual(await violations(page), []);
+  assert.ok(await page.locator("html, main").evaluateAll((all) => all.every((one) => one.scrollWidth <= one.clientWidth)), "too wide");
 }
 
 before(async () => {
-  browser = await launchBrowser();
-  cluster = await Cluster.start(1);
-  const devices = STREETS.map((street, index) => ({ name: lamp(index), kind: "luminaire", labels: { street } }));
-  await cluster.call("TwinService/BatchRegisterDevices", { devices });
+  await start(1);
+  const devices = STREETS.map((street, index) => twin(`park/lamp-${index}`, "luminaire", {}, { labels: { street } }));
+  await cluster.register(devices);
   await Promise.all([0, 1].map((index) => cluster.device(`park/lamp-${index}`, "--obey")));
 }, { timeout: 2 * PATIENCE_MS });
 
-after(async () => {
-  await browser?.close();
-  await cluster?.stop();
-});
-
-afterEach(() => assert.deepEqual(problems.splice(0), []));
+after(stop);
+afterEach(assertNoProblems);
 
 test("a street is dimmed in three clicks, the order outlives its browser, and halting and undoing are one click each", async () => {
   await cluster.run("twin", "set", "park/lamp-0", "dimmingLevel=93", "--for", "9h");
@@ -98,11 +79,11 @@ test("devices from the map get an order on a phone in Danish, and a wrong addres
   await page.getByLabel("Årsag").fill(MARKUP);
   await page.getByRole("button", { name: "Gennemse" }).click();
   await page.getByText(/gælder i 1 t 30 min/).waitFor();
-  assert.deepEqual(await violations(page), []);
+  await assertAccessible(page);
   await page.getByRole("button", { name: "Send til 1 enhed" }).click();
   await page.locator(".order-progress").getByText("Udført").waitFor();
   await page.locator(".row-title").getByText(MARKUP).waitFor();
-  assert.deepEqual(await violations(page), []);
+  await assertAccessible(page);
   const { value, untilTime } = await held(1);
   const minutes = (Date.parse(untilTime) - Date.now()) / 60_000;
   assert.ok(value.number === 55 && minutes > 85 && minutes <= 90, `${value.number} for ${minutes} min`);

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, cookieFor, until } from "./cluster.js";
+import { PATIENCE_MS, cookieFor, until } from "./cluster.js";
+import { browser, cluster, start, stop } from "./harness.js";
 import { colourOf, listedDevices, openPage } from "./page.js";
 
 /** The colour of a lamp that is off, on the dark map. */
@@ -13,18 +13,13 @@ const MIDDLE = { latitude: 56.15, longitude: 10.2 };
 /** Rows and columns of lamps on each side of the middle. */
 const SIDE = 158;
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
 /** The first leader of shard 1. */
 let node = 0;
 /** The table of the harbour, which comes from that node. @type {import("playwright-core").Page} */
 let page;
 
 before(async () => {
-  browser = await launchBrowser();
-  cluster = await Cluster.start();
+  await start(3);
   await register("lamp-1", "lamp-2");
   const { shards } = await cluster.call("ClusterAdmin/GetClusterStatus");
   node = Number(shards[1].leader);
@@ -32,10 +27,7 @@ before(async () => {
   await hasAll();
 }, { timeout: 2 * PATIENCE_MS });
 
-after(async () => {
-  await browser?.close();
-  await cluster?.stop();
-});
+after(stop);
 
 /** @param {string[]} names */
 function register(...names) {
@@ -98,8 +90,8 @@ test("among 100,000 devices, a lamp has the colour of its state, and a click the
   const lamp = await cluster.device("centre/lamp");
   lamp.types("dimmingLevel=0");
   await until("the lamp is known to be dark", async () => {
-    const { twin } = await cluster.call("TwinService/GetTwin", { name: "districts/centre/devices/lamp" });
-    return twin.reported?.some((/** @type {any} */ one) => one.attribute === "dimmingLevel");
+    const { reported } = await cluster.twin("centre/lamp");
+    return reported?.some((/** @type {any} */ one) => one.attribute === "dimmingLevel");
   });
 
   const map = await openPage(browser, cluster, `/?at=${MIDDLE.latitude},${MIDDLE.longitude},13`);

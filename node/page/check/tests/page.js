@@ -1,5 +1,16 @@
 // The page in a browser that has a session.
+import axe from "axe-core";
 import { PATIENCE_MS } from "./cluster.js";
+
+/** The rules of axe-core for WCAG 2.2 AA. */
+export const WCAG_AA = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
+
+/** An empty window without cookies. @param {import("playwright-core").Browser} browser @param {import("playwright-core").BrowserContextOptions} [options] */
+export async function newWindow(browser, options) {
+  const context = await browser.newContext({ locale: "en-GB", ...options });
+  context.setDefaultTimeout(PATIENCE_MS);
+  return context.newPage();
+}
 
 /**
  * Opens the page in a browser window of its own.
@@ -10,15 +21,12 @@ import { PATIENCE_MS } from "./cluster.js";
  *   `node`: whose page. `problems` gets errors, and requests that are not to a node. `cookie`: of another user than the admin.
  */
 export async function openPage(browser, cluster, path, { node, problems = [], cookie = cluster.cookie, ...options } = {}) {
-  const viewport = { width: 1280, height: 800 };
-  const context = await browser.newContext({ viewport, locale: "en-GB", colorScheme: "dark", ...options });
-  context.setDefaultTimeout(PATIENCE_MS);
+  const page = await newWindow(browser, { viewport: { width: 1280, height: 800 }, colorScheme: "dark", ...options });
   const nodes = [...cluster.pages.values()];
   const url = cluster.pages.get(node ?? 0) ?? nodes[0];
   const [name, value] = cookie.split("=");
-  await context.addCookies([{ name, value, url }]);
+  await page.context().addCookies([{ name, value, url }]);
 
-  const page = await context.newPage();
   page.on("pageerror", (error) => problems.push(String(error)));
   page.on("console", (message) => {
     if (message.type() === "error") problems.push(`${message.text()} ${message.location().url}`);
@@ -102,4 +110,17 @@ export function pixelsOf(page, colour, radius = 2000) {
     }
     return count;
   }, { colour, radius });
+}
+
+/**
+ * What axe-core finds.
+ * @param {import("playwright-core").Page} page @param {axe.RunOptions} [options] @param {string} [within] a selector
+ */
+export async function violations(page, options = {}, within) {
+  if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
+  const results = await page.evaluate(({ options, within }) => {
+    const checker = /** @type {typeof axe} */ (/** @type {any} */ (window).axe);
+    return checker.run(within ?? document, { resultTypes: ["violations"], preload: false, ...options });
+  }, { options, within });
+  return results.violations.map(({ id, nodes }) => `${id} at ${nodes.map((node) => node.target.join(" ")).join(", ")}`);
 }

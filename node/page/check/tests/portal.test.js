@@ -1,6 +1,5 @@
 // The portal in an empty town: a citizen on a phone, another system by Open311, and the limits.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, readdir, rm, utimes, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
@@ -8,18 +7,17 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import axe from "axe-core";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, until } from "./cluster.js";
+import { fullName, listen, until } from "./cluster.js";
+import { browser, cluster, problems, start, stop } from "./harness.js";
+import { WCAG_AA, newWindow, violations } from "./page.js";
+import { assertTranslated } from "./portal.js";
 
 const LAMP = { latitude: 56.15, longitude: 10.21 };
 const TEXT = "Dark <b>since</b> Monday & sparks, see http://spam.example";
+const FIELD = "Number on the pole";
+const ENTERED = `Møllestien ${TEXT} ${FIELD}`;
 const KEY = "0123456789abcdef0123";
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
 /** @type {import("playwright-core").Page} */
 let phone;
 /** @type {import("node:child_process").ChildProcess | undefined} */
@@ -28,8 +26,6 @@ let url = "";
 let photo = new Blob();
 /** @type {string[]} */
 const mails = [];
-/** @type {string[]} */
-const problems = [];
 
 const mailServer = createServer((socket) => {
   /** @type {string[] | undefined} */
@@ -46,7 +42,6 @@ const mailServer = createServer((socket) => {
 });
 
 const inData = (/** @type {string} */ name) => join(cluster.directory, name);
-const twinName = (/** @type {string} */ name) => `districts/${name.replace("/", "/devices/")}`;
 const statusOf = async (/** @type {string} */ path, options = {}) => (await fetch(new URL(path, url), options)).status;
 const textOf = async (/** @type {string} */ path) => (await fetch(new URL(path, url))).text();
 const open311 = async (/** @type {string} */ path) => JSON.parse(await textOf(`/open311/v2/${path}`));
@@ -60,11 +55,6 @@ async function contentOf(kind) {
   return Object.fromEntries(desired.map((/** @type {any} */ { attribute, value }) => [attribute, value]));
 }
 
-/** @param {string} name @param {string} attribute @param {object} value */
-function set(name, attribute, value) {
-  return cluster.call("TwinService/PatchDesired", { name: twinName(name), set: [{ attribute, value }], priority: "PRIORITY_OPERATOR" });
-}
-
 /** @param {string} path @param {Record<string, string | Blob>} fields */
 function post(path, fields, headers = {}) {
   const body = new FormData();
@@ -76,32 +66,27 @@ async function stopPortal() {
   if (portal?.kill()) assert.deepEqual(await once(portal, "exit"), [0, null]);
 }
 
-/** Replaces the portal with a new one that has the same narrow role as that of `dev`. @param {string[]} options */
+/** Replaces the portal with a new one. @param {string[]} options */
 async function startPortal(...options) {
   await stopPortal();
-  const files = ["--profile", "dev-portal/client.toml", "--photos", "photos", "--mail", "mail.toml", "--api-keys", "keys"];
-  const words = files.map((word) => (word.startsWith("--") ? word : inData(word)));
-  const started = spawn(process.env.KVARTER ?? "", ["portal", "--listen", "127.0.0.1:0", ...words, ...options]);
-  portal = started;
-  const [line] = await once(createInterface({ input: started.stderr }), "line");
-  url = /^listening on (.*)/.exec(line)?.[1] ?? assert.fail(line);
+  const started = await cluster.startPortal("--photos", inData("photos"), "--mail", inData("mail.toml"), "--api-keys", inData("keys"), ...options);
+  portal = started.process;
+  url = started.address;
 }
 
 const photoFiles = async (/** @type {string} */ directory) => (await readdir(inData(directory))).filter((name) => name.endsWith(".jpg")).sort();
 
-/** Checks WCAG 2.2 AA in both colour schemes. `SCREENSHOTS` names a directory for pictures. @param {string} name */
+/** Checks WCAG 2.2 AA in both colour schemes, and the translation. `SCREENSHOTS` names a directory for pictures. @param {string} name */
 async function inspect(name) {
   await phone.waitForLoadState();
-  await phone.evaluate(axe.source);
   for (const colorScheme of /** @type {const} */ (["dark", "light"])) {
     await phone.emulateMedia({ colorScheme });
-    const runOnly = colorScheme === "dark" ? ["cat.color"] : ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
-    const options = { runOnly, preload: false, rules: { "color-contrast-enhanced": { enabled: false } } };
-    const { violations } = await phone.evaluate((options) => /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run(options), options);
-    assert.deepEqual(violations.map(({ id, nodes }) => `${name}: ${id} at ${nodes[0].target}`), []);
+    const runOnly = colorScheme === "dark" ? ["cat.color"] : WCAG_AA;
+    assert.deepEqual(await violations(phone, { runOnly, rules: { "color-contrast-enhanced": { enabled: false } } }), [], name);
     if (process.env.SCREENSHOTS) await phone.screenshot({ path: join(process.env.SCREENSHOTS, `portal-${name}-${colorScheme}.png`), caret: "initial" });
   }
   assert.equal(await phone.evaluate(() => document.documentElement.scrollWidth), 390);
+  await assertTranslated(browser, phone.url().replace("&lang=da", ""), ENTERED);
 }
 
 /** Reloads the page until it has `text`, slowly enough for one client's limits. @param {RegExp} text */
@@ -110,31 +95,34 @@ function shows(text) {
 }
 
 before(async () => {
-  [cluster, browser] = await Promise.all([Cluster.start(), launchBrowser(), once(mailServer.listen(0, "127.0.0.1"), "listening")]);
+  await start(3);
   const line = JSON.stringify({ type: "LineString", coordinates: [[10.207, 56.1497], [10.209, 56.15], [10.2125, 56.15]] });
   const devices = [
-    { name: twinName("old-town/lamp-1"), kind: "luminaire", location: LAMP },
-    { name: twinName("old-town/road-1"), kind: "road_segment", properties: { roadName: { text: "Møllestien" }, location: { text: line } } },
+    { name: fullName("old-town/lamp-1"), kind: "luminaire", location: LAMP },
+    { name: fullName("old-town/road-1"), kind: "road_segment", properties: { roadName: { text: "Møllestien" }, location: { text: line } } },
   ];
-  await cluster.call("TwinService/BatchRegisterDevices", { devices });
+  await cluster.register(devices);
+  const kind = await cluster.call("KindService/GetKind", { name: "report" });
+  kind.attributes.push({ number: 100, name: "pole", type: "VALUE_TYPE_TEXT", title: { en: FIELD }, personalDays: 30, group: "form" });
+  await cluster.putKinds(kind);
   (await cluster.device("old-town/lamp-1")).types("status=defectiveLamp");
-  const { port } = /** @type {import("node:net").AddressInfo} */ (mailServer.address());
+  const port = await listen(mailServer);
   await writeFile(inData("mail.toml"), `[mail_server]\nserver = "smtp://127.0.0.1:${port}"\nfrom = "town@example.org"`);
   await writeFile(inData("keys"), KEY);
   await cluster.portal();
   await startPortal();
-  phone = await browser.newPage({ viewport: { width: 390, height: 844 }, locale: "en-GB", hasTouch: true, geolocation: LAMP, permissions: ["geolocation"] });
-  phone.setDefaultTimeout(PATIENCE_MS);
+  phone = await newWindow(browser, { viewport: { width: 390, height: 844 }, hasTouch: true, geolocation: LAMP, permissions: ["geolocation"] });
   photo = new Blob([new Uint8Array(await phone.screenshot({ clip: { x: 0, y: 0, width: 120, height: 80 } }))]);
   phone.on("pageerror", (error) => problems.push(String(error)));
   phone.on("console", (message) => message.text().includes("Content Security Policy") && problems.push(message.text()));
 });
 
 after(async () => {
-  await Promise.all([browser?.close(), stopPortal(), cluster?.stop(), mailServer.close()]);
+  await Promise.all([stopPortal(), stop(), mailServer.close()]);
 });
 
 test("a citizen reports a dark lamp on a phone, and learns that it was repaired", async () => {
+  for (const path of ["/", "/nothing", "/report/lamp?q=0"]) await assertTranslated(browser, url + path, ENTERED);
   await phone.goto(url);
   await link("Report a problem").tap();
   await link("Call 112").waitFor();
@@ -158,14 +146,17 @@ test("a citizen reports a dark lamp on a phone, and learns that it was repaired"
   await link("Call 112").waitFor();
   await phone.getByLabel("photos").setInputFiles({ name: "lamp.png", mimeType: "image/png", buffer: Buffer.from(await photo.arrayBuffer()) });
   await phone.getByLabel("E-mail").fill("citizen@example.org");
+  await phone.getByLabel(FIELD).fill("spam 17");
   await inspect("details");
   await button("Send the report").tap();
   await phone.getByText(TEXT).waitFor();
   await shows(/Expected by.*The lamp told us/);
+  await phone.getByText("spam 17").waitFor();
   await inspect("promise");
   const own = new URL(phone.url());
   const id = own.pathname.split("/")[2];
 
+  assert.match(await cluster.run("inbox", "get", id), /pole +spam 17/);
   const report = await contentOf("report");
   const publicPhoto = `/photos/${id}/${report.photos.text}.jpg`;
   assert.deepEqual([await statusOf(report.photoLinks.text), await statusOf(publicPhoto)], [200, 404]);
@@ -173,22 +164,24 @@ test("a citizen reports a dark lamp on a phone, and learns that it was repaired"
     assert.doesNotMatch(await textOf(path), /spam|\.jpg|citizen@/);
   }
   assert.equal((await post(own.pathname, { action: "erase" })).status, 403);
-  await set(`city/report-${id}`, "published", { boolean: true });
+  await cluster.set(`city/report-${id}`, "published", { boolean: true });
 
   const settings = await until("a mail", () => mails[0]?.match(/\/mails\/\w+\/\w+/)?.[0]);
   assert.equal((await post(`${settings}0`, { action: "confirm" })).status, 404);
+  await assertTranslated(browser, url + settings);
   await phone.goto(url + settings);
   await button("Yes, keep me informed").tap();
   await until("the promise is noted as sent", async () => Number((await contentOf("report_follower")).mailedUpdate?.integer));
 
   await stopPortal();
-  await set(`city/work-report-${id}`, "status", { text: "done" });
+  await cluster.set(`city/work-report-${id}`, "status", { text: "done" });
   await startPortal();
   await until("the last mail", () => mails[2]);
   assert.match(mails.join("\n"), /Confirm that.*Received\. Expected by.*Repaired\./s);
   assert.doesNotMatch(mails.join("\n"), /spam/);
   assert.equal(await statusOf(publicPhoto), 200);
   assert.match(await textOf(`/open311/v2/requests/${id}.xml`), /<description>Dark &lt;b&gt;since/);
+  assert.doesNotMatch(await textOf(own.pathname), /spam 17/);
   const updates = (await open311("servicerequestupdates.json")).map((/** @type {any} */ update) => `${update.update_id} ${update.status}`);
   assert.deepEqual(updates, [`${id}-1 open`, `${id}-2 closed`]);
   await phone.goto(url + own.pathname + own.search);
@@ -213,6 +206,7 @@ test("what is sent twice is stored once, and what is refused not at all", async 
   const pages = await Promise.all([form, form].map((fields) => post("/report/tree/details", fields)));
   assert.equal(pages[0].url, pages[1].url);
   assert.match(await (await post("/report/tree/details", { ...form, email: "me" })).text(), /not valid.*By the church/);
+  await assertTranslated(browser, `${url}/report/tree/details`, FIELD, { address: "1", "field-pole": "ø".repeat(200) });
 
   const request = { service_code: "sign", lat: "56.15", long: "10.21", jurisdiction_id: "x", "attribute[unknown]": "1" };
   /** @type {[Record<string, string | Blob>, number][]} */
@@ -238,8 +232,10 @@ test("a photo is deleted when its report is erased, but not when that is missing
   const report = async (/** @type {string} */ address_string) =>
     (await (await post("/open311/v2/requests.json", { service_code: "bin", address_string, photo0: photo })).json())[0].service_request_id;
   const [missing, erased, kept] = await Promise.all(["here", "Anna Holm's door", "there"].map(report));
-  await cluster.call("TwinService/RetireDevice", { name: twinName(`city/report-${missing}`) });
+  await cluster.call("TwinService/RetireDevice", { name: fullName(`city/report-${missing}`) });
+  await cluster.set(`city/report-${erased}`, "pole", { text: "By my gate" });
   await cluster.run("erase", "Anna Holm", "--mentions");
+  assert.doesNotMatch(await cluster.run("inbox", "get", erased), /my gate/);
   await writeFile(inData("photos/foreign.jpg"), "");
   for (const file of await photoFiles("photos")) await utimes(inData(`photos/${file}`), 1, 1);
   // As in the store of an earlier release.
@@ -252,15 +248,15 @@ test("a photo is deleted when its report is erased, but not when that is missing
 });
 
 test("a portal refuses a store that is not its town's, and a role that hides reports", async () => {
-  const start = (profile = "dev-portal") => cluster.runWith(inData(`${profile}/client.toml`), ["portal", "--listen", "127.0.0.1:0", "--photos", inData("other")]);
+  const run = (profile = "dev-portal") => cluster.runWith(inData(`${profile}/client.toml`), ["portal", "--listen", "127.0.0.1:0", "--photos", inData("other")]);
   await mkdir(inData("other"));
   await writeFile(inData(`other/report-1.${"a".repeat(32)}.jpg`), "");
-  await assert.rejects(start(), /has none of their reports/);
+  await assert.rejects(run(), /has none of their reports/);
   await writeFile(inData("other/town"), "another");
-  await assert.rejects(start(), /belongs to the town another/);
+  await assert.rejects(run(), /belongs to the town another/);
   await cluster.run("client", "add", "narrow", "--out", inData("narrow/client.toml"));
   await cluster.run("role", "grant", "portal", "client:narrow", "--district", "harbour");
-  await until("the refusal", () => start("narrow").catch(({ stderr }) => stderr.includes("does not cover all reports")));
+  await until("the refusal", () => run("narrow").catch(({ stderr }) => stderr.includes("does not cover all reports")));
 });
 
 test("each client behind a proxy has its own limit, and reports are taken after a node has died", async () => {

@@ -1,9 +1,9 @@
 // A real OpenID Connect provider, set up like Keycloak: groups are in the ID token, and roles only in the access token.
 import { generateKeyPairSync, randomUUID } from "node:crypto";
-import { once } from "node:events";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 import Provider from "oidc-provider";
+import { listen } from "./cluster.js";
 
 /** With characters that a form has to encode. */
 export const CLIENT_SECRET = "a secret+with/odd~signs=";
@@ -63,12 +63,6 @@ export class IdentityProvider {
       request.url?.startsWith("/interaction/") ? askForAccount(provider, request, response) : answer(request, response),
     );
   }
-}
-
-/** @param {import("node:http").Server} server */
-export async function listen(server) {
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  return /** @type {import("node:net").AddressInfo} */ (server.address()).port;
 }
 
 /**

@@ -3,12 +3,11 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, until } from "./cluster.js";
-import { show, type } from "./page.js";
+import { Cluster, PATIENCE_MS, freePort, until } from "./cluster.js";
+import { newWindow, show, type } from "./page.js";
 
 const ADDRESS = "https://kvarter.example";
 
@@ -35,9 +34,7 @@ before(async () => {
   const port = await freePort();
   await startNginx(port);
   browser = await launchBrowser([`MAP kvarter.example:443 127.0.0.1:${port}`]);
-  const context = await browser.newContext({ ignoreHTTPSErrors: true, locale: "en-GB" });
-  context.setDefaultTimeout(PATIENCE_MS);
-  page = await context.newPage();
+  page = await newWindow(browser, { ignoreHTTPSErrors: true });
   await until("nginx answers", () => page.goto(ADDRESS).catch(() => null));
 }, { timeout: 2 * PATIENCE_MS });
 
@@ -46,14 +43,6 @@ after(async () => {
   if (nginx?.kill()) await once(nginx, "exit");
   await cluster?.stop();
 });
-
-async function freePort() {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = /** @type {import("node:net").AddressInfo} */ (server.address());
-  await once(server.close(), "close");
-  return port;
-}
 
 /** Runs the configuration of the manual with the addresses and files of this cluster. @param {number} port */
 async function startNginx(port) {
@@ -65,10 +54,7 @@ async function startNginx(port) {
     .replace("listen 443", `listen 127.0.0.1:${port}`)
     .replaceAll("/etc/nginx/kvarter.example", join(directory, "tls/node1"))
     .replace("/etc/nginx/kvarter-ca.pem", join(directory, "tls/ca.pem"));
-  for (const node of [1, 2, 3]) {
-    const settings = await readFile(join(directory, `node${node}.toml`), "utf8");
-    site = site.replace(`kv${node}.example:7403`, /\[page\]\s+listen = "(.+)"/.exec(settings)?.[1] ?? "");
-  }
+  for (const node of [1, 2, 3]) site = site.replace(`kv${node}.example:7403`, await cluster.listenAddress(node));
   const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${directory}/nginx-${name};`);
   const file = join(directory, "nginx.conf");
   await writeFile(file, `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${temporary.join(" ")} ${site} }`);

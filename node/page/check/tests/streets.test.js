@@ -3,31 +3,17 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, until } from "./cluster.js";
+import { PATIENCE_MS, until } from "./cluster.js";
+import { browser, cluster, problems, start, stop } from "./harness.js";
 import { colourOf, openPage, show } from "./page.js";
 
 /** The colour of a main street on the dark map. */
 const MAIN_STREET = "58,78,98";
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
-
-before(async () => {
-  browser = await launchBrowser();
-  cluster = await Cluster.start();
-}, { timeout: 2 * PATIENCE_MS });
-
-after(async () => {
-  await browser?.close();
-  await cluster?.stop();
-});
+before(() => start(3), { timeout: 2 * PATIENCE_MS });
+after(stop);
 
 test("an open map moves to imported streets, draws them as lines and names their source", async () => {
-  /** @type {string[]} */
-  const problems = [];
   const page = await openPage(browser, cluster, "/", { problems });
   await page.waitForSelector("canvas.city");
 

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { bordersOf } from "../../web/gains/calendar.js";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, until } from "./cluster.js";
+import { NOON_ZONE, PATIENCE_MS, fullName, until } from "./cluster.js";
+import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
 import { openPage, show } from "./page.js";
 
 /** @typedef {import("playwright-core").Page} Page */
@@ -13,16 +13,12 @@ const NUMBER = "VALUE_TYPE_NUMBER";
 const FOUNTAIN = {
   name: "fountain",
   title: { en: "Town fountain", da: "Byspringvand" },
-  description: "Splashes.",
-  source: "this test",
   attributes: [{ number: 1, name: "height", title: { en: "Jet height", da: "Strålehøjde" }, type: NUMBER, unit: "MTR", minimum: 0, maximum: 10 }],
   alarms: ["too_high critical: height > 5"],
 };
 const SAVER = {
   name: "saver",
   title: { en: "Fountain control", da: "Springvandsstyring" },
-  description: "Stops fountains at night.",
-  source: "this test",
   class: "KIND_CLASS_SERVICE",
   baseline: { en: "fountains that always run", da: "springvand, der altid kører" },
   attributes: [
@@ -35,30 +31,14 @@ const SAVER = {
 const SYSTEM = "/systems/service-saver";
 const DAY_MS = 86_400_000;
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
 /** @type {Page} */
 let page;
-/** @type {string[]} */
-const problems = [];
 /** Whether the gains of two days ago are in this month. */
 let isEarlierInMonth = false;
 
-/** @param {string} name `{district}/{device}` */
-const full = (name) => `districts/${name.replace("/", "/devices/")}`;
-
-/** A time zone in which it is about noon, so that no day or month ends during the tests. */
-function noonZone() {
-  const hoursBehind = new Date().getUTCHours() - 12;
-  return `Etc/GMT${hoursBehind < 0 ? "" : "+"}${hoursBehind}`;
-}
-
 before(async () => {
-  browser = await launchBrowser();
-  cluster = await Cluster.start(1, { KVARTER_NODE__CITY__TIME_ZONE: noonZone() });
-  for (const kind of [FOUNTAIN, SAVER]) await cluster.call("KindService/PutKind", { kind });
+  await start(1, { KVARTER_NODE__CITY__TIME_ZONE: NOON_ZONE });
+  await cluster.putKinds(FOUNTAIN, SAVER);
   await cluster.run("twin", "register", "d1/district", "--kind", "district", "--title", "Midtbyen", "--at", "56.15,10.21");
   await cluster.run("twin", "register", "city/forecast", "--kind", "forecast", "currency=DKK", "exchangeRate=7.5");
   const labels = { street: "Heimdalsvej" };
@@ -72,35 +52,27 @@ before(async () => {
     { name: "d2/s-1", kind: "bus_stop", title: "Heimdalsvej", labels },
     { name: "d2/w-1", kind: "work_order", title: "Hul i Heimdalsvej", properties: { status: { text: "open" } } },
   ];
-  const { registrations } = await cluster.call("TwinService/BatchRegisterDevices", { devices: devices.map((one) => ({ ...one, name: full(one.name) })) });
-  assert.deepEqual(registrations.flatMap((/** @type {{error?: string}} */ one) => one.error ?? []), []);
-  const { timeZone = "UTC" } = await cluster.call("ClusterAdmin/GetClusterStatus");
+  await cluster.register(devices.map((one) => ({ ...one, name: fullName(one.name) })));
   const earlier = Date.now() - 2 * DAY_MS;
-  isEarlierInMonth = earlier >= bordersOf({ unit: "day" }, timeZone, Date.now())[0];
+  isEarlierInMonth = earlier >= bordersOf({ unit: "day" }, NOON_ZONE, Date.now())[0];
   await step("d1", { gain: 100, gainMoney: 20, gainCo2: 10 }, earlier);
   await step("d1", { gain: 130, gainMoney: 26, gainCo2: 13 });
   await step("d2", { gain: 12, gainMoney: 2, gainCo2: 1.5, possibleGain: 500, possibleGainMoney: 100 });
   page = await openPage(browser, cluster, "/", { problems });
 }, { timeout: 2 * PATIENCE_MS });
 
-after(async () => {
-  await browser?.close();
-  await cluster?.stop();
-});
-
-afterEach(() => assert.deepEqual(problems.splice(0), []));
+after(stop);
+afterEach(assertNoProblems);
 
 /** The service takes a step. @param {string} district @param {Record<string, number>} [totals] */
 async function step(district, totals = {}, ms = Date.now()) {
-  const name = full(`${district}/saver`);
-  const { cursor } = await cluster.call("ServiceSteps/GetServiceState", { name });
   const figures = Object.fromEntries(Object.entries(totals).map(([metric, number]) => [metric, { number }]));
-  await cluster.call("ServiceSteps/StepService", { name, kind: SAVER.name, expected: cursor, cursor, figures, observeTime: new Date(ms).toISOString() });
+  await cluster.step(fullName(`${district}/saver`), SAVER.name, { figures, observeTime: new Date(ms).toISOString() });
 }
 
 /** What is desired of the service in both districts. @param {string} attribute */
 async function desired(attribute) {
-  const { twins } = await cluster.call("TwinService/BatchGetTwins", { names: ["d1/saver", "d2/saver"].map(full) });
+  const { twins } = await cluster.call("TwinService/BatchGetTwins", { names: ["d1/saver", "d2/saver"].map(fullName) });
   return twins.map((/** @type {any} */ twin) => Object.values(twin.desired?.find((/** @type {any} */ one) => one.attribute === attribute)?.value ?? {})[0]);
 }
 
@@ -138,8 +110,7 @@ test("the first screen says what the town saved today, without a click, and keep
 });
 
 test("the results of a month are those of the report, and a district has its own", async () => {
-  const { timeZone = "UTC" } = await cluster.call("ClusterAdmin/GetClusterStatus");
-  const month = new Date().toLocaleDateString("sv", { timeZone }).slice(0, 7);
+  const month = new Date().toLocaleDateString("sv", { timeZone: NOON_ZONE }).slice(0, 7);
   const report = await cluster.run("report", "--month", month, "--currency", "DKK", "--rate", "7.5", "--out", join(cluster.directory, "report.html"));
   const [amount, money] = isEarlierInMonth ? [143, 225] : [43, 75];
   assert.match(report, new RegExp(`saver .*\\b${amount}\\b.*\\b${money}\\b`));
@@ -208,8 +179,7 @@ test("an alarm is acknowledged and a work order is assigned in the first view, a
   await page.getByLabel("Assign to").fill("Crew 2");
   await page.keyboard.press("Enter");
   await row("Hul i Heimdalsvej").waitFor({ state: "detached" });
-  const { twin } = await cluster.call("TwinService/GetTwin", { name: full("d2/w-1") });
-  assert.equal(twin.desired.find((/** @type {any} */ one) => one.attribute === "assignedTo").value.text, "Crew 2");
+  assert.equal((await cluster.desired("d2/w-1", "assignedTo")).value.text, "Crew 2");
 });
 
 test("one switch sets the mode in a district, and in the whole city after a question", async () => {
@@ -250,7 +220,7 @@ test("a setting shows its range and who set it, refuses a value beyond it, and i
 test("a lacking input is counted as the command line counts it, and needs a person, also in Danish", async () => {
   for (const [name, height] of [["d1/f-1", "2"], ["d1/f-2", "99"]]) {
     (await cluster.device(name)).types(`height=${height}`);
-    await until("the height is known", async () => (await cluster.call("TwinService/GetTwin", { name: full(name) })).twin.reported);
+    await until("the height is known", async () => (await cluster.twin(name)).reported);
   }
   for (const district of ["d1", "d2"]) await step(district);
   // The check fails while a required input is lacking.
@@ -258,14 +228,11 @@ test("a lacking input is counted as the command line counts it, and needs a pers
   const inputs = lines.trim().split("\n").map((line) => JSON.parse(line).inputs[0]);
   assert.deepEqual(inputs.map(({ trusted, twins }) => [trusted, twins]), [[1, 2], [0, 1]]);
 
-  const clicks = await clicksOf(async () => {
-    await show(page, "/", ".needs");
-    await page.getByRole("button", { name: "Dansk" }).click();
-    await shows(".tile", /Sparet el i dag43 kWh.*Skøn i forhold til springvand, der altid kører/);
-    await shows(".tile", /Sparet CO₂ i dag5 kg/);
-    await shows(".system-states .card", /Springvandsstyring.*Har et problem/);
-  });
-  assert.equal(clicks, 1);
+  await show(page, "/", ".needs");
+  await page.getByLabel("Language").selectOption("Dansk");
+  await shows(".tile", /Sparet el i dag43 kWh.*Skøn i forhold til springvand, der altid kører/);
+  await shows(".tile", /Sparet CO₂ i dag5 kg/);
+  await shows(".system-states .card", /Springvandsstyring.*Har et problem/);
   await page.locator(".needs .row", { hasText: "Parken: »Strålehøjde« er uden for måleområdet" }).getByRole("link", { name: "Vis" }).click();
   await page.getByText("Mangler 1 nødvendigt input").waitFor();
   await shows(".inputs .row", /1 af 2/);

@@ -1,10 +1,9 @@
 // Titles, properties, references, times and lists, as built-in kinds declare them.
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import axe from "axe-core";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, until } from "./cluster.js";
-import { openPage, redraw, show, type } from "./page.js";
+import { PATIENCE_MS, until } from "./cluster.js";
+import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
+import { openPage, redraw, show, type, violations } from "./page.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -14,27 +13,19 @@ const REPEATED_HOUR = Date.parse("2027-10-31T02:30:00+01:00") / 1000;
 const STOPS = [41700, "empty", "north/bin-1", 56.15123, 10.21123, REPEATED_HOUR, 1, 952, "empty", "north/gone", 56.153, 10.208, 0, 1];
 const INPUT = { kind: "water_tank", attribute: "level", required: true, releases: ["water_pump.tank"], without: "Pumps stop.", withoutIn: { da: "Pumperne stopper." } };
 const TEXTS = { dry: { title: { en: "has drawn {flow:1} m³ below its `levelMin`", da: "er tappet {flow:1} m³ under `levelMin`" } } };
-const FILLER = { name: "filler", description: "Fills tanks.", source: "this test", class: "KIND_CLASS_SERVICE", inputs: [INPUT], texts: TEXTS };
+const FILLER = { name: "filler", class: "KIND_CLASS_SERVICE", inputs: [INPUT], texts: TEXTS };
 const LINE = { type: "LineString", coordinates: [[10.2, 56.15], [10.21, 56.15]] };
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
 /** @type {Page} */
 let page;
 /** @type {Page} */
 let danish;
-/** @type {string[]} */
-const problems = [];
 
 const full = (/** @type {string} */ name) => `districts/north/devices/${name}`;
 
 before(async () => {
-  browser = await launchBrowser();
-  cluster = await Cluster.start(1);
-  // A page reads the kinds only once a minute.
-  await cluster.call("KindService/PutKind", { kind: FILLER });
+  await start(1);
+  await cluster.putKinds(FILLER);
   const devices = [
     { name: "bin-1", kind: "waste_container", title: "Bøgevej 3", location: { latitude: 56.15, longitude: 10.2 }, labels: { round: "a" } },
     { name: "road-1", kind: "road_segment", properties: { roadName: { text: "Algade" }, location: { text: JSON.stringify(LINE) } } },
@@ -47,28 +38,13 @@ before(async () => {
     { name: "job-1", kind: "job", properties: { status: { text: "cancelled" } } },
     { name: "tour-1", kind: "tour", properties: { status: { text: "cancelled" }, stops: { text: JSON.stringify(STOPS) } } },
   ];
-  const { registrations } = await cluster.call("TwinService/BatchRegisterDevices", { devices: devices.map((one) => ({ ...one, name: full(one.name) })) });
-  assert.deepEqual(registrations.filter((/** @type {any} */ one) => one.error), []);
+  await cluster.register(devices.map((one) => ({ ...one, name: full(one.name) })));
   page = await openPage(browser, cluster, "/", { problems, timezoneId: "America/Los_Angeles" });
   danish = await openPage(browser, cluster, "/", { problems, timezoneId: "America/Los_Angeles", locale: "da-DK" });
 }, { timeout: 2 * PATIENCE_MS });
 
-after(async () => {
-  await browser?.close();
-  await cluster?.stop();
-});
-
-afterEach(() => assert.deepEqual(problems.splice(0), []));
-
-/** @param {string} name */
-async function twinOf(name) {
-  return (await cluster.call("TwinService/GetTwin", { name: full(name) })).twin;
-}
-
-/** @param {string} name @param {string} attribute */
-async function desiredOf(name, attribute) {
-  return (await twinOf(name)).desired.find((/** @type {any} */ one) => one.attribute === attribute).value;
-}
+after(stop);
+afterEach(assertNoProblems);
 
 /** @param {Page} shown @param {string} name */
 function showTwin(shown, name) {
@@ -103,7 +79,7 @@ test("a person's property wins over the reported one until it is removed", async
   await page.locator("form input:focus").waitFor();
   await page.keyboard.type("660");
   await submit();
-  assert.deepEqual((await twinOf("bin-1")).device.properties, { binCapacity: { number: 660 } });
+  assert.deepEqual((await cluster.twin("north/bin-1")).device.properties, { binCapacity: { number: 660 } });
   await properties.getByText("The device reports 240").waitFor();
   assert.match(await rowOf(page, "Volume").locator("td").first().innerText(), /^660/);
 
@@ -116,7 +92,7 @@ test("an imported limit can be removed", async () => {
   await showTwin(page, "tower");
   await click("Set Minimum level");
   await click("Remove Minimum level");
-  await until("the limit is gone", async () => !(await twinOf("tower")).device.properties);
+  await until("the limit is gone", async () => !(await cluster.twin("north/tower")).device.properties);
 });
 
 test("kinds, attributes, values and alarm rules have titles in the reader's language", async () => {
@@ -132,12 +108,12 @@ test("kinds, attributes, values and alarm rules have titles in the reader's lang
 });
 
 test("a new title keeps the location and labels, and the search finds titles and streets", async () => {
-  const { device } = await twinOf("bin-1");
+  const { device } = await cluster.twin("north/bin-1");
   await showTwin(page, "bin-1");
   await click("Change the title");
   await type(page.getByLabel("Title", { exact: true }), "Åvej 5");
   await submit();
-  assert.deepEqual((await twinOf("bin-1")).device, { ...device, title: "Åvej 5" });
+  assert.deepEqual((await cluster.twin("north/bin-1")).device, { ...device, title: "Åvej 5" });
 
   await show(page, "/devices?name=algade", 'td a[href="/device/north/road-1"]');
   assert.equal(await page.locator("td a").count(), 1);
@@ -173,7 +149,7 @@ test("a time is typed and shown as local time, and one that does not exist is re
   await page.getByText("is not a local time that exists").waitFor();
   await field.fill("2030-07-01T14:00");
   await submit();
-  assert.deepEqual(await desiredOf("job-1", "dueAt"), { integer: String(Date.parse("2030-07-01T12:00Z") / 1000) });
+  assert.deepEqual((await cluster.desired("north/job-1", "dueAt")).value, { integer: String(Date.parse("2030-07-01T12:00Z") / 1000) });
   await rowOf(page, "Latest delivery").getByText("1 Jul 2030, 14:00").waitFor();
 });
 
@@ -190,11 +166,9 @@ test("a tour is a table, and cells that are not edited keep their values", async
   await click("Set Stops");
   await type(page.getByLabel("Pieces, row 2"), "3");
   await click("Move row 2 up");
-  await page.evaluate(axe.source);
-  const faults = await page.evaluate(async () => (await /** @type {any} */ (window).axe.run({ preload: false })).violations.map((/** @type {any} */ one) => one.id));
-  assert.deepEqual(faults, []);
+  assert.deepEqual(await violations(page), []);
   await submit();
-  assert.deepEqual(JSON.parse((await desiredOf("tour-1", "stops")).text), [...STOPS.slice(7, 13), 3, ...STOPS.slice(0, 7)]);
+  assert.deepEqual(JSON.parse((await cluster.desired("north/tour-1", "stops")).value.text), [...STOPS.slice(7, 13), 3, ...STOPS.slice(0, 7)]);
 });
 
 test("rows are added and removed, and a wrong cell is named", async () => {
@@ -210,7 +184,7 @@ test("rows are added and removed, and a wrong cell is named", async () => {
   await page.getByText("Closes, row 1: the maximum is 24.").waitFor();
   await type(page.getByLabel("Closes, row 1"), "16");
   await submit();
-  assert.deepEqual((await twinOf("school")).device.properties, { openingHours: { text: '["friday",7.5,16]' } });
+  assert.deepEqual((await cluster.twin("north/school")).device.properties, { openingHours: { text: '["friday",7.5,16]' } });
 });
 
 test("a column that all rows share is stored once", async () => {
@@ -222,17 +196,17 @@ test("a column that all rows share is stored once", async () => {
     await page.getByLabel(`Departure, row ${row}`).fill(`2030-01-01T01:0${row}`);
   }
   await submit();
-  const start = Date.parse("2030-01-01T00:00Z") / 1000;
-  assert.deepEqual(JSON.parse((await desiredOf("bus-1", "departures")).text), ["17", start + 60, start + 120]);
+  const beginS = Date.parse("2030-01-01T00:00Z") / 1000;
+  assert.deepEqual(JSON.parse((await cluster.desired("north/bus-1", "departures")).value.text), ["17", beginS + 60, beginS + 120]);
   await page.locator(".below").getByText("Trip 17").waitFor();
 });
 
 test("a street is normal without a gateway, and its line is not shown as JSON", async () => {
   const road = await cluster.device("north/road-2");
   road.types("roadName=Torvet");
-  await until("it has reported", async () => (await twinOf("road-2")).reported);
+  await until("it has reported", async () => (await cluster.twin("north/road-2")).reported);
   await road.leave();
-  await until("its gateway is gone", async () => !(await twinOf("road-2")).connectivity.connected);
+  await until("its gateway is gone", async () => !(await cluster.twin("north/road-2")).connectivity.connected);
   // The map has caught up when it shows a later change.
   await cluster.devices[0].leave();
   await show(page, "/device/north/bin-1", '.state:has-text("No contact")');
@@ -245,19 +219,15 @@ test("a street is normal without a gateway, and its line is not shown as JSON", 
 });
 
 test("an uncertain value is marked, and the devices that a service has released say why", async () => {
-  const step = async () => {
-    const { cursor } = await cluster.call("ServiceSteps/GetServiceState", { name: full("filler") });
-    await cluster.call("ServiceSteps/StepService", { name: full("filler"), kind: FILLER.name, expected: cursor, cursor, observeTime: new Date().toISOString() });
-  };
-  await step();
+  await cluster.step(full("filler"), FILLER.name);
   await cluster.call("TwinService/PatchDesired", { name: full("filler"), set: [{ attribute: "mode", value: { text: "automatic" } }] });
   await cluster.run("twin", "register", "north/pump-3", "--kind", "water_pump", "tank=tower");
   const tower = await cluster.device("north/tower");
   for (const level of [30, 90]) {
     tower.types(`level=${level}`);
-    await until("the level is known", async () => (await twinOf("tower")).reported?.[0].value.number === level);
+    await until("the level is known", async () => (await cluster.twin("north/tower")).reported?.[0].value.number === level);
   }
-  await step();
+  await cluster.step(full("filler"), FILLER.name);
 
   await showTwin(danish, "tower");
   await rowOf(danish, "Fyldningsgrad").getByText("usikker").waitFor();
@@ -279,7 +249,7 @@ test("stored English is shown in Danish with titles, also that of a new service,
     "its steps fail: state: is above 5 bytes": "tjenesten kan ikke køre: Tekniske oplysninger",
     "the lid of pump-1 is frozen, I think; needs gauges": "the lid of Vandpumpe 1, North is frozen, I think; mangler målere",
   };
-  const devices = await Promise.all(["pump-1", "pump-2", "tower"].map(async (id) => (await twinOf(id)).device));
+  const devices = await Promise.all(["pump-1", "pump-2", "tower"].map(async (id) => (await cluster.twin(`north/${id}`)).device));
   const found = await danish.evaluate(async ({ texts, devices }) => {
     const [{ Sentences }, { short }, { html, render }] = await Promise.all([import("/sentences.js"), import("/words.js"), import("/vendor/preact.js")]);
     return texts.map((text) => {

@@ -1,10 +1,10 @@
 // The vendored modules draw in Chromium, under the strictest policy that lets them load.
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { launchBrowser } from "./browser.js";
+import { listen } from "./cluster.js";
 
 const LIMIT = { timeout: 60_000 };
 const DOCUMENT = `<!doctype html>
@@ -26,9 +26,10 @@ const server = createServer(async (request, response) => {
 
 /** @type {import("playwright-core").Browser} */
 let browser;
+let origin = "";
 
 before(async () => {
-  await once(server.listen(0, "127.0.0.1"), "listening");
+  origin = `http://127.0.0.1:${await listen(server)}`;
   browser = await launchBrowser();
 });
 
@@ -43,8 +44,6 @@ after(async () => {
  * @param {() => Promise<T>} draw
  */
 async function inPage(draw) {
-  const { port } = /** @type {import("node:net").AddressInfo} */ (server.address());
-  const origin = `http://127.0.0.1:${port}`;
   /** @type {string[]} */
   const problems = [];
   const page = await browser.newPage();
@@ -103,15 +102,17 @@ test("a map draws a point at its place", LIMIT, async () => {
     document.body.append(target);
 
     const center = ol.fromLonLat([10.2, 56.15]);
-    const image = new ol.CircleStyle({ radius: 10, fill: new ol.Fill({ color: "#ff0000" }) });
-    const source = new ol.VectorSource({ features: [new ol.Feature(new ol.Point(center))] });
-    const map = new ol.Map({
-      target,
-      controls: ol.defaultControls().extend([new ol.ScaleLine()]),
-      layers: [new ol.VectorLayer({ source, style: new ol.Style({ image }) })],
-      view: new ol.View({ center, zoom: 14 }),
-    });
-    await new Promise((resolve) => map.once("rendercomplete", resolve));
+    const canvas = Object.assign(document.createElement("canvas"), { width: 200, height: 200 });
+    const context = Object.assign(/** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d")), { fillStyle: "#ff0000" });
+    const render = (/** @type {any} */ { coordinateToPixelTransform: [scaleX, , , scaleY, left, top] }) => {
+      const x = scaleX * center[0] + left;
+      const y = scaleY * center[1] + top;
+      context.fillRect(x - 10, y - 10, 20, 20);
+      return canvas;
+    };
+    const controls = ol.defaultControls().extend([new ol.ScaleLine()]);
+    const map = new ol.Map({ target, controls, layers: [new ol.Layer({ render })], view: new ol.View({ center, zoom: 14 }) });
+    await new Promise((resolve) => map.once("postrender", resolve));
     const row = target.querySelector("canvas")?.getContext("2d")?.getImageData(100, 100, 20, 1).data;
     return [row?.slice(0, 4), row?.slice(-4)].map((pixel) => pixel && [...pixel]);
   });

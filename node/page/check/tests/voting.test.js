@@ -1,15 +1,13 @@
 // Votes in an empty town: by code and by login, across a node's death, in secret, and counted again from the published file.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { after, before, test } from "node:test";
-import axe from "axe-core";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, until } from "./cluster.js";
-import { openPage } from "./page.js";
+import { until } from "./cluster.js";
+import { browser, cluster, start, stop } from "./harness.js";
+import { WCAG_AA, newWindow, openPage, violations } from "./page.js";
+import { assertTranslated } from "./portal.js";
 import { CLIENT_SECRET, IdentityProvider } from "./provider.js";
 
 const [BENCHES, STAGE, TREES] = ["1000000001", "1000000002", "1000000003"];
@@ -20,12 +18,9 @@ const IDEAS = [
   { id: "1000000004", round: "all", title: "A fountain", cost: 1_000 },
   { id: "1000000005", round: "slips", title: "A swing", cost: 1_000 },
 ];
+const ENTERED = `Ideas for our parks all slips DKK ${IDEAS.map(({ title }) => title)}`;
 const PEOPLE = ["IDA", "bo", ...Array.from({ length: 28 }, (_, index) => `resident-${index}`)];
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
 /** @type {import("playwright-core").Page} */
 let phone;
 /** @type {IdentityProvider} */
@@ -66,13 +61,9 @@ async function boxes() {
 
 /** @param {string} photos @param {string[]} options */
 async function startPortal(photos, ...options) {
-  const files = ["--profile", inData("dev-portal/client.toml"), "--photos", inData(photos)];
-  const portal = spawn(process.env.KVARTER ?? "", ["portal", "--listen", "127.0.0.1:0", ...files, ...options]);
-  children.push(portal);
-  /** @type {string[]} */
-  const log = [];
-  await once(createInterface({ input: portal.stderr }).on("line", (line) => log.push(line)), "line");
-  return { address: /^listening on (.*)/.exec(log[0])?.[1] ?? assert.fail(log[0]), log };
+  const portal = await cluster.startPortal("--photos", inData(photos), ...options);
+  children.push(portal.process);
+  return portal;
 }
 
 /** @param {string} address @param {string} code @param {string[]} ideas */
@@ -98,10 +89,7 @@ async function logIn(round, account) {
 /** Checks WCAG 2.2 AA. `SCREENSHOTS` names a directory for pictures. @param {string} name */
 async function inspect(name) {
   await phone.waitForLoadState();
-  await phone.evaluate(axe.source);
-  const options = { runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"], preload: false };
-  const { violations } = await phone.evaluate((options) => /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run(options), options);
-  assert.deepEqual(violations.map(({ id, nodes }) => `${name}: ${id} at ${nodes[0].target}`), []);
+  assert.deepEqual(await violations(phone, { runOnly: WCAG_AA }), [], name);
   assert.equal(await phone.evaluate(() => document.documentElement.scrollWidth), 390);
   if (process.env.SCREENSHOTS) await phone.screenshot({ path: join(process.env.SCREENSHOTS, `voting-${name}.png`), fullPage: true, caret: "initial" });
 }
@@ -116,9 +104,9 @@ async function filesOf(wanted) {
 }
 
 before(async () => {
-  [cluster, browser, provider] = await Promise.all([Cluster.start(), launchBrowser(["MAP localhost 127.0.0.1"]), IdentityProvider.listen()]);
-  phone = await browser.newPage({ viewport: { width: 390, height: 760 }, locale: "en-GB" });
-  phone.setDefaultTimeout(PATIENCE_MS);
+  await start(3, {}, ["MAP localhost 127.0.0.1"]);
+  provider = await IdentityProvider.listen();
+  phone = await newWindow(browser, { viewport: { width: 390, height: 760 } });
   await cluster.portal();
   await writeFile(inData("secret"), CLIENT_SECRET);
   const login = ["--oidc-issuer", provider.issuer, "--oidc-client-id", "kvarter", "--oidc-client-secret-file", inData("secret")];
@@ -144,8 +132,7 @@ before(async () => {
 after(async () => {
   for (const child of children) child.kill();
   provider?.server.close();
-  await browser?.close();
-  await cluster?.stop();
+  await stop();
 });
 
 test("a person on the list has one ballot, by code or by login", async () => {
@@ -160,6 +147,8 @@ test("a person on the list has one ballot, by code or by login", async () => {
   await says("Choose at least one");
   await phone.getByLabel("Fruit trees").check();
   await inspect("ballot");
+  await assertTranslated(browser, `${url}/vote`, ENTERED);
+  for (const code of ["A", codes[0]]) await assertTranslated(browser, `${url}/vote/parks`, ENTERED, { code });
   await press("Cast my vote");
   await says("Your vote is in the ballot box");
   await logIn("parks", "ida");
@@ -236,19 +225,18 @@ test("a lost key comes back from its sealed copy", async () => {
 
 test("ballots that are sent to two portals while the leader dies are stored once", async () => {
   const addresses = [url, await cluster.portal()].map((portal) => `${portal}/vote/parks`);
-  const { position } = await cluster.call("TwinService/PatchDesired", {
-    name: "districts/city/devices/round-parks",
-    set: [{ attribute: "title", value: { text: "Ideas for our parks" } }],
-    priority: "PRIORITY_OPERATOR",
-  });
-  const { shards } = await cluster.call("ClusterAdmin/GetClusterStatus");
-  const { leader } = shards.find((/** @type {{shard?: number}} */ { shard }) => shard === position.shard);
+  const { position } = await cluster.set("city/round-parks", "title", { text: "Ideas for our parks" });
+  const isOfRound = (/** @type {{shard?: number}} */ { shard }) => shard === position.shard;
+  const shardStatus = async () => (await cluster.call("ClusterAdmin/GetClusterStatus")).shards.find(isOfRound);
+  const { leader, replicas: [preferred] } = await shardStatus();
   const answers = codes.slice(2).flatMap((code, index) => addresses.map((address) => cast(code, index < 8 ? [TREES] : [BENCHES, STAGE], address)));
   await Promise.race(answers);
   await cluster.kill(Number(leader));
   for (const status of await Promise.all(answers)) assert.ok([200, 409].includes(status), String(status));
   const own = (await boxes()).filter(({ round }) => round.text === "city/round-parks");
   assert.equal(own.reduce((sum, { ballots }) => sum + Number(ballots?.integer ?? 0), 0), PEOPLE.length);
+  // The leadership returns, which could leave the outcome of a later change unknown. The session must outlast the restart.
+  await until("the preferred node leads again", async () => (await shardStatus()).leader === preferred);
 });
 
 test("nothing that the cluster keeps has a choice, a voter or the key", async () => {
@@ -283,6 +271,7 @@ test("the result explains itself, the sorted ballots give it again, and the key 
   await says("70.000 DKK af 90.000 DKK");
   await says("20.000 DKK til overs");
   await inspect("result");
+  await assertTranslated(browser, `${url}/vote/parks/result`, ENTERED);
   const file = await (await fetch(`${url}/vote/parks/ballots.pb`)).text();
   assert.doesNotMatch(file, /were lost/);
   const rows = PEOPLE.map((_, index) => `${index + 1};${index < 20 ? [BENCHES, STAGE] : TREES}\n`);

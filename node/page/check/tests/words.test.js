@@ -1,10 +1,30 @@
-// The page's modules that need no cluster: durations, titles, routes, and the tables of systems and icons.
+// The page's modules that need no cluster: languages, durations, titles, routes, and the tables of systems and icons.
 import assert from "node:assert/strict";
 import { readFile, readdir } from "node:fs/promises";
 import { after, before, test } from "node:test";
+import { parse } from "yaml";
 import { launchBrowser } from "./browser.js";
 
 const WEB = new URL("../../web/", import.meta.url);
+const LOCALES = new URL("../../../locales/", import.meta.url);
+
+/** A town's language with a few texts, of which the locale and the last are faulty. */
+const POLISH = `format-locale = no such locale
+page-duration-hours = { $count } godz.
+page-typed-days = t, dni
+page-row-count = { $count ->
+    [few] { $count } wiersze
+   *[many] { $count } wierszy
+}
+page-more = { $mistyped } więcej
+`;
+
+/** As a node serves it. @param {string} tag @param {string[]} ofTown */
+async function catalogueOf(tag, ...ofTown) {
+  const paths = ["formats.ftl", ...(await readdir(new URL(`${tag}/page`, LOCALES))).map((name) => `page/${name}`)];
+  const builtIn = await Promise.all(paths.map((path) => readFile(new URL(`${tag}/${path}`, LOCALES), "utf8")));
+  return { tag, name: tag, files: [...builtIn, ...ofTown] };
+}
 
 /** @type {import("playwright-core").Browser} */
 let browser;
@@ -19,12 +39,20 @@ before(async () => {
     const file = new URL(`.${new URL(route.request().url()).pathname}`, WEB);
     await route.fulfill({ contentType: "text/javascript", body: await readFile(file) });
   });
+  const reworded = "page-view-work = Jobs\npage-close = Close { $mistyped }";
+  const catalogues = [await catalogueOf("en", reworded), await catalogueOf("da"), { tag: "pl", name: "Polski", files: [POLISH] }];
+  await page.route("**/catalogues.js", (route) => route.fulfill({ contentType: "text/javascript", body: `export default ${JSON.stringify(catalogues)}` }));
   await page.goto("http://kvarter.example/");
+  // As in a town without kinds and without titles of districts.
+  await page.evaluate(async () => {
+    (await import("/parts.js")).soughtKinds.value = [];
+    (await import("/town.js")).districtTitles.value = new Map();
+  });
 });
 
 after(() => browser?.close());
 
-/** The systems of a city with one twin of each kind. @param {import("../../web/types.js").Kind[]} catalog */
+/** The systems of a city with one twin of each kind. @param {Kind[]} catalog */
 function systemsOf(catalog) {
   return page.evaluate(async (catalog) => {
     const [{ City, city }, { kinds }, { systems }] = await Promise.all([import("/city.js"), import("/parts.js"), import("/systems.js")]);
@@ -48,6 +76,27 @@ test("a duration is read in both languages, and an unclear one is refused", asyn
     });
   }, [...Object.keys(read), ...refused]);
   assert.deepEqual(found, [...Object.values(read), ...refused.map((text) => `Error: For: “${text}” is not a duration`)]);
+});
+
+test("a town's language has its own plurals, numbers and units, and English stands in for missing and faulty texts", async () => {
+  const found = await page.evaluate(async () => {
+    const [{ parseDuration }, { parseValue }, { exactDuration, money, speak, t }] = await Promise.all([import("/parts/duration.js"), import("/parse.js"), import("/words.js")]);
+    speak("pl");
+    const seen = {
+      texts: [t("row-count", { count: 22 }), t("row-count", { count: 25 }), t("more", { count: 12_000 }), t("view-work"), t("close")],
+      durations: ["1,5 godz.", "2 t", "2 hours"].map((typed) => exactDuration(parseDuration(typed, ""))),
+      number: parseValue({ name: "level", type: "VALUE_TYPE_NUMBER" }, "1,500", ""),
+      money: money(-12_000, "PLN"),
+    };
+    speak("en");
+    return seen;
+  });
+  assert.deepEqual(found, {
+    texts: ["22 wiersze", "25 wierszy", "12\u00a0000 more", "Jobs", "Close"],
+    durations: ["1 godz. 30 min", "2 days", "2 godz."],
+    number: { number: 1.5 },
+    money: { value: "-12\u00a0000", unit: "zł" },
+  });
 });
 
 test("a setting in seconds is typed with a unit", async () => {
@@ -89,24 +138,6 @@ test("times are those of the town in a browser elsewhere, also when the clocks c
   });
 });
 
-test("a twin without a title is named by its kind, number and place", async () => {
-  const titles = await page.evaluate(async () => {
-    const { twinTitle } = await import("/words.js");
-    const lamp = { name: "districts/old-town/devices/lamp-12", kind: "street_lamp" };
-    const gate = { ...lamp, name: "districts/old-town/devices/north-gate" };
-    return [{ ...lamp, title: "By the church" }, { ...lamp, labels: { street: "Algade" } }, lamp, gate].map(twinTitle);
-  });
-  assert.deepEqual(titles, ["By the church", "Street lamp 12, Algade", "Street lamp 12, Old town", "Street lamp, North gate"]);
-});
-
-test("the town's own ids tell the lamps of a street apart", async () => {
-  const titles = await page.evaluate(async (ids) => {
-    const { twinTitle } = await import("/words.js");
-    return ids.map((id) => twinTitle({ name: `districts/town/devices/${id}`, kind: "lamp", labels: { street: "Algade" } }));
-  }, ["l5", "1234567", "lamp-12a", "pole-b-4-07", "north-gate"]);
-  assert.deepEqual(titles, ["Lamp L5, Algade", "Lamp 1234567, Algade", "Lamp 12A, Algade", "Lamp B-4-07, Algade", "Lamp, North gate, Algade"]);
-});
-
 test("the alarm of a gateway names its only device, or counts its devices", async () => {
   const texts = await page.evaluate(async () => {
     const [{ Source }, { html, render }] = await Promise.all([import("/views/alarms/wording.js"), import("/vendor/preact.js")]);
@@ -114,11 +145,33 @@ test("the alarm of a gateway names its only device, or counts its devices", asyn
     return [["quay/l1"], ["quay/l1", "quay/l2"]].map((members) => {
       const alarm = { rule: "gateway_gone", source: "client:harbour 3d7543a1", members, memberCount: members.length };
       const line = document.createElement("p");
-      render(html`<${Source} alarm=${alarm} member=${device} />`, line);
+      render(html`<${Source} alarm=${alarm} device=${device} />`, line);
       return line.textContent;
     });
   });
   assert.deepEqual(texts, ["Lamp L1, Quay, behind the gateway “harbour”", "2 devices behind the gateway “harbour”"]);
+});
+
+test("twins have the titles that Rust gives them, and the same stored sentences are recognised", async () => {
+  const read = (/** @type {string} */ path) => readFile(new URL(`../../../${path}`, WEB), "utf8");
+  /** @type {{titles: Record<string, string>[], sentences: {text: string, unknown: string[]}[]}} */
+  const { titles, sentences } = JSON.parse(await read("node/tests/shared-rules.json"));
+  /** @type {Kind[]} */
+  const catalog = [];
+  for (const file of ["records/alarm", "services/maintenance", "luminaire", "fleet_vehicle"]) {
+    const kind = parse(await read(`actors/kinds/${file}.yaml`));
+    const texts = Object.fromEntries(Object.entries(kind.texts ?? {}).map(([code, title]) => [code, { title }]));
+    catalog.push({ ...kind, class: `KIND_CLASS_${kind.class ?? "device"}`.toUpperCase(), texts });
+  }
+  const found = await page.evaluate(async ({ catalog, titles, sentences }) => {
+    const [{ kinds }, { full, twinTitle }, { recognise }] = await Promise.all([import("/parts.js"), import("/words.js"), import("/sentences/templates.js")]);
+    kinds.value = new Map(catalog.map((kind) => [kind.name, kind]));
+    return {
+      titles: titles.map(({ name, kind, own, street }) => twinTitle({ name: full(name), kind, title: own, labels: { street } })),
+      unknown: sentences.map(({ text }) => recognise(text).filter((part) => typeof part === "string" && part !== ", ")),
+    };
+  }, { catalog, titles, sentences });
+  assert.deepEqual(found, { titles: titles.map(({ title }) => title), unknown: sentences.map(({ unknown }) => unknown) });
 });
 
 test("a route has required and optional parameters", async () => {

@@ -2,10 +2,9 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, afterEach, before, beforeEach, test } from "node:test";
-import axe from "axe-core";
-import { launchBrowser } from "./browser.js";
-import { Cluster, PATIENCE_MS, cookieFor, until } from "./cluster.js";
-import { openPage, redraw, show, type } from "./page.js";
+import { PATIENCE_MS, cookieFor, until } from "./cluster.js";
+import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
+import { openPage, redraw, show, type, violations } from "./page.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -20,8 +19,6 @@ const FORMULA = '=1+1;@A1 "æ"';
 const FLOW = { type: NUMBER, unit: "P1", minimum: 0, maximum: 100, title: { en: "Flow", da: "Gennemstrømning" } };
 const VALVE = {
   name: "valve",
-  description: "Lets water through.",
-  source: "this test",
   attributes: [
     { number: 1, name: "heat", type: NUMBER, unit: "CEL", derived: true, title: { en: "Heat", da: "Varme" } },
     { number: 2, name: "flowSetpoint", ...FLOW, writable: true },
@@ -34,31 +31,22 @@ const VALVE = {
 };
 const COOLER = {
   name: "cooler",
-  description: "Opens valves.",
-  source: "this test",
   class: "KIND_CLASS_SERVICE",
   reasons: { warm: { title: { en: "Opens, since it is {heat} °C.", da: "Åbner, da den er {heat} °C." } } },
 };
 
-/** @type {Cluster} */
-let cluster;
-/** @type {import("playwright-core").Browser} */
-let browser;
 /** @type {Page} */
 let page;
 /** In Danish, and read-only. @type {Page} */
 let danish;
 let clicks = 0;
-/** @type {string[]} */
-const problems = [];
 
 const full = (/** @type {string} */ name) => `districts/quay/devices/${name}`;
 const valves = Array.from({ length: 26 }, (_, number) => `valve-${number + 1}`);
 
 before(async () => {
-  browser = await launchBrowser();
-  cluster = await Cluster.start(1, { KVARTER_NODE__CITY__TIME_ZONE: TOWN.zone });
-  for (const kind of [VALVE, COOLER]) await cluster.call("KindService/PutKind", { kind });
+  await start(1, { KVARTER_NODE__CITY__TIME_ZONE: TOWN.zone });
+  await cluster.putKinds(VALVE, COOLER);
   const task = { status: { text: "open" }, device: { text: "valve-1" }, description: { text: "Tighten valve-1." } };
   const devices = [
     { name: full("valve-0"), kind: "valve", title: FORMULA },
@@ -67,30 +55,23 @@ before(async () => {
     { name: full("2"), kind: "valve" },
     { name: full("drip"), kind: "work_order", title: "It drips", properties: task },
   ];
-  await cluster.call("TwinService/BatchRegisterDevices", { devices });
+  await cluster.register(devices);
   await step({});
   page = await openPage(browser, cluster, "/work", { problems, ...PHONE });
   const cookie = await cookieFor((await cluster.run("page", "open")).trim());
   danish = await openPage(browser, cluster, "/work", { problems, ...PHONE, locale: "da-DK", cookie });
-  await page.evaluate(axe.source);
 }, { timeout: 2 * PATIENCE_MS });
 
-after(async () => {
-  await browser?.close();
-  await cluster?.stop();
-});
+after(stop);
 
 beforeEach(() => {
   clicks = 0;
 });
 
-afterEach(() => assert.deepEqual(problems.splice(0), []));
+afterEach(assertNoProblems);
 
 /** The service takes a step. @param {object} content */
-async function step(content) {
-  const { cursor } = await cluster.call("ServiceSteps/GetServiceState", { name: full("cooler") });
-  await cluster.call("ServiceSteps/StepService", { name: full("cooler"), kind: "cooler", expected: cursor, cursor, observeTime: new Date().toISOString(), ...content });
-}
+const step = (content) => cluster.step(full("cooler"), COOLER.name, content);
 
 /** Clicks a button, which has to be within the width of the phone. @param {string} name @param {Page | import("playwright-core").Locator} [within] */
 async function click(name, within = page) {
@@ -101,19 +82,9 @@ async function click(name, within = page) {
   await button.click();
 }
 
-/** @param {string} name @param {string} attribute */
-async function desiredOf(name, attribute) {
-  const { twin } = await cluster.call("TwinService/GetTwin", { name: full(name) });
-  return twin.desired?.find((/** @type {any} */ one) => one.attribute === attribute);
-}
-
 async function assertAccessible() {
-  const faults = await page.evaluate(async () => {
-    const { violations } = await /** @type {typeof axe} */ (/** @type {any} */ (window).axe).run("main", { resultTypes: ["violations"], preload: false });
-    const main = /** @type {HTMLElement} */ (document.querySelector("main"));
-    return [...violations.map(({ id }) => id), ...(main.scrollWidth > main.clientWidth ? ["wider than the phone"] : [])];
-  });
-  assert.deepEqual(faults, []);
+  assert.deepEqual(await violations(page, {}, "main"), []);
+  assert.ok(await page.locator("main").first().evaluate((main) => main.scrollWidth <= main.clientWidth), "wider than the phone");
 }
 
 const FLOW_WISH = { wishes: [{ device: full("valve-1"), values: { flowSetpoint: { number: 8.111 } } }] };
@@ -152,13 +123,13 @@ test("advice for the whole city names a stop whose id another district has too, 
 test("a device is taken for an hour in two clicks, or for any time, and given back in one", async () => {
   await cluster.call("TwinService/PatchDesired", { name: full("cooler"), set: [{ attribute: "mode", value: { text: "automatic" } }] });
   await step(FLOW_WISH);
-  const minutesLeft = async () => Math.ceil((Date.parse((await desiredOf("valve-1", "flowSetpoint")).untilTime) - Date.now()) / 300_000) * 5;
+  const minutesLeft = async () => Math.ceil((Date.parse((await cluster.desired("quay/valve-1", "flowSetpoint")).untilTime) - Date.now()) / 300_000) * 5;
   await show(page, "/device/quay/valve-1", '.control:has-text("Set by Cooler")');
   await click("Take over: Flow");
   await type(page.getByLabel("Set Flow"), "40 %");
   await click("Take over");
   await page.getByText(/^Taken over by you until/).waitFor();
-  assert.deepEqual([clicks, (await desiredOf("valve-1", "flowSetpoint")).value, await minutesLeft()], [2, { number: 40 }, 60]);
+  assert.deepEqual([clicks, (await cluster.desired("quay/valve-1", "flowSetpoint")).value, await minutesLeft()], [2, { number: 40 }, 60]);
   assert.match(await page.locator(".why").innerText(), /^Taken over\. What the service would do: .*Opens/);
   await show(danish, "/device/quay/valve-1", '.control:has-text("Derefter: 8,11 %")');
   assert.equal(await danish.locator("main button:not(.history *)").count(), 0);
@@ -175,7 +146,7 @@ test("a device is taken for an hour in two clicks, or for any time, and given ba
   await step(FLOW_WISH);
   await click("Give back: Flow");
   await page.getByRole("button", { name: "Take over: Flow" }).waitFor();
-  assert.equal((await desiredOf("valve-1", "flowSetpoint")).holder, "quay/cooler");
+  assert.equal((await cluster.desired("quay/valve-1", "flowSetpoint")).holder, "quay/cooler");
   assert.match(await page.locator(".why").innerText(), /^Why\? /);
 });
 
@@ -222,23 +193,23 @@ test("one click assigns a work order, and one closes it", async () => {
   await type(page.getByLabel("Assign to"), "Crew 2");
   await click("Assign");
   await page.getByText("Assigned to Crew 2").waitFor();
-  assert.deepEqual([clicks, (await desiredOf("drip", "assignedTo")).value], [1, { text: "Crew 2" }]);
+  assert.deepEqual([clicks, (await cluster.desired("quay/drip", "assignedTo")).value], [1, { text: "Crew 2" }]);
 
   await click("Set a due date");
   await page.getByLabel("Due date").fill("2100-01-08");
   await assertAccessible();
   await click("Set");
   await page.getByText(/^Due Friday,? 8 January/).waitFor();
-  assert.equal((await desiredOf("drip", "expectedBy")).value.number, (Date.parse("2100-01-08T23:59:59Z") - TOWN.aheadMs) / 1000);
+  assert.equal((await cluster.desired("quay/drip", "expectedBy")).value.number, (Date.parse("2100-01-08T23:59:59Z") - TOWN.aheadMs) / 1000);
 
   await click("Close");
   await click("Undo");
   await page.locator(".work li").waitFor();
-  assert.equal((await desiredOf("drip", "status")).value.text, "open");
+  assert.equal((await cluster.desired("quay/drip", "status")).value.text, "open");
   clicks = 0;
   await click("Close");
   await page.getByText("No work is waiting").waitFor();
-  assert.deepEqual([clicks, (await desiredOf("drip", "status")).value.text], [1, "done"]);
+  assert.deepEqual([clicks, (await cluster.desired("quay/drip", "status")).value.text], [1, "done"]);
   await show(page, "/work?show=closed", '.work li:has-text("Closed by you: done")');
   await show(page, "/device/quay/drip", '.state:has-text("Closed")');
 });
@@ -263,6 +234,10 @@ test("26 alarms are acknowledged in two clicks, and others see who shelved one a
   const day = new Date(Date.now() + TOWN.aheadMs + 7 * 24 * HOUR_MS).getUTCDate();
   assert.match(await danish.locator(".alarm").first().innerText(), new RegExp(`^For varm: Varme er 95,5 °C, og grænsen er 90 °C[^]*Udsat af dig til ${day}\\. `));
   assert.equal(await danish.locator(".alarms :is(button, input)").count(), 0);
+
+  // The link of a notification.
+  await show(page, `/alarms/${twins[0].device.name.split("/").at(-1)}`, ".alarms > li:only-child");
+  await show(page, "/alarms/unknown", "text=This alarm ended long ago");
 });
 
 test("alarms whose change fails stay selected", async () => {

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use http::header::COOKIE;
+use kvarter_login::test_harness::TestProvider;
 use serde_json::json;
 
 use super::*;
 use crate::Session;
-use crate::oidc::test_harness::TestProvider;
 use crate::session::PERSONAL_AGE_MAX_S;
 use crate::test_harness::{BROWSER, Everybody, Two, links, page, secret, session};
 
@@ -82,6 +82,17 @@ async fn a_login_ends_at_another_node_and_leads_to_the_view_that_was_asked_for()
 }
 
 #[tokio::test]
+async fn a_link_leads_to_the_view_that_was_refused_and_to_no_other_site() {
+    let city = City::new().await;
+    let refused = city.get(0, "/alarms/hot-quay-pump-1", "").await.cookie;
+    let foreign = format!("kvarter-1-view={}", URL_SAFE_NO_PAD.encode("//a.example"));
+    for (cookie, view) in [(refused.as_str(), "/alarms/hot-quay-pump-1"), (foreign.as_str(), "/"), ("", "/")] {
+        let opened = city.get(0, &city.link(true), cookie).await;
+        assert!(opened.body.contains(&format!("url={view}\"")), "{}", opened.body);
+    }
+}
+
+#[tokio::test]
 async fn a_callback_counts_only_in_the_browser_that_began_it_and_in_time() {
     let city = City::new().await;
     let (callback, cookie) = city.begin("/login").await;
@@ -101,6 +112,7 @@ async fn the_providers_refusal_is_shown_as_text() {
     let (callback, cookie) = city.begin("/login").await;
     let refused = city.get(0, &callback.replace("code=", "error_description=%3Cb%3E"), &cookie).await;
     assert!(refused.body.contains("has refused the login: &lt;b>"), "{}", refused.body);
+    assert!(refused.body.contains("<p role=alert>The login has failed"), "{}", refused.body);
 }
 
 #[test]
@@ -154,11 +166,15 @@ async fn a_session_that_no_longer_counts_gets_nothing_and_is_not_renewed() {
     let city = City::new().await;
     let cookie = city.get(0, &city.link(true), "").await.cookie;
     let unused = city.link(true);
-    for refusal in [Refusal::Unauthenticated("it was revoked".into()), Refusal::Forbidden("it was revoked".into())] {
+    for refusal in [Refusal::SessionEnded("it was revoked".into()), Refusal::Forbidden("it was revoked".into())] {
         *city.admission.refusal.lock() = Some(refusal.clone());
         for address in ["/", "/session", "/streets.geojson", "/app.js"] {
             let answer = city.get(1, address, &cookie).await;
-            assert_eq!((answer.status, answer.cookie.as_str()), (refusal.status().as_u16(), ""), "{address}");
+            assert_eq!(
+                (answer.status, answer.cookie.as_str()),
+                (notice::status_of(&refusal).as_u16(), ""),
+                "{address}"
+            );
             assert!(answer.body.contains("was revoked"), "{address}");
         }
         assert_eq!(city.get(0, &unused, "").await.cookie, "");

@@ -5,11 +5,11 @@ import { ownName } from "../holders.js";
 import { Act, kindName } from "../parts.js";
 import { Icon } from "../parts/icon.js";
 import { html } from "../vendor/preact.js";
-import { districtTitle, exactDuration, moment, t } from "../words.js";
+import { districtTitle, exactDuration, moment, optionalText, t } from "../words.js";
 
 /** @param {string} role */
 export function roleTitle(role) {
-  return /** @type {Record<string, string>} */ (t().frame.roles)[role] ?? role;
+  return optionalText(`role-${role}`) ?? role;
 }
 
 /** @param {import("../access.js").Scope} [scope] */
@@ -19,12 +19,12 @@ export function scopeText({ districts = [], kinds: kindNames = [], labels = {} }
     districts.map(districtTitle).join(", "),
     Object.entries(labels).map(([label, value]) => `${label}=${value}`).join(", "),
   ];
-  return parts.filter(Boolean).join(" · ") || t().frame.wholeCity;
+  return parts.filter(Boolean).join(" · ") || t("frame-whole-city");
 }
 
 /** What limits a vendor; empty for other roles. @param {string} [holdMax] */
 export function limitText(holdMax) {
-  return holdMax ? t().frame.holdLimit(exactDuration(Number.parseFloat(holdMax) * 1000)) : "";
+  return holdMax ? t("frame-hold-limit", { time: exactDuration(Number.parseFloat(holdMax) * 1000) }) : "";
 }
 
 /** @param {{showHelp: () => void}} props */
@@ -37,10 +37,10 @@ export function Account({ showHelp }) {
     <div>
       <strong>${ownName()}</strong>
       <ul>${bindings.map(({ role, scope, untilTime, holdMax }) => html`<li>
-        ${roleTitle(role)}: <span class="quiet">${scopeText(scope)}${holdMax && `, ${limitText(holdMax)}`}${untilTime && `, ${t().until(moment(Date.parse(untilTime)))}`}</span>
+        ${roleTitle(role)}: <span class="quiet">${scopeText(scope)}${holdMax && `, ${limitText(holdMax)}`}${untilTime && `, ${t("until", { time: moment(Date.parse(untilTime)) })}`}</span>
       </li>`)}</ul>
-      <button type="button" onClick=${showHelp}>${t().frame.help}</button>
-      <${Act} work=${logOut}>${t().frame.logOut}<//>
+      <button type="button" onClick=${showHelp}>${t("frame-help")}</button>
+      <${Act} work=${logOut}>${t("frame-log-out")}<//>
     </div>
   </details>`;
 }

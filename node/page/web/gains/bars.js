@@ -2,7 +2,7 @@
 import { formatTime } from "../clock.js";
 import { amountFigure, co2Figure, inLine, isCounted, moneyFigure } from "../gains.js";
 import { html } from "../vendor/preact.js";
-import { t } from "../words.js";
+import { locale, t } from "../words.js";
 
 /** @typedef {{gains: import("../gains.js").Gains, own: import("../gains.js").ServiceGains, unit: import("./calendar.js").Span["unit"]}} Props */
 
@@ -15,7 +15,7 @@ const LABELS = {
 
 /** @param {import("../gains.js").Gains} gains @param {number} period @param {Intl.DateTimeFormatOptions} options */
 export function periodTitle({ borders }, period, options) {
-  return formatTime(borders[period], t().locale, options);
+  return formatTime(borders[period], locale(), options);
 }
 
 /** Possible gains are hollow bars beside the achieved ones. @param {Props & {label: string}} props */
@@ -48,9 +48,8 @@ export function Bars({ gains, own: { kind, achieved, possible }, unit, label }) 
 export function GainTable({ kind, currency, heading, rows }) {
   const hasPossible = rows.some(({ possible }) => isCounted(possible));
   const amount = (/** @type {import("../gains.js").Gain} */ gain) => (isCounted(gain) ? inLine(amountFigure(kind, gain.amount, currency)) : "–");
-  const { gain, money, co2, possible: possibleTitle } = t().gains;
   return html`<table class="gain-table small">
-    <thead><tr><th>${heading}</th>${[gain, money, co2, ...(hasPossible ? [possibleTitle] : [])].map((title) => html`<th class="number">${title}</th>`)}</tr></thead>
+    <thead><tr><th>${heading}</th>${[t("gains-gain"), t("gains-saved-money"), t("gains-saved-co2"), ...(hasPossible ? [t("gains-possible")] : [])].map((title) => html`<th class="number">${title}</th>`)}</tr></thead>
     <tbody>${rows.map(({ title, achieved, possible }) => html`<tr>
       <th scope="row">${title}</th>
       <td class="number">${amount(achieved)}</td>
@@ -65,5 +64,5 @@ export function GainTable({ kind, currency, heading, rows }) {
 export function PeriodTable({ gains, own: { kind, achieved, possible }, unit }) {
   const rows = achieved.periods.map((gain, period) => ({ title: periodTitle(gains, period, LABELS[unit].long), achieved: gain, possible: possible.periods[period] }));
   const counted = rows.filter((row) => isCounted(row.achieved) || isCounted(row.possible));
-  return html`<${GainTable} kind=${kind} currency=${gains.currency} heading=${t().gains.period} rows=${counted} />`;
+  return html`<${GainTable} kind=${kind} currency=${gains.currency} heading=${t("gains-period")} rows=${counted} />`;
 }

@@ -1,5 +1,5 @@
 // Moves the map, with OpenLayers, and has it painted.
-import { GONE, city, version } from "../city.js";
+import { city, version } from "../city.js";
 import { followStreets, streets } from "../streets.js";
 import { scheme } from "../theme.js";
 import { Layer, Map as OpenMap, ScaleLine, View, boundingExtent, defaultControls, defaultInteractions, fromLonLat, toLonLat } from "../vendor/ol.js";
@@ -37,7 +37,7 @@ export class Camera {
     this.painter = new Painter();
     this.layer = new Layer({ render: (frame) => this.painter.paint(/** @type {any} */ (frame)) });
     this.view = new View({ center: fromLonLat([10.2, 56.15]), zoom: 13, maxZoom: 20, minZoom: 5, enableRotation: false });
-    const zoomOptions = { zoomInTipLabel: t().map.zoomIn, zoomOutTipLabel: t().map.zoomOut };
+    const zoomOptions = { zoomInTipLabel: t("map-zoom-in"), zoomOutTipLabel: t("map-zoom-out") };
     const controls = defaultControls({ attribution: false, rotate: false, zoom: hasControls, zoomOptions }).extend([new ScaleLine()]);
     // Two quick clicks pick two devices.
     const interactions = defaultInteractions({ doubleClickZoom: false, onFocusOnly: needsFocus });
@@ -130,8 +130,8 @@ export class Camera {
   }
 
   fit() {
-    const { count, x, state, kind, kinds } = city.value;
-    const located = Array.from({ length: count }, (_, device) => device).filter((device) => state[device] !== GONE && !Number.isNaN(x[device]));
+    const { x, kind, kinds } = city.value;
+    const located = city.value.twinsOf(() => true).filter((device) => !Number.isNaN(x[device]));
     const placed = inTown(located, city.value);
     if (placed.length === 0) return;
     const isOwn = kinds.map((name) => this.kinds.includes(name));

@@ -1,12 +1,11 @@
 // The twins whose values the map needs beyond their place, state and level. Only a bounded number of them is read.
 import { NORMAL, city, twinCounts } from "../city.js";
-import { tableOf } from "../list.js";
-import { attributeOf, getTwins, isDoubted, usePolled } from "../parts.js";
+import { getTwins, isDoubted, usePolled } from "../parts.js";
 import { namesOf } from "../town.js";
 import { useMemo, useRef } from "../vendor/preact.js";
 import { full, plainValue, short } from "../words.js";
 
-/** @typedef {import("../types.js").Twin} Twin @typedef {import("../streets.js").Box} Box */
+/** @typedef {import("../streets.js").Box} Box */
 
 /** Any replica may answer. */
 const RECENT = { stalenessMaxMs: 2000 };
@@ -18,18 +17,9 @@ function rawValue(twin, name) {
   return twin?.device.properties?.[name] ?? reported?.value ?? twin?.desired?.find((one) => one.attribute === name)?.value;
 }
 
-/** A property, a reading that can be trusted, or the content of a record. @param {Twin | undefined} twin @param {string} name */
+/** A property, or a reading that can be trusted. @param {Twin | undefined} twin @param {string} name */
 export function valueOf(twin, name) {
   return plainValue(rawValue(twin, name));
-}
-
-/** The rows of a list, with the names of its columns. What is desired comes first. @param {Twin | undefined} twin @param {string} name @returns {Record<string, any>[]} */
-export function rowsOf(twin, name) {
-  const attribute = twin && attributeOf(twin.device.kind, name);
-  if (!attribute) return [];
-  const list = twin.desired?.find((one) => one.attribute === name)?.value ?? rawValue(twin, name);
-  const rows = tableOf(attribute, list)?.rows ?? [];
-  return rows.map((row) => Object.fromEntries(row.map((cell, index) => [attribute.columns?.[index].name, plainValue(cell)])));
 }
 
 /** Where a twin is now. @param {string} name @returns {number[] | undefined} */

@@ -38,10 +38,10 @@ export function Legend({ system }) {
   const toggle = (/** @type {string} */ kind) => refine({ hide: (hidden.includes(kind) ? hidden.filter((one) => one !== kind) : [...hidden, kind]).join() });
   const kinds = [...new Set([...kindsOf(system), ...(system ? [] : hidden)])];
   if (kinds.length === 0) return null;
-  return html`<div class="map-legend" role="group" aria-label=${t().map.legend.title}>
+  return html`<div class="map-legend" role="group" aria-label=${t("map-legend-title")}>
     ${kinds.map((kind) => html`<button key=${kind} type="button" aria-pressed=${!hidden.includes(kind)} onClick=${() => toggle(kind)}>
       ${entriesOf(kind, !system).map(([symbol, title]) => html`<span><${Swatch} symbol=${symbol} />${title}</span>`)}
     </button>`)}
-    ${system && html`<span><${Swatch} symbol=${["hollow", 4]} />${t().states.noContact}</span>`}
+    ${system && html`<span><${Swatch} symbol=${["hollow", 4]} />${t("state-noContact")}</span>`}
   </div>`;
 }

@@ -6,7 +6,7 @@ import { number, t, unit } from "../words.js";
 import { valueOf } from "./details.js";
 
 /**
- * @typedef {import("./symbols.js").MapSymbol} MapSymbol @typedef {import("../types.js").Twin} Twin
+ * @typedef {import("./symbols.js").MapSymbol} MapSymbol
  * @typedef {{kind: string, level: number, twin?: Twin, metresPerPixel: number}} Seen `level` is above 100 if it is not known.
  * @typedef {object} Look
  * @property {(seen: Seen) => MapSymbol | undefined} symbol Without one, the twin is a small dot.
@@ -60,7 +60,7 @@ const LOOKS = {
     max: 1500,
     isInOverview: true,
     symbol: ({ level, metresPerPixel }) => ["lamp", level > 100 ? 0 : inSteps(level), 2 * Math.round(Math.min(18, Math.max(3, 14 / metresPerPixel ** 0.7)))],
-    legend: () => [[["lamp", 100, 11], t().map.legend.lamps]],
+    legend: () => [[["lamp", 100, 11], t("map-legend-lamps")]],
   },
   bus: {
     attribute: "line",
@@ -73,7 +73,7 @@ const LOOKS = {
       const isInService = (valueOf(twin, "serviceStatus") ?? "onRoute") === "onRoute";
       return line && isInService ? ["pill", String(line).slice(0, 8), "strong", "bus"] : ["badge", "bus", isInService ? "strong" : "panel"];
     },
-    legend: () => [[["badge", "bus", "strong"], t().map.legend.buses]],
+    legend: () => [[["badge", "bus", "strong"], t("map-legend-buses")]],
   },
   bus_stop: { isOnLine: true, everyMs: 60 * SECOND_MS, symbol: ({ twin }) => ["station", twin?.device.title?.slice(0, 24) ?? ""] },
   fleet_vehicle: { max: 100, isInOverview: true, isOnTop: true, symbol: () => ["badge", "truck", "green"] },
@@ -82,7 +82,7 @@ const LOOKS = {
     isInSparseOverview: true,
     silent: ["unknownBin"],
     symbol: ({ level }) => (level > 100 ? ["unknownBin"] : ["bin", inSteps(level), level >= FULL_PERCENT ? "alarm" : "quiet"]),
-    legend: () => [[["unknownBin"], t().map.legend.unknownBins], [["bin", 50, "quiet"], t().map.legend.bins]],
+    legend: () => [[["unknownBin"], t("map-legend-unknown-bins")], [["bin", 50, "quiet"], t("map-legend-bins")]],
   },
   traffic_signal: {
     max: 80,
@@ -92,25 +92,25 @@ const LOOKS = {
       const phase = valueOf(seen.twin, "cyclePhase");
       return typeof phase === "number" && valueOf(seen.twin, "controlMode") !== "failure" ? ["signal", phase] : ICON.symbol(seen);
     },
-    legend: () => [[["signal", 1], t().map.legend.signals]],
+    legend: () => [[["signal", 1], t("map-legend-signals")]],
   },
   traffic_flow_sensor: {
     attribute: "averageVehicleSpeed",
     max: 300,
     everyMs: 20 * SECOND_MS,
     symbol: () => undefined,
-    legend: () => [[["line", "good"], t().map.legend.flowing], [["line", "warning"], t().map.legend.slow], [["line", "alarm"], t().map.legend.jam]],
+    legend: () => [[["line", "good"], t("map-legend-flowing")], [["line", "warning"], t("map-legend-slow")], [["line", "alarm"], t("map-legend-jam")]],
   },
   parking_bay: {
     max: 300,
     everyMs: 10 * SECOND_MS,
     symbol: ({ twin }) => ["dot", valueOf(twin, "status") === "free" ? "good" : "edge", 4],
-    legend: () => [[["dot", "good", 4], t().map.legend.freeBay]],
+    legend: () => [[["dot", "good", 4], t("map-legend-free-bay")]],
   },
-  water_pipe: { max: 1000, everyMs: 60 * SECOND_MS, symbol: () => undefined, legend: () => [[["line", "main"], t().map.legend.mains]] },
+  water_pipe: { max: 1000, everyMs: 60 * SECOND_MS, symbol: () => undefined, legend: () => [[["line", "main"], t("map-legend-mains")]] },
   water_gauge: { ...ICON, max: 8 },
   basin: { everyMs: 10 * SECOND_MS, symbol: ICON.symbol },
-  garage: { ...reading("availableSpotNumber"), legend: () => [[["badge", iconOf("garage"), "panel"], t().map.legend.garages]] },
+  garage: { ...reading("availableSpotNumber"), legend: () => [[["badge", iconOf("garage"), "panel"], t("map-legend-garages")]] },
   sharing_station: reading("numVehiclesAvailable"),
   ev_charger: {
     everyMs: 10 * SECOND_MS,
@@ -130,7 +130,7 @@ const LOOKS = {
   battery: GAUGE,
   water_tank: GAUGE,
   pump: GAUGE,
-  timetable: { ...ICON, legend: () => [[["line", "accent"], t().map.legend.lines]] },
+  timetable: { ...ICON, legend: () => [[["line", "accent"], t("map-legend-lines")]] },
   zone: { ...ICON, legend: () => [[["line", "good"], kindName("zone")]] },
   work_order: { ...ICON, isInOverview: true },
 };

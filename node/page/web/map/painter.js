@@ -1,5 +1,5 @@
 // Draws one frame of the map, and finds what is at a place in it. The cost of a frame is bounded: a kind with many twins in view loses its symbols.
-import { ALARM, GONE, NEVER_REPORTED, NO_CONTACT, WARNING, city } from "../city.js";
+import { ALARM, GONE, WARNING, city } from "../city.js";
 import { iconOf } from "../systems.js";
 import { pointOf } from "./details.js";
 import { Dots } from "./dots.js";
@@ -21,7 +21,7 @@ import { spriteOf } from "./symbols.js";
  * @property {string[]} faintKinds Their twins are faint dots, unless the whole view has only a few.
  * @property {string[]} omitted Names of twins of these kinds that are left out.
  * @property {string} [selected] This twin always has its symbol.
- * @property {Map<string, import("../types.js").Twin>} details
+ * @property {Map<string, Twin>} details
  * @property {import("./shapes.js").Shape[]} shapes
  * @property {Mark[]} labels Left out where they find no room.
  * @property {Mark[]} marks Above all else, the last on top.
@@ -126,10 +126,9 @@ export class Painter {
   paintDevices(context, space, view) {
     const { x, y, state, level, kind, kinds, names } = city.value;
     const { metresPerPixel } = view;
-    const isSilent = (/** @type {number} */ device) => state[device] === NO_CONTACT || state[device] === NEVER_REPORTED;
     const radius = metresPerPixel < 1 ? 3.5 : 2.5;
     /** @type {(device: number) => MapSymbol} */
-    const dot = (device) => (isSilent(device) ? ["hollow", radius] : ["dot", "edge", radius]);
+    const dot = (device) => (city.value.isSilent(device) ? ["hollow", radius] : ["dot", "edge", radius]);
     if (this.small.length > SPRITES_MAX) {
       this.dots.paint(context, this.small, view);
     } else {
@@ -142,7 +141,7 @@ export class Painter {
       const name = kinds[kind[device]];
       if (state[device] === ALARM) return ["alarm", iconOf(name)];
       if (state[device] === WARNING) return ["badge", iconOf(name), "yellow"];
-      if (isSilent(device)) return isIcon(name) ? ["silent", iconOf(name)] : (looks[kind[device]].silent ?? dot(device));
+      if (city.value.isSilent(device)) return isIcon(name) ? ["silent", iconOf(name)] : (looks[kind[device]].silent ?? dot(device));
       return looks[kind[device]].symbol({ kind: name, level: level[device], twin: this.scene.details.get(names[device]), metresPerPixel }) ?? dot(device);
     };
     const covers = kinds.map(isIcon);

@@ -1,6 +1,6 @@
 // Picks a street, or single devices, for an order.
 import { maySome } from "../access.js";
-import { kindName, kinds, listTwins, usePolled } from "../parts.js";
+import { kindName, kinds, useList } from "../parts.js";
 import { Segmented } from "../parts/choices.js";
 import { Icon } from "../parts/icon.js";
 import { streets } from "../streets.js";
@@ -23,9 +23,8 @@ export function usePicker(shownKinds) {
   const device = useDevices(clicked).get(clicked[0]);
   const street = device?.labels?.street;
   const request = street ? { parent: "districts/-", kind: picked?.kind, filter: { labels: { street } } } : null;
-  const { data } = usePolled((message, signal) => listTwins(message, { max: MEMBERS_MAX, signal }), request, MEMBERS_EVERY_MS);
-  /** @type {string[]} */
-  const members = picked?.by === "devices" ? picked.names : (data?.twins.map((/** @type {import("../types.js").Twin} */ twin) => short(twin.device.name)) ?? []);
+  const { data } = useList(request, MEMBERS_MAX, MEMBERS_EVERY_MS);
+  const members = picked?.by === "devices" ? picked.names : (data?.twins.map((twin) => short(twin.device.name)) ?? []);
   return {
     picked: pickable.length > 0 ? picked : null,
     setPicked,
@@ -47,18 +46,17 @@ export function usePicker(shownKinds) {
 
 /** @param {{picker: ReturnType<typeof usePicker>}} props */
 export function Picker({ picker: { picked, setPicked, pickable, street, members, isMore, lacksStreet } }) {
-  const texts = t().map.pick;
   const begin = (/** @type {string} */ by) => setPicked({ by, kind: "", names: [] });
   if (pickable.length === 0) return null;
-  if (!picked) return html`<button type="button" class="chip map-pick" onClick=${() => begin("street")}><${Icon} name="lasso" /><span>${texts.begin}</span></button>`;
+  if (!picked) return html`<button type="button" class="chip map-pick" onClick=${() => begin("street")}><${Icon} name="lasso" /><span>${t("map-pick-begin")}</span></button>`;
   const query = new URLSearchParams({ kind: picked.kind, ...(street ? { street } : { devices: members.join() }) });
-  const count = `${kindName(picked.kind)}, ${isMore ? texts.moreThan : ""}${t().devicesCount(members.length)}`;
-  const hint = picked.by === "street" ? (lacksStreet ? texts.noStreet : texts.clickStreet) : texts.clickDevices;
+  const count = `${kindName(picked.kind)}, ${isMore ? t("map-pick-more-than", { count: members.length }) : t("devices-count", { count: members.length })}`;
+  const hint = picked.by === "street" ? (lacksStreet ? t("map-pick-no-street") : t("map-pick-click-street")) : t("map-pick-click-devices");
   const isFull = !street && members.length === DEVICES_MAX;
-  return html`<div class="map-picker card" role="group" aria-label=${texts.begin}>
-    <${Segmented} label=${texts.begin} choices=${[{ id: "street", title: texts.street }, { id: "devices", title: texts.devices }]} chosen=${picked.by} onChoose=${begin} />
-    <p role="status">${members.length > 0 ? html`${street && html`<strong>${street}</strong> · `}${count}${isFull && ` ${texts.isFull}`}` : hint}</p>
-    ${members.length > 0 && html`<a class="button main" href=${`/orders?${query}`}>${texts.order}</a>`}
-    <button type="button" class="bare" aria-label=${t().cancel} onClick=${() => setPicked(null)}><${Icon} name="x" /></button>
+  return html`<div class="map-picker card" role="group" aria-label=${t("map-pick-begin")}>
+    <${Segmented} label=${t("map-pick-begin")} choices=${[{ id: "street", title: t("map-pick-street") }, { id: "devices", title: t("map-pick-devices") }]} chosen=${picked.by} onChoose=${begin} />
+    <p role="status">${members.length > 0 ? html`${street && html`<strong>${street}</strong> · `}${count}${isFull && ` ${t("map-pick-is-full")}`}` : hint}</p>
+    ${members.length > 0 && html`<a class="button main" href=${`/orders?${query}`}>${t("map-pick-order")}</a>`}
+    <button type="button" class="bare" aria-label=${t("cancel")} onClick=${() => setPicked(null)}><${Icon} name="x" /></button>
   </div>`;
 }

@@ -78,7 +78,7 @@ export function useScene(system, { chosen: tour, foreign }, box) {
     ...listed.filter(isShape).map((kind) => ({ kind, max: RECORDS_MAX, everyMs: RECORDS_EVERY_MS })),
   ];
   const { twins: details, crowded } = useDetails(catalog.value.size > 0 ? wanted : [], box);
-  const districts = [...districtTitles.value].filter(([id]) => id !== "city");
+  const districts = [...(districtTitles.value ?? [])].filter(([id]) => id !== "city");
   const lines = useMemo(() => shapesOf(details, !system), [details, streets.value, system?.id]);
   const alarmed = useMemo(() => alarmMarks(system), [alarms.value, system]);
   /** @type {Mark[]} */

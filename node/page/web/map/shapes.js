@@ -1,12 +1,13 @@
 // Lines and areas that show a state: roads by their delay, bus lines, water mains, basins, zones and tours.
+import { Content } from "../content.js";
 import { linesOf } from "../streets.js";
 import { resolved } from "../town.js";
 import { short } from "../words.js";
-import { isInContact, pointOf, rowsOf, valueOf } from "./details.js";
+import { isInContact, pointOf, valueOf } from "./details.js";
 import { streetAt, wayThrough } from "./network.js";
 
 /**
- * @typedef {import("../types.js").Twin} Twin @typedef {import("./network.js").Point} Point
+ * @typedef {import("./network.js").Point} Point
  * @typedef {{points: ArrayLike<number>, colour: import("./palette.js").Colour, width: number, fillOpacity?: number, isDashed?: boolean}} Shape
  *   `points` are x and y in turn, and `width` is in pixels. With `fillOpacity` it is an area.
  */
@@ -40,7 +41,8 @@ function roads(sensors, isOverview) {
 
 /** @param {Twin[]} timetables @returns {Shape[]} */
 function busLines(timetables) {
-  const patterns = new Map(timetables.map((twin) => [valueOf(twin, "stops"), rowsOf(twin, "stops").map(({ stop }) => pointOf(resolved(stop, twin)))]));
+  const patterns = new Map(timetables.map((twin) => new Content("timetable", twin)).map((one) =>
+    [one.text("stops"), one.rows("stops").map(({ stop }) => pointOf(resolved(stop, one.twin)))]));
   return [...patterns.values()].map((stops) => ({ points: wayThrough(stops.filter((stop) => stop !== undefined)), colour: "accent", width: 3 }));
 }
 

@@ -1,15 +1,15 @@
 // The tours of a system's vehicles: those under way, from their records, and those planned, from the bins.
 import { twinCounts, version } from "../city.js";
-import { listTwins, usePolled } from "../parts.js";
+import { useList } from "../parts.js";
 import { place } from "../place.js";
+import { Content, rowsOf } from "../content.js";
 import { namesOf, resolved } from "../town.js";
 import { fromLonLat } from "../vendor/ol.js";
 import { useMemo } from "../vendor/preact.js";
 import { short } from "../words.js";
-import { pointOf, rowsOf, useTwins, valueOf } from "./details.js";
+import { pointOf, useTwins, valueOf } from "./details.js";
 
 /**
- * @typedef {import("../types.js").Twin} Twin
  * @typedef {{subject: string, action: string, at: number[], isServed: boolean, timeMs?: number, expectedLevel?: number}} Stop
  *   `subject` is a bin or a job, if any. Only a planned stop has a time, and the level that its bin will have then, from 0 to 1.
  * @typedef {{id: string, vehicle: string, twin: Twin, stops: Stop[], lengthKm: number, endMs: number, beginMs?: number}} Tour
@@ -31,25 +31,25 @@ const PLANNED_BINS = {
 /** @param {Twin} vehicle @param {Twin[]} records @returns {Tour[]} */
 function underWay(vehicle, records) {
   const name = short(vehicle.device.name);
-  const record = records.find((one) => valueOf(one, "assignedTo") === name && valueOf(one, "status") === "underway");
+  const record = records.map((one) => new Content("tour", one)).find((one) => one.text("assignedTo") === name && one.status() === "underway");
   if (!record) return [];
-  const served = new Set([record, vehicle].flatMap((twin) => rowsOf(twin, "servedStops")).map(({ id }) => id));
-  const stops = rowsOf(record, "stops").map(({ id, action, subject, latitude, longitude }) =>
+  const served = new Set([...record.rows("servedStops"), ...rowsOf("fleet_vehicle", "servedStops", vehicle)].map(({ id }) => id));
+  const stops = record.rows("stops").map(({ id, action, subject, latitude, longitude }) =>
     ({ subject: subject && resolved(subject, vehicle), action, at: fromLonLat([longitude, latitude]), isServed: served.has(id) }));
-  return [{ id: name, vehicle: name, twin: vehicle, stops, lengthKm: Number(valueOf(record, "length")), endMs: Number(valueOf(record, "expectedBy")) * 1000 }];
+  return [{ id: name, vehicle: name, twin: vehicle, stops, lengthKm: record.number("length"), endMs: record.ms("expectedBy") }];
 }
 
 /** Without their stops. @param {Twin} vehicle @param {number} afterMs @returns {Tour[]} */
 function planned(vehicle, afterMs) {
   const name = short(vehicle.device.name);
-  return rowsOf(vehicle, "plannedTours").filter(({ begin, bins }) => bins > 0 && begin * 1000 > afterMs).map(({ begin, end, length }) =>
+  return rowsOf("fleet_vehicle", "plannedTours", vehicle).filter(({ begin, bins }) => bins > 0 && begin * 1000 > afterMs).map(({ begin, end, length }) =>
     ({ id: `${name}@${begin}`, vehicle: name, twin: vehicle, stops: [], lengthKm: length, beginMs: begin * 1000, endMs: end * 1000 }));
 }
 
 /** @param {Tour} tour @param {Twin[]} bins @returns {Stop[]} */
 function plannedStops({ vehicle, twin, beginMs = 0, endMs }, bins) {
   const { latitude = 0, longitude = 0 } = twin.device.location ?? {};
-  const stops = bins.flatMap((bin) => rowsOf(bin, "plannedEmptyings").flatMap((row) => {
+  const stops = bins.flatMap((bin) => rowsOf("waste_container", "plannedEmptyings", bin).flatMap((row) => {
     const subject = short(bin.device.name);
     const at = pointOf(subject);
     if (!at || resolved(row.vehicle, bin) !== vehicle || row.time * 1000 < beginMs || row.time * 1000 > endMs) return [];
@@ -77,7 +77,7 @@ export function useTours(system) {
   }, [twins, system?.id]);
   const asked = place.value.query.get("tour");
   const tour = all.find(({ id }) => id === asked) ?? all[0];
-  const { data: bins, error } = usePolled((request, signal) => listTwins(request, { max: BINS_MAX, signal }), tour?.beginMs ? PLANNED_BINS : null, BINS_EVERY_MS);
+  const { data: bins, error } = useList(tour?.beginMs ? PLANNED_BINS : null, BINS_MAX, BINS_EVERY_MS);
   const chosen = useMemo(() => (tour?.beginMs ? { ...tour, stops: plannedStops(tour, bins?.twins ?? []) } : tour), [tour, bins]);
   return { all, chosen, foreign, error, isCut: counts.some((count) => count > VEHICLES_MAX) || Boolean(bins?.isMore) };
 }

@@ -4,7 +4,7 @@ import { number } from "../words.js";
 import { Icon } from "./icon.js";
 
 /**
- * @typedef {{id: string, title: string, icon?: string, count?: number, tone?: import("../types.js").Tone, href?: string}} Choice
+ * @typedef {{id: string, title: string, icon?: string, count?: number, tone?: Tone, href?: string}} Choice
  *   With `href` it is a link. `tone` colours the count.
  * @typedef {{label: string, choices: Choice[], chosen?: string | string[], onChoose?: (id: string) => void, isDisabled?: boolean}} Props
  *   `label` names the group for screen readers.

@@ -24,10 +24,10 @@ function Question({ question, consequence, readDetails, action, work, close }) {
   return html`<dialog class="confirm" ref=${dialog} onClose=${close} aria-label=${question}>
     <h2>${question}</h2>
     <p>${consequence}</p>
-    ${readDetails && html`<div role="status">${details ?? (isBusy && html`<p>${t().loading}…</p>`)}</div>`}
+    ${readDetails && html`<div role="status">${details ?? (isBusy && html`<p>${t("loading")}</p>`)}</div>`}
     ${error && html`<p class="error" role="alert">${error}</p>`}
     <div class="actions">
-      <button type="button" onClick=${() => dialog.current?.close()}>${t().cancel}</button>
+      <button type="button" onClick=${() => dialog.current?.close()}>${t("cancel")}</button>
       <button type="button" class="danger" disabled=${isBusy} onClick=${confirm}>${action}</button>
     </div>
   </dialog>`;
@@ -36,6 +36,6 @@ function Question({ question, consequence, readDetails, action, work, close }) {
 /** @param {Props & {label?: string}} props `label` names the first button for screen readers. */
 export function Confirmed({ label, ...props }) {
   const [isAsking, setAsking] = useState(false);
-  return html`<button type="button" aria-label=${label} onClick=${() => setAsking(true)}>${props.action}</button>
+  return html`<button type="button" aria-label=${label} aria-haspopup="dialog" onClick=${() => setAsking(true)}>${props.action}</button>
     ${isAsking && html`<${Question} ...${props} close=${() => setAsking(false)} />`}`;
 }

@@ -2,7 +2,7 @@
 import { maySome } from "../access.js";
 import { useRead } from "../parts.js";
 import { html, useState } from "../vendor/preact.js";
-import { districtTitle, t } from "../words.js";
+import { districtTitle, locale, t } from "../words.js";
 
 const NEW = "+";
 const ID_LENGTH_MAX = 63;
@@ -20,20 +20,20 @@ function asId(text) {
 export function DistrictField({ value, onChange, permission, none, mayBeNew = false }) {
   const { data } = useRead("ClusterAdmin/GetClusterStatus", {}, 30_000);
   const [isNew, setNew] = useState(false);
-  const known = /** @type {import("../types.js").ClusterStatus} */ (data ?? {}).districts?.map(({ name }) => name.split("/")[1]) ?? [];
+  const known = /** @type {ClusterStatus} */ (data ?? {}).districts?.map(({ name }) => name.split("/")[1]) ?? [];
   const offered = known.filter((district) => district !== "city" && maySome(permission, { district }));
   const districts = [...new Set(value && !isNew ? [...offered, value] : offered)];
-  districts.sort((one, other) => districtTitle(one).localeCompare(districtTitle(other), t().locale));
+  districts.sort((one, other) => districtTitle(one).localeCompare(districtTitle(other), locale()));
   const choose = (/** @type {any} */ event) => {
     setNew(event.target.value === NEW);
     onChange(event.target.value === NEW ? "" : event.target.value);
   };
-  return html`<label class="field">${t().district} <select value=${isNew ? NEW : value} onInput=${choose}>
+  return html`<label class="field">${t("district")} <select value=${isNew ? NEW : value} onInput=${choose}>
       <option value="">${none}</option>
       ${districts.map((district) => html`<option key=${district} value=${district}>${districtTitle(district)}</option>`)}
-      ${mayBeNew && html`<option value=${NEW}>${t().add.newDistrict}</option>`}
+      ${mayBeNew && html`<option value=${NEW}>${t("add-new-district")}</option>`}
     </select></label>
-    ${isNew && html`<label class="field">${t().add.districtName}
+    ${isNew && html`<label class="field">${t("add-district-name")}
       <input required autocomplete="off" onInput=${(/** @type {any} */ event) => onChange(asId(event.target.value))} />
     </label>`}`;
 }

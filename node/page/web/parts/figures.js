@@ -1,10 +1,7 @@
 // Numbers at a glance: a large figure, a tile with its recent course, and a bar.
 import { html } from "../vendor/preact.js";
 
-/**
- * @typedef {import("../types.js").Tone} Tone
- * @typedef {{value: string, unit?: string, note?: any}} FigureProps `note` names the baseline or the period.
- */
+/** @typedef {{value: string, unit?: string, note?: any}} FigureProps `note` names the baseline or the period. */
 
 const SPARKLINE = { width: 96, height: 32, margin: 2 };
 

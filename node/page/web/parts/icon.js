@@ -11,7 +11,7 @@ function pathData(name) {
   return ICONS[name] ?? "";
 }
 
-/** A decoration in the colour of the text. Screen readers skip it. @param {{name: string, size?: number, tone?: import("../types.js").Tone}} props */
+/** A decoration in the colour of the text. Screen readers skip it. @param {{name: string, size?: number, tone?: Tone}} props */
 export function Icon({ name, size = 16, tone }) {
   return html`<svg class="icon" data-tone=${tone} width=${size} height=${size} viewBox="0 0 ${SIDE} ${SIDE}" aria-hidden="true"><path d=${pathData(name)} /></svg>`;
 }

@@ -3,8 +3,6 @@ import { html } from "../vendor/preact.js";
 import { t } from "../words.js";
 import { Icon } from "./icon.js";
 
-/** @typedef {import("../types.js").Tone} Tone */
-
 /**
  * @param {{title?: any, icon?: string, href?: string, aside?: any, isFlush?: boolean, children?: any}} props
  *   `href` makes the whole card a link. `aside` is at the right of the title. `isFlush`: without padding, for rows or a map.
@@ -53,7 +51,7 @@ export function Panel({ title, subtitle, aside, isMain = false, onClose, childre
     <div class="panel-head">
       <div>${isMain ? html`<h1>${title}</h1>` : html`<h2>${title}</h2>`}${subtitle && html`<p class="quiet">${subtitle}</p>`}</div>
       ${aside}
-      ${onClose && html`<button type="button" class="bare" aria-label=${t().close} onClick=${onClose}><${Icon} name="x" /></button>`}
+      ${onClose && html`<button type="button" class="bare" aria-label=${t("close")} onClick=${onClose}><${Icon} name="x" /></button>`}
     </div>
     ${children}
   </section>`;

@@ -5,8 +5,6 @@ import { html } from "../vendor/preact.js";
 import { exactDuration, plainValue, titleOf, unitOf } from "../words.js";
 import { parseDuration } from "./duration.js";
 
-/** @typedef {import("../types.js").Attribute} Attribute */
-
 /** @param {Attribute} attribute */
 const isDuration = ({ unit, time }) => unit === "SEC" && !time;
 

@@ -4,12 +4,11 @@ import { isDeviceKind, isService, kindName, kinds, listTwins } from "../parts.js
 import { iconOf, systemAddress, systems, titlesOf } from "../systems.js";
 import { districtOf, districtTitles } from "../town.js";
 import { KIND as WORK_ORDER, readWorkOrders, taskTitle } from "../views/work/order.js";
-import { districtTitle, number, short, t, twinTitle } from "../words.js";
+import { districtTitle, number, short, t, twinTitle, vocabulary } from "../words.js";
 
 /**
- * @typedef {import("../types.js").Device} Device
  * @typedef {{href: string, icon: string, title: string, note?: string}} Match
- * @typedef {{id: keyof ReturnType<typeof t>["search"]["groups"], matches: Match[], remark?: string}} Group
+ * @typedef {{id: import("../language.js").Member<"search-group">, matches: Match[], remark?: string}} Group
  * @typedef {{devices: Device[], stops: Device[], records: Device[]}} Found
  */
 
@@ -36,9 +35,10 @@ const wordsOf = (text) => folded(text).split(/\s+/).filter(Boolean);
 /** @param {string} text @param {string[]} words */
 const hasAll = (text, words) => words.every((word) => folded(text).includes(word));
 
-/** Whether a word of the titles begins with `word`, or ends with it as Danish compounds do. It may be a plural. @param {string[]} titles @param {string} word */
+/** Whether a word of the titles begins with `word`, or ends with it as compounds do. It may be a plural. @param {string[]} titles @param {string} word */
 function isNamed(titles, word) {
-  const forms = [word, word.replace(/[sr]$/, ""), word.replace(/e[sr]$/, "")].filter((form) => form.length >= WORD_MIN);
+  const endings = vocabulary("search-plural-endings").flat().map(folded).filter((ending) => word.endsWith(ending));
+  const forms = [word, ...endings.map((ending) => word.slice(0, -ending.length))].filter((form) => form.length >= WORD_MIN);
   return titles.flatMap(wordsOf).some((one) => forms.some((form) => one.startsWith(form) || one.endsWith(form)));
 }
 
@@ -106,9 +106,9 @@ export function groupsOf(text, found) {
   const isSystem = (/** @type {import("../systems.js").System} */ system) =>
     words.every((word) => isNamed([...titlesOf(system), ...system.services.flatMap(kindTitles)], word));
   const streets = [...new Set([...stops, ...devices].flatMap((device) => device.labels?.street ?? []))].filter((street) => hasAll(street, words));
-  const districts = [...districtTitles.value].filter(([id, title]) => id !== "city" && hasAll(title, words));
+  const districts = [...(districtTitles.value ?? [])].filter(([id, title]) => id !== "city" && hasAll(title, words));
   const ofKind = named.find(({ kind }) => kind === devices[0]?.kind);
-  const everything = { href: devicesAddress(ofKind ? { kind: ofKind.kind, name: ofKind.rest.join(" ") } : { name: text }), icon: "search", title: t().search.allMatches };
+  const everything = { href: devicesAddress(ofKind ? { kind: ofKind.kind, name: ofKind.rest.join(" ") } : { name: text }), icon: "search", title: t("search-all-matches") };
   const first = (/** @type {Device[]} */ some) => ranked(some, text).slice(0, SHOWN_MAX).map(twinMatch);
   /** @type {Group[]} */
   const groups = [
@@ -120,13 +120,13 @@ export function groupsOf(text, found) {
     {
       id: "places",
       matches: [
-        ...streets.slice(0, SHOWN_MAX).map((title) => ({ href: devicesAddress({ label: `street=${title}` }), icon: "map-pin", title, note: t().search.street })),
-        ...districts.slice(0, SHOWN_MAX).map(([district, title]) => ({ href: devicesAddress({ district }), icon: "map", title, note: t().district })),
+        ...streets.slice(0, SHOWN_MAX).map((title) => ({ href: devicesAddress({ label: `street=${title}` }), icon: "map-pin", title, note: t("search-street") })),
+        ...districts.slice(0, SHOWN_MAX).map(([district, title]) => ({ href: devicesAddress({ district }), icon: "map", title, note: t("district") })),
       ],
     },
     { id: "stops", matches: first(stops) },
     { id: "devices", matches: [...first(devices), ...(Math.max(devices.length, stops.length) > SHOWN_MAX ? [everything] : [])] },
-    { id: "records", matches: first(records), remark: records.length > SHOWN_MAX ? t().search.moreRecords : undefined },
+    { id: "records", matches: first(records), remark: records.length > SHOWN_MAX ? t("search-more-records") : undefined },
   ];
   return groups.filter(({ matches }) => matches.length > 0);
 }

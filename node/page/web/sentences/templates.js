@@ -1,10 +1,11 @@
 // Recognises the English texts that the cluster stores, by the templates in the `texts` of kinds. `../sentences.js` writes them for people.
 import { kinds } from "../parts.js";
 import { computed } from "../vendor/preact.js";
+import { LOCAL_TAG, speaksLocal, translated } from "../words.js";
 
 /**
  * @typedef {{name: string, format: string, after: string}} Slot A placeholder, and the words up to the next one.
- * @typedef {{kind: string, code: string, title: import("../types.js").Title, before: string, slots: Slot[]}} Template
+ * @typedef {{kind: string, code: string, title: Title, before: string, slots: Slot[]}} Template
  * @typedef {{template: Template, values: Record<string, string>, nested: Record<string, Part[]>, end: number}} Sentence
  * @typedef {Sentence | string} Part A string is a separator, or words that no template fits.
  */
@@ -33,15 +34,42 @@ export function split(template) {
   return { before: template.split("{")[0], slots };
 }
 
-/** @param {import("../types.js").Kind} kind @returns {Template[]} */
+/** The English that the cluster stores, even if the town has reworded it. @param {Title} title */
+function storedEnglish(title) {
+  return title["en-x-stored"] ?? title.en ?? "";
+}
+
+/** A text of a kind in all languages. @param {string} kind @param {string} english */
+function declared(kind, english) {
+  return Object.values(kinds.value.get(kind)?.texts ?? {}).find(({ title = {} }) => storedEnglish(title) === english)?.title;
+}
+
+/**
+ * A text that a record has in English and the local language. Other languages have it if it is in the `texts` of a kind.
+ * @param {"playbook" | "report_category"} kind @param {Title} [pair]
+ */
+export function ofPair(kind, { en = "", da = "" } = {}) {
+  if (da && speaksLocal.value) return da;
+  return translated({ en: en || da, ...declared(kind, en) }) ?? "";
+}
+
+/** As `with_one_task` in `node/records`: the task of a playbook in one language. @param {string} description */
+export function withOneTask(description) {
+  const [, sentence = "", en, da] = /^(.*?): (.*?)(?: \/ (.*))?$/s.exec(description) ?? [];
+  const isPair = LOCAL_TAG !== "da" && sentence.endsWith(" needs this work");
+  return en && (isPair || declared("playbook", en)) ? `${sentence}: ${ofPair("playbook", { en, da })}` : description;
+}
+
+/** @param {Kind} kind @returns {Template[]} */
 function templatesOf({ name, texts = {}, inputs = [] }) {
-  const declared = Object.entries(texts).map(([code, { title = {} }]) => ({ kind: name, code, title, ...split(title.en ?? "") }));
+  const own = Object.entries(texts).map(([code, { title = {} }]) => ({ kind: name, code, title, ...split(storedEnglish(title)) }));
   // A problem quotes `without`, but not its full stop.
+  const unstopped = (/** @type {string} */ text) => text.replace(/\.+$/, "");
   const quoted = inputs.map(({ without = "", withoutIn }) => {
-    const title = Object.fromEntries(Object.entries({ ...withoutIn, en: without }).map(([language, text]) => [language, text.replace(/\.+$/, "")]));
-    return { kind: name, code: "", title, before: title.en, slots: [] };
+    const title = Object.fromEntries(Object.entries({ en: without, ...withoutIn }).map(([language, text]) => [language, unstopped(text)]));
+    return { kind: name, code: "", title, before: unstopped(without), slots: [] };
   });
-  return [...declared, ...quoted];
+  return [...own, ...quoted];
 }
 
 const grammar = computed(() => {

@@ -16,10 +16,7 @@ import { full, short, t, twinTitle } from "../words.js";
 import { mayRegister, neighbourhoodOf, nextId, useOnlyKind } from "./add/place.js";
 import { PropertyField, typedProperties } from "./add/properties.js";
 
-/**
- * @typedef {import("../types.js").Device} Device
- * @typedef {{kind: string, district: string, id: string, title: string, street: string, position: string}} Fields
- */
+/** @typedef {{kind: string, district: string, id: string, title: string, street: string, position: string}} Fields */
 
 /** About 10 cm. */
 const DEGREE_DECIMALS = 6;
@@ -27,9 +24,9 @@ const DEGREE_DECIMALS = 6;
 /** @param {string} position @throws {InputError} */
 function pointOf(position) {
   if (!position.trim()) return undefined;
-  const { point } = parseValue({ name: "position", type: "VALUE_TYPE_POINT" }, position, t().add.position);
+  const { point } = parseValue({ name: "position", type: "VALUE_TYPE_POINT" }, position, t("add-position"));
   const { latitude = 0, longitude = 0 } = point ?? {};
-  if (Math.abs(latitude) > 90 || Math.abs(longitude) > 180) throw new InputError(`${t().add.position}: ${t().forms.notA(position, t().forms.expected.point)}`);
+  if (Math.abs(latitude) > 90 || Math.abs(longitude) > 180) throw new InputError(t("forms-not-point", { label: t("add-position"), typed: position }));
   return { latitude, longitude };
 }
 
@@ -50,12 +47,12 @@ function fieldsOf({ name, kind, title = "", labels, location }) {
 
 /** A new device with the typed name. @param {Fields} fields @returns {Promise<Device>} */
 async function unregistered({ kind, district, id }) {
-  if (!kind) throw new InputError(t().add.chooseKind);
-  if (!district) throw new InputError(t().add.chooseDistrict);
-  if (!isTwinName(`${district}/${id}`)) throw new InputError(t().add.badId);
+  if (!kind) throw new InputError(t("add-choose-kind"));
+  if (!district) throw new InputError(t("add-choose-district"));
+  if (!isTwinName(`${district}/${id}`)) throw new InputError(t("add-bad-id"));
   const name = full(`${district}/${id}`);
   // A registration would change the device that has this name.
-  if ((await getTwins([name])).length > 0) throw new InputError(t().add.idTaken(id));
+  if ((await getTwins([name])).length > 0) throw new InputError(t("add-id-taken", { id }));
   return { name, kind };
 }
 
@@ -74,16 +71,15 @@ function Retire({ device }) {
     await change("TwinService/RetireDevice", { name: device.name });
     go("/devices");
   };
-  return html`<${Confirmed} action=${t().add.retire} question=${t().add.retireQuestion(twinTitle(device))} consequence=${t().add.retireConsequence} work=${retire} />`;
+  return html`<${Confirmed} action=${t("add-retire")} question=${t("add-retire-question", { title: twinTitle(device) })} consequence=${t("add-retire-consequence")} work=${retire} />`;
 }
 
 /** @param {{device?: Device}} props Absent: a new one. */
-function DeviceForm({ device }) {
-  const words = t().add;
+export function DeviceForm({ device }) {
   const [typed, setTyped] = useState(/** @type {Partial<Fields>} */ ({}));
   const [near, setNear] = useState({ district: "", street: "" });
   const edited = useRef(new Set()).current;
-  const { isBusy, error, run } = useWork();
+  const { isBusy, error, submitting } = useWork();
   const { query } = place.value;
   const suggested = { kind: query.get("kind") ?? "", district: near.district || (query.get("district") ?? ""), street: near.street, title: "", position: "" };
   const chosen = { ...(device ? fieldsOf(device) : suggested), ...typed };
@@ -111,48 +107,40 @@ function DeviceForm({ device }) {
   });
   const onPlace = (/** @type {{latitude: number, longitude: number}} */ { latitude, longitude }) =>
     write({ position: `${latitude.toFixed(DEGREE_DECIMALS)}, ${longitude.toFixed(DEGREE_DECIMALS)}` });
-  const submit = (/** @type {any} */ event) => {
-    event.preventDefault();
-    const form = new FormData(event.target);
-    run(async () => {
-      const properties = typedProperties(form, attributes.filter(({ name }) => edited.has(name)));
-      const current = await (device ? readRegistration(device.name) : unregistered(fields));
-      await save(current, device ? typed : fields, properties);
-      go(`/device/${short(current.name)}`);
-    });
-  };
+  const submit = submitting(async (form) => {
+    const properties = typedProperties(form, attributes.filter(({ name }) => edited.has(name)));
+    const current = await (device ? readRegistration(device.name) : unregistered(fields));
+    await save(current, device ? typed : fields, properties);
+    go(`/device/${short(current.name)}`);
+  });
   const at = device?.location ? `${device.location.latitude ?? 0},${device.location.longitude ?? 0},17` : (query.get("at") ?? "");
   return html`<div class="split device-editor">
     <${CityMap} system=${system} at=${at} pin=${pin} onPlace=${onPlace} />
-    <${Panel} isMain title=${device ? words.editTitle(twinTitle(device)) : words.addDevice} subtitle=${words.pinHint}>
+    <${Panel} isMain title=${device ? t("add-edit-title", { title: twinTitle(device) }) : t("add-add-device")} subtitle=${t("add-pin-hint")}>
       <form class="device-form" onSubmit=${submit}>
         <div class="padded stacked">
           ${!device && html`<div class="pair">
-            <label class="field">${t().kind} <${KindChoice} value=${kind} filter=${mayRegister} any=${words.choose} onChange=${(/** @type {string} */ one) => write({ kind: one })} /></label>
-            <${DistrictField} value=${district} permission="register" none=${words.choose} mayBeNew onChange=${(/** @type {string} */ one) => write({ district: one })} />
+            <label class="field">${t("kind")} <${KindChoice} value=${kind} filter=${mayRegister} any=${t("add-choose")} onChange=${(/** @type {string} */ one) => write({ kind: one })} /></label>
+            <${DistrictField} value=${district} permission="register" none=${t("add-choose")} mayBeNew onChange=${(/** @type {string} */ one) => write({ district: one })} />
           </div>`}
-          <label class="field">${t().title} <input ...${input("title")} /></label>
-          <label class="field">${words.street} <input ...${input("street")} /></label>
-          <label class="field">${words.position} <input ...${input("position")} placeholder=${words.positionHint} /></label>
-          ${!device && kind && html`<label class="field">${words.id} <input ...${input("id")} autocapitalize="off" aria-describedby="id-hint" /></label>
-            <p id="id-hint" class="hint">${words.idHint}</p>`}
-          ${attributes.length > 0 && html`<h2>${words.properties}</h2>
+          <label class="field">${t("title")} <input ...${input("title")} /></label>
+          <label class="field">${t("add-street")} <input ...${input("street")} /></label>
+          <label class="field">${t("add-position")} <input ...${input("position")} placeholder=${t("add-position-hint")} /></label>
+          ${!device && kind && html`<label class="field">${t("add-id")} <input ...${input("id")} autocapitalize="off" aria-describedby="id-hint" /></label>
+            <p id="id-hint" class="hint">${t("add-id-hint")}</p>`}
+          ${attributes.length > 0 && html`<h2>${t("add-properties")}</h2>
             <div class="pair" key=${kind}>${attributes.map((attribute) => html`<${PropertyField} key=${attribute.name} attribute=${attribute} district=${district}
               initial=${device?.properties?.[attribute.name]} onEdit=${() => edited.add(attribute.name)} />`)}</div>`}
         </div>
         <div class="form-foot">
           ${error && html`<p class="error" role="alert">${error}</p>`}
-          <button class="main" disabled=${isBusy}>${device ? words.save : words.addIt}</button>
-          <a class="button" href=${device ? `/device/${short(device.name)}` : "/devices"}>${t().cancel}</a>
+          <button class="main" disabled=${isBusy}>${device ? t("add-save") : t("add-add-it")}</button>
+          <a class="button" href=${device ? `/device/${short(device.name)}` : "/devices"}>${t("cancel")}</a>
           ${device && mayConfigure && html`<${Retire} device=${device} />`}
         </div>
       </form>
     <//>
   </div>`;
-}
-
-export function AddView() {
-  return html`<${DeviceForm} />`;
 }
 
 /** @param {Device} device */
@@ -165,5 +153,5 @@ export function EditView({ district, device: id }) {
   const { data, error } = useRead("TwinService/BatchGetTwins", { names: [full(`${district}/${id}`)] }, 60_000);
   const device = /** @type {Device | undefined} */ (data?.twins?.[0].device);
   if (device && mayEdit(device)) return html`<${DeviceForm} device=${device} />`;
-  return html`<section class="page"><p class="empty">${(error && errorText(error)) ?? (data ? t().add.notEditable : `${t().loading}…`)}</p></section>`;
+  return html`<section class="page"><p class="empty">${(error && errorText(error)) ?? (data ? t("add-not-editable") : t("loading"))}</p></section>`;
 }

@@ -7,7 +7,7 @@ import { place, refine } from "../place.js";
 import { CLOSED_MAX } from "../records.js";
 import { TwinLink, useDevices } from "../twins.js";
 import { html, useState } from "../vendor/preact.js";
-import { districtTitle, shortMoment, t, twinTitle } from "../words.js";
+import { districtTitle, locale, shortMoment, t, titleOfName, titled } from "../words.js";
 import { Selection } from "./alarms/selection.js";
 import { Handling, Problem, Severity, Source, kindOf, subjectOf } from "./alarms/wording.js";
 
@@ -27,21 +27,21 @@ function Members({ alarm: { members, memberCount } }) {
   const names = isOpen ? members.slice(0, ROWS) : [];
   const devices = useDevices(names);
   return html`<details class="small" onToggle=${(/** @type {any} */ event) => setOpen(event.target.open)}>
-    <summary>${t().alarms.affected}</summary>
-    <p class="members">${names.map((name) => html`<${TwinLink} name=${name} device=${devices.get(name)} /> `)}${isOpen && memberCount > names.length && t().more(memberCount - names.length)}</p>
+    <summary>${t("alarms-affected")}</summary>
+    <p class="members">${names.map((name) => html`<${TwinLink} name=${name} device=${devices.get(name)} /> `)}${isOpen && memberCount > names.length && t("more", { count: memberCount - names.length })}</p>
   </details>`;
 }
 
-/** @param {{alarm: Alarm, device?: import("../types.js").Device | null, isSelected: boolean, toggle: () => void}} props */
+/** @param {{alarm: Alarm, device?: Device | null, isSelected: boolean, toggle: () => void}} props */
 function AlarmRow({ alarm, device, isSelected, toggle }) {
   const canAct = mayActOn(alarm);
-  const label = t().alarms.select(`${causeOf(alarm)}, ${device ? twinTitle(device) : alarm.source}`);
+  const label = t("alarms-select", { alarm: `${causeOf(alarm)}, ${subjectOf(alarm) ? titleOfName(subjectOf(alarm), device) : shortMoment(alarm.raisedMs)}` });
   return html`<li class=${`alarm ${alarm.state}`}>
     ${canAct && html`<label class="pick"><input type="checkbox" aria-label=${label} checked=${isSelected} onChange=${toggle} /></label>`}
     <div class="alarm-text">
       <p><${Problem} alarm=${alarm} device=${device} /></p>
       <p class="dotted small quiet">
-        <span class="cause"><${Source} alarm=${alarm} device=${device ?? null} member=${device ?? null} /></span>
+        <span class="cause"><${Source} alarm=${alarm} device=${device} /></span>
         ${device?.title && html`<span>${kindName(device.kind)}</span><span>${districtTitle(subjectOf(alarm).split("/")[0])}</span>`}
       </p>
       ${alarm.state !== "active" && html`<p class="handling small"><${Handling} alarm=${alarm} />${alarm.note && html` <q>${alarm.note}</q>`}</p>`}
@@ -49,8 +49,8 @@ function AlarmRow({ alarm, device, isSelected, toggle }) {
     </div>
     <p class="alarm-level small"><${Severity} severity=${alarm.severity} /> <time>${shortMoment(alarm.raisedMs)}</time></p>
     <div class="alarm-action">
-      ${canAct && isNew(alarm) && html`<${Act} work=${() => acknowledge(alarm).then(lookAtAlarms)}>${t().alarms.acknowledge}<//>`}
-      ${canAct && alarm.state === "shelved" && html`<${Act} work=${() => unshelve(alarm).then(lookAtAlarms)}>${t().alarms.unshelve}<//>`}
+      ${canAct && isNew(alarm) && html`<${Act} work=${() => acknowledge(alarm).then(lookAtAlarms)}>${t("alarms-acknowledge")}<//>`}
+      ${canAct && alarm.state === "shelved" && html`<${Act} work=${() => unshelve(alarm).then(lookAtAlarms)}>${t("alarms-unshelve")}<//>`}
     </div>
   </li>`;
 }
@@ -71,22 +71,32 @@ function AlarmList({ group, grouped }) {
   const select = (/** @type {Alarm[]} */ some) => setSelectedIds(new Set(some.map(idOf)));
   const toggle = (/** @type {Alarm} */ alarm) => select(selected.includes(alarm) ? selected.filter((one) => one !== alarm) : [...selected, alarm]);
   const isAllSelected = selected.length === selectable.length;
-  const causes = [...byCause].map(([title, some]) => ({ id: title, title, count: some.length })).sort((one, other) => one.title.localeCompare(other.title, t().locale));
+  const causes = [...byCause].map(([title, some]) => ({ id: title, title, count: some.length })).sort((one, other) => one.title.localeCompare(other.title, locale()));
   return html`
-    ${causes.length > 1 && html`<${Chips} label=${t().alarms.causes} choices=${causes} chosen=${cause} onChoose=${(/** @type {string} */ id) => setCause(id === cause ? "" : id)} />`}
+    ${causes.length > 1 && html`<${Chips} label=${t("alarms-causes")} choices=${causes} chosen=${cause} onChoose=${(/** @type {string} */ id) => setCause(id === cause ? "" : id)} />`}
     <${Card} isFlush>
-      ${listed.length === 0 && html`<${Empty} icon=${group === "open" ? "circle-check" : "bell-off"} title=${group === "open" ? t().noAlarms : t().none} />`}
+      ${listed.length === 0 && html`<${Empty} icon=${group === "open" ? "circle-check" : "bell-off"} title=${group === "open" ? t("no-alarms") : t("none")} />`}
       ${selectable.length > 1 && html`<label class="pick-all">
         <input type="checkbox" checked=${isAllSelected} indeterminate=${selected.length > 0 && !isAllSelected} onChange=${() => select(isAllSelected ? [] : selectable)} />
-        ${t().alarms.selectAll(selectable.length)}
+        ${t("alarms-select-all", { count: selectable.length })}
       </label>`}
       <ul class="alarms">${visible.map((alarm) => html`
         <${AlarmRow} key=${alarm.name} alarm=${alarm} device=${devices.get(subjectOf(alarm))} isSelected=${selected.includes(alarm)} toggle=${() => toggle(alarm)} />`)}
       </ul>
     <//>
-    ${listed.length > rows && html`<button type="button" onClick=${() => setRows(rows + ROWS)}>${t().more(listed.length - rows)}</button>`}
-    ${group === "cleared" && grouped.length >= CLOSED_MAX && html`<p class="quiet">${t().device.onlyNewest(CLOSED_MAX)}</p>`}
+    ${listed.length > rows && html`<button type="button" onClick=${() => setRows(rows + ROWS)}>${t("more", { count: listed.length - rows })}</button>`}
+    ${group === "cleared" && grouped.length >= CLOSED_MAX && html`<p class="quiet">${t("device-only-newest", { count: CLOSED_MAX })}</p>`}
     ${selected.length > 0 && html`<div class="inbox-bar"><${Selection} selected=${selected} keep=${select} /></div>`}`;
+}
+
+/** One alarm in any state. Notifications link to it. @param {{name: string}} parameters */
+export function AlarmView({ name }) {
+  const alarm = alarms.value?.find((one) => one.name.endsWith(`/${name}`));
+  return html`<section class="page inbox">
+    <div class="inbox-head"><${Heading}>${kindName("alarm")}<//><a href="/alarms">${t("alarms-all")}</a></div>
+    ${areAlarmsOld.value && html`<p role="alert" data-tone="warning">${t("frame-alarms-old")}</p>`}
+    ${alarm ? html`<${AlarmList} group="" grouped=${[alarm]} />` : html`<p class="quiet">${alarms.value ? t("alarms-not-found") : t("loading")}</p>`}
+  </section>`;
 }
 
 export function AlarmsView() {
@@ -99,11 +109,11 @@ export function AlarmsView() {
   const asked = place.value.query.get("show") ?? "";
   const group = groups.has(asked) ? asked : "open";
   const tone = groups.get("open")?.some(isSerious) ? "alarm" : "warning";
-  const tabs = Object.entries(t().alarms.alarmGroups).map(([id, title]) => ({ id, title, count: groups.get(id)?.length, tone: id === "open" ? tone : undefined }));
+  const tabs = titled("alarms-group", ["open", "shelved", "cleared"]).map(({ id, title }) => ({ id, title, count: groups.get(id)?.length, tone: id === "open" ? tone : undefined }));
   return html`<section class="page inbox">
-    <${Heading}>${t().views.alarms}<//>
-    ${areAlarmsOld.value && html`<p role="alert" data-tone="warning">${t().frame.alarmsOld}</p>`}
-    <${Tabs} label=${t().state} choices=${tabs} chosen=${group} onChoose=${(/** @type {string} */ id) => refine({ show: id === "open" ? "" : id })} />
-    ${alarms.value ? html`<${AlarmList} key=${group} group=${group} grouped=${groups.get(group)} />` : html`<p class="quiet">${t().loading}…</p>`}
+    <${Heading}>${t("view-alarms")}<//>
+    ${areAlarmsOld.value && html`<p role="alert" data-tone="warning">${t("frame-alarms-old")}</p>`}
+    <${Tabs} label=${t("state")} choices=${tabs} chosen=${group} onChoose=${(/** @type {string} */ id) => refine({ show: id === "open" ? "" : id })} />
+    ${alarms.value ? html`<${AlarmList} key=${group} group=${group} grouped=${groups.get(group)} />` : html`<p class="quiet">${t("loading")}</p>`}
   </section>`;
 }

@@ -1,14 +1,12 @@
 // The cluster: its nodes with their replicas and actors, and a failover as it happens.
 import { tick } from "../city.js";
-import { Badge, Heading, errorText, useRead } from "../parts.js";
+import { Badge, Heading, ReadStatus, useRead } from "../parts.js";
 import { Tile } from "../parts/figures.js";
 import { html } from "../vendor/preact.js";
 import { duration, moment, number, relative, t } from "../words.js";
 import { useTrees } from "./cluster/actors.js";
 import { NodeCard, districtsOf, shardTitle } from "./cluster/node.js";
 import { Timeline, gapText } from "./cluster/timeline.js";
-
-/** @typedef {import("../types.js").ClusterStatus} ClusterStatus */
 
 /** The command that takes all rights from certificates without a role. */
 export const END_OPEN_ACCESS = "kvarter role revoke admin certificates";
@@ -24,12 +22,12 @@ export function healthOf({ nodes = [], shards = [] }) {
   const stopped = shards.filter((shard) => !shard.leader).length;
   const complaining = nodes.filter((node) => node.complaints?.length).length;
   const troubles = [
-    stopped > 0 && t().cluster.healthShards(stopped),
-    complaining > 0 && t().cluster.healthComplaints(complaining),
+    stopped > 0 && t("cluster-health-shards", { count: stopped }),
+    complaining > 0 && t("cluster-health-complaints", { count: complaining }),
   ].filter(Boolean);
   /** @type {"alarm" | "warning" | "normal"} */
   const state = stopped > 0 ? "alarm" : troubles.length > 0 || up < nodes.length ? "warning" : "normal";
-  return { state, text: [t().cluster.healthNodes(up, nodes.length), ...troubles].join(" · ") };
+  return { state, text: [t("cluster-health-nodes", { up, all: nodes.length }), ...troubles].join(" · ") };
 }
 
 /** How many more nodes may fail before a shard loses its majority. @param {ClusterStatus} status */
@@ -40,18 +38,17 @@ function spareNodes({ nodes = [], shards = [] }) {
 
 /** @param {{status: ClusterStatus}} props */
 function Overview({ status }) {
-  const words = t().cluster;
   const { nodes = [], shards = [], leaderChanges = [], latestBackup } = status;
   const latest = leaderChanges.find((change) => change.withoutLeader);
   const spare = spareNodes(status);
   const backupMs = Date.parse(latestBackup ?? "");
   return html`<div class="tiles">
-    <${Tile} title=${words.nodesUp} value=${number(nodes.filter((node) => node.reachable).length)} unit=${words.of(nodes.length)}
-      note=${spare < 0 ? words.noMajority : spare === 0 ? words.noSpare : words.spare(spare)} />
-    <${Tile} title=${words.shardsLed} value=${number(shards.length - withoutLeader(status).length)} unit=${words.of(shards.length)} note=${words.shardsHint} />
-    <${Tile} title=${words.latestGap} value=${latest?.withoutLeader ? gapText(latest.withoutLeader) : t().none}
-      note=${latest ? words.gapHint(relative(Math.min(Date.parse(latest.time), Date.now()))) : words.sinceStart} />
-    <${Tile} title=${words.latestBackup} value=${latestBackup ? duration(Date.now() - backupMs) : t().none} note=${latestBackup ? words.backupAge(moment(backupMs)) : words.noBackup} />
+    <${Tile} title=${t("cluster-nodes-up")} value=${number(nodes.filter((node) => node.reachable).length)} unit=${t("cluster-of-all", { all: nodes.length })}
+      note=${spare < 0 ? t("cluster-no-majority") : spare === 0 ? t("cluster-no-spare") : t("cluster-spare", { count: spare })} />
+    <${Tile} title=${t("cluster-shards-led")} value=${number(shards.length - withoutLeader(status).length)} unit=${t("cluster-of-all", { all: shards.length })} note=${t("cluster-shards-hint")} />
+    <${Tile} title=${t("cluster-latest-gap")} value=${latest?.withoutLeader ? gapText(latest.withoutLeader) : t("none")}
+      note=${latest ? t("cluster-gap-hint", { when: relative(Math.min(Date.parse(latest.time), Date.now())) }) : t("cluster-since-start")} />
+    <${Tile} title=${t("cluster-latest-backup")} value=${latestBackup ? duration(Date.now() - backupMs) : t("none")} note=${latestBackup ? t("cluster-backup-age", { time: moment(backupMs) }) : t("cluster-no-backup")} />
   </div>`;
 }
 
@@ -61,7 +58,7 @@ function Leaderless({ status }) {
     const districts = districtsOf(shard, status);
     return districts ? `${shardTitle(shard)} (${districts})` : shardTitle(shard);
   });
-  return html`<div class="leaderless" role="status">${shards.length > 0 && html`<p class="notice alarm">${t().cluster.noLeader(shards.join(", "))}</p>`}</div>`;
+  return html`<div class="leaderless" role="status">${shards.length > 0 && html`<p class="notice alarm">${t("cluster-no-leader", { shards: shards.join(", ") })}</p>`}</div>`;
 }
 
 export function ClusterView() {
@@ -71,8 +68,8 @@ export function ClusterView() {
   const { nodes = [] } = status;
   const trees = useTrees(nodes);
   return html`<section class="page">
-    <${Heading}>${t().views.cluster}<//>
-    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
+    <${Heading}>${t("view-cluster")}<//>
+    <${ReadStatus} error=${error} />
     ${data && html`
       <${Overview} status=${status} />
       <${Leaderless} status=${status} />
@@ -81,7 +78,7 @@ export function ClusterView() {
         <${Timeline} status=${status} />
       </div>`}
     ${status.openToCertificates && html`<p class="notice warning">
-      <strong><${Badge} state="warning">${t().openAccess}<//></strong><br />${t().openAccessHint}<br /><code>${END_OPEN_ACCESS}</code>
+      <strong><${Badge} state="warning">${t("open-access")}<//></strong><br />${t("open-access-hint")}<br /><code>${END_OPEN_ACCESS}</code>
     </p>`}
   </section>`;
 }

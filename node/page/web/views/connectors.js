@@ -1,20 +1,18 @@
 // Connectors: whether each runs, what it has brought in, and which messages it has refused.
 import { maySome } from "../access.js";
 import { tick } from "../city.js";
-import { tableOf } from "../list.js";
-import { Heading, attributeOf, errorText, listTwins, usePolled, withCode } from "../parts.js";
+import { labelOf, rowsOf } from "../content.js";
+import { Detail, Heading, ReadStatus, attributeOf, useList, withCode } from "../parts.js";
 import { Figure } from "../parts/figures.js";
 import { Icon } from "../parts/icon.js";
 import { Card, Empty, Row } from "../parts/layout.js";
 import { reportedOf } from "../services.js";
 import { html } from "../vendor/preact.js";
-import { number, plainValue, relative, short, t, titleOf, valueTitle } from "../words.js";
-
-/** @typedef {import("../types.js").Twin} Twin */
+import { number, plainValue, relative, short, t, valueTitle } from "../words.js";
 
 const KIND = "connector";
 const CONNECTORS_MAX = 100;
-const COUNTS = ["devices", "messagesAccepted", "messagesRefused", "messagesSent"];
+const COUNTS = /** @type {const} */ (["devices", "messagesAccepted", "messagesRefused", "messagesSent"]);
 /** A connector reports every 30 s. */
 const SILENT_AFTER_MS = 90_000;
 
@@ -22,31 +20,25 @@ export function maySeeConnectors() {
   return maySome("read", { kind: KIND });
 }
 
-/** @param {string} attribute */
-function attributeTitle(attribute) {
-  return titleOf(attributeOf(KIND, attribute) ?? { name: attribute });
-}
-
-/** @param {Twin} twin @returns {{icon: string, tone: import("../types.js").Tone, title: string, reportedMs: number, isRunning: boolean}} */
+/** @param {Twin} twin @returns {{icon: string, tone: Tone, title: string, reportedMs: number, isRunning: boolean}} */
 function stateOf(twin) {
   const { value, observeTime = "" } = reportedOf(twin, "status") ?? {};
   const reportedMs = Date.parse(observeTime);
   const title = valueTitle(attributeOf(KIND, "status"), value?.text ?? "");
   const isHeard = Boolean(twin.connectivity?.connected) && Date.now() - reportedMs < SILENT_AFTER_MS;
   if (value?.text === "stopped") return { icon: "circle-stop", tone: "warning", title, reportedMs, isRunning: false };
-  if (!isHeard) return { icon: "unplug", tone: "alarm", title: t().states.noContact, reportedMs, isRunning: false };
+  if (!isHeard) return { icon: "unplug", tone: "alarm", title: t("state-noContact"), reportedMs, isRunning: false };
   if (value?.text === "failing") return { icon: "triangle-alert", tone: "alarm", title, reportedMs, isRunning: true };
   return { icon: "circle-check", tone: "good", title, reportedMs, isRunning: true };
 }
 
 /** @param {{twin: Twin}} props */
 function Refusals({ twin }) {
-  const attribute = attributeOf(KIND, "refusals");
-  const rows = (attribute && tableOf(attribute, reportedOf(twin, "refusals")?.value)?.rows) ?? [];
+  const rows = rowsOf(KIND, "refusals", twin);
   if (rows.length === 0) return null;
-  return html`<h3 class="list-head">${attributeTitle("refusals")}</h3>
-    <ul>${rows.map(([time, origin, reason]) => html`<${Row} key=${origin.text} icon="circle-x" tone="warning" title=${withCode(reason.text ?? "")}
-      subtitle=${`${origin.text} · ${relative(Number(plainValue(time)) * 1000)}`} />`)}</ul>`;
+  return html`<h3 class="list-head">${labelOf(KIND, "refusals")}</h3>
+    <ul>${rows.map(({ time, origin, reason }) => html`<${Row} key=${origin} icon="circle-x" tone="warning" title=${html`${t("connectors-refused")} <${Detail} text=${reason} />`}
+      subtitle=${`${origin} · ${relative(time * 1000)}`} />`)}</ul>`;
 }
 
 /** @param {{twin: Twin}} props */
@@ -61,32 +53,27 @@ function Connector({ twin }) {
   return html`<${Card} isFlush icon="database" title=${heading} aside=${html`<span class="standing" data-tone=${tone}><${Icon} name=${icon} />${title}</span>`}>
     <div class=${isRunning ? "padded connector" : "padded connector old"}>
       <p class="quiet">${valueOf("source")}</p>
-      ${error && html`<p class="error">${withCode(String(error))}</p>`}
+      ${error && html`<p class="error">${t("connectors-error")} <${Detail} text=${String(error)} /></p>`}
       <div class="figures">${COUNTS.map((count) => html`
-        <${Figure} key=${count} value=${valueOf(count) === null ? "–" : number(Number(valueOf(count)))} note=${attributeTitle(count)} />`)}
+        <${Figure} key=${count} value=${valueOf(count) === null ? "–" : number(Number(valueOf(count)))} note=${labelOf(KIND, count)} />`)}
       </div>
       <p class="small quiet">
-        ${acceptedMs > 0 ? t().connectors.lastAccepted(relative(acceptedMs)) : t().connectors.noneAccepted}${" "}
-        ${isRunning || Number.isNaN(reportedMs) ? t().connectors.sinceStart : t().connectors.lastReport(relative(reportedMs))}
+        ${acceptedMs > 0 ? t("connectors-last-accepted", { when: relative(acceptedMs) }) : t("connectors-none-accepted")}${" "}
+        ${isRunning || Number.isNaN(reportedMs) ? t("connectors-since-start") : t("connectors-last-report", { when: relative(reportedMs) })}
       </p>
     </div>
     <${Refusals} twin=${twin} />
   <//>`;
 }
 
-/** @param {object} request @param {AbortSignal} signal */
-function listConnectors(request, signal) {
-  return listTwins(request, { max: CONNECTORS_MAX + 1, signal });
-}
-
 export function ConnectorsView() {
-  const { data, error } = usePolled(listConnectors, { parent: "districts/-", kind: KIND, pageSize: CONNECTORS_MAX + 1 }, 3000);
-  const twins = /** @type {Twin[]} */ (data?.twins ?? []);
+  const { data, error } = useList({ parent: "districts/-", kind: KIND, pageSize: CONNECTORS_MAX + 1 }, CONNECTORS_MAX + 1, 3000);
+  const twins = data?.twins ?? [];
   return html`<section class="page">
-    <div><${Heading}>${t().views.connectors}<//><p class="quiet">${t().connectors.hint}</p></div>
-    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
-    ${data && twins.length === 0 && html`<${Card}><${Empty} icon="database" title=${t().connectors.none}>${withCode(t().connectors.howToStart)}<//><//>`}
+    <div><${Heading}>${t("view-connectors")}<//><p class="quiet">${t("connectors-hint")}</p></div>
+    <${ReadStatus} error=${error} />
+    ${data && twins.length === 0 && html`<${Card}><${Empty} icon="database" title=${t("connectors-none")}>${withCode(t("connectors-how-to-start"))}<//><//>`}
     <div class="cards top-aligned">${twins.slice(0, CONNECTORS_MAX).map((twin) => html`<${Connector} key=${twin.device.name} twin=${twin} />`)}</div>
-    ${twins.length > CONNECTORS_MAX && html`<p class="quiet">${t().onlyFirst(CONNECTORS_MAX)}</p>`}
+    ${twins.length > CONNECTORS_MAX && html`<p class="quiet">${t("only-first", { count: CONNECTORS_MAX })}</p>`}
   </section>`;
 }

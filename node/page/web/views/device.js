@@ -1,6 +1,6 @@
 // One twin: its title, state and alarms, what it does and why, its plan, history, values and commands, and the twins that refer to it.
 import { may } from "../access.js";
-import { Heading, InlineForm, errorText, isRecord, isService, kindName, listTwins, usePolled } from "../parts.js";
+import { Heading, InlineForm, ReadStatus, isRecord, isService, kindName, useList } from "../parts.js";
 import { Icon } from "../parts/icon.js";
 import { Card, Empty, Row } from "../parts/layout.js";
 import { iconOf, systemAddress, systemOf } from "../systems.js";
@@ -8,7 +8,7 @@ import { districtOf } from "../town.js";
 import { readRegistration, register } from "../twins.js";
 import { ListTable } from "../values.js";
 import { html, useEffect, useState } from "../vendor/preact.js";
-import { districtTitle, full, short, t, titleOf, twinTitle } from "../words.js";
+import { PENDING, districtTitle, full, short, t, titleOf, twinTitle } from "../words.js";
 import { mayEdit } from "./add.js";
 import { Advice, adviceOf } from "./device/advice.js";
 import { Values, hasRow, isFact } from "./device/attributes.js";
@@ -23,7 +23,7 @@ import { WARNINGS } from "./system/remarks.js";
 import { KIND as WORK_ORDER } from "./work/order.js";
 import { WorkCard } from "./work/row.js";
 
-/** @typedef {import("../types.js").Device} Device @typedef {import("./device/twin.js").Shown} Shown */
+/** @typedef {import("./device/twin.js").Shown} Shown */
 
 const REFERRERS_MAX = 100;
 
@@ -36,11 +36,11 @@ function TitleForm({ shown: { twin, again }, close }) {
     again();
   };
   return html`<${InlineForm} submit=${submit} close=${close}>
-    <label>${t().title} <input name="title" size="40" autocomplete="off" defaultValue=${initial} /></label>
+    <label>${t("title")} <input name="title" size="40" autocomplete="off" defaultValue=${initial} /></label>
   <//>`;
 }
 
-/** Where the map shows a twin: a vehicle where it is, not at its depot. @param {import("../types.js").Twin} twin */
+/** Where the map shows a twin: a vehicle where it is, not at its depot. @param {Twin} twin */
 function mapAddress({ device, reported }) {
   const at = reported?.find((one) => one.attribute === "location")?.value?.point ?? device.location;
   const system = systemOf(device.kind);
@@ -63,7 +63,7 @@ function Head({ shown }) {
       <div class="twin-title">
         <div class="twin-name">
           <${Heading}>${title}<//>
-          ${canRename && html`<button type="button" class="bare" aria-label=${t().device.setTitle} title=${t().device.setTitle} aria-expanded=${isRenaming}
+          ${canRename && html`<button type="button" class="bare" aria-label=${t("device-set-title")} title=${t("device-set-title")} aria-expanded=${isRenaming}
             onClick=${() => setRenaming(!isRenaming)}><${Icon} name="pencil" /></button>`}
         </div>
         <p class="twin-place">
@@ -74,42 +74,35 @@ function Head({ shown }) {
         <${Status} shown=${shown} />
       </div>
       <div class="actions">
-        ${onMap && html`<a class="button" href=${onMap}><${Icon} name="map-pin" />${t().device.onMap}</a>`}
-        ${mayEdit(twin.device) && html`<a class="button" href=${`/edit/${short(twin.device.name)}`}><${Icon} name="sliders-horizontal" />${t().add.edit}</a>`}
+        ${onMap && html`<a class="button" href=${onMap}><${Icon} name="map-pin" />${t("device-on-map")}</a>`}
+        ${mayEdit(twin.device) && html`<a class="button" href=${`/edit/${short(twin.device.name)}`}><${Icon} name="sliders-horizontal" />${t("add-edit")}</a>`}
       </div>
     </div>
     ${canRename && isRenaming && html`<${TitleForm} shown=${shown} close=${() => setRenaming(false)} />`}`;
 }
 
-/** @param {{name: string}} request @param {AbortSignal} signal */
-async function listReferrers({ name }, signal) {
-  const request = { parent: "districts/-", pageSize: REFERRERS_MAX + 1, filter: { refersTo: name } };
-  const { twins } = await listTwins(request, { max: REFERRERS_MAX + 1, signal });
-  return twins.map((twin) => twin.device);
-}
-
 /** The twins that refer to one. @param {{name: string}} props */
 function Referrers({ name }) {
-  const { data, error } = usePolled(listReferrers, { name }, 60_000);
-  const devices = /** @type {Device[]} */ (data ?? []);
+  const { data, error } = useList({ parent: "districts/-", pageSize: REFERRERS_MAX + 1, filter: { refersTo: name } }, REFERRERS_MAX + 1, 60_000);
+  const devices = data?.twins.map((twin) => twin.device) ?? [];
   if (devices.length === 0 && !error) return null;
-  return html`<${Card} title=${t().device.referrers} isFlush>
-    ${error && html`<p class="error padded" role="alert">${errorText(error)}</p>`}
+  return html`<${Card} title=${t("device-referrers")} isFlush>
+    <${ReadStatus} error=${error} isPadded />
     <ul class="referrers">${devices.slice(0, REFERRERS_MAX).map((one) => html`
       <${Row} key=${one.name} icon=${iconOf(one.kind)} title=${twinTitle(one)} subtitle=${one.title && kindName(one.kind)} href=${`/device/${short(one.name)}`} />`)}
     </ul>
-    ${devices.length > REFERRERS_MAX && html`<p class="quiet padded">${t().onlyFirst(REFERRERS_MAX)}</p>`}
+    ${devices.length > REFERRERS_MAX && html`<p class="quiet padded">${t("only-first", { count: REFERRERS_MAX })}</p>`}
   <//>`;
 }
 
 /** The names that the command line and the API use. @param {{shown: Shown}} props */
 function Technical({ shown: { twin, kind } }) {
-  const labels = Object.entries(twin.device.labels ?? {}).sort().map(([label, value]) => [t().label, `${label}=${value}`]);
+  const labels = Object.entries(twin.device.labels ?? {}).sort().map(([label, value]) => [t("label"), `${label}=${value}`]);
   const attributes = (kind.attributes ?? []).map((one) => [titleOf(one), one.name]);
-  const rows = [[t().name, short(twin.device.name)], [t().kind, kind.name], ...labels, ...attributes];
+  const rows = [[t("name"), short(twin.device.name)], [t("kind"), kind.name], ...labels, ...attributes];
   const [isOpen, setOpen] = useState(false);
   return html`<details class="card technical" onToggle=${(/** @type {any} */ event) => setOpen(event.target.open)}>
-    <summary>${t().device.technical}</summary>
+    <summary>${t("device-technical")}</summary>
     ${isOpen && html`<dl>${rows.map(([term, code]) => html`<dt>${term}</dt><dd><code>${code}</code></dd>`)}</dl>`}
   </details>`;
 }
@@ -130,38 +123,38 @@ function Cards({ shown }) {
     attributes.length > 0 && html`<${Card} key=${title} title=${title}><${Values} shown=${shown} attributes=${attributes} label=${title} /><//>`;
   return html`<div class="twin-columns">
     <div>
-      ${kind.name === "bus_stop" && html`<${Card} key="departures" title=${t().system.departures} isFlush><${Departures} twin=${twin} /><//>`}
-      ${hasNow(shown) && html`<${Card} key="now" title=${t().device.now}><${Now} shown=${shown} /><//>`}
-      ${isService(kind.name) && adviceOf(twin) && html`<${Card} key="advice" title=${t().device.advice} isFlush><${Advice} service=${twin} /><//>`}
+      ${kind.name === "bus_stop" && html`<${Card} key="departures" title=${t("system-departures")} isFlush><${Departures} twin=${twin} /><//>`}
+      ${hasNow(shown) && html`<${Card} key="now" title=${t("device-now")}><${Now} shown=${shown} /><//>`}
+      ${isService(kind.name) && adviceOf(twin) && html`<${Card} key="advice" title=${t("device-advice")} isFlush><${Advice} service=${twin} /><//>`}
       ${plan && html`<${Card} key="plan" title=${titleOf(plan.attribute)} aside=${titleOf(plan.column)}>
         <${PlanChart} twin=${twin} height=${180} />
-        <details><summary>${t().device.asTable}</summary><${ListTable} attribute=${plan.attribute} value=${plan.value} district=${districtOf(twin.device)} /></details>
+        <details><summary>${t("device-as-table")}</summary><${ListTable} attribute=${plan.attribute} value=${plan.value} district=${districtOf(twin.device)} /></details>
       <//>`}
-      ${kind.name === "report" && html`<p key="report"><a class="button" href=${`/reports?report=${name}`}>${t().reports.showReport}</a></p>`}
+      ${kind.name === "report" && html`<p key="report"><a class="button" href=${`/reports?report=${short(twin.device.name)}`}>${t("reports-show-report")}</a></p>`}
       ${kind.name === WORK_ORDER && html`<${WorkCard} key="work" twin=${twin} again=${shown.again} />`}
-      ${isRecord(kind.name) && table(t().details, facts)}
+      ${isRecord(kind.name) && table(t("details"), facts)}
       ${recorded.some((one) => valuesOf(twin, one).reported) && html`<${History} key="history" shown=${shown} attributes=${recorded} />`}
-      ${table(t().device.lists, lists)}
+      ${table(t("device-lists"), lists)}
     </div>
     <div>
-      ${table(isService(kind.name) ? t().device.figuresAndSettings : t().device.readings, readings)}
+      ${table(isService(kind.name) ? t("device-figures-and-settings") : t("device-readings"), readings)}
       ${may("steer", twin.device) && html`<${Commands} key="commands" device=${twin.device} kind=${kind} />`}
-      ${!isRecord(kind.name) && table(t().device.properties, facts)}
+      ${!isRecord(kind.name) && table(t("device-properties"), facts)}
       <${Referrers} key="referrers" name=${twin.device.name} />
       <${Technical} key="technical" shown=${shown} />
     </div>
   </div>`;
 }
 
-/** @param {{name: string}} props `{district}/{device}` */
-export function DeviceView({ name }) {
+/** @param {{district: string, device: string}} parameters */
+export function DeviceView({ district, device }) {
+  const name = `${district}/${device}`;
   const { shown, isMissing, error } = useTwin(name);
   const wouldBeVisible = may("read", { name: full(name), kind: "" });
   return html`<section class="page twin" data-name=${shown && name}>
-    ${shown ? html`<${Head} shown=${shown} />` : html`<h1 class=${isMissing ? "" : "unseen"}>${name}</h1>`}
-    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
-    ${!shown && !isMissing && !error && html`<p class="quiet">${t().loading}…</p>`}
-    ${isMissing && html`<${Empty} icon="search" title=${wouldBeVisible ? t().device.notFound : t().device.notFoundOrForeign} /><${Referrers} name=${full(name)} />`}
+    ${shown ? html`<${Head} shown=${shown} />` : html`<h1 class=${isMissing ? "" : "unseen"} translate="no">${isMissing || error ? name : PENDING}</h1>`}
+    <${ReadStatus} error=${error} isLoading=${!shown && !isMissing} />
+    ${isMissing && html`<${Empty} icon="search" title=${wouldBeVisible ? t("device-not-found") : t("device-not-found-or-foreign")} /><${Referrers} name=${full(name)} />`}
     ${shown && html`<${Problems} shown=${shown} /><${Cards} shown=${shown} />`}
   </section>`;
 }

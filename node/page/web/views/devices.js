@@ -1,7 +1,7 @@
 // Devices as a table, found by name, title, street, kind, state, values and labels. It has all that the map has.
 import { maySome } from "../access.js";
 import { alarms, alarmsByDevice, isSerious } from "../alarms.js";
-import { GONE, NEVER_REPORTED, NORMAL, NO_CONTACT, present, twinCounts } from "../city.js";
+import { GONE, NORMAL, present, twinCounts } from "../city.js";
 import { selectionOf } from "../filter.js";
 import { lookOf } from "../map/looks.js";
 import { Badge, Heading, KindChoice, Quality, errorText, getTwins, isDeviceKind, isRecord, kindName, kinds, listTwins, usePolled } from "../parts.js";
@@ -19,8 +19,6 @@ const ROWS = 100;
 /** The most devices that are listed for a search, a condition or a label. */
 const MATCHES_MAX = 1000;
 
-/** @typedef {import("../types.js").Kind} Kind @typedef {import("../types.js").Twin} Twin */
-
 const STATES = /** @type {const} */ (["normal", "normal", "warning", "alarm", "noContact", "neverReported", "gone"]);
 
 /** The state of a device: whether it has an alarm, and whether there is contact. @param {{device: number}} props */
@@ -32,7 +30,7 @@ export function State({ device }) {
   const isShown = state[device] !== NORMAL || (alarms.value !== null && own.length === 0);
   return html`<span class="state">
     ${own.length > 0 && html`<${Badge} state=${isSevere ? "alarm" : "warning"} />${" "}`}
-    ${isShown && html`<${Badge} state=${STATES[state[device]]} children=${isRecord(kindNames[kind[device]]) && state[device] === GONE ? t().devices.closed : undefined} />`}
+    ${isShown && html`<${Badge} state=${STATES[state[device]]} children=${isRecord(kindNames[kind[device]]) && state[device] === GONE ? t("devices-closed") : undefined} />`}
   </span>`;
 }
 
@@ -44,30 +42,26 @@ async function listMatches(selection, signal) {
 
 /** The devices that the map knows, of a kind and in a district. @param {string} kind @param {string} district */
 function known(kind, district) {
-  const { count, names, kind: kindOf, kinds: all, state } = present();
-  const isWanted = all.map((one) => (kind ? one === kind : isDeviceKind(one)));
-  const found = [];
-  for (let device = 0; device < count; device += 1) {
-    if (state[device] !== GONE && isWanted[kindOf[device]] && (!district || names[device].startsWith(`${district}/`))) found.push(device);
-  }
-  return found;
+  const all = present();
+  const ofKind = all.twinsOf((one) => (kind ? one === kind : isDeviceKind(one)));
+  return district ? ofKind.filter((device) => all.names[device].startsWith(`${district}/`)) : ofKind;
 }
 
 /** By the values of `state` in the address. @param {number[]} devices @returns {Record<string, number[]>} */
 function byState(devices) {
-  const { names, state } = present();
+  const all = present();
   const alarmed = alarmsByDevice.value;
   return {
     "": devices,
-    "alarm": devices.filter((device) => alarmed.has(names[device])),
-    "quiet": devices.filter((device) => state[device] === NO_CONTACT || state[device] === NEVER_REPORTED),
+    "alarm": devices.filter((device) => alarmed.has(all.names[device])),
+    "quiet": devices.filter((device) => all.isSilent(device)),
   };
 }
 
 /**
  * The value that says most about a twin: that of the map, its first reading, or else its first property or, of a record, its first value.
  * @param {Kind | undefined} kind @param {Twin | undefined} twin
- * @returns {{attribute: import("../types.js").Attribute, value?: import("../types.js").Value, observeTime?: string, quality?: string} | undefined}
+ * @returns {{attribute: Attribute, value?: Value, observeTime?: string, quality?: string} | undefined}
  */
 export function mainValue(kind, twin) {
   const attributes = (kind?.attributes ?? []).filter(({ type }) => !["VALUE_TYPE_POINT", "VALUE_TYPE_GEOMETRY"].includes(type));
@@ -109,13 +103,13 @@ function Filters() {
   const [isUnfolded, setUnfolded] = useState(false);
   const hasMore = isUnfolded || query.has("where") || query.has("label");
   return html`<div class="device-filters">
-    <label class="field">${t().searchHint} <input type="search" ...${input("name")} /></label>
-    <label class="field">${t().kind} <${KindChoice} value=${valueOf("kind")} filter=${isOffered} onChange=${(/** @type {string} */ kind) => refine({ kind })} /></label>
-    <${DistrictField} value=${valueOf("district")} permission="read" none=${t().any} onChange=${(/** @type {string} */ district) => refine({ district })} />
+    <label class="field">${t("search-hint")} <input type="search" ...${input("name")} /></label>
+    <label class="field">${t("kind")} <${KindChoice} value=${valueOf("kind")} filter=${isOffered} onChange=${(/** @type {string} */ kind) => refine({ kind })} /></label>
+    <${DistrictField} value=${valueOf("district")} permission="read" none=${t("any")} onChange=${(/** @type {string} */ district) => refine({ district })} />
     ${hasMore
-      ? html`<label class="field">${t().forms.condition} <input ...${input("where")} placeholder=${t().forms.conditionHint} onFocus=${() => setUnfolded(true)} /></label>
-        <label class="field">${t().label} <input ...${input("label")} placeholder=${t().forms.labelHint} onFocus=${() => setUnfolded(true)} /></label>`
-      : html`<button type="button" class="plain" onClick=${() => setUnfolded(true)}><${Icon} name="funnel" />${t().add.moreFilters}</button>`}
+      ? html`<label class="field">${t("forms-condition")} <input ...${input("where")} placeholder=${t("forms-condition-hint")} onFocus=${() => setUnfolded(true)} /></label>
+        <label class="field">${t("label")} <input ...${input("label")} placeholder=${t("forms-label-hint")} onFocus=${() => setUnfolded(true)} /></label>`
+      : html`<button type="button" class="plain" onClick=${() => setUnfolded(true)}><${Icon} name="funnel" />${t("add-more-filters")}</button>`}
   </div>`;
 }
 
@@ -144,32 +138,32 @@ export function DevicesView() {
   const { data } = usePolled((asked, signal) => getTwins(asked, signal, { stalenessMaxMs: 2000 }), names.length > 0 ? names : null, 3000);
   const twins = new Map((data ?? []).map((/** @type {Twin} */ twin) => [short(twin.device.name), twin]));
   const states = [
-    { id: "", title: t().add.all },
-    { id: "alarm", title: t().add.withAlarm, count: groups.alarm.length },
-    { id: "quiet", title: t().states.noContact, count: groups.quiet.length },
+    { id: "", title: t("add-all") },
+    { id: "alarm", title: t("add-with-alarm"), count: groups.alarm.length },
+    { id: "quiet", title: t("state-noContact"), count: groups.quiet.length },
   ];
   const suggestion = new URLSearchParams(Object.entries({ kind: selection?.kind ?? "", district }).filter(([, value]) => value));
   const hasDevices = [...twinCounts.value.keys()].some(isDeviceKind);
 
   return html`<section class="page">
     <div class="title-bar">
-      <${Heading}>${t().views.devices}<//>
-      ${mayAdd() && html`<a class="button" href="/import"><${Icon} name="upload" />${t().add.importList}</a>
-        <a class="button main" href=${`/add?${suggestion}`}><${Icon} name="plus" />${t().add.addDevice}</a>`}
+      <${Heading}>${t("view-devices")}<//>
+      ${mayAdd() && html`<a class="button" href="/import"><${Icon} name="upload" />${t("add-import-list")}</a>
+        <a class="button main" href=${`/add?${suggestion}`}><${Icon} name="plus" />${t("add-add-device")}</a>`}
     </div>
     <${Filters} />
     ${(refusal || error) && html`<p class="error" role="alert">${refusal || (error && errorText(error))}</p>`}
     <${Card} isFlush>
       <div class="padded verdict">
-        <${Chips} label=${t().state} choices=${states} chosen=${state} onChoose=${(/** @type {string} */ id) => refine({ state: id })} />
-        <p class="quiet" role="status">${isLoading && `${t().loading}…`}${isKnown && t().devicesCount(found.length)}${matches?.isMore && ` (${t().devices.moreMatches})`}</p>
+        <${Chips} label=${t("state")} choices=${states} chosen=${state} onChoose=${(/** @type {string} */ id) => refine({ state: id })} />
+        <p class="quiet" role="status">${isLoading && t("loading")}${isKnown && t("devices-count", { count: found.length })}${matches?.isMore && ` (${t("devices-more-matches")})`}</p>
       </div>
       ${found.length > 0 && html`<table class="device-list">
-        <thead><tr><th>${t().add.device}</th><th>${t().state}</th><th>${t().value}</th><th class="number">${t().add.lastReading}</th></tr></thead>
+        <thead><tr><th>${t("add-device")}</th><th>${t("state")}</th><th>${t("value")}</th><th class="number">${t("add-last-reading")}</th></tr></thead>
         <tbody>${visible.map((device) => html`<${Row} key=${device} device=${device} name=${present().names[device]} twin=${twins.get(present().names[device])} />`)}</tbody>
       </table>`}
-      ${found.length === 0 && isKnown && present().isComplete && html`<${Empty} icon="cpu" title=${hasDevices ? t().noDevices : t().add.noDevicesYet} />`}
+      ${found.length === 0 && isKnown && present().isComplete && html`<${Empty} icon="cpu" title=${hasDevices ? t("no-devices") : t("add-no-devices-yet")} />`}
     <//>
-    ${found.length > rows && html`<button type="button" onClick=${() => setRows(rows + ROWS)}>${t().more(found.length - rows)}</button>`}
+    ${found.length > rows && html`<button type="button" onClick=${() => setRows(rows + ROWS)}>${t("more", { count: found.length - rows })}</button>`}
   </section>`;
 }

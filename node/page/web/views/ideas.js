@@ -2,7 +2,7 @@
 import { maySome } from "../access.js";
 import { present } from "../city.js";
 import { CityMap } from "../map.js";
-import { attributeOf, errorText, usePolled } from "../parts.js";
+import { ReadStatus, attributeOf, usePolled } from "../parts.js";
 import { Tabs } from "../parts/choices.js";
 import { Empty, Panel, Row } from "../parts/layout.js";
 import { place, refine } from "../place.js";
@@ -10,7 +10,7 @@ import { recordNames } from "../records.js";
 import { iconOf } from "../systems.js";
 import { readCurrency } from "../town.js";
 import { html, useEffect, useRef, useState } from "../vendor/preact.js";
-import { t } from "../words.js";
+import { t, titled } from "../words.js";
 import { useOnlyKind } from "./add/place.js";
 import { IdeaDetails, Stage } from "./ideas/idea.js";
 import { IDEA, ROUND, amount, readIdeas, statusTitle } from "./ideas/records.js";
@@ -33,15 +33,14 @@ export function maySeeIdeas() {
 
 /** The way from the system Citizens to this view. */
 export function IdeasEntry() {
-  return maySeeIdeas() && html`<ul><${Row} icon=${iconOf(IDEA)} tone="accent" title=${t().views.ideas} subtitle=${t().ideas.purpose} href="/ideas" /></ul>`;
+  return maySeeIdeas() && html`<ul><${Row} icon=${iconOf(IDEA)} tone="accent" title=${t("view-ideas")} subtitle=${t("ideas-purpose")} href="/ideas" /></ul>`;
 }
 
 /** @param {{town: Town}} props */
 function Lists({ town }) {
   const [rows, setRows] = useState(ROWS);
   const [search, setSearch] = useState("");
-  const words = t().ideas;
-  const matches = (/** @type {Town["ideas" | "rounds"][0]} */ { id, title, texts }) => `${id} ${title} ${texts.proposal ?? ""}`.toLowerCase().includes(search.trim().toLowerCase());
+  const matches = (/** @type {Town["ideas" | "rounds"][0]} */ { id, title, texts }) => `${id} ${title} ${"proposal" in texts ? texts.proposal : ""}`.toLowerCase().includes(search.trim().toLowerCase());
   const all = town.ideas.filter(matches);
   /** @type {Record<string, Town["ideas"] | Town["rounds"]>} */
   const groups = {
@@ -52,20 +51,20 @@ function Lists({ town }) {
   };
   const group = Object.keys(groups).find((id) => id === place.value.query.get("show")) ?? "waiting";
   const listed = groups[group];
-  const unreviewed = all.filter(({ status, texts }) => status === "new" && !texts.title);
-  const tabs = Object.entries(words.groups).map(([id, title]) => ({ id, title, count: groups[id].length }));
+  const unreviewed = all.filter(({ content }) => content.twin.recordState?.unreviewed);
+  const tabs = titled("ideas-group", ["waiting", "work", "all", "rounds"]).map(({ id, title }) => ({ id, title, count: groups[id].length }));
   return html`<div class="report-search">
-      <input type="search" aria-label=${words.search} placeholder=${words.search} value=${search} onInput=${(/** @type {any} */ event) => setSearch(event.target.value)} />
+      <input type="search" aria-label=${t("ideas-search")} placeholder=${t("ideas-search")} value=${search} onInput=${(/** @type {any} */ event) => setSearch(event.target.value)} />
     </div>
-    <${Tabs} label=${t().state} choices=${tabs} chosen=${group} onChoose=${(/** @type {string} */ show) => refine({ show })} />
-    ${group === "waiting" && html`<${RejectAll} key=${search} records=${unreviewed.map(({ record }) => record)} again=${town.again} />`}
+    <${Tabs} label=${t("state")} choices=${tabs} chosen=${group} onChoose=${(/** @type {string} */ show) => refine({ show })} />
+    ${group === "waiting" && html`<${RejectAll} key=${search} records=${unreviewed.map(({ content }) => content)} again=${town.again} />`}
     ${group === "rounds" && maySome("edit-records", { kind: ROUND }) && html`<${NewRound} town=${town} />`}
-    ${group !== "rounds" && listed.length === 0 && html`<${Empty} icon=${iconOf(IDEA)} title=${words.empty}>${town.ideas.length === 0 && words.emptyHint}<//>`}
+    ${group !== "rounds" && listed.length === 0 && html`<${Empty} icon=${iconOf(IDEA)} title=${t("ideas-empty")}>${town.ideas.length === 0 && t("ideas-empty-hint")}<//>`}
     <ul class="ideas">${listed.slice(0, rows).map((one) => html`
       <${Row} key=${one.name} icon=${iconOf(one.record.kind)} title=${one.title} href=${`/ideas?show=${group}&chosen=${one.name}`}
         subtitle=${"ballot" in one ? `${statusTitle(one)} · ${amount(one.budget, one)}` : html`<${Stage} idea=${one} />`} />`)}
     </ul>
-    ${listed.length > rows && html`<p class="padded"><button type="button" onClick=${() => setRows(rows + ROWS)}>${t().more(listed.length - rows)}</button></p>`}`;
+    ${listed.length > rows && html`<p class="padded"><button type="button" onClick=${() => setRows(rows + ROWS)}>${t("more", { count: listed.length - rows })}</button></p>`}`;
 }
 
 export function IdeasView() {
@@ -86,9 +85,8 @@ export function IdeasView() {
   const pin = chosen?.record.location;
   return html`<div class="split" ref=${view}>
     <${CityMap} system=${useOnlyKind(IDEA)} selected=${pin && chosen.name} pin=${pin} onSelect=${choose} />
-    <${Panel} key=${chosen?.name} isMain title=${chosen?.title ?? t().views.ideas} subtitle=${chosen?.record.labels?.street} onClose=${chosen && (() => choose(""))}>
-      ${error && html`<p class="padded error" role="alert">${errorText(error)}</p>`}
-      ${!data && !error && html`<p class="padded quiet">${t().loading}…</p>`}
+    <${Panel} key=${chosen?.name} isMain title=${chosen?.title ?? t("view-ideas")} subtitle=${chosen?.record.labels?.street} onClose=${chosen && (() => choose(""))}>
+      <${ReadStatus} error=${error} isLoading=${!data} isPadded />
       ${data && !chosen && html`<${Lists} town=${town} />`}
       ${chosen && ("ballot" in chosen ? html`<${RoundDetails} round=${chosen} town=${town} />` : html`<${IdeaDetails} idea=${chosen} town=${town} />`)}
     <//>

@@ -27,7 +27,7 @@ function base64Of(file) {
 
 /** @param {File} file @param {string} request JSON @param {AbortSignal} [signal] @returns {Promise<Preview>} */
 async function previewOf(file, request, signal) {
-  if (file.size > FILE_BYTES_MAX) return { problem: t().importing.tooLarge };
+  if (file.size > FILE_BYTES_MAX) return { problem: t("import-too-large") };
   return readSlowly("ImportService/PreviewList", { ...JSON.parse(request), content: await base64Of(file), fileName: file.name }, signal);
 }
 
@@ -66,17 +66,16 @@ async function importList(file, request) {
 function Result({ registered, refused }) {
   const kinds = [...new Set(registered.map((row) => row.device?.kind))];
   return html`<${Card} isFlush>
-    <div role="status"><${Empty} icon="circle-check" title=${t().importing.imported(registered.length)}>
-      <a class="button main" href=${kinds.length === 1 ? `/devices?kind=${kinds[0]}` : "/devices"}>${t().importing.showDevices}</a>
+    <div role="status"><${Empty} icon="circle-check" title=${t("import-imported", { count: registered.length })}>
+      <a class="button main" href=${kinds.length === 1 ? `/devices?kind=${kinds[0]}` : "/devices"}>${t("import-show-devices")}</a>
     <//></div>
-    ${refused.length > 0 && html`<h2 class="list-head">${t().importing.refusedStay(refused.length)}</h2>
+    ${refused.length > 0 && html`<h2 class="list-head">${t("import-refused-stay", { count: refused.length })}</h2>
       <ul>${refused.map((row) => html`<${PreviewRow} key=${row.number} row=${row} />`)}</ul>`}
   <//>`;
 }
 
 /** @param {{file: File, options: import("./import/options.js").Options, setOptions: (options: any) => void}} props */
 function ListImport({ file, options, setOptions }) {
-  const words = t().importing;
   const request = JSON.stringify(requestOf(options));
   const { preview, isCurrent } = usePreview(file, request);
   const [result, setResult] = useState(/** @type {Awaited<ReturnType<typeof importList>> | null} */ (null));
@@ -87,28 +86,27 @@ function ListImport({ file, options, setOptions }) {
   const refused = rows.filter((row) => row.refusal).length;
   const onChange = (/** @type {object} */ changed) => setOptions({ ...options, ...changed });
   const apply = () => run(async () => setResult(await importList(file, request)));
-  const remark = count === 0 && refused === 0 ? words.nothingToDo : words.nothingChanged;
+  const remark = count === 0 && refused === 0 ? t("import-nothing-to-do") : t("import-nothing-changed");
   return html`<div class="list-import">
     <${Card} icon="file-text" title=${file.name}>
       <fieldset class="stacked" disabled=${isBusy}><${Defaults} options=${options} onChange=${onChange} isWorkbook=${/\.(xlsx?|ods)$/i.test(file.name)} /></fieldset>
     <//>
-    <div class=${isCurrent ? "preview" : "preview outdated"}><${Card} isFlush title=${words.preview}>
+    <div class=${isCurrent ? "preview" : "preview outdated"}><${Card} isFlush title=${t("import-preview")}>
       <${Warnings} preview=${preview} />
       <div class="padded verdict">
-        <p role="status">${!isCurrent ? words.reading : problem ? inPageWords(problem) : `${remark} ${refused > 0 ? words.refusedStay(refused) : ""}`}</p>
-        ${isCurrent && count > 0 && html`<button type="button" class="main" disabled=${isBusy} onClick=${apply}>${words.apply(count)}</button>`}
+        <p role="status">${!isCurrent ? t("import-reading") : problem ? inPageWords(problem) : `${remark} ${refused > 0 ? t("import-refused-stay", { count: refused }) : ""}`}</p>
+        ${isCurrent && count > 0 && html`<button type="button" class="main" disabled=${isBusy} onClick=${apply}>${t("import-apply", { count })}</button>`}
       </div>
-      ${error && html`<p class="padded error" role="alert">${error} ${words.repeat}</p>`}
+      ${error && html`<p class="padded error" role="alert">${error} ${t("import-repeat")}</p>`}
       ${rows.length > 0 && html`<${PreviewRows} preview=${preview} />`}
     <//></div>
-    ${columns.length > 0 && html`<${Card} title=${words.columns}>
+    ${columns.length > 0 && html`<${Card} title=${t("import-columns")}>
       <fieldset class="stacked" disabled=${isBusy}><${Columns} options=${options} onChange=${onChange} preview=${preview} /></fieldset>
     <//>`}
   </div>`;
 }
 
 export function ImportView() {
-  const words = t().importing;
   const [{ file, round }, setChoice] = useState({ file: /** @type {File | null} */ (null), round: 0 });
   const [options, setOptions] = useState(NO_OPTIONS);
   const choose = (/** @type {any} */ { target }) => {
@@ -121,11 +119,11 @@ export function ImportView() {
   const input = html`<input type="file" accept=".csv,.tsv,.txt,.xlsx,.xls,.ods,.geojson,.json" onChange=${choose} />`;
   return html`<section class="page">
     <div class="title-bar">
-      <${Heading}>${t().add.importList}<//>
-      ${file && html`<label class="button file">${input}<${Icon} name="upload" />${words.otherFile}</label>`}
+      <${Heading}>${t("add-import-list")}<//>
+      ${file && html`<label class="button file">${input}<${Icon} name="upload" />${t("import-other-file")}</label>`}
     </div>
     ${file
       ? html`<${ListImport} key=${round} file=${file} options=${options} setOptions=${setOptions} />`
-      : html`<label class="file drop">${input}<${Icon} name="upload" size=${28} /><span class="button main">${words.chooseFile}</span><span>${words.formats}</span></label>`}
+      : html`<label class="file drop">${input}<${Icon} name="upload" size=${28} /><span class="button main">${t("import-choose-file")}</span><span>${t("import-formats")}</span></label>`}
   </section>`;
 }

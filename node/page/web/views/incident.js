@@ -1,6 +1,7 @@
 // One incident: who leads it, its next steps, its map and its log.
+import { mayLeadIncidents } from "../access.js";
 import { CityMap } from "../map.js";
-import { Act, Heading, InlineForm, errorText, withCode } from "../parts.js";
+import { Act, Heading, InlineForm, ReadStatus, withCode } from "../parts.js";
 import { Confirmed } from "../parts/confirm.js";
 import { Empty } from "../parts/layout.js";
 import { go } from "../place.js";
@@ -9,27 +10,24 @@ import { html, useState } from "../vendor/preact.js";
 import { t } from "../words.js";
 import { ServiceNotice, Summary, incidentTitle } from "./incidents.js";
 import { Log } from "./incidents/log.js";
-import { mayLead, useParts, useService } from "./incidents/record.js";
+import { useParts, useService } from "./incidents/record.js";
 import { Steps, readClosingEffects } from "./incidents/steps.js";
-
-/** @typedef {import("./incidents/record.js").Content} Content */
 
 const STAGES = [2, 3, 4, 5];
 
-/** @param {{incident: Content, again: () => void}} props */
+/** @param {{incident: import("./incidents/record.js").Incident, again: () => void}} props */
 function Actions({ incident, again }) {
   const [isStaging, setStaging] = useState(false);
-  const words = t().incidents;
-  const setStage = (/** @type {FormData} */ form) => incident.set("stage", { integer: String(form.get("stage")) }).then(again);
+  const setStage = (/** @type {FormData} */ form) => incident.set({ stage: { integer: String(form.get("stage")) } }).then(again);
   return html`<div class="actions">
-    <${Act} class=${incident.holder("takenAt") ? "" : "main"} work=${() => incident.set("takenAt", { number: Math.floor(Date.now() / 1000) }).then(again)}>${words.take}<//>
-    <button type="button" aria-expanded=${isStaging} onClick=${() => setStaging(!isStaging)}>${words.setStage}</button>
-    <${Confirmed} action=${words.close} question=${words.closeQuestion} consequence=${words.closeConsequence}
+    <${Act} class=${incident.holder("takenAt") ? "" : "main"} work=${() => incident.set({ takenAt: { number: Math.floor(Date.now() / 1000) } }).then(again)}>${t("incidents-take")}<//>
+    <button type="button" aria-expanded=${isStaging} onClick=${() => setStaging(!isStaging)}>${t("incidents-set-stage")}</button>
+    <${Confirmed} action=${t("incidents-close")} question=${t("incidents-close-question")} consequence=${t("incidents-close-consequence")}
       readDetails=${() => readClosingEffects(incident)}
-      work=${() => incident.set("status", { text: "closed" }).then(again)} />
+      work=${() => incident.set({ status: { text: "closed" } }).then(again)} />
   </div>
   ${isStaging && html`<${InlineForm} submit=${setStage} close=${() => setStaging(false)}>
-    ${STAGES.map((stage) => html`<label><input type="radio" name="stage" value=${stage} required /> ${words.stage(stage)}</label>`)}
+    ${STAGES.map((stage) => html`<label><input type="radio" name="stage" value=${stage} required /> ${t("incidents-stage", { stage })}</label>`)}
   <//>`}`;
 }
 
@@ -37,7 +35,7 @@ function Actions({ incident, again }) {
 function Doubted({ names }) {
   const devices = useDevices(names);
   return names.length > 0 && html`<div class="notice warning">
-    ${t().incidents.doubted}
+    ${t("incidents-doubted")}
     <div class="actions">${names.map((name) => html`<${TwinLink} key=${name} name=${name} device=${devices.get(name)} />`)}</div>
   </div>`;
 }
@@ -46,27 +44,26 @@ function Doubted({ names }) {
 export function IncidentView({ number }) {
   const { parts, error, again } = useParts(`city/incident-${number}`);
   const service = useService();
-  const ofKind = (/** @type {string} */ kind) => parts?.filter((part) => part.kind === kind) ?? [];
-  const [incident] = ofKind("incident");
-  const failure = error && html`<p class="error" role="alert">${errorText(error)}</p>`;
-  if (!incident) return html`<section class="page">${failure || (parts ? html`<${Empty} icon="siren" title=${t().incidents.missing} />` : `${t().loading}…`)}</section>`;
+  const failure = error && html`<${ReadStatus} error=${error} />`;
+  if (!parts?.incident) return html`<section class="page">${failure || (parts ? html`<${Empty} icon="siren" title=${t("incidents-missing")} />` : t("loading"))}</section>`;
 
-  const isClosed = incident.text("status") === "closed";
+  const { incident, steps, entries, warnings } = parts;
+  const isClosed = incident.isClosed();
   const places = /** @type {number[][]} */ (JSON.parse(incident.text("places") || "{}").coordinates ?? []);
   return html`<section class="page incident">
     <div class="inbox-head">
       <div><${Heading}>${incidentTitle(incident)}<//><p class="quiet"><${Summary} incident=${incident} /></p></div>
-      ${mayLead() && !isClosed && html`<${Actions} incident=${incident} again=${again} />`}
+      ${mayLeadIncidents() && !isClosed && html`<${Actions} incident=${incident} again=${again} />`}
     </div>
     ${failure}
-    ${isClosed ? html`<p class="notice">${withCode(t().incidents.report(number))}</p>` : html`<${ServiceNotice} service=${service} /><${Doubted} names=${incident.cells("doubted")} />`}
+    ${isClosed ? html`<p class="notice">${withCode(t("incidents-report", { number }))}</p>` : html`<${ServiceNotice} service=${service} /><${Doubted} names=${incident.rows("doubted").map(({ sensor }) => sensor)} />`}
     <div class="incident-columns">
-      <div><${Steps} incident=${incident} steps=${ofKind("incident_step")} warnings=${ofKind("warning")} service=${service} again=${again} /></div>
+      <div><${Steps} incident=${incident} steps=${steps} warnings=${warnings} service=${service} again=${again} /></div>
       <div>
         <div class="card flush incident-map">
           <${CityMap} spots=${places.map(([longitude, latitude]) => ({ latitude, longitude }))} onSelect=${(/** @type {string} */ name) => name && go(`/device/${name}`)} />
         </div>
-        <${Log} incident=${incident} entries=${ofKind("incident_entry")} parts=${parts} again=${again} />
+        <${Log} incident=${incident} entries=${entries} parts=${parts} again=${again} />
       </div>
     </div>
   </section>`;

@@ -1,5 +1,5 @@
 // The city's indicators by group, each with its formula and how complete its data are. All their words come from the kind.
-import { Heading, errorText } from "../parts.js";
+import { Heading, ReadStatus } from "../parts.js";
 import { Card, Empty } from "../parts/layout.js";
 import { Prose } from "../sentences.js";
 import { hasStopped, reportedOf, useServices } from "../services.js";
@@ -8,19 +8,19 @@ import { number, plainValue, shownBriefly, t, titleOf } from "../words.js";
 
 export const CITY_FIGURES = "city_figures";
 
-/** @param {{twin: import("../types.js").Twin, attribute: import("../types.js").Attribute}} props */
+/** @param {{twin: Twin, attribute: Attribute}} props */
 function Indicator({ twin, attribute }) {
   const { name, description, descriptionIn, standard, summary } = attribute;
   const completeness = hasStopped(twin) ? 0 : Number(plainValue(reportedOf(twin, `${name}Completeness`)?.value));
   const isTotal = summary === "counter" || summary === "balance";
   return html`<tr>
     <th scope="row">${titleOf(attribute)}
-      <div class="small quiet"><${Prose} english=${description} others=${descriptionIn} kinds=${[]} /> ${isTotal && t().indicators.total}</div>
-      ${standard && html`<div class="small quiet" lang="en"><cite>${standard}</cite></div>`}</th>
+      <div class="small quiet"><${Prose} english=${description} others=${descriptionIn} kinds=${[]} /> ${isTotal && t("indicators-total")}</div>
+      ${standard && html`<div class="small quiet" lang="en"><cite translate=${false}>${standard}</cite></div>`}</th>
     <td class="number">${completeness > 0
       ? html`<strong>${shownBriefly(reportedOf(twin, name)?.value, attribute)}</strong>
-        <div class="small quiet">${t().indicators.complete(number(Math.floor(completeness)))}</div>`
-      : html`<span class="quiet">${t().indicators.noData}</span>`}</td>
+        <div class="small quiet">${t("indicators-complete", { percent: number(Math.floor(completeness)) })}</div>`
+      : html`<span class="quiet">${t("indicators-no-data")}</span>`}</td>
   </tr>`;
 }
 
@@ -35,16 +35,16 @@ function Groups({ kind: { attributes = [], texts }, twins: [twin] }) {
 }
 
 export function IndicatorsLink() {
-  return html`<p><a href="/indicators">${t().indicators.title}</a></p>`;
+  return html`<p><a href="/indicators">${t("indicators-title")}</a></p>`;
 }
 
 export function IndicatorsView() {
   const { services, error } = useServices([CITY_FIGURES]);
   return html`<section class="page indicators">
-    <${Heading}>${t().indicators.title}<//>
-    <p class="quiet">${t().indicators.lead}</p>
-    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
-    ${services?.length === 0 && html`<${Empty} icon="chart-column" title=${t().indicators.noData} />`}
+    <${Heading}>${t("indicators-title")}<//>
+    <p class="quiet">${t("indicators-lead")}</p>
+    <${ReadStatus} error=${error} />
+    ${services?.length === 0 && html`<${Empty} icon="chart-column" title=${t("indicators-no-data")} />`}
     ${services?.map((service) => html`<${Groups} ...${service} />`)}
   </section>`;
 }

@@ -1,7 +1,6 @@
 // Orders: commands to many devices, which the cluster carries out. An address with a selection also shows the form of a new one.
-import { read } from "../api.js";
 import { twinCounts } from "../city.js";
-import { Heading, errorText, kinds, usePolled } from "../parts.js";
+import { Heading, errorText, kinds, readPages, usePolled } from "../parts.js";
 import { Icon } from "../parts/icon.js";
 import { Card, Empty } from "../parts/layout.js";
 import { go, place } from "../place.js";
@@ -12,24 +11,13 @@ import { OrderRow } from "./orders/row.js";
 import { isOrderable } from "./orders/selection.js";
 import { hasEnded } from "./orders/wording.js";
 
-export { isOrderable };
-
 /** @typedef {import("./orders/wording.js").Order} Order */
 
 const PAGE_SIZE = 20;
 const EVERY_MS = 1000;
 
-/** @param {{count: number}} request @param {AbortSignal} signal @returns {Promise<{orders: Order[], hasOlder: boolean}>} */
-async function readNewest({ count }, signal) {
-  const orders = [];
-  let pageToken = "";
-  do {
-    const page = await read("OrderService/ListOrders", { pageSize: PAGE_SIZE, pageToken }, signal);
-    orders.push(...(page.orders ?? []));
-    pageToken = page.nextPageToken ?? "";
-  } while (pageToken && orders.length < count);
-  return { orders, hasOlder: pageToken !== "" };
-}
+/** @param {{count: number}} request @param {AbortSignal} signal */
+const readNewest = ({ count }, signal) => readPages("OrderService/ListOrders", "orders", { pageSize: PAGE_SIZE }, { max: count, signal });
 
 /** The kind with the most devices, among those that the user may steer. */
 function usualKind() {
@@ -38,10 +26,9 @@ function usualKind() {
 }
 
 export function OrdersView() {
-  const texts = t().orders;
   const [count, setCount] = useState(PAGE_SIZE);
   const { data, error, again } = usePolled(readNewest, { count }, EVERY_MS);
-  const orders = /** @type {Order[]} */ (data?.orders ?? []);
+  const orders = /** @type {Order[]} */ (data?.items ?? []);
   const running = orders.filter((order) => !hasEnded(order)).length;
   const kind = usualKind();
   const isDrafting = kind && place.value.query.size > 0;
@@ -51,16 +38,16 @@ export function OrdersView() {
   };
   return html`<section class="page orders">
     <div class="orders-head">
-      <div><${Heading}>${t().views.orders}<//><p class="quiet">${texts.hint}</p></div>
-      ${kind && !isDrafting && html`<a class="button main" href=${`/orders?kind=${kind.name}`}><${Icon} name="plus" /> ${texts.new}</a>`}
+      <div><${Heading}>${t("view-orders")}<//><p class="quiet">${t("orders-hint")}</p></div>
+      ${kind && !isDrafting && html`<a class="button main" href=${`/orders?kind=${kind.name}`}><${Icon} name="plus" /> ${t("orders-new")}</a>`}
     </div>
     <div class="orders-body">
       ${isDrafting && html`<${Draft} onClose=${close} />`}
-      <${Card} key="list" title=${texts.latest} aside=${running > 0 ? texts.running(running) : undefined} isFlush>
-        ${error && html`<p class="error padded" role="alert">${texts.notCurrent} ${errorText(error)}</p>`}
-        ${data && orders.length === 0 && html`<${Empty} icon="list-checks" title=${texts.none}>${kind && texts.noneHint}<//>`}
+      <${Card} key="list" title=${t("orders-latest")} aside=${running > 0 ? t("orders-running", { count: running }) : undefined} isFlush>
+        ${error && html`<p class="error padded" role="alert">${t("orders-not-current")} ${errorText(error)}</p>`}
+        ${data && orders.length === 0 && html`<${Empty} icon="list-checks" title=${t("orders-none")}>${kind && t("orders-none-hint")}<//>`}
         <ul>${orders.map((order) => html`<${OrderRow} key=${order.name} order=${order} onChange=${again} />`)}</ul>
-        ${data?.hasOlder && html`<p class="padded"><button type="button" onClick=${() => setCount(count + PAGE_SIZE)}>${texts.older}</button></p>`}
+        ${data?.isMore && html`<p class="padded"><button type="button" onClick=${() => setCount(count + PAGE_SIZE)}>${t("orders-older")}</button></p>`}
       <//>
     </div>
   </section>`;

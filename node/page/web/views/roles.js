@@ -2,11 +2,11 @@
 import { caller, mayEverywhere, maySome } from "../access.js";
 import { change } from "../api.js";
 import { limitText, roleTitle, scopeText } from "../frame/account.js";
-import { Act, Heading, errorText, useRead } from "../parts.js";
+import { Act, Heading, ReadStatus, useRead } from "../parts.js";
 import { Confirmed } from "../parts/confirm.js";
 import { Card, Row } from "../parts/layout.js";
 import { html, useState } from "../vendor/preact.js";
-import { moment, t } from "../words.js";
+import { locale, moment, t } from "../words.js";
 import { GrantForm } from "./roles/grant.js";
 
 /** @typedef {{subject: string, role: string, scope?: import("../access.js").Scope, untilTime?: string, holdMax?: string, subjectName?: string, configured?: boolean}} Binding */
@@ -21,7 +21,7 @@ export function maySeeRoles() {
 /** @param {Binding} binding @returns {{sort?: keyof typeof ICONS, name: string}} */
 function holderOf({ subject, subjectName }) {
   const [, sort, name] = /^(person|group|client):(.*)$/s.exec(subject) ?? [];
-  return sort ? { sort: /** @type {keyof typeof ICONS} */ (sort), name: subjectName ?? name } : { name: t().roles.certificates };
+  return sort ? { sort: /** @type {keyof typeof ICONS} */ (sort), name: subjectName ?? name } : { name: t("roles-certificates") };
 }
 
 /** @param {{binding: Binding, again: () => void}} props */
@@ -33,11 +33,11 @@ function Granted({ binding, again }) {
     await change("AccessService/RevokeRole", { subject, role, scope: scope ?? {} });
     again();
   };
-  const facts = [scopeText(scope), limitText(holdMax), untilTime && t().until(moment(Date.parse(untilTime))), configured && t().roles.configured];
+  const facts = [scopeText(scope), limitText(holdMax), untilTime && t("until", { time: moment(Date.parse(untilTime)) }), configured && t("roles-configured")];
   return html`<li class="binding">
     <span>${roleTitle(role)} <span class="quiet">· ${facts.filter(Boolean).join(" · ")}</span></span>
-    ${!configured && maySome("grant") && html`<${Confirmed} action=${t().roles.revoke} label=${`${t().roles.revoke}: ${name}, ${roleTitle(role)}, ${scopeText(scope)}`}
-      question=${t().roles.revokeQuestion(roleTitle(role), name)} consequence=${t().roles.revokeConsequence(scopeText(scope))} work=${revoke} />`}
+    ${!configured && maySome("grant") && html`<${Confirmed} action=${t("roles-revoke")} label=${`${t("roles-revoke")}: ${name}, ${roleTitle(role)}, ${scopeText(scope)}`}
+      question=${t("roles-revoke-question", { role: roleTitle(role), who: name })} consequence=${t("roles-revoke-consequence", { scope: scopeText(scope) })} work=${revoke} />`}
   </li>`;
 }
 
@@ -49,13 +49,13 @@ function Holder({ bindings, again }) {
   const isCaller = subject === caller.value?.subject;
   const makeLink = async () => setLink((await change("PageService/CreatePersonalLink", { person: subject, validTime: LINK_VALID })).address);
   const mayLink = sort === "person" && !isCaller && mayEverywhere("manage-clients");
-  const subtitle = [sort && t().roles.sorts[sort], isCaller && t().roles.you].filter(Boolean).join(" · ");
+  const subtitle = [sort && t(`roles-for-${sort}`), isCaller && t("roles-you")].filter(Boolean).join(" · ");
   return html`<${Row} icon=${sort ? ICONS[sort] : "shield-alert"} tone=${sort ? "quiet" : "warning"} title=${name} subtitle=${subtitle}>
     <ul>${bindings.map((binding) => html`<${Granted} key=${JSON.stringify([binding.role, binding.scope])} binding=${binding} again=${again} />`)}</ul>
-    ${mayLink && html`<${Act} class="plain flush-left" work=${makeLink} label=${`${t().roles.makeLink}: ${name}`}>${t().roles.makeLink}<//>`}
+    ${mayLink && html`<${Act} class="plain flush-left" work=${makeLink} label=${`${t("roles-make-link")}: ${name}`}>${t("roles-make-link")}<//>`}
     ${link && html`<div class="stacked" role="status">
-      <label class="field">${t().roles.link} <input readonly value=${link} onFocus=${(/** @type {any} */ event) => event.target.select()} /></label>
-      <p class="hint">${t().roles.linkHint}</p>
+      <label class="field">${t("roles-link")} <input readonly value=${link} onFocus=${(/** @type {any} */ event) => event.target.select()} /></label>
+      <p class="hint">${t("roles-link-hint")}</p>
     </div>`}
   <//>`;
 }
@@ -65,15 +65,15 @@ export function RolesView() {
   /** @type {Map<string, Binding[]>} */
   const bySubject = new Map();
   for (const binding of data?.bindings ?? []) bySubject.set(binding.subject, [...(bySubject.get(binding.subject) ?? []), binding]);
-  const holders = [...bySubject.values()].sort(([one], [other]) => holderOf(one).name.localeCompare(holderOf(other).name, t().locale));
+  const holders = [...bySubject.values()].sort(([one], [other]) => holderOf(one).name.localeCompare(holderOf(other).name, locale()));
   return html`<section class="page">
-    <${Heading}>${t().views.roles}<//>
-    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
+    <${Heading}>${t("view-roles")}<//>
+    <${ReadStatus} error=${error} />
     <div class="with-aside">
-      <${Card} isFlush title=${t().roles.granted}>
+      <${Card} isFlush title=${t("roles-granted")}>
         <ul class="holders">${holders.map((bindings) => html`<${Holder} key=${bindings[0].subject} bindings=${bindings} again=${again} />`)}</ul>
       <//>
-      ${maySome("grant") && html`<${Card} title=${t().roles.grantTitle} icon="user-plus"><${GrantForm} onGranted=${again} /><//>`}
+      ${maySome("grant") && html`<${Card} title=${t("roles-grant-title")} icon="user-plus"><${GrantForm} onGranted=${again} /><//>`}
     </div>
   </section>`;
 }

@@ -1,7 +1,8 @@
 // All services in one table: what each gained, against which baseline, and its state.
-import { GainsNotice, amountFigure, baselineNote, co2Figure, gainersFirst, hasBaseline, inLine, isCounted, moneyFigure, sum, useGains } from "../gains.js";
-import { Heading, errorText, kindName } from "../parts.js";
+import { GainsNotice, amountFigure, baselineNote, co2Figure, gainersFirst, hasBaseline, inLine, isCounted, moneyFigure, useGains } from "../gains.js";
+import { Heading, ReadStatus, kindName } from "../parts.js";
 import { Empty } from "../parts/layout.js";
+import { sum } from "../rules.js";
 import { useServices } from "../services.js";
 import { systemAddress, systemOf, systems } from "../systems.js";
 import { html } from "../vendor/preact.js";
@@ -27,8 +28,8 @@ function ServiceRow({ service, gains, unit }) {
     <th scope="row"><a href=${system && `${systemAddress(system, "results")}?by=${unit}`}>${kindName(name)}</a>
       <div class="small quiet"><${ServiceState} twins=${service.twins} /></div></th>
     <td class="gain">${hasBaseline(service) && html`${gainTitle(name)}: <strong>${own ? amount(own.achieved.total) : "…"}</strong>`}
-      <div class="small quiet">${hasBaseline(service) ? baselineNote(name) : t().gains.noBaseline}</div>
-      ${own && isCounted(own.possible.total) && html`<div class="small quiet">${t().gains.possibly(amount(own.possible.total))}</div>`}</td>
+      <div class="small quiet">${hasBaseline(service) ? baselineNote(name) : t("gains-no-baseline")}</div>
+      ${own && isCounted(own.possible.total) && html`<div class="small quiet">${t("gains-possibly", { gain: amount(own.possible.total) })}</div>`}</td>
     <${Worth} gain=${own?.achieved.total} currency=${gains?.currency} />
   </tr>`;
 }
@@ -40,15 +41,15 @@ export function ServicesView() {
   const { gains } = reading;
   const ordered = gainersFirst(services ?? []);
   return html`<section class="page">
-    <${Heading}>${t().views.services}<//>
+    <${Heading}>${t("view-services")}<//>
     ${ordered.some(({ kind }) => kind.name === CITY_FIGURES) && html`<${IndicatorsLink} />`}
-    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
-    ${services?.length === 0 && html`<${Empty} icon="workflow" title=${t().services.noServices} />`}
-    ${services?.some(hasBaseline) && html`<p class="quiet">${t().gains.allEstimates}</p><${SpanChoice} span=${span} gains=${gains} /><${GainsNotice} reading=${reading} />`}
+    <${ReadStatus} error=${error} />
+    ${services?.length === 0 && html`<${Empty} icon="workflow" title=${t("services-no-services")} />`}
+    ${services?.some(hasBaseline) && html`<p class="quiet">${t("gains-all-estimates")}</p><${SpanChoice} span=${span} gains=${gains} /><${GainsNotice} reading=${reading} />`}
     ${ordered.length > 0 && html`<div class="card flush all-services" aria-busy=${!gains && ordered.some(hasBaseline)}><table>
-      <thead><tr><th>${t().services.service}</th><th class="gain">${t().gains.gain}</th><th class="number">${t().gains.money}</th><th class="number">${t().gains.co2}</th></tr></thead>
+      <thead><tr><th>${t("services-service")}</th><th class="gain">${t("gains-gain")}</th><th class="number">${t("gains-saved-money")}</th><th class="number">${t("gains-saved-co2")}</th></tr></thead>
       <tbody>
-        ${gains && html`<tr class="total"><th scope="row" colspan="2">${t().gains.total}</th>
+        ${gains && html`<tr class="total"><th scope="row" colspan="2">${t("gains-total")}</th>
           <${Worth} gain=${sum(gains.services.map(({ achieved }) => achieved.total))} currency=${gains.currency} /></tr>`}
         ${ordered.map((service) => html`<${ServiceRow} key=${service.kind.name} service=${service} gains=${gains} unit=${span.unit} />`)}
       </tbody>

@@ -2,7 +2,7 @@
 import { present } from "../city.js";
 import { CityMap } from "../map.js";
 import { useTours } from "../map/tours.js";
-import { errorText, kinds } from "../parts.js";
+import { ReadStatus, kinds } from "../parts.js";
 import { Tabs } from "../parts/choices.js";
 import { Empty, Panel } from "../parts/layout.js";
 import { place, refine } from "../place.js";
@@ -29,13 +29,13 @@ function SystemPanel({ system, tab, tours }) {
   const search = String(place.value.query);
   const choices = ids.map((id) => ({
     id,
-    title: t().system.tabs[id],
+    title: t(`system-tab-${id}`),
     href: systemAddress(system, id) + (search && `?${search}`),
     count: id === "inputs" ? problemCount : 0,
     tone: "warning",
   }));
   return html`<${Panel} isMain title=${system.title} subtitle=${html`<${DistrictChoice} system=${system} />`} aside=${html`<${ModeSwitch} system=${system} />`}>
-    ${error && chosen === "now" && html`<p class="padded error" role="alert">${errorText(error)}</p>`}
+    ${chosen === "now" && html`<${ReadStatus} error=${error} isPadded />`}
     ${system.services.length > 0 && html`<div class="system-figures"><${Headline} system=${system} /></div>
       <${Tabs} label=${system.title} choices=${choices} chosen=${chosen} />`}
     <${TABS[chosen]} system=${system} tours=${tours} />
@@ -52,7 +52,7 @@ export function SystemView({ system: id, tab = "now" }) {
     // The button that was used has gone with its panel.
     if (selected && document.activeElement === document.body) /** @type {HTMLElement | null} */ (document.querySelector(".system > .panel"))?.focus({ preventScroll: true });
   }, [selected]);
-  if (!system) return present().isComplete && kinds.value.size > 0 && html`<h1 class="unseen">${t().views.systems}</h1><${Empty} icon="shapes" title=${t().system.unknown} />`;
+  if (!system) return present().isComplete && kinds.value.size > 0 && html`<h1 class="unseen">${t("view-systems")}</h1><${Empty} icon="shapes" title=${t("system-unknown")} />`;
   return html`<div class=${tab === "now" || selected ? "split system" : "split system panel-first"}>
     <${CityMap} system=${system} tours=${tours} selected=${selected} onSelect=${(/** @type {string} */ device) => refine({ device })}
       at=${query.get("at") ?? ""} onMove=${(/** @type {string} */ at) => refine({ at })}>

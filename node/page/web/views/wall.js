@@ -9,6 +9,6 @@ import { TodayView } from "./today.js";
 export function WallView() {
   const { data, error } = useRead("ClusterAdmin/GetClusterStatus", {}, 5000);
   return html`<${TodayView} isWall>
-    <div class="wall-head"><h1>${districtTitles.value.get("city") ?? t().views.today}</h1><${Health} status=${data} isOld=${error !== null} /><${Clock} /></div>
+    <div class="wall-head"><h1>${districtTitles.value?.get("city") ?? t("view-today")}</h1><${Health} status=${data} isOld=${error !== null} /><${Clock} /></div>
   <//>`;
 }

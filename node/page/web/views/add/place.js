@@ -1,6 +1,6 @@
 // What the city's other devices suggest for a new one: its district, its street and its name.
 import { maySome } from "../../access.js";
-import { GONE, city } from "../../city.js";
+import { city } from "../../city.js";
 import { streetAt } from "../../map/network.js";
 import { getTwins, isDeviceKind } from "../../parts.js";
 import { systemOf } from "../../systems.js";
@@ -13,7 +13,7 @@ const SAME_STREET_M = 60;
 /** So many of the nearest devices are read for a street. */
 const NEIGHBOURS_MAX = 20;
 
-/** @param {import("../../types.js").Kind} kind */
+/** @param {Kind} kind */
 export function mayRegister({ name }) {
   return isDeviceKind(name) && maySome("register", { kind: name });
 }
@@ -29,15 +29,13 @@ export function useOnlyKind(kind) {
  * @param {{latitude: number, longitude: number}} point
  */
 export async function neighbourhoodOf({ latitude, longitude }) {
-  const { count, x, y, state, names, kind, kinds } = city.peek();
+  const { x, y, names } = city.peek();
   const [atX, atY] = fromLonLat([longitude, latitude]);
-  const isDevice = kinds.map(isDeviceKind);
   // Web Mercator stretches distances.
   const reach = SAME_STREET_M / Math.cos((latitude * Math.PI) / 180);
   const neighbours = [];
   let nearest = { name: "", away: Infinity };
-  for (let device = 0; device < count; device += 1) {
-    if (state[device] === GONE || !isDevice[kind[device]]) continue;
+  for (const device of city.peek().twinsOf(isDeviceKind)) {
     const name = names[device];
     const away = Math.hypot(x[device] - atX, y[device] - atY);
     if (away < nearest.away && !name.startsWith("city/")) nearest = { name, away };

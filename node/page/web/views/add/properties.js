@@ -5,16 +5,14 @@ import { columnsOf } from "../../list.js";
 import { html, useId, useState } from "../../vendor/preact.js";
 import { t, titleOf, unitOf, valueTitle } from "../../words.js";
 
-/** @typedef {import("../../types.js").Attribute} Attribute @typedef {import("../../types.js").Value} Value */
-
 const WIDE_TYPES = ["VALUE_TYPE_LIST", "VALUE_TYPE_GEOMETRY", "VALUE_TYPE_TEXT"];
 
 /** Unlike `ValueInput`, it can be left without a value. @param {{attribute: Attribute, initial?: Value, id: string}} props */
 function OptionalChoice({ attribute, initial, id }) {
   const [chosen, setChosen] = useState(editable(initial));
-  const choices = attribute.values?.map((value) => [value, valueTitle(attribute, value)]) ?? [["true", t().yes], ["false", t().no]];
+  const choices = attribute.values?.map((value) => [value, valueTitle(attribute, value)]) ?? [["true", t("yes")], ["false", t("no")]];
   return html`<select id=${id} name=${attribute.name} value=${chosen} onInput=${(/** @type {any} */ event) => setChosen(event.target.value)}>
-    <option value="">${t().add.notSet}</option>
+    <option value="">${t("add-not-set")}</option>
     ${choices.map(([value, title]) => html`<option value=${value}>${title}</option>`)}
   </select>`;
 }

@@ -4,13 +4,13 @@ import { holderTitle } from "../../holders.js";
 import { Badge, Detail, attributeOf, kindName } from "../../parts.js";
 import { Sentences } from "../../sentences.js";
 import { allIn, recognise } from "../../sentences/templates.js";
-import { TwinLink, isTwinName, useDevices } from "../../twins.js";
+import { TwinLink, isTwinName } from "../../twins.js";
 import { html } from "../../vendor/preact.js";
-import { districtTitle, shortMoment, t, titleOf, valueTitle } from "../../words.js";
+import { ELEMENT, districtTitle, shortMoment, t, titleOf, valueTitle, withElement } from "../../words.js";
 
 /**
  * @typedef {import("../../alarms.js").Alarm} Alarm
- * @typedef {{alarm: Alarm, device?: import("../../types.js").Device | null}} Props `device`: the cause, if it has been read.
+ * @typedef {{alarm: Alarm, device?: Device | null}} Props `device`: its `subjectOf`, as `useDevices` has it.
  */
 
 const GATEWAY_RULES = ["gateway_gone", "gateway_silent"];
@@ -61,34 +61,29 @@ export function subjectOf({ rule, source, members, memberCount }) {
 /** The source of a gateway's alarm is its client and the id of its stream, such as `client:harbour 3d7543a1`. @param {Props} props */
 function GatewaySource({ alarm, device }) {
   const only = subjectOf(alarm);
-  const read = useDevices(only && device === undefined ? [only] : []).get(only);
-  const devices = only ? html`<${TwinLink} name=${only} device=${device ?? read} />,` : t().devicesCount(alarm.memberCount);
+  const devices = only ? html`<${TwinLink} name=${only} device=${device} />,` : t("devices-count", { count: alarm.memberCount });
   const client = alarm.source.replace(/ [\da-f]+$/, "");
   const name = client.startsWith("person:") ? holderTitle(client) : client.replace(/^client:/, "");
-  return html`${devices} <span title=${alarm.source}>${t().alarms.behindGateway(name)}</span>`;
+  return html`${devices} <span title=${alarm.source}>${t("alarms-behind-gateway", { name })}</span>`;
 }
 
-/**
- * The cause, with a link if it is a device. It reads the device if `device` is absent.
- * @param {Props & {member?: Props["device"]}} props `member`: likewise, the only device of a lost gateway.
- */
-export function Source({ alarm, device, member }) {
+/** The cause, with a link if it is a device. @param {Props} props */
+export function Source({ alarm, device }) {
   const isDevice = isTwinName(alarm.source);
-  const read = useDevices(isDevice && device === undefined ? [alarm.source] : []).get(alarm.source);
   const { code, values } = meaningOf(isDevice ? "" : alarm.source);
-  if (code === "group") return html`${kindName(values.kind)}, ${districtTitle(values.district)}: ${t().devicesCount(alarm.memberCount)}`;
-  if (!isDevice && GATEWAY_RULES.includes(alarm.rule)) return html`<${GatewaySource} alarm=${alarm} device=${member} />`;
+  if (code === "group") return html`${kindName(values.kind)}, ${districtTitle(values.district)}: ${t("devices-count", { count: alarm.memberCount })}`;
+  if (!isDevice && GATEWAY_RULES.includes(alarm.rule)) return html`<${GatewaySource} alarm=${alarm} device=${device} />`;
   // The source of these repeats their description, or is the name of another rule.
-  if (alarm.rule === "cluster") return t().views.cluster;
-  if (alarm.rule === "overflow") return `${t().views.alarms}: ${alarm.memberCount}`;
-  return html`${isDevice ? html`<${TwinLink} name=${alarm.source} device=${device === undefined ? read : device} />` : alarm.source}
-    ${alarm.memberCount > 0 && ` ${t().alarms.members(alarm.memberCount)}`}`;
+  if (alarm.rule === "cluster") return t("view-cluster");
+  if (alarm.rule === "overflow") return `${t("view-alarms")}: ${alarm.memberCount}`;
+  const cause = isDevice ? html`<${TwinLink} name=${alarm.source} device=${device} />` : alarm.source;
+  return alarm.memberCount > 0 ? withElement(t("alarms-members", { cause: ELEMENT, count: alarm.memberCount }), cause) : cause;
 }
 
 /** Who has dealt with an alarm, and until when. @param {Props} props */
 export function Handling({ alarm }) {
-  if (alarm.state === "cleared") return t().alarms.clearedAt(shortMoment(alarm.clearedMs));
-  if (alarm.state === "shelved") return t().alarms.shelvedBy(holderTitle(alarm.shelvedBy), shortMoment(alarm.shelvedUntilMs));
-  if (alarm.state === "acknowledged") return t().alarms.acknowledgedBy(holderTitle(alarm.acknowledgedBy), shortMoment(alarm.acknowledgedMs));
-  return t().alarmStates[alarm.state];
+  if (alarm.state === "cleared") return t("alarms-cleared-at", { time: shortMoment(alarm.clearedMs) });
+  if (alarm.state === "shelved") return t("alarms-shelved-by", { who: holderTitle(alarm.shelvedBy), time: shortMoment(alarm.shelvedUntilMs) });
+  if (alarm.state === "acknowledged") return t("alarms-acknowledged-by", { who: holderTitle(alarm.acknowledgedBy), time: shortMoment(alarm.acknowledgedMs) });
+  return t(`alarm-state-${alarm.state}`);
 }

@@ -1,6 +1,6 @@
 // The supervision trees: each node has one for each shard that it leads.
 import { readFrom, session } from "../../api.js";
-import { kindName, usePolled } from "../../parts.js";
+import { Detail, kindName, usePolled } from "../../parts.js";
 import { Icon } from "../../parts/icon.js";
 import { iconOf } from "../../systems.js";
 import { html } from "../../vendor/preact.js";
@@ -22,7 +22,7 @@ async function readTrees(addresses, signal) {
   return Object.fromEntries(answers.flatMap((answer) => (answer.status === "fulfilled" ? [[answer.value.node, answer.value.shards ?? []]] : [])));
 }
 
-/** The trees by node; `null` before the first answers. @param {import("../../types.js").NodeStatus[]} nodes @returns {Record<string, Actor[]> | null} */
+/** The trees by node; `null` before the first answers. @param {NodeStatus[]} nodes @returns {Record<string, Actor[]> | null} */
 export function useTrees(nodes) {
   const living = session.value?.nodes.filter(({ id }) => nodes.some((node) => node.reachable && Number(node.id) === id)) ?? [];
   return usePolled(readTrees, living.length > 0 ? living.map(({ address }) => address) : null, TREES_EVERY_MS).data;
@@ -35,38 +35,36 @@ function isWell({ state, mailbox, children = [] }) {
 
 /** @param {string} name @param {string} parent @returns {Label} */
 function labelOf(name, parent) {
-  const words = t().cluster.actors;
   const [district, id] = name.split("/");
   if (id && parent === "devices") return { title: id, icon: "cpu", href: `/device/${name}`, note: districtTitle(district) };
   if (id) {
     const kind = id.replaceAll("-", "_");
     return { title: kindName(kind), icon: iconOf(kind), href: `/device/${name}`, note: districtTitle(district) };
   }
-  if (/^\d+ active$/.test(name)) return { title: words.active(parseInt(name, 10)), icon: "cpu" };
-  if (name === "devices") return { title: t().views.devices, icon: "cpu" };
-  if (name === "reader") return { title: words.reader, icon: "eye" };
-  if (name === "city-reader") return { title: words.cityReader, icon: "eye" };
+  if (/^\d+ active$/.test(name)) return { title: t("cluster-actors-active", { count: parseInt(name, 10) }), icon: "cpu" };
+  if (name === "devices") return { title: t("view-devices"), icon: "cpu" };
+  if (name === "reader") return { title: t("cluster-actors-reader"), icon: "eye" };
+  if (name === "city-reader") return { title: t("cluster-actors-city-reader"), icon: "eye" };
   return { title: name, icon: "workflow" };
 }
 
 /** @param {{actor: Actor, label: Label}} props */
 function Line({ actor: { state, restarts, mailbox, lastFailure }, label: { title, icon, href, note } }) {
-  const words = t().cluster.actors;
-  const trouble = { RESTARTING: restarts ? words.restarting : words.starting, QUARANTINED: words.quarantined }[state ?? ""];
-  const facts = [note, restarts && words.restarts(Number(restarts)), Number(mailbox) >= MAILBOX_LONG && words.waiting(Number(mailbox))].filter(Boolean);
+  const trouble = { RESTARTING: restarts ? t("cluster-actors-restarting") : t("cluster-actors-starting"), QUARANTINED: t("cluster-actors-quarantined") }[state ?? ""];
+  const facts = [note, restarts && t("cluster-actors-restarts", { count: Number(restarts) }), Number(mailbox) >= MAILBOX_LONG && t("cluster-actors-waiting", { count: Number(mailbox) })].filter(Boolean);
   return html`<${Icon} name=${trouble ? "triangle-alert" : icon} tone=${trouble ? "warning" : "quiet"} size=${14} />
     <span>
       ${href ? html`<a href=${href}>${title}</a>` : title}
       ${trouble && html` <strong data-tone="warning">${trouble}</strong>`}
       ${facts.length > 0 && html` <span class="small quiet">${facts.join(" · ")}</span>`}
-      ${lastFailure && html`<span class="failure small quiet">${words.lastFailure}: ${lastFailure}</span>`}
+      ${lastFailure && html`<span class="failure small quiet">${t("cluster-actors-last-failure")}: <${Detail} text=${lastFailure} /></span>`}
     </span>`;
 }
 
 /** @param {{actors: Actor[], parent: string}} props */
 function Leaves({ actors, parent }) {
   return html`${actors.slice(0, CHILDREN_MAX).map((actor) => html`<${Branch} key=${actor.name} actor=${actor} label=${labelOf(actor.name, parent)} />`)}
-    ${actors.length > CHILDREN_MAX && html`<li class="small quiet">${t().more(actors.length - CHILDREN_MAX)}</li>`}`;
+    ${actors.length > CHILDREN_MAX && html`<li class="small quiet">${t("more", { count: actors.length - CHILDREN_MAX })}</li>`}`;
 }
 
 /** An actor with those that it supervises. Services that have never failed are folded into one line. @param {{actor: Actor, label: Label}} props */
@@ -80,7 +78,7 @@ export function Branch({ actor, label }) {
     ${children.length > 0 && html`<ul>
       <${Leaves} actors=${listed} parent=${name} />
       ${folded.length > 0 && html`<li><details>
-        <summary class="actor"><${Icon} name="chevron-right" tone="quiet" size=${14} />${t().cluster.actors.services(folded.length)}</summary>
+        <summary class="actor"><${Icon} name="chevron-right" tone="quiet" size=${14} />${t("cluster-actors-services", { count: folded.length })}</summary>
         <ul><${Leaves} actors=${folded} parent=${name} /></ul>
       </details></li>`}
     </ul>`}

@@ -9,60 +9,55 @@ import { html } from "../../vendor/preact.js";
 import { districtTitle, duration, t } from "../../words.js";
 import { Branch } from "./actors.js";
 
-/** @typedef {import("../../types.js").ClusterStatus} ClusterStatus @typedef {import("../../types.js").NodeStatus} NodeStatus */
-
 /** How long a leadership that has moved stands out. */
 const NEW_LEADER_MS = 60_000;
 const DISTRICTS_MAX = 3;
 
 /** @param {string} id @param {NodeStatus[]} nodes */
 export function nodeTitle(id, nodes) {
-  return nodes.find((node) => node.id === id)?.name || `${t().cluster.node} ${id}`;
+  return nodes.find((node) => node.id === id)?.name || t("cluster-node", { id });
 }
 
 /** @param {number} [shard] Absent or 0: the meta group. */
 export function shardTitle(shard) {
-  return shard ? `${t().cluster.shard} ${shard}` : t().cluster.meta;
+  return shard ? t("cluster-shard", { id: String(shard) }) : t("cluster-meta");
 }
 
 /** The first districts of a shard. @param {number} shard @param {ClusterStatus} status */
 export function districtsOf(shard, { districts = [] }) {
   const titles = districts.filter((district) => district.shard === shard).map(({ name }) => districtTitle(name));
-  return titles.length > DISTRICTS_MAX + 1 ? `${titles.slice(0, DISTRICTS_MAX).join(", ")}, ${t().more(titles.length - DISTRICTS_MAX)}` : titles.join(", ");
+  return titles.length > DISTRICTS_MAX + 1 ? `${titles.slice(0, DISTRICTS_MAX).join(", ")}, ${t("more", { count: titles.length - DISTRICTS_MAX })}` : titles.join(", ");
 }
 
 /** @param {{node: NodeStatus}} props */
 function Standing({ node }) {
-  const words = t().cluster;
-  const silence = node.silentSince ? words.down(duration(Date.now() - Date.parse(node.silentSince))) : t().states.noContact;
+  const silence = node.silentSince ? t("cluster-down", { age: duration(Date.now() - Date.parse(node.silentSince)) }) : t("state-noContact");
   if (!node.reachable) return html`<span class="standing" data-tone="alarm"><${Icon} name="circle-x" />${silence}</span>`;
-  if (node.state === "LEAVING") return html`<span class="standing" data-tone="warning"><${Icon} name="arrow-right" />${words.leaving}</span>`;
-  if (node.drained) return html`<span class="standing" data-tone="warning"><${Icon} name="pause" />${words.drained}</span>`;
-  return html`<span class="standing" data-tone="good"><${Icon} name="circle-check" />${words.up}</span>`;
+  if (node.state === "LEAVING") return html`<span class="standing" data-tone="warning"><${Icon} name="arrow-right" />${t("cluster-leaving")}</span>`;
+  if (node.drained) return html`<span class="standing" data-tone="warning"><${Icon} name="pause" />${t("cluster-drained")}</span>`;
+  return html`<span class="standing" data-tone="good"><${Icon} name="circle-check" />${t("cluster-up")}</span>`;
 }
 
-/** @param {{node: NodeStatus, shard: import("../../types.js").ShardStatus, status: ClusterStatus}} props */
+/** @param {{node: NodeStatus, shard: ShardStatus, status: ClusterStatus}} props */
 function Replica({ node, shard, status }) {
-  const words = t().cluster;
   const role = !node.reachable ? "dead" : shard.leader === node.id ? "leader" : "replica";
   const latest = status.leaderChanges?.find((one) => (one.shard ?? 0) === (shard.shard ?? 0));
   const isNew = role === "leader" && latest?.to === node.id && Date.now() - Date.parse(latest.time) < NEW_LEADER_MS;
-  const meaning = isNew ? words.newLeader : words[role];
+  const meaning = isNew ? t("cluster-new-leader") : t(`cluster-role-${role}`);
   return html`<li class=${isNew ? `${role} new` : role} title=${meaning}>
     ${role !== "replica" && html`<${Icon} name=${role === "dead" ? "x" : "crown"} size=${13} />`}
-    ${shardTitle(shard.shard)}<span class="unseen">: ${meaning}</span>${shard.moving && ` · ${words.moving}`}
+    ${shardTitle(shard.shard)}<span class="unseen">: ${meaning}</span>${shard.moving && ` · ${t("cluster-moving")}`}
   </li>`;
 }
 
 /** @param {{node: NodeStatus, status: ClusterStatus, trees: Record<string, import("./actors.js").Actor[]> | null}} props */
 function Trees({ node, status, trees }) {
-  const words = t().cluster.actors;
   // The trees are read less often than the leaders.
   const isLed = (/** @type {{name: string}} */ { name }) => status.shards?.some(({ shard, leader }) => name === `shard-${shard}` && leader === node.id);
   const own = trees?.[node.id]?.filter(isLed);
-  if (!node.reachable) return html`<p class="small quiet">${words.ofDeadNode}</p>`;
-  if (!own) return html`<p class="small quiet">${trees ? words.noAnswer : `${t().loading}…`}</p>`;
-  if (own.length === 0) return html`<p class="small quiet">${node.shardsLed ? words.notYet : words.none}</p>`;
+  if (!node.reachable) return html`<p class="small quiet">${t("cluster-actors-of-dead-node")}</p>`;
+  if (!own) return html`<p class="small quiet">${trees ? t("cluster-actors-no-answer") : t("loading")}</p>`;
+  if (own.length === 0) return html`<p class="small quiet">${node.shardsLed ? t("cluster-actors-not-yet") : t("cluster-actors-none")}</p>`;
   return html`<ul class="tree">${own.map((actor) => {
     const shard = Number(actor.name.replace("shard-", ""));
     return html`<${Branch} key=${actor.name} actor=${actor} label=${{ title: shardTitle(shard), icon: "crown", note: districtsOf(shard, status) }} />`;
@@ -71,25 +66,24 @@ function Trees({ node, status, trees }) {
 
 /** @param {Parameters<typeof Trees>[0] & {again: () => void}} props */
 export function NodeCard({ node, status, trees, again }) {
-  const words = t().cluster;
   const title = nodeTitle(node.id, [node]);
   const drain = async () => {
     await change("ClusterAdmin/DrainNode", { node: node.id, undo: Boolean(node.drained) });
     again();
   };
-  const drainText = node.drained ? words.undrain : words.drain;
+  const drainText = node.drained ? t("cluster-undrain") : t("cluster-drain");
   const shards = (status.shards ?? []).filter((shard) => shard.replicas?.includes(node.id) || shard.leader === node.id);
   return html`<div class=${node.reachable ? "node" : "node silent"}>
     <${Card} isFlush icon=${node.reachable ? "server" : "server-crash"} title=${title} aside=${html`<${Standing} node=${node} />`}>
       <div class="padded">
         ${(node.complaints ?? []).map((one) => html`<p class="complaint"><${Icon} name="triangle-alert" tone="warning" /> <${Sentences} text=${one} /></p>`)}
-        <h3>${words.replicas}</h3>
+        <h3>${t("cluster-replicas")}</h3>
         <ul class="replicas">${shards.map((shard) => html`<${Replica} key=${shard.shard ?? 0} node=${node} shard=${shard} status=${status} />`)}</ul>
-        <h3>${words.actors.title}</h3>
+        <h3>${t("cluster-actors-title")}</h3>
         <${Trees} node=${node} status=${status} trees=${trees} />
       </div>
       <div class="node-foot">
-        <p class="small quiet">${node.zone && html`${words.zone}: ${node.zone} · `}${node.apiAddress}</p>
+        <p class="small quiet">${node.zone && html`${t("cluster-zone")}: ${node.zone} · `}${node.apiAddress}</p>
         ${node.reachable && mayEverywhere("manage-nodes") && html`<${Act} work=${drain} label=${`${drainText}: ${title}`}>${drainText}<//>`}
       </div>
     <//>

@@ -4,7 +4,7 @@ import { html, useRef } from "../../vendor/preact.js";
 import { duration, moment, relative, t } from "../../words.js";
 import { districtsOf, nodeTitle, shardTitle } from "./node.js";
 
-/** @typedef {import("../../types.js").ClusterStatus} ClusterStatus @typedef {{node: string, ms: number, isUp: boolean}} Sighting */
+/** @typedef {{node: string, ms: number, isUp: boolean}} Sighting */
 
 const EVENTS_MAX = 12;
 
@@ -25,25 +25,24 @@ function useSightings({ nodes = [] }) {
 
 /** @param {{status: ClusterStatus}} props */
 export function Timeline({ status }) {
-  const words = t().cluster;
   const { nodes = [], leaderChanges = [] } = status;
   const ofNodes = useSightings(status).map(({ node, ms, isUp }) => ({
     ms,
     icon: isUp ? "server" : "server-crash",
     tone: isUp ? "good" : "alarm",
-    title: (isUp ? words.returned : words.fellSilent)(nodeTitle(node, nodes)),
+    title: isUp ? t("cluster-returned", { node: nodeTitle(node, nodes) }) : t("cluster-fell-silent", { node: nodeTitle(node, nodes) }),
     subtitle: "",
   }));
   const ofShards = leaderChanges.map((change) => ({
     ms: Date.parse(change.time),
     icon: "crown",
     tone: "accent",
-    title: words.moved(shardTitle(change.shard), nodeTitle(change.from, nodes), nodeTitle(change.to, nodes)),
-    subtitle: [change.withoutLeader && words.withoutLeader(gapText(change.withoutLeader)), districtsOf(change.shard, status)].filter(Boolean).join(" · "),
+    title: t("cluster-moved", { shard: shardTitle(change.shard), from: nodeTitle(change.from, nodes), to: nodeTitle(change.to, nodes) }),
+    subtitle: [change.withoutLeader && t("cluster-without-leader", { time: gapText(change.withoutLeader) }), districtsOf(change.shard, status)].filter(Boolean).join(" · "),
   }));
   const events = [...ofNodes, ...ofShards].sort((one, other) => other.ms - one.ms);
-  return html`<${Card} isFlush icon="history" title=${words.timeline} aside=${events.length > EVENTS_MAX ? words.newest(EVENTS_MAX) : undefined}>
-    ${events.length === 0 && html`<${Empty} icon="shield-check" title=${words.noChanges}>${words.failoverHint}<//>`}
+  return html`<${Card} isFlush icon="history" title=${t("cluster-timeline")} aside=${events.length > EVENTS_MAX ? t("cluster-newest", { count: EVENTS_MAX }) : undefined}>
+    ${events.length === 0 && html`<${Empty} icon="shield-check" title=${t("cluster-no-changes")}>${t("cluster-failover-hint")}<//>`}
     <ol class="timeline">${events.slice(0, EVENTS_MAX).map(({ ms, ...event }) => html`
       <${Row} key=${`${ms} ${event.title}`} ...${event} action=${html`<time class="small" title=${moment(ms)}>${relative(Math.min(ms, Date.now()))}</time>`} />`)}
     </ol>

@@ -7,10 +7,8 @@ import { iconOf } from "../../systems.js";
 import { districtOf } from "../../town.js";
 import { useDevices } from "../../twins.js";
 import { html, useMemo } from "../../vendor/preact.js";
-import { shown, t, titleOf, twinTitle } from "../../words.js";
+import { shown, t, titleOf, titleOfName } from "../../words.js";
 import { valuesOf } from "./twin.js";
-
-/** @typedef {import("../../types.js").Twin} Twin */
 
 const MORE = /,? and (\d+) more$/;
 const NEXT_CHANGE = /, (?=[a-z0-9/-]+ \w+(?:=|, |$))/;
@@ -21,7 +19,7 @@ export function adviceOf(service) {
   return valuesOf(service, { name: "advice" }).reported?.value?.text ?? "";
 }
 
-/** @param {string} text @param {import("../../types.js").Attribute | undefined} attribute */
+/** @param {string} text @param {Attribute | undefined} attribute */
 function valueText(text, attribute) {
   if (attribute?.type === "VALUE_TYPE_BOOLEAN") return shown({ boolean: text === "true" });
   if (["VALUE_TYPE_NUMBER", "VALUE_TYPE_INTEGER"].includes(attribute?.type ?? "") && Number.isFinite(Number(text))) return shown({ number: Number(text) }, attribute);
@@ -30,11 +28,11 @@ function valueText(text, attribute) {
 
 /** @param {string} kind of the device @param {string} name of an attribute or a command @param {string | undefined} value */
 function sentence(kind, name, value) {
-  if (value === undefined) return t().device.wouldSend(titleOf(kinds.value.get(kind)?.commands?.find((one) => one.name === name) ?? { name }));
+  if (value === undefined) return t("device-would-send", { command: titleOf(kinds.value.get(kind)?.commands?.find((one) => one.name === name) ?? { name }) });
   const attribute = attributeOf(kind, name);
   const title = titleOf(attribute ?? { name });
   // A list or a geometry may be cut off.
-  return /^[[{]/.test(value) ? t().device.wouldUpdate(title) : t().device.wouldSet(title, valueText(value, attribute));
+  return /^[[{]/.test(value) ? t("device-would-update", { name: title }) : t("device-would-set", { name: title, value: valueText(value, attribute) });
 }
 
 /** @param {string} advice @param {string} district of the service */
@@ -57,9 +55,8 @@ export function Advice({ service }) {
     ${changes.filter(({ twin }) => devices.has(twin)).map(({ twin, name, value }) => {
       const device = devices.get(twin);
       // A record that the service would make does not exist.
-      const title = device ? twinTitle(device) : titleOf({ name: twin.split("/")[1] });
-      return html`<${Row} icon=${iconOf(device?.kind ?? "")} title=${title} href=${device ? `/device/${twin}` : undefined} subtitle=${sentence(device?.kind ?? "", name, value)} />`;
+      return html`<${Row} icon=${iconOf(device?.kind ?? "")} title=${titleOfName(twin, device)} href=${device ? `/device/${twin}` : undefined} subtitle=${sentence(device?.kind ?? "", name, value)} />`;
     })}
-    ${moreCount > 0 && html`<li class="padded quiet">${t().more(moreCount)}</li>`}
+    ${moreCount > 0 && html`<li class="padded quiet">${t("more", { count: moreCount })}</li>`}
   </ul>`;
 }

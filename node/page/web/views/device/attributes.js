@@ -9,10 +9,7 @@ import { duration, shown as written, t, titleOf } from "../../words.js";
 import { SetForm, heldText } from "./set.js";
 import { OPERATOR, ageOf, allowedPriorities, isControl, valuesOf } from "./twin.js";
 
-/**
- * @typedef {import("../../types.js").Attribute} Attribute @typedef {import("../../types.js").Value} Value
- * @typedef {import("./twin.js").Shown} Shown @typedef {{shown: Shown, attribute: Attribute}} RowProps
- */
+/** @typedef {import("./twin.js").Shown} Shown @typedef {{shown: Shown, attribute: Attribute}} RowProps */
 
 /** From this age on, a reading says how old it is, also if no newer one is due. */
 const AGE_SHOWN_MS = 3_600_000;
@@ -22,7 +19,7 @@ export const isFact = ({ kind }, attribute) => isRecord(kind.name) || Boolean(at
 
 /** @param {RowProps} props */
 function Outranked({ shown, attribute }) {
-  return valuesOf(shown.twin, attribute).outranked.map((one) => html`<div class="small quiet">${t().device.afterwards(written(one.value, attribute))} · ${heldText(one)}</div>`);
+  return valuesOf(shown.twin, attribute).outranked.map((one) => html`<div class="small quiet">${t("device-afterwards", { value: written(one.value, attribute) })} · ${heldText(one)}</div>`);
 }
 
 /** The priorities whose values end when the user removes a value or gives it back. @param {RowProps} props */
@@ -53,18 +50,18 @@ function Row({ shown, attribute, values, isOld = false, children }) {
   };
   const canRemove = cleared.length > 0 && isFact(shown, attribute);
   const canGiveBack = cleared.length > 0 && !canRemove;
-  const giveBack = isService(shown.kind.name) ? t().device.reset : t().device.giveBack;
+  const giveBack = isService(shown.kind.name) ? t("device-reset") : t("device-give-back");
   const hasTable = attribute.type === "VALUE_TYPE_LIST" && values.some(({ value }) => value && value.text !== "[]");
   return html`<tr class=${isOld ? "old" : ""}>
       <th scope="row">${title}</th>
       <td>${children}${canGiveBack && html`<div><${Act} work=${clear} label=${`${giveBack}: ${title}`}>${giveBack}<//></div>`}</td>
-      <td class="edit">${canSet && html`<button type="button" class="bare" aria-expanded=${isOpen} aria-label=${t().device.setTo(title)} onClick=${() => setOpen(!isOpen)}>
+      <td class="edit">${canSet && html`<button type="button" class="bare" aria-expanded=${isOpen} aria-label=${t("device-set", { name: title })} onClick=${() => setOpen(!isOpen)}>
         <${Icon} name="pencil" />
       </button>`}</td>
     </tr>
     ${isOpen && canSet && html`<tr><td colspan="3" class="below">
       <${SetForm} shown=${shown} attribute=${attribute} initial=${values[0]?.value} close=${() => setOpen(false)} />
-      ${canRemove && html`<${Act} class="plain" work=${clear} label=${`${t().remove} ${title}`}><${Icon} name="trash-2" />${t().remove}<//>`}
+      ${canRemove && html`<${Act} class="plain" work=${clear} label=${t("remove-named", { title })}><${Icon} name="trash-2" />${t("remove")}<//>`}
     </td></tr>`}
     ${!isOpen && hasTable && html`<tr><td colspan="3" class="below">
       ${values.map((list) => html`<${ListTable} attribute=${attribute} district=${districtOf(shown.twin.device)} ...${list} />`)}
@@ -79,18 +76,18 @@ function ReadingRow({ shown, attribute }) {
   const preset = isService(shown.kind.name) ? shown.kind.safeState?.[attribute.name] : undefined;
   const isDesiredApart = desired && JSON.stringify(reported?.value) !== JSON.stringify(desired.value);
   const values = [];
-  if (isDesiredApart) values.push({ value: desired.value, caption: t().device.desired });
-  if (reported) values.push({ value: reported.value, caption: isDesiredApart ? t().device.reported : undefined });
+  if (isDesiredApart) values.push({ value: desired.value, caption: t("device-desired") });
+  if (reported) values.push({ value: reported.value, caption: isDesiredApart ? t("device-reported") : undefined });
   const isSaid = isService(shown.kind.name) && attribute.type === "VALUE_TYPE_TEXT" && !attribute.refersTo && reported?.value?.text;
   const line = (/** @type {Value | undefined} */ value) => html`<${ValueLine} attribute=${attribute} value=${value} district=${districtOf(shown.twin.device)} />`;
   return html`<${Row} shown=${shown} attribute=${attribute} values=${values} isOld=${age.isOld}>
     ${isSaid ? html`<${Sentences} text=${reported?.value?.text} kind=${shown.kind.name} district=${districtOf(shown.twin.device)} />` : reported && line(reported.value)}
-    ${!reported && !desired && html`<span class="quiet">${preset ? t().device.byDefault(written(preset, attribute)) : t().device.notReported}</span>`}
+    ${!reported && !desired && html`<span class="quiet">${preset ? t("device-by-default", { value: written(preset, attribute) }) : t("device-not-reported")}</span>`}
     <${Quality} quality=${reported?.quality} />
-    ${reported?.quality === "QUALITY_UNCERTAIN" && html`<div class="small quiet">${t().uncertainHint}</div>`}
-    ${hasAge && html`<div class="age small quiet">${t().ago(duration(age.ms))}${age.isOld && html` <${Badge} state="noContact">${t().device.old}<//>`}</div>`}
+    ${reported?.quality === "QUALITY_UNCERTAIN" && html`<div class="small quiet">${t("uncertain-hint")}</div>`}
+    ${hasAge && html`<div class="age small quiet">${t("time-ago", { time: duration(age.ms) })}${age.isOld && html` <${Badge} state="noContact">${t("device-old")}<//>`}</div>`}
     ${desired && !isControl(shown, attribute) && html`
-      ${isDesiredApart && html`<div>${reported && `${t().device.desired}: `}${line(desired.value)}</div>`}
+      ${isDesiredApart && html`<div>${reported && `${t("device-desired")}: `}${line(desired.value)}</div>`}
       <div class="small quiet">${heldText(desired)}</div>
       <${Outranked} shown=${shown} attribute=${attribute} />`}
   <//>`;
@@ -108,7 +105,7 @@ function FactRow({ shown, attribute }) {
     ${attribute.name === "description" && value?.text ? html`<${RecordText} twin=${shown.twin} text=${value.text} />`
       : html`<${ValueLine} attribute=${attribute} value=${value} district=${districtOf(shown.twin.device)} />`}
     ${held && html`<div class="small quiet">${held}</div>`}
-    ${reported && html`<div class="small quiet">${isReportedOtherwise ? t().device.deviceReports(written(reported.value, attribute)) : t().device.reportedByDevice}</div>`}
+    ${reported && html`<div class="small quiet">${isReportedOtherwise ? t("device-device-reports", { value: written(reported.value, attribute) }) : t("device-reported-by-device")}</div>`}
     ${!isRecord(shown.kind.name) && html`<${Outranked} shown=${shown} attribute=${attribute} />`}
   <//>`;
 }

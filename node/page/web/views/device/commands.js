@@ -7,11 +7,9 @@ import { useWork } from "../../parts.js";
 import { HOLD_DEFAULT_MS } from "../../parts/duration.js";
 import { Card } from "../../parts/layout.js";
 import { html, useEffect, useState } from "../../vendor/preact.js";
-import { moment, shown, t, titleOf, unitOf } from "../../words.js";
+import { moment, optionalText, shown, t, titleOf, unitOf } from "../../words.js";
 
 /**
- * @typedef {import("../../types.js").Command} Command @typedef {import("../../types.js").CommandKind} CommandKind
- * @typedef {import("../../types.js").Kind} Kind
  */
 
 const FINAL = ["COMMAND_STATE_SUCCEEDED", "COMMAND_STATE_FAILED", "COMMAND_STATE_EXPIRED", "COMMAND_STATE_CANCELLED"];
@@ -68,35 +66,31 @@ export function Commands({ device, kind }) {
   const chosen = kind.commands?.find((command) => command.name === action);
   // A second click repeats the same request, which issues nothing. Other arguments make it a new one.
   const [requestId, setRequestId] = useState("");
-  const { isBusy, error, run } = useWork();
+  const { isBusy, error, submitting } = useWork();
   const { commands, begin } = useReceipts(name);
   const open = (/** @type {CommandKind | null} */ command) => {
     setAction(command?.name ?? "");
     setRequestId(crypto.randomUUID());
   };
-  const submit = (/** @type {any} */ event) => {
-    event.preventDefault();
-    const form = new FormData(event.target);
-    run(async () => {
-      if (!chosen) return;
-      const given = typedArguments(form, chosen);
-      const holdTime = holdTimeOf(chosen, holdMaxMs(device));
-      const issued = await change("CommandService/IssueCommand", { device: name, action: chosen.name, arguments: given, requestId, priority: "PRIORITY_OPERATOR", holdTime });
-      open(null);
-      begin(issued);
-    });
-  };
+  const submit = submitting(async (form) => {
+    if (!chosen) return;
+    const given = typedArguments(form, chosen);
+    const holdTime = holdTimeOf(chosen, holdMaxMs(device));
+    const issued = await change("CommandService/IssueCommand", { device: name, action: chosen.name, arguments: given, requestId, priority: "PRIORITY_OPERATOR", holdTime });
+    open(null);
+    begin(issued);
+  });
   if (!kind.commands?.length) return null;
-  return html`<${Card} title=${t().device.commands}>
+  return html`<${Card} title=${t("device-commands")}>
     <div class="actions">${kind.commands.map((command) => html`<button type="button" aria-pressed=${command === chosen} onClick=${() => open(command === chosen ? null : command)}>${titleOf(command)}</button>`)}</div>
     ${chosen && html`<form key=${action} class="inline" onSubmit=${submit} onInput=${() => setRequestId(crypto.randomUUID())}>
       ${(chosen.arguments ?? []).map((one) => html`<label>${titleOf(one)} <${ValueInput} attribute=${one} /> ${unitOf(one)}</label>`)}
-      <button class="main" disabled=${isBusy}>${t().send}</button>
+      <button class="main" disabled=${isBusy}>${t("send")}</button>
       ${error && html`<span class="error" role="alert">${error}</span>`}
     </form>`}
     <ul class="receipts" aria-live="polite">${commands.map((states) => html`<li key=${states[0].name}>
       <${Sent} command=${states[0]} kind=${kind} />
-      <ol>${states.map((one) => html`<li class=${one.state}><time>${moment(Date.parse(one.stateTime ?? ""))}</time> ${t().commandStates[/** @type {keyof ReturnType<typeof t>["commandStates"]} */ (one.state)]}${one.detail && `: ${one.detail}`}</li>`)}</ol>
+      <ol>${states.map((one) => html`<li class=${one.state}><time>${moment(Date.parse(one.stateTime ?? ""))}</time> ${optionalText(`receipt-${one.state}`)}${one.detail && `: ${one.detail}`}</li>`)}</ol>
     </li>`)}</ul>
   <//>`;
 }

@@ -8,7 +8,7 @@ import { ROWS_MAX, saveSpreadsheet } from "../../spreadsheet.js";
 import { plainValue, t, titleOf, translated, twinTitle, unitOf } from "../../words.js";
 import { timesOf } from "./period.js";
 
-/** @typedef {import("../../types.js").Attribute} Attribute @typedef {import("../../chart.js").Point} Point */
+/** @typedef {import("../../chart.js").Point} Point */
 
 /** @param {Point} point @param {Attribute} attribute @returns {import("../../spreadsheet.js").Cell} */
 function valueCell({ value, sentences }, attribute) {
@@ -21,19 +21,19 @@ function valueCell({ value, sentences }, attribute) {
 /** @param {Point} point @param {Attribute} attribute */
 function remark({ value, uncertain }, { minimum = -Infinity, maximum = Infinity }) {
   const plain = plainValue(value);
-  if (typeof plain === "number" && (plain < minimum || plain > maximum)) return t().outOfRange;
-  return uncertain ? t().uncertain : "";
+  if (typeof plain === "number" && (plain < minimum || plain > maximum)) return t("out-of-range");
+  return uncertain ? t("uncertain") : "";
 }
 
 /**
  * Saves the file. If values may be missing from it, it then throws why.
- * @param {import("../../types.js").Device} device @param {Attribute} attribute @param {import("./period.js").Period} period
+ * @param {Device} device @param {Attribute} attribute @param {import("./period.js").Period} period
  */
 export async function downloadHistory(device, attribute, period) {
   const heading = unitOf(attribute) ? `${titleOf(attribute)} [${unitOf(attribute)}]` : titleOf(attribute);
   const title = twinTitle(device);
   /** @type {import("../../spreadsheet.js").Cell[][]} */
-  const rows = [[t().device.time, heading, t().device.remark, t().title, t().device.utcOffset]];
+  const rows = [[t("device-time"), heading, t("device-remark"), t("title"), t("device-utc-offset")]];
   const warnings = new Set();
   const request = { name: device.name, attribute: attribute.name, raw: true, ...timesOf(period) };
   while (request.beginTime) {
@@ -42,10 +42,10 @@ export async function downloadHistory(device, attribute, period) {
       const time = new Date(point.time);
       rows.push([time, valueCell(point, attribute), remark(point, attribute), title, offsetMs(time.getTime()) / HOUR_MS]);
     }
-    if (rows.length > ROWS_MAX) throw new InputError(t().device.tooManyRows);
+    if (rows.length > ROWS_MAX) throw new InputError(t("device-too-many-rows"));
     for (const warning of page.warnings ?? []) warnings.add(warning);
     request.beginTime = page.nextTime;
   }
   saveSpreadsheet(`${title} ${titleOf(attribute)} ${dayOf(period.beginMs)}`, rows);
-  if (warnings.size > 0) throw new InputError(`${t().device.historyIncomplete} (${[...warnings].join("; ")})`);
+  if (warnings.size > 0) throw new InputError(`${t("device-history-incomplete")} (${[...warnings].join("; ")})`);
 }

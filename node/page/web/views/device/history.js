@@ -3,23 +3,23 @@ import { Chart, isCharted } from "../../chart.js";
 import { behindMs, deviceNow } from "../../city.js";
 import { dayOf } from "../../clock.js";
 import { holderTitle } from "../../holders.js";
-import { Act, Badge, Detail, errorText, isService, useRead } from "../../parts.js";
+import { Act, Badge, Detail, ReadStatus, isService, useRead } from "../../parts.js";
 import { Chips } from "../../parts/choices.js";
 import { Icon } from "../../parts/icon.js";
 import { Card } from "../../parts/layout.js";
 import { place, refine } from "../../place.js";
-import { Sentences } from "../../sentences.js";
+import { Sentences, reasonText } from "../../sentences.js";
 import { districtOf } from "../../town.js";
 import { html, useEffect, useMemo, useState } from "../../vendor/preact.js";
-import { moment, shown as written, t, titleOf, translated } from "../../words.js";
+import { moment, shown as written, t, titleOf, titled } from "../../words.js";
 import { downloadHistory } from "./download.js";
 import { POINTS_MAX, periodOf, timesOf } from "./period.js";
 import { valuesOf } from "./twin.js";
 
 /**
- * @typedef {import("../../types.js").Attribute} Attribute @typedef {import("./twin.js").Shown} Shown
+ * @typedef {import("./twin.js").Shown} Shown
  * @typedef {import("./period.js").Period} Period @typedef {import("../../chart.js").Point} Point
- * @typedef {{time: string, event: string, who?: string, value?: import("../../types.js").Value}} Event
+ * @typedef {{time: string, event: string, who?: string, value?: Value}} Event
  */
 
 const LINES_MAX = 50;
@@ -27,23 +27,23 @@ const EVERY_MS = 5000;
 
 /** @param {Event} event @param {Shown} shown @param {Attribute} attribute */
 function eventText({ event, who, value }, { kind }, attribute) {
-  if (event === "retired") return t().device.retiredBefore;
-  if (event === "released") return t().device.givenBackBy(holderTitle(who));
-  if (event !== "command") return t().device.setToBy(written(value, attribute), holderTitle(who));
+  if (event === "retired") return t("device-retired-before");
+  if (event === "released") return t("device-given-back-by", { who: holderTitle(who) });
+  if (event !== "command") return t("device-set-to-by", { value: written(value, attribute), who: holderTitle(who) });
   const [name, ...given] = (value?.text ?? "").split(" ");
   const command = kind.commands?.find((one) => one.name === name);
   const values = given.map((part) => {
     const [argumentName, text = part] = part.split("=");
     return written(Number.isNaN(Number(text)) ? { text } : { number: Number(text) }, command?.arguments?.find((one) => one.name === argumentName));
   });
-  return t().device.sentBy([titleOf(command ?? { name }), ...values].join(" "), holderTitle(who));
+  return t("device-sent-by", { command: [titleOf(command ?? { name }), ...values].join(" "), who: holderTitle(who) });
 }
 
 /** The newest of some things that happened. @param {{items: {time: string}[], text: (item: any) => unknown, nowMs?: number, label: string}} props */
 function Lines({ items, text, nowMs, label }) {
   return html`<div class="lines" tabindex="0" role="group" aria-label=${label}>
     <ol class="events">${items.slice(-LINES_MAX).reverse().map((item) => html`<li><time>${moment(Date.parse(item.time), nowMs)}</time> <span>${text(item)}</span></li>`)}</ol>
-    ${items.length > LINES_MAX && html`<p class="small quiet">${t().device.onlyNewest(LINES_MAX)}</p>`}
+    ${items.length > LINES_MAX && html`<p class="small quiet">${t("device-only-newest", { count: LINES_MAX })}</p>`}
   </div>`;
 }
 
@@ -74,19 +74,19 @@ function Course({ shown, attribute, period }) {
   const isSaid = isService(shown.kind.name) && attribute.type === "VALUE_TYPE_TEXT";
   const pointText = (/** @type {Point} */ { sentences, value }) => {
     if (isSaid && !sentences) return html`<${Sentences} text=${value?.text ?? ""} kind=${shown.kind.name} district=${districtOf(shown.twin.device)} />`;
-    return translated(sentences)?.replaceAll("`", "") ?? written(value, attribute);
+    return reasonText(shown.kind.name, { value, sentences }) ?? written(value, attribute);
   };
   return html`
-    ${error && html`<p class="error" role="alert">${errorText(error)}</p>`}
-    ${kept.data?.warnings && html`<p class="error" role="status">${t().device.historyIncomplete} <${Detail} text=${kept.data.warnings.join("; ")} /></p>`}
-    ${allPoints.length === 0 && html`<p class="no-history quiet">${kept.data ? t().device.noHistory : !error && `${t().loading}…`}</p>`}
+    <${ReadStatus} error=${error} />
+    ${kept.data?.warnings && html`<p class="error" role="status">${t("device-history-incomplete")} <${Detail} text=${kept.data.warnings.join("; ")} /></p>`}
+    ${allPoints.length === 0 && html`<p class="no-history quiet">${kept.data ? t("device-no-history") : !error && t("loading")}</p>`}
     ${points.length > 0 && (isCharted(attribute)
       ? html`<${Chart} points=${points} attribute=${kept.data.attribute ?? attribute} from=${kept.period.beginMs / 1000} to=${kept.period.endMs / 1000} label=${label} />`
       : html`<${Lines} items=${points} text=${pointText} nowMs=${deviceNow(device)} label=${label} />`)}
-    ${kept.data?.uncertainCount && html`<p><${Badge} state="warning">${t().device.uncertainValues(Number(kept.data.uncertainCount))}<//></p>`}
-    ${outOfRange > 0 && html`<p><${Badge} state="warning">${t().device.valuesOutOfRange(outOfRange)}<//></p>`}
-    ${events.length > 0 && html`<details><summary>${t().device.events}</summary>
-      <${Lines} items=${events} text=${(/** @type {Event} */ event) => eventText(event, shown, attribute)} label=${t().device.events} />
+    ${kept.data?.uncertainCount && html`<p><${Badge} state="warning">${t("device-uncertain-values", { count: Number(kept.data.uncertainCount) })}<//></p>`}
+    ${outOfRange > 0 && html`<p><${Badge} state="warning">${t("device-values-out-of-range", { count: outOfRange })}<//></p>`}
+    ${events.length > 0 && html`<details><summary>${t("device-events")}</summary>
+      <${Lines} items=${events} text=${(/** @type {Event} */ event) => eventText(event, shown, attribute)} label=${t("device-events")} />
     </details>`}`;
 }
 
@@ -117,22 +117,22 @@ export function History({ shown, attributes }) {
   const period = periodOf(query, deviceNow(shown.device));
   const from = period ? dayOf(period.beginMs) : (query.get("from") ?? "");
   const to = period ? dayOf(period.endMs - 1) : (query.get("to") ?? "");
-  const spans = Object.entries(t().device.spans).map(([id, title]) => ({ id, title }));
-  const download = period && html`<${Act} work=${() => downloadHistory(shown.twin.device, attribute, period)}><${Icon} name="download" />${t().device.download}<//>`;
-  return html`<${Card} title=${t().device.history}>
+  const spans = titled("device-span", ["hour", "night", "day", "week", "month"]);
+  const download = period && html`<${Act} work=${() => downloadHistory(shown.twin.device, attribute, period)}><${Icon} name="download" />${t("device-download")}<//>`;
+  return html`<${Card} title=${t("device-history")}>
     <div class="history">
-      <${Chips} label=${t().device.period} choices=${spans} chosen=${period?.span} onChoose=${(/** @type {string} */ span) => refine({ span, from: "", to: "" })} />
+      <${Chips} label=${t("device-period")} choices=${spans} chosen=${period?.span} onChoose=${(/** @type {string} */ span) => refine({ span, from: "", to: "" })} />
       <div class="fields">
-        <label>${t().device.shownValue} <select onChange=${(/** @type {any} */ event) => refine({ attribute: event.target.value })}>
+        <label>${t("device-shown-value")} <select onChange=${(/** @type {any} */ event) => refine({ attribute: event.target.value })}>
           ${attributes.map((one) => html`<option value=${one.name} selected=${one === attribute}>${titleOf(one)}</option>`)}
         </select></label>
-        <${DayField} label=${t().device.from} day=${from} onChoose=${(/** @type {string} */ day) => refine({ span: "", from: day, to })} />
-        <${DayField} label=${t().device.to} day=${to} onChoose=${(/** @type {string} */ day) => refine({ span: "", from, to: day })} />
+        <${DayField} label=${t("device-from")} day=${from} onChoose=${(/** @type {string} */ day) => refine({ span: "", from: day, to })} />
+        <${DayField} label=${t("device-to")} day=${to} onChoose=${(/** @type {string} */ day) => refine({ span: "", from, to: day })} />
         ${download}
       </div>
       ${period
         ? html`<${Course} key=${`${attribute.name} ${period.span || from + to}`} shown=${shown} attribute=${attribute} period=${period} />`
-        : html`<p class="error" role="alert">${t().device.wrongDays}</p>`}
+        : html`<p class="error" role="alert">${t("device-wrong-days")}</p>`}
     </div>
   <//>`;
 }

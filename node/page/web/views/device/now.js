@@ -4,13 +4,14 @@ import { Act, Badge, Quality, isDoubted, isService, patch } from "../../parts.js
 import { Figure } from "../../parts/figures.js";
 import { Icon } from "../../parts/icon.js";
 import { Reason } from "../../reason.js";
+import { reasonOf } from "../../sentences.js";
 import { OWN_FROM } from "../../services.js";
 import { html, useState } from "../../vendor/preact.js";
-import { duration, isCapped, isShare, plainValue, quantity, reasonOf, shown as written, t, titleOf } from "../../words.js";
+import { duration, isCapped, isShare, plainValue, quantity, shown as written, t, titleOf } from "../../words.js";
 import { SetForm, heldText } from "./set.js";
 import { OPERATOR, ageOf, allowedPriorities, isControl, valuesOf } from "./twin.js";
 
-/** @typedef {import("./twin.js").Shown} Shown @typedef {{shown: Shown, attribute: import("../../types.js").Attribute}} Props */
+/** @typedef {import("./twin.js").Shown} Shown @typedef {{shown: Shown, attribute: Attribute}} Props */
 
 const FIGURES_MAX = 3;
 
@@ -32,7 +33,7 @@ function MainValue({ shown, attribute }) {
   const isQuantity = typeof amount === "number" && (isPercent || (attribute.unit && attribute.unit !== "SEC")) && !isCapped(amount, attribute);
   const figure = isQuantity ? quantity(isPercent ? amount * 100 : amount, isPercent ? "P1" : attribute.unit) : { value: written(reported?.value, attribute) };
   const note = html`${titleOf(attribute)}<${Quality} quality=${reported?.quality} />
-    ${age.isOld && html` <${Badge} state="noContact">${t().ago(duration(age.ms))}<//>`}`;
+    ${age.isOld && html` <${Badge} state="noContact">${t("time-ago", { time: duration(age.ms) })}<//>`}`;
   return html`<div class=${[age.isOld && "old", typeof amount !== "number" && "word"].filter(Boolean).join(" ")}>
     <${Figure} ...${figure} note=${note} />
   </div>`;
@@ -45,9 +46,9 @@ function Control({ shown, attribute }) {
   const maySet = allowedPriorities(shown, attribute).length > 0;
   const isTaken = [desired, ...outranked].some((one) => one?.priority === OPERATOR);
   const release = shown.twin.releases?.find((one) => one.attribute === attribute.name);
-  const unheld = release ? t().device.notTold(written(release.value, attribute)) : t().device.ownControl;
+  const unheld = release ? t("device-not-told", { value: written(release.value, attribute) }) : t("device-own-control");
   const title = titleOf(attribute);
-  const action = isTaken ? t().device.change : t().device.takeOver;
+  const action = isTaken ? t("device-change") : t("device-take-over");
   const giveBack = async () => {
     await patch({ name: shown.twin.device.name, clear: [attribute.name] });
     shown.again();
@@ -56,12 +57,12 @@ function Control({ shown, attribute }) {
     <${Icon} name=${isTaken ? "hand" : "workflow"} tone=${isTaken ? "accent" : "quiet"} />
     <div class="control-text">
       <strong>${title}${desired && `: ${written(desired.value, attribute)}`}</strong>
-      <div class="small quiet">${desired ? heldText(desired, desired.priority === OPERATOR ? t().device.takenBy : undefined) : unheld}</div>
-      ${outranked.map((one) => html`<div class="small quiet">${t().device.afterwards(written(one.value, attribute))} · ${heldText(one)}</div>`)}
+      <div class="small quiet">${desired ? heldText(desired, desired.priority === OPERATOR) : unheld}</div>
+      ${outranked.map((one) => html`<div class="small quiet">${t("device-afterwards", { value: written(one.value, attribute) })} · ${heldText(one)}</div>`)}
     </div>
     ${maySet && html`<div class="actions">
       <button type="button" aria-expanded=${isOpen} aria-label=${`${action}: ${title}`} onClick=${() => setOpen(!isOpen)}>${action}</button>
-      ${isTaken && html`<${Act} class="main" work=${giveBack} label=${`${t().device.giveBack}: ${title}`}><${Icon} name="undo-2" />${t().device.giveBack}<//>`}
+      ${isTaken && html`<${Act} class="main" work=${giveBack} label=${`${t("device-give-back")}: ${title}`}><${Icon} name="undo-2" />${t("device-give-back")}<//>`}
     </div>`}
     ${maySet && isOpen && html`<${SetForm} shown=${shown} attribute=${attribute} initial=${desired?.value ?? reported?.value} close=${() => setOpen(false)} />`}
   </li>`;
@@ -72,14 +73,14 @@ const controlsOf = (shown) => (shown.kind.attributes ?? []).filter((one) => isCo
 
 /** Whether `Now` has anything to show. @param {Shown} shown */
 export function hasNow(shown) {
-  return mainAttributes(shown).length > 0 || controlsOf(shown).length > 0 || Boolean(reasonOf(shown.twin.reported));
+  return mainAttributes(shown).length > 0 || controlsOf(shown).length > 0 || Boolean(reasonOf(shown.twin));
 }
 
 /** @param {{shown: Shown}} props */
 export function Now({ shown }) {
   const main = mainAttributes(shown);
   const controls = controlsOf(shown);
-  const reason = reasonOf(shown.twin.reported);
+  const reason = reasonOf(shown.twin);
   return html`<div class="twin-now">
     ${main.length > 0 && html`<div class="figures">${main.map((one) => html`<${MainValue} key=${one.name} shown=${shown} attribute=${one} />`)}</div>`}
     ${reason && html`<${Reason} twin=${shown.twin} />`}

@@ -1,5 +1,5 @@
 // A twin beside a map: how it is, what it does and why, and its plan.
-import { errorText, kindName } from "../../parts.js";
+import { ReadStatus, kindName } from "../../parts.js";
 import { Icon } from "../../parts/icon.js";
 import { Panel } from "../../parts/layout.js";
 import { districtOf } from "../../town.js";
@@ -24,25 +24,25 @@ function Summary({ shown }) {
   });
   const values = kind.name === WORK_ORDER
     ? html`<${WorkCard} twin=${twin} again=${shown.again} />`
-    : html`<${Values} shown=${shown} attributes=${stated} label=${t().details} />`;
+    : html`<${Values} shown=${shown} attributes=${stated} label=${t("details")} />`;
   return html`<div class="twin-panel">
     <${Status} shown=${shown} />
     <${Problems} shown=${shown} />
     ${kind.name === "bus_stop" && html`<${Departures} twin=${twin} />`}
     ${hasNow(shown) ? html`<${Now} shown=${shown} />` : values}
     ${plan && html`<h3>${titleOf(plan.attribute)}</h3><${PlanChart} twin=${twin} />`}
-    <a class="button" href=${`/device/${short(twin.device.name)}`}><${Icon} name="chart-line" />${t().device.open}</a>
+    <a class="button" href=${`/device/${short(twin.device.name)}`}><${Icon} name="chart-line" />${t("device-open")}</a>
   </div>`;
 }
 
 /** @param {{name: string, onClose: () => void}} props `name` is `{district}/{device}`, or in full. */
 export function TwinPanel({ name, onClose }) {
   const { shown, isMissing, error } = useTwin(short(name));
-  const title = shown ? headingOf(shown) : isMissing || error ? t().details : `${t().loading}…`;
+  const title = shown ? headingOf(shown) : isMissing || error ? t("details") : t("loading");
   const subtitle = shown && `${kindName(shown.kind.name)} · ${districtTitle(districtOf(shown.twin.device))}`;
   return html`<${Panel} title=${title} subtitle=${subtitle} onClose=${onClose}>
-    ${error && html`<p class="error padded" role="alert">${errorText(error)}</p>`}
-    ${isMissing && html`<p class="quiet padded">${t().device.notFound}</p>`}
+    <${ReadStatus} error=${error} isPadded />
+    ${isMissing && html`<p class="quiet padded">${t("device-not-found")}</p>`}
     ${shown && html`<${Summary} key=${name} shown=${shown} />`}
   <//>`;
 }

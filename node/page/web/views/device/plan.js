@@ -7,8 +7,6 @@ import { html, useMemo } from "../../vendor/preact.js";
 import { ageMs, plainValue, short, titleOf } from "../../words.js";
 import { valuesOf } from "./twin.js";
 
-/** @typedef {import("../../types.js").Twin} Twin */
-
 /** Plans reach a day ahead, so an older one is over. */
 const AGE_MAX_MS = 86_400_000;
 /** How long the last row is drawn. */

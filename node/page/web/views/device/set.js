@@ -9,16 +9,16 @@ import { html } from "../../vendor/preact.js";
 import { shortMoment, t, titleOf } from "../../words.js";
 import { OPERATOR, allowedPriorities, isControl } from "./twin.js";
 
-/** @typedef {import("../../types.js").Attribute} Attribute @typedef {import("../../types.js").Value} Value */
-
 const HOLDS_MS = [15 * MINUTE_MS, HOUR_MS, 4 * HOUR_MS, DAY_MS];
 
-/** Such as "Set by you until 14:00". @param {import("../../types.js").Desired} desired @param {(who: string) => string} [sentence] */
-export function heldText({ holder, caller, priority, untilTime }, sentence = t().device.setBy) {
+/** Such as "Set by you until 14:00". @param {Desired} desired */
+export function heldText({ holder, caller, priority, untilTime }, isTakeover = false) {
+  const who = holderTitle(caller ?? holder);
+  const byWhom = isTakeover ? t("device-taken-by", { who }) : t("device-set-by", { who });
   // A value without a holder stays for a while after its holder has released it.
-  const who = !holder && untilTime ? t().device.lastValueKept : sentence(holderTitle(caller ?? holder));
+  const state = !holder && untilTime ? t("device-last-value-kept") : byWhom;
   // A service renews its values before they end.
-  return untilTime && priority !== "PRIORITY_SERVICE" ? `${who} ${t().until(shortMoment(Date.parse(untilTime)))}` : who;
+  return untilTime && priority !== "PRIORITY_SERVICE" ? t("with-end", { state, time: shortMoment(Date.parse(untilTime)) }) : state;
 }
 
 /**
@@ -36,16 +36,16 @@ export function SetForm({ shown, attribute, initial, close }) {
   const submit = async (/** @type {FormData} */ form) => {
     const set = [{ attribute: attribute.name, value: typedSetting(form, attribute) }];
     const hold = String(form.get("hold-time") ?? "").trim();
-    const holdTime = hold ? `${parseDuration(hold, t().device.holdFor) / 1000}s` : undefined;
+    const holdTime = hold ? `${parseDuration(hold, t("device-hold-for")) / 1000}s` : undefined;
     await patch({ name: twin.device.name, set, priority, holdTime });
     again();
   };
-  return html`<${InlineForm} submit=${submit} close=${close} action=${isTakeover ? t().device.takeOver : t().take}>
+  return html`<${InlineForm} submit=${submit} close=${close} action=${isTakeover ? t("device-take-over") : t("set")}>
     <div class="set-value">
-      <label for=${id}>${t().device.setTo(titleOf(attribute))}</label>
+      <label for=${id}>${t("device-set", { name: titleOf(attribute) })}</label>
       <${SettingInput} attribute=${attribute} initial=${initial} id=${id} district=${isRecord(kind.name) ? undefined : districtOf(twin.device)} />
     </div>
-    ${canEnd && html`<${DurationField} name="hold-time" label=${t().device.holdFor} initialMs=${isTakeover || mustEnd ? Math.min(HOUR_MS, maxMs) : undefined}
-      commonMs=${HOLDS_MS.filter((ms) => ms <= maxMs)} emptyTitle=${mustEnd ? undefined : t().device.untilGivenBack} />`}
+    ${canEnd && html`<${DurationField} name="hold-time" label=${t("device-hold-for")} initialMs=${isTakeover || mustEnd ? Math.min(HOUR_MS, maxMs) : undefined}
+      commonMs=${HOLDS_MS.filter((ms) => ms <= maxMs)} emptyTitle=${mustEnd ? undefined : t("device-until-given-back")} />`}
   <//>`;
 }

@@ -2,9 +2,10 @@
 import { alarmsByDevice } from "../../alarms.js";
 import { behindMs, deviceNow, present } from "../../city.js";
 import { Badge, isRecord, isService } from "../../parts.js";
+import { useDevices } from "../../twins.js";
 import { html } from "../../vendor/preact.js";
 import { duration, moment, short, t, valueTitle } from "../../words.js";
-import { Handling, Problem, Severity, Source } from "../alarms/wording.js";
+import { Handling, Problem, Severity, Source, subjectOf } from "../alarms/wording.js";
 import { State } from "../devices.js";
 import { ServiceProblems, Warnings } from "../system/remarks.js";
 import { ageOf, valuesOf } from "./twin.js";
@@ -17,7 +18,7 @@ export function Status({ shown }) {
   const status = isRecord(kind.name) && valuesOf(twin, { name: "status" }).desired?.value?.text;
   if (status) {
     const isClosed = kind.closed?.includes(status);
-    const title = isClosed ? t().devices.closed : valueTitle(kind.attributes?.find((one) => one.name === "status"), status);
+    const title = isClosed ? t("devices-closed") : valueTitle(kind.attributes?.find((one) => one.name === "status"), status);
     return html`<p class="facts"><span class="state"><${Badge} state=${isClosed ? "gone" : "normal"}>${title}<//></span></p>`;
   }
   // What a service derives is no sign of life.
@@ -25,8 +26,8 @@ export function Status({ shown }) {
   const newestMs = Math.min(...own.map((one) => ageOf(shown, one).ms));
   return html`<p class="facts">
     ${device >= 0 && html`<${State} device=${device} />`}
-    ${newestMs !== Infinity && html`<span class="quiet">${t().device.lastHeard(duration(newestMs))}</span>`}
-    ${behindMs(device) > 0 && present().behindMs === 0 && html`<span class="clock" title=${t().simulatedHint}>${t().device.simulated(moment(deviceNow(device)))}</span>`}
+    ${newestMs !== Infinity && html`<span class="quiet">${t("device-last-heard", { age: duration(newestMs) })}</span>`}
+    ${behindMs(device) > 0 && present().behindMs === 0 && html`<span class="clock" title=${t("simulated-hint")}>${t("device-simulated", { time: moment(deviceNow(device)) })}</span>`}
   </p>`;
 }
 
@@ -35,11 +36,13 @@ export function Problems({ shown: { twin, kind } }) {
   const name = short(twin.device.name);
   // A service's alarm repeats its problem, which `Warnings` shows.
   const problem = isService(kind.name) && valuesOf(twin, { name: "problem" }).reported?.value?.text;
-  return html`${(alarmsByDevice.value.get(name) ?? []).map((alarm) => html`<div key=${alarm.name} class="twin-alarm">
+  const own = alarmsByDevice.value.get(name) ?? [];
+  const subjects = useDevices(own.filter(({ source }) => source !== name).map(subjectOf).filter(Boolean));
+  return html`${own.map((alarm) => html`<div key=${alarm.name} class="twin-alarm">
       <${Severity} severity=${alarm.severity} />
       <span><${Problem} alarm=${alarm.description === problem ? { ...alarm, description: "" } : alarm} device=${twin.device} /></span>
-      ${alarm.source !== name && html`<span><${Source} alarm=${alarm} /></span>`}
-      <a class="small" href=${alarm.state === "shelved" ? "/alarms?show=shelved" : "/alarms"}>${t().views.alarms}: <${Handling} alarm=${alarm} /></a>
+      ${alarm.source !== name && html`<span><${Source} alarm=${alarm} device=${subjects.get(subjectOf(alarm))} /></span>`}
+      <a class="small" href=${alarm.state === "shelved" ? "/alarms?show=shelved" : "/alarms"}>${t("view-alarms")}: <${Handling} alarm=${alarm} /></a>
     </div>`)}
     ${isService(kind.name) ? html`<${Warnings} service=${twin} />` : html`<${ServiceProblems} twin=${twin} />`}`;
 }

@@ -5,9 +5,8 @@ import { isCommanded, isRecord, isService, kinds, useRead } from "../../parts.js
 import { ageMs, full, twinTitle } from "../../words.js";
 import { KIND as WORK_ORDER, taskTitle, workOrderOf } from "../work/order.js";
 
-/** @typedef {import("../../types.js").Attribute} Attribute @typedef {import("../../types.js").Twin} Twin */
 /**
- * @typedef {{twin: Twin, kind: import("../../types.js").Kind, device: number, again: () => void}} Shown
+ * @typedef {{twin: Twin, kind: Kind, device: number, again: () => void}} Shown
  *   `device`: the twin's number in the city, or -1. `again` reads the twin at once.
  */
 

@@ -5,13 +5,14 @@ import { html, useState } from "../../vendor/preact.js";
 import { t, titleOf } from "../../words.js";
 
 /**
- * @typedef {import("../../types.js").Attribute} Attribute @typedef {import("./records.js").Values} Values
- * @typedef {{title: string, fields: Record<string, string | undefined>, hint?: string, save: (values: Values) => Promise<void>}} Form
+ * @typedef {import("./records.js").Values} Values
+ * @typedef {keyof Kinds["idea"] | keyof Kinds["idea"]["steps"] | keyof Kinds["idea_round"]} Field
+ * @typedef {{title: string, fields: Partial<Record<Field, string>>, hint?: string, save: (values: Values) => Promise<void>}} Form
  *   `fields` has the first text of each attribute, or of each column of `steps`.
  */
 
 const TEXT_BYTES = 256;
-const GROUPED_DIGITS = /^[1-9]\d{0,2}([.,\s]\d{3})+$/;
+const GROUPED_DIGITS = /^[1-9]\d{0,2}([.,'’\s]\d{3})+$/;
 const ZERO_CENTS = /[.,](00|-)$/;
 /** @type {Record<string, object | undefined>} */
 const INPUTS = {
@@ -29,14 +30,14 @@ function valueOf(form, attribute) {
   if (type === "VALUE_TYPE_INTEGER") text = text.replace(ZERO_CENTS, "");
   if (type === "VALUE_TYPE_INTEGER" && GROUPED_DIGITS.test(text)) text = text.replace(/\D/g, "");
   const excess = new TextEncoder().encode(text).length - bytesMax;
-  if (excess > 0) throw new InputError(`${titleOf(attribute)}: ${t().ideas.tooLong} ${excess}`);
+  if (excess > 0) throw new InputError(t("ideas-too-long", { label: titleOf(attribute), count: excess }));
   form.set(name, text);
   return typedValue(form, attribute);
 }
 
 /** @param {{kind: string, form: Form, close: () => void}} props */
 function OpenForm({ kind, form, close }) {
-  const [fields] = useState(form.fields);
+  const [fields] = useState(/** @type {Record<string, string>} */ (form.fields));
   const column = (/** @type {string} */ name) => attributeOf(kind, "steps")?.columns?.find((one) => one.name === name);
   const attributes = Object.keys(fields).flatMap((name) => attributeOf(kind, name) ?? column(name) ?? []);
   const submit = (/** @type {FormData} */ typed) => form.save(Object.fromEntries(attributes.map((one) => [one.name, valueOf(typed, one)])));

@@ -2,7 +2,7 @@
 import { KindChoice, kinds } from "../../parts.js";
 import { DistrictField } from "../../parts/district.js";
 import { html, useState } from "../../vendor/preact.js";
-import { t, titleOf } from "../../words.js";
+import { t, titleOf, titled } from "../../words.js";
 import { mayRegister } from "../add/place.js";
 
 /**
@@ -34,7 +34,6 @@ export function requestOf({ kind, district, crs, decimal, sheet, uses }) {
 
 /** @param {Props & {isWorkbook: boolean}} props */
 export function Defaults({ options, onChange, isWorkbook }) {
-  const words = t().importing;
   const [isOtherSystem, setOtherSystem] = useState(false);
   const keep = (/** @type {keyof Options} */ name) => (/** @type {any} */ event) => onChange({ [name]: event.target.value });
   const chooseSystem = (/** @type {any} */ { target: { value } }) => {
@@ -42,43 +41,43 @@ export function Defaults({ options, onChange, isWorkbook }) {
     onChange({ crs: value === OTHER ? "" : value });
   };
   return html`<div class="pair">
-    <label class="field">${t().kind}
-      <${KindChoice} value=${options.kind} filter=${mayRegister} any=${words.asInFile} onChange=${(/** @type {string} */ kind) => onChange({ kind })} />
+    <label class="field">${t("kind")}
+      <${KindChoice} value=${options.kind} filter=${mayRegister} any=${t("import-as-in-file")} onChange=${(/** @type {string} */ kind) => onChange({ kind })} />
     </label>
-    <${DistrictField} value=${options.district} permission="register" none=${words.asInFile} mayBeNew onChange=${(/** @type {string} */ district) => onChange({ district })} />
-    <label class="field">${words.coordinates} <select value=${isOtherSystem ? OTHER : options.crs} onInput=${chooseSystem}>
-      <option value="">${words.degrees}</option>
+    <${DistrictField} value=${options.district} permission="register" none=${t("import-as-in-file")} mayBeNew onChange=${(/** @type {string} */ district) => onChange({ district })} />
+    <label class="field">${t("import-coordinates")} <select value=${isOtherSystem ? OTHER : options.crs} onInput=${chooseSystem}>
+      <option value="">${t("import-degrees")}</option>
       ${Object.entries(SYSTEMS).map(([code, title]) => html`<option value=${code}>${title}</option>`)}
-      <option value=${OTHER}>${words.otherSystem}</option>
+      <option value=${OTHER}>${t("import-other-system")}</option>
     </select></label>
-    ${isOtherSystem && html`<label class="field">${words.epsg} <input autocomplete="off" placeholder="EPSG:3006" value=${options.crs} onInput=${keep("crs")} /></label>`}
-    <label class="field">${words.numbers} <select value=${options.decimal} onInput=${keep("decimal")}>
-      <option value="">${words.asInFile}</option>
-      <option value="comma">${words.decimalComma}</option>
-      <option value="point">${words.decimalPoint}</option>
+    ${isOtherSystem && html`<label class="field">${t("import-epsg")} <input autocomplete="off" placeholder="EPSG:3006" value=${options.crs} onInput=${keep("crs")} /></label>`}
+    <label class="field">${t("import-numbers")} <select value=${options.decimal} onInput=${keep("decimal")}>
+      <option value="">${t("import-as-in-file")}</option>
+      <option value="comma">${t("import-decimal-comma")}</option>
+      <option value="point">${t("import-decimal-point")}</option>
     </select></label>
-    ${isWorkbook && html`<label class="field">${words.sheet} <input autocomplete="off" placeholder=${words.firstSheet} value=${options.sheet} onInput=${keep("sheet")} /></label>`}
+    ${isWorkbook && html`<label class="field">${t("import-sheet")} <input autocomplete="off" placeholder=${t("import-first-sheet")} value=${options.sheet} onInput=${keep("sheet")} /></label>`}
   </div>`;
 }
 
 /** @param {Props & {preview: import("./preview.js").Preview}} props */
 export function Columns({ options, onChange, preview: { columns = [], rows = [] } }) {
-  const words = t().importing;
   const kindNames = new Set([options.kind, ...rows.map((row) => row.device?.kind ?? "")]);
   const properties = [...kindNames].flatMap((name) => kinds.value.get(name)?.attributes ?? []).filter((attribute) => attribute.property);
+  const fields = titled("import-field", ["id", "kind", "district", "title", "latitude", "longitude", "place", "geometry"]).map(({ id, title }) => [id, title]);
   /** @type {Record<string, string>} */
-  const titles = { ...words.fields, "label:street": t().add.street, ...Object.fromEntries(properties.map((one) => [one.name, titleOf(one)])), [SKIP]: words.leftOut };
+  const titles = { ...Object.fromEntries(fields), "label:street": t("add-street"), ...Object.fromEntries(properties.map((one) => [one.name, titleOf(one)])), [SKIP]: t("import-left-out") };
   const recognised = (/** @type {import("./preview.js").ListColumn} */ { heading, field, property, label }) => {
     const use = field ?? property;
-    if (options.uses[heading]) return words.automatic;
+    if (options.uses[heading]) return t("import-automatic");
     if (use) return titles[use] ?? titleOf({ name: use });
-    if (label) return titles[`label:${label}`] ?? t().label;
-    return rows.length > 0 ? words.leftOut : words.automatic;
+    if (label) return titles[`label:${label}`] ?? t("label");
+    return rows.length > 0 ? t("import-left-out") : t("import-automatic");
   };
   return html`<div class="column-uses">${columns.map((column) => html`<label key=${column.heading}><span>${column.heading}</span>
     <select value=${options.uses[column.heading] ?? ""} onInput=${(/** @type {any} */ event) => onChange({ uses: { ...options.uses, [column.heading]: event.target.value } })}>
       <option value="">${recognised(column)}</option>
-      <optgroup label=${t().add.choose}>${Object.entries(titles).map(([use, title]) => html`<option key=${use} value=${use}>${title}</option>`)}</optgroup>
+      <optgroup label=${t("add-choose")}>${Object.entries(titles).map(([use, title]) => html`<option key=${use} value=${use}>${title}</option>`)}</optgroup>
     </select>
   </label>`)}</div>`;
 }

@@ -6,12 +6,12 @@ import { Icon } from "../../parts/icon.js";
 import { Row } from "../../parts/layout.js";
 import { iconOf } from "../../systems.js";
 import { html, useState } from "../../vendor/preact.js";
-import { districtTitle, short, shown, t, titleOf, twinTitle } from "../../words.js";
+import { districtTitle, short, shown, t, titleOf, titled, twinTitle } from "../../words.js";
 import { useOnlyKind } from "../add/place.js";
 import { inPageWords } from "./remarks.js";
 
 /**
- * @typedef {{number: string, outcome: "NEW" | "CHANGED" | "UNCHANGED" | "REFUSED", device?: import("../../types.js").Device, refusal?: string}} ListRow
+ * @typedef {{number: string, outcome: "NEW" | "CHANGED" | "UNCHANGED" | "REFUSED", device?: Device, refusal?: string}} ListRow
  * @typedef {{heading: string, field?: string, property?: string, label?: string}} ListColumn
  * @typedef {{problem?: string, columns?: ListColumn[], rows?: ListRow[], warnings?: string[]}} Preview
  */
@@ -20,13 +20,13 @@ const ROWS = 50;
 
 /** @param {{row: ListRow}} props */
 export function PreviewRow({ row: { number, device, refusal } }) {
-  if (refusal || !device) return html`<${Row} icon="circle-x" tone="alarm" title=${t().importing.row(number)} subtitle=${inPageWords(refusal ?? "")} />`;
+  if (refusal || !device) return html`<${Row} icon="circle-x" tone="alarm" title=${t("import-row", { row: number })} subtitle=${inPageWords(refusal ?? "")} />`;
   const [district, id] = short(device.name).split("/");
   const properties = Object.entries(device.properties ?? {}).map(([name, value]) => {
     const attribute = attributeOf(device.kind, name);
     return `${titleOf(attribute ?? { name })} ${shown(value, attribute)}`;
   });
-  const facts = [kindName(device.kind), districtTitle(district), ...properties, !device.location && t().importing.noPosition];
+  const facts = [kindName(device.kind), districtTitle(district), ...properties, !device.location && t("import-no-position")];
   return html`<${Row} icon=${iconOf(device.kind)} title=${twinTitle(device)} subtitle=${facts.filter(Boolean).join(" · ")} action=${html`<span class="small quiet">${id}</span>`} />`;
 }
 
@@ -47,13 +47,13 @@ export function Warnings({ preview: { warnings = [] } }) {
 export function PreviewRows({ preview: { rows = [] } }) {
   const [wanted, setWanted] = useState("");
   const [limit, setLimit] = useState(ROWS);
-  const choices = Object.entries(t().importing.outcomes)
-    .map(([id, title]) => ({ id, title, count: rows.filter((row) => row.outcome === id).length, tone: id === "REFUSED" ? "alarm" : undefined }))
+  const choices = titled("import-outcome", ["NEW", "CHANGED", "UNCHANGED", "REFUSED"])
+    .map(({ id, title }) => ({ id, title, count: rows.filter((row) => row.outcome === id).length, tone: id === "REFUSED" ? "alarm" : undefined }))
     .filter(({ count }) => count > 0);
   const chosen = (choices.find(({ id }) => id === wanted) ?? choices[0])?.id;
   const listed = rows.filter((row) => row.outcome === chosen);
-  return html`<${Tabs} label=${t().importing.preview} choices=${choices} chosen=${chosen} onChoose=${setWanted} />
+  return html`<${Tabs} label=${t("import-preview")} choices=${choices} chosen=${chosen} onChoose=${setWanted} />
     <${Places} rows=${listed} />
     <ul>${listed.slice(0, limit).map((row) => html`<${PreviewRow} key=${row.number} row=${row} />`)}</ul>
-    ${listed.length > limit && html`<p class="padded"><button type="button" onClick=${() => setLimit(limit + ROWS)}>${t().more(listed.length - limit)}</button></p>`}`;
+    ${listed.length > limit && html`<p class="padded"><button type="button" onClick=${() => setLimit(limit + ROWS)}>${t("more", { count: listed.length - limit })}</button></p>`}`;
 }

@@ -5,9 +5,9 @@ import { Act, withCode } from "../../parts.js";
 import { Bar } from "../../parts/figures.js";
 import { Icon } from "../../parts/icon.js";
 import { Row } from "../../parts/layout.js";
-import { useDevices } from "../../twins.js";
+import { TwinLink, useDevices } from "../../twins.js";
 import { html, useState } from "../../vendor/preact.js";
-import { short, shortMoment, t, twinTitle } from "../../words.js";
+import { short, shortMoment, t } from "../../words.js";
 import { commandText, countOf, haltText, hasEnded, holdMs, holdText, selectionText, undoText } from "./wording.js";
 
 /** @typedef {import("./wording.js").Order} Order */
@@ -25,23 +25,20 @@ const ICONS = {
 function Failures({ order: { failures = [], haltCause, haltDetail }, count }) {
   const [isOpen, setOpen] = useState(false);
   const devices = useDevices(isOpen ? failures.map(({ device }) => short(device)) : []);
-  const texts = t().orders;
   return html`<details onToggle=${(/** @type {any} */ event) => setOpen(event.target.open)}>
-    <summary>${count > 0 ? texts.failed(count) : t().details}</summary>
+    <summary>${count > 0 ? t("orders-failed", { count }) : t("details")}</summary>
     ${haltCause === "HALT_CAUSE_REFUSED" && html`<p>${withCode(haltDetail ?? "")}</p>`}
     <ul>${failures.map(({ device: name, state, detail = "" }) => {
-      const device = devices.get(short(name));
-      const why = state === "COMMAND_STATE_EXPIRED" ? texts.noAnswer : html`${state ? texts.deviceFailed : texts.refused} ${withCode(detail)}`;
-      return html`<li><a href=${`/device/${short(name)}`}>${device ? twinTitle(device) : short(name)}</a>: ${why}</li>`;
+      const why = state === "COMMAND_STATE_EXPIRED" ? t("orders-no-answer") : html`${state ? t("orders-device-failed") : t("orders-refused")} ${withCode(detail)}`;
+      return html`<li><${TwinLink} name=${short(name)} device=${devices.get(short(name))} />: ${why}</li>`;
     })}</ul>
-    ${count > failures.length && html`<p class="quiet">${t().onlyFirst(failures.length)}</p>`}
+    ${count > failures.length && html`<p class="quiet">${t("only-first", { count: failures.length })}</p>`}
   </details>`;
 }
 
 /** @param {{order: Order, onChange: () => void}} props */
 export function OrderRow({ order, onChange }) {
   const { name, plan, state, deviceCount, steerable, undoable, restoresFailed = 0 } = order;
-  const texts = t().orders;
   const title = plan.title || commandText(plan);
   const succeeded = countOf(order, "succeeded");
   const failed = countOf(order, "failed", "expired", "refused") + restoresFailed;
@@ -55,15 +52,15 @@ export function OrderRow({ order, onChange }) {
   const tone = needsPerson ? "warning" : isEnded ? "quiet" : "accent";
   const ask = (/** @type {string} */ method) => () => change(`OrderService/${method}`, { name }).then(onChange);
   const actions = steerable && html`
-    ${state === "ORDER_STATE_RUNNING" && html`<${Act} label=${`${texts.halt}: ${title}`} work=${ask("HaltOrder")}><${Icon} name="circle-stop" /> ${texts.halt}<//>`}
-    ${(isHolding || (isEnded && restoresFailed > 0)) && html`<${Act} label=${`${texts.undo}: ${title}`} work=${ask("UndoOrder")}><${Icon} name="undo-2" /> ${texts.undo}<//>`}`;
-  const about = [plan.title && commandText(plan), selectionText(plan), texts.started(shortMoment(Date.parse(order.createTime)), holderTitle(order.author))];
+    ${state === "ORDER_STATE_RUNNING" && html`<${Act} label=${`${t("orders-halt")}: ${title}`} work=${ask("HaltOrder")}><${Icon} name="circle-stop" /> ${t("orders-halt")}<//>`}
+    ${(isHolding || (isEnded && restoresFailed > 0)) && html`<${Act} label=${`${t("orders-undo")}: ${title}`} work=${ask("UndoOrder")}><${Icon} name="undo-2" /> ${t("orders-undo")}<//>`}`;
+  const about = [plan.title && commandText(plan), selectionText(plan), t("orders-started", { time: shortMoment(Date.parse(order.createTime)), who: holderTitle(order.author) })];
   const sentences = [haltText(order), hasSet && holdText(plan, lastSetMs), undoText(order)].filter(Boolean);
   return html`<${Row} icon=${needsPerson ? "triangle-alert" : ICONS[state]} tone=${tone} title=${title} subtitle=${about.filter(Boolean).join(" · ")} action=${actions}>
     <p class="order-progress" role="status">
-      <strong>${texts.states[state]}</strong>
+      <strong>${t(`orders-state-${state}`)}</strong>
       <${Bar} share=${succeeded / deviceCount} tone=${isUndone ? "quiet" : "accent"} />
-      <span>${texts.progress(succeeded, deviceCount)}</span>
+      <span>${t("orders-progress", { done: succeeded, all: deviceCount })}</span>
     </p>
     ${sentences.length > 0 && html`<p class="small quiet">${sentences.join(" ")}</p>`}
     ${(failed > 0 || hasStopped) && html`<${Failures} order=${order} count=${failed} />`}

@@ -6,10 +6,10 @@ import { districtTitle, exactDuration, shortMoment, shown, t, titleOf } from "..
 
 /**
  * @typedef {import("./selection.js").Selection & {
- *   title?: string, action: string, arguments?: {name: string, value: import("../../types.js").Value}[], holdTime?: string,
+ *   title?: string, action: string, arguments?: {name: string, value: Value}[], holdTime?: string,
  * }} Plan
  * @typedef {{
- *   name: string, plan: Plan, state: keyof ReturnType<typeof t>["orders"]["states"], author: string, createTime: string, stateTime: string,
+ *   name: string, plan: Plan, state: import("../../language.js").Member<"orders-state">, author: string, createTime: string, stateTime: string,
  *   deviceCount: number, totals?: Record<string, string>, failures?: {device: string, state?: string, detail?: string}[], haltCause?: string,
  *   haltDetail?: string, undoable?: boolean, undoneBy?: string, restored?: number, restoresFailed?: number, steerable?: boolean,
  * }} Order
@@ -36,7 +36,7 @@ export function commandText({ kind, action, arguments: given = [] }) {
 /** Such as "Street lamp, Algade". @param {Plan} plan */
 export function selectionText({ kind, parent, filter }) {
   const district = parent && parent !== "districts/-" ? districtTitle(parent) : "";
-  const search = filter?.search && t().orders.quoted(filter.search);
+  const search = filter?.search && t("orders-quoted", { text: filter.search });
   const labels = Object.entries(filter?.labels ?? {}).map(([key, value]) => (key === "street" ? value : `${key} = ${value}`));
   const conditions = (filter?.where ?? []).map((condition) => conditionText(kind, condition));
   return [kindName(kind), ...labels, district, search, ...conditions].filter(Boolean).join(", ");
@@ -57,28 +57,26 @@ export function holdMs({ holdTime }) {
 /** How long an order holds its values, if the last one is set at `fromMs`. @param {Plan} plan @param {number} fromMs */
 export function holdText(plan, fromMs) {
   const ms = holdMs(plan);
-  if (ms === Infinity) return t().orders.heldForever;
-  return fromMs + ms < Date.now() ? t().orders.holdEnded(shortMoment(fromMs + ms)) : t().orders.heldFor(exactDuration(ms), shortMoment(fromMs + ms));
+  if (ms === Infinity) return t("orders-held-forever");
+  return fromMs + ms < Date.now() ? t("orders-hold-ended", { end: shortMoment(fromMs + ms) }) : t("orders-held-for", { length: exactDuration(ms), end: shortMoment(fromMs + ms) });
 }
 
 /** Empty if the order was not halted. @param {Order} order */
 export function haltText(order) {
   const { haltCause, haltDetail, deviceCount } = order;
-  const { halted } = t().orders;
   switch (haltCause) {
     case undefined: return "";
-    case "HALT_CAUSE_REQUESTED": return halted.by(holderTitle(haltDetail));
-    case "HALT_CAUSE_FAILURES": return countOf(order, "devices") < deviceCount ? halted.failures : halted.lastWave;
-    case "HALT_CAUSE_INTERRUPTED": return halted.interrupted;
-    default: return halted.refused;
+    case "HALT_CAUSE_REQUESTED": return t("orders-halted-by", { who: holderTitle(haltDetail) });
+    case "HALT_CAUSE_FAILURES": return countOf(order, "devices") < deviceCount ? t("orders-halted-failures") : t("orders-halted-last-wave");
+    case "HALT_CAUSE_INTERRUPTED": return t("orders-halted-interrupted");
+    default: return t("orders-halted-refused");
   }
 }
 
 /** Empty if nobody has undone the order. @param {Order} order */
 export function undoText(order) {
   const { undoneBy, restored = 0, restoresFailed = 0, state } = order;
-  const texts = t().orders;
   if (!undoneBy) return "";
   const left = state === "ORDER_STATE_UNDONE" ? countOf(order, "succeeded") - restored - restoresFailed : 0;
-  return [texts.undone(holderTitle(undoneBy), restored), left > 0 && texts.leftAlone(left), restoresFailed > 0 && texts.notRestored(restoresFailed)].filter(Boolean).join(" ");
+  return [t("orders-undone", { who: holderTitle(undoneBy), count: restored }), left > 0 && t("orders-left-alone", { count: left }), restoresFailed > 0 && t("orders-not-restored", { count: restoresFailed })].filter(Boolean).join(" ");
 }

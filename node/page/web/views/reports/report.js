@@ -1,81 +1,63 @@
 // A citizen's report, read from its record, and the changes that staff make to one.
-import { attributeOf, getTwins, kindName, kinds, patch } from "../../parts.js";
+import { Content } from "../../content.js";
+import { attributeOf, getTwins, kindName, kinds } from "../../parts.js";
 import { recordNames } from "../../records.js";
-import { resolved } from "../../town.js";
-import { language, plainValue, short, titleOf, valueTitle } from "../../words.js";
+import { ofPair } from "../../sentences/templates.js";
+import { valueTitle } from "../../words.js";
 
-/**
- * @typedef {import("../../types.js").Twin} Twin @typedef {ReturnType<typeof commentOf>} Comment @typedef {ReturnType<typeof reportOf>} Report
- * @typedef {{timeMs: number, event: string, expectedMs: number, answer: string}} Update
- */
+/** @typedef {ReturnType<typeof commentOf>} Comment @typedef {ReturnType<typeof reportOf>} Report */
 
 export const KIND = "report";
-const UPDATE_COLUMNS = 5;
-
-/** Missing texts are empty, and missing times 0. @param {Twin} twin */
-function contentOf(twin) {
-  const values = new Map(twin.desired?.map(({ attribute, value }) => [attribute, plainValue(value)]));
-  const text = (/** @type {string} */ name) => String(values.get(name) ?? "");
-  return {
-    values,
-    text,
-    ms: (/** @type {string} */ name) => Number(text(name)) * 1000,
-    target: (/** @type {string} */ name) => text(name) && resolved(text(name), twin),
-  };
-}
+/** The `group` of the further attributes that the portal's form asks for. */
+const FORM_GROUP = "form";
 
 /** @param {Twin} twin */
 function commentOf(twin) {
-  const { text, target } = contentOf(twin);
-  return { record: twin.device, report: target("report"), text: text("description"), claim: text("claim"), isNew: ["", "new"].includes(text("status")) };
+  const content = new Content("report_comment", twin);
+  return { content, record: twin.device, report: content.target("report"), isNew: content.status() === "new" };
 }
 
-/** @param {string} list @returns {Update[]} */
-function updatesOf(list) {
-  const cells = JSON.parse(list || "[]");
-  return Array.from({ length: cells.length / UPDATE_COLUMNS }, (_, row) => {
-    const [, time, event, expected, answer] = cells.slice(row * UPDATE_COLUMNS);
-    return { timeMs: time * 1000, event, expectedMs: expected * 1000, answer };
-  });
+/** Those that the citizen has filled in. @param {Content<"report">} report */
+function formValuesOf(report) {
+  const fields = kinds.value.get(KIND)?.attributes?.filter(({ group }) => group === FORM_GROUP) ?? [];
+  const values = fields.map((field) => ({ field, text: report.text(/** @type {keyof Kinds["report"]} */ (field.name)) }));
+  return values.filter(({ text }) => text);
 }
 
 /** @param {Twin} twin @param {Map<string, string>} categories Titles by the names of their records. @param {Comment[]} comments */
 function reportOf(twin, categories, comments) {
-  const { values, text, ms, target } = contentOf(twin);
-  const name = short(twin.device.name);
-  const status = text("status") || "open";
-  const isClosed = kinds.value.get(KIND)?.closed?.includes(status) ?? false;
-  const category = categories.get(`city/category-${text("category")}`) || text("category") || kindName(KIND);
+  const content = new Content(KIND, twin);
+  const { name } = content;
+  const category = categories.get(`city/category-${content.text("category")}`) || content.text("category") || kindName(KIND);
   return {
+    content,
     record: twin.device,
     name,
     id: name.replace(/^city\/(report-)?/, ""),
     title: [category, twin.device.labels?.street].filter(Boolean).join(" · "),
-    status,
-    isClosed,
-    isOverdue: !isClosed && values.get("promiseKept") === false,
-    isReviewed: values.has("published") || text("duplicateOf") !== "",
-    isReopening: isClosed && ms("closedAt") > 0 && ms("reopenedAt") > ms("closedAt"),
-    published: values.get("published"),
-    description: text("description"),
-    address: text("address"),
-    photoLinks: text("photoLinks").split(" ").filter((link) => /^https?:\/\//.test(link) && window.URL.canParse(link)),
-    forwardedTo: text("forwardedTo"),
-    duplicateOf: target("duplicateOf"),
-    device: target("device"),
-    workOrder: target("workOrder"),
-    reportedMs: ms("reportedAt"),
-    knownMs: ms("knownSince"),
-    expectedMs: ms("expectedBy"),
-    updates: updatesOf(text("updates")),
+    status: content.status(),
+    isClosed: content.isClosed(),
+    isOverdue: twin.recordState?.overdue ?? false,
+    isReviewed: !twin.recordState?.unreviewed,
+    published: content.value("published")?.boolean,
+    description: content.text("description"),
+    address: content.text("address"),
+    formValues: formValuesOf(content),
+    photoLinks: content.text("photoLinks").split(" ").filter((link) => /^https?:\/\//.test(link) && window.URL.canParse(link)),
+    duplicateOf: content.target("duplicateOf"),
+    device: content.target("device"),
+    workOrder: content.target("workOrder"),
+    reportedMs: content.ms("reportedAt"),
+    expectedMs: content.ms("expectedBy"),
+    updates: content.rows("updates"),
     comments: comments.filter(({ report }) => report === name),
   };
 }
 
 /** @param {Twin} twin @returns {[string, string]} */
 function categoryOf(twin) {
-  const { text } = contentOf(twin);
-  return [short(twin.device.name), (language.value === "da" && text("titleDa")) || text("titleEn") || text("titleDa")];
+  const category = new Content("report_category", twin);
+  return [category.name, ofPair("report_category", { en: category.text("titleEn"), da: category.text("titleDa") })];
 }
 
 /** The newest first. @param {object} _request @param {AbortSignal} [signal] */
@@ -92,16 +74,3 @@ export const hasNewComment = ({ comments }) => comments.some(({ isNew }) => isNe
 
 /** @param {Report} report */
 export const statusTitle = ({ status }) => valueTitle(attributeOf(KIND, "status"), status);
-
-/** @param {string} name */
-export const attributeTitle = (name) => titleOf(attributeOf(KIND, name) ?? { name });
-
-/** @param {Report | Comment} changed @param {Record<string, import("../../types.js").Value>} values @param {string[]} [clear] */
-export function setValues({ record }, values, clear = []) {
-  return patch({ name: record.name, set: Object.entries(values).map(([attribute, value]) => ({ attribute, value })), clear });
-}
-
-/** The service opens it in its next run. @param {Report} report */
-export function reopen(report) {
-  return setValues(report, { reopenedAt: { number: Math.ceil(Date.now() / 1000) } }, ["status", "duplicateOf", "forwardedTo", "answer"]);
-}

@@ -7,47 +7,44 @@ import { Segmented } from "../../parts/choices.js";
 import { DistrictField } from "../../parts/district.js";
 import { DAY_MS, DurationField, parseDuration } from "../../parts/duration.js";
 import { html, useState } from "../../vendor/preact.js";
-import { t } from "../../words.js";
+import { t, titled } from "../../words.js";
+
+const ROLES = /** @type {const} */ (["reader", "operator", "vendor", "crew", "engineer", "auditor", "admin", "gateway", "service", "notifier", "backup", "portal", "maintainer"]);
 
 /** @param {{onGranted: () => void}} props */
 export function GrantForm({ onGranted }) {
-  const words = t().roles;
-  const [sort, setSort] = useState(/** @type {keyof typeof words.sorts} */ ("person"));
+  const [sort, setSort] = useState(/** @type {import("../../language.js").Member<"roles-for">} */ ("person"));
   const [name, setName] = useState("");
-  const [role, setRole] = useState(/** @type {keyof typeof words.purposes} */ ("reader"));
+  const [role, setRole] = useState(/** @type {typeof ROLES[number]} */ ("reader"));
   const [district, setDistrict] = useState("");
   const [kind, setKind] = useState("");
-  const { isBusy, error, run } = useWork();
-  const submit = (/** @type {any} */ event) => {
-    event.preventDefault();
-    const form = new FormData(event.target);
+  const { isBusy, error, submitting } = useWork();
+  const submit = submitting(async (form) => {
     const length = String(form.get("length")).trim();
-    run(async () => {
-      const scope = { districts: district ? [`districts/${district}`] : [], kinds: kind ? [kind] : [] };
-      const untilTime = length ? new Date(Date.now() + parseDuration(length, words.length)).toISOString() : undefined;
-      const holdMax = role === "vendor" ? `${parseDuration(String(form.get("hold-max")), words.holdMax) / 1000}s` : undefined;
-      await change("AccessService/GrantRole", { binding: { subject: `${sort}:${name}`, role, scope, untilTime, holdMax } });
-      setName("");
-      onGranted();
-    });
-  };
-  const isOffered = (/** @type {import("../../types.js").Kind} */ one) => maySome("grant", { kind: one.name });
+    const scope = { districts: district ? [`districts/${district}`] : [], kinds: kind ? [kind] : [] };
+    const untilTime = length ? new Date(Date.now() + parseDuration(length, t("roles-length"))).toISOString() : undefined;
+    const holdMax = role === "vendor" ? `${parseDuration(String(form.get("hold-max")), t("roles-hold-max")) / 1000}s` : undefined;
+    await change("AccessService/GrantRole", { binding: { subject: `${sort}:${name}`, role, scope, untilTime, holdMax } });
+    setName("");
+    onGranted();
+  });
+  const isOffered = (/** @type {Kind} */ one) => maySome("grant", { kind: one.name });
   return html`<form class="stacked" onSubmit=${submit}>
-    <${Segmented} label=${words.sort} choices=${Object.entries(words.sorts).map(([id, title]) => ({ id, title }))} chosen=${sort} onChoose=${setSort} />
-    <label class="field">${words.names[sort]}
+    <${Segmented} label=${t("roles-sort")} choices=${titled("roles-for", ["person", "group", "client"])} chosen=${sort} onChoose=${setSort} />
+    <label class="field">${t(`roles-name-${sort}`)}
       <input required autocomplete="off" value=${name} onInput=${(/** @type {any} */ event) => setName(event.target.value)} />
     </label>
-    <label class="field">${words.role} <select value=${role} aria-describedby="purpose" onInput=${(/** @type {any} */ event) => setRole(event.target.value)}>
-      ${Object.keys(words.purposes).map((one) => html`<option value=${one}>${roleTitle(one)}</option>`)}
+    <label class="field">${t("roles-role")} <select value=${role} aria-describedby="purpose" onInput=${(/** @type {any} */ event) => setRole(event.target.value)}>
+      ${ROLES.map((one) => html`<option value=${one}>${roleTitle(one)}</option>`)}
     </select></label>
-    <p id="purpose" class="hint">${words.purposes[role]}</p>
+    <p id="purpose" class="hint">${t(`roles-purpose-${role}`)}</p>
     <div class="pair">
-      <${DistrictField} value=${district} onChange=${setDistrict} permission="grant" none=${t().allDistricts} />
-      <label class="field">${t().kind} <${KindChoice} value=${kind} onChange=${setKind} filter=${isOffered} any=${words.everyKind} /></label>
+      <${DistrictField} value=${district} onChange=${setDistrict} permission="grant" none=${t("all-districts")} />
+      <label class="field">${t("kind")} <${KindChoice} value=${kind} onChange=${setKind} filter=${isOffered} any=${t("roles-every-kind")} /></label>
     </div>
-    ${role === "vendor" && html`<${DurationField} name="hold-max" label=${words.holdMax} initialMs=${DAY_MS} />`}
-    <${DurationField} name="length" label=${words.length} commonMs=${[DAY_MS, 30 * DAY_MS]} emptyTitle=${words.noEnd} />
+    ${role === "vendor" && html`<${DurationField} name="hold-max" label=${t("roles-hold-max")} initialMs=${DAY_MS} />`}
+    <${DurationField} name="length" label=${t("roles-length")} commonMs=${[DAY_MS, 30 * DAY_MS]} emptyTitle=${t("roles-no-end")} />
     ${error && html`<p class="error" role="alert">${error}</p>`}
-    <div class="actions"><button class="main" disabled=${isBusy}>${words.grant}</button></div>
+    <div class="actions"><button class="main" disabled=${isBusy}>${t("roles-grant")}</button></div>
   </form>`;
 }

@@ -7,9 +7,9 @@ import { refine } from "../../place.js";
 import { chosenDistrict, lookAtServices, modeOf, useServices } from "../../services.js";
 import { districtOf } from "../../town.js";
 import { html, useState } from "../../vendor/preact.js";
-import { districtTitle, t, valueTitle } from "../../words.js";
+import { districtTitle, locale, t, valueTitle } from "../../words.js";
 
-/** @typedef {import("../../types.js").Twin} Twin @typedef {import("../../services.js").Service} Service */
+/** @typedef {import("../../services.js").Service} Service */
 
 /** From the least active. */
 const MODES = ["off", "advise", "automatic"];
@@ -22,14 +22,14 @@ export function modesText(twins) {
   const modes = twins.map(modeOf);
   const mode = MODES.findLast((one) => modes.includes(one)) ?? modes[0];
   const count = modes.filter((one) => one === mode).length;
-  return count === twins.length ? modeTitle(twins[0], mode) : t().services.modeShare(modeTitle(twins[0], mode), count, twins.length);
+  return count === twins.length ? modeTitle(twins[0], mode) : t("services-mode-share", { mode: modeTitle(twins[0], mode), count, all: twins.length });
 }
 
 /** Where a change of these twins takes effect. @param {Twin[]} twins */
 export function whereText(twins) {
   const districts = [...new Set(twins.map(({ device }) => districtOf(device)))];
-  if (districts.includes("city")) return t().services.wholeCity;
-  return districts.length === 1 ? districtTitle(districts[0]) : t().services.districtCount(districts.length);
+  if (districts.includes("city")) return t("services-whole-city");
+  return districts.length === 1 ? districtTitle(districts[0]) : t("services-district-count", { count: districts.length });
 }
 
 /** Patches one twin after the other, and stops at the first failure. @param {object[]} requests */
@@ -41,7 +41,7 @@ export async function patchEach(requests) {
       done += 1;
     }
   } catch (error) {
-    throw done === 0 ? error : new InputError(t().services.partlyChanged(done, requests.length), { cause: error });
+    throw done === 0 ? error : new InputError(t("services-partly-changed", { count: done, all: requests.length }), { cause: error });
   } finally {
     lookAtServices();
   }
@@ -58,14 +58,14 @@ export function Modes({ services, label }) {
   const set = (/** @type {string} */ mode) => patchEach(twins.map(({ device }) => ({ name: device.name, set: [{ attribute: "mode", value: { text: mode } }] })));
   const choose = (/** @type {string} */ mode) => (twins.length > 1 ? setAsked(mode) : run(() => set(mode)));
   const choices = MODES.map((id) => ({ id, title: modeTitle(twins[0], id) }));
-  const names = new Intl.ListFormat(t().locale).format(services.map(({ kind }) => kindName(kind.name)));
+  const names = new Intl.ListFormat(locale()).format(services.map(({ kind }) => kindName(kind.name)));
   return html`<span class="modes" aria-busy=${isBusy}>
-      <${Segmented} label=${`${t().services.mode}: ${label}`} choices=${choices} chosen=${modes.size === 1 ? [...modes] : []} onChoose=${choose} />
+      <${Segmented} label=${`${t("services-mode")}: ${label}`} choices=${choices} chosen=${modes.size === 1 ? [...modes] : []} onChoose=${choose} />
     </span>
     ${modes.size > 1 && html`<p class="mode-note small quiet">${modesText(twins)}</p>`}
     ${error && html`<p class="mode-note error" role="alert">${error}</p>`}
     ${asked && html`<div class="mode-note"><${InlineForm} key=${asked} submit=${() => set(asked)} close=${() => setAsked("")}>
-      <p>${t().services.confirmMode(names, modeTitle(twins[0], asked), whereText(twins))}</p>
+      <p>${t("services-confirm-mode", { names, mode: modeTitle(twins[0], asked), where: whereText(twins) })}</p>
     <//></div>`}`;
 }
 
@@ -83,8 +83,8 @@ export function DistrictChoice({ system }) {
   districts.delete("city");
   const hasChoice = districts.size > 1 || district !== "";
   if (district) districts.add(district);
-  return hasChoice && html`<select class="district-choice" aria-label=${t().district} value=${district} onInput=${(/** @type {any} */ event) => refine({ district: event.target.value })}>
-    <option value="">${t().allDistricts}</option>
+  return hasChoice && html`<select class="district-choice" aria-label=${t("district")} value=${district} onInput=${(/** @type {any} */ event) => refine({ district: event.target.value })}>
+    <option value="">${t("all-districts")}</option>
     ${[...districts].map((name) => html`<option key=${name} value=${name}>${districtTitle(name)}</option>`)}
   </select>`;
 }

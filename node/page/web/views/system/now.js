@@ -1,5 +1,5 @@
 // The tab Now: what a system does at present, and why. Its parts follow from the kinds, so a new service has them too.
-import { NEVER_REPORTED, NO_CONTACT, present, twinCounts } from "../../city.js";
+import { tallies, twinCounts } from "../../city.js";
 import { attributeOf, kindName } from "../../parts.js";
 import { Row } from "../../parts/layout.js";
 import { chosenDistrict, modeOf, useServices } from "../../services.js";
@@ -10,7 +10,7 @@ import { Advice, adviceOf } from "../device/advice.js";
 import { IdeasEntry } from "../ideas.js";
 import { SystemNeeds } from "../today/needs.js";
 import { DataSets } from "./now/data_sets.js";
-import { Decisions, Plans } from "./now/decisions.js";
+import { Decisions, Plan } from "./now/decisions.js";
 import { StopBoard } from "./now/departures.js";
 import { TourStops } from "./now/tours.js";
 
@@ -25,23 +25,18 @@ const SHOWN_ELSEWHERE = ["bus_stop"];
 function Advised({ system }) {
   const advising = useServices(system.services, chosenDistrict()).services?.flatMap(({ twins }) => twins).filter((twin) => modeOf(twin) === "advise" && adviceOf(twin)) ?? [];
   return advising.length > 0 && html`<section>
-    <h2 class="now-head">${t().system.advice}${advising.length > ADVISERS_MAX && html`<a href="/services">${t().more(advising.length - ADVISERS_MAX)}</a>`}</h2>
+    <h2 class="now-head">${t("system-advice")}${advising.length > ADVISERS_MAX && html`<a href="/services">${t("more", { count: advising.length - ADVISERS_MAX })}</a>`}</h2>
     ${advising.slice(0, ADVISERS_MAX).map((twin) => html`<${Advice} key=${twin.device.name} service=${twin} />`)}
   </section>`;
 }
 
 /** @param {{system: System}} props */
 function Stock({ system }) {
-  const { count, kind, kinds, state } = present();
-  const silent = new Uint32Array(kinds.length);
-  for (let device = 0; device < count; device += 1) {
-    if (state[device] === NO_CONTACT || state[device] === NEVER_REPORTED) silent[kind[device]] += 1;
-  }
   return system.kinds.length > 0 && html`<section>
-    <h2 class="now-head">${t().system.stock}</h2>
+    <h2 class="now-head">${t("system-stock")}</h2>
     <ul class="stock">${system.kinds.map((name) => {
-      const silentCount = silent[kinds.indexOf(name)];
-      const action = html`${silentCount > 0 && html`<a class="small" href=${`/devices?kind=${name}&state=quiet`}>${t().map.outOfContact(silentCount)}</a>`}
+      const silentCount = tallies.value.get(name)?.silent ?? 0;
+      const action = html`${silentCount > 0 && html`<a class="small" href=${`/devices?kind=${name}&state=quiet`}>${t("map-out-of-contact", { count: silentCount })}</a>`}
         <span class="number">${number(twinCounts.value.get(name) ?? 0)}</span>`;
       return html`<${Row} key=${name} icon=${iconOf(name)} title=${kindName(name)} href=${`/devices?kind=${name}`} action=${action} />`;
     })}</ul>
@@ -59,7 +54,7 @@ export function Now({ system, tours }) {
     ${system.kinds.includes("bus_stop") && html`<${StopBoard} />`}
     ${system.services.includes("open_data") && html`<${DataSets} />`}
     <${Advised} system=${system} />
-    <${Plans} planned=${having("plan")} />
+    ${having("plan").map((kind) => html`<${Plan} key=${kind} kind=${kind} />`)}
     ${decided.map((kind, index) => html`<${Decisions} key=${kind} kind=${kind} omitted=${tours.foreign} isFirst=${index === 0 && !tours.chosen} />`)}
     <${Stock} system=${system} />`;
 }

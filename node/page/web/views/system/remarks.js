@@ -6,9 +6,7 @@ import { allIn, namesOfTwins, recognise } from "../../sentences/templates.js";
 import { hasStopped, textOf } from "../../services.js";
 import { districtOf, namesOf, resolved } from "../../town.js";
 import { html, useMemo } from "../../vendor/preact.js";
-import { full, short, t, titleOf } from "../../words.js";
-
-/** @typedef {import("../../types.js").Twin} Twin @typedef {import("../../types.js").Input} Input */
+import { ELEMENT, full, short, t, titleOf, withElement } from "../../words.js";
 
 /** Texts that a service reports only while something is wrong. */
 export const WARNINGS = ["problem", "fallback", "refused"];
@@ -22,7 +20,7 @@ export function warningsOf(service) {
 /** A text of a service in people's words. @param {{service: Twin, name: string}} props */
 export function Said({ service, name }) {
   const text = textOf(service, name);
-  if (name === "refused") return html`${t().services.refused} <${Detail} text=${text} />`;
+  if (name === "refused") return html`${t("services-refused")} <${Detail} text=${text} />`;
   return html`<${Sentences} text=${text} kind=${service.device.kind} district=${districtOf(service.device)} />`;
 }
 
@@ -34,7 +32,7 @@ export function Remark({ service, name }) {
 
 /** The warnings of one service. @param {{service: Twin}} props */
 export function Warnings({ service }) {
-  return html`${hasStopped(service) && html`<p class="notice warning"><${Badge} state="warning">${t().services.stopped}<//></p>`}
+  return html`${hasStopped(service) && html`<p class="notice warning"><${Badge} state="warning">${t("services-stopped")}<//></p>`}
     ${warningsOf(service).map((name) => html`<p key=${name} class="notice warning"><${Remark} service=${service} name=${name} /></p>`)}`;
 }
 
@@ -66,7 +64,8 @@ export function ServiceProblems({ twin }) {
   const names = useMemo(() => servicesFor(districtOf(twin.device), kind), [name, kind, present().count, kinds.value]);
   const { data } = usePolled(getTwins, names.length > 0 ? names : null, 3000);
   const services = /** @type {Twin[]} */ (data ?? []).filter((service) => concerns(service, twin));
+  const link = (/** @type {Twin} */ service) => html`<a href=${`/device/${short(service.device.name)}`}>${kindName(service.device.kind)}</a>`;
   return services.map((service) => html`<p key=${service.device.name} class="notice warning">
-    <a href=${`/device/${short(service.device.name)}`}>${kindName(service.device.kind)}</a> ${t().services.leavesAlone}<br /><${Remark} service=${service} name="problem" />
+    ${withElement(t("services-leaves-alone", { service: ELEMENT }), link(service))}<br /><${Remark} service=${service} name="problem" />
   </p>`);
 }

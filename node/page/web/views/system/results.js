@@ -1,23 +1,22 @@
 // The tab Results, and the two figures above the tabs: what a system's services gained against their baselines.
-import { GainsNotice, amountFigure, baselineNote, co2Figure, gainersFirst, hasBaseline, inLine, isCounted, isMoney, moneyFigure, sum, useGains } from "../../gains.js";
+import { GainsNotice, amountFigure, baselineNote, co2Figure, gainersFirst, hasBaseline, inLine, isCounted, isMoney, moneyFigure, useGains } from "../../gains.js";
 import { Bars, GainTable, PeriodTable, periodTitle } from "../../gains/bars.js";
 import { attributeOf } from "../../parts.js";
 import { Segmented } from "../../parts/choices.js";
 import { Figure } from "../../parts/figures.js";
 import { Icon } from "../../parts/icon.js";
 import { place, refine } from "../../place.js";
+import { hasUnpricedPart, sum } from "../../rules.js";
 import { chosenDistrict, hasStopped, headlineOf, metricsOf, reportedOf, sumOf, useServices } from "../../services.js";
 import { districtOf } from "../../town.js";
 import { Prose } from "../../sentences.js";
 import { html } from "../../vendor/preact.js";
-import { day, districtTitle, number, quantity, short, shownBriefly, t, titleOf } from "../../words.js";
+import { day, districtTitle, number, optionalText, quantity, short, shownBriefly, t, titleOf, titled } from "../../words.js";
 import { CITY_FIGURES, IndicatorsLink } from "../indicators.js";
 import { ServiceSections } from "./tab.js";
 
 /** @typedef {import("../../services.js").Service} Service @typedef {import("../../gains/calendar.js").Span} Span @typedef {import("../../gains.js").Gains} Gains */
 
-/** Below this share of a gain, a part without money is not mentioned: the money may have been rounded to 0. */
-const UNPRICED_SHARE_MIN = 0.005;
 const DISTRICTS_UNFOLDED_MAX = 6;
 
 /** The title of a service's gain, such as "Electricity saved". @param {string} kind */
@@ -28,13 +27,13 @@ export function gainTitle(kind) {
 /** @param {{system: import("../../systems.js").System}} props */
 export function Headline({ system }) {
   const { services } = useServices(system.services, chosenDistrict());
-  const { gains } = useGains(services, { unit: "hour", isBrief: true });
+  const { gains } = useGains(services, { unit: "hour" });
   const figures = [];
   const gainer = gains?.services.find(({ achieved }) => isCounted(achieved.total)) ?? gains?.services[0];
   const first = gainer?.kind ?? services?.find(hasBaseline)?.kind.name;
   if (first) {
     const today = gains && gainer && amountFigure(first, gainer.achieved.total.amount, gains.currency);
-    figures.push({ value: "–", ...today, note: t().gains.estimated(t().gains.today(gainTitle(first))) });
+    figures.push({ value: "–", ...today, note: t("gains-estimated", { title: t("gains-today", { title: gainTitle(first) }) }) });
   }
   for (const service of services ?? []) {
     const metric = headlineOf(service.kind);
@@ -43,9 +42,9 @@ export function Headline({ system }) {
     if (metric && total !== null) figures.push({ ...quantity(total, metric.unit), note: titleOf(metric) });
   }
   const { money } = sum(gains?.services.map(({ achieved }) => achieved.total) ?? []);
-  if (gains && money !== null) figures.push({ ...moneyFigure(money, gains.currency), note: t().gains.estimated(t().gains.today(t().gains.money)) });
+  if (gains && money !== null) figures.push({ ...moneyFigure(money, gains.currency), note: t("gains-estimated", { title: t("gains-today", { title: t("gains-saved-money") }) }) });
   for (const service of services ?? []) {
-    for (const metric of metricsOf(service.kind).filter((one) => one !== headlineOf(service.kind) && `${service.kind.name}.${one.name}` in t().today.counts)) {
+    for (const metric of metricsOf(service.kind).filter((one) => one !== headlineOf(service.kind) && optionalText(`today-count-${service.kind.name}-${one.name}`, { count: 0 }))) {
       const total = sumOf(service, metric.name);
       if (total !== null) figures.push({ value: number(total), note: titleOf(metric) });
     }
@@ -62,21 +61,21 @@ export function chosenSpan(usual) {
 
 /** @param {{span: Span, gains: Gains | null}} props */
 export function SpanChoice({ span: { unit, monthsAgo = 0 }, gains }) {
-  const choices = Object.entries(t().gains.units).map(([id, title]) => ({ id, title }));
+  const choices = titled("gains-span", ["hour", "day", "month"]);
   const move = (/** @type {number} */ months, /** @type {string} */ icon, /** @type {string} */ label) => html`
     <button type="button" class="bare" aria-label=${label} disabled=${months < 0} onClick=${() => refine({ ago: months > 0 ? String(months) : "" })}><${Icon} name=${icon} /></button>`;
   return html`<div class="span-choice">
-    <${Segmented} label=${t().gains.period} choices=${choices} chosen=${unit} onChoose=${(/** @type {string} */ by) => refine({ by, ago: "" })} />
+    <${Segmented} label=${t("gains-period")} choices=${choices} chosen=${unit} onChoose=${(/** @type {string} */ by) => refine({ by, ago: "" })} />
     ${unit === "day" && html`<span class="small">
-      ${move(monthsAgo + 1, "chevron-left", t().gains.earlier)}
+      ${move(monthsAgo + 1, "chevron-left", t("gains-earlier"))}
       <span aria-live="polite">${gains ? periodTitle(gains, 0, { month: "short", year: "numeric" }) : "…"}</span>
-      ${move(monthsAgo - 1, "chevron-right", t().gains.later)}
+      ${move(monthsAgo - 1, "chevron-right", t("gains-later"))}
     </span>`}
-    ${gains && gains.firstMs > gains.borders[0] && unit !== "hour" && html`<p class="small quiet">${t().gains.historyBegins(day(gains.firstMs))}</p>`}
+    ${gains && gains.firstMs > gains.borders[0] && unit !== "hour" && html`<p class="small quiet">${t("gains-history-begins", { day: day(gains.firstMs) })}</p>`}
   </div>`;
 }
 
-/** @param {{twin: import("../../types.js").Twin}} props */
+/** @param {{twin: Twin}} props */
 function DistrictLink({ twin: { device } }) {
   return html`<a href=${`/device/${short(device.name)}`}>${districtTitle(districtOf(device))}</a>`;
 }
@@ -89,37 +88,37 @@ function Gain({ service: { kind, twins }, gains, unit }) {
   const { amount, unpriced, money, co2 } = achieved.total;
   const text = (/** @type {number} */ some) => inLine(amountFigure(kind.name, some, gains.currency));
   const note = html`<p class="small quiet">${baselineNote(kind.name)}.</p>`;
-  if (!isCounted(achieved.total) && !isCounted(possible.total)) return html`<p>${t().gains.nothing}</p>${note}`;
+  if (!isCounted(achieved.total) && !isCounted(possible.total)) return html`<p>${t("gains-nothing")}</p>${note}`;
   const rows = twins.map((twin) => {
     const district = districtOf(twin.device);
     return { title: html`<${DistrictLink} twin=${twin} />`, achieved: achieved.districts[district], possible: possible.districts[district] };
   });
-  const isPartlyPriced = money !== null && unit !== "hour" && Math.abs(unpriced) > UNPRICED_SHARE_MIN * Math.abs(amount);
+  const isPartlyPriced = money !== null && unit !== "hour" && hasUnpricedPart(achieved.total);
   const { description: method, descriptionIn } = attributeOf(kind.name, "gain") ?? {};
   return html`<div class="figures results">
       <${Figure} ...${amountFigure(kind.name, amount, gains.currency)} note=${gainTitle(kind.name)} />
-      ${money !== null && !isMoney(kind.name) && html`<${Figure} ...${moneyFigure(money, gains.currency)} note=${t().gains.money} />`}
-      ${co2 !== null && html`<${Figure} ...${co2Figure(co2)} note=${t().gains.co2} />`}
+      ${money !== null && !isMoney(kind.name) && html`<${Figure} ...${moneyFigure(money, gains.currency)} note=${t("gains-saved-money")} />`}
+      ${co2 !== null && html`<${Figure} ...${co2Figure(co2)} note=${t("gains-saved-co2")} />`}
     </div>
     ${note}
-    ${isPartlyPriced && html`<p class="small quiet">${t().gains.partlyUnpriced(text(unpriced))}</p>`}
-    <${Bars} gains=${gains} own=${own} unit=${unit} label=${`${gainTitle(kind.name)}, ${t().gains.units[unit]}`} />
-    ${isCounted(possible.total) && html`<p class="small possible-key">${t().gains.possibly(text(possible.total.amount))}.</p>`}
-    ${twins.length > 1 && html`<details open=${twins.length <= DISTRICTS_UNFOLDED_MAX}><summary>${t().gains.byDistrict}</summary>
-      <${GainTable} kind=${kind.name} currency=${gains.currency} heading=${t().district} rows=${rows} /></details>`}
-    <details><summary>${t().gains.asTable}</summary><${PeriodTable} gains=${gains} own=${own} unit=${unit} /></details>
-    ${method && html`<details><summary>${t().gains.method}</summary><p class="small quiet"><${Prose} english=${method} others=${descriptionIn} kinds=${[kind.name]} /></p></details>`}`;
+    ${isPartlyPriced && html`<p class="small quiet">${t("gains-partly-unpriced", { amount: text(unpriced) })}</p>`}
+    <${Bars} gains=${gains} own=${own} unit=${unit} label=${`${gainTitle(kind.name)}, ${t(`gains-span-${unit}`)}`} />
+    ${isCounted(possible.total) && html`<p class="small possible-key">${t("gains-possibly", { gain: text(possible.total.amount) })}.</p>`}
+    ${twins.length > 1 && html`<details open=${twins.length <= DISTRICTS_UNFOLDED_MAX}><summary>${t("gains-by-district")}</summary>
+      <${GainTable} kind=${kind.name} currency=${gains.currency} heading=${t("district")} rows=${rows} /></details>`}
+    <details><summary>${t("gains-as-table")}</summary><${PeriodTable} gains=${gains} own=${own} unit=${unit} /></details>
+    ${method && html`<details><summary>${t("gains-method")}</summary><p class="small quiet"><${Prose} english=${method} others=${descriptionIn} kinds=${[kind.name]} /></p></details>`}`;
 }
 
 /** What the service reports now: all its metrics in one district, or its main one in each of several. @param {{service: Service}} props */
 function Metrics({ service: { kind, twins } }) {
   const headline = headlineOf(kind);
-  const row = (/** @type {any} */ title, /** @type {import("../../types.js").Twin} */ twin, /** @type {import("../../types.js").Attribute} */ metric) => html`<tr>
-    <th scope="row">${title}</th><td class="number">${hasStopped(twin) ? t().services.stopped : shownBriefly(reportedOf(twin, metric.name)?.value, metric)}</td>
+  const row = (/** @type {any} */ title, /** @type {Twin} */ twin, /** @type {Attribute} */ metric) => html`<tr>
+    <th scope="row">${title}</th><td class="number">${hasStopped(twin) ? t("services-stopped") : shownBriefly(reportedOf(twin, metric.name)?.value, metric)}</td>
   </tr>`;
   if (twins.length === 1) return html`<table class="gain-table"><tbody>${metricsOf(kind).map((metric) => row(titleOf(metric), twins[0], metric))}</tbody></table>`;
   return headline && html`<table class="gain-table">
-    <thead><tr><th>${t().district}</th><th class="number">${titleOf(headline)}</th></tr></thead>
+    <thead><tr><th>${t("district")}</th><th class="number">${titleOf(headline)}</th></tr></thead>
     <tbody>${twins.map((twin) => row(html`<${DistrictLink} twin=${twin} />`, twin, headline))}</tbody>
   </table>`;
 }
@@ -131,10 +130,10 @@ export function Results({ system }) {
   const reading = useGains(services, span);
   const content = (/** @type {Service} */ service) => {
     if (service.kind.name === CITY_FIGURES) return html`<${IndicatorsLink} />`;
-    if (!hasBaseline(service)) return html`<${Metrics} service=${service} /><p class="small quiet">${t().gains.noBaseline}</p>`;
-    if (!reading.gains) return !reading.error && !reading.unasked && html`<p class="quiet">${t().loading}…</p>`;
+    if (!hasBaseline(service)) return html`<${Metrics} service=${service} /><p class="small quiet">${t("gains-no-baseline")}</p>`;
+    if (!reading.gains) return !reading.error && !reading.unasked && html`<p class="quiet">${t("loading")}</p>`;
     return html`<${Gain} service=${service} gains=${reading.gains} unit=${span.unit} />
-      <details><summary>${t().gains.metrics}</summary><${Metrics} service=${service} /></details>`;
+      <details><summary>${t("gains-metrics")}</summary><${Metrics} service=${service} /></details>`;
   };
   return html`${services?.some(hasBaseline) && html`<div class="padded"><${SpanChoice} span=${span} gains=${reading.gains} /><${GainsNotice} reading=${reading} /></div>`}
     <${ServiceSections} services=${services && gainersFirst(services)} error=${error} content=${content} />`;

@@ -12,8 +12,6 @@ import { districtTitle, shortMoment, shown, t, titleOf } from "../../words.js";
 import { Modes, patchEach, whereText } from "./mode.js";
 import { ServiceSections } from "./tab.js";
 
-/** @typedef {import("../../types.js").Attribute} Attribute @typedef {import("../../types.js").Desired} Desired */
-
 /** What people set. Services and schedules withdraw their own values. */
 const RESETTABLE = ["PRIORITY_OPERATOR", "PRIORITY_DEFAULT"];
 const DISTRICTS_SHOWN = 12;
@@ -22,16 +20,17 @@ const DISTRICTS_SHOWN = 12;
 function rangeText(attribute) {
   const { minimum, maximum } = attribute;
   const bound = (/** @type {number} */ number) => shown({ number }, attribute);
-  if (minimum !== undefined && maximum !== undefined) return t().services.range(bound(minimum), bound(maximum));
-  if (minimum !== undefined) return t().services.atLeast(bound(minimum));
-  return maximum === undefined ? "" : t().services.atMost(bound(maximum));
+  if (minimum !== undefined && maximum !== undefined) return t("services-range", { low: bound(minimum), high: bound(maximum) });
+  if (minimum !== undefined) return t("services-at-least", { low: bound(minimum) });
+  return maximum === undefined ? "" : t("services-at-most", { high: bound(maximum) });
 }
 
 /** @param {Desired | undefined} desired */
 function sourceText(desired) {
-  if (!desired || desired.holder === "safe state") return t().services.byDefault;
+  if (!desired || desired.holder === "safe state") return t("services-by-default");
   const { holder, untilTime } = desired;
-  return t().services.setBy(holderTitle(holder)) + (untilTime ? ` ${t().until(shortMoment(Date.parse(untilTime)))}` : "");
+  const state = t("services-set-by", { who: holderTitle(holder) });
+  return untilTime ? t("with-end", { state, time: shortMoment(Date.parse(untilTime)) }) : state;
 }
 
 /** @param {{service: import("../../services.js").Service, attribute: Attribute}} props */
@@ -43,7 +42,7 @@ function Setting({ service: { kind, twins }, attribute }) {
   const states = twins.map(({ device, desired }) => {
     const inForce = desired?.find(isIt);
     const value = inForce?.value ?? kind.safeState?.[attribute.name];
-    return { district: districtOf(device), value, text: value ? shown(value, attribute) : t().services.notSet, source: sourceText(inForce) };
+    return { district: districtOf(device), value, text: value ? shown(value, attribute) : t("services-not-set"), source: sourceText(inForce) };
   });
   const isSame = new Set(states.map(({ value }) => JSON.stringify(value))).size === 1;
   const sources = [...new Set(states.map(({ source }) => source))];
@@ -55,17 +54,17 @@ function Setting({ service: { kind, twins }, attribute }) {
     const set = [{ attribute: attribute.name, value: typedSetting(form, attribute) }];
     await patchEach(twins.map(({ device }) => ({ name: device.name, set })));
   };
-  const action = html`<strong class="setting-value">${isSame ? states[0].text : t().services.differs}</strong>
-    ${mayChange && html`<button type="button" class="plain" aria-expanded=${isOpen} aria-label=${`${t().services.change}: ${title}`} onClick=${() => setOpen(!isOpen)}>${t().services.change}</button>`}`;
+  const action = html`<strong class="setting-value">${isSame ? states[0].text : t("services-differs")}</strong>
+    ${mayChange && html`<button type="button" class="plain" aria-expanded=${isOpen} aria-label=${`${t("services-change")}: ${title}`} onClick=${() => setOpen(!isOpen)}>${t("services-change")}</button>`}`;
   const subtitle = html`${[isSame && sources.join(", "), rangeText(attribute)].filter(Boolean).join(" · ")}${" "}
-    ${mayChange && resets.length > 0 && html`<${Act} class="plain" label=${`${t().services.reset}: ${title}`} work=${() => patchEach(resets)}>${t().services.reset}<//>`}`;
+    ${mayChange && resets.length > 0 && html`<${Act} class="plain" label=${`${t("services-reset")}: ${title}`} work=${() => patchEach(resets)}>${t("services-reset")}<//>`}`;
   const byDistrict = !isSame && html`<ul class="small">
     ${states.slice(0, DISTRICTS_SHOWN).map(({ district, text, source }) => html`<li key=${district}>${districtTitle(district)}: ${text} <span class="quiet">· ${source}</span></li>`)}
-    ${states.length > DISTRICTS_SHOWN && html`<li class="quiet">${t().more(states.length - DISTRICTS_SHOWN)}</li>`}
+    ${states.length > DISTRICTS_SHOWN && html`<li class="quiet">${t("more", { count: states.length - DISTRICTS_SHOWN })}</li>`}
   </ul>`;
   const form = isOpen && mayChange && html`<${InlineForm} submit=${submit} close=${() => setOpen(false)}>
     ${attribute.description && html`<p class="small quiet"><${Prose} english=${attribute.description} others=${attribute.descriptionIn} kinds=${[kind.name]} /></p>`}
-    <label for=${id}>${t().services.valueFor(whereText(twins))}</label>
+    <label for=${id}>${t("services-value-for", { where: whereText(twins) })}</label>
     <span><${SettingInput} attribute=${attribute} id=${id} initial=${states[0].value} district=${states[0].district} /></span>
   <//>`;
   return html`<${Row} title=${title} subtitle=${subtitle} action=${action} children=${(byDistrict || form) && [byDistrict, form]} />`;
@@ -80,7 +79,7 @@ export function Settings({ system }) {
   /** @param {import("../../services.js").Service} service */
   const content = (service) => {
     const settings = service.kind.attributes?.filter(({ name, writable }) => writable && name !== "mode") ?? [];
-    if (settings.length === 0) return html`<p class="quiet">${t().services.noSettings}</p>`;
+    if (settings.length === 0) return html`<p class="quiet">${t("services-no-settings")}</p>`;
     return html`<ul class="settings">${settings.map((attribute) => html`<${Setting} key=${`${district} ${attribute.name}`} service=${service} attribute=${attribute} />`)}</ul>`;
   };
   return html`<${ServiceSections} services=${services} error=${error} aside=${ownSwitch} content=${content} />`;

@@ -1,5 +1,5 @@
 // What the tabs Results, Inputs and Settings share: a section for each service.
-import { errorText, kindName } from "../../parts.js";
+import { ReadStatus, kindName } from "../../parts.js";
 import { Empty } from "../../parts/layout.js";
 import { html } from "../../vendor/preact.js";
 import { t } from "../../words.js";
@@ -11,9 +11,8 @@ import { t } from "../../words.js";
  *   `aside` is at the right of the service's title.
  */
 export function ServiceSections({ services, error, aside, content }) {
-  return html`${error && html`<p class="padded error" role="alert">${errorText(error)}</p>`}
-    ${!services && !error && html`<p class="padded quiet">${t().loading}…</p>`}
-    ${services?.length === 0 && html`<${Empty} icon="workflow" title=${t().services.noServices} />`}
+  return html`<${ReadStatus} error=${error} isLoading=${!services} isPadded />
+    ${services?.length === 0 && html`<${Empty} icon="workflow" title=${t("services-no-services")} />`}
     ${services?.map((service) => html`<section key=${service.kind.name} class="service">
       <div class="service-head"><h2>${kindName(service.kind.name)}</h2>${aside?.(service)}</div>
       ${content(service)}

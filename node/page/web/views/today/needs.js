@@ -2,7 +2,7 @@
 import { acknowledge, alarms, isNew, isOpen, isSerious, lookAtAlarms, mayActOn, openAlarmsOf, ruleTitle } from "../../alarms.js";
 import { twinCounts } from "../../city.js";
 import { ownName } from "../../holders.js";
-import { Act, InlineForm, errorText, kindName, usePolled } from "../../parts.js";
+import { Act, InlineForm, ReadStatus, kindName, usePolled } from "../../parts.js";
 import { Card, Empty, Row } from "../../parts/layout.js";
 import { chosenDistrict, hasProblem, hasStopped, textOf } from "../../services.js";
 import { iconOf, systemAddress, systemOf } from "../../systems.js";
@@ -10,13 +10,13 @@ import { districtOf } from "../../town.js";
 import { useDevices } from "../../twins.js";
 import { html, useState } from "../../vendor/preact.js";
 import { districtTitle, number, short, shortMoment, t, twinTitle } from "../../words.js";
-import { Handling, Severity, Source, kindOf } from "../alarms/wording.js";
+import { Handling, Severity, Source, kindOf, subjectOf } from "../alarms/wording.js";
 import { IncidentRow } from "../incidents.js";
 import { useIncidents } from "../incidents/record.js";
 import { Said } from "../system/remarks.js";
-import { KIND, mayAssign, readWorkOrders, setValue, taskTitle } from "../work/order.js";
+import { KIND, mayAssign, readWorkOrders, taskTitle } from "../work/order.js";
 
-/** @typedef {import("../../types.js").Device} Device @typedef {import("../../alarms.js").Alarm} Alarm @typedef {import("../work/order.js").WorkOrder} WorkOrder */
+/** @typedef {import("../../alarms.js").Alarm} Alarm @typedef {import("../work/order.js").WorkOrder} WorkOrder */
 
 const ROWS_OF_EACH = 3;
 const ROWS_MIN = 6;
@@ -34,15 +34,15 @@ function grouped(items, keyOf) {
 const alarmKey = (alarm) => `${alarm.rule} ${alarm.severity} ${kindOf({ alarm })} ${isNew(alarm)}`;
 
 /** @param {unknown[]} group */
-const othersText = ({ length }) => (length > 1 ? ` ${t().services.andMore(number(length - 1))}` : "");
+const othersText = ({ length }) => (length > 1 ? ` ${t("services-and-more", { count: length - 1 })}` : "");
 
 /** @param {{group: Alarm[], device?: Device | null, hasActions: boolean}} props `device`: the cause of the first. */
 function AlarmRow({ group, device, hasActions }) {
   const [alarm] = group;
   const kind = kindOf({ alarm, device });
   const action = group.length === 1 && isNew(alarm) && mayActOn(alarm)
-    ? html`<${Act} work=${() => acknowledge(alarm).then(lookAtAlarms)}>${t().today.acknowledge}<//>`
-    : html`<a class="button" href="/alarms">${t().today.open}</a>`;
+    ? html`<${Act} work=${() => acknowledge(alarm).then(lookAtAlarms)}>${t("today-acknowledge")}<//>`
+    : html`<a class="button" href="/alarms">${t("today-open")}</a>`;
   const subtitle = html`<${Severity} severity=${alarm.severity} /> · <${Source} alarm=${alarm} device=${device} />
     ${othersText(group)}
     ${isNew(alarm) ? group.length === 1 && ` · ${shortMoment(alarm.raisedMs)}` : html` · <${Handling} alarm=${alarm} />`}`;
@@ -50,17 +50,17 @@ function AlarmRow({ group, device, hasActions }) {
     subtitle=${subtitle} action=${hasActions && action} />`;
 }
 
-/** @param {{twins: import("../../types.js").Twin[], hasActions: boolean}} props Those of one service that have a problem. */
+/** @param {{twins: Twin[], hasActions: boolean}} props Those of one service that have a problem. */
 function ServiceRow({ twins, hasActions }) {
   const [twin] = twins;
   const { kind } = twin.device;
   const district = districtOf(twin.device);
   const system = systemOf(kind);
   const href = system && systemAddress(system, "inputs") + (district === "city" || twins.length > 1 ? "" : `?district=${district}`);
-  const where = twins.length > 1 ? t().services.districtCount(twins.length) : districtTitle(district);
-  const said = hasStopped(twin) ? t().services.stopped : html`<${Said} service=${twin} name=${textOf(twin, "problem") ? "problem" : "refused"} />`;
-  return html`<${Row} icon=${iconOf(kind)} tone="warning" title=${t().today.hasProblem(kindName(kind))} subtitle=${html`${where} · ${said}`}
-    action=${hasActions && html`<a class="button" href=${href}>${t().today.show}</a>`} />`;
+  const where = twins.length > 1 ? t("services-district-count", { count: twins.length }) : districtTitle(district);
+  const said = hasStopped(twin) ? t("services-stopped") : html`<${Said} service=${twin} name=${textOf(twin, "problem") ? "problem" : "refused"} />`;
+  return html`<${Row} icon=${iconOf(kind)} tone="warning" title=${t("today-has-problem", { service: kindName(kind) })} subtitle=${html`${where} · ${said}`}
+    action=${hasActions && html`<a class="button" href=${href}>${t("today-show")}</a>`} />`;
 }
 
 /** @param {{group: WorkOrder[], device?: Device | null, again: () => void, hasActions: boolean}} props */
@@ -68,12 +68,12 @@ function WorkRow({ group, device, again, hasActions }) {
   const [order] = group;
   const href = group.length === 1 ? `/device/${short(order.record.name)}` : "/work";
   const [isAssigning, setAssigning] = useState(false);
-  const assign = (/** @type {FormData} */ form) => setValue(order, "assignedTo", { text: String(form.get("assignee")).trim() }).then(again);
+  const assign = (/** @type {FormData} */ form) => order.content.set({ assignedTo: { text: String(form.get("assignee")).trim() } }).then(again);
   const action = group.length === 1 && mayAssign(order)
-    ? html`<button type="button" aria-expanded=${isAssigning} onClick=${() => setAssigning(!isAssigning)}>${t().work.assign}</button>`
-    : html`<a class="button" href="/work">${t().today.open}</a>`;
+    ? html`<button type="button" aria-expanded=${isAssigning} onClick=${() => setAssigning(!isAssigning)}>${t("work-assign")}</button>`
+    : html`<a class="button" href="/work">${t("today-open")}</a>`;
   const form = isAssigning && html`<${InlineForm} submit=${assign} close=${() => setAssigning(false)}>
-    <label>${t().work.assignTo} <input name="assignee" size="16" required pattern=".*\\S.*" autocomplete="off" defaultValue=${ownName()} /></label>
+    <label>${t("work-assign-to")} <input name="assignee" size="16" required pattern=".*\\S.*" autocomplete="off" defaultValue=${ownName()} /></label>
   <//>`;
   const where = device ? [device.title && kindName(device.kind), twinTitle(device)].filter(Boolean).join(" · ") : districtTitle(districtOf(order.record));
   return html`<${Row} icon="wrench" title=${taskTitle(order)} href=${href} subtitle=${where + othersText(group)}
@@ -95,12 +95,12 @@ export function SystemNeeds({ system }) {
   const work = allWork.filter(({ record }) => isHere(districtOf(record)));
   const groups = grouped(openAlarmsOf(system.kinds).filter(({ labels }) => isHere(labels?.about_district)), alarmKey);
   const listed = { groups: groups.slice(0, ROWS_OF_EACH), work: work.slice(0, ROWS_MIN) };
-  const devices = useDevices([...listed.groups.map(([{ source }]) => source), ...listed.work.map(({ device }) => device)].filter(Boolean));
-  return html`<ul class="needs" aria-label=${t().today.needsPerson}>
-    ${listed.groups.map((group) => html`<${AlarmRow} key=${group[0].name} group=${group} device=${devices.get(group[0].source)} hasActions />`)}
-    ${groups.length > ROWS_OF_EACH && html`<li class="padded small"><a href="/alarms">${t().today.otherAlarms(groups.slice(ROWS_OF_EACH).flat().length)}</a></li>`}
+  const devices = useDevices([...listed.groups.map(([first]) => subjectOf(first)), ...listed.work.map(({ device }) => device)].filter(Boolean));
+  return html`<ul class="needs" aria-label=${t("today-needs-person")}>
+    ${listed.groups.map((group) => html`<${AlarmRow} key=${group[0].name} group=${group} device=${devices.get(subjectOf(group[0]))} hasActions />`)}
+    ${groups.length > ROWS_OF_EACH && html`<li class="padded small"><a href="/alarms">${t("today-other-alarms", { count: groups.slice(ROWS_OF_EACH).flat().length })}</a></li>`}
     ${listed.work.map((order) => html`<${WorkRow} key=${order.record.name} group=${[order]} device=${devices.get(order.device)} again=${again} hasActions />`)}
-    ${work.length > ROWS_MIN && html`<li class="padded small"><a href="/work">${t().today.otherWork(work.length - ROWS_MIN)}</a></li>`}
+    ${work.length > ROWS_MIN && html`<li class="padded small"><a href="/work">${t("today-other-work", { count: work.length - ROWS_MIN })}</a></li>`}
   </ul>`;
 }
 
@@ -117,19 +117,21 @@ export function Needs({ services, hasActions }) {
   const minor = grouped(open.filter((alarm) => !isSerious(alarm) && isNew(alarm)), alarmKey);
   const listed = { serious: serious.slice(0, ROWS_OF_EACH), troubled: troubled.slice(0, ROWS_OF_EACH), work: grouped(work, taskTitle).slice(0, ROWS_OF_EACH) };
   const filling = minor.slice(0, Math.max(0, ROWS_MIN - Object.values(listed).flat().length));
-  const devices = useDevices([...[...listed.serious, ...filling].map(([first]) => first.source), ...listed.work.map(([{ device }]) => device)].filter(Boolean));
-  const alarmRow = (/** @type {Alarm[]} */ group) => html`<${AlarmRow} key=${group[0].name} group=${group} device=${devices.get(group[0].source)} hasActions=${hasActions} />`;
-  const rest = [
-    { href: "/alarms", count: [...serious.slice(ROWS_OF_EACH), ...minor.slice(filling.length)].flat().length, text: t().today.otherAlarms },
-    { href: "/services", count: troubled.length - listed.troubled.length, text: t().today.otherServices },
-    { href: "/work", count: work.length - listed.work.flat().length, text: t().today.otherWork },
-  ].filter(({ count }) => count > 0);
+  const devices = useDevices([...[...listed.serious, ...filling].map(([first]) => subjectOf(first)), ...listed.work.map(([{ device }]) => device)].filter(Boolean));
+  const alarmRow = (/** @type {Alarm[]} */ group) => html`<${AlarmRow} key=${group[0].name} group=${group} device=${devices.get(subjectOf(group[0]))} hasActions=${hasActions} />`;
+  /** @type {{href: string, count: number, id: import("../../language.js").Member<"today-other">}[]} */
+  const others = [
+    { href: "/alarms", count: [...serious.slice(ROWS_OF_EACH), ...minor.slice(filling.length)].flat().length, id: "alarms" },
+    { href: "/services", count: troubled.length - listed.troubled.length, id: "services" },
+    { href: "/work", count: work.length - listed.work.flat().length, id: "work" },
+  ];
+  const rest = others.filter(({ count }) => count > 0);
   const total = (incidents?.length ?? 0) + [...serious, ...minor].flat().length + troubled.length + work.length;
   const isKnown = incidents !== null && alarms.value !== null && services !== null && isWorkKnown;
-  return html`<${Card} isFlush title=${t().today.needsPerson} aside=${total > 0 ? number(total) : undefined}>
-    <div class="needs" tabindex="0" role="group" aria-label=${t().today.needsPerson}>
-      ${error && html`<p class="padded error" role="alert">${errorText(error)}</p>`}
-      ${total === 0 && (isKnown ? html`<${Empty} icon="circle-check" title=${t().today.nothingNeeded} />` : html`<p class="padded quiet">${t().loading}…</p>`)}
+  return html`<${Card} isFlush title=${t("today-needs-person")} aside=${total > 0 ? number(total) : undefined}>
+    <div class="needs" tabindex="0" role="group" aria-label=${t("today-needs-person")}>
+      <${ReadStatus} error=${error} isPadded />
+      ${total === 0 && (isKnown ? html`<${Empty} icon="circle-check" title=${t("today-nothing-needed")} />` : html`<p class="padded quiet">${t("loading")}</p>`)}
       <ul>
         ${incidents?.map((incident) => html`<${IncidentRow} key=${incident.name} incident=${incident} />`)}
         ${listed.serious.map(alarmRow)}
@@ -138,6 +140,6 @@ export function Needs({ services, hasActions }) {
         ${listed.work.map((group) => html`<${WorkRow} key=${group[0].record.name} group=${group} device=${devices.get(group[0].device)} again=${again} hasActions=${hasActions} />`)}
       </ul>
     </div>
-    ${rest.length > 0 && html`<p class="needs-rest small">${rest.map(({ href, count, text }) => html`<a key=${href} href=${href}>${text(count)}</a>`)}</p>`}
+    ${rest.length > 0 && html`<p class="needs-rest small">${rest.map(({ href, count, id }) => html`<a key=${href} href=${href}>${t(`today-other-${id}`, { count })}</a>`)}</p>`}
   <//>`;
 }

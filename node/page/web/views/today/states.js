@@ -1,40 +1,18 @@
 // The state of each system in a sentence. A service without a sentence of its own shows its main metric.
 import { isSerious, openAlarmsOf } from "../../alarms.js";
-import { GONE, NEVER_REPORTED, NO_CONTACT, present } from "../../city.js";
+import { tallies } from "../../city.js";
 import { inLine } from "../../gains.js";
 import { Badge, attributeOf, isDeviceKind } from "../../parts.js";
 import { Card } from "../../parts/layout.js";
 import { hasProblem, hasStopped, headlineOf, metricsOf, modeOf, sumOf, textOf } from "../../services.js";
 import { systemAddress, systems } from "../../systems.js";
 import { html } from "../../vendor/preact.js";
-import { quantity, t, titleOf } from "../../words.js";
+import { optionalText, quantity, t, titleOf } from "../../words.js";
 import { modesText } from "../system/mode.js";
 
-/**
- * @typedef {import("../../services.js").Service} Service @typedef {import("../../systems.js").System} System
- * @typedef {{twins: number, silent: number, levelSum: number, levels: number}} Tally Only devices in contact have a level.
- */
+/** @typedef {import("../../services.js").Service} Service @typedef {import("../../systems.js").System} System */
 
-const UNKNOWN_LEVEL = 255;
 const ROAD = "road_segment";
-
-/** By kind. @returns {Map<string, Tally>} */
-function tallies() {
-  const { count, kind, kinds, level, state } = present();
-  const all = kinds.map(() => ({ twins: 0, silent: 0, levelSum: 0, levels: 0 }));
-  for (let device = 0; device < count; device += 1) {
-    if (state[device] === GONE) continue;
-    const tally = all[kind[device]];
-    tally.twins += 1;
-    if (state[device] === NO_CONTACT || state[device] === NEVER_REPORTED) {
-      tally.silent += 1;
-    } else if (level[device] !== UNKNOWN_LEVEL) {
-      tally.levelSum += level[device];
-      tally.levels += 1;
-    }
-  }
-  return new Map(kinds.map((name, index) => [name, all[index]]));
-}
 
 /**
  * Services count only what devices report, so a total of 0 is unknown while some have no contact.
@@ -45,23 +23,21 @@ function knownTotal(service, metric, silent) {
   return total === 0 && silent > 0 ? null : total;
 }
 
-/** @param {Service} service @param {Map<string, Tally>} byKind @param {number} silent */
-function phrasesOf(service, byKind, silent) {
+/** @param {Service} service @param {number} silent */
+function phrasesOf(service, silent) {
   const { name } = service.kind;
   const amount = (/** @type {string} */ metric, /** @type {number} */ total) => inLine(quantity(total, attributeOf(name, metric)?.unit));
-  const counts = new Map(Object.entries(t().today.counts));
-  const amounts = new Map(Object.entries(t().today.amounts));
-  const nothing = new Map(Object.entries(t().today.nothing));
   const phrases = metricsOf(service.kind).flatMap(({ name: metric }) => {
     const total = knownTotal(service, metric, silent);
     if (total === null) return [];
-    const key = `${name}.${metric}`;
-    return (total === 0 ? nothing.get(key) : null) ?? counts.get(key)?.(total) ?? amounts.get(key)?.(amount(metric, total)) ?? [];
+    const key = `${name}-${metric}`;
+    const none = total === 0 ? optionalText(`today-none-${key}`) : undefined;
+    return none ?? optionalText(`today-count-${key}`, { count: total }) ?? optionalText(`today-amount-${key}`, { amount: amount(metric, total) }) ?? [];
   });
-  const lamps = byKind.get("luminaire");
+  const lamps = tallies.value.get("luminaire");
   if (name !== "lighting" || !lamps?.levels) return phrases;
-  if (lamps.levelSum === 0) return phrases.map((phrase) => `${phrase} ${t().today.allOff}`);
-  return phrases.map((phrase) => `${phrase} ${t().today.meanLevel(inLine(quantity(Math.round(lamps.levelSum / lamps.levels), "P1")))}`);
+  if (lamps.levelSum === 0) return phrases.map((phrase) => t("today-lamps-off", { lamps: phrase }));
+  return phrases.map((phrase) => t("today-lamps-level", { lamps: phrase, level: inLine(quantity(Math.round(lamps.levelSum / lamps.levels), "P1")) }));
 }
 
 /** @param {Service} service @param {number} silent */
@@ -71,42 +47,41 @@ function headlineText(service, silent) {
   return metric && total !== null ? `${titleOf(metric)}: ${inLine(quantity(total, metric.unit))}` : [];
 }
 
-/** @param {System} system @param {Service[]} services @param {Map<string, Tally>} byKind */
-function sentenceOf(system, services, byKind) {
+/** @param {System} system @param {Service[]} services */
+function sentenceOf(system, services) {
   const deviceKinds = system.kinds.filter((kind) => isDeviceKind(kind) && kind !== ROAD);
-  const count = (/** @type {keyof Tally} */ what) => deviceKinds.reduce((sum, kind) => sum + (byKind.get(kind)?.[what] ?? 0), 0);
+  const count = (/** @type {"twins" | "silent"} */ what) => deviceKinds.reduce((sum, kind) => sum + (tallies.value.get(kind)?.[what] ?? 0), 0);
   const silent = count("silent");
   const hasOnlyRoads = system.kinds.includes(ROAD) && count("twins") === 0;
   const choices = [
-    services.flatMap((service) => phrasesOf(service, byKind, silent)),
+    services.flatMap((service) => phrasesOf(service, silent)),
     services.flatMap((service) => headlineText(service, silent)),
-    hasOnlyRoads ? [t().today.roadSegments(byKind.get(ROAD)?.twins ?? 0)] : [],
-    [(system.id === "citizens" ? t().today.reportChannels : t().devicesCount)(count("twins"))],
+    hasOnlyRoads ? [t("today-road-segments", { count: tallies.value.get(ROAD)?.twins ?? 0 })] : [],
+    [system.id === "citizens" ? t("today-report-channels", { count: count("twins") }) : t("devices-count", { count: count("twins") })],
   ];
   const phrases = choices.find((some) => some.length > 0)?.slice(0, system.id === "citizens" ? 4 : 2) ?? [];
-  const sentence = [...phrases, ...(silent > 0 ? [t().today.withoutContact(silent)] : [])].join("; ");
+  const sentence = [...phrases, ...(silent > 0 ? [t("today-without-contact", { count: silent })] : [])].join("; ");
   return sentence.charAt(0).toUpperCase() + sentence.slice(1);
 }
 
-/** @param {{twins: import("../../types.js").Twin[]}} props */
+/** @param {{twins: Twin[]}} props */
 export function ServiceState({ twins }) {
   if (twins.length === 0) return null;
-  if (twins.some(hasProblem)) return html`<span data-tone="warning"><${Badge} state="warning">${twins.every(hasStopped) ? t().services.stopped : t().today.problem}<//></span>`;
-  if (twins.every((twin) => modeOf(twin) === "automatic" && textOf(twin, "learning"))) return html`${t().today.learning}`;
+  if (twins.some(hasProblem)) return html`<span data-tone="warning"><${Badge} state="warning">${twins.every(hasStopped) ? t("services-stopped") : t("today-problem")}<//></span>`;
+  if (twins.every((twin) => modeOf(twin) === "automatic" && textOf(twin, "learning"))) return html`${t("today-learning")}`;
   return html`<span data-tone=${twins.some((twin) => modeOf(twin) === "advise") ? "accent" : undefined}>${modesText(twins)}</span>`;
 }
 
 /** @param {{services: Service[] | null}} props */
 export function SystemStates({ services }) {
-  const byKind = tallies();
   return html`<div class="system-states">${systems.value.map((system) => {
     const own = services?.filter(({ kind }) => system.services.includes(kind.name)) ?? [];
     const twins = own.flatMap((service) => service.twins);
     const seriousCount = openAlarmsOf(system.kinds).filter(isSerious).length;
-    const alarmed = seriousCount > 0 && html`<strong data-tone="alarm">${t().frame.seriousAlarms(seriousCount)}</strong> · `;
+    const alarmed = seriousCount > 0 && html`<strong data-tone="alarm">${t("frame-serious-alarms", { count: seriousCount })}</strong> · `;
     return html`<${Card} key=${system.id} title=${system.title} icon=${system.icon} href=${systemAddress(system)}
       aside=${html`<${ServiceState} twins=${twins} />`}>
-      <p class="small quiet">${alarmed}<span>${services ? sentenceOf(system, own, byKind) : `${t().loading}…`}</span></p>
+      <p class="small quiet">${alarmed}<span>${services ? sentenceOf(system, own) : t("loading")}</span></p>
     <//>`;
   })}</div>`;
 }

@@ -1,6 +1,7 @@
 // What the town gained today. Only money and CO2 can be added over services, since their own units differ.
-import { GainsNotice, amountFigure, baselineNote, co2Figure, hasBaseline, inLine, isCounted, moneyFigure, sum, useGains } from "../../gains.js";
+import { GainsNotice, amountFigure, baselineNote, co2Figure, hasBaseline, inLine, isCounted, moneyFigure, useGains } from "../../gains.js";
 import { Tile } from "../../parts/figures.js";
+import { sum } from "../../rules.js";
 import { systemAddress, systemOf } from "../../systems.js";
 import { html } from "../../vendor/preact.js";
 import { t } from "../../words.js";
@@ -22,35 +23,36 @@ const toneOf = (total) => ((total ?? 0) < 0 ? "quiet" : "good");
 function ServiceTile({ kind, gains }) {
   const system = systemOf(kind);
   const own = gains?.services.find((one) => one.kind === kind);
-  const common = { title: t().gains.today(gainTitle(kind)), href: system && `${systemAddress(system, "results")}?by=hour` };
+  const common = { title: t("gains-today", { title: gainTitle(kind) }), href: system && `${systemAddress(system, "results")}?by=hour` };
   // The tab Results has the baseline in full.
   const baseline = baselineNote(kind).replace(/ \(.*\)$/, "");
   if (!gains || !own) return html`<${Tile} ...${common} value="–" note=${baseline} />`;
   const { achieved, possible } = own;
   const hasOnlyAdvised = !isCounted(achieved.total) && isCounted(possible.total);
-  const note = hasOnlyAdvised ? t().gains.possibly(inLine(amountFigure(kind, possible.total.amount, gains.currency))) : baseline;
+  const note = hasOnlyAdvised ? t("gains-possibly", { gain: inLine(amountFigure(kind, possible.total.amount, gains.currency)) }) : baseline;
   return html`<${Tile} ...${common} ...${amountFigure(kind, achieved.total.amount, gains.currency)} note=${note}
     series=${course(gains, (period) => achieved.periods[period].amount)} tone=${toneOf(achieved.total.amount)} />`;
 }
 
 /** @param {{measure: "money" | "co2", gains: Gains | null}} props */
 function TotalTile({ measure, gains }) {
-  const common = { title: t().gains.today(t().gains[measure]), href: "/services" };
+  const common = { title: t("gains-today", { title: t(`gains-saved-${measure}`) }), href: "/services" };
   if (!gains) return html`<${Tile} ...${common} value="–" />`;
   const figure = (/** @type {number | null} */ amount) => (measure === "money" ? moneyFigure(amount, gains.currency) : co2Figure(amount));
   const totals = gains.services.map(({ achieved }) => achieved.total).filter(isCounted);
   const included = totals.filter((gain) => gain[measure] !== null).length;
   const total = sum(totals)[measure];
   const possible = sum(gains.services.map((one) => one.possible.total))[measure];
-  const whyNone = possible === null ? t().gains.notCounted[measure] : t().gains.possibly(inLine(figure(possible)));
-  const note = included > 0 ? t().gains.ofServices(included, totals.length) : whyNone;
+  const whyNone = possible === null ? t(`gains-not-counted-${measure}`) : t("gains-possibly", { gain: inLine(figure(possible)) });
+  const share = included < totals.length ? t("gains-of-some-services", { count: included, all: totals.length }) : t("gains-of-all-services", { all: included });
+  const note = included > 0 ? share : whyNone;
   const series = course(gains, (period) => sum(gains.services.map(({ achieved }) => achieved.periods[period]))[measure]);
   return html`<${Tile} ...${common} ...${figure(total)} note=${note} series=${total === null ? undefined : series} tone=${toneOf(total)} />`;
 }
 
 /** The first service in the order of the menu, the totals, and the other service that gained most money. @param {{services: import("../../services.js").Service[] | null}} props */
 export function GainTiles({ services }) {
-  const reading = useGains(services, { unit: "hour", isBrief: true });
+  const reading = useGains(services, { unit: "hour" });
   const { gains } = reading;
   const [first, ...others] = services?.filter(hasBaseline).map(({ kind }) => kind.name) ?? [];
   if (!first) return null;

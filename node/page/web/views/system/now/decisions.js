@@ -5,15 +5,14 @@ import { Quality, attributeOf, kindName, kinds } from "../../../parts.js";
 import { Row } from "../../../parts/layout.js";
 import { refine } from "../../../place.js";
 import { Reason, WithTitles } from "../../../reason.js";
+import { reasonOf } from "../../../sentences.js";
 import { chosenDistrict } from "../../../services.js";
 import { iconOf } from "../../../systems.js";
 import { namesOf } from "../../../town.js";
 import { html, useMemo, useState } from "../../../vendor/preact.js";
-import { isShare, number, reasonOf, short, shortMoment, shownBriefly, t, titleOf, twinTitle } from "../../../words.js";
+import { isShare, number, short, shortMoment, shownBriefly, t, titleOf, twinTitle } from "../../../words.js";
 import { PlanChart, planOf } from "../../device/plan.js";
 import { mainValue } from "../../devices.js";
-
-/** @typedef {import("../../../types.js").Twin} Twin */
 
 const DECISIONS_MAX = 5;
 /** Many devices have no plan at a time, such as chargers without a car. */
@@ -34,10 +33,10 @@ export function useSample(kind, max, omitted = []) {
 /** @param {{kind: string, shownCount: number, total: number}} props */
 export function AllOf({ kind, shownCount, total }) {
   const query = new URLSearchParams({ kind, ...(chosenDistrict() && { district: chosenDistrict() }) });
-  return total > shownCount && html`<a href=${`/devices?${query}`}>${t().system.someOf(shownCount, total)}</a>`;
+  return total > shownCount && html`<a href=${`/devices?${query}`}>${t("system-some-of", { count: shownCount, total })}</a>`;
 }
 
-/** A title that selects its twin on the map. @param {{device: import("../../../types.js").Device}} props */
+/** A title that selects its twin on the map. @param {{device: Device}} props */
 export function OnMap({ device }) {
   return html`<button type="button" class="on-map" onClick=${() => refine({ device: short(device.name) })}>${twinTitle(device)}</button>`;
 }
@@ -46,9 +45,9 @@ export function OnMap({ device }) {
 export function WhyRow({ twin, isOpenAtFirst, action, ...row }) {
   const [choice, setOpen] = useState(/** @type {boolean | null} */ (null));
   const isOpen = choice ?? isOpenAtFirst;
-  const reason = reasonOf(twin?.reported);
-  const button = twin && reason && html`<button type="button" class="plain small" aria-expanded=${isOpen} aria-label=${`${t().why}? ${twinTitle(twin.device)}`}
-    onClick=${() => setOpen(!isOpen)}>${t().why}?</button>`;
+  const reason = reasonOf(twin);
+  const button = twin && reason && html`<button type="button" class="plain small" aria-expanded=${isOpen} aria-label=${`${t("why")} ${twinTitle(twin.device)}`}
+    onClick=${() => setOpen(!isOpen)}>${t("why")}</button>`;
   return html`<${Row} ...${row} action=${html`${action}${button}`} children=${reason && isOpen && html`<${Reason} twin=${twin} isAsked />`} />`;
 }
 
@@ -57,14 +56,14 @@ function decisionText({ device, desired = [] }) {
   return desired.flatMap(({ attribute: name, value, priority }) => {
     const attribute = attributeOf(device.kind, name);
     if (!attribute || attribute.property || attribute.type === "VALUE_TYPE_LIST") return [];
-    return [`${titleOf(attribute)}: ${shownBriefly(value, attribute)}${priority === "PRIORITY_OPERATOR" ? ` (${t().system.byPerson})` : ""}`];
+    return [`${titleOf(attribute)}: ${shownBriefly(value, attribute)}${priority === "PRIORITY_OPERATOR" ? ` (${t("system-by-person")})` : ""}`];
   }).join(" · ");
 }
 
 /** The main value of a twin, with its time unless the twin keeps reporting it. @param {Twin} twin */
 function readingText(twin) {
   const main = mainValue(kinds.value.get(twin.device.kind), twin);
-  if (!main) return t().system.nothingReported;
+  if (!main) return t("system-nothing-reported");
   const text = isShare(main.attribute) ? `${number(100 * Number(main.value?.number), 0)} %` : shownBriefly(main.value, main.attribute);
   const age = main.observeTime && !(main.attribute.intervalS && isInContact(twin)) && ` · ${shortMoment(Date.parse(main.observeTime))}`;
   return html`${titleOf(main.attribute)}: ${text}<${Quality} quality=${main.quality} />${age}`;
@@ -86,14 +85,14 @@ export function Decisions({ kind, omitted, isFirst }) {
 }
 
 /** @param {{kind: string}} props */
-function Plan({ kind }) {
+export function Plan({ kind }) {
   const [chosen, choose] = useState("");
   const { names } = useSample(kind, PLANNERS_MAX);
   const read = useTwins(names, PLANS_EVERY_MS);
   const twins = names.flatMap((name) => read.get(name) ?? []).filter(planOf);
   const twin = twins.find(({ device }) => device.name === chosen) ?? twins[0];
   if (!twin) return null;
-  const title = t().system.planFor(kindName(kind));
+  const title = t("system-plan-for", { kind: kindName(kind) });
   return html`<section class="plan">
     <div class="now-head">
       <h2>${title}</h2>
@@ -103,12 +102,7 @@ function Plan({ kind }) {
     </div>
     <div class="padded">
       <${PlanChart} twin=${twin} height=${150} />
-      ${reasonOf(twin.reported) && html`<${Reason} twin=${twin} />`}
+      ${reasonOf(twin) && html`<${Reason} twin=${twin} />`}
     </div>
   </section>`;
-}
-
-/** @param {{planned: string[]}} props Names of kinds. */
-export function Plans({ planned }) {
-  return planned.map((kind) => html`<${Plan} key=${kind} kind=${kind} />`);
 }

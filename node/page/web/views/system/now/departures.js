@@ -1,15 +1,15 @@
 // The departure board of a bus stop.
 import { deviceNow, present, twinCounts } from "../../../city.js";
-import { isInContact, rowsOf, useTwins, valueOf } from "../../../map/details.js";
-import { listTwins, usePolled } from "../../../parts.js";
+import { rowsOf } from "../../../content.js";
+import { isInContact, useTwins, valueOf } from "../../../map/details.js";
+import { useList } from "../../../parts.js";
 import { MINUTE_MS } from "../../../parts/duration.js";
 import { Row } from "../../../parts/layout.js";
 import { place, refine } from "../../../place.js";
+import { reasonOf } from "../../../sentences.js";
 import { html } from "../../../vendor/preact.js";
-import { reasonOf, short, t, timeOfDay, twinTitle } from "../../../words.js";
+import { locale, short, t, timeOfDay, twinTitle } from "../../../words.js";
 import { AllOf, useSample } from "./decisions.js";
-
-/** @typedef {import("../../../types.js").Twin} Twin */
 
 const ROWS_MAX = 6;
 const STOPS_MAX = 50;
@@ -21,21 +21,21 @@ const LATE_S = 120;
 /** @param {{trip: string}} props */
 function Punctuality({ trip }) {
   const request = { parent: "districts/-", kind: "bus", filter: { where: [{ attribute: "tripId", comparison: "COMPARISON_EQUAL", value: { text: trip } }] } };
-  const { data, error } = usePolled((message, signal) => listTwins(message, { max: 1, signal }), twinCounts.value.has("bus") ? request : null, SELDOM_MS);
+  const { data, error } = useList(twinCounts.value.has("bus") ? request : null, 1, SELDOM_MS);
   const bus = error ? undefined : data?.twins[0];
   const delayS = bus && isInContact(bus) ? valueOf(bus, "delay") : null;
   if (typeof delayS !== "number") return null;
-  return delayS < LATE_S ? html`<span data-tone="good">${t().system.onTime}</span>` : html`<span data-tone="warning">${t().system.late(Math.round(delayS / 60))}</span>`;
+  return delayS < LATE_S ? html`<span data-tone="good">${t("system-on-time")}</span>` : html`<span data-tone="warning">${t("system-late", { minutes: Math.round(delayS / 60) })}</span>`;
 }
 
 /** @param {{twin: Twin}} props */
 export function Departures({ twin }) {
   const now = deviceNow(present().numberOf(short(twin.device.name)));
-  const rows = rowsOf(twin, "arrivals").filter(({ arrival }) => arrival * 1000 > now - MINUTE_MS).slice(0, ROWS_MAX);
-  if (rows.length === 0) return html`<p class="padded quiet">${t().system.noBus}</p>`;
-  return html`<ol class="departures" aria-label=${t().system.departures}>${rows.map(({ line, destination, trip, arrival }) => {
+  const rows = rowsOf("bus_stop", "arrivals", twin).filter(({ arrival }) => arrival * 1000 > now - MINUTE_MS).slice(0, ROWS_MAX);
+  if (rows.length === 0) return html`<p class="padded quiet">${t("system-no-bus")}</p>`;
+  return html`<ol class="departures" aria-label=${t("system-departures")}>${rows.map(({ line, destination, trip, arrival }) => {
     const minutes = Math.round((arrival * 1000 - now) / MINUTE_MS);
-    const wait = html`<time>${timeOfDay(arrival * 1000)}</time><strong>${minutes > 0 ? `${minutes} min` : t().system.tabs.now}</strong>`;
+    const wait = html`<time>${timeOfDay(arrival * 1000)}</time><strong>${minutes > 0 ? t("duration-minutes", { count: minutes }) : t("system-tab-now")}</strong>`;
     return html`<${Row} key=${trip} lead=${html`<span class="marker">${line}</span>`} title=${destination} subtitle=${html`<${Punctuality} trip=${trip} />`} action=${wait} />`;
   })}</ol>`;
 }
@@ -44,19 +44,19 @@ export function Departures({ twin }) {
 export function StopBoard() {
   const { names, total } = useSample("bus_stop", STOPS_MAX);
   const stops = useTwins(names, 2 * SELDOM_MS);
-  const name = place.value.query.get("stop") ?? names.find((one) => rowsOf(stops.get(one), "arrivals").length > 0) ?? names[0];
+  const name = place.value.query.get("stop") ?? names.find((one) => rowsOf("bus_stop", "arrivals", stops.get(one)).length > 0) ?? names[0];
   const twin = useTwins(name ? [name] : [], STOP_EVERY_MS).get(name);
   const choices = [...new Map([...stops, ...(twin ? [/** @type {const} */ ([name, twin])] : [])])].map(([id, { device }]) => ({ id, title: twinTitle(device) }));
-  choices.sort((one, other) => one.title.localeCompare(other.title, t().locale));
+  choices.sort((one, other) => one.title.localeCompare(other.title, locale()));
   return choices.length > 0 && html`<section>
     <div class="now-head">
-      <h2>${t().system.departures}</h2>
+      <h2>${t("system-departures")}</h2>
       <${AllOf} kind="bus_stop" shownCount=${names.length} total=${total} />
-      <select aria-label=${t().system.stop} value=${name} onInput=${(/** @type {any} */ event) => refine({ stop: event.target.value })}>
+      <select aria-label=${t("system-stop")} value=${name} onInput=${(/** @type {any} */ event) => refine({ stop: event.target.value })}>
         ${choices.map(({ id, title }) => html`<option key=${id} value=${id}>${title}</option>`)}
       </select>
     </div>
     ${twin && html`<${Departures} twin=${twin} />`}
-    ${reasonOf(twin?.reported) && html`<p class="padded small quiet">${reasonOf(twin?.reported)}</p>`}
+    ${reasonOf(twin) && html`<p class="padded small quiet">${reasonOf(twin)}</p>`}
   </section>`;
 }
