@@ -22,6 +22,12 @@ use witness::WitnessArgs;
 /// Data directory of `kvarter dev`.
 const DATA_DIR: &str = ".kvarter/dev";
 
+/// Prints a result: as one line of JSON, or in words.
+fn print(result: &(impl std::fmt::Display + serde::Serialize), is_json: bool) -> anyhow::Result<()> {
+    let text = if is_json { serde_json::to_string(result)? } else { result.to_string() };
+    Ok(writeln!(std::io::stdout(), "{text}")?)
+}
+
 /// Injects faults into a Kvarter cluster on this machine, and checks that its promises hold.
 ///
 /// Start a cluster with `kvarter dev --idle`, and run these commands in the same directory: they find it without
@@ -71,7 +77,7 @@ enum Command {
 pub fn run() -> ExitCode {
     let cli = Cli::parse();
     // Simulated nodes have many faults, so they log warnings all the time.
-    let default = if cli.is_simulated() { "off" } else { "warn,kvarter_chaos=info" };
+    let default = if matches!(cli.command, Command::Simulate(_)) { "off" } else { "warn,kvarter_chaos=info" };
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_unset| EnvFilter::new(default));
     tracing_subscriber::fmt().with_env_filter(filter).with_target(false).with_writer(std::io::stderr).init();
     match cli.run() {
@@ -85,51 +91,40 @@ pub fn run() -> ExitCode {
 }
 
 impl Cli {
-    fn is_simulated(&self) -> bool {
-        matches!(self.command, Command::Simulate(_))
-    }
-
+    /// Commands create their own runtimes.
     fn run(self) -> anyhow::Result<ExitCode> {
+        let fleet = &self.fleet;
         match self.command {
-            // They create their own runtimes.
+            Command::Kill { node } => run_on_a_fleet(fleet, async |_| {
+                let killed = Fleet::open(fleet)?.kill(node)?;
+                writeln!(std::io::stdout(), "killed process {} of node {node}", killed.pid)?;
+                Ok(ExitCode::SUCCESS)
+            }),
+            Command::Drill(arguments) => run_on_a_fleet(fleet, async |_| arguments.run(fleet).await),
+            Command::Heal => run_on_a_fleet(fleet, async |journal| {
+                let undone = journal.heal().await?;
+                writeln!(std::io::stdout(), "{} faults were undone", undone.len())?;
+                Ok(ExitCode::SUCCESS)
+            }),
+            Command::Stage(command) => command.run(),
             Command::Simulate(arguments) => arguments.run(),
             Command::Witness(arguments) => arguments.run(),
-            Command::Stage(command) => command.run(),
-            _ => self.run_on_a_fleet(),
-        }
-    }
-
-    #[tokio::main]
-    async fn run_on_a_fleet(self) -> anyhow::Result<ExitCode> {
-        let journal = Journal::of(Fleet::at(&self.fleet).data_dir());
-        tokio::select! {
-            outcome = Box::pin(self.command.run(&self.fleet, &journal)) => outcome,
-            _ = tokio::signal::ctrl_c() => match journal.heal().await {
-                Ok(_) => Err(anyhow::anyhow!("interrupted")),
-                Err(error) => Err(error.context("interrupted, and some faults cannot be undone")),
-            },
         }
     }
 }
 
-impl Command {
-    async fn run(self, fleet: &Path, journal: &Journal) -> anyhow::Result<ExitCode> {
-        match self {
-            Self::Kill { node } => {
-                let killed = Fleet::open(fleet)?.kill(node)?;
-                writeln!(std::io::stdout(), "killed process {} of node {node}", killed.pid)?;
-                Ok(ExitCode::SUCCESS)
-            }
-            Self::Drill(arguments) => arguments.run(fleet).await,
-            Self::Heal => {
-                let undone = journal.heal().await?;
-                writeln!(std::io::stdout(), "{} faults were undone", undone.len())?;
-                Ok(ExitCode::SUCCESS)
-            }
-            Self::Stage(command) => command.run(),
-            Self::Simulate(arguments) => arguments.run(),
-            Self::Witness(arguments) => arguments.run(),
-        }
+#[tokio::main]
+async fn run_on_a_fleet(
+    fleet: &Path,
+    command: impl AsyncFnOnce(&Journal) -> anyhow::Result<ExitCode>,
+) -> anyhow::Result<ExitCode> {
+    let journal = Journal::of(Fleet::at(fleet).data_dir());
+    tokio::select! {
+        outcome = Box::pin(command(&journal)) => outcome,
+        _ = tokio::signal::ctrl_c() => match journal.heal().await {
+            Ok(_) => Err(anyhow::anyhow!("interrupted")),
+            Err(error) => Err(error.context("interrupted, and some faults cannot be undone")),
+        },
     }
 }
 

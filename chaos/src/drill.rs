@@ -41,7 +41,7 @@ pub(crate) use recovery::{Recovery, RecoveryReport};
 pub(crate) use report::DrillReport;
 use report::StrikeRecord;
 use subscriber::Subscriber;
-use trial::{Findings, Trial, try_under_load};
+use trial::{Findings, try_under_load};
 pub(crate) use witness::witness;
 
 /// Maximum wait for the end of an outage, and for an affected node to be back and up to date.
@@ -76,11 +76,6 @@ struct Context<'a> {
 }
 
 impl Drill {
-    /// What the host, or the cluster as it was started, lacks for this fault; `None` if nothing.
-    pub(crate) fn unable(&self, fleet: &Fleet) -> anyhow::Result<Option<String>> {
-        self.fault.unable(fleet)
-    }
-
     /// Runs the drill against the cluster of `client`, whose processes are `fleet`, under `load`.
     ///
     /// Fails only if it cannot begin; anything that goes wrong after the first fault is in the report.
@@ -91,21 +86,20 @@ impl Drill {
             let ctx = Context { client, fleet, health: &health, subscriber };
             self.strike(ctx, probe, acknowledged, &mut strikes, findings).await
         };
-        let Trial { load, mut checked, mut verdict, ledgers } =
-            Box::pin(try_under_load(client, &health, load, self.time, striking)).await?;
+        let mut trial = Box::pin(try_under_load(client, &health, load, self.time, striking)).await?;
         if self.fault.concerns_history() {
             tracing::info!("comparing the histories");
-            let compared = Box::pin(compare_histories(client, &health, &ledgers)).await;
+            let compared = Box::pin(compare_histories(client, &health, &trial.ledgers)).await;
             let (told, found) = compared.unwrap_or_else(|error| {
                 let mut found = Violations::default();
                 found.broken(format!("{error:#}"));
                 (0, found)
             });
-            checked.told = told;
-            verdict.insert("history", found);
+            trial.checked.told = told;
+            trial.verdict.insert("history", found);
         }
         let expected = self.rounds as usize * self.victims.strikes_per_round(health.nodes());
-        Ok(DrillReport::new(expected, strikes, load, checked, verdict))
+        Ok(DrillReport::new(expected, strikes, trial))
     }
 
     async fn strike(

@@ -1,6 +1,5 @@
 //! The nodes that a drill's fault affects, and what can be wrong with their disks. `drill/fault_injection` has the faults.
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::fmt;
 
 /// The disk that a node finds instead of its own.
@@ -75,15 +74,9 @@ impl Victims {
             Self::EachInTurn => nodes.iter().skip(strike).take(1).copied().collect(),
             Self::All => nodes.to_vec(),
             Self::BusiestLeader => {
-                let mut led: BTreeMap<u64, usize> = nodes.iter().map(|node| (*node, 0)).collect();
-                for leader in leaders {
-                    *led.entry(*leader).or_default() += 1;
-                }
-                led.into_iter()
-                    .max_by_key(|(node, led)| (*led, Reverse(*node)))
-                    .map(|(node, _)| node)
-                    .into_iter()
-                    .collect()
+                let led = |node: u64| leaders.iter().filter(|leader| **leader == node).count();
+                let busiest = nodes.iter().chain(leaders).copied().max_by_key(|node| (led(*node), Reverse(*node)));
+                busiest.into_iter().collect()
             }
         }
     }

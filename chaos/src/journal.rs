@@ -4,7 +4,8 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use kvarter_local::{NodeProcess, replace_file};
+use kvarter_kit::file::replace_file;
+use kvarter_local::NodeProcess;
 use serde::{Deserialize, Serialize};
 
 use crate::stage::{ClockShift, Clocks, DiskSwap, Disks, Filler, Networks, Throttle};

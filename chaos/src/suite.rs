@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use kvarter_bench::{Axis, Page, Plot};
+use kvarter_bench::{Page, Plot};
 use serde::Serialize;
 
 use crate::drill::fault_injection::{
@@ -187,8 +187,7 @@ impl Suite {
             let outages = (1_u32..).zip(&report.strikes).map(|(number, strike)| {
                 (f64::from(number), f64::from(u32::try_from(strike.outage_ms).unwrap_or(u32::MAX)))
             });
-            let mut plot = Plot::over("Outage after each strike", "strike", "ms").line("every shard serves", outages);
-            plot.y.1 = Axis::Linear;
+            let plot = Plot::over("Outage after each strike", "strike", "ms").line("every shard serves", outages);
             page.plot(&plot);
             report.to_string().lines().for_each(|line| page.paragraph(line));
         }

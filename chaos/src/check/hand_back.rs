@@ -179,10 +179,8 @@ mod tests {
     fn a_release_that_stays_pending_is_found() {
         let mut plants = sound();
         plants[RELEASED].is_release_pending = true;
-        assert!(matches!(
-            check_hand_back(&plants, Duration::ZERO, true).first[..],
-            [Violation::ReleaseStillPending { .. }]
-        ));
+        let found = check_hand_back(&plants, Duration::ZERO, true).first;
+        assert!(matches!(found[..], [Violation::ReleaseStillPending { .. }]));
     }
 
     #[test]
@@ -192,10 +190,8 @@ mod tests {
         for index in 0..sound().len() {
             let mut plants = sound();
             plants.remove(index);
-            assert!(matches!(
-                check_hand_back(&plants, Duration::ZERO, true).first[..],
-                [Violation::TooLittleSeen { .. }]
-            ));
+            let found = check_hand_back(&plants, Duration::ZERO, true).first;
+            assert!(matches!(found[..], [Violation::TooLittleSeen { .. }]));
         }
     }
 }

@@ -1,5 +1,4 @@
 //! `kvarter-chaos drill`: runs one drill or several.
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -70,11 +69,11 @@ impl DrillArgs {
             self.write_page(&rows, begin)?;
         }
         let has_failed = if let [row] = &rows[..] {
-            self.tell(row, row)?;
+            super::print(row, self.json)?;
             row.has_failed()
         } else {
             let suite = Suite::new(rows, begin.elapsed());
-            self.tell(&suite, &suite)?;
+            super::print(&suite, self.json)?;
             !suite.is_passed
         };
         Ok(if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS })
@@ -97,7 +96,7 @@ impl DrillArgs {
             drill.time = self.time.unwrap_or(drill.time);
         }
         let load = self.load.plan();
-        match drill.unable(fleet) {
+        match drill.fault.unable(fleet) {
             Ok(Some(reason)) => SuiteOutcome::Skipped { reason },
             Err(error) => SuiteOutcome::Broken { reason: format!("{error:#}") },
             Ok(None) => match Box::pin(drill.run(client, fleet, load)).await {
@@ -105,15 +104,5 @@ impl DrillArgs {
                 Err(error) => SuiteOutcome::Broken { reason: format!("{error:#}") },
             },
         }
-    }
-
-    fn tell(&self, words: &impl std::fmt::Display, figures: &impl serde::Serialize) -> anyhow::Result<()> {
-        let mut out = std::io::stdout().lock();
-        if self.json {
-            writeln!(out, "{}", serde_json::to_string(figures)?)?;
-        } else {
-            writeln!(out, "{words}")?;
-        }
-        Ok(())
     }
 }

@@ -31,14 +31,6 @@ impl LoadArgs {
     }
 
     pub(super) fn plan(&self) -> LoadPlan {
-        LoadPlan {
-            devices: self.devices,
-            districts: LoadPlan::DISTRICTS,
-            readings_per_s: self.rate,
-            duration: DURATION,
-            gateways: self.streams,
-            linger: Duration::from_millis(5),
-            district_prefix: "drill".to_owned(),
-        }
+        LoadPlan { gateways: self.streams, ..LoadPlan::new("drill", self.devices, self.rate, DURATION) }
     }
 }

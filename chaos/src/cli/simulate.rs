@@ -46,11 +46,7 @@ impl SimulateArgs {
             if self.trace {
                 outcome.trace.iter().try_for_each(|line| writeln!(out, "{line}"))?;
             }
-            if self.json {
-                writeln!(out, "{}", serde_json::to_string(&outcome)?)?;
-            } else {
-                writeln!(out, "{outcome}")?;
-            }
+            super::print(&outcome, self.json)?;
             out.flush()?;
             if !outcome.is_passed() {
                 code = ExitCode::FAILURE;

@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Subcommand;
-use tokio::signal::unix::{SignalKind, signal};
 
 use super::DATA_DIR;
 use crate::stage::{self, Filler, Room};
@@ -56,15 +55,11 @@ impl StageCommand {
                 writeln!(out, "removed the disks, networks and clocks in {}", data.display())?;
             }
             Self::Fill { directory } => {
-                let (mut terminate, mut interrupt) =
-                    (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+                let stop = kvarter_kit::stop_signal()?;
                 let filler = Filler::within(directory);
                 filler.fill(Room::Little)?;
                 writeln!(out, "the disk is full until this command ends")?;
-                tokio::select! {
-                    _ = terminate.recv() => {}
-                    _ = interrupt.recv() => {}
-                }
+                stop.await;
                 filler.remove()?;
             }
         }

@@ -1,5 +1,4 @@
 //! `kvarter-chaos witness`: a drill that causes no faults itself.
-use std::io::Write;
 use std::process::ExitCode;
 
 use clap::Args;
@@ -40,12 +39,7 @@ impl WitnessArgs {
         };
         let (report, ()) = tokio::join!(Box::pin(witnessing), listening);
         let report = report?;
-        let mut out = std::io::stdout().lock();
-        if self.json {
-            writeln!(out, "{}", serde_json::to_string(&report)?)?;
-        } else {
-            writeln!(out, "{report}")?;
-        }
+        super::print(&report, self.json)?;
         Ok(if report.is_passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
     }
 }

@@ -29,7 +29,7 @@ pub(super) async fn examine(
     ledgers.push(probe.into_ledger());
     let (readings_min, shards) = (ledgers.len() as u64, ends.len() as u64);
     tracing::info!("reading the feed to its end");
-    let begin = subscriber.begin_cursors();
+    let begin = subscriber.begin.clone();
     let read = subscriber.finish(ends.clone()).await;
     tracing::info!("reading the feed again");
     let again = Subscriber::open_again(client, &read, begin).await?.finish(ends.clone()).await;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use futures::future::join_all;
 use kvarter_api::v1::ClusterStatus;
 use kvarter_api::{ApiError, Client};
 use kvarter_local::{Fleet, Nodes};
@@ -126,10 +127,7 @@ impl<'a> Health<'a> {
         node: u64,
         find: impl Fn(ClusterStatus) -> Option<T>,
     ) -> anyhow::Result<Option<T>> {
-        for (id, client) in self.ids.iter().zip(self.nodes.clients()) {
-            if *id == node {
-                continue;
-            }
+        for (_, client) in self.numbered().filter(|(id, _)| *id != node) {
             if let Some(found) = find(client.cluster_status().await?) {
                 return Ok(Some(found));
             }
@@ -139,13 +137,9 @@ impl<'a> Health<'a> {
 
     /// All nodes' reports about their replicas, requested concurrently. The meta group is shard 0 if it is listed.
     pub(super) async fn replicas(&self, with_hash: bool) -> Result<Vec<ReplicaHash>, ApiError> {
-        let mut asking = tokio::task::JoinSet::new();
-        for node in self.nodes.clients() {
-            let node = node.clone();
-            asking.spawn(async move { node.local_replicas(with_hash).await });
-        }
+        let asking = self.nodes.clients().iter().map(|node| node.local_replicas(with_hash));
         let mut replicas = Vec::new();
-        for answer in asking.join_all().await {
+        for answer in join_all(asking).await {
             let answer = answer?;
             replicas.extend(answer.replicas.into_iter().map(|replica| ReplicaHash {
                 shard: replica.shard,

@@ -229,15 +229,8 @@ fn backup_arguments() -> [&'static str; 6] {
 
 /// Small enough to compare every value of its history.
 fn load_plan() -> LoadPlan {
-    LoadPlan {
-        devices: 24,
-        districts: 12,
-        readings_per_s: 200.0,
-        duration: Duration::from_mins(15),
-        gateways: 3,
-        linger: Duration::from_millis(100),
-        district_prefix: "drill".to_owned(),
-    }
+    let usual = LoadPlan::new("drill", 24, 200.0, Duration::from_mins(15));
+    LoadPlan { districts: 12, linger: Duration::from_millis(100), ..usual }
 }
 
 impl fmt::Display for RecoveryReport {

@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use super::fault_injection::Aftermath;
 use super::probe::Outage;
+use super::trial::Trial;
 use crate::check::{CommandCounts, RegisterCounts, Violation, Violations};
 
 /// Violations of each checker in the table; the JSON has more.
@@ -127,13 +128,8 @@ pub(crate) struct DrillReport {
 
 impl DrillReport {
     /// A drill with fewer faults than `expected` does not pass.
-    pub(super) fn new(
-        expected: usize,
-        strikes: Vec<StrikeRecord>,
-        load: LoadReport,
-        checked: Checked,
-        mut verdict: Verdict,
-    ) -> Self {
+    pub(super) fn new(expected: usize, strikes: Vec<StrikeRecord>, trial: Trial) -> Self {
+        let Trial { load, checked, mut verdict, ledgers: _ } = trial;
         let availability = verdict.entry("availability").or_default();
         availability.require("availability", "strikes", strikes.len() as u64, expected as u64);
         // Readings of failed streams are neither acknowledged nor refused: the load itself failed.
@@ -204,7 +200,8 @@ mod tests {
         let strike =
             |outage_ms: &u64| StrikeRecord { nodes: vec![1], outage_ms: *outage_ms, ..StrikeRecord::default() };
         let checked = Checked { readings: 7, facts: 9, twins: 5, shards: 2, ..Checked::default() };
-        DrillReport::new(3, outages_ms.iter().map(strike).collect(), load, checked, verdict)
+        let trial = Trial { load, checked, verdict, ledgers: Vec::new() };
+        DrillReport::new(3, outages_ms.iter().map(strike).collect(), trial)
     }
 
     #[test]

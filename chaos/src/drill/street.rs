@@ -2,6 +2,7 @@
 //! node fails between reading and deciding.
 use std::time::Duration;
 
+use kvarter_actors::READINGS_HEARD;
 use kvarter_api::v1::{Reading, reading, value};
 use kvarter_api::{Client, GatewayEvents, GatewayOptions, GatewayStream, StreamTotals};
 use kvarter_simulator::{open_attached, register, wall_clock};
@@ -22,8 +23,6 @@ const HEARD: [(&str, &str, &str); 4] = [
 ];
 /// The lighting service needs a lamp.
 const LAMP: &str = "luminaire";
-/// The service's count of processed readings.
-const READINGS_HEARD: &str = "readingsHeard";
 
 const READING_INTERVAL: Duration = Duration::from_millis(20);
 /// For all services together; each stores its count within seconds.

@@ -25,7 +25,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// An open subscription that is being read.
 pub(super) struct Subscriber {
-    begin: Vec<Position>,
+    pub(super) begin: Vec<Position>,
     /// The capacity is one request; the caller waits for its answer.
     orders: mpsc::Sender<Order>,
     reading: JoinSet<Read>,
@@ -70,10 +70,6 @@ impl Subscriber {
         Ok(Self { begin, orders, reading })
     }
 
-    pub(super) fn begin_cursors(&self) -> Vec<Position> {
-        self.begin.clone()
-    }
-
     /// Returns once the subscriber follows these devices, which must not have reported anything before.
     pub(super) async fn follow(&self, turns: Vec<Arc<Turns>>) {
         let (follows, has_followed) = oneshot::channel();
@@ -87,10 +83,8 @@ impl Subscriber {
     /// too.
     pub(super) async fn finish(mut self, ends: BTreeMap<u32, EndMark>) -> Read {
         drop(self.orders.send(Order::End(ends)).await);
-        match self.reading.join_next().await {
-            Some(read) => read.expect("a subscriber does not panic and is not aborted"),
-            None => unreachable!("it was started when this was made"),
-        }
+        let read = self.reading.join_next().await.expect("it was started when this was made");
+        read.expect("a subscriber does not panic and is not aborted")
     }
 }
 
@@ -224,7 +218,7 @@ mod tests {
             seconds: observed_us / 1_000_000,
             nanos: i32::try_from(observed_us % 1_000_000).unwrap() * 1_000,
         });
-        let value = Some(Value { kind: Some(value::Kind::Number(number)) });
+        let value = Some(Value::from(number));
         let attribute = LoadPlan::ATTRIBUTE.to_owned();
         fact(
             index,

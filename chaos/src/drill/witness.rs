@@ -2,10 +2,9 @@
 use std::fmt;
 use std::time::Duration;
 
-use kvarter_api::v1::{DesiredValue, PatchDesiredRequest, Value, value};
 use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_bench::LoadPlan;
-use kvarter_simulator::register;
+use kvarter_simulator::{register, setting};
 use serde::Serialize;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -15,7 +14,7 @@ use super::health::Health;
 use super::probe::Probe;
 use super::report::DrillReport;
 use super::subscriber::Subscriber;
-use super::trial::{Findings, Trial, try_under_load};
+use super::trial::{Findings, try_under_load};
 use super::{RECOVERY_MAX, device, wait_until_loaded};
 
 const CALL_PAUSE: Duration = Duration::from_millis(50);
@@ -77,9 +76,8 @@ pub(crate) async fn witness(client: &Client, load: LoadPlan, end: &CancellationT
             (seen.slowest_shard, seen.calls) = (shard, calls);
             Health::now(client).await?.wait_until_whole(RECOVERY_MAX).await.map(drop)
         };
-    let Trial { load, checked, verdict, .. } =
-        Box::pin(try_under_load(client, &health, load, Duration::ZERO, watching)).await?;
-    seen.report = DrillReport::new(0, Vec::new(), load, checked, verdict);
+    let trial = Box::pin(try_under_load(client, &health, load, Duration::ZERO, watching)).await?;
+    seen.report = DrillReport::new(0, Vec::new(), trial);
     Ok(seen)
 }
 
@@ -123,8 +121,5 @@ async fn call(client: &Client, devices: &[DeviceName], end: &CancellationToken) 
 
 async fn wish(client: &Client, device: &DeviceName, number: usize) -> Result<(), ApiError> {
     let degrees = 10.0 + f64::from(u8::try_from(number % 100).unwrap_or(0)) / 10.0;
-    let value = Some(Value { kind: Some(value::Kind::Number(degrees)) });
-    let set = vec![DesiredValue { attribute: ATTRIBUTE.to_owned(), value, ..DesiredValue::default() }];
-    let request = PatchDesiredRequest { name: device.to_string(), set, ..PatchDesiredRequest::default() };
-    client.patch_desired(request).await.map(drop)
+    client.patch_desired(setting(device.as_str(), [(ATTRIBUTE, degrees.into())])).await.map(drop)
 }

@@ -1,7 +1,6 @@
 //! A separate network for each node: a network namespace with two links, one to the other nodes and one to its clients.
 //!
 //! A link that is down drops every packet in both directions without notice: connections stay open and silent.
-use std::fmt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -29,15 +28,6 @@ pub(crate) enum CutOff {
     Peers,
     /// From all nodes and clients.
     Everybody,
-}
-
-impl fmt::Display for CutOff {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Peers => "the other nodes",
-            Self::Everybody => "everybody",
-        })
-    }
 }
 
 /// The addresses of one node, in the format of `kvarter dev`.

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 use kvarter_local::NodeProcess;
+use rustix::fs::{major, minor};
 use tokio::process::Command;
 
 use super::{on, unable_as_root};
@@ -42,9 +43,9 @@ impl Throttle {
 
     /// Slows the writes of `process` to the disk of `directory`.
     pub(crate) fn slow(&self, process: &NodeProcess, directory: &Path) -> anyhow::Result<()> {
-        let (major, minor) = device(on(directory, std::fs::metadata(directory))?.dev());
+        let device = on(directory, std::fs::metadata(directory))?.dev();
         on(&self.group, std::fs::create_dir_all(&self.group))?;
-        self.write(LIMIT, &format!("{major}:{minor} {WRITES_PER_S}"))?;
+        self.write(LIMIT, &format!("{}:{} {WRITES_PER_S}", major(device), minor(device)))?;
         self.write(PROCESSES, &process.pid.to_string())
     }
 
@@ -76,23 +77,5 @@ impl Throttle {
     fn write(&self, name: &str, text: &str) -> anyhow::Result<()> {
         let path = self.group.join(name);
         on(&path, std::fs::write(&path, text))
-    }
-}
-
-/// Major and minor number, as Linux encodes them.
-fn device(packed: u64) -> (u64, u64) {
-    let major = ((packed >> 8) & 0xfff) | ((packed >> 32) & !0xfff);
-    (major, (packed & 0xff) | ((packed >> 12) & !0xff))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn device_numbers_are_unpacked() {
-        assert_eq!(device(65_024), (254, 0));
-        assert_eq!(device((7 << 8) | 3), (7, 3));
-        assert_eq!(device((259 << 8) | (1 << 20) | 2), (259, 258));
     }
 }

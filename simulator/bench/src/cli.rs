@@ -20,7 +20,6 @@ use clap::{Args, Parser, Subcommand};
 use jiff::civil::Date;
 use kvarter_api::{Client, Profile};
 use kvarter_simulator::ReplaySpan;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
@@ -128,18 +127,11 @@ impl SpanArgs {
 fn stop_token(after: Option<Duration>, tasks: &mut tokio::task::JoinSet<()>) -> anyhow::Result<CancellationToken> {
     let stop = CancellationToken::new();
     let cancel = stop.clone();
-    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    let signal = kvarter_kit::stop_signal()?;
     tasks.spawn(async move {
-        let timer = async {
-            match after {
-                Some(after) => tokio::time::sleep(after).await,
-                None => std::future::pending().await,
-            }
-        };
         tokio::select! {
-            _ = interrupt.recv() => {}
-            _ = terminate.recv() => {}
-            () = timer => {}
+            () = signal => {}
+            () = tokio::time::sleep(after.unwrap_or(Duration::MAX)) => {}
         }
         cancel.cancel();
     });

@@ -18,87 +18,46 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use kvarter_api::{ApiError, ConnectError, ProfileError};
-use kvarter_local::{FleetError, NotFormed};
-use kvarter_simulator::EnrollError;
-
-use crate::load::LoadError;
-use crate::resources::UsageError;
 use etcd::EtcdCluster;
 use kvarter::{ClusterSize, KvarterCluster};
 pub(crate) use plan::ComparePlan;
 use plan::Measurement;
-use report::{Comparison, Contrast, Round};
+use report::{Comparison, Contrast};
 use system::{Clients, System};
 pub(crate) use turn::{PhaseFigures, RequestShape};
 
 /// Maximum time until a system accepts writes after its processes were started.
 const START_MAX: Duration = Duration::from_secs(180);
 
+/// Failures that several steps have in common.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CompareError {
-    #[error("there is no program {}: {hint}", program.display())]
-    NoProgram { program: PathBuf, hint: &'static str },
-    #[error("cannot start {}", program.display())]
-    NotStarted { program: PathBuf, source: io::Error },
-    #[error("a process ended unexpectedly; its log is {}", log.display())]
-    Ended { log: PathBuf },
     #[error("{system} accepted no writes within {} s; its logs are in {}", START_MAX.as_secs(), log.display())]
     NotReady { system: &'static str, log: PathBuf },
-    #[error("kvarter cannot be measured; its logs are in {}", log.display())]
-    NotFormed { log: PathBuf, source: NotFormed },
     #[error("cannot use {}", dir.display())]
     Directory { dir: PathBuf, source: io::Error },
-    #[error("an address or a certificate of etcd cannot be used")]
-    Channel(#[source] tonic::transport::Error),
     #[error("{system} acknowledged no writes")]
     NoWrites { system: &'static str },
-    #[error("kvarter's catalog does not have the devices of the comparison")]
-    CatalogMismatch,
     #[error("a write failed: {0}")]
     Write(String),
-    #[error(transparent)]
-    Load(#[from] LoadError),
-    #[error(transparent)]
-    Enroll(#[from] EnrollError),
-    #[error(transparent)]
-    Api(#[from] ApiError),
-    #[error(transparent)]
-    Connect(#[from] ConnectError),
-    #[error(transparent)]
-    Fleet(#[from] FleetError),
-    #[error(transparent)]
-    Profile(#[from] ProfileError),
-    #[error(transparent)]
-    Usage(#[from] UsageError),
-}
-
-pub trait Tell {
-    fn tell(&mut self, news: &str);
-}
-
-impl<F: FnMut(&str)> Tell for F {
-    fn tell(&mut self, news: &str) {
-        self(news);
-    }
 }
 
 impl ComparePlan {
     /// Runs the comparison, which takes some minutes. All processes that it started have ended when it returns.
-    pub(crate) async fn run(&self, tell: &mut impl Tell) -> Result<Comparison, CompareError> {
+    pub(crate) async fn run(&self, tell: &mut impl FnMut(&str)) -> anyhow::Result<Comparison> {
         process::find(&self.kvarter, kvarter::HINT).await?;
         process::find(&self.etcd, etcd::HINT).await?;
         let mut comparison = Comparison::new(self);
         let certificates = self.certificates().await?;
         let has_turns = self.measures(Measurement::Rates) || self.measures(Measurement::Failover);
         if self.measures(Measurement::Rates) {
-            tell.tell("searching for the best number of clients for each system");
+            tell("searching for the best number of clients for each system");
             let kvarter = on(self.kvarter().await?, async |it| turn::search(it, self, false, tell).await).await?;
             let etcd = on(self.etcd(&certificates).await?, async |it| turn::search(it, self, true, tell).await).await?;
             comparison.shapes = Some(Contrast { kvarter, etcd });
         }
         for number in 1..=if has_turns { self.rounds } else { 0 } {
-            tell.tell(&format!("round {number} of {}", self.rounds));
+            tell(&format!("round {number} of {}", self.rounds));
             let of_etcd = comparison.shapes.as_ref().map(|shapes| &shapes.etcd);
             let of_kvarter = comparison.shapes.as_ref().map(|shapes| &shapes.kvarter);
             let etcd =
@@ -106,33 +65,33 @@ impl ComparePlan {
             let first = etcd.rates.as_ref();
             let kvarter =
                 on(self.kvarter().await?, async |it| turn::take(it, self, of_kvarter, first, tell).await).await?;
-            comparison.rounds.push(Round { etcd, kvarter });
+            comparison.rounds.push(Contrast { etcd, kvarter });
         }
         for number in 1..=if self.measures(Measurement::Entries) { self.entries_rounds() } else { 0 } {
             let clients = Clients::new(plan::BATCH_CLIENTS, self.entries, self.payload);
-            tell.tell(&format!("{} entries, round {number} of {}", clients.devices, self.entries_rounds()));
+            tell(&format!("{} entries, round {number} of {}", clients.devices, self.entries_rounds()));
             let etcd = on(self.etcd(&certificates).await?, async |it| entries::measure(it, &clients).await).await?;
-            tell.tell(&format!("etcd: {etcd}"));
+            tell(&format!("etcd: {etcd}"));
             let kvarter = on(self.kvarter().await?, async |it| entries::measure(it, &clients).await).await?;
-            tell.tell(&format!("kvarter: {kvarter}"));
+            tell(&format!("kvarter: {kvarter}"));
             comparison.entries.push(Contrast { etcd, kvarter });
         }
         Ok(comparison)
     }
 
-    async fn kvarter(&self) -> Result<KvarterCluster, CompareError> {
+    async fn kvarter(&self) -> anyhow::Result<KvarterCluster> {
         let size = ClusterSize { nodes: plan::NODES, shards: self.shards };
         KvarterCluster::start(&self.kvarter, &self.data.join(KvarterCluster::NAME), size).await
     }
 
-    async fn etcd(&self, certificates: &Path) -> Result<EtcdCluster, CompareError> {
+    async fn etcd(&self, certificates: &Path) -> anyhow::Result<EtcdCluster> {
         let certificates = (!self.plain_etcd).then_some(certificates);
         EtcdCluster::start(&self.etcd, &self.data.join(EtcdCluster::NAME), certificates).await
     }
 
     /// Certificates for etcd, copied from a Kvarter cluster that is started only for this, because each turn of Kvarter
     /// creates new ones.
-    async fn certificates(&self) -> Result<PathBuf, CompareError> {
+    async fn certificates(&self) -> anyhow::Result<PathBuf> {
         let kept = self.data.join("tls");
         make_empty(&kept)?;
         if self.plain_etcd {
@@ -154,20 +113,17 @@ impl ComparePlan {
 }
 
 /// Measures a system. Its processes have stopped in order when this returns.
-async fn on<S: System, T>(
-    mut system: S,
-    measure: impl AsyncFnOnce(&mut S) -> Result<T, CompareError>,
-) -> Result<T, CompareError> {
+async fn on<S: System, T>(mut system: S, measure: impl AsyncFnOnce(&mut S) -> anyhow::Result<T>) -> anyhow::Result<T> {
     let measured = measure(&mut system).await?;
     system.pause().await?;
     Ok(measured)
 }
 
 /// Creates `dir`, or removes its content.
-pub(crate) fn make_empty(dir: &Path) -> Result<(), CompareError> {
+pub(crate) fn make_empty(dir: &Path) -> anyhow::Result<()> {
     let failed = |source| CompareError::Directory { dir: dir.to_owned(), source };
     if dir.exists() {
         std::fs::remove_dir_all(dir).map_err(failed)?;
     }
-    std::fs::create_dir_all(dir).map_err(failed)
+    Ok(std::fs::create_dir_all(dir).map_err(failed)?)
 }

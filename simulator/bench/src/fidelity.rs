@@ -1,6 +1,6 @@
 //! Compares the simulated city with measured data: the same statistics of both, and their distance as a number.
 //!
-//! Start at [`Fidelity::of`]. `measured` reads the files, `simulated` runs a city with the same devices at the same
+//! Start at [`all_fits`]. `measured` reads the files, `simulated` runs a city with the same devices at the same
 //! season and without faults, `figures` computes the statistics of both, `page` draws them. Curves that were derived
 //! from a file match it by design. The comparison shows that the devices' reports still match.
 mod figures;
@@ -12,6 +12,8 @@ use std::path::Path;
 
 use kvarter_simulator::ReplayError;
 use kvarter_simulator::recorded::{GARAGES, TRAFFIC};
+
+pub(crate) use page::page;
 
 /// How two statistics are compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,13 +29,11 @@ pub(crate) enum Measure {
 /// One statistic, measured and simulated.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Fit {
-    pub title: String,
+    pub title: &'static str,
     /// The file with the measured data.
     pub file: &'static str,
     pub unit: &'static str,
     pub measure: Measure,
-    /// Label of the plot's horizontal axis.
-    pub axis: &'static str,
     pub positions: Vec<f64>,
     pub measured: Vec<f64>,
     pub simulated: Vec<f64>,
@@ -41,30 +41,17 @@ pub(crate) struct Fit {
     pub distance: f64,
 }
 
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Fidelity {
-    pub fits: Vec<Fit>,
-}
-
-impl Fidelity {
-    /// Reads the files in `dir`, and simulates the city of `seed` for `days` days; its prices always cover a year.
-    pub(crate) fn of(dir: &Path, seed: u64, days: u32) -> Result<Self, ReplayError> {
-        let fits = [
-            fits(TRAFFIC, measured::traffic(dir)?, simulated::traffic(seed, days)),
-            fits(GARAGES, measured::garages(dir)?, simulated::garages(seed, days)),
-            fits(measured::BINS, measured::bins(dir)?, simulated::bins(seed, days)),
-            fits(measured::SESSIONS, measured::sessions(dir)?, simulated::sessions(seed, days)),
-            fits(measured::PRICES, measured::prices(dir)?, simulated::prices(seed)),
-            fits(measured::WATER, measured::water(dir)?, simulated::water(seed, days)),
-        ]
-        .concat();
-        Ok(Self { fits })
-    }
-
-    /// One self-contained page.
-    pub(crate) fn page(&self) -> String {
-        page::page(&self.fits)
-    }
+/// Reads the files in `dir`, and simulates the city of `seed` for `days` days; its prices always cover a year.
+pub(crate) fn all_fits(dir: &Path, seed: u64, days: u32) -> Result<Vec<Fit>, ReplayError> {
+    let by_file = [
+        fits(TRAFFIC, measured::traffic(dir)?, simulated::traffic(seed, days)),
+        fits(GARAGES, measured::garages(dir)?, simulated::garages(seed, days)),
+        fits(measured::BINS, measured::bins(dir)?, simulated::bins(seed, days)),
+        fits(measured::SESSIONS, measured::sessions(dir)?, simulated::sessions(seed, days)),
+        fits(measured::PRICES, measured::prices(dir)?, simulated::prices(seed)),
+        fits(measured::WATER, measured::water(dir)?, simulated::water(seed, days)),
+    ];
+    Ok(by_file.concat())
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -129,37 +116,20 @@ fn fits(file: &'static str, measured: Vec<Figure>, simulated: Vec<Figure>) -> Ve
 }
 
 fn compare(file: &'static str, figure: Figure, simulated: Content) -> Fit {
-    let hours = || (0..24_u32).map(f64::from).collect();
-    let (measure, axis, positions, measured, simulated): (_, _, Vec<f64>, Vec<f64>, Vec<f64>) =
-        match (figure.content, simulated) {
-            (Content::Values(measured), Content::Values(simulated)) => {
-                let percents: Vec<f64> = (1..20_u32).map(|step| f64::from(step) * 5.0).collect();
-                let (own, theirs) = (sorted(measured), sorted(simulated));
-                let distance = largest_gap(&own, &theirs);
-                let read = |values: &[f64]| percents.iter().map(|percent| quantile(values, *percent)).collect();
-                let (measured, simulated) = (read(&own), read(&theirs));
-                return Fit {
-                    title: figure.title.to_owned(),
-                    file,
-                    unit: figure.unit,
-                    measure: Measure::Distribution,
-                    axis: "percent of values below",
-                    positions: percents,
-                    measured,
-                    simulated,
-                    distance,
-                };
-            }
-            (Content::HourShares(measured), Content::HourShares(simulated) | Content::Hours(simulated)) => {
-                (Measure::Shares, "local hour", hours(), measured.shares(), simulated.shares())
-            }
-            (Content::Hours(measured), Content::Hours(simulated) | Content::HourShares(simulated)) => {
-                (Measure::Profile, "local hour", hours(), measured.means(), simulated.means())
-            }
-            (Content::Values(_) | Content::Hours(_) | Content::HourShares(_), _) => {
-                (Measure::Profile, "", Vec::new(), Vec::new(), Vec::new())
-            }
-        };
+    let Figure { title, unit, content } = figure;
+    let (measure, measured, simulated) = match (content, simulated) {
+        (Content::Values(measured), Content::Values(simulated)) => {
+            let positions: Vec<f64> = (1..20_u32).map(|step| f64::from(step) * 5.0).collect();
+            let (own, theirs) = (sorted(measured), sorted(simulated));
+            let distance = largest_gap(&own, &theirs);
+            let read = |values: &[f64]| positions.iter().map(|percent| quantile(values, *percent)).collect();
+            let (measured, simulated) = (read(&own), read(&theirs));
+            return Fit { title, file, unit, measure: Measure::Distribution, positions, measured, simulated, distance };
+        }
+        (Content::HourShares(own), Content::HourShares(theirs)) => (Measure::Shares, own.shares(), theirs.shares()),
+        (Content::Hours(own), Content::Hours(theirs)) => (Measure::Profile, own.means(), theirs.means()),
+        _ => unreachable!("one function of `figures` computes both sides"),
+    };
     let differences: f64 = measured.iter().zip(&simulated).map(|(one, other)| (one - other).abs()).sum();
     let distance = match measure {
         Measure::Shares => differences / 2.0,
@@ -169,8 +139,8 @@ fn compare(file: &'static str, figure: Figure, simulated: Content) -> Fit {
             if size > 0.0 { differences / size } else { 1.0 }
         }
     };
-    let title = figure.title.to_owned();
-    Fit { title, file, unit: figure.unit, measure, axis, positions, measured, simulated, distance }
+    let positions = (0..24_u32).map(f64::from).collect();
+    Fit { title, file, unit, measure, positions, measured, simulated, distance }
 }
 
 fn sorted(mut values: Vec<f64>) -> Vec<f64> {

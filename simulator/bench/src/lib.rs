@@ -1,7 +1,7 @@
 //! Measures a cluster and the simulated city: load, resources, a comparison with another system, and the benefit of
 //! services.
 //!
-//! Start at [`Load`] for load on a cluster, at [`Merit`] for the benefit of a service, at [`cli`] for all measurements.
+//! Start at [`Load`] for load on a cluster, at [`merit`] for the benefit of a service, at [`cli`] for all measurements.
 //! The played city comes from `kvarter-simulator`. Nothing here knows the inside of a node.
 pub mod cli;
 mod compare;
@@ -9,7 +9,7 @@ mod duration;
 mod fidelity;
 mod load;
 mod memory;
-mod merit;
+pub mod merit;
 mod mqtt_town;
 mod page;
 mod resources;
@@ -20,10 +20,6 @@ mod towns;
 pub use duration::parse_duration;
 pub use load::{
     Bits, Ledger, Load, LoadError, LoadOutcome, LoadPlan, LoadProgress, LoadReport, PlanError, Serial, Turns,
-};
-pub use merit::{
-    BuildingsPlan, BusesPlan, ChargingPlan, CongestionPlan, CostPlan, FleetPlan, HeatingPlan, HotSpotsPlan,
-    LightingPlan, MaintenancePlan, Merit, MeritError, ParkingPlan, SignalsPlan, TransformerPlan, WastePlan, WaterPlan,
 };
 pub use page::{Axis, Page, Plot};
 pub use resources::Usage;

@@ -32,13 +32,13 @@ pub(crate) use calls::CallReport;
 use commands::{CommandReport, Commands};
 use course::{Course, Pace, Phase};
 use gateway::{LaneOutcome, LoadGateway};
-use heard::LoadSecond;
+use heard::{Heard, LoadSecond};
 pub use ledger::{Bits, Ledger};
 pub(crate) use payload::Payload;
 pub use plan::{LoadPlan, PlanError};
 use reads::Reads;
 pub use report::{LoadOutcome, LoadProgress, LoadReport};
-pub(crate) use search::{RateSearch, Trial};
+pub(crate) use search::RateSearch;
 pub(crate) use study::{LoadPhase, LoadStudy, SearchResult};
 pub use turns::{Serial, Turns};
 
@@ -129,12 +129,8 @@ impl Load {
         mut progress: impl FnMut(LoadProgress),
     ) -> LoadOutcome {
         let one_by_one = |records_per_s| Phase {
-            pace: Pace::Steady { records_per_s },
-            records_per_request: 1,
-            records_max: 1,
             warm_up: self.warm_up,
-            duration: self.plan.duration,
-            patience,
+            ..Phase::new(Pace::Steady { records_per_s }, 1, self.plan.duration, patience)
         };
         let records_max = self.gateways.iter().map(LoadGateway::batch_readings_max).min().unwrap_or(1);
         let records_per_request = self.plan.readings_per_linger().clamp(1, records_max);
@@ -166,8 +162,8 @@ impl Load {
                     None => break,
                 },
                 _ = ticks.tick() => {
-                    let now = LoadProgress::new(course.elapsed(), &course.heard());
-                    progress(now);
+                    let Heard { sent, answered, .. } = *course.heard();
+                    progress(LoadProgress { elapsed: course.elapsed(), sent, acknowledged: answered });
                 }
             }
         }

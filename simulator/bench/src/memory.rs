@@ -5,16 +5,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use anyhow::{bail, ensure};
 use clap::Args;
-use kvarter_api::v1::{self, DesiredValue, PatchDesiredRequest, value};
-use kvarter_api::{ApiError, Client, GatewayEvent, GatewayEvents, GatewayOptions, GatewayStream};
-use kvarter_local::{Fleet, FleetError, NodeProcess};
-use kvarter_simulator::{EnrollError, open_attached, register_each, wall_clock};
+use futures::future::try_join_all;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use kvarter_api::{Client, GatewayEvent, GatewayEvents, GatewayOptions, v1};
+use kvarter_local::{Fleet, NodeProcess};
+use kvarter_simulator::{open_attached, register_each, setting, wall_clock};
 use serde::Serialize;
-use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::compare::Tell;
 use crate::resources::{Usage, UsageError};
 
 const KIND: &str = "building";
@@ -53,44 +53,24 @@ pub(crate) struct MemoryFigures {
     pub active_bytes: f64,
 }
 
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum MemoryError {
-    #[error("--active is {active}, but there are only {devices} devices")]
-    TooManyActive { active: usize, devices: usize },
-    #[error(transparent)]
-    Enroll(#[from] EnrollError),
-    #[error(transparent)]
-    Api(#[from] ApiError),
-    #[error(transparent)]
-    Fleet(#[from] FleetError),
-    #[error(transparent)]
-    Usage(#[from] UsageError),
-    #[error("only {told} of {active} devices received their desired value within {} s", TOLD_MAX.as_secs())]
-    NotTold { told: usize, active: usize },
-    #[error("a gateway stream ended")]
-    StreamEnded,
-}
-
 impl MemoryPlan {
     /// Registers new devices in the cluster of `client`, whose processes are `fleet`. They stay registered.
     pub(crate) async fn run(
         &self,
         client: &Client,
         fleet: &Fleet,
-        tell: &mut impl Tell,
-    ) -> Result<MemoryFigures, MemoryError> {
+        tell: &mut impl FnMut(&str),
+    ) -> anyhow::Result<MemoryFigures> {
         let Self { devices, active } = *self;
-        if active > devices {
-            return Err(MemoryError::TooManyActive { active, devices });
-        }
+        ensure!(active <= devices, "--active is {active}, but there are only {devices} devices");
         let run = format!("{:x}", wall_clock().as_microsecond());
         let name = |number: usize| format!("districts/memory-{run}-{}/devices/{number}", number / DEVICES_PER_DISTRICT);
         let before = settled(fleet).await?;
         let device = |number| v1::Device { name: name(number), kind: KIND.to_owned(), ..v1::Device::default() };
         register_each(client, (0..devices).map(device)).await?;
         let registered = settled(fleet).await?;
-        let idle_bytes = per(registered - before, devices) / precise(fleet.nodes()?.len());
-        tell.tell(&format!("{devices} registered devices: {idle_bytes:.0} bytes each in a replica"));
+        let idle_bytes = per(registered - before, devices) / fleet.nodes()?.len() as f64;
+        tell(&format!("{devices} registered devices: {idle_bytes:.0} bytes each in a replica"));
 
         let names: Vec<String> = (0..active).map(name).collect();
         let mut streams = Vec::new();
@@ -100,58 +80,38 @@ impl MemoryPlan {
         }
         let connected = settled(fleet).await?;
         let connected_bytes = per(connected - registered, active);
-        tell.tell(&format!("{active} of them connected: {connected_bytes:.0} bytes more each"));
+        tell(&format!("{active} of them connected: {connected_bytes:.0} bytes more each"));
 
-        let mut listening = JoinSet::new();
-        for ((stream, events), names) in streams.into_iter().zip(names.chunks(DEVICES_PER_STREAM)) {
-            listening.spawn(all_told(stream, events, names.len()));
-        }
-        order(client, names).await?;
-        // The streams stay open until everything is measured.
-        let mut held = Vec::new();
-        while let Some(told) = listening.join_next().await {
-            held.push(told.expect("a listener does not panic and is not aborted")?);
-        }
+        let listening = streams.iter_mut().zip(names.chunks(DEVICES_PER_STREAM));
+        let listening = try_join_all(listening.map(|((_, events), names)| all_told(events, names.len())));
+        tokio::try_join!(order(client, &names), listening)?;
         let active_bytes = per(settled(fleet).await? - connected, active);
-        tell.tell(&format!("{active} of them active: {active_bytes:.0} bytes more each"));
-        drop(held);
+        tell(&format!("{active} of them active: {active_bytes:.0} bytes more each"));
+        // The streams stay open until everything is measured.
+        drop(streams);
         let nodes = fleet.nodes()?.len();
         Ok(MemoryFigures { devices, active, nodes, idle_bytes, connected_bytes, active_bytes })
     }
 }
 
 /// Anonymous memory of all nodes together, after waiting for it to settle.
-async fn settled(fleet: &Fleet) -> Result<f64, MemoryError> {
+async fn settled(fleet: &Fleet) -> anyhow::Result<f64> {
     sleep(SETTLING).await;
     let of = |node: NodeProcess| Ok(Usage::of(node.pid)?.anonymous_bytes);
     let bytes: Vec<u64> = fleet.nodes()?.into_iter().map(of).collect::<Result<_, UsageError>>()?;
-    Ok(bytes.into_iter().map(|bytes| precise(usize::try_from(bytes).unwrap_or(usize::MAX))).sum())
+    Ok(bytes.into_iter().map(|bytes| bytes as f64).sum())
 }
 
 /// Sets a desired value for each device.
-async fn order(client: &Client, names: Vec<String>) -> Result<(), MemoryError> {
-    let (mut waiting, mut calls) = (names.into_iter(), JoinSet::new());
-    loop {
-        while calls.len() < CALLS_MAX
-            && let Some(name) = waiting.next()
-        {
-            let client = client.clone();
-            let value = v1::Value { kind: Some(value::Kind::Number(SETPOINT)) };
-            let set = vec![DesiredValue { attribute: ATTRIBUTE.to_owned(), value: Some(value), ..Default::default() }];
-            let request = PatchDesiredRequest { name, set, ..PatchDesiredRequest::default() };
-            calls.spawn(async move { client.patch_desired(request).await });
-        }
-        let Some(ended) = calls.join_next().await else { return Ok(()) };
-        ended.expect("a call does not panic and is not aborted")?;
-    }
+async fn order(client: &Client, names: &[String]) -> anyhow::Result<()> {
+    let calls = stream::iter(names).map(|name| client.patch_desired(setting(name, [(ATTRIBUTE, SETPOINT.into())])));
+    let mut answers = calls.buffer_unordered(CALLS_MAX);
+    while answers.try_next().await?.is_some() {}
+    Ok(())
 }
 
-/// Waits until this many devices of a stream have received a desired value, and returns the stream.
-async fn all_told(
-    stream: GatewayStream,
-    mut events: GatewayEvents,
-    devices: usize,
-) -> Result<(GatewayStream, GatewayEvents), MemoryError> {
+/// Waits until this many devices of a stream have received a desired value.
+async fn all_told(events: &mut GatewayEvents, devices: usize) -> anyhow::Result<()> {
     let mut told = BTreeSet::new();
     let listening = async {
         while told.len() < devices {
@@ -161,22 +121,17 @@ async fn all_told(
                 }
                 Some(GatewayEvent::Failed(error)) => return Err(error.into()),
                 Some(_) => {}
-                None => return Err(MemoryError::StreamEnded),
+                None => bail!("a gateway stream ended"),
             }
         }
         Ok(())
     };
-    match timeout(TOLD_MAX, listening).await {
-        Ok(heard) => heard.map(|()| (stream, events)),
-        Err(_elapsed) => Err(MemoryError::NotTold { told: told.len(), active: devices }),
-    }
+    let Ok(heard) = timeout(TOLD_MAX, listening).await else {
+        bail!("only {} of {devices} devices received their desired value within {} s", told.len(), TOLD_MAX.as_secs());
+    };
+    heard
 }
 
 fn per(bytes: f64, devices: usize) -> f64 {
-    bytes / precise(devices.max(1))
-}
-
-#[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53")]
-fn precise(count: usize) -> f64 {
-    count as f64
+    bytes / devices.max(1) as f64
 }

@@ -4,59 +4,41 @@
 //! Start at [`Merit`]. Each service has a file that defines what is played and measured, such as `lighting`; the common
 //! part is here. Results come from the simulated world where possible, not from the service. `faults` measures
 //! whether a service is safe with faulty devices.
-mod buildings;
-mod buses;
-mod charging;
-mod congestion;
-mod cost;
+pub mod buildings;
+pub mod buses;
+pub mod charging;
+pub mod congestion;
+pub mod cost;
 mod detection;
 mod dispatch;
 mod faults;
-mod fleet;
-mod heating;
-mod hot_spots;
-mod lighting;
+pub mod fleet;
+pub mod heating;
+pub mod hot_spots;
+pub mod lighting;
 mod lock_step;
-mod maintenance;
-mod parking;
+pub mod maintenance;
+pub mod parking;
 mod playback;
-mod signals;
-mod transformer;
-mod waste;
-mod water;
+pub mod signals;
+pub mod transformer;
+pub mod waste;
+pub mod water;
 
 use std::fmt;
-use std::path::PathBuf;
 use std::time::Duration;
 
+use anyhow::{Context as _, anyhow, bail};
 use jiff::civil::Date;
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::{ApiError, Client, DistrictName, SendError, v1};
-use kvarter_simulator::{
-    CityOptions, Dials, EnrollError, PlayEnded, PlayError, PlayOptions, PlayReport, Player, Preset, RecordedBinsError,
-    ReplayError, Speed, Steps, World,
-};
+use kvarter_api::{Client, DistrictName, v1};
+use kvarter_kit::or_empty;
+use kvarter_simulator::{CityOptions, Dials, PlayOptions, PlayReport, Player, Preset, Speed, Steps, World, setting};
 use serde_json::{Map, Value, json};
 use tokio::time::{Instant, sleep};
 
-use crate::compare::Tell;
 use crate::page::{Page, Plot};
-pub use buildings::BuildingsPlan;
-pub use buses::BusesPlan;
-pub use charging::ChargingPlan;
-pub use congestion::CongestionPlan;
-pub use cost::CostPlan;
 pub(crate) use faults::{Plant, plants};
-pub use fleet::FleetPlan;
-pub use heating::HeatingPlan;
-pub use hot_spots::HotSpotsPlan;
-pub use lighting::LightingPlan;
-pub use maintenance::MaintenancePlan;
-pub use parking::ParkingPlan;
-pub use signals::SignalsPlan;
-pub use transformer::TransformerPlan;
-pub use waste::WastePlan;
-pub use water::WaterPlan;
 
 /// Without commands there is nothing to wait for within an hour.
 const STEP_WITHOUT: SignedDuration = SignedDuration::from_hours(1);
@@ -103,44 +85,17 @@ impl Figure {
     }
 }
 
+/// Failures that several measurements have in common.
 #[derive(Debug, thiserror::Error)]
 pub enum MeritError {
     #[error("{day} is not over yet: choose an earlier day, since a cluster refuses readings from the future")]
     DayNotOver { day: Date },
-    #[error("district {district} has no service `{service}` after {} s", SERVICE_MAX.as_secs())]
-    NoService { district: String, service: &'static str },
     #[error("the simulated districts have no {kind}: choose another seed")]
     NoDevice { kind: &'static str },
-    #[error("service `{service}` does not report `{figure}`")]
-    NoFigure { service: &'static str, figure: &'static str },
     #[error("service `{service}` has not used what was reported by {at} after {} s", SETTLE_MAX.as_secs())]
     Behind { service: &'static str, at: Timestamp },
     #[error("the simulation had {errors} errors, and {unanswered} readings were not acknowledged")]
     NotPlayed { errors: u64, unanswered: u64 },
-    #[error(
-        "the cluster has vehicles already, for which the service would plan too: start one with `kvarter dev --idle --clean`"
-    )]
-    OtherVehicles,
-    #[error(
-        "the cluster has services already, whose modes this would change: start one with `kvarter dev --idle --clean`"
-    )]
-    OtherServices,
-    #[error(transparent)]
-    Bins(#[from] RecordedBinsError),
-    #[error("{} has readings of less than four days", file.display())]
-    TooFewDays { file: PathBuf },
-    #[error(transparent)]
-    Enroll(#[from] EnrollError),
-    #[error(transparent)]
-    Send(#[from] SendError),
-    #[error(transparent)]
-    Replay(#[from] ReplayError),
-    #[error(transparent)]
-    Ended(#[from] PlayEnded),
-    #[error(transparent)]
-    Play(#[from] PlayError),
-    #[error(transparent)]
-    Api(#[from] ApiError),
 }
 
 /// Whether the service controls devices in this play.
@@ -162,7 +117,7 @@ struct Scene {
     service: &'static str,
     world: World,
     /// Settings of the service.
-    settings: Vec<(&'static str, v1::value::Kind)>,
+    settings: Vec<(&'static str, v1::Value)>,
     /// Where the service must exist, and becomes automatic in a play with it.
     districts: Vec<String>,
     /// Until this time the service only advises.
@@ -174,11 +129,10 @@ struct Scene {
 
 impl Scene {
     /// Plays it as fast as devices execute commands. The devices stay registered.
-    async fn play(self, client: &Client, turn: Turn, tell: &mut impl Tell) -> Result<PlayReport, MeritError> {
+    async fn play(self, client: &Client, turn: Turn, tell: &mut impl FnMut(&str)) -> anyhow::Result<PlayReport> {
         let Self { service, world, mut settings, districts, from, until, step } = self;
         let (mut at, mut told) = (world.start(), Instant::now());
-        let options = PlayOptions { speed: Speed::Max, gateways: LANES, patience: PATIENCE };
-        let mut play = Box::pin(Player::prepare(client, world, options)).await?.in_steps();
+        let mut play = in_steps(client, world, LANES).await?;
         settings.push(mode("advise"));
         set(client, service, &districts, &settings).await?;
         while at < until {
@@ -194,52 +148,48 @@ impl Scene {
             if told.elapsed() >= NEWS_INTERVAL {
                 told = Instant::now();
                 let how = if steers { "controls" } else { "observes" };
-                tell.tell(&format!("{service} {how}, {at}: {} commands", play.orders()));
+                tell(&format!("{service} {how}, {at}: {} commands", play.orders()));
             }
         }
         end(play).await
     }
 }
 
+/// Registers the devices of `world`, and attaches them to so many gateways.
+async fn in_steps(client: &Client, world: World, gateways: u32) -> anyhow::Result<Steps> {
+    let options = PlayOptions { speed: Speed::Max, gateways, patience: PATIENCE };
+    Ok(Box::pin(Player::prepare(client, world, options)).await?.in_steps())
+}
+
 /// Ends a play, which must have had no errors.
-async fn end(play: Steps) -> Result<PlayReport, MeritError> {
+async fn end(play: Steps) -> anyhow::Result<PlayReport> {
     let report = Box::pin(play.end()).await;
     if report.errors > 0 || report.readings_unanswered > 0 {
-        return Err(MeritError::NotPlayed { errors: report.errors, unanswered: report.readings_unanswered });
+        bail!(MeritError::NotPlayed { errors: report.errors, unanswered: report.readings_unanswered });
     }
     Ok(report)
 }
 
-fn mode(name: &str) -> (&'static str, v1::value::Kind) {
-    ("mode", v1::value::Kind::Text(name.to_owned()))
+fn mode(name: &str) -> (&'static str, v1::Value) {
+    ("mode", name.into())
 }
 
 /// Applies the settings to the service in all `districts`, as soon as it exists.
 async fn set(
     client: &Client,
-    service: &'static str,
+    service: &str,
     districts: &[String],
-    settings: &[(&'static str, v1::value::Kind)],
-) -> Result<(), MeritError> {
+    settings: &[(&str, v1::Value)],
+) -> anyhow::Result<()> {
     for district in districts {
         set_twin(client, service_of(client, district, service).await?, settings).await?;
     }
     Ok(())
 }
 
-async fn set_twin(
-    client: &Client,
-    twin: v1::Twin,
-    settings: &[(&'static str, v1::value::Kind)],
-) -> Result<(), MeritError> {
+async fn set_twin(client: &Client, twin: v1::Twin, settings: &[(&str, v1::Value)]) -> anyhow::Result<()> {
     let name = twin.device.unwrap_or_default().name;
-    let wish = |(attribute, kind): &(&'static str, v1::value::Kind)| v1::DesiredValue {
-        attribute: (*attribute).to_owned(),
-        value: Some(v1::Value { kind: Some(kind.clone()) }),
-        ..Default::default()
-    };
-    let set = settings.iter().map(wish).collect();
-    client.patch_desired(v1::PatchDesiredRequest { name, set, ..Default::default() }).await?;
+    client.patch_desired(setting(&name, settings.to_vec())).await?;
     Ok(())
 }
 
@@ -250,16 +200,12 @@ fn step(text: &str) -> Result<SignedDuration, String> {
 }
 
 /// The twin of a service, as soon as it exists.
-async fn service_of(client: &Client, district: &str, service: &'static str) -> Result<v1::Twin, MeritError> {
-    let no_service = || MeritError::NoService { district: district.to_owned(), service };
+async fn service_of(client: &Client, district: &str, service: &str) -> anyhow::Result<v1::Twin> {
+    let no_service = || anyhow!("district {district} has no service `{service}` after {} s", SERVICE_MAX.as_secs());
     let name = DistrictName::new(district).map_err(|_malformed| no_service())?;
     let give_up = Instant::now() + SERVICE_MAX;
     loop {
-        let own = match client.services(Some(&name), Duration::ZERO).await {
-            // The district of the whole city begins with its first service.
-            Err(error) if error.is_not_found() => Vec::new(),
-            own => own?,
-        };
+        let own = or_empty(client.services(Some(&name), Duration::ZERO).await)?;
         if let Some(twin) =
             own.into_iter().find(|twin| twin.device.as_ref().is_some_and(|device| device.kind == service))
         {
@@ -273,7 +219,7 @@ async fn service_of(client: &Client, district: &str, service: &'static str) -> R
 }
 
 /// What services report after a play, once it no longer changes: they store it some time after the last reading.
-async fn settled<T: PartialEq>(mut look: impl AsyncFnMut() -> Result<T, MeritError>) -> Result<T, MeritError> {
+async fn settled<T: PartialEq>(mut look: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
     let give_up = Instant::now() + SETTLE_MAX;
     let mut before = None;
     loop {
@@ -287,21 +233,17 @@ async fn settled<T: PartialEq>(mut look: impl AsyncFnMut() -> Result<T, MeritErr
 }
 
 /// A number that a service reports.
-fn number_of(
-    reported: &[v1::ReportedAttribute],
-    service: &'static str,
-    figure: &'static str,
-) -> Result<f64, MeritError> {
+fn number_of(reported: &[v1::ReportedAttribute], service: &str, figure: &str) -> anyhow::Result<f64> {
     let said = reported.iter().find(|said| said.attribute == figure).and_then(|said| said.value.as_ref());
-    match said.and_then(|value| value.kind.as_ref()) {
-        Some(v1::value::Kind::Number(number)) => Ok(*number),
-        #[expect(clippy::cast_precision_loss, reason = "services count devices and minutes")]
-        Some(v1::value::Kind::Integer(integer)) => Ok(*integer as f64),
-        _ => Err(MeritError::NoFigure { service, figure }),
-    }
+    said.and_then(v1::Value::number).with_context(|| format!("service `{service}` does not report `{figure}`"))
 }
 
 impl Merit {
+    /// A result without plots.
+    fn new(service: &'static str, played: String, ways: &[&'static str], figures: Vec<Figure>) -> Self {
+        Self { service, played, ways: ways.to_vec(), figures, plots: Vec::new() }
+    }
+
     /// A result of one variant.
     pub fn value(&self, figure: &str, way: &str) -> Option<f64> {
         let place = self.ways.iter().position(|known| *known == way)?;

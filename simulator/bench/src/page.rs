@@ -4,8 +4,6 @@
 mod plot;
 mod street_plan;
 
-use std::fmt::Write;
-
 pub use plot::{Axis, Plot};
 pub(crate) use street_plan::StreetPlan;
 
@@ -36,11 +34,11 @@ impl Page {
     }
 
     pub fn heading(&mut self, words: &str) {
-        self.append(format_args!("<h2>{}</h2>\n", escaped(words)));
+        self.html += &format!("<h2>{}</h2>\n", escaped(words));
     }
 
     pub fn paragraph(&mut self, words: &str) {
-        self.append(format_args!("<p>{}</p>\n", escaped(words)));
+        self.html += &format!("<p>{}</p>\n", escaped(words));
     }
 
     /// The first row is the header.
@@ -48,7 +46,7 @@ impl Page {
         self.html.push_str("<table>\n");
         for (row, cell) in rows.iter().zip(std::iter::once("th").chain(std::iter::repeat("td"))) {
             let cells: String = row.iter().map(|words| format!("<{cell}>{}</{cell}>", escaped(words))).collect();
-            self.append(format_args!("<tr>{cells}</tr>\n"));
+            self.html += &format!("<tr>{cells}</tr>\n");
         }
         self.html.push_str("</table>\n");
     }
@@ -64,10 +62,6 @@ impl Page {
     pub fn finish(mut self) -> String {
         self.html.push_str("</html>\n");
         self.html
-    }
-
-    fn append(&mut self, words: std::fmt::Arguments<'_>) {
-        self.html.write_fmt(words).expect("a string takes what is written to it");
     }
 }
 

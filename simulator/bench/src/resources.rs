@@ -7,14 +7,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 use std::{fs, io};
 
-use serde::Serialize;
 pub(crate) use watch::{UsagePoint, UsageWatch};
 
 /// Resources that one process has used so far.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Usage {
     /// Processor time, user and system, all threads.
-    #[serde(rename = "cpu_s", serialize_with = "crate::resources::as_seconds")]
     pub cpu: Duration,
     pub resident_bytes: u64,
     /// Resident bytes that are not file pages, so they cannot be dropped and read again.
@@ -69,10 +67,6 @@ fn kibibytes(text: &str, field: &str) -> Option<u64> {
 fn number(text: &str, field: &str) -> Option<u64> {
     let rest = text.lines().find_map(|line| line.strip_prefix(field))?;
     rest.split_whitespace().next()?.parse().ok()
-}
-
-pub(crate) fn as_seconds<S: serde::Serializer>(time: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_f64(time.as_secs_f64())
 }
 
 #[cfg(test)]

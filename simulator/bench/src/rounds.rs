@@ -87,14 +87,7 @@ impl Rounds {
                 Some(GatewayEvent::Acknowledged(acknowledgement)) => return Ok(self.take(&acknowledgement)),
                 Some(GatewayEvent::Failed(error)) => return Err(RoundsError::Failed(error)),
                 None => return Err(SendError::Ended.into()),
-                Some(
-                    GatewayEvent::Command(_)
-                    | GatewayEvent::Desired(_)
-                    | GatewayEvent::Moving
-                    | GatewayEvent::Disconnected(_)
-                    | GatewayEvent::Resumed { .. }
-                    | GatewayEvent::Detached { .. },
-                ) => {}
+                Some(_) => {}
             }
         }
     }

@@ -19,7 +19,7 @@ use crate::compare::kvarter::{ClusterSize, KvarterCluster};
 use crate::compare::plan::beside_this_program;
 use crate::compare::system::{Clients, System};
 use crate::compare::turn::measure;
-use crate::compare::{CompareError, PhaseFigures, RequestShape, Tell};
+use crate::compare::{PhaseFigures, RequestShape};
 use crate::duration::parse_duration;
 use crate::load::Payload;
 use crate::load::course::Pace;
@@ -100,7 +100,7 @@ pub(crate) struct ClusterFigures {
     pub phase: PhaseFigures,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct Scale {
     pub processors: usize,
     pub clients: usize,
@@ -120,7 +120,7 @@ pub(crate) struct Scale {
 
 impl ScalePlan {
     /// Runs all measurements, cluster after cluster, which takes some minutes.
-    pub(crate) async fn run(&self, tell: &mut impl Tell) -> Result<Scale, CompareError> {
+    pub(crate) async fn run(&self, tell: &mut impl FnMut(&str)) -> anyhow::Result<Scale> {
         let mut scale = Scale {
             processors: std::thread::available_parallelism().map_or(0, usize::from),
             clients: CLIENTS,
@@ -131,31 +131,29 @@ impl ScalePlan {
             shards_fixed: FIXED.shards,
             devices_fixed: DEVICES_FIXED,
             little: little::measure(self, &self.data.join("scale"), tell).await?,
-            by_devices: Vec::new(),
-            by_nodes: Vec::new(),
-            by_shards: Vec::new(),
+            ..Scale::default()
         };
         for &devices in &self.devices.0 {
             let figures = self.measure(FIXED, devices, Pace::Steady { records_per_s: self.rate }).await?;
-            tell.tell(&format!("{devices} devices, prepared in {:.1} s: {}", figures.prepare_s, figures.phase));
+            tell(&format!("{devices} devices, prepared in {:.1} s: {}", figures.prepare_s, figures.phase));
             scale.by_devices.push(figures);
         }
         for &nodes in &self.nodes.0 {
             let size = ClusterSize { nodes, ..FIXED };
             let figures = self.measure(size, DEVICES_FIXED, Pace::Saturating).await?;
-            tell.tell(&format!("{nodes} nodes: {}", figures.phase));
+            tell(&format!("{nodes} nodes: {}", figures.phase));
             scale.by_nodes.push(figures);
         }
         for &shards in &self.shards.0 {
             let size = ClusterSize { shards, ..FIXED };
             let figures = self.measure(size, DEVICES_FIXED, Pace::Saturating).await?;
-            tell.tell(&format!("{shards} shards: {}", figures.phase));
+            tell(&format!("{shards} shards: {}", figures.phase));
             scale.by_shards.push(figures);
         }
         Ok(scale)
     }
 
-    async fn measure(&self, size: ClusterSize, devices: usize, pace: Pace) -> Result<ClusterFigures, CompareError> {
+    async fn measure(&self, size: ClusterSize, devices: usize, pace: Pace) -> anyhow::Result<ClusterFigures> {
         let mut cluster = KvarterCluster::start(&self.kvarter, &self.data.join("scale"), size).await?;
         let clients = Clients::new(CLIENTS, devices, Payload::Number);
         let begun = Instant::now();
@@ -165,7 +163,6 @@ impl ScalePlan {
         let phase = measure(&cluster, writers, shape, pace, self.warm_up, self.duration).await?;
         let (resident, count) = (cluster.usage()?.resident_bytes, cluster.pids()?.len());
         cluster.pause().await?;
-        #[expect(clippy::cast_precision_loss, reason = "memory has fewer than 2^53 bytes")]
         let resident_bytes_per_node = resident as f64 / count.max(1) as f64;
         let ClusterSize { nodes, shards } = size;
         Ok(ClusterFigures { devices: clients.devices, nodes, shards, prepare_s, resident_bytes_per_node, phase })

@@ -1,11 +1,13 @@
 //! Saves the clock of a simulated world, so that the next run continues where the last one stopped.
 use std::io;
 use std::path::Path;
+use std::str::FromStr;
 
 use jiff::civil::{Date, Weekday};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, ToSpan as _};
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::causes::sun::sun_height;
 use crate::city::preset::Preset;
@@ -40,7 +42,7 @@ pub struct WorldClock {
     /// The world to which it belongs, e.g. `town 7`. It is not valid for other worlds.
     pub world: String,
     /// RFC 3339: everything observed before this time has been sent.
-    #[serde(with = "rfc3339")]
+    #[serde(serialize_with = "write_time", deserialize_with = "parse_time")]
     pub simulated: Timestamp,
 }
 
@@ -62,21 +64,14 @@ impl WorldClock {
     }
 }
 
-/// Moments as text in JSON.
-pub(crate) mod rfc3339 {
-    use std::borrow::Cow;
+/// Serializes a moment in RFC 3339.
+pub(crate) fn write_time<S: Serializer>(moment: &Timestamp, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(moment)
+}
 
-    use jiff::Timestamp;
-    use serde::de::Error as _;
-    use serde::{Deserialize, Deserializer, Serializer};
-
-    pub(crate) fn serialize<S: Serializer>(moment: &Timestamp, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(moment)
-    }
-
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Timestamp, D::Error> {
-        Cow::<str>::deserialize(deserializer)?.parse().map_err(D::Error::custom)
-    }
+/// Deserializes a moment, a date or a duration from its text.
+pub fn parse_time<'de, D: Deserializer<'de>, T: FromStr<Err = jiff::Error>>(deserializer: D) -> Result<T, D::Error> {
+    String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
 }
 
 #[cfg(test)]

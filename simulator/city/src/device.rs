@@ -86,11 +86,11 @@ impl SimulatedDevice {
         self.name = format!("districts/{district}/devices/{own}");
     }
 
-    /// Adds a label unless the value is empty, as many are in files.
+    /// Adds a label unless the value is empty, as many are in files. It is cut to 64 bytes, between two characters.
     #[must_use]
     pub fn labelled(mut self, key: &str, value: &str) -> Self {
         if !value.is_empty() {
-            self.labels.insert(key.to_owned(), truncated(value, 64).to_owned());
+            self.labels.insert(key.to_owned(), value[..value.floor_char_boundary(64)].to_owned());
         }
         self
     }
@@ -103,11 +103,6 @@ impl SimulatedDevice {
         device.labels = self.labels.clone().into_iter().collect();
         device
     }
-}
-
-/// The longest prefix of `text` that has at most `bytes_max` bytes and ends between two characters.
-fn truncated(text: &str, bytes_max: usize) -> &str {
-    &text[..text.floor_char_boundary(bytes_max)]
 }
 
 #[cfg(test)]

@@ -60,10 +60,6 @@ impl Latencies {
         self.histogram.saturating_record_n(micros(latency), count);
     }
 
-    pub fn merge(&mut self, other: &Self) {
-        self.histogram.add(&other.histogram).expect("both have the same bounds");
-    }
-
     pub fn count(&self) -> u64 {
         self.histogram.len()
     }
@@ -80,7 +76,6 @@ impl Latencies {
 
     /// Pairs of N and the latency that only one in N values exceeds, from 1 up to the number of values.
     pub fn distribution(&self) -> Vec<(f64, f64)> {
-        #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 latencies")]
         let count = self.count() as f64;
         let one_in = (0..).map(|step| 10_f64.powf(f64::from(step) / 8.0)).take_while(|one_in| *one_in <= count);
         one_in.map(|one_in| (one_in, self.quantile_ms(1.0 - 1.0 / one_in))).collect()
@@ -92,9 +87,7 @@ impl Latencies {
 }
 
 fn milliseconds(micros: u64) -> f64 {
-    #[expect(clippy::cast_precision_loss, reason = "bounded by ten minutes in microseconds")]
-    let micros = micros as f64;
-    micros / 1e3
+    micros as f64 / 1e3
 }
 
 fn micros(duration: Duration) -> u64 {
@@ -107,16 +100,12 @@ mod tests {
 
     #[test]
     fn quantiles_are_right_to_three_digits() {
-        let (mut left, mut right) = (Latencies::default(), Latencies::default());
-        for ms in 1..=500 {
-            left.record(Duration::from_millis(ms));
-            right.record(Duration::from_millis(500 + ms));
-        }
-        left.merge(&right);
-        let LatencySummary { p50_ms, p90_ms, p99_ms, p999_ms, max_ms } = left.summary();
+        let mut latencies = Latencies::default();
+        (1..=1_000).for_each(|ms| latencies.record(Duration::from_millis(ms)));
+        let LatencySummary { p50_ms, p90_ms, p99_ms, p999_ms, max_ms } = latencies.summary();
         assert!((p90_ms - 900.0).abs() < 1.0 && (p999_ms - 999.0).abs() < 1.0);
         assert!((p50_ms - 500.0).abs() < 1.0 && (p99_ms - 990.0).abs() < 1.0 && (max_ms - 1_000.0).abs() < 1.0);
-        assert_eq!(left.count(), 1_000);
+        assert_eq!(latencies.count(), 1_000);
     }
 
     #[test]

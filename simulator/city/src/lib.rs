@@ -33,7 +33,7 @@ pub use city::preset::Preset;
 pub use city::scenario::Scenario;
 pub use city::traffic::LaneQueue;
 pub use city::utilities::UtilityFigures;
-pub use clock::{WorldClock, town_start, wall_clock};
+pub use clock::{WorldClock, parse_time, town_start, wall_clock};
 pub use device::DeviceIndex;
 pub use draw::{Draw, mixed};
 pub use enroll::{EnrollError, open_attached, register, register_each};
@@ -42,6 +42,7 @@ pub use order::{Argument, LEVEL_ARGUMENT, SET_LEVEL};
 pub use player::{
     Pace, Past, PlayEnded, PlayError, PlayOptions, PlayReport, PlayStatus, Player, RecordPublisher, Speed, Steps,
 };
+pub use record::setting;
 pub use replay::bins::{RecordedBins, RecordedBinsError};
 pub use replay::{FileTally, ReplayError, ReplaySpan, files as recorded};
 pub use signal::{Shape, Signal, SimulatedKind, TimedReading, Value};

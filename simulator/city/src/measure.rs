@@ -25,7 +25,6 @@ use crate::city::setpoints::Account;
 use crate::device::DeviceIndex;
 use crate::draw::{Draw, Subject};
 use crate::signal::{Signal, SimulatedKind, Value};
-pub(crate) use lights::Glow;
 
 /// One device at one moment, in its city.
 #[derive(Clone, Copy, Debug)]
@@ -111,7 +110,7 @@ impl<'a> Site<'a> {
     pub(crate) fn is_amiss(&self) -> bool {
         match self.kind {
             SimulatedKind::Luminaire => {
-                let glow = self.glow();
+                let glow = lights::glow(self);
                 glow.is_dark && (glow.is_defective || glow.level < glow.minimum)
             }
             SimulatedKind::WasteContainer => waste::is_overfull(self),
@@ -133,11 +132,6 @@ impl<'a> Site<'a> {
             SimulatedKind::Pump => water::lowered_m(self),
             _ => 0.0,
         }
-    }
-
-    /// The state of a lamp. The site must be that of a lamp.
-    pub(crate) fn glow(&self) -> Glow {
-        lights::glow(self)
     }
 
     /// The device of the less frequent `kind` to which this one belongs, at the same moment.
@@ -194,7 +188,7 @@ impl<'a> Site<'a> {
     }
 
     fn sum_since(&self, sum: Sum, moment: Timestamp) -> f64 {
-        self.city.registers.between(sum, moment, self.at)
+        self.city.registers.since_fitted(sum, self.at) - self.city.registers.since_fitted(sum, moment)
     }
 
     /// The amount of a device that approaches `end` since its last command, with two thirds of the change after

@@ -131,10 +131,10 @@ fn within(
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
 
-    fn order(action: &str, arguments: &[(&str, Argument)]) -> Order {
+    pub(crate) fn order(action: &str, arguments: &[(&str, Argument)]) -> Order {
         let arguments = arguments.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();
         Order { action: action.to_owned(), arguments }
     }

@@ -29,7 +29,6 @@ use crate::device::DeviceIndex;
 use crate::enroll::{EnrollError, register_each, with_known_properties};
 use crate::signal::{CatalogMismatch, SignalCatalog};
 use crate::world::World;
-use gateway::PlayerGateway;
 pub use pace::{Pace, Speed};
 pub use past::Past;
 pub use publisher::RecordPublisher;
@@ -73,14 +72,7 @@ pub struct Player {
 impl Player {
     /// Registers the devices of `world`, opens the streams and attaches each device to one.
     pub async fn prepare(client: &Client, world: World, options: PlayOptions) -> Result<Self, PlayError> {
-        let catalog = register_world(client, &world).await?;
-        let seating = Seating { gateways: options.gateways.max(1) };
-        let mut gateways = Vec::new();
-        for number in 0..seating.gateways {
-            gateways.push(PlayerGateway::open(client, &world, seating, number).await?);
-        }
-        let stage = Stage::new(world, catalog, (gateways, seating), RecordPublisher::new(client.clone()), options);
-        Ok(Self { client: client.clone(), stage })
+        Ok(Self { client: client.clone(), stage: Stage::open(client, world, options).await? })
     }
 
     /// Leaves the beginning of the play out of the latencies.

@@ -1,5 +1,5 @@
 //! Records that the town's people and agencies keep in the cluster: timetables, zones, jobs and titles.
-use kvarter_api::v1::{self, value::Kind};
+use kvarter_api::v1;
 
 use crate::device::Place;
 
@@ -11,7 +11,7 @@ pub(crate) struct Record {
     pub(crate) title: Option<String>,
     pub(crate) place: Option<Place>,
     /// By attribute; lists are JSON.
-    pub(crate) content: Vec<(&'static str, Kind)>,
+    pub(crate) content: Vec<(&'static str, v1::Value)>,
 }
 
 impl Record {
@@ -19,21 +19,14 @@ impl Record {
         let (name, kind) = (self.name.clone(), self.kind.to_owned());
         v1::Device { name, kind, title: self.title.clone(), location: self.place.map(Into::into), ..Default::default() }
     }
-
-    pub(crate) fn patch(&self) -> v1::PatchDesiredRequest {
-        let set = self.content.iter().map(|(attribute, kind)| v1::DesiredValue {
-            attribute: (*attribute).to_owned(),
-            value: Some(v1::Value { kind: Some(kind.clone()) }),
-            ..Default::default()
-        });
-        v1::PatchDesiredRequest { name: self.name.clone(), set: set.collect(), ..Default::default() }
-    }
 }
 
-pub(crate) fn text(text: impl Into<String>) -> Kind {
-    Kind::Text(text.into())
-}
-
-pub(crate) fn integer(integer: impl Into<i64>) -> Kind {
-    Kind::Integer(integer.into())
+/// A request that sets these desired values of `twin`, by attribute.
+pub fn setting<'a>(twin: &str, values: impl IntoIterator<Item = (&'a str, v1::Value)>) -> v1::PatchDesiredRequest {
+    let set = values.into_iter().map(|(attribute, value)| v1::DesiredValue {
+        attribute: attribute.to_owned(),
+        value: Some(value),
+        ..Default::default()
+    });
+    v1::PatchDesiredRequest { name: twin.to_owned(), set: set.collect(), ..Default::default() }
 }

@@ -76,13 +76,13 @@ pub enum ReplayError {
 #[derive(Clone, Debug)]
 pub(crate) struct Replay {
     rows: VecDeque<TimedReading>,
-    span: ReplaySpan,
-    tallies: Vec<FileTally>,
+    pub(crate) tallies: Vec<FileTally>,
     /// Number of the first of `devices` in the world.
     first: u32,
     /// Recorded devices come after the simulated lamps.
     devices: Vec<SimulatedDevice>,
-    lamps: u32,
+    /// Number of lamps among the devices.
+    pub(crate) lamps: u32,
 }
 
 impl Replay {
@@ -121,7 +121,7 @@ impl Replay {
             return Err(nothing());
         }
         let tallies = vec![FileTally::of(TRAFFIC, 3, &traffic), FileTally::of(GARAGES, 2, &parking)];
-        Ok(Self { rows: merged(traffic, parking), span, tallies, first, devices, lamps })
+        Ok(Self { rows: merged(traffic, parking), tallies, first, devices, lamps })
     }
 
     /// Only the garages, with all their recorded readings, as devices of `district`.
@@ -130,12 +130,11 @@ impl Replay {
         let mut devices = Vec::new();
         let garages = add_garages(&parking, district, 0, &mut devices);
         let rows: Vec<_> = parking.iter().flat_map(|row| counted(row, garages[row.garage_code.as_str()])).collect();
-        let (Some(first), Some(last)) = (rows.first(), rows.last()) else {
+        if rows.is_empty() {
             return Err(ReplayError::NothingInSpan { dir: dir.to_owned() });
-        };
-        let span = ReplaySpan { from: first.observed, to: last.observed + jiff::SignedDuration::from_secs(1) };
+        }
         let tallies = vec![FileTally::of(GARAGES, 2, &rows)];
-        Ok(Self { rows: rows.into(), span, tallies, first: 0, devices, lamps: 0 })
+        Ok(Self { rows: rows.into(), tallies, first: 0, devices, lamps: 0 })
     }
 
     /// The device with this number in the world; `None` if it is not one of the replay.
@@ -157,13 +156,8 @@ impl Replay {
         }
     }
 
-    /// Number of lamps among the devices.
-    pub(crate) fn lamps(&self) -> u32 {
-        self.lamps
-    }
-
     pub(crate) fn start(&self) -> Timestamp {
-        self.next_due().unwrap_or(self.span.from)
+        self.next_due().expect("a new replay has readings")
     }
 
     pub(crate) fn next_due(&self) -> Option<Timestamp> {
@@ -172,10 +166,6 @@ impl Replay {
 
     pub(crate) fn measure_next(&mut self, readings: &mut Vec<TimedReading>) {
         readings.extend(self.rows.pop_front());
-    }
-
-    pub(crate) fn tallies(&self) -> &[FileTally] {
-        &self.tallies
     }
 }
 

@@ -21,55 +21,45 @@ use std::collections::BTreeMap;
 
 pub use class::RoadClass;
 pub use figures::StreetFigures;
-use generated::GeneratedTown;
-pub(crate) use lines::BusLine;
+pub(crate) use lines::{BusLine, bus_lines};
 pub use map::{LoadedStreets, StreetMap, StreetMapError};
 use names::{Names, Situation};
 pub(crate) use network::{Network, Segment};
 pub(crate) use spot::Spot;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Streets {
     pub(crate) network: Network,
     /// By street.
     names: BTreeMap<u32, String>,
     /// Outlines of parks, woods and fields.
     open: Vec<Vec<Spot>>,
+    /// Outlines of the blocks on land.
     blocks: Vec<Vec<Spot>>,
+    /// Outlines of the sea and of the piers in it.
     sea: Vec<Spot>,
     piers: Vec<Vec<Spot>>,
     /// Radius of the old centre.
     pub(crate) core_m: f64,
     /// The street along the water.
     coast: Option<u32>,
+    /// The streets around the centre.
+    rings: Vec<u32>,
 }
 
 impl Streets {
-    /// A town with about this length of streets. The same seed gives the same town on every machine.
-    pub(crate) fn laid_out(seed: u64, length_m: f64) -> Self {
-        let GeneratedTown { network, open, blocks, sea, piers, core_m, coast, rings } =
-            GeneratedTown::new(seed, length_m);
-        let mut streets =
-            Self { network, names: BTreeMap::new(), open, blocks, sea, piers, core_m, coast: Some(coast) };
-        streets.name(|street| match street {
-            street if street == coast => Some(Situation::Coast),
-            street if rings.contains(&street) => Some(Situation::Ring),
-            _ => None,
-        });
-        streets
-    }
-
     /// Names each street without a name, after its situation or after its class and place.
-    fn name(&mut self, situation: impl Fn(u32) -> Option<Situation>) {
+    fn name(&mut self) {
         let mut names = Names::default();
         for segment in &self.network.segments {
-            let by_place = || {
-                let begin = self.network.line(segment)[0];
-                let is_central = begin.length() < self.core_m * 1.1 && segment.class > RoadClass::Main;
-                if is_central { Situation::OldCentre } else { Situation::Other(segment.class) }
+            let begin = self.network.line(segment)[0];
+            let situation = match segment.street {
+                street if Some(street) == self.coast => Situation::Coast,
+                street if self.rings.contains(&street) => Situation::Ring,
+                _ if begin.length() < self.core_m * 1.1 && segment.class > RoadClass::Main => Situation::OldCentre,
+                _ => Situation::Other(segment.class),
             };
-            let name = || names.next(situation(segment.street).unwrap_or_else(by_place));
-            self.names.entry(segment.street).or_insert_with(name);
+            self.names.entry(segment.street).or_insert_with(|| names.next(situation));
         }
     }
 
@@ -91,10 +81,6 @@ impl Streets {
 
     pub(crate) fn is_at_water(&self, segment: &Segment) -> bool {
         self.coast == Some(segment.street)
-    }
-
-    pub(crate) fn bus_lines(&self, count: u32) -> Vec<BusLine> {
-        lines::bus_lines(&self.network, count)
     }
 
     /// Sorts the segments by district, and returns the district of each. `load` is the number of devices of each

@@ -97,28 +97,18 @@ impl CityOptions {
 
     fn plan(&self, name: &str) -> Plan {
         let usual = self.preset.counts();
-        let Some(map) = &self.streets else {
+        let plan = if let Some(map) = &self.streets {
+            let counts = usual.scaled(self.devices.unwrap_or_else(|| usual.fitting(map.lamps())));
+            Plan::along(map.streets.as_ref().clone(), name, self.seed, map.centre, counts)
+        } else {
             let counts = self.devices.map_or(usual, |devices| usual.scaled(devices));
-            return Plan::new(name, self.seed, self.preset.centre(), counts)
-                .with_segments()
-                .with_fleet()
-                .with_utilities();
+            Plan::new(name, self.seed, self.preset.centre(), counts)
         };
-        let counts = usual.scaled(self.devices.unwrap_or_else(|| usual.fitting(map.lamps())));
-        Plan::along(map.streets.as_ref().clone(), name, self.seed, map.centre, counts)
-            .with_segments()
-            .with_fleet()
-            .with_utilities()
+        plan.with_segments().with_fleet().with_utilities()
     }
 }
 
 impl World {
-    /// The built-in village of `seed`, from `start` on, without end.
-    pub fn town(seed: u64, start: Timestamp) -> Self {
-        let options = CityOptions { seed, preset: Preset::Village, ..CityOptions::default() };
-        Self::city(&options, start)
-    }
-
     /// The city of `options`, from `start` on, without end.
     pub fn city(options: &CityOptions, start: Timestamp) -> Self {
         let city = options.city(options.preset.name(), &Signal::ALL, start);
@@ -163,7 +153,7 @@ impl World {
     }
 
     fn recorded(replay: Replay) -> Self {
-        let (start, counts) = (replay.start(), Counts::only(&[(SimulatedKind::Luminaire, replay.lamps())]));
+        let (start, counts) = (replay.start(), Counts::only(&[(SimulatedKind::Luminaire, replay.lamps)]));
         let plan = Plan::new("replay", 0, Preset::Aarhus.centre(), counts);
         let lights = SimulatedCity::new(plan, start, &LAMP_SIGNALS, Dials::default(), None);
         Self { start, city: Box::new(lights), part: None, replay: Some(replay), has_titles: false }
@@ -283,7 +273,7 @@ impl World {
 
     /// The expected outcomes of a replay's files; empty for a city.
     pub fn tallies(&self) -> &[FileTally] {
-        self.replay.as_ref().map_or(&[], Replay::tallies)
+        self.replay.as_ref().map_or(&[], |replay| &replay.tallies)
     }
 
     /// Results for the lamps and chargers of a watched part before `until`, by district; empty for other worlds.

@@ -78,15 +78,16 @@ fn desired(epoch: u64, behind: usize) -> DeliveredDesired {
 
 impl History {
     fn judge(&self) -> Vec<Violation> {
+        self.conclude().0.first
+    }
+
+    fn conclude(&self) -> (Violations, CommandCounts) {
         let mut audit = CommandAudit::default();
         for (id, state) in &self.feed {
             audit.change(&name(id), *state);
         }
-        audit.conclude(&self.issued, &self.deliveries(), 2).0.first
-    }
-
-    fn deliveries(&self) -> Deliveries {
-        Deliveries { commands: self.deliveries.clone(), desired: self.desired.clone() }
+        let deliveries = Deliveries { commands: self.deliveries.clone(), desired: self.desired.clone() };
+        audit.conclude(&self.issued, &deliveries, 2)
     }
 
     fn issued_mut(&mut self, id: &str) -> &mut IssuedCommand {
@@ -96,11 +97,8 @@ impl History {
 
 #[test]
 fn a_right_history_passes_and_is_counted() {
-    let history = history();
-    assert_eq!(history.judge(), []);
-    let mut audit = CommandAudit::default();
-    history.feed.iter().for_each(|(id, state)| audit.change(&name(id), *state));
-    let (_, counts) = audit.conclude(&history.issued, &history.deliveries(), 0);
+    let (found, counts) = history().conclude();
+    assert_eq!(found.first, []);
     let counted = (counts.issued, counts.accepted, counts.executed, counts.succeeded, counts.expired);
     assert_eq!((counted, counts.deliveries, counts.unknown), ((3, 3, 2, 1, 1), 3, 0));
 }

@@ -23,8 +23,7 @@ use crate::drill::health::Leaderships;
 
 /// A load with its own devices, in few districts, so that they can be created quickly on a busy cluster.
 fn load_plan(name: &str, devices: u32, readings_per_s: f64, gateways: u32, duration: Duration) -> LoadPlan {
-    let linger = Duration::from_millis(5);
-    LoadPlan { devices, districts: 32, readings_per_s, duration, gateways, linger, district_prefix: name.to_owned() }
+    LoadPlan { districts: 32, gateways, ..LoadPlan::new(name, devices, readings_per_s, duration) }
 }
 
 /// Runs an assault, and checks that every node's process has survived it.
@@ -64,9 +63,4 @@ impl Context<'_> {
         }
         Ok(())
     }
-}
-
-#[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53")]
-fn precise(count: u64) -> f64 {
-    count as f64
 }

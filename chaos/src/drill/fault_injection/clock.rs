@@ -13,7 +13,7 @@ use prost::Message;
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_stream::StreamExt;
 
-use super::wire::{self, ANSWER_MAX, CONNECT, Papers};
+use super::wire::{self, ANSWER_MAX, CONNECT};
 use super::{Aftermath, Fault, FaultInjection, lacking};
 use crate::drill::health::until;
 use crate::journal::Undo;
@@ -122,8 +122,7 @@ async fn jump_until(injection: &FaultInjection<'_>, end: Instant) -> anyhow::Res
 /// How far the clock of the node with this API is ahead of this machine's, in microseconds, with an error of up to half
 /// the duration of the call.
 async fn ahead_us(api_address: &str, tls: &TlsIdentity) -> anyhow::Result<i64> {
-    let papers = Papers::of(tls);
-    let channel = wire::channel(api_address, tls, Some(&papers))?;
+    let channel = wire::channel(api_address, tls)?;
     let open = ConnectRequest { message: Some(connect_request::Message::Open(OpenStream::default())) };
     // A stream whose requests end is closed before it is answered.
     let requests = tokio_stream::once(Bytes::from(open.encode_to_vec())).chain(tokio_stream::pending());

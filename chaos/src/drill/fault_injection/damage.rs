@@ -27,50 +27,42 @@ impl Fault for DamagedDisk {
         vec![if Damage::of_round(round).is_refused() { Undo::SwapBack { node } } else { Undo::KeepSwapped { node } }]
     }
 
-    async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
-        injection.kill_for_damage().await
-    }
-
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
-        injection.outlast_damage().await
-    }
-}
-
-impl FaultInjection<'_> {
     /// Kills the affected nodes once a replacement for each disk is available.
-    async fn kill_for_damage(&self) -> anyhow::Result<()> {
-        for node in &self.struck {
-            if Damage::of_round(self.round) == Damage::ForeignDisk {
-                self.swap(node.id).form_foreign(node).await?;
+    async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
+        for node in &injection.struck {
+            if Damage::of_round(injection.round) == Damage::ForeignDisk {
+                injection.swap(node.id).form_foreign(node).await?;
             }
         }
-        Ok(self.struck.iter().try_for_each(NodeProcess::kill)?)
+        Ok(injection.struck.iter().try_for_each(NodeProcess::kill)?)
     }
 
     /// Replaces the disks of the killed nodes before their supervisor restarts them, and waits for the required
     /// outcome.
-    async fn outlast_damage(&self) -> anyhow::Result<Aftermath> {
-        let damage = Damage::of_round(self.round);
-        self.wait_until_gone().await?;
-        for node in &self.struck {
-            self.swap(node.id).swap(damage)?;
-            self.require_down(node)?;
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+        let damage = Damage::of_round(injection.round);
+        injection.wait_until_gone().await?;
+        for node in &injection.struck {
+            injection.swap(node.id).swap(damage)?;
+            injection.require_down(node)?;
             tracing::info!(node = node.id, %damage, "the node finds another disk");
         }
         let mut aftermath = Aftermath::default();
-        for node in &self.struck {
-            let successor = self.successor(node).await?;
+        for node in &injection.struck {
+            let successor = injection.successor(node).await?;
             if damage.is_refused() {
-                self.watch_end(&successor, &mut aftermath).await?;
+                injection.watch_end(&successor, &mut aftermath).await?;
             } else {
-                self.ctx.health.wait_until_whole(RECOVERY_MAX).await?;
-                self.ctx.health.wait_until_in_step(RECOVERY_MAX).await?;
-                self.ctx.judge_unharmed(&[successor], &mut aftermath.violations)?;
+                injection.ctx.health.wait_until_whole(RECOVERY_MAX).await?;
+                injection.ctx.health.wait_until_in_step(RECOVERY_MAX).await?;
+                injection.ctx.judge_unharmed(&[successor], &mut aftermath.violations)?;
             }
         }
         Ok(aftermath)
     }
+}
 
+impl FaultInjection<'_> {
     pub(super) async fn successor(&self, node: &NodeProcess) -> anyhow::Result<NodeProcess> {
         let look = async || {
             ensure!(self.has_successor(node), "node {} did not start again", node.id);

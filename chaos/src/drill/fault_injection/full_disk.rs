@@ -41,32 +41,28 @@ impl Fault for FullDisk {
     }
 
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
-        injection.outlast_full().await
-    }
-}
-
-impl FaultInjection<'_> {
-    async fn outlast_full(&self) -> anyhow::Result<Aftermath> {
         let begin = Instant::now();
-        let aftermath = match (self.room(), self.struck.as_slice()) {
-            (Room::Nothing, [node]) => self.outlast_without_room(node).await?,
-            (_, [_one]) => self.taken_over().await?,
+        let aftermath = match (injection.room(), injection.struck.as_slice()) {
+            (Room::Nothing, [node]) => injection.outlast_without_room(node).await?,
+            (_, [_one]) => injection.taken_over().await?,
             (_, all) => {
                 sleep_until(begin + NOTICED_WITHIN).await;
                 let mut aftermath = Aftermath::default();
                 for node in all {
-                    self.knock(node, &mut aftermath).await?;
+                    injection.knock(node, &mut aftermath).await?;
                 }
-                sleep_until(begin + self.drill.time).await;
+                sleep_until(begin + injection.drill.time).await;
                 aftermath
             }
         };
-        for node in &self.struck {
-            ensure!(self.filler(node).is_full()?, "the disk of node {} was filled, and has room", node.id);
+        for node in &injection.struck {
+            ensure!(injection.filler(node).is_full()?, "the disk of node {} was filled, and has room", node.id);
         }
         Ok(aftermath)
     }
+}
 
+impl FaultInjection<'_> {
     /// Checks that a node starts while nothing is free, serves for the duration of the fault, and leads nothing.
     async fn outlast_without_room(&self, node: &NodeProcess) -> anyhow::Result<Aftermath> {
         self.wait_until_gone().await?;

@@ -1,10 +1,12 @@
 //! The protocol layers below the client crate: bytes over TCP, over TLS with any certificate, and as unchecked gRPC
 //! messages.
+mod unchecked;
+
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::{Buf, BufMut, Bytes};
+use bytes::Bytes;
 use http::uri::PathAndQuery;
 use kvarter_api::TlsIdentity;
 use rustls::ClientConfig;
@@ -16,9 +18,10 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tonic::client::Grpc;
-use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 use tonic::{Request, Status, Streaming};
+
+use unchecked::Unchecked;
 
 /// Method of the gateway stream.
 pub(super) const CONNECT: &str = "/kvarter.v1.DeviceGateway/Connect";
@@ -26,20 +29,6 @@ pub(super) const CONNECT: &str = "/kvarter.v1.DeviceGateway/Connect";
 pub(super) const ANSWER_MAX: Duration = Duration::from_secs(10);
 /// A node closes an invalid connection within this time; its own limit for a handshake is 5 s.
 const HANGUP_MAX: Duration = Duration::from_secs(15);
-
-/// Certificate and key of a caller, PEM.
-#[derive(Clone, Debug)]
-pub(super) struct Papers {
-    pub(super) certificate_pem: Vec<u8>,
-    pub(super) key_pem: Vec<u8>,
-}
-
-impl Papers {
-    /// The client's own credentials.
-    pub(super) fn of(tls: &TlsIdentity) -> Self {
-        Self { certificate_pem: tls.certificate_pem.clone(), key_pem: tls.key_pem.clone() }
-    }
-}
 
 /// The other side's reaction to sent bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,13 +78,10 @@ pub(super) async fn greet(mut connection: impl AsyncRead + AsyncWrite + Unpin, b
     }
 }
 
-/// Connects to `address` with `papers`, or without a certificate. A server may refuse it only after this returns.
-pub(super) async fn handshake(
-    address: &str,
-    tls: &TlsIdentity,
-    papers: Option<&Papers>,
-) -> Result<TlsStream<TcpStream>, HandshakeError> {
-    let config = client_config(tls, papers).map_err(HandshakeError::Unmade)?;
+/// Connects to `address` as `tls`; without a key, it shows no certificate. A server may refuse it only after this
+/// returns.
+pub(super) async fn handshake(address: &str, tls: &TlsIdentity) -> Result<TlsStream<TcpStream>, HandshakeError> {
+    let config = client_config(tls).map_err(HandshakeError::Unmade)?;
     let domain = ServerName::try_from(tls.name_at(address).to_owned());
     let domain = domain.map_err(|error| HandshakeError::Unmade(io::Error::other(error)))?;
     let socket = in_time(TcpStream::connect(address)).await.map_err(HandshakeError::Unmade)?;
@@ -115,34 +101,29 @@ async fn in_time<T>(connecting: impl Future<Output = io::Result<T>>) -> io::Resu
     timeout(ANSWER_MAX, connecting).await.unwrap_or_else(|_elapsed| Err(io::ErrorKind::TimedOut.into()))
 }
 
-fn client_config(tls: &TlsIdentity, papers: Option<&Papers>) -> io::Result<ClientConfig> {
+fn client_config(tls: &TlsIdentity) -> io::Result<ClientConfig> {
     let mut roots = rustls::RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(&tls.ca_pem).map_err(io::Error::other)?).map_err(io::Error::other)?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let config = config.map_err(io::Error::other)?.with_root_certificates(roots);
-    let mut config = match papers {
-        None => config.with_no_client_auth(),
-        Some(Papers { certificate_pem, key_pem }) => {
-            let certificate = CertificateDer::from_pem_slice(certificate_pem).map_err(io::Error::other)?;
-            let key = PrivateKeyDer::from_pem_slice(key_pem).map_err(io::Error::other)?;
-            config.with_client_auth_cert(vec![certificate], key).map_err(io::Error::other)?
-        }
+    let mut config = if tls.key_pem.is_empty() {
+        config.with_no_client_auth()
+    } else {
+        let certificate = CertificateDer::from_pem_slice(&tls.certificate_pem).map_err(io::Error::other)?;
+        let key = PrivateKeyDer::from_pem_slice(&tls.key_pem).map_err(io::Error::other)?;
+        config.with_client_auth_cert(vec![certificate], key).map_err(io::Error::other)?
     };
     config.alpn_protocols = vec![b"h2".to_vec()];
     Ok(config)
 }
 
 /// A connection for calls, established on first use.
-pub(super) fn channel(
-    address: &str,
-    tls: &TlsIdentity,
-    papers: Option<&Papers>,
-) -> Result<Channel, tonic::transport::Error> {
+pub(super) fn channel(address: &str, tls: &TlsIdentity) -> Result<Channel, tonic::transport::Error> {
     let mut config =
         ClientTlsConfig::new().ca_certificate(Certificate::from_pem(&tls.ca_pem)).domain_name(tls.name_at(address));
-    if let Some(papers) = papers {
-        config = config.identity(Identity::from_pem(&papers.certificate_pem, &papers.key_pem));
+    if !tls.key_pem.is_empty() {
+        config = config.identity(Identity::from_pem(&tls.certificate_pem, &tls.key_pem));
     }
     let endpoint = Endpoint::from_shared(format!("https://{address}"))?.tls_config(config)?;
     Ok(endpoint.connect_timeout(ANSWER_MAX).connect_lazy())
@@ -187,43 +168,4 @@ async fn end_of(mut answers: Streaming<Bytes>) -> Result<(), Status> {
 
 fn silence() -> Status {
     Status::cancelled(format!("no answer within {ANSWER_MAX:?}"))
-}
-
-/// Encodes and decodes messages as plain bytes.
-#[derive(Clone, Copy, Debug, Default)]
-struct Unchecked;
-
-impl Codec for Unchecked {
-    type Encode = Bytes;
-    type Decode = Bytes;
-    type Encoder = Self;
-    type Decoder = Self;
-
-    fn encoder(&mut self) -> Self {
-        *self
-    }
-
-    fn decoder(&mut self) -> Self {
-        *self
-    }
-}
-
-impl Encoder for Unchecked {
-    type Item = Bytes;
-    type Error = Status;
-
-    fn encode(&mut self, message: Bytes, buffer: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        buffer.reserve(message.len());
-        buffer.put(message);
-        Ok(())
-    }
-}
-
-impl Decoder for Unchecked {
-    type Item = Bytes;
-    type Error = Status;
-
-    fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
-        Ok(Some(buffer.copy_to_bytes(buffer.remaining())))
-    }
 }

@@ -1,8 +1,9 @@
 //! Uses one desired value as a register: one caller writes, while another reads through each node in turn.
 use std::time::Duration;
 
-use kvarter_api::v1::{DesiredValue, GetTwinResponse, PatchDesiredRequest, PatchDesiredResponse, Value, value};
+use kvarter_api::v1::{GetTwinResponse, PatchDesiredResponse, Value};
 use kvarter_api::{ApiError, Client, DeviceName};
+use kvarter_simulator::setting;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -38,10 +39,7 @@ impl Register {
             if stop.is_cancelled() {
                 break;
             }
-            let set =
-                DesiredValue { attribute: ATTRIBUTE.to_owned(), value: Some(encode(number)), ..Default::default() };
-            let name = self.device.to_string();
-            let request = PatchDesiredRequest { name, set: vec![set], ..PatchDesiredRequest::default() };
+            let request = setting(self.device.as_str(), [(ATTRIBUTE, encode(number))]);
             let called_us = self.now_us();
             let outcome = outcome(&self.client.patch_desired(request).await);
             writes.push(RegisterWrite { value: number, called_us, answered_us: self.now_us(), outcome });
@@ -88,17 +86,13 @@ fn outcome(answer: &Result<PatchDesiredResponse, ApiError>) -> WriteOutcome {
     }
 }
 
-#[expect(clippy::cast_precision_loss, reason = "numbers up to 24,000")]
 fn encode(number: u64) -> Value {
-    Value { kind: Some(value::Kind::Number(SETPOINT_MIN + number as f64 * STEP)) }
+    Value::from(SETPOINT_MIN + number as f64 * STEP)
 }
 
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "set points are 5 to 30")]
 fn decode(value: &Value) -> Option<u64> {
-    match value.kind.as_ref()? {
-        value::Kind::Number(number) => Some(((number - SETPOINT_MIN) / STEP).round() as u64),
-        _ => None,
-    }
+    Some(((value.number()? - SETPOINT_MIN) / STEP).round() as u64)
 }
 
 fn shown(answer: &GetTwinResponse) -> Option<u64> {

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
-use super::measurement::{News, uninterrupted, write_file};
+use super::measurement::{uninterrupted, write_file};
 use crate::compare::ComparePlan;
 
 /// Compare Kvarter with another system on this machine
@@ -46,9 +46,7 @@ struct EtcdArgs {
 impl CompareArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
         let Other::Etcd(EtcdArgs { plan, full, json }) = self.other;
-        let mut news = News::new();
-        let comparison = uninterrupted(plan.run(&mut news)).await?;
-        news.end()?;
+        let comparison = uninterrupted(async |mut tell| plan.run(&mut tell).await).await?;
         write_file(full.as_deref(), || Ok(serde_json::to_string_pretty(&comparison)?))?;
         let mut out = std::io::stdout().lock();
         write!(out, "{comparison}")?;

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::Context;
 use clap::Args;
 
-use crate::fidelity::Fidelity;
+use crate::fidelity::{all_fits, page};
 
 /// Compare simulated with measured data in an HTML report
 #[derive(Debug, Args)]
@@ -27,10 +27,10 @@ pub(super) struct CompareDataArgs {
 
 impl CompareDataArgs {
     pub(super) fn run(&self) -> anyhow::Result<ExitCode> {
-        let fidelity = Fidelity::of(&self.dir, self.seed, self.days)?;
-        std::fs::write(&self.out, fidelity.page()).with_context(|| format!("cannot write {}", self.out.display()))?;
+        let fits = all_fits(&self.dir, self.seed, self.days)?;
+        std::fs::write(&self.out, page(&fits)).with_context(|| format!("cannot write {}", self.out.display()))?;
         let mut out = std::io::stdout().lock();
-        for fit in &fidelity.fits {
+        for fit in &fits {
             writeln!(out, "{:<32}{:>7.3}  {}", fit.title, fit.distance, fit.file)?;
         }
         writeln!(out, "{}", self.out.display())?;

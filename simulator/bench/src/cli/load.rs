@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use super::measurement::write_file;
 use super::{ConnectionArgs, stop_token};
 use crate::duration::parse_duration;
-use crate::load::{Load, LoadPhase, LoadPlan, LoadProgress, LoadReport, LoadStudy, RateSearch, SearchResult, Trial};
+use crate::load::{Load, LoadPhase, LoadPlan, LoadProgress, LoadReport, LoadStudy, RateSearch, SearchResult};
 use crate::resources::UsageWatch;
 
 /// Duration of each trial of a search.
@@ -91,10 +91,7 @@ impl LoadArgs {
             districts: self.districts,
             streams: self.streams,
             linger_ms: self.linger.as_secs_f64() * 1e3,
-            shards: 0,
-            prepare_s: 0.0,
-            search: None,
-            phases: Vec::new(),
+            ..LoadStudy::default()
         };
         if self.find_max {
             self.find_max(&client, &mut study, &stop).await?;
@@ -115,9 +112,7 @@ impl LoadArgs {
         while let Some(rate) = search.next().filter(|_| !stop.is_cancelled()) {
             let name = format!("trial {}: {rate:.0} readings/s", study.phases.len() + 1);
             let report = self.phase(client, study, name, rate, TRIAL, TRIAL_WARM_UP, stop).await?;
-            let trial = judge(&report, bound);
-            self.tell(&verdict(&report, trial, bound))?;
-            search.tried(trial);
+            search.tried(self.judge(&report, bound)?);
         }
         let mut found = None;
         for _ in 0..CONFIRMATIONS_MAX {
@@ -125,9 +120,7 @@ impl LoadArgs {
             let name = format!("{} s at {rate:.0} readings/s", self.duration.as_secs_f64());
             let warm_up = self.warm_up.max(TRIAL_WARM_UP).min(self.duration / 2);
             let report = self.phase(client, study, name, rate, self.duration, warm_up, stop).await?;
-            let trial = judge(&report, bound);
-            self.tell(&verdict(&report, trial, bound))?;
-            if trial == Trial::Kept && !stop.is_cancelled() {
+            if self.judge(&report, bound)? && !stop.is_cancelled() {
                 found = Some(rate);
                 break;
             }
@@ -148,18 +141,11 @@ impl LoadArgs {
         warm_up: Duration,
         stop: &CancellationToken,
     ) -> anyhow::Result<LoadReport> {
-        let plan = LoadPlan {
-            devices: self.devices,
-            districts: self.districts,
-            readings_per_s,
-            duration,
-            gateways: self.streams,
-            linger: self.linger,
-            district_prefix: "load".to_owned(),
-        };
+        let usual = LoadPlan::new("load", self.devices, readings_per_s, duration);
+        let plan = LoadPlan { districts: self.districts, gateways: self.streams, linger: self.linger, ..usual };
         self.tell(&name)?;
         let begun = Instant::now();
-        let load = Load::prepare(client, plan.clone()).await?.with_warm_up(warm_up).with_reads(client, self.reads);
+        let load = Load::prepare(client, plan).await?.with_warm_up(warm_up).with_reads(client, self.reads);
         let load = load.with_commands(client, self.commands).await?;
         if study.phases.is_empty() {
             study.shards = load.shards().len();
@@ -180,11 +166,31 @@ impl LoadArgs {
         };
         let outcome = load.run(stop, self.patience, show).await;
         unwritten?;
-        let mut phase = LoadPhase::new(name, warm_up.as_secs_f64(), &plan, outcome);
-        phase.nodes = usage.map(UsageWatch::points).unwrap_or_default();
-        let report = phase.report.clone();
-        study.phases.push(phase);
-        Ok(report)
+        study.phases.push(LoadPhase {
+            name,
+            warm_up_s: warm_up.as_secs_f64(),
+            duration_s: duration.as_secs_f64(),
+            report: outcome.report.clone(),
+            reads: outcome.reads,
+            commands: outcome.commands,
+            seconds: outcome.seconds,
+            one_in_slower_ms: outcome.latencies.distribution(),
+            nodes: usage.map(UsageWatch::points).unwrap_or_default(),
+            failures: outcome.failures,
+        });
+        Ok(outcome.report)
+    }
+
+    /// Prints and returns whether a trial has kept the bound.
+    fn judge(&self, report: &LoadReport, p99_ms_bound: f64) -> anyhow::Result<bool> {
+        let LoadReport { asked_per_s, rate_per_s, is_rate_reached, latency, .. } = *report;
+        let is_complete = report.errors == 0 && report.unanswered == 0 && report.rejected == 0;
+        let is_kept = is_rate_reached && is_complete && latency.p99_ms <= p99_ms_bound;
+        let reached = if is_rate_reached { "" } else { " (not reached)" };
+        let kept = if is_kept { "keeps" } else { "breaks" };
+        let rate = format!("{rate_per_s:.0} of {asked_per_s:.0} readings/s{reached}");
+        self.tell(&format!("  {rate}, {latency}: {kept} the bound of {p99_ms_bound} ms"))?;
+        Ok(is_kept)
     }
 
     /// `None` if the nodes are not on this machine.
@@ -230,28 +236,9 @@ impl LoadArgs {
     }
 }
 
-fn judge(report: &LoadReport, p99_ms_bound: f64) -> Trial {
-    let is_complete = report.errors == 0 && report.unanswered == 0 && report.rejected == 0;
-    let keeps = report.is_rate_reached && is_complete && report.latency.p99_ms <= p99_ms_bound;
-    if keeps { Trial::Kept } else { Trial::Broken }
-}
-
-fn verdict(report: &LoadReport, trial: Trial, p99_ms_bound: f64) -> String {
-    let LoadReport { asked_per_s, rate_per_s, is_rate_reached, latency, .. } = report;
-    let reached = if *is_rate_reached { "" } else { " (not reached)" };
-    let kept = match trial {
-        Trial::Kept => "keeps",
-        Trial::Broken => "breaks",
-    };
-    format!(
-        "  {rate_per_s:.0} of {asked_per_s:.0} readings/s{reached}, {latency}: {kept} the bound of {p99_ms_bound} ms"
-    )
-}
-
 fn progress(last: &LoadProgress, now: &LoadProgress) -> String {
     let acknowledged = now.acknowledged - last.acknowledged;
     let seconds = (now.elapsed - last.elapsed).as_secs_f64().max(1e-3);
-    #[expect(clippy::cast_precision_loss, reason = "a second's readings are far below 2^53")]
     let rate = acknowledged as f64 / seconds;
     format!(
         "{:>5.0} s  sent {:>10}  acknowledged {:>10}  {rate:>8.0} /s",

@@ -1,5 +1,4 @@
 //! How long measurements run: progress on standard error, an end by Ctrl-C, and files for results.
-use std::future::Future;
 use std::io::Write;
 use std::path::Path;
 
@@ -8,44 +7,27 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::stop_token;
-use crate::compare::Tell;
 
-/// Reports progress on standard error, with the seconds since the beginning.
-pub(super) struct News {
-    begun: Instant,
-    written: std::io::Result<()>,
-}
-
-impl News {
-    pub(super) fn new() -> Self {
-        Self { begun: Instant::now(), written: Ok(()) }
-    }
-
-    /// Fails if some progress could not be written.
-    pub(super) fn end(self) -> std::io::Result<()> {
-        self.written
-    }
-}
-
-impl Tell for News {
-    fn tell(&mut self, news: &str) {
-        if self.written.is_ok() {
-            self.written = writeln!(std::io::stderr(), "{:>5.0} s  {news}", self.begun.elapsed().as_secs_f64());
+/// Waits for `measurement`, whose progress goes to standard error with the seconds since the beginning. Fails if some
+/// progress could not be written. SIGINT and SIGTERM drop it, which also ends the processes that it started.
+pub(super) async fn uninterrupted<T>(
+    measurement: impl AsyncFnOnce(&mut dyn FnMut(&str)) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    let begun = Instant::now();
+    let mut written = Ok(());
+    let mut tell = |news: &str| {
+        if written.is_ok() {
+            written = writeln!(std::io::stderr(), "{:>5.0} s  {news}", begun.elapsed().as_secs_f64());
         }
-    }
-}
-
-/// Waits for `measurement`. SIGINT and SIGTERM drop it, which also ends the processes that it started.
-pub(super) async fn uninterrupted<T, E>(measurement: impl Future<Output = Result<T, E>>) -> anyhow::Result<T>
-where
-    anyhow::Error: From<E>,
-{
+    };
     let mut tasks = JoinSet::new();
     let stop = stop_token(None, &mut tasks)?;
-    let Some(measured) = stop.run_until_cancelled(Box::pin(measurement)).await else {
+    let Some(measured) = stop.run_until_cancelled(Box::pin(measurement(&mut tell))).await else {
         anyhow::bail!("interrupted: there are no results");
     };
-    Ok(measured?)
+    let measured = measured?;
+    written?;
+    Ok(measured)
 }
 
 /// Writes `text` to `file`, if given.

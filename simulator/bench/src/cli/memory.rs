@@ -6,7 +6,7 @@ use clap::Args;
 use kvarter_local::Fleet;
 
 use super::ConnectionArgs;
-use super::measurement::{News, uninterrupted, write_file};
+use super::measurement::{uninterrupted, write_file};
 use crate::memory::MemoryPlan;
 
 /// Measure how much memory of the nodes registered, connected and active devices need
@@ -31,9 +31,7 @@ impl MemoryArgs {
         let client = self.connection.connect().await?;
         let fleet = self.fleet.unwrap_or_else(|| self.connection.profile.with_file_name(Fleet::FILE));
         let fleet = Fleet::open(&fleet)?;
-        let mut news = News::new();
-        let figures = uninterrupted(self.plan.run(&client, &fleet, &mut news)).await?;
-        news.end()?;
+        let figures = uninterrupted(async |mut tell| self.plan.run(&client, &fleet, &mut tell).await).await?;
         write_file(self.json.as_deref(), || Ok(serde_json::to_string_pretty(&figures)?))?;
         Ok(ExitCode::SUCCESS)
     }

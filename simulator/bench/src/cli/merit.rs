@@ -7,10 +7,10 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 
 use super::ConnectionArgs;
-use super::measurement::{News, uninterrupted, write_file};
+use super::measurement::{uninterrupted, write_file};
 use crate::merit::{
-    BuildingsPlan, BusesPlan, ChargingPlan, CongestionPlan, CostPlan, FleetPlan, HeatingPlan, HotSpotsPlan,
-    LightingPlan, MaintenancePlan, ParkingPlan, Plant, SignalsPlan, TransformerPlan, WastePlan, WaterPlan, plants,
+    Plant, buildings, buses, charging, congestion, cost, fleet, heating, hot_spots, lighting, maintenance, parking,
+    plants, signals, transformer, waste, water,
 };
 
 /// The seed of `--faults` without one.
@@ -39,29 +39,29 @@ enum Measured {
     /// Buildings: energy for heat and air, against the best fixed hours with the same comfort
     ///
     /// Simulates the days twice: with hours that are learnt from counts of people, and with opening hours and no counters.
-    Buildings(Steering<BuildingsPlan>),
+    Buildings(Steering<buildings::BuildingsPlan>),
     /// Public transport: errors of the predicted arrivals, 5 and 15 minutes ahead
     ///
     /// Compares them with the timetable, and with buses that stay as late as they are. Evaluating a minute takes some
     /// seconds.
-    Buses(BusesPlan),
+    Buses(buses::BusesPlan),
     /// Charging: energy costs, peak power, and cars that leave with less than they wanted
     ///
     /// Simulates some days twice: with chargers at full power, and with chargers that the service controls.
-    Charging(Steering<ChargingPlan>),
+    Charging(Steering<charging::ChargingPlan>),
     /// Congestion: planted jams that are found, their delay and false alarms, against tuned fixed thresholds
     ///
     /// It takes one or two minutes, since the service publishes its results every 30 seconds.
-    Congestion(CongestionPlan),
+    Congestion(congestion::CongestionPlan),
     /// Overhead of all services: stored readings per second when they are off, and when they are automatic
     ///
     /// Simulates the town of `kvarter dev` as fast as it can. It takes some minutes, and needs a new cluster.
-    Cost(CostPlan),
+    Cost(cost::CostPlan),
     /// Fleets: distance and late deliveries of vans
     ///
     /// Compares the service with vans that drive to the nearest stop, with the best limit of jobs aboard. It takes some
     /// minutes, and needs a new cluster.
-    Fleet(FleetPlan),
+    Fleet(fleet::FleetPlan),
     /// Grid: the safety of a transformer with one fault at a time, against local control
     ///
     /// Exits with 1 if a fault that can be detected makes it worse. `merit transformer` measures the service's benefit.
@@ -71,35 +71,35 @@ enum Measured {
         faults: u64,
     },
     /// District heating: loss and temperatures, against the best heat curve that serves customers as well
-    Heating(Steering<HeatingPlan>),
+    Heating(Steering<heating::HeatingPlan>),
     /// Hot spots: planted episodes of noise and NO2, and defective sensors, against tuned fixed thresholds
-    HotSpots(HotSpotsPlan),
+    HotSpots(hot_spots::HotSpotsPlan),
     /// Lighting: energy saved, against full light and against the best dimming timer with as much light for drivers
     ///
     /// Simulates each day twice, as fast as the cluster executes commands: a day takes some minutes. Each simulated
     /// district has all its lamps, cabinets and traffic sensors. Lighting works within a district, so the results of
     /// one do not depend on the number of others. Only the sum for the whole city is an estimate.
-    Lighting(Steering<LightingPlan>),
+    Lighting(Steering<lighting::LightingPlan>),
     /// Maintenance: planted failures of lamps that are found, and false alarms, against tuned fixed thresholds
-    Maintenance(MaintenancePlan),
+    Maintenance(maintenance::MaintenancePlan),
     /// Parking guidance: errors of its forecasts of free places, in garages with counted cars
     ///
     /// Compares them with two simple forecasts: the same as now, and the same as a week ago.
-    Parking(Steering<ParkingPlan>),
+    Parking(Steering<parking::ParkingPlan>),
     /// Traffic signals: how long cars wait
     ///
     /// Simulates the same rush hour twice: with the signals' own fixed plans, and with the service. It takes longer than
     /// the time that it simulates only on a slow machine.
-    Signals(Steering<SignalsPlan>),
+    Signals(Steering<signals::SignalsPlan>),
     /// Chargers, heat pumps and batteries behind one transformer: overload, charged energy and comfort
-    Transformer(TransformerPlan),
+    Transformer(transformer::TransformerPlan),
     /// Waste: distance that trucks drive, at equal overflows
     ///
     /// Compares the service with fixed rounds in which each bin has an interval that fits it. It takes some minutes, and
     /// needs a new cluster.
-    Waste(WastePlan),
+    Waste(waste::WastePlan),
     /// Drinking water: the price of pumping, against the pumps' level switches
-    Water(Steering<WaterPlan>),
+    Water(Steering<water::WaterPlan>),
 }
 
 /// The options of a service that steers a plant.
@@ -144,32 +144,30 @@ impl Measured {
 impl MeritArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
         let client = self.connection.connect().await?;
-        let mut news = News::new();
         if let Some((plant, seed)) = self.service.faults() {
-            let table = uninterrupted(plant.run(seed, &client, &mut news)).await?;
-            news.end()?;
+            let table = uninterrupted(async |mut tell| plant.run(seed, &client, &mut tell).await).await?;
             self.show(&table, &table.page(), &table.summary())?;
             return Ok(if table.has_failed() { ExitCode::FAILURE } else { ExitCode::SUCCESS });
         }
-        let merit = match &self.service {
-            Measured::Buildings(Steering { plan, .. }) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::Buses(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::Charging(Steering { plan, .. }) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::Congestion(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::Cost(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::Fleet(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
+        let merit = uninterrupted(async |mut tell| match &self.service {
+            Measured::Buildings(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
+            Measured::Buses(plan) => plan.run(&client, &mut tell).await,
+            Measured::Charging(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
+            Measured::Congestion(plan) => plan.run(&client, &mut tell).await,
+            Measured::Cost(plan) => plan.run(&client, &mut tell).await,
+            Measured::Fleet(plan) => plan.run(&client, &mut tell).await,
             Measured::Grid { .. } => unreachable!("it always plays faults"),
-            Measured::Heating(Steering { plan, .. }) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::HotSpots(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::Lighting(Steering { plan, .. }) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::Maintenance(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::Parking(Steering { plan, .. }) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::Signals(Steering { plan, .. }) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::Transformer(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::Waste(plan) => uninterrupted(plan.run(&client, &mut news)).await?,
-            Measured::Water(Steering { plan, .. }) => uninterrupted(plan.run(&client, &mut news)).await?,
-        };
-        news.end()?;
+            Measured::Heating(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
+            Measured::HotSpots(plan) => plan.run(&client, &mut tell).await,
+            Measured::Lighting(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
+            Measured::Maintenance(plan) => plan.run(&client, &mut tell).await,
+            Measured::Parking(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
+            Measured::Signals(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
+            Measured::Transformer(plan) => plan.run(&client, &mut tell).await,
+            Measured::Waste(plan) => plan.run(&client, &mut tell).await,
+            Measured::Water(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
+        })
+        .await?;
         self.show(&merit, &merit.page(), &merit.summary())?;
         Ok(ExitCode::SUCCESS)
     }

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 
-use super::measurement::{News, uninterrupted, write_file};
+use super::measurement::{uninterrupted, write_file};
 use crate::scale::ScalePlan;
 
 /// Measure the cost of small loads, and of more devices, nodes and shards
@@ -25,9 +25,7 @@ pub(super) struct ScaleArgs {
 
 impl ScaleArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
-        let mut news = News::new();
-        let scale = uninterrupted(self.plan.run(&mut news)).await?;
-        news.end()?;
+        let scale = uninterrupted(async |mut tell| self.plan.run(&mut tell).await).await?;
         write_file(self.json.as_deref(), || Ok(serde_json::to_string_pretty(&scale)?))?;
         write_file(self.report.as_deref(), || Ok(scale.page()))?;
         Ok(ExitCode::SUCCESS)

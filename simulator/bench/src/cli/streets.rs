@@ -7,7 +7,7 @@ use anyhow::Context;
 use clap::Args;
 use kvarter_simulator::{CityOptions, LoadedStreets, Preset, StreetMap};
 
-use crate::towns::{Towns, town};
+use crate::towns::{page, table, town};
 
 /// Draw the streets of simulated towns, beside those of a real one
 #[derive(Debug, Args)]
@@ -38,20 +38,20 @@ pub(super) fn load(file: &Path) -> anyhow::Result<StreetMap> {
 impl StreetsArgs {
     pub(super) fn run(&self) -> anyhow::Result<ExitCode> {
         let file = self.streets.as_deref().map(load).transpose()?;
-        let mut towns = Towns::default();
+        let mut towns = Vec::new();
         for seed in &self.seeds {
             let options = CityOptions { seed: *seed, preset: self.preset, ..CityOptions::default() };
             let options = if let Some(file) = &file { options.as_large_as(file) } else { options };
-            towns.0.push(town(format!("seed {seed}"), &options));
+            towns.push(town(format!("seed {seed}"), &options));
         }
         if let (Some(file), Some(path)) = (file, &self.streets) {
             let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
             let options = CityOptions { preset: self.preset, streets: Some(file), ..CityOptions::default() };
-            towns.0.push(town(name, &options));
+            towns.push(town(name, &options));
         }
-        std::fs::write(&self.out, towns.page()).with_context(|| format!("cannot write {}", self.out.display()))?;
+        std::fs::write(&self.out, page(&towns)).with_context(|| format!("cannot write {}", self.out.display()))?;
         let mut out = std::io::stdout().lock();
-        for row in towns.table() {
+        for row in table(&towns) {
             let (first, rest) = row.split_first().map_or(("", &[][..]), |(first, rest)| (first.as_str(), rest));
             writeln!(out, "{first:<28}{}", rest.iter().map(|cell| format!("{cell:>16}")).collect::<String>())?;
         }

@@ -26,6 +26,7 @@ pub(crate) struct EntriesFigures {
     /// Until one value of each device was stored.
     pub fill_s: f64,
     pub resident_bytes: f64,
+    /// Without file pages that the system can reclaim, such as those of etcd's database.
     pub anonymous_bytes: f64,
     /// Growth since the empty system, divided by the number of entries.
     pub resident_bytes_per_entry: f64,
@@ -35,7 +36,7 @@ pub(crate) struct EntriesFigures {
 }
 
 /// Fills a new system with one entry for each device of `clients`, and restarts it.
-pub(super) async fn measure<S: System>(system: &mut S, clients: &Clients) -> Result<EntriesFigures, CompareError> {
+pub(super) async fn measure<S: System>(system: &mut S, clients: &Clients) -> anyhow::Result<EntriesFigures> {
     let empty = system.usage()?;
     let begun = Instant::now();
     let writers = system.writers(clients).await?;
@@ -56,7 +57,6 @@ pub(super) async fn measure<S: System>(system: &mut S, clients: &Clients) -> Res
     let begun = Instant::now();
     system.resume().await?;
     let restart_s = begun.elapsed().as_secs_f64();
-    #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 entries, nodes and bytes")]
     let (entries, of_one) = (clients.devices as f64, |bytes: u64| bytes as f64 / nodes.max(1) as f64);
     let (resident_bytes, anonymous_bytes) = (of_one(full.resident_bytes), of_one(full.anonymous_bytes));
     Ok(EntriesFigures {

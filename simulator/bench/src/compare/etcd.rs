@@ -8,6 +8,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use anyhow::{Context as _, bail};
 use kvarter_local::Signal;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
@@ -32,6 +33,7 @@ mod api {
 }
 
 pub(super) const HINT: &str = "install it, on Debian with `apt-get install etcd-server`, or name it with --etcd";
+const UNUSABLE: &str = "an address or a certificate of etcd cannot be used";
 const MEMBERS: usize = 3;
 /// With the default of 2 GiB, a long run would end with an alarm.
 const DATABASE_BYTES_MAX: u64 = 8 << 30;
@@ -58,7 +60,7 @@ struct Member {
 impl EtcdCluster {
     /// Starts a new cluster with its data below `dir`, and waits until it accepts writes. With `certificates`, clients
     /// and members use mutual TLS.
-    pub(super) async fn start(program: &Path, dir: &Path, certificates: Option<&Path>) -> Result<Self, CompareError> {
+    pub(super) async fn start(program: &Path, dir: &Path, certificates: Option<&Path>) -> anyhow::Result<Self> {
         super::make_empty(dir)?;
         let member = |addresses: [SocketAddr; 2]| Member { client: addresses[0], peer: addresses[1], process: None };
         let members = free_addresses().map_err(|source| CompareError::Directory { dir: dir.to_owned(), source })?;
@@ -114,9 +116,9 @@ impl EtcdCluster {
         arguments
     }
 
-    fn endpoint(&self, number: usize) -> Result<Endpoint, CompareError> {
+    fn endpoint(&self, number: usize) -> anyhow::Result<Endpoint> {
         let address = format!("{}://{}", self.scheme(), self.members[number].client);
-        let endpoint = Endpoint::from_shared(address).map_err(CompareError::Channel)?;
+        let endpoint = Endpoint::from_shared(address).context(UNUSABLE)?;
         let endpoint = endpoint.tcp_nodelay(true).connect_timeout(Duration::from_secs(2));
         let Some(dir) = &self.certificates else { return Ok(endpoint) };
         let read = |name: &str| {
@@ -127,16 +129,16 @@ impl EtcdCluster {
             .ca_certificate(Certificate::from_pem(read("ca.pem")?))
             .identity(Identity::from_pem(read("client.pem")?, read("client.key")?))
             .domain_name("localhost");
-        endpoint.tls_config(tls).map_err(CompareError::Channel)
+        endpoint.tls_config(tls).context(UNUSABLE)
     }
 
     /// One connection to each member, established on first use.
-    fn channels(&self) -> Result<Vec<Channel>, CompareError> {
+    fn channels(&self) -> anyhow::Result<Vec<Channel>> {
         (0..MEMBERS).map(|number| Ok(self.endpoint(number)?.connect_lazy())).collect()
     }
 
     /// The leading member.
-    async fn leader(&self) -> Result<usize, CompareError> {
+    async fn leader(&self) -> anyhow::Result<usize> {
         let give_up = Instant::now() + START_MAX;
         loop {
             for (number, channel) in (0..).zip(self.channels()?) {
@@ -148,7 +150,7 @@ impl EtcdCluster {
                 }
             }
             if Instant::now() >= give_up {
-                return Err(CompareError::NotReady { system: Self::NAME, log: self.dir.clone() });
+                bail!(CompareError::NotReady { system: Self::NAME, log: self.dir.clone() });
             }
             sleep(LOOK_PAUSE).await;
         }
@@ -159,11 +161,11 @@ impl System for EtcdCluster {
     type Writer = EtcdWriter;
     const NAME: &'static str = "etcd";
 
-    fn pids(&self) -> Result<Vec<u32>, CompareError> {
-        Ok(self.members.iter().filter_map(|member| member.process.as_ref()).map(Process::pid).collect())
+    fn pids(&self) -> anyhow::Result<Vec<u32>> {
+        Ok(self.members.iter().filter_map(|member| Some(member.process.as_ref()?.pid)).collect())
     }
 
-    async fn writers(&mut self, clients: &Clients) -> Result<Vec<EtcdWriter>, CompareError> {
+    async fn writers(&mut self, clients: &Clients) -> anyhow::Result<Vec<EtcdWriter>> {
         let leader = self.leader().await?;
         let mut writers = Vec::new();
         let mut channels = Vec::new();
@@ -177,7 +179,7 @@ impl System for EtcdCluster {
         Ok(writers)
     }
 
-    async fn kill_leader(&mut self) -> Result<BTreeSet<Group>, CompareError> {
+    async fn kill_leader(&mut self) -> anyhow::Result<BTreeSet<Group>> {
         let leader = self.leader().await?;
         if let Some(mut process) = self.members[leader].process.take() {
             process.kill().await?;
@@ -185,7 +187,7 @@ impl System for EtcdCluster {
         Ok(BTreeSet::from([GROUP]))
     }
 
-    async fn pause(&mut self) -> Result<(), CompareError> {
+    async fn pause(&mut self) -> anyhow::Result<()> {
         for member in &mut self.members {
             if let Some(process) = member.process.take() {
                 process.stop(Signal::TERM).await?;
@@ -194,7 +196,7 @@ impl System for EtcdCluster {
         Ok(())
     }
 
-    async fn resume(&mut self) -> Result<(), CompareError> {
+    async fn resume(&mut self) -> anyhow::Result<()> {
         for number in 0..MEMBERS {
             let log = self.dir.join(format!("member{number}.log"));
             let process = Process::start(Command::new(&self.program).args(self.arguments(number)), log, HINT)?;
@@ -209,7 +211,7 @@ impl System for EtcdCluster {
                     member.process.as_mut().map_or(Ok(()), Process::check)?;
                 }
                 if Instant::now() >= give_up {
-                    return Err(CompareError::NotReady { system: Self::NAME, log: self.dir.clone() });
+                    bail!(CompareError::NotReady { system: Self::NAME, log: self.dir.clone() });
                 }
                 sleep(LOOK_PAUSE).await;
             }

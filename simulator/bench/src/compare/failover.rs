@@ -17,27 +17,20 @@ const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Writes at a moderate rate, kills the node that leads most groups, and returns the longest interruption of a group
 /// that it led.
-pub(super) async fn measure<S: System>(system: &mut S, clients: &Clients) -> Result<Duration, CompareError> {
+pub(super) async fn measure<S: System>(system: &mut S, clients: &Clients) -> anyhow::Result<Duration> {
     let clients =
         Clients { patience: PATIENCE, leader_only: false, prefix: format!("{}-f", clients.prefix), ..clients.clone() };
     let writers = system.writers(&clients).await?;
     let duration = BEFORE_KILL + AFTER_KILL;
-    let phase = Phase {
-        pace: Pace::Steady { records_per_s: WRITES_PER_S },
-        records_per_request: 1,
-        records_max: 1,
-        warm_up: Duration::ZERO,
-        duration,
-        patience: duration,
-    };
+    let phase = Phase::new(Pace::Steady { records_per_s: WRITES_PER_S }, 1, duration, duration);
     let course = Course::begin(phase, &CancellationToken::new());
     let kill = async {
         sleep(BEFORE_KILL).await;
         let led = system.kill_leader().await?;
         course.heard().forget_silences(course.elapsed());
-        Ok::<_, CompareError>(led)
+        anyhow::Ok(led)
     };
     let ((), led) = tokio::join!(course.run(writers), kill);
     let longest = course.heard().longest_silence(&led?, course.elapsed(), AFTER_KILL / 2);
-    longest.ok_or(CompareError::NoWrites { system: S::NAME })
+    Ok(longest.ok_or(CompareError::NoWrites { system: S::NAME })?)
 }

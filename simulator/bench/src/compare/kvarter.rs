@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use anyhow::Context as _;
 use kvarter_api::v1::{AccessScope, RoleBinding};
 use kvarter_api::{Client, ClientConfig, Profile};
 use kvarter_local::{Fleet, Nodes, Signal, connected};
@@ -64,7 +65,7 @@ struct ClusterClients {
 
 impl KvarterCluster {
     /// Starts a new cluster with its data below `dir`, and waits until it accepts writes.
-    pub(crate) async fn start(program: &Path, dir: &Path, size: ClusterSize) -> Result<Self, CompareError> {
+    pub(crate) async fn start(program: &Path, dir: &Path, size: ClusterSize) -> anyhow::Result<Self> {
         super::make_empty(dir)?;
         let (program, fleet) = (program.to_owned(), Fleet::at(&dir.join(Fleet::FILE)));
         let mut cluster = Self { program, fleet, size, process: None, clients: None };
@@ -86,7 +87,7 @@ impl KvarterCluster {
     }
 
     /// Connects clients once the starting nodes have formed a cluster.
-    async fn formed(&self) -> Result<ClusterClients, CompareError> {
+    async fn formed(&self) -> anyhow::Result<ClusterClients> {
         let profile = self.fleet.client_profile();
         let give_up = Instant::now() + START_MAX;
         while !profile.exists() && Instant::now() < give_up {
@@ -95,14 +96,15 @@ impl KvarterCluster {
         let config = Profile::load(&profile)?.client_config()?;
         let usual = connected(config.clone(), START_MAX).await?;
         let formed = Nodes::new(&usual, &config.endpoints)?.formed(START_MAX).await;
-        formed.map_err(|source| CompareError::NotFormed { log: self.fleet.data_dir().to_owned(), source })?;
+        let logs = self.fleet.data_dir().display();
+        formed.with_context(|| format!("kvarter cannot be measured; its logs are in {logs}"))?;
         let (deadline, attempt_deadline) = (REGISTER_DEADLINE, REGISTER_ATTEMPT_DEADLINE);
         let patient = Client::connect(ClientConfig { deadline, attempt_deadline, ..config }).await?;
         Ok(ClusterClients { usual, patient })
     }
 
     /// Connects a client that has only the role `gateway` for `kind`, so that nodes check its scope as in production.
-    async fn gateway_client(&self, kind: &str) -> Result<Client, CompareError> {
+    async fn gateway_client(&self, kind: &str) -> anyhow::Result<Client> {
         let profile = self.fleet.data_dir().join("load/client.toml");
         if !profile.exists() {
             let mut add = Command::new(&self.program);
@@ -124,7 +126,7 @@ impl KvarterCluster {
     }
 
     /// Writes one reading through each node in each of several districts: enough that every shard has some.
-    async fn probe(&self) -> Result<(), CompareError> {
+    async fn probe(&self) -> anyhow::Result<()> {
         let districts = 4 * self.size.shards;
         let mut probes = JoinSet::new();
         for node in self.client().cluster_status().await?.nodes {
@@ -138,7 +140,7 @@ impl KvarterCluster {
                 let attribute = attribute(&client, probe.payload).await?;
                 let ledger = Ledger::new(devices, probe.first_observed_us);
                 let (gateway, _shards) = LoadGateway::open(&client, ledger, (probe.payload, attribute)).await?;
-                Course::once(districts.into(), districts, gateway).await.map_err(CompareError::Write)
+                Ok(Course::once(districts.into(), districts, gateway).await.map_err(CompareError::Write)?)
             });
         }
         probes.join_all().await.into_iter().collect()
@@ -146,19 +148,19 @@ impl KvarterCluster {
 }
 
 /// Number of the attribute that records of `payload` report.
-async fn attribute(client: &Client, payload: Payload) -> Result<u32, CompareError> {
-    payload.number_in(&client.kinds().await?).ok_or(CompareError::CatalogMismatch)
+async fn attribute(client: &Client, payload: Payload) -> anyhow::Result<u32> {
+    payload.number_in(&client.kinds().await?).context("kvarter's catalog does not have the devices of the comparison")
 }
 
 impl System for KvarterCluster {
     type Writer = LoadGateway;
     const NAME: &'static str = "kvarter";
 
-    fn pids(&self) -> Result<Vec<u32>, CompareError> {
+    fn pids(&self) -> anyhow::Result<Vec<u32>> {
         Ok(self.fleet.nodes()?.into_iter().map(|node| node.pid).collect())
     }
 
-    async fn writers(&mut self, clients: &Clients) -> Result<Vec<LoadGateway>, CompareError> {
+    async fn writers(&mut self, clients: &Clients) -> anyhow::Result<Vec<LoadGateway>> {
         let client = self.gateway_client(clients.payload.kind()).await?;
         let patient = &self.clients().patient;
         let all = (0..clients.count).flat_map(|number| clients.devices_of(number));
@@ -172,7 +174,7 @@ impl System for KvarterCluster {
         opening.join_all().await.into_iter().collect()
     }
 
-    async fn kill_leader(&mut self) -> Result<BTreeSet<Group>, CompareError> {
+    async fn kill_leader(&mut self) -> anyhow::Result<BTreeSet<Group>> {
         let mut led: BTreeMap<u64, BTreeSet<Group>> = BTreeMap::new();
         for shard in self.client().cluster_status().await?.shards {
             if let Some(leader) = shard.leader {
@@ -185,7 +187,7 @@ impl System for KvarterCluster {
         Ok(groups)
     }
 
-    async fn pause(&mut self) -> Result<(), CompareError> {
+    async fn pause(&mut self) -> anyhow::Result<()> {
         self.clients = None;
         match self.process.take() {
             Some(process) => process.stop(Signal::INT).await,
@@ -193,7 +195,7 @@ impl System for KvarterCluster {
         }
     }
 
-    async fn resume(&mut self) -> Result<(), CompareError> {
+    async fn resume(&mut self) -> anyhow::Result<()> {
         let ClusterSize { nodes, shards } = self.size;
         let mut dev = Command::new(&self.program);
         dev.args(["dev", "--idle", "--nodes", &nodes.to_string(), "--shards", &shards.to_string()]);

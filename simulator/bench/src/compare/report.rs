@@ -20,19 +20,13 @@ pub(crate) struct Contrast<T> {
     pub etcd: T,
 }
 
-/// One turn of each system.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub(crate) struct Round {
-    pub etcd: TurnFigures,
-    pub kvarter: TurnFigures,
-}
-
 /// A comparison with all its results. Those of parts that were not requested are absent.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(crate) struct Comparison {
     pub setting: Setting,
     pub shapes: Option<Contrast<RequestShapes>>,
-    pub rounds: Vec<Round>,
+    /// One turn of each system.
+    pub rounds: Vec<Contrast<TurnFigures>>,
     /// One for each round.
     pub entries: Vec<Contrast<EntriesFigures>>,
 }
@@ -71,28 +65,25 @@ impl Comparison {
         Self { setting, shapes: None, rounds: Vec::new(), entries: Vec::new() }
     }
 
-    /// Medians of `figure` over all turns; `None` if no turn has it.
-    pub(crate) fn median(&self, figure: impl Fn(&TurnFigures) -> Option<f64>) -> Option<Contrast<f64>> {
-        let of = |turn: fn(&Round) -> &TurnFigures| {
-            median(self.rounds.iter().filter_map(|round| figure(turn(round))).collect())
-        };
-        Some(Contrast { kvarter: of(|round| &round.kvarter)?, etcd: of(|round| &round.etcd)? })
+    fn failover_ms(&self) -> Option<Contrast<f64>> {
+        medians(&self.rounds, |turn| turn.failover_ms)
     }
 
     fn median_rate(&self, figure: impl Fn(&RateFigures) -> f64) -> Option<Contrast<f64>> {
-        self.median(|turn| turn.rates.as_ref().map(&figure))
+        medians(&self.rounds, |turn| turn.rates.as_ref().map(&figure))
     }
 
     fn median_of_entries(&self, figure: impl Fn(&EntriesFigures) -> f64) -> Option<Contrast<f64>> {
-        let of = |system: fn(&Contrast<EntriesFigures>) -> &EntriesFigures| {
-            median(self.entries.iter().map(|round| figure(system(round))).collect())
-        };
-        Some(Contrast { kvarter: of(|round| &round.kvarter)?, etcd: of(|round| &round.etcd)? })
+        medians(&self.entries, |entries| Some(figure(entries)))
     }
 
     /// The medians and ratios without the rounds, short enough for one line. Null if not measured.
     pub(crate) fn summary(&self) -> Value {
-        let Headline { batched, single, failover, memory, anonymous, restart } = self.headline();
+        let batched = self.median_rate(|rates| rates.batched.records_per_s);
+        let single = self.median_rate(|rates| rates.single.records_per_s);
+        let memory = self.median_of_entries(|of| of.resident_bytes_per_entry);
+        let anonymous = self.median_of_entries(|of| of.anonymous_bytes_per_entry);
+        let restart = self.median_of_entries(|of| of.restart_s);
         let p99 = |phase: PhaseOf| self.median_rate(|rates| phase(rates).latency.p99_ms);
         let (each, each_single) = (p99(|rates| &rates.batched_half), p99(|rates| &rates.single_half));
         let etcd = |contrast: Option<Contrast<f64>>| contrast.map(|contrast| contrast.etcd);
@@ -103,7 +94,7 @@ impl Comparison {
             "p99_ratio_single": ratio(each_single),
             "p99_ratio_same": ratio(p99(RateFigures::same_batched)),
             "p99_ratio_same_single": ratio(p99(RateFigures::same_single)),
-            "failover_ratio": ratio(failover),
+            "failover_ratio": ratio(self.failover_ms()),
             "memory_ratio": ratio(memory),
             "anonymous_memory_ratio": ratio(anonymous),
             "restart_ratio": ratio(restart),
@@ -115,7 +106,7 @@ impl Comparison {
             "one_record_a_request_per_s": single,
             "cpu_us_per_record_batched": self.median_rate(|rates| rates.batched.cpu_us_per_record),
             "written_bytes_per_record_batched": self.median_rate(|rates| rates.batched.written_bytes_per_record),
-            "failover_ms": failover,
+            "failover_ms": self.failover_ms(),
             "entries": self.entries.first().map(|round| round.kvarter.entries),
             "memory_bytes_per_entry": memory,
             "anonymous_bytes_per_entry": anonymous,
@@ -128,17 +119,6 @@ impl Comparison {
         })
     }
 
-    fn headline(&self) -> Headline {
-        Headline {
-            batched: self.median_rate(|rates| rates.batched.records_per_s),
-            single: self.median_rate(|rates| rates.single.records_per_s),
-            failover: self.median(|turn| turn.failover_ms),
-            memory: self.median_of_entries(|of| of.resident_bytes_per_entry),
-            anonymous: self.median_of_entries(|of| of.anonymous_bytes_per_entry),
-            restart: self.median_of_entries(|of| of.restart_s),
-        }
-    }
-
     fn errors(&self) -> u64 {
         let of_rates = |rates: &RateFigures| -> u64 {
             let own = [&rates.single, &rates.single_half, &rates.batched, &rates.batched_half];
@@ -148,19 +128,6 @@ impl Comparison {
         let turns = self.rounds.iter().flat_map(|round| [&round.etcd, &round.kvarter]);
         turns.filter_map(|turn| turn.rates.as_ref()).map(of_rates).sum()
     }
-}
-
-struct Headline {
-    /// Records per second, with many in a request.
-    batched: Option<Contrast<f64>>,
-    /// Records per second, with one in a request.
-    single: Option<Contrast<f64>>,
-    failover: Option<Contrast<f64>>,
-    /// Bytes per stored entry on one node: all resident memory, and below, without file pages that the system can
-    /// reclaim, such as those of etcd's database.
-    memory: Option<Contrast<f64>>,
-    anonymous: Option<Contrast<f64>>,
-    restart: Option<Contrast<f64>>,
 }
 
 fn ratio(contrast: Option<Contrast<f64>>) -> Option<f64> {
@@ -216,16 +183,15 @@ impl fmt::Display for Comparison {
             let written = self.median_rate(|rates| phase(rates).written_bytes_per_record);
             row(f, "  bytes written per record, all nodes", written, 0)?;
         }
-        let Headline { failover, memory, anonymous, restart, .. } = self.headline();
-        row(f, "time without writes after a kill, ms", failover, 0)?;
+        row(f, "time without writes after a kill, ms", self.failover_ms(), 0)?;
         if let Some(Contrast { kvarter, .. }) = self.entries.first() {
             let rounds = self.entries.len();
             writeln!(f, "with {} entries, medians of {rounds} rounds", kvarter.entries)?;
         }
-        row(f, "  resident bytes per entry and node", memory, 0)?;
-        row(f, "  of these anonymous", anonymous, 0)?;
+        row(f, "  resident bytes per entry and node", self.median_of_entries(|of| of.resident_bytes_per_entry), 0)?;
+        row(f, "  of these anonymous", self.median_of_entries(|of| of.anonymous_bytes_per_entry), 0)?;
         row(f, "  resident MB per node", self.median_of_entries(|of| of.resident_bytes / 1e6), 0)?;
-        row(f, "  restart of all nodes until each writes, s", restart, 1)?;
+        row(f, "  restart of all nodes until each writes, s", self.median_of_entries(|of| of.restart_s), 1)?;
         row(f, "  preparation, s", self.median_of_entries(|of| of.prepare_s), 1)?;
         row(f, "  filling, s", self.median_of_entries(|of| of.fill_s), 1)
     }
@@ -247,6 +213,13 @@ impl fmt::Display for EntriesFigures {
     }
 }
 
+/// Medians of `figure` over all rounds; `None` if no round has it.
+fn medians<T>(rounds: &[Contrast<T>], figure: impl Fn(&T) -> Option<f64>) -> Option<Contrast<f64>> {
+    let kvarter = median(rounds.iter().filter_map(|round| figure(&round.kvarter)).collect())?;
+    let etcd = median(rounds.iter().filter_map(|round| figure(&round.etcd)).collect())?;
+    Some(Contrast { kvarter, etcd })
+}
+
 /// `None` for an empty list.
 fn median(mut values: Vec<f64>) -> Option<f64> {
     values.sort_by(f64::total_cmp);
@@ -265,7 +238,6 @@ mod tests {
     use kvarter_simulator::LatencySummary;
 
     use super::*;
-    use crate::compare::turn::RequestShape;
     use crate::load::Payload;
 
     fn plan(only: &[Measurement]) -> ComparePlan {
@@ -285,16 +257,8 @@ mod tests {
     }
 
     fn phase(records_per_s: f64, p99_ms: f64) -> PhaseFigures {
-        PhaseFigures {
-            shape: RequestShape { clients: 256, records_per_request: 1, leader_only: false },
-            asked_per_s: None,
-            records_per_s,
-            latency: LatencySummary { p99_ms, ..LatencySummary::default() },
-            cpu_us_per_record: 5.0,
-            written_bytes_per_record: 300.0,
-            errors: 1,
-            last_error: None,
-        }
+        let latency = LatencySummary { p99_ms, ..LatencySummary::default() };
+        PhaseFigures { records_per_s, latency, errors: 1, ..PhaseFigures::default() }
     }
 
     fn turn(single: f64, batched: f64, p99_ms: f64, failover_ms: f64) -> TurnFigures {
@@ -322,7 +286,7 @@ mod tests {
             let mut kvarter = turn(2_000.0 * luck, 200_000.0 * luck, 8.0 * luck, 3_000.0 * luck);
             let rates = kvarter.rates.as_mut().expect("a turn has rates");
             rates.single_same = Some(PhaseFigures { errors: 0, ..phase(2_000.0, 11.0 * luck) });
-            comparison.rounds.push(Round { etcd, kvarter });
+            comparison.rounds.push(Contrast { etcd, kvarter });
         }
         for (kvarter, etcd) in [(500.0, 900.0), (700.0, 1_100.0)] {
             comparison.entries.push(Contrast { kvarter: entries(kvarter, 6.0), etcd: entries(etcd, 3.0) });
@@ -345,7 +309,7 @@ mod tests {
     fn a_part_that_was_not_measured_is_null_and_has_no_row() {
         let mut comparison = Comparison::new(&plan(&[Measurement::Failover]));
         let turn = |failover_ms| TurnFigures { rates: None, failover_ms: Some(failover_ms) };
-        comparison.rounds.push(Round { etcd: turn(1_000.0), kvarter: turn(1_500.0) });
+        comparison.rounds.push(Contrast { etcd: turn(1_000.0), kvarter: turn(1_500.0) });
         let summary = comparison.summary();
         assert_eq!(summary["failover_ratio"].as_f64(), Some(1.5));
         for absent in ["ratio_single", "ratio_batched", "p99_ratio", "memory_ratio", "restart_ratio"] {

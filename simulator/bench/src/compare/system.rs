@@ -1,11 +1,9 @@
 //! The operations of a compared system, the same for both.
 use std::collections::BTreeSet;
-use std::future::Future;
 use std::time::Duration;
 
 use kvarter_simulator::wall_clock;
 
-use super::CompareError;
 use crate::load::course::Writer;
 use crate::load::heard::Group;
 use crate::load::{Ledger, Payload};
@@ -16,10 +14,10 @@ pub(crate) trait System {
     type Writer: Writer;
     const NAME: &'static str;
 
-    fn pids(&self) -> Result<Vec<u32>, CompareError>;
+    fn pids(&self) -> anyhow::Result<Vec<u32>>;
 
     /// Resources used by all processes together.
-    fn usage(&self) -> Result<Usage, CompareError> {
+    fn usage(&self) -> anyhow::Result<Usage> {
         let mut sum = Usage::default();
         for pid in self.pids()? {
             let usage = Usage::of(pid)?;
@@ -32,16 +30,16 @@ pub(crate) trait System {
     }
 
     /// Connects clients, and registers their devices.
-    fn writers(&mut self, clients: &Clients) -> impl Future<Output = Result<Vec<Self::Writer>, CompareError>>;
+    async fn writers(&mut self, clients: &Clients) -> anyhow::Result<Vec<Self::Writer>>;
 
     /// Kills the node that leads most groups without warning, and returns the groups that it led.
-    fn kill_leader(&mut self) -> impl Future<Output = Result<BTreeSet<Group>, CompareError>>;
+    async fn kill_leader(&mut self) -> anyhow::Result<BTreeSet<Group>>;
 
     /// Stops all nodes in order; their data remains.
-    fn pause(&mut self) -> impl Future<Output = Result<(), CompareError>>;
+    async fn pause(&mut self) -> anyhow::Result<()>;
 
     /// Starts all nodes with their data. Returns once writes through every node are acknowledged.
-    fn resume(&mut self) -> impl Future<Output = Result<(), CompareError>>;
+    async fn resume(&mut self) -> anyhow::Result<()>;
 }
 
 /// Clients that write concurrently. Each has its own devices, which form one district.

@@ -8,16 +8,14 @@ use tokio_util::sync::CancellationToken;
 
 use super::plan::{BATCH_CLIENTS, ComparePlan, DEVICES, Measurement, RECORDS_PER_BATCH, SINGLE_CLIENTS};
 use super::system::{Clients, System};
-use super::{CompareError, Tell, failover};
+use super::{CompareError, failover};
 use crate::load::course::{Course, Pace, Phase};
-use crate::load::heard::Heard;
-use crate::resources::Usage;
 
 /// Duration of the short phases that search for a system's best request shape.
 const SEARCH: Duration = Duration::from_secs(3);
 
 /// Number and connections of clients.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct RequestShape {
     pub clients: usize,
     pub records_per_request: u32,
@@ -25,7 +23,7 @@ pub(crate) struct RequestShape {
     pub leader_only: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct PhaseFigures {
     #[serde(flatten)]
     pub shape: RequestShape,
@@ -84,8 +82,8 @@ pub(super) async fn search<S: System>(
     system: &mut S,
     plan: &ComparePlan,
     has_one_leader: bool,
-    tell: &mut impl Tell,
-) -> Result<RequestShapes, CompareError> {
+    tell: &mut impl FnMut(&str),
+) -> anyhow::Result<RequestShapes> {
     let mut tried = Vec::new();
     let targets: &[bool] = if has_one_leader { &[false, true] } else { &[false] };
     let single = SINGLE_CLIENTS.map(|clients| (clients, 1));
@@ -93,7 +91,7 @@ pub(super) async fn search<S: System>(
         for &leader_only in targets {
             let shape = RequestShape { clients, records_per_request, leader_only };
             let figures = drive(system, plan, shape, Pace::Saturating, SEARCH).await?;
-            tell.tell(&format!("{}: {figures}", S::NAME));
+            tell(&format!("{}: {figures}", S::NAME));
             tried.push(figures);
         }
     }
@@ -113,8 +111,8 @@ pub(super) async fn take<S: System>(
     plan: &ComparePlan,
     shapes: Option<&RequestShapes>,
     first: Option<&RateFigures>,
-    tell: &mut impl Tell,
-) -> Result<TurnFigures, CompareError> {
+    tell: &mut impl FnMut(&str),
+) -> anyhow::Result<TurnFigures> {
     let rates = match shapes {
         Some(shapes) => Some(rates(system, plan, shapes, first, tell).await?),
         None => None,
@@ -122,7 +120,7 @@ pub(super) async fn take<S: System>(
     let failover_ms = if plan.measures(Measurement::Failover) {
         let clients = Clients::new(BATCH_CLIENTS, DEVICES, plan.payload);
         let failover_ms = failover::measure(system, &clients).await?.as_secs_f64() * 1e3;
-        tell.tell(&format!("{}: {failover_ms:.0} ms without writes after the leader's node was killed", S::NAME));
+        tell(&format!("{}: {failover_ms:.0} ms without writes after the leader's node was killed", S::NAME));
         Some(failover_ms)
     } else {
         None
@@ -135,12 +133,12 @@ async fn rates<S: System>(
     plan: &ComparePlan,
     shapes: &RequestShapes,
     first: Option<&RateFigures>,
-    tell: &mut impl Tell,
-) -> Result<RateFigures, CompareError> {
+    tell: &mut impl FnMut(&str),
+) -> anyhow::Result<RateFigures> {
     let mut phase = async |shape, pace| {
         let figures = drive(system, plan, shape, pace, plan.duration).await?;
-        tell.tell(&format!("{}: {figures}", S::NAME));
-        Ok::<_, CompareError>(figures)
+        tell(&format!("{}: {figures}", S::NAME));
+        anyhow::Ok(figures)
     };
     let half = |most: &PhaseFigures| Pace::Steady { records_per_s: most.records_per_s / 2.0 };
     let single = phase(shapes.single, Pace::Saturating).await?;
@@ -161,7 +159,7 @@ async fn drive<S: System>(
     shape: RequestShape,
     pace: Pace,
     duration: Duration,
-) -> Result<PhaseFigures, CompareError> {
+) -> anyhow::Result<PhaseFigures> {
     let RequestShape { clients, leader_only, .. } = shape;
     let clients = Clients { leader_only, ..Clients::new(clients, DEVICES, plan.payload) };
     let writers = system.writers(&clients).await?;
@@ -176,50 +174,29 @@ pub(crate) async fn measure<S: System>(
     pace: Pace,
     warm_up: Duration,
     duration: Duration,
-) -> Result<PhaseFigures, CompareError> {
+) -> anyhow::Result<PhaseFigures> {
     let before = system.usage()?;
-    let phase = Phase {
-        pace,
-        records_per_request: shape.records_per_request,
-        records_max: shape.records_per_request,
-        warm_up,
-        duration: warm_up + duration,
-        patience: duration,
-    };
+    let phase = Phase { warm_up, ..Phase::new(pace, shape.records_per_request, warm_up + duration, duration) };
     let course = Course::begin(phase, &CancellationToken::new());
     course.run(writers).await;
     let after = system.usage()?;
     let heard = course.heard();
     if heard.measured == 0 {
         let error = heard.last_error.clone();
-        return Err(error.map_or(CompareError::NoWrites { system: S::NAME }, CompareError::Write));
+        return Err(error.map_or(CompareError::NoWrites { system: S::NAME }, CompareError::Write).into());
     }
-    Ok(figures((shape, pace), &heard, duration, (before, after)))
-}
-
-fn figures(
-    (shape, pace): (RequestShape, Pace),
-    heard: &Heard,
-    measured: Duration,
-    (before, after): (Usage, Usage),
-) -> PhaseFigures {
     // The nodes' resources cover the whole phase including its warm-up, and so do these records.
-    #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 records and bytes")]
-    let (records, accepted, written) = (
-        heard.measured as f64,
-        heard.accepted.max(1) as f64,
-        after.written_bytes.saturating_sub(before.written_bytes) as f64,
-    );
-    PhaseFigures {
+    let accepted = heard.accepted.max(1) as f64;
+    Ok(PhaseFigures {
         shape,
         asked_per_s: pace.records_per_s(),
-        records_per_s: records / measured.as_secs_f64().max(1e-9),
+        records_per_s: heard.measured as f64 / duration.as_secs_f64().max(1e-9),
         latency: heard.latencies.summary(),
         cpu_us_per_record: after.cpu.saturating_sub(before.cpu).as_secs_f64() * 1e6 / accepted,
-        written_bytes_per_record: written / accepted,
+        written_bytes_per_record: after.written_bytes.saturating_sub(before.written_bytes) as f64 / accepted,
         errors: heard.errors,
         last_error: heard.last_error.clone(),
-    }
+    })
 }
 
 impl std::fmt::Display for PhaseFigures {

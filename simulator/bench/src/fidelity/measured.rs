@@ -4,9 +4,8 @@ use std::path::Path;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use kvarter_simulator::recorded::{GARAGES, ParkingRow, TRAFFIC, TrafficRow, read, utc};
-use kvarter_simulator::{LocalTime, ReplayError};
-use serde::de::Error as _;
-use serde::{Deserialize, Deserializer};
+use kvarter_simulator::{LocalTime, ReplayError, parse_time};
+use serde::Deserialize;
 
 use super::Figure;
 use super::figures::{self, Session};
@@ -20,7 +19,7 @@ const FULL_SHARE: f64 = 0.8;
 
 #[derive(Deserialize)]
 struct BinRow {
-    #[serde(deserialize_with = "local")]
+    #[serde(deserialize_with = "parse_time")]
     collected_local: DateTime,
     site_id: String,
     fill_before_pct: Option<f64>,
@@ -28,7 +27,7 @@ struct BinRow {
 
 #[derive(Deserialize)]
 struct SessionRow {
-    #[serde(deserialize_with = "local")]
+    #[serde(deserialize_with = "parse_time")]
     plug_in_local: DateTime,
     energy_kwh: Option<f64>,
     duration_h: Option<f64>,
@@ -93,9 +92,4 @@ pub(super) fn water(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
         Some((local.hour().into(), row.flow_l_s))
     };
     Ok(figures::water(read(dir, WATER)?.into_iter().filter_map(flow)))
-}
-
-/// A date and time without zone.
-fn local<'de, D: Deserializer<'de>>(deserializer: D) -> Result<DateTime, D::Error> {
-    String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
 }

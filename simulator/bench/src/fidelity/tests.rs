@@ -49,11 +49,11 @@ fn small_files_make_a_page_without_references() {
         "ts_utc,area,price_eur_mwh\n2025-08-01T00:00:00Z,DK1,92.15\n2025-12-01T00:00:00Z,DK2,50\n",
     );
     write("it_water_flow_hourly.csv", "ts,flow_l_s\n2022-03-20T11:00:00+01:00,100.59\n");
-    let fidelity = Fidelity::of(dir.path(), 3, 3).unwrap();
-    assert_eq!(fidelity.fits.len(), 16);
-    assert!(fidelity.fits.iter().all(|one| one.distance.is_finite() && one.positions.len() == one.simulated.len()));
-    let page = fidelity.page();
+    let fits = all_fits(dir.path(), 3, 3).unwrap();
+    assert_eq!(fits.len(), 16);
+    assert!(fits.iter().all(|one| one.distance.is_finite() && one.positions.len() == one.simulated.len()));
+    let page = page(&fits);
     assert!(page.contains("<svg") && !page.contains("http") && !page.contains("<script"));
     std::fs::remove_file(dir.path().join("no_ev_sessions.csv")).unwrap();
-    assert!(Fidelity::of(dir.path(), 3, 3).unwrap_err().to_string().contains("no_ev_sessions.csv"));
+    assert!(all_fits(dir.path(), 3, 3).unwrap_err().to_string().contains("no_ev_sessions.csv"));
 }

@@ -27,7 +27,6 @@ pub struct CallReport {
 
 impl CallReport {
     fn new(heard: &Heard, asked_per_s: f64) -> Self {
-        #[expect(clippy::cast_precision_loss, reason = "a load has far fewer than 2^53 calls")]
         let answered = heard.accepted as f64;
         let rate_per_s = if heard.last_answer.is_zero() { 0.0 } else { answered / heard.last_answer.as_secs_f64() };
         Self {
@@ -79,7 +78,7 @@ pub(super) async fn run<F: Future<Output = bool> + Send + 'static>(
     call: impl Fn(u64) -> F + Clone + Send + Sync + 'static,
 ) -> CallReport {
     course.run(std::iter::repeat_n(Caller(call), CALLS_MAX)).await;
-    CallReport::new(&course.heard(), course.phase().pace.records_per_s().unwrap_or_default())
+    CallReport::new(&course.heard(), course.phase.pace.records_per_s().unwrap_or_default())
 }
 
 #[cfg(test)]

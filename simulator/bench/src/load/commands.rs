@@ -68,7 +68,7 @@ impl Commands {
     /// Sends commands to the valves in turn until `course` is over, then waits for pending ones within the time limit.
     pub(super) async fn run(self, course: Course) -> CommandReport {
         let Self { client, valves, stream, mut events, run, .. } = self;
-        let deliveries = course.apart(course.phase());
+        let deliveries = course.apart(course.phase);
         let (orderly, prefix) = (Arc::clone(&valves), run.clone());
         let issue = move |number: u64| {
             let place = usize::try_from(number % orderly.len() as u64).expect("below the number of valves");
@@ -83,7 +83,7 @@ impl Commands {
             tokio::select! {
                 report = &mut issuing, if accepted.is_none() => {
                     accepted = Some(report);
-                    give_up = Instant::now() + course.patience();
+                    give_up = Instant::now() + course.phase.patience;
                 }
                 // A stream that has ended delivers nothing more.
                 Some(event) = events.next() => {
@@ -110,7 +110,7 @@ impl Commands {
 }
 
 fn order(valve: &DeviceName, id: String) -> v1::IssueCommandRequest {
-    let open = v1::Value { kind: Some(v1::value::Kind::Boolean(true)) };
+    let open = v1::Value::from(true);
     v1::IssueCommandRequest {
         device: valve.to_string(),
         action: ACTION.to_owned(),

@@ -55,14 +55,20 @@ pub(crate) struct Phase {
     /// First part of the duration, which is not measured.
     pub(crate) warm_up: Duration,
     pub(crate) duration: Duration,
-    /// A system that is behind its schedule receives the remaining records for this long after the end.
+    /// A system that is behind its schedule receives the remaining records for this long after the end. Also
+    /// the maximum wait for missing answers once nothing more is sent.
     pub(crate) patience: Duration,
 }
 
 impl Phase {
+    /// Without a warm-up, and with requests that never grow.
+    pub(crate) const fn new(pace: Pace, records_per_request: u32, duration: Duration, patience: Duration) -> Self {
+        let warm_up = Duration::ZERO;
+        Self { pace, records_per_request, records_max: records_per_request, warm_up, duration, patience }
+    }
+
     /// When a record is due, from the start; `None` without a schedule.
     pub(super) fn due(&self, record: u64) -> Option<Duration> {
-        #[expect(clippy::cast_precision_loss, reason = "a load has far fewer than 2^53 records")]
         let second = record as f64 / self.pace.records_per_s()?;
         Some(Duration::try_from_secs_f64(second).unwrap_or(Duration::MAX))
     }
@@ -98,7 +104,7 @@ pub(crate) struct Request {
 /// One client's view of a load. Clones share the records and the recorder.
 #[derive(Clone, Debug)]
 pub(crate) struct Course {
-    phase: Phase,
+    pub(super) phase: Phase,
     start: Instant,
     /// Delay of its records relative to the phase's schedule.
     later: Duration,
@@ -117,14 +123,7 @@ impl Course {
 
     /// Lets `writer` write a number of records, however long that takes. Fails if one of them was not accepted.
     pub(crate) async fn once(records: u64, records_per_request: u32, writer: impl Writer) -> Result<(), String> {
-        let phase = Phase {
-            pace: Pace::Once { records },
-            records_per_request,
-            records_max: records_per_request,
-            warm_up: Duration::ZERO,
-            duration: Duration::MAX,
-            patience: ONCE_PATIENCE,
-        };
+        let phase = Phase::new(Pace::Once { records }, records_per_request, Duration::MAX, ONCE_PATIENCE);
         let course = Self::begin(phase, &CancellationToken::new());
         course.run([writer]).await;
         let heard = course.heard();
@@ -187,15 +186,6 @@ impl Course {
     /// Returns if the course is stopped before its end.
     pub(super) async fn stopped(&self) {
         self.stop.cancelled().await;
-    }
-
-    pub(super) fn phase(&self) -> Phase {
-        self.phase
-    }
-
-    /// Maximum wait for missing answers once nothing more is sent.
-    pub(super) fn patience(&self) -> Duration {
-        self.phase.patience
     }
 
     /// All records of `request` are durable, in the Raft group `group`, or one of several.

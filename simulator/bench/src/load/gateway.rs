@@ -88,6 +88,7 @@ impl LoadGateway {
     pub(super) async fn run(self, course: Course) -> LaneOutcome {
         let turns = self.turns();
         let Self { stream, mut events, payload, attribute, is_one_by_one, mut book } = self;
+        let patience = course.phase.patience;
         let mut failure = None;
         {
             // The stream numbers its batches in the order of sending. A batch that is abandoned before it is sent has
@@ -112,9 +113,9 @@ impl LoadGateway {
                             course.heard().sent += u64::from(batch.request.records);
                             sending.set(send_next(Serial(book.ledger.sent())));
                         }
-                        None => give_up = Some(Instant::now() + course.patience()),
+                        None => give_up = Some(Instant::now() + patience),
                     },
-                    () = course.stopped(), if give_up.is_none() => give_up = Some(Instant::now() + course.patience()),
+                    () = course.stopped(), if give_up.is_none() => give_up = Some(Instant::now() + patience),
                     event = events.next() => match event {
                         Some(GatewayEvent::Failed(error)) => {
                             failure = Some(error);
@@ -162,11 +163,7 @@ impl Book {
             GatewayEvent::Disconnected(_) => course.disconnected(),
             GatewayEvent::Detached { .. } => self.detached += 1,
             // Devices of a load execute no commands, and the stream itself handles the other events.
-            GatewayEvent::Command(_)
-            | GatewayEvent::Desired(_)
-            | GatewayEvent::Moving
-            | GatewayEvent::Resumed { .. }
-            | GatewayEvent::Failed(_) => {}
+            _ => {}
         }
     }
 

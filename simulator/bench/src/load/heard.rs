@@ -142,14 +142,7 @@ mod tests {
     use super::*;
     use crate::load::course::Pace;
 
-    const PHASE: Phase = Phase {
-        pace: Pace::Saturating,
-        records_per_request: 1,
-        records_max: 1,
-        warm_up: Duration::ZERO,
-        duration: Duration::from_secs(60),
-        patience: Duration::ZERO,
-    };
+    const PHASE: Phase = Phase::new(Pace::Saturating, 1, Duration::from_secs(60), Duration::ZERO);
 
     fn ms(ms: u64) -> Duration {
         Duration::from_millis(ms)

@@ -37,6 +37,13 @@ impl LoadPlan {
     /// Many times the usual number of shards, so that every shard gets a share.
     pub const DISTRICTS: u32 = 256;
 
+    /// With the usual districts, three gateways, and batches of 5 ms.
+    pub fn new(district_prefix: &str, devices: u32, readings_per_s: f64, duration: Duration) -> Self {
+        let district_prefix = district_prefix.to_owned();
+        let linger = Duration::from_millis(5);
+        Self { devices, districts: Self::DISTRICTS, readings_per_s, duration, gateways: 3, linger, district_prefix }
+    }
+
     pub fn check(&self) -> Result<(), PlanError> {
         match self {
             Self { gateways: 0, .. } => Err(PlanError::None { what: "stream" }),
@@ -72,10 +79,9 @@ impl LoadPlan {
     }
 
     /// Readings of a gateway in one batch.
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "not negative, and saturates")]
     pub(super) fn readings_per_linger(&self) -> u32 {
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "not negative, and saturates")]
-        let readings = (self.lane_rate() * self.linger.as_secs_f64()) as u32;
-        readings
+        (self.lane_rate() * self.linger.as_secs_f64()) as u32
     }
 }
 
@@ -86,15 +92,7 @@ mod tests {
     use super::*;
 
     fn plan() -> LoadPlan {
-        LoadPlan {
-            devices: 1_000,
-            districts: 32,
-            readings_per_s: 100.0,
-            duration: Duration::from_secs(1),
-            gateways: 3,
-            linger: Duration::from_millis(5),
-            district_prefix: "load".to_owned(),
-        }
+        LoadPlan { districts: 32, ..LoadPlan::new("load", 1_000, 100.0, Duration::from_secs(1)) }
     }
 
     #[test]

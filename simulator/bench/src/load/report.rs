@@ -80,19 +80,12 @@ impl fmt::Display for LoadReport {
     }
 }
 
-impl LoadProgress {
-    pub(super) fn new(elapsed: Duration, heard: &Heard) -> Self {
-        Self { elapsed, sent: heard.sent, acknowledged: heard.answered }
-    }
-}
-
 impl LoadOutcome {
     /// Only results of readings; reads and commands are added later.
     pub(super) fn new(gateways: Vec<LaneOutcome>, plan: &LoadPlan, shards: usize, heard: &mut Heard) -> Self {
         let totals: StreamTotals = gateways.iter().map(|gateway| gateway.totals).sum();
         let (seconds, latencies) = (heard.seconds(), std::mem::take(&mut heard.latencies));
         let elapsed_s = heard.last_answer.as_secs_f64();
-        #[expect(clippy::cast_precision_loss, reason = "a load has far fewer than 2^53 readings")]
         let acknowledged = totals.acknowledged as f64;
         let failures: Vec<String> =
             gateways.iter().filter_map(|gateway| gateway.failure.as_ref()).map(ToString::to_string).collect();
@@ -132,7 +125,6 @@ fn steady_rate_per_s(seconds: &[LoadSecond], plan: &LoadPlan) -> f64 {
     if steady.len() + 1 < planned || steady.len() < 2 {
         return 0.0;
     }
-    #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 readings and seconds")]
     let (acknowledged, count) =
         (steady.iter().map(|second| second.acknowledged).sum::<u64>() as f64, steady.len() as f64);
     acknowledged / count
@@ -140,21 +132,11 @@ fn steady_rate_per_s(seconds: &[LoadSecond], plan: &LoadPlan) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     #[test]
     fn the_wait_for_the_last_answers_does_not_lower_a_steady_rate() {
-        let plan = LoadPlan {
-            devices: 1,
-            districts: 1,
-            readings_per_s: 1_000.0,
-            duration: Duration::from_secs(4),
-            gateways: 1,
-            linger: Duration::ZERO,
-            district_prefix: String::new(),
-        };
+        let plan = LoadPlan::new("load", 3, 1_000.0, Duration::from_secs(4));
         let seconds = |counts: &[u64]| -> Vec<LoadSecond> {
             counts.iter().map(|&acknowledged| LoadSecond { acknowledged, ..LoadSecond::default() }).collect()
         };

@@ -7,12 +7,6 @@ const TRIALS_MAX: u32 = 20;
 /// The search ends below this rate.
 const RATE_MIN: f64 = 1.0;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Trial {
-    Kept,
-    Broken,
-}
-
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct RateSearch {
     rate: f64,
@@ -34,12 +28,13 @@ impl RateSearch {
         (!is_over).then_some(self.rate)
     }
 
-    /// Records the result for the rate from [`RateSearch::next`].
-    pub(crate) fn tried(&mut self, trial: Trial) {
+    /// Records whether the rate from [`RateSearch::next`] kept the bound.
+    pub(crate) fn tried(&mut self, is_kept: bool) {
         self.trials += 1;
-        match trial {
-            Trial::Kept => self.kept = Some(self.rate),
-            Trial::Broken => self.broken = Some(self.rate),
+        if is_kept {
+            self.kept = Some(self.rate);
+        } else {
+            self.broken = Some(self.rate);
         }
         self.rate = match (self.kept, self.broken) {
             (Some(kept), Some(broken)) => (kept * broken).sqrt(),
@@ -67,7 +62,7 @@ mod tests {
     fn search(first: f64, limit: f64) -> RateSearch {
         let mut search = RateSearch::new(first);
         while let Some(rate) = search.next() {
-            search.tried(if rate <= limit { Trial::Kept } else { Trial::Broken });
+            search.tried(rate <= limit);
         }
         search
     }

@@ -4,14 +4,14 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::{CallReport, CommandReport, LoadOutcome, LoadPlan, LoadReport, LoadSecond};
+use super::{CallReport, CommandReport, LoadReport, LoadSecond};
 use crate::page::{Axis, Page, Plot};
 use crate::resources::UsagePoint;
 
 /// Distributions in one plot, so that they can be distinguished.
 const LINES_MAX: usize = 7;
 
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct LoadStudy {
     pub devices: u32,
     pub districts: u32,
@@ -34,7 +34,7 @@ pub(crate) struct SearchResult {
 }
 
 /// One rate for some time.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct LoadPhase {
     pub name: String,
     pub warm_up_s: f64,
@@ -54,21 +54,6 @@ pub(crate) struct LoadPhase {
 }
 
 impl LoadPhase {
-    pub(crate) fn new(name: String, warm_up_s: f64, plan: &LoadPlan, outcome: LoadOutcome) -> Self {
-        Self {
-            name,
-            warm_up_s,
-            duration_s: plan.duration.as_secs_f64(),
-            report: outcome.report,
-            reads: outcome.reads,
-            commands: outcome.commands,
-            one_in_slower_ms: outcome.latencies.distribution(),
-            seconds: outcome.seconds,
-            nodes: BTreeMap::new(),
-            failures: outcome.failures,
-        }
-    }
-
     /// The results in sentences.
     pub(crate) fn told(&self) -> Vec<String> {
         let mut told = vec![format!("Readings: {}.", self.report)];
@@ -91,7 +76,6 @@ impl LoadPhase {
             busy_s +=
                 points.iter().zip(begins).map(|(point, begin)| point.processors * (point.at_s - begin)).sum::<f64>();
         }
-        #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 readings")]
         let acknowledged = (self.report.sent - self.report.unanswered) as f64;
         (busy_s > 0.0 && acknowledged > 0.0).then(|| busy_s * 1e6 / acknowledged)
     }
@@ -179,7 +163,6 @@ impl LoadPhase {
         let Self { duration_s, warm_up_s, .. } = self;
         page.paragraph(&format!("{duration_s} s, of which the first {warm_up_s} s are not in the latencies."));
         self.told().iter().for_each(|sentence| page.paragraph(sentence));
-        #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 readings in a second")]
         let line = |figure: fn(&LoadSecond) -> u64| {
             self.seconds.iter().map(move |second| (f64::from(second.until_s), figure(second) as f64))
         };
@@ -212,7 +195,6 @@ impl LoadPhase {
             })
         };
         if !self.nodes.is_empty() {
-            #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 bytes")]
             let resident = |point: &UsagePoint| point.resident_bytes as f64 / 1e6;
             plots.push(of_nodes("Processors busy", "processors", |point| point.processors));
             plots.push(of_nodes("Resident memory", "MB", resident));
@@ -243,29 +225,19 @@ mod tests {
             warm_up_s: 1.0,
             duration_s: 4.0,
             report,
-            reads: None,
-            commands: None,
             seconds: (1..=4)
                 .map(|until_s| LoadSecond { until_s, acknowledged: 400, ..LoadSecond::default() })
                 .collect(),
             one_in_slower_ms: vec![(1.0, 0.5), (100.0, 9.0)],
             nodes: BTreeMap::from([(1, vec![point(2.0), point(4.0)]), (2, vec![point(4.0)])]),
-            failures: Vec::new(),
+            ..LoadPhase::default()
         }
     }
 
     #[test]
     fn a_page_has_every_plot_and_says_what_was_not_reached() {
-        let study = LoadStudy {
-            devices: 10,
-            districts: 2,
-            streams: 1,
-            linger_ms: 5.0,
-            shards: 2,
-            prepare_s: 0.5,
-            search: Some(SearchResult { p99_ms_bound: 100.0, rate_per_s: None }),
-            phases: vec![phase()],
-        };
+        let search = Some(SearchResult { p99_ms_bound: 100.0, rate_per_s: None });
+        let study = LoadStudy { search, phases: vec![phase()], ..LoadStudy::default() };
         let page = study.page();
         assert_eq!(page.matches("<svg").count(), 7, "{page}");
         assert!(page.contains("not reached") && page.contains("No rate had a p99 of at most 100 ms"), "{page}");

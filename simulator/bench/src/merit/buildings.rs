@@ -2,18 +2,17 @@
 //! know when each building is open, and are tuned on the judged days.
 use std::ops::Range;
 
+use anyhow::bail;
 use clap::Args;
 use jiff::civil::{Date, date};
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
-use kvarter_api::v1::value::Kind::{Number, Text};
 use kvarter_simulator::{
     DeviceIndex, Fault, LocalTime, Preset, Signal, SimulatedKind, UtilityFigures, World, midnight, wall_clock,
 };
 
 use super::lock_step::{LockStep, town};
 use super::{DAY, Figure, Merit, MeritError, city, number_of, set_twin, settled};
-use crate::compare::Tell;
 
 const SERVICE: &str = "buildings";
 const KINDS: [SimulatedKind; 3] = [SimulatedKind::Building, SimulatedKind::Weather, SimulatedKind::ElectricityPrice];
@@ -63,10 +62,10 @@ struct Outcome {
 
 impl BuildingsPlan {
     /// Plays the days into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let judged = midnight(self.from)..midnight(self.from).checked_add(DAY * self.days).unwrap_or(Timestamp::MAX);
         if judged.end > wall_clock() {
-            return Err(MeritError::DayNotOver { day: self.from.saturating_add(DAY * (self.days - 1)) });
+            bail!(MeritError::DayNotOver { day: self.from.saturating_add(DAY * (self.days - 1)) });
         }
         let learnt = Box::pin(self.play(client, Hours::Learnt, &judged, tell)).await?;
         let entered = Box::pin(self.play(client, Hours::Entered, &judged, tell)).await?;
@@ -87,24 +86,20 @@ impl BuildingsPlan {
         let [learnt, entered] = [learnt, entered].map(|Outcome { figures, gain_kwh }| {
             format!("{gain_kwh:.0} kWh of a true {:.0}", baseline_kwh - energy_kwh(figures))
         });
-        Ok(Merit {
-            service: SERVICE,
-            played: format!(
-                "Seed {}: {} days from {}. The best fixed hours begin {lead_h} h early, with {setback_c} °C at night and \
-                 {air_percent} % air. Against its default baseline, the service counts a gain of {learnt} with learnt hours, \
-                 and {entered} with opening hours.",
-                self.seed, self.days, self.from
-            ),
-            ways: vec!["learnt", "opening hours", "fixed hours"],
-            figures: vec![
-                Figure::of("heat pumps", "kWh", &ways, |sum| sum.heat_pumps_kwh),
-                Figure::of("fans", "kWh", &ways, |sum| sum.fans_kwh),
-                Figure::of("energy", "kWh", &ways, energy_kwh),
-                Figure::of("cost", "EUR", &ways, |sum| sum.cost_eur),
-                Figure::of(DISCOMFORT, "%", &ways, discomfort),
-            ],
-            plots: Vec::new(),
-        })
+        let played = format!(
+            "Seed {}: {} days from {}. The best fixed hours begin {lead_h} h early, with {setback_c} °C at night and \
+             {air_percent} % air. Against its default baseline, the service counts a gain of {learnt} with learnt hours, \
+             and {entered} with opening hours.",
+            self.seed, self.days, self.from
+        );
+        let figures = vec![
+            Figure::of("heat pumps", "kWh", &ways, |sum| sum.heat_pumps_kwh),
+            Figure::of("fans", "kWh", &ways, |sum| sum.fans_kwh),
+            Figure::of("energy", "kWh", &ways, energy_kwh),
+            Figure::of("cost", "EUR", &ways, |sum| sum.cost_eur),
+            Figure::of(DISCOMFORT, "%", &ways, discomfort),
+        ];
+        Ok(Merit::new(SERVICE, played, &["learnt", "opening hours", "fixed hours"], figures))
     }
 
     /// In new districts.
@@ -118,8 +113,8 @@ impl BuildingsPlan {
         client: &Client,
         hours: Hours,
         judged: &Range<Timestamp>,
-        tell: &mut impl Tell,
-    ) -> Result<Outcome, MeritError> {
+        tell: &mut impl FnMut(&str),
+    ) -> anyhow::Result<Outcome> {
         let mut world = self.world(judged);
         if hours == Hours::Entered {
             for building in world.devices_of(SimulatedKind::Building) {
@@ -140,18 +135,18 @@ impl BuildingsPlan {
 }
 
 /// Enters what a town knows about its buildings.
-async fn commission(client: &Client, steps: &mut LockStep<'_>, hours: Hours) -> Result<(), MeritError> {
+async fn commission(client: &Client, steps: &mut LockStep<'_>, hours: Hours) -> anyhow::Result<()> {
     for service in steps.twins(SERVICE).await? {
-        set_twin(client, service, &[("publicHolidays", Text("denmark".to_owned()))]).await?;
+        set_twin(client, service, &[("publicHolidays", "denmark".into())]).await?;
     }
     for twin in steps.twins(SimulatedKind::Building.name()).await? {
         let world = steps.world_mut();
         let name = twin.device.as_ref().map_or("", |device| &device.name);
         let mut buildings = world.devices_of(SimulatedKind::Building).into_iter();
         let Some(building) = buildings.find(|building| world.device(*building).name == name) else { continue };
-        let mut properties = vec![("fanRating", Number(world.fan_rating_kw(building)))];
+        let mut properties = vec![("fanRating", world.fan_rating_kw(building).into())];
         if hours == Hours::Entered {
-            properties.push(("openingHours", Text(opening_hours(world, building))));
+            properties.push(("openingHours", opening_hours(world, building).into()));
         }
         set_twin(client, twin, &properties).await?;
     }
@@ -169,7 +164,7 @@ fn opening_hours(world: &World, building: DeviceIndex) -> String {
 }
 
 /// The sum over all districts so far.
-async fn gain_kwh(steps: &LockStep<'_>) -> Result<f64, MeritError> {
+async fn gain_kwh(steps: &LockStep<'_>) -> anyhow::Result<f64> {
     settled(async || {
         let services = steps.twins(SERVICE).await?;
         services.iter().map(|service| number_of(&service.reported, SERVICE, "gain")).sum::<Result<f64, _>>()
@@ -190,15 +185,16 @@ pub(super) fn discomfort(sum: UtilityFigures) -> f64 {
 impl FixedHours {
     /// Those with least energy among the comfortable ones, or else the most comfortable. An earlier start and more air
     /// both cost energy and add comfort, so the search only follows the border of the `allowed` discomfort.
-    fn tuned(play: impl Fn(Self) -> UtilityFigures, allowed: f64, tell: &mut impl Tell) -> (Self, UtilityFigures) {
+    fn tuned(
+        play: impl Fn(Self) -> UtilityFigures,
+        allowed: f64,
+        tell: &mut impl FnMut(&str),
+    ) -> (Self, UtilityFigures) {
         let mut tried = Vec::new();
         for setback_c in [16.0, 18.0] {
             let mut hours = Self { lead_h: 1, setback_c, air_percent: 80.0 };
             while hours.lead_h <= LEAD_MAX_H && hours.air_percent > 0.0 {
-                tell.tell(&format!(
-                    "fixed hours that begin {} h early, with {} % air",
-                    hours.lead_h, hours.air_percent
-                ));
+                tell(&format!("fixed hours that begin {} h early, with {} % air", hours.lead_h, hours.air_percent));
                 let figures = play(hours);
                 tried.push((hours, figures));
                 if discomfort(figures) <= allowed {

@@ -3,21 +3,22 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use anyhow::bail;
 use clap::Args;
 use jiff::civil::Date;
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::{ApiError, Client, DeviceName, TwinSelection, v1};
+use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
+use kvarter_records::kinds::bus_stop::ARRIVALS;
+use kvarter_records::rows::{self, bus_stop::Arrivals};
 use kvarter_simulator::{
-    BusArrival, CityOptions, PlayOptions, Player, Preset, SimulatedKind, Speed, Steps, WatchedPart, World, midnight,
-    wall_clock,
+    BusArrival, CityOptions, Preset, SimulatedKind, Steps, WatchedPart, World, midnight, wall_clock,
 };
 use tokio::time::{Instant, sleep};
 
 use super::{
-    CITY, Figure, LANES, LOOK_PAUSE, Merit, MeritError, NEWS_INTERVAL, PATIENCE, QUIET, SETTLE_MAX, city, end, mode,
+    CITY, Figure, LANES, LOOK_PAUSE, Merit, MeritError, NEWS_INTERVAL, QUIET, SETTLE_MAX, city, end, in_steps, mode,
     number_of, service_of, set,
 };
-use crate::compare::Tell;
 
 const SERVICE: &str = "public_transport";
 const KINDS: [SimulatedKind; 2] = [SimulatedKind::Bus, SimulatedKind::BusStop];
@@ -73,36 +74,27 @@ struct Score {
 
 impl BusesPlan {
     /// Plays the day into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let now = wall_clock();
         let from = midnight(self.day) + SignedDuration::from_hours(self.from);
         let until = from + SignedDuration::from_mins(self.minutes);
         if until > now {
-            return Err(MeritError::DayNotOver { day: self.day });
+            bail!(MeritError::DayNotOver { day: self.day });
         }
         let name = format!("{}-{}", self.preset, now.as_second());
         let (watched_from, watched_to) = (from, until);
         let part = WatchedPart { name, kinds: &KINDS, districts: u32::MAX, watched_from, watched_to };
         let options = CityOptions { devices: Some(self.devices), ..city(self.preset, self.seed) };
         let world = World::part(&options, &part, midnight(self.day) + FIRST);
-        let count = |kind| {
-            (0..world.device_count())
-                .filter(|device| world.kind(kvarter_simulator::DeviceIndex(*device)) == kind)
-                .count()
-        };
+        let count = |kind| world.devices_of(kind).len();
         let (buses, stops) = (count(SimulatedKind::Bus), count(SimulatedKind::BusStop));
         let scores = Box::pin(play(client, world, (from, until), tell)).await?;
         let seed = self.seed;
-        Ok(Merit {
-            service: SERVICE,
-            played: format!(
-                "{}, seed {seed}: {buses} buses, {stops} stops, {} minutes from {from}.",
-                self.preset, self.minutes
-            ),
-            ways: vec!["predicted", "as late as now", "timetable"],
-            figures: figures(&scores),
-            plots: Vec::new(),
-        })
+        let played = format!(
+            "{}, seed {seed}: {buses} buses, {stops} stops, {} minutes from {from}.",
+            self.preset, self.minutes
+        );
+        Ok(Merit::new(SERVICE, played, &["predicted", "as late as now", "timetable"], figures(&scores)))
     }
 }
 
@@ -111,11 +103,10 @@ async fn play(
     client: &Client,
     world: World,
     (from, until): (Timestamp, Timestamp),
-    tell: &mut impl Tell,
-) -> Result<[Score; 2], MeritError> {
+    tell: &mut impl FnMut(&str),
+) -> anyhow::Result<[Score; 2]> {
     let (mut at, mut told) = (world.start(), Instant::now());
-    let options = PlayOptions { speed: Speed::Max, gateways: LANES, patience: PATIENCE };
-    let mut play = Box::pin(Player::prepare(client, world, options)).await?.in_steps();
+    let mut play = in_steps(client, world, LANES).await?;
     set(client, SERVICE, &[CITY.to_owned()], &[mode("automatic")]).await?;
     let (mut looks, mut late, mut scores) = (VecDeque::<Look>::new(), BTreeMap::new(), [Score::default(); 2]);
     // Predictions exist for all of the time ahead when the first arrival is judged.
@@ -142,7 +133,7 @@ async fn play(
         }
         if told.elapsed() >= NEWS_INTERVAL {
             told = Instant::now();
-            tell.tell(&format!("{at}: {} arrivals judged", scores[0].arrivals));
+            tell(&format!("{at}: {} arrivals judged", scores[0].arrivals));
         }
     }
     end(play).await?;
@@ -150,22 +141,17 @@ async fn play(
 }
 
 /// Waits until the service has used everything up to `at`, and reads what stops show.
-async fn look(
-    client: &Client,
-    play: &mut Steps,
-    at: Timestamp,
-    late: BTreeMap<String, i64>,
-) -> Result<Look, MeritError> {
+async fn look(client: &Client, play: &mut Steps, at: Timestamp, late: BTreeMap<String, i64>) -> anyhow::Result<Look> {
     let give_up = Instant::now() + SETTLE_MAX;
     let used_s = (at - REPORTED).as_second() as f64;
     let has_used = async || {
         let reported = service_of(client, CITY, SERVICE).await?.reported;
-        Ok::<_, MeritError>(number_of(&reported, SERVICE, "observedAt")? >= used_s)
+        anyhow::Ok(number_of(&reported, SERVICE, "observedAt")? >= used_s)
     };
     // A busy cluster may change a leader, and does not answer for a moment.
     while !has_used().await.unwrap_or_default() {
         if Instant::now() >= give_up {
-            return Err(MeritError::Behind { service: SERVICE, at });
+            bail!(MeritError::Behind { service: SERVICE, at });
         }
         sleep(LOOK_PAUSE).await;
     }
@@ -182,20 +168,14 @@ async fn look(
 /// Predicted arrivals by trip and stop.
 async fn shown(client: &Client) -> Result<BTreeMap<(String, String), i64>, ApiError> {
     let kind = Some("bus_stop".to_owned());
-    let mut pages = client.twins(TwinSelection { kind, staleness_max: Duration::ZERO, ..TwinSelection::default() });
+    let stops = client.twins(TwinSelection { kind, staleness_max: Duration::ZERO, ..TwinSelection::default() });
     let mut shown = BTreeMap::new();
-    while let Some(twins) = pages.next().await? {
-        for twin in twins {
-            let Ok(stop) = twin.device.unwrap_or_default().name.parse::<DeviceName>() else { continue };
-            let list = twin.desired.into_iter().find(|wish| wish.attribute == "arrivals").and_then(|wish| wish.value);
-            let Some(v1::value::Kind::Text(list)) = list.and_then(|value| value.kind) else { continue };
-            let items: Vec<serde_json::Value> = serde_json::from_str(&list).unwrap_or_default();
-            // Each arrival has line, destination, trip and time.
-            let arrival = |items: &[serde_json::Value]| {
-                Some(((items.get(2)?.as_str()?.to_owned(), stop.short()), items.get(3)?.as_i64()?))
-            };
-            shown.extend(items.chunks(4).filter_map(arrival));
-        }
+    for twin in stops.collect().await? {
+        let Ok(stop) = twin.device.unwrap_or_default().name.parse::<DeviceName>() else { continue };
+        let desired = twin.desired.into_iter().find(|desired| desired.attribute == ARRIVALS.key.name);
+        let Some(list) = desired.and_then(|desired| desired.value) else { continue };
+        let arrival = |row: Arrivals| Some(((row.trip, stop.short()), row.arrival?.as_second()));
+        shown.extend(rows::of_list::<Arrivals>(&list, None).into_iter().filter_map(arrival));
     }
     Ok(shown)
 }
@@ -217,23 +197,14 @@ impl Score {
 }
 
 fn figures(scores: &[Score; 2]) -> Vec<Figure> {
-    let figures = scores.iter().zip(AHEAD).flat_map(|(score, minutes)| {
+    let mut figures = vec![Figure::of("arrivals", "", &[scores[0]; 3], |score| score.arrivals)];
+    for (score, minutes) in scores.iter().zip(AHEAD) {
         let mean = |sum: f64| sum / score.arrivals.max(1.0);
-        [
-            Figure {
-                name: format!("mean error {minutes} minutes ahead"),
-                unit: "s",
-                values: score.errors_s.map(mean).into(),
-            },
-            Figure {
-                name: format!("arrivals without a prediction {minutes} minutes ahead"),
-                unit: "%",
-                values: vec![mean(score.unpredicted) * 100.0, 0.0, 0.0],
-            },
-        ]
-    });
-    let arrivals = Figure { name: "arrivals".to_owned(), unit: "", values: vec![scores[0].arrivals; 3] };
-    std::iter::once(arrivals).chain(figures).collect()
+        figures.push(Figure::of(&format!("mean error {minutes} minutes ahead"), "s", &score.errors_s, mean));
+        let name = format!("arrivals without a prediction {minutes} minutes ahead");
+        figures.push(Figure { name, unit: "%", values: vec![mean(score.unpredicted) * 100.0, 0.0, 0.0] });
+    }
+    figures
 }
 
 #[cfg(test)]

@@ -1,12 +1,12 @@
 //! Measures what the charging service saves: plays some days of the same city without the service and with it.
+use anyhow::bail;
 use clap::Args;
 use jiff::civil::Date;
 use jiff::{SignedDuration, ToSpan};
-use kvarter_api::{Client, v1};
+use kvarter_api::Client;
 use kvarter_simulator::{ChargingFigures, Preset, SimulatedKind, WatchedPart, World, midnight, wall_clock};
 
 use super::{Figure, Merit, MeritError, Scene, Turn, city, step};
-use crate::compare::Tell;
 
 const SERVICE: &str = "charging";
 /// Without solar plants, because their power would raise the limit. So the peak power shows whether the limit was kept.
@@ -42,10 +42,10 @@ pub struct ChargingPlan {
 
 impl ChargingPlan {
     /// Plays the days twice into the cluster of `client`, which takes some minutes.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let (now, last) = (wall_clock(), self.from.saturating_add(self.days.days()));
         if midnight(last) > now {
-            return Err(MeritError::DayNotOver { day: last });
+            bail!(MeritError::DayNotOver { day: last });
         }
         let mut plays = Vec::new();
         for (turn, way) in [(Turn::Without, "without"), (Turn::With, "with")] {
@@ -59,7 +59,7 @@ impl ChargingPlan {
             let world = World::part(&city(self.preset, self.seed), &part, part.watched_from - BEFORE);
             let scene = Scene {
                 service: SERVICE,
-                settings: vec![("connectionLimit", v1::value::Kind::Number(self.limit))],
+                settings: vec![("connectionLimit", self.limit.into())],
                 districts: world.district_names(),
                 world,
                 from: part.watched_from,
@@ -73,8 +73,7 @@ impl ChargingPlan {
             "{}, seed {}: {} districts with {} chargers, {} days from {}; {} kW for the chargers of each.",
             self.preset, self.seed, self.districts, plays[0].chargers, self.days, self.from, self.limit
         );
-        let ways = vec!["without", "with"];
-        Ok(Merit { service: SERVICE, played, ways, figures: figures(&plays), plots: Vec::new() })
+        Ok(Merit::new(SERVICE, played, &["without", "with"], figures(&plays)))
     }
 }
 

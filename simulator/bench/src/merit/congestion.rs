@@ -8,12 +8,14 @@ use std::path::PathBuf;
 use clap::Args;
 use jiff::Timestamp;
 use kvarter_api::{Client, v1};
+use kvarter_records::Record;
+use kvarter_records::kinds::TrafficFlowSensor;
+use kvarter_records::rows::traffic_flow_sensor::Jams;
 use kvarter_simulator::SimulatedKind;
 
 use super::detection::{Alarm, Score, alarm, best, tuning_seed};
 use super::playback::{Playback, device, index_of};
-use super::{CITY, Figure, Merit, MeritError, settled};
-use crate::compare::Tell;
+use super::{CITY, Figure, Merit, settled};
 use roads::{DAY_STEPS, Report, Road, STEP, Traffic};
 
 const SERVICE: &str = "congestion";
@@ -49,7 +51,7 @@ const PLAIN: Threshold = Threshold { share: 0.4, vehicles_min: 1.0, in_a_row: 1 
 
 impl CongestionPlan {
     /// Plays some days of traffic into the cluster of `client`. The first one is not scored.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let [tuning, traffic] = match &self.replay {
             Some(dir) => Traffic::recorded_halves(dir, self.seed)?,
             None => [tuning_seed(self.seed), self.seed].map(Traffic::simulated),
@@ -58,34 +60,30 @@ impl CongestionPlan {
         let own: Score = traffic.roads.iter().zip(&alarms).map(|(road, it)| road.truth.score(it, DAY_STEPS)).sum();
         let tuned = best(Threshold::candidates(), |threshold| threshold.score(&tuning).net());
         let ways = [own, tuned.score(&traffic), PLAIN.score(&traffic)];
-        Ok(Merit {
-            service: SERVICE,
-            played: format!(
-                "Seed {}: {} {} roads, {} days, {} planted jams. The tuned threshold is {:.0} % of the free speed in {} \
-                 report(s) in a row, each with at least {} vehicle(s).",
-                self.seed,
-                traffic.roads.len(),
-                if self.replay.is_some() { "recorded" } else { "simulated" },
-                traffic.steps / DAY_STEPS - 1,
-                own.events,
-                100.0 * tuned.share,
-                tuned.in_a_row,
-                tuned.vehicles_min,
-            ),
-            ways: vec!["service", "tuned threshold", "one report below 40 %"],
-            figures: vec![
-                Figure::of("planted jams found", "", &ways, |score| score.found),
-                Figure::of("mean delay", "min", &ways, |score| score.mean_delay_steps() * STEP.as_secs_f64() / 60.0),
-                Figure::of("false alarms", "", &ways, |score| score.false_alarms),
-                Figure::of("all jams reported", "", &ways, |score| score.alarms),
-            ],
-            plots: Vec::new(),
-        })
+        let played = format!(
+            "Seed {}: {} {} roads, {} days, {} planted jams. The tuned threshold is {:.0} % of the free speed in {} \
+             report(s) in a row, each with at least {} vehicle(s).",
+            self.seed,
+            traffic.roads.len(),
+            if self.replay.is_some() { "recorded" } else { "simulated" },
+            traffic.steps / DAY_STEPS - 1,
+            own.events,
+            100.0 * tuned.share,
+            tuned.in_a_row,
+            tuned.vehicles_min,
+        );
+        let figures = vec![
+            Figure::of("planted jams found", "", &ways, |score| score.found),
+            Figure::of("mean delay", "min", &ways, |score| score.mean_delay_steps() * STEP.as_secs_f64() / 60.0),
+            Figure::of("false alarms", "", &ways, |score| score.false_alarms),
+            Figure::of("all jams reported", "", &ways, |score| score.alarms),
+        ];
+        Ok(Merit::new(SERVICE, played, &["service", "tuned threshold", "one report below 40 %"], figures))
     }
 }
 
 /// Returns when each road had a jam, by the lists that the service publishes.
-async fn play(client: &Client, traffic: &Traffic, tell: &mut impl Tell) -> Result<Vec<Alarm>, MeritError> {
+async fn play(client: &Client, traffic: &Traffic, tell: &mut impl FnMut(&str)) -> anyhow::Result<Vec<Alarm>> {
     let mut playback = Playback::open(client, SERVICE, Some(CITY), vec![device(KIND); traffic.roads.len()]).await?;
     // With this step the service knows the new sensors.
     playback.await_step().await?;
@@ -107,8 +105,8 @@ async fn play(client: &Client, traffic: &Traffic, tell: &mut impl Tell) -> Resul
             playback.await_step().await?;
             playback.await_step().await?;
             let lists = settled(async || Ok(jam_lists(&playback.twins(KIND.name()).await?))).await?;
-            for (index, cells) in lists {
-                mark_jams(&mut alarms[index], &cells, traffic.start);
+            for (index, jams) in lists {
+                mark_jams(&mut alarms[index], &jams, traffic.start);
             }
         }
     }
@@ -116,19 +114,19 @@ async fn play(client: &Client, traffic: &Traffic, tell: &mut impl Tell) -> Resul
     Ok(alarms)
 }
 
-/// The cells of `jams`, with the index of their road.
-fn jam_lists(sensors: &[v1::Twin]) -> Vec<(usize, Vec<i64>)> {
+/// The jams of each road, with its index.
+fn jam_lists(sensors: &[v1::Twin]) -> Vec<(usize, Vec<Jams>)> {
     let list = |sensor: &v1::Twin| {
-        let cells: Vec<i64> = serde_json::from_str(sensor.value("jams")?.text()?).ok()?;
-        Some((index_of(&sensor.device.as_ref()?.name)?, cells))
+        let jams = Record::<TrafficFlowSensor>::of(sensor).rows::<Jams>(None);
+        Some((index_of(&sensor.device.as_ref()?.name)?, jams))
     };
     sensors.iter().filter_map(list).collect()
 }
 
-fn mark_jams(alarm: &mut [bool], cells: &[i64], start: Timestamp) {
-    let step = |second: i64| usize::try_from((second - start.as_second()) / STEP.as_secs()).unwrap_or(0);
-    for jam in cells.chunks_exact(3) {
-        let steps = alarm.iter_mut().take(step(jam[1]) + HOLD_STEPS).skip(step(jam[0]));
+fn mark_jams(alarm: &mut [bool], jams: &[Jams], start: Timestamp) {
+    let step = |time: Timestamp| usize::try_from((time.as_second() - start.as_second()) / STEP.as_secs()).unwrap_or(0);
+    for (detected, last_slow) in jams.iter().filter_map(|jam| jam.detected.zip(jam.last_slow)) {
+        let steps = alarm.iter_mut().take(step(last_slow) + HOLD_STEPS).skip(step(detected));
         steps.for_each(|is_active| *is_active = true);
     }
 }

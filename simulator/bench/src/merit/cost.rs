@@ -2,14 +2,14 @@
 //!
 //! They are off and automatic in alternate weeks, so that a machine whose speed drifts affects both alike. A day would
 //! pass before some services of the city have run.
+use anyhow::bail;
 use clap::Args;
 use jiff::civil::date;
 use kvarter_api::Client;
-use kvarter_simulator::{CityOptions, PlayOptions, Player, Speed, World, midnight};
+use kvarter_simulator::{CityOptions, World, midnight};
 use tokio::time::{Duration, Instant};
 
-use super::{CITY, DAY, Figure, LANES, Merit, MeritError, PATIENCE, end, mode, service_of, set_twin};
-use crate::compare::Tell;
+use super::{CITY, DAY, Figure, LANES, Merit, end, in_steps, mode, service_of, set_twin};
 use crate::page::Plot;
 
 const MODES: [&str; 2] = ["off", "automatic"];
@@ -27,22 +27,23 @@ pub struct CostPlan {
 
 impl CostPlan {
     /// Plays the weeks into the cluster of `client`, which must be new.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let services = async || client.services(None, Duration::ZERO).await;
         // A new cluster may have alarms about its nodes.
         if services().await?.into_iter().filter_map(|twin| twin.device).any(|service| service.kind != "alarms") {
-            return Err(MeritError::OtherServices);
+            bail!(
+                "the cluster has services already, whose modes this would change: start one with `kvarter dev --idle --clean`"
+            );
         }
         let mut at = midnight(date(2025, 3, 3));
         let world = World::city(&CityOptions { seed: self.seed, ..CityOptions::default() }, at - DAY);
-        let options = PlayOptions { speed: Speed::Max, gateways: LANES, patience: PATIENCE };
-        let mut play = Box::pin(Player::prepare(client, world, options)).await?.in_steps();
+        let mut play = in_steps(client, world, LANES).await?;
         play.go_on(at).await?;
         service_of(client, CITY, "city_figures").await?;
         let mut rates = MODES.map(|_| Vec::new());
         for week in 1..=self.weeks {
             for (name, rates) in MODES.into_iter().zip(&mut rates) {
-                tell.tell(&format!("week {week} of {} with all services {name}", self.weeks));
+                tell(&format!("week {week} of {} with all services {name}", self.weeks));
                 for service in services().await? {
                     set_twin(client, service, &[mode(name)]).await?;
                 }

@@ -1,13 +1,13 @@
 //! Plays a town's vehicles for a service that dispatches them. The town's clock waits while the service plans.
 use std::time::Duration;
 
+use anyhow::{bail, ensure};
 use jiff::Timestamp;
 use kvarter_api::{Client, TwinSelection, v1};
-use kvarter_simulator::{CityOptions, FleetFigures, PlayOptions, Player, SimulatedKind, Speed, WatchedPart, World};
+use kvarter_simulator::{CityOptions, FleetFigures, SimulatedKind, WatchedPart, World};
 use tokio::time::Instant;
 
-use super::{CITY, MeritError, NEWS_INTERVAL, PATIENCE, SETTLE_MAX, end, mode, service_of, set};
-use crate::compare::Tell;
+use super::{CITY, MeritError, NEWS_INTERVAL, SETTLE_MAX, end, in_steps, mode, service_of, set};
 
 const PERIOD: Duration = Duration::from_millis(50);
 /// The first step that is seen may have begun before the last reading, and so may the second.
@@ -17,11 +17,8 @@ const STEPS_SEEN: usize = 3;
 pub(super) fn town(mut options: CityOptions, kinds: &'static [SimulatedKind], start: Timestamp) -> World {
     options.dials.outages = 0.0;
     let name = options.preset.to_string();
-    World::part(
-        &options,
-        &WatchedPart { name, kinds, districts: u32::MAX, watched_from: start, watched_to: start },
-        start,
-    )
+    let part = WatchedPart { name, kinds, districts: u32::MAX, watched_from: start, watched_to: start };
+    World::part(&options, &part, start)
 }
 
 /// Plays up to each of the `moments` in turn, and returns the figures at each. The first of `services` plans the tours.
@@ -30,20 +27,17 @@ pub(super) async fn play(
     services: &[&'static str],
     world: World,
     moments: &[Timestamp],
-    tell: &mut impl Tell,
-) -> Result<Vec<FleetFigures>, MeritError> {
+    tell: &mut impl FnMut(&str),
+) -> anyhow::Result<Vec<FleetFigures>> {
     let vehicles = TwinSelection { kind: Some("fleet_vehicle".to_owned()), ..TwinSelection::default() };
-    let mut vehicles = client.twins(vehicles);
-    while let Some(twins) = vehicles.next().await? {
-        if !twins.is_empty() {
-            return Err(MeritError::OtherVehicles);
-        }
-    }
+    ensure!(
+        client.twins(vehicles).collect().await?.is_empty(),
+        "the cluster has vehicles already, for which the service would plan too: start one with `kvarter dev --idle --clean`"
+    );
     // With several gateways, one vehicle is hours ahead of another during a step, which then counts as silent.
-    let options = PlayOptions { speed: Speed::Max, gateways: 1, patience: PATIENCE };
-    let mut play = Box::pin(Player::prepare(client, world, options)).await?.in_steps();
+    let mut play = in_steps(client, world, 1).await?;
     let (service, city) = (services[0], [CITY.to_owned()]);
-    set(client, service, &city, &[("period", v1::value::Kind::Number(PERIOD.as_secs_f64()))]).await?;
+    set(client, service, &city, &[("period", PERIOD.as_secs_f64().into())]).await?;
     for service in services {
         set(client, service, &city, &[mode("automatic")]).await?;
     }
@@ -55,12 +49,10 @@ pub(super) async fn play(
             let twin = service_of(client, CITY, service).await?;
             steps.push(twin.activity.and_then(|activity| activity.step_time));
             steps.dedup();
-            let planning =
-                twin.reported.into_iter().find(|said| said.attribute == "planning").and_then(|it| it.value?.kind);
-            if steps.len() >= STEPS_SEEN && planning == Some(v1::value::Kind::Boolean(false)) {
+            if steps.len() >= STEPS_SEEN && twin.value("planning") == Some(&v1::Value::from(false)) {
                 break;
             } else if Instant::now() >= give_up {
-                return Err(MeritError::Behind { service, at });
+                bail!(MeritError::Behind { service, at });
             }
             play.quiet(PERIOD / 4).await?;
         }
@@ -68,7 +60,7 @@ pub(super) async fn play(
         figures.push(play.world().fleet_figures());
         if told.elapsed() >= NEWS_INTERVAL {
             told = Instant::now();
-            tell.tell(&format!("{service} controls, {at}: {:.0} km", play.world().fleet_figures().driven_km));
+            tell(&format!("{service} controls, {at}: {:.0} km", play.world().fleet_figures().driven_km));
         }
     }
     end(play).await?;

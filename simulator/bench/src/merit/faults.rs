@@ -9,6 +9,7 @@ mod table;
 
 use std::ops::Range;
 
+use anyhow::bail;
 use futures::future::try_join_all;
 use jiff::civil::DateTime;
 use jiff::{SignedDuration, Timestamp};
@@ -19,7 +20,6 @@ use kvarter_simulator::{
 
 use super::lock_step::LockStep;
 use super::{MeritError, mode, set};
-use crate::compare::Tell;
 use scores::{Samples, Score};
 use table::{FaultTable, Naming, Row};
 
@@ -67,7 +67,12 @@ struct Case {
 
 impl Plant {
     /// Plays the district without a fault and with each fault into the cluster of `client`.
-    pub(crate) async fn run(&self, seed: u64, client: &Client, tell: &mut impl Tell) -> Result<FaultTable, MeritError> {
+    pub(crate) async fn run(
+        &self,
+        seed: u64,
+        client: &Client,
+        tell: &mut impl FnMut(&str),
+    ) -> anyhow::Result<FaultTable> {
         let service = self.services[0].0;
         let cases = std::iter::once(None).chain(self.cases.iter().map(Some));
         let run_id = wall_clock().as_millisecond();
@@ -77,7 +82,7 @@ impl Plant {
             let local = self.play_locally(world.clone(), case)?;
             worlds.push((world, case, local));
         }
-        tell.tell(&format!("{service} controls {} copies of a district", worlds.len()));
+        tell(&format!("{service} controls {} copies of a district", worlds.len()));
         let plays = worlds.into_iter().map(|(world, case, local)| Box::pin(self.play(client, world, case, local)));
         let rows = try_join_all(plays).await?;
         let played = format!("{service}, seed {seed}: one district for {:#} from {}.", self.duration, self.onset);
@@ -111,7 +116,7 @@ impl Plant {
         world
     }
 
-    fn play_locally(&self, mut world: World, case: Option<&Case>) -> Result<Samples, MeritError> {
+    fn play_locally(&self, mut world: World, case: Option<&Case>) -> anyhow::Result<Samples> {
         let mut samples = Samples::default();
         for end in self.steps() {
             let at = LockStep::position(end, self.step);
@@ -123,13 +128,7 @@ impl Plant {
         Ok(samples)
     }
 
-    async fn play(
-        &self,
-        client: &Client,
-        world: World,
-        case: Option<&Case>,
-        local: Samples,
-    ) -> Result<Row, MeritError> {
+    async fn play(&self, client: &Client, world: World, case: Option<&Case>, local: Samples) -> anyhow::Result<Row> {
         let mut steps = self.learn(client, world).await?;
         let mut samples = Samples::default();
         let mut naming = Naming::default();
@@ -148,7 +147,7 @@ impl Plant {
                 faulty = case.inject(steps.world_mut(), at)?;
             }
         }
-        let undecided_steps = steps.undecided_steps();
+        let undecided_steps = steps.undecided_steps;
         let releases = steps.releases();
         steps.end().await?;
         let detected_within = case.and_then(|case| case.detected_within);
@@ -165,10 +164,10 @@ impl Plant {
     }
 
     /// Lets the services observe the plant under its local control, and then makes them automatic.
-    async fn learn<'a>(&self, client: &'a Client, world: World) -> Result<LockStep<'a>, MeritError> {
+    async fn learn<'a>(&self, client: &'a Client, world: World) -> anyhow::Result<LockStep<'a>> {
         let districts = world.district_names();
         let mut steps = LockStep::begin(client, world, self.services, "advise").await?;
-        let number = |(name, number): &(&'static str, f64)| (*name, v1::value::Kind::Number(*number));
+        let number = |(name, number): &(&'static str, f64)| (*name, v1::Value::from(*number));
         for setting in self.settings.iter().map(number) {
             set(client, self.services[self.services.len() - 1].0, &districts, &[setting]).await?;
         }
@@ -183,7 +182,7 @@ impl Plant {
 
 impl Case {
     /// Returns the last parts of the faulty devices' names.
-    fn inject(&self, world: &mut World, at: Timestamp) -> Result<Vec<String>, MeritError> {
+    fn inject(&self, world: &mut World, at: Timestamp) -> anyhow::Result<Vec<String>> {
         let kind = self.signals[0].kind();
         let mut names = Vec::new();
         for device in world.devices_of(kind).into_iter().take(self.devices.end).skip(self.devices.start) {
@@ -193,7 +192,7 @@ impl Case {
             names.extend(world.device(device).name.rsplit('/').next().map(str::to_owned));
         }
         if names.is_empty() {
-            return Err(MeritError::NoDevice { kind: kind.name() });
+            bail!(MeritError::NoDevice { kind: kind.name() });
         }
         Ok(names)
     }
@@ -202,8 +201,6 @@ impl Case {
 /// The texts in which a service names what it lacks.
 fn complaints(service: &v1::Twin) -> impl Iterator<Item = String> {
     let attributes = service.reported.iter().filter(|it| ["fallback", "problem"].contains(&it.attribute.as_str()));
-    attributes.filter_map(|attribute| match attribute.value.as_ref()?.kind.as_ref()? {
-        v1::value::Kind::Text(text) if !text.is_empty() => Some(text.clone()),
-        _ => None,
-    })
+    let texts = attributes.filter_map(|attribute| attribute.value.as_ref()?.text());
+    texts.filter(|text| !text.is_empty()).map(str::to_owned)
 }

@@ -6,8 +6,7 @@ use kvarter_api::Client;
 use kvarter_routing::{Action, Stop, StopId};
 use kvarter_simulator::{CityOptions, FleetFigures, Job, Preset, SimulatedKind, World, midnight};
 
-use super::{Figure, Merit, MeritError, city, dispatch};
-use crate::compare::Tell;
+use super::{Figure, Merit, city, dispatch};
 
 const KINDS: [SimulatedKind; 3] =
     [SimulatedKind::FleetVehicle, SimulatedKind::RoadSegment, SimulatedKind::SharingStation];
@@ -37,7 +36,7 @@ pub struct FleetPlan {
 
 impl FleetPlan {
     /// Plays the day into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let [start, end] =
             [self.from, LAST_HOUR].map(|hour| midnight(date(2025, 4, 9)) + SignedDuration::from_hours(hour));
         let options = CityOptions { devices: Some(self.devices), ..city(Preset::Aarhus, self.seed) };
@@ -64,13 +63,9 @@ impl FleetPlan {
             self.sharing.then(|| Figure::of("people at an empty station", "", &ways, |sum| sum.missed_rentals.into())),
         );
         let vans = world.vehicles().iter().filter(|vehicle| !vehicle.is_truck).count();
-        Ok(Merit {
-            service: "fleet",
-            played: format!("Seed {}: {vans} vans, {} jobs from {start}.", self.seed, planned.jobs),
-            ways: vec!["planned", "nearest first, most punctual", "nearest first, shortest"],
-            figures,
-            plots: Vec::new(),
-        })
+        let played = format!("Seed {}: {vans} vans, {} jobs from {start}.", self.seed, planned.jobs);
+        let names = ["planned", "nearest first, most punctual", "nearest first, shortest"];
+        Ok(Merit::new("fleet", played, &names, figures))
     }
 }
 

@@ -7,8 +7,7 @@ use kvarter_api::Client;
 use kvarter_simulator::{Preset, Signal, SimulatedKind, UtilityFigures, World, midnight};
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Figure, Merit, MeritError, city};
-use crate::compare::Tell;
+use super::{DAY, Figure, Merit, city};
 
 const KINDS: [SimulatedKind; 4] =
     [SimulatedKind::HeatPlant, SimulatedKind::HeatMeter, SimulatedKind::HeatSource, SimulatedKind::Weather];
@@ -27,7 +26,7 @@ pub struct HeatingPlan {
 
 impl HeatingPlan {
     /// Plays the days into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let from = midnight(date(2025, 2, 24));
         let (start, until) = (from - DAY * 5, from + DAY * self.days);
         let world = town(&city(Preset::Village, self.seed), &KINDS, start, [start; 2]);
@@ -47,23 +46,20 @@ impl HeatingPlan {
         steps.play(from, STEP, tell).await?.take_utility_figures();
         let controlled = steps.play(until, STEP, tell).await?.take_utility_figures();
         steps.end().await?;
-        tell.tell("heat curves are tuned");
+        tell("heat curves are tuned");
         let tuned = |world| tuned_curve(world, (from, until), controlled.undersupplied_h);
         let ways = [controlled, tuned(&world), tuned(&repaired)];
-        Ok(Merit {
-            service: "district_heating",
-            played: format!("Seed {}: {} days; {} installations were repaired.", self.seed, self.days, faulty.len()),
-            ways: vec!["controlled", "heat curve", "heat curve, with the repairs"],
-            figures: vec![
-                Figure::of("heat lost", "kWh", &ways, |sum| sum.heat_lost_kwh),
-                Figure::of("supply", "°C", &ways, |sum| sum.supply_c_m3 / sum.heat_water_m3),
-                Figure::of("return", "°C", &ways, |sum| sum.return_c_m3 / sum.heat_water_m3),
-                Figure::of("time with an underserved customer", "%", &ways, |sum| {
-                    100.0 * sum.undersupplied_h / sum.supplied_h
-                }),
-            ],
-            plots: Vec::new(),
-        })
+        let played = format!("Seed {}: {} days; {} installations were repaired.", self.seed, self.days, faulty.len());
+        let figures = vec![
+            Figure::of("heat lost", "kWh", &ways, |sum| sum.heat_lost_kwh),
+            Figure::of("supply", "°C", &ways, |sum| sum.supply_c_m3 / sum.heat_water_m3),
+            Figure::of("return", "°C", &ways, |sum| sum.return_c_m3 / sum.heat_water_m3),
+            Figure::of("time with an underserved customer", "%", &ways, |sum| {
+                100.0 * sum.undersupplied_h / sum.supplied_h
+            }),
+        ];
+        let names = ["controlled", "heat curve", "heat curve, with the repairs"];
+        Ok(Merit::new("district_heating", played, &names, figures))
     }
 }
 

@@ -11,8 +11,7 @@ use kvarter_simulator::midnight;
 
 use super::detection::{Alarm, Score, Truth, alarm, best, tuning_seed};
 use super::playback::{Playback, device, index_of};
-use super::{Figure, Merit, MeritError};
-use crate::compare::Tell;
+use super::{Figure, Merit};
 use sensors::{HOURS, LEARNING_HOURS, Measure, Sensor, is_night, town};
 
 const SERVICE: &str = "hot_spots";
@@ -58,7 +57,7 @@ const PLAIN_DEFECTS: Threshold = Threshold { noise_db: 20.0, no2_db: 6.0, hours:
 
 impl HotSpotsPlan {
     /// Plays twelve days of hourly means into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let sensors = town(self.seed);
         let Findings { episodes, suspects, widespread } = Box::pin(play(client, &sensors, tell)).await?;
         let local = sensors.iter().zip(&episodes).map(|(sensor, it)| sensor.episodes.score(it, LEARNING_HOURS));
@@ -76,31 +75,27 @@ impl HotSpotsPlan {
             Outcome { episodes: for_episodes.find_episodes(&sensors), defects: for_defects.find_defects(&sensors) },
             Outcome { episodes: PLAIN_EPISODES.find_episodes(&sensors), defects: PLAIN_DEFECTS.find_defects(&sensors) },
         ];
-        Ok(Merit {
-            service: SERVICE,
-            played: format!(
-                "Seed {}: {} sensors of noise or NO2, {} days, {} planted episodes, {} defective sensors.",
-                self.seed,
-                sensors.len(),
-                (HOURS - LEARNING_HOURS) / 24,
-                own.episodes.events,
-                own.defects.events
-            ),
-            ways: vec!["service", "tuned thresholds", "plain thresholds"],
-            figures: vec![
-                Figure::of("episodes found", "", &ways, |way| way.episodes.found),
-                Figure::of("mean delay", "h", &ways, |way| way.episodes.mean_delay_steps()),
-                Figure::of("false alarms", "", &ways, |way| way.episodes.false_alarms),
-                Figure::of("defective sensors found", "", &ways, |way| way.defects.found),
-                Figure::of("mean delay for defects", "h", &ways, |way| way.defects.mean_delay_steps()),
-                Figure::of("false suspicions", "", &ways, |way| way.defects.false_alarms),
-            ],
-            plots: Vec::new(),
-        })
+        let played = format!(
+            "Seed {}: {} sensors of noise or NO2, {} days, {} planted episodes, {} defective sensors.",
+            self.seed,
+            sensors.len(),
+            (HOURS - LEARNING_HOURS) / 24,
+            own.episodes.events,
+            own.defects.events
+        );
+        let figures = vec![
+            Figure::of("episodes found", "", &ways, |way| way.episodes.found),
+            Figure::of("mean delay", "h", &ways, |way| way.episodes.mean_delay_steps()),
+            Figure::of("false alarms", "", &ways, |way| way.episodes.false_alarms),
+            Figure::of("defective sensors found", "", &ways, |way| way.defects.found),
+            Figure::of("mean delay for defects", "h", &ways, |way| way.defects.mean_delay_steps()),
+            Figure::of("false suspicions", "", &ways, |way| way.defects.false_alarms),
+        ];
+        Ok(Merit::new(SERVICE, played, &["service", "tuned thresholds", "plain thresholds"], figures))
     }
 }
 
-async fn play(client: &Client, sensors: &[Sensor], tell: &mut impl Tell) -> Result<Findings, MeritError> {
+async fn play(client: &Client, sensors: &[Sensor], tell: &mut impl FnMut(&str)) -> anyhow::Result<Findings> {
     let registration = |sensor: &Sensor| {
         let location = v1::Point { latitude: 56.1 + SPACING_DEGREES * f64::from(sensor.place), longitude: 10.2 };
         v1::Device { location: Some(location), ..device(sensor.measure.kind()) }

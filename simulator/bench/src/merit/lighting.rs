@@ -5,6 +5,7 @@
 //! cluster, because the cluster keeps earlier settings.
 mod timer;
 
+use anyhow::bail;
 use clap::Args;
 use jiff::civil::{Date, date};
 use jiff::{SignedDuration, Timestamp};
@@ -12,7 +13,6 @@ use kvarter_api::Client;
 use kvarter_simulator::{CityOptions, LightFigures, Preset, SimulatedKind, WatchedPart, World, midnight, wall_clock};
 
 use super::{Figure, Merit, MeritError, Scene, Turn, city, step};
-use crate::compare::Tell;
 use timer::Timer;
 
 const SERVICE: &str = "lighting";
@@ -43,18 +43,12 @@ pub struct LightingPlan {
 
 impl LightingPlan {
     /// Plays each day twice into the cluster of `client`, which takes some minutes per day.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let now = wall_clock();
         if let Some(day) = self.days.iter().find(|day| end(**day) > now) {
-            return Err(MeritError::DayNotOver { day: *day });
+            bail!(MeritError::DayNotOver { day: *day });
         }
-        let mut merit = Merit {
-            service: SERVICE,
-            played: String::new(),
-            ways: vec!["without", "with", "timer"],
-            figures: Vec::new(),
-            plots: Vec::new(),
-        };
+        let mut merit = Merit::new(SERVICE, String::new(), &["without", "with", "timer"], Vec::new());
         let mut timers = Vec::new();
         for (number, day) in self.days.iter().enumerate() {
             let name = format!("{}-{}-{number}", self.preset, now.as_second());
@@ -63,13 +57,13 @@ impl LightingPlan {
                 let report = Box::pin(self.scene(*day, &format!("{name}-{way}")).play(client, turn, tell)).await?;
                 plays.push((report.light, report.commands_executed));
             }
-            tell.tell(&format!("{day}: tuning a dimming timer"));
+            tell(&format!("{day}: tuning a dimming timer"));
             let Scene { world, from, until, .. } = self.scene(*day, &name);
             let timer = Timer::tuned(&world, from..until, sum(&plays[1].0).drivers.mean_percent());
             timers.push(format!("{timer} on {day}"));
             plays.push((timer.light, 0));
             let figures = self.figures(*day, &plays);
-            tell.tell(&format!("{day}: {:.1} % saved", figures[1].values[1]));
+            tell(&format!("{day}: {:.1} % saved", figures[1].values[1]));
             merit.figures.extend(figures);
             let timers = timers.join(", and ");
             merit.played =

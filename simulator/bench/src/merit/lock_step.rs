@@ -3,15 +3,13 @@ mod holds;
 
 use std::time::Duration;
 
+use anyhow::bail;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection, v1};
-use kvarter_simulator::{
-    CityOptions, PlayOptions, PlayReport, Player, Signal, SimulatedKind, Speed, Steps, WatchedPart, World, wall_clock,
-};
+use kvarter_simulator::{CityOptions, PlayReport, Signal, SimulatedKind, Steps, WatchedPart, World, wall_clock};
 use tokio::time::{Instant, sleep};
 
-use super::{MeritError, NEWS_INTERVAL, PATIENCE, end, mode, service_of, set};
-use crate::compare::Tell;
+use super::{MeritError, NEWS_INTERVAL, end, in_steps, mode, service_of, set};
 use holds::Holds;
 
 /// A service takes no step while all its devices are silent. Otherwise it decides within this real time, also on a busy
@@ -32,7 +30,8 @@ pub(super) struct LockStep<'a> {
     position: Timestamp,
     /// Whether the last step had readings.
     has_reported: bool,
-    undecided_steps: u32,
+    /// How often a service has not decided in time.
+    pub(super) undecided_steps: u32,
     told: Instant,
 }
 
@@ -55,9 +54,9 @@ impl<'a> LockStep<'a> {
         world: World,
         services: &[(&'static str, SimulatedKind)],
         first_mode: &str,
-    ) -> Result<Self, MeritError> {
-        let (at, options) = (world.start(), PlayOptions { speed: Speed::Max, gateways: 1, patience: PATIENCE });
-        let play = Box::pin(Player::prepare(client, world, options)).await?.in_steps();
+    ) -> anyhow::Result<Self> {
+        let at = world.start();
+        let play = in_steps(client, world, 1).await?;
         let mut districts = Vec::new();
         for (service, kind) in services.iter().rev() {
             districts = play.world().district_names();
@@ -65,7 +64,7 @@ impl<'a> LockStep<'a> {
                 play.world().devices().any(|it| it.kind == *kind && it.name.split('/').nth(1) == Some(district))
             });
             if districts.is_empty() {
-                return Err(MeritError::NoDevice { kind: kind.name() });
+                bail!(MeritError::NoDevice { kind: kind.name() });
             }
             set(client, service, &districts, &[mode(first_mode)]).await?;
         }
@@ -89,13 +88,13 @@ impl<'a> LockStep<'a> {
     }
 
     /// From now on, these actuators return to their local control when a service releases them.
-    pub(super) async fn watch_releases(&mut self, actuators: &[Signal]) -> Result<(), MeritError> {
+    pub(super) async fn watch_releases(&mut self, actuators: &[Signal]) -> anyhow::Result<()> {
         self.holds = Holds::new(self.client, self.play.world(), actuators).await?;
         Ok(())
     }
 
     pub(super) fn releases(&self) -> u32 {
-        self.holds.releases()
+        self.holds.releases
     }
 
     /// How far devices report in the step that ends at `end`. What they answer must not begin the next period.
@@ -108,22 +107,22 @@ impl<'a> LockStep<'a> {
         &mut self,
         until: Timestamp,
         step: SignedDuration,
-        tell: &mut impl Tell,
-    ) -> Result<&mut World, MeritError> {
+        tell: &mut impl FnMut(&str),
+    ) -> anyhow::Result<&mut World> {
         while self.at < until {
             self.report(until.min(self.at + step), step).await?;
             self.await_decisions().await?;
             self.await_deliveries().await?;
             if self.told.elapsed() >= NEWS_INTERVAL {
                 self.told = Instant::now();
-                tell.tell(&format!("{}: {} commands", self.at, self.play.orders()));
+                tell(&format!("{}: {} commands", self.at, self.play.orders()));
             }
         }
         Ok(self.play.world_mut())
     }
 
     /// Sends the readings of the step that ends at `end`.
-    pub(super) async fn report(&mut self, end: Timestamp, step: SignedDuration) -> Result<&mut World, MeritError> {
+    pub(super) async fn report(&mut self, end: Timestamp, step: SignedDuration) -> anyhow::Result<&mut World> {
         let stored = self.play.readings_stored();
         self.at = end;
         self.position = Self::position(end, step);
@@ -133,7 +132,7 @@ impl<'a> LockStep<'a> {
     }
 
     /// Waits until the services have decided on the last readings, and returns their twins.
-    pub(super) async fn await_decisions(&mut self) -> Result<Vec<v1::Twin>, MeritError> {
+    pub(super) async fn await_decisions(&mut self) -> anyhow::Result<Vec<v1::Twin>> {
         let began = Instant::now();
         let mut twins = Vec::new();
         sleep(QUIET / 2).await;
@@ -157,7 +156,7 @@ impl<'a> LockStep<'a> {
     }
 
     /// Lets devices follow their new desired values.
-    pub(super) async fn await_deliveries(&mut self) -> Result<(), MeritError> {
+    pub(super) async fn await_deliveries(&mut self) -> anyhow::Result<()> {
         let expected = self.holds.follow(self.client, self.play.world_mut(), self.position).await?;
         let orders = self.play.orders() + expected;
         let give_up = Instant::now() + DELIVERY_MAX;
@@ -165,26 +164,21 @@ impl<'a> LockStep<'a> {
         Ok(())
     }
 
-    /// How often a service has not decided in time.
-    pub(super) fn undecided_steps(&self) -> u32 {
-        self.undecided_steps
-    }
-
     pub(super) fn world_mut(&mut self) -> &mut World {
         self.play.world_mut()
     }
 
     /// All twins of a kind in the town.
-    pub(super) async fn twins(&self, kind: &str) -> Result<Vec<v1::Twin>, MeritError> {
+    pub(super) async fn twins(&self, kind: &str) -> anyhow::Result<Vec<v1::Twin>> {
         twins_of(self.client, self.play.world(), kind).await
     }
 
-    pub(super) async fn end(self) -> Result<PlayReport, MeritError> {
+    pub(super) async fn end(self) -> anyhow::Result<PlayReport> {
         end(self.play).await
     }
 }
 
-async fn twins_of(client: &Client, world: &World, kind: &str) -> Result<Vec<v1::Twin>, MeritError> {
+async fn twins_of(client: &Client, world: &World, kind: &str) -> anyhow::Result<Vec<v1::Twin>> {
     let mut all = Vec::new();
     for district in world.district_names() {
         let district = Some(DistrictName::new(&district).expect("the cluster has accepted the name"));

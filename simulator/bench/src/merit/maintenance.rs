@@ -12,8 +12,7 @@ use kvarter_simulator::{SimulatedKind, midnight};
 
 use super::detection::{Alarm, Score, Truth, alarm, best, tuning_seed};
 use super::playback::{Playback, device, index_of};
-use super::{DAY, Figure, Merit, MeritError};
-use crate::compare::Tell;
+use super::{DAY, Figure, Merit};
 use lamps::{Cause, DARK_NIGHTS, LEARNING_NIGHTS, Lamp, NIGHTS, Night, town};
 
 const SERVICE: &str = "maintenance";
@@ -52,7 +51,7 @@ const LIMITS: [f64; 12] = [20.0, 15.0, 12.0, 10.0, 8.0, 7.0, 6.0, 5.0, 4.0, 3.0,
 
 impl MaintenancePlan {
     /// Plays eleven weeks into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let lamps = town(self.seed, self.devices / 2);
         let orders = Box::pin(play(client, &lamps, tell)).await?;
         let tuned = tune(&town(tuning_seed(self.seed), self.devices / 2));
@@ -67,23 +66,18 @@ impl MaintenancePlan {
         }
         figures.push(Figure::of("failures found by the third dark night", "", &ways, |alarms| at_all(alarms).found));
         figures.push(Figure::of("false alarms", "", &ways, |alarms| at_all(alarms).false_alarms));
-        Ok(Merit {
-            service: SERVICE,
-            played: format!(
-                "Seed {}: {} lamps, half of them without a thermometer, {NIGHTS} days, {} failures.",
-                self.seed,
-                lamps.len(),
-                at_all(&orders).events
-            ),
-            ways: vec!["compared with its group", "fixed thresholds"],
-            figures,
-            plots: Vec::new(),
-        })
+        let played = format!(
+            "Seed {}: {} lamps, half of them without a thermometer, {NIGHTS} days, {} failures.",
+            self.seed,
+            lamps.len(),
+            at_all(&orders).events
+        );
+        Ok(Merit::new(SERVICE, played, &["compared with its group", "fixed thresholds"], figures))
     }
 }
 
 /// Returns after which nights each lamp had an open work order.
-async fn play(client: &Client, lamps: &[Lamp], tell: &mut impl Tell) -> Result<Vec<Alarm>, MeritError> {
+async fn play(client: &Client, lamps: &[Lamp], tell: &mut impl FnMut(&str)) -> anyhow::Result<Vec<Alarm>> {
     let registration = |lamp: &Lamp| {
         let mut device = device(SimulatedKind::Luminaire);
         device.labels.insert("model".to_owned(), format!("L{}", lamp.rating_w));

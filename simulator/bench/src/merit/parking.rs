@@ -8,8 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_simulator::{ReplayError, World, recorded, wall_clock};
 
-use super::{Figure, Merit, MeritError, Scene, Turn, number_of, service_of, settled};
-use crate::compare::Tell;
+use super::{Figure, Merit, Scene, Turn, number_of, service_of, settled};
 use crate::page::Plot;
 
 const SERVICE: &str = "parking_guidance";
@@ -29,7 +28,7 @@ pub struct ParkingPlan {
 
 impl ParkingPlan {
     /// Plays all recorded data into the cluster of `client`, as devices of a new district.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let garages = garages(&self.replay)?;
         let district = format!("parking-{}", wall_clock().as_second());
         let world = World::garages(&self.replay, &district)?;
@@ -67,7 +66,7 @@ impl ParkingPlan {
 }
 
 /// The errors that the service reports.
-async fn own_errors(client: &Client, district: &str) -> Result<Vec<f64>, MeritError> {
+async fn own_errors(client: &Client, district: &str) -> anyhow::Result<Vec<f64>> {
     settled(async || {
         let reported = service_of(client, district, SERVICE).await?.reported;
         AHEAD.iter().map(|(_, figure)| number_of(&reported, SERVICE, figure)).collect()

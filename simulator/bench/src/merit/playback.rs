@@ -2,13 +2,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use anyhow::bail;
 use jiff::Timestamp;
 use kvarter_api::{Client, DeviceName, DistrictName, GatewayOptions, GatewayStream, TwinSelection, v1};
 use kvarter_simulator::{SimulatedKind, open_attached, register, wall_clock};
 use tokio::time::{Instant, sleep};
 
 use super::{MeritError, NEWS_INTERVAL, PATIENCE, SETTLE_MAX, mode, service_of, set};
-use crate::compare::Tell;
 
 /// The first pause between two looks at the service. Later ones grow up to the second.
 const PAUSE_MIN: Duration = Duration::from_millis(15);
@@ -49,7 +49,7 @@ impl<'a> Playback<'a> {
         service: &'static str,
         home: Option<&str>,
         mut devices: Vec<v1::Device>,
-    ) -> Result<Self, MeritError> {
+    ) -> anyhow::Result<Self> {
         let district = format!("planted-{}", wall_clock().as_millisecond());
         for (index, device) in devices.iter_mut().enumerate() {
             device.name = format!("districts/{district}/devices/{NAME_PREFIX}{index}");
@@ -94,23 +94,23 @@ impl<'a> Playback<'a> {
     }
 
     /// Returns once the readings are stored.
-    pub(super) async fn send(&mut self, tell: &mut impl Tell) -> Result<(), MeritError> {
+    pub(super) async fn send(&mut self, tell: &mut impl FnMut(&str)) -> anyhow::Result<()> {
         for batch in std::mem::take(&mut self.waiting).chunks(self.stream.batch_readings_max() as usize) {
             self.stream.send(batch.to_vec()).await?;
         }
         let totals = self.stream.drained().await?;
         if totals.rejected > 0 {
-            return Err(MeritError::NotPlayed { errors: totals.rejected, unanswered: 0 });
+            bail!(MeritError::NotPlayed { errors: totals.rejected, unanswered: 0 });
         }
         if self.told.elapsed() >= NEWS_INTERVAL {
             self.told = Instant::now();
-            tell.tell(&format!("{}: {} readings", self.at, totals.stored));
+            tell(&format!("{}: {} readings", self.at, totals.stored));
         }
         Ok(())
     }
 
     /// Waits for a step of the service after the one that it has seen last, and returns the service's twin.
-    pub(super) async fn await_step(&mut self) -> Result<v1::Twin, MeritError> {
+    pub(super) async fn await_step(&mut self) -> anyhow::Result<v1::Twin> {
         let began = Instant::now();
         while began.elapsed() < SETTLE_MAX {
             sleep((began.elapsed() / 2).clamp(PAUSE_MIN, PAUSE_MAX)).await;
@@ -120,11 +120,11 @@ impl<'a> Playback<'a> {
                 return Ok(twin);
             }
         }
-        Err(MeritError::Behind { service: self.service, at: self.at })
+        bail!(MeritError::Behind { service: self.service, at: self.at })
     }
 
     /// The district's twins of a kind.
-    pub(super) async fn twins(&self, kind: &str) -> Result<Vec<v1::Twin>, MeritError> {
+    pub(super) async fn twins(&self, kind: &str) -> anyhow::Result<Vec<v1::Twin>> {
         let district = Some(self.district.clone());
         let selection = TwinSelection { district, kind: Some(kind.to_owned()), ..TwinSelection::default() };
         Ok(self.client.twins(selection).collect().await?)

@@ -5,8 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_simulator::{Preset, SimulatedKind, WatchedPart, World, town_start, wall_clock};
 
-use super::{Figure, Merit, MeritError, Scene, Turn, city, number_of, service_of, settled};
-use crate::compare::Tell;
+use super::{Figure, Merit, Scene, Turn, city, number_of, service_of, settled};
 
 const SERVICE: &str = "signals";
 const KINDS: [SimulatedKind; 1] = [SimulatedKind::TrafficSignal];
@@ -36,7 +35,7 @@ pub struct SignalsPlan {
 
 impl SignalsPlan {
     /// Plays the town twice into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let now = wall_clock();
         let from = town_start(now) + TO_RUSH_HOUR;
         let mut figures = WAITING.map(|(_, name)| Figure { name: name.to_owned(), unit: "s", values: Vec::new() });
@@ -49,13 +48,8 @@ impl SignalsPlan {
             }
         }
         let minutes = self.minutes;
-        Ok(Merit {
-            service: SERVICE,
-            played: format!("{}, seed {}: {minutes} minutes from {from}.", self.preset, self.seed),
-            ways: vec!["fixed plans", "adaptive"],
-            figures: figures.into(),
-            plots: Vec::new(),
-        })
+        let played = format!("{}, seed {}: {minutes} minutes from {from}.", self.preset, self.seed);
+        Ok(Merit::new(SERVICE, played, &["fixed plans", "adaptive"], figures.into()))
     }
 
     fn scene(&self, from: Timestamp, name: String) -> Scene {
@@ -71,7 +65,7 @@ impl SignalsPlan {
 }
 
 /// The mean of all signals.
-async fn waiting(client: &Client, districts: &[String], figure: &'static str) -> Result<f64, MeritError> {
+async fn waiting(client: &Client, districts: &[String], figure: &'static str) -> anyhow::Result<f64> {
     let (mut sum_s, mut junctions) = (0.0, 0.0);
     for district in districts {
         let reported = service_of(client, district, SERVICE).await?.reported;

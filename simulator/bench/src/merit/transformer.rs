@@ -10,8 +10,7 @@ use kvarter_simulator::{ChargingFigures, Dials, Preset, Signal, midnight};
 
 use super::buildings::{DISCOMFORT, discomfort};
 use super::lock_step::{LockStep, town};
-use super::{DAY, Figure, Merit, MeritError, city};
-use crate::compare::Tell;
+use super::{DAY, Figure, Merit, city};
 
 const MINUTE: SignedDuration = SignedDuration::from_mins(1);
 /// With 48 chargers, 24 buildings and 6 batteries.
@@ -33,7 +32,7 @@ pub struct TransformerPlan {
 
 impl TransformerPlan {
     /// Plays the days into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let (mut options, from) = (city(Preset::Village, self.seed), midnight(date(2025, 2, 3)));
         options.devices = Some(DEVICES);
         if !self.faults {
@@ -61,20 +60,16 @@ impl TransformerPlan {
         });
         let cars = [alone.figures(until).1, charged]
             .map(|all| all.iter().fold(ChargingFigures::default(), ChargingFigures::with));
-        Ok(Merit {
-            service: "grid",
-            played: format!("Seed {}: four transformers, {} days, {} cars.", self.seed, self.days, cars[1].cars),
-            ways: vec!["without", "with"],
-            figures: vec![
-                Figure::of("overload", "min", &[without, with], |sum| sum.overloaded_min.into()),
-                Figure::of("highest load", "%", &[without, with], |sum| 100.0 * sum.loading_max),
-                Figure::of("delivered to cars that stay long enough", "%", &cars, |cars| {
-                    100.0 * cars.got_of_possible_kwh / cars.possible_kwh
-                }),
-                Figure::of("delivered to all cars", "kWh", &cars, |cars| cars.got_kwh),
-                Figure::of(DISCOMFORT, "%", &[without, with], discomfort),
-            ],
-            plots: Vec::new(),
-        })
+        let played = format!("Seed {}: four transformers, {} days, {} cars.", self.seed, self.days, cars[1].cars);
+        let figures = vec![
+            Figure::of("overload", "min", &[without, with], |sum| sum.overloaded_min.into()),
+            Figure::of("highest load", "%", &[without, with], |sum| 100.0 * sum.loading_max),
+            Figure::of("delivered to cars that stay long enough", "%", &cars, |cars| {
+                100.0 * cars.got_of_possible_kwh / cars.possible_kwh
+            }),
+            Figure::of("delivered to all cars", "kWh", &cars, |cars| cars.got_kwh),
+            Figure::of(DISCOMFORT, "%", &[without, with], discomfort),
+        ];
+        Ok(Merit::new("grid", played, &["without", "with"], figures))
     }
 }

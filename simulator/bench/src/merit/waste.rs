@@ -13,8 +13,7 @@ use kvarter_simulator::{
     CityOptions, FleetFigures, Preset, RecordedBins, SimulatedBin, SimulatedKind, World, midnight,
 };
 
-use super::{Figure, Merit, MeritError, city, dispatch};
-use crate::compare::Tell;
+use super::{Figure, Merit, city, dispatch};
 use crate::page::Plot;
 
 const KINDS: [SimulatedKind; 3] =
@@ -81,7 +80,7 @@ impl Score {
 
 impl WastePlan {
     /// Plays the days into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let recorded = self.bins.as_deref().map(RecordedBins::load).transpose()?;
         let mut options = CityOptions { devices: Some(self.devices), ..city(Preset::Aarhus, self.seed) };
         if recorded.as_ref().is_some_and(RecordedBins::has_readings) {
@@ -99,7 +98,7 @@ impl WastePlan {
             let (mut low, mut high, mut tried) = (0.0, 2.0, Vec::new());
             for _ in 0..BISECTIONS {
                 let level = f64::midpoint(low, high);
-                tell.tell(&format!("fixed rounds that come at {:.0} % of a bin", level * 100.0));
+                tell(&format!("fixed rounds that come at {:.0} % of a bin", level * 100.0));
                 let score = self.fixed_rounds(world.clone(), &bins, intervals, level);
                 *if score.overflow_h < planned.overflow_h { &mut low } else { &mut high } = level;
                 tried.push((level, score));
@@ -111,7 +110,7 @@ impl WastePlan {
                 plot.line(&format!("rounds of {intervals:?} days"), tried.iter().map(|(_, it)| (it.overflow_h, it.km)));
         }
         for days in 1..=COMMON_DAYS_MAX {
-            tell.tell(&format!("fixed rounds to all bins, {days} days apart"));
+            tell(&format!("fixed rounds to all bins, {days} days apart"));
             let score = self.fixed_rounds(world.clone(), &bins, &[1, days], f64::INFINITY);
             rounds.push(score);
             if score.overflow_h > planned.overflow_h {

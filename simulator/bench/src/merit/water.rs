@@ -7,8 +7,7 @@ use kvarter_simulator::SimulatedKind::{ElectricityPrice, WaterGauge, WaterPump, 
 use kvarter_simulator::{Preset, Signal, midnight};
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Figure, Merit, MeritError, city};
-use crate::compare::Tell;
+use super::{DAY, Figure, Merit, city};
 
 const SERVICE: &str = "water_supply";
 const STEP: SignedDuration = SignedDuration::from_mins(15);
@@ -26,7 +25,7 @@ pub struct WaterPlan {
 
 impl WaterPlan {
     /// Plays the days into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl Tell) -> Result<Merit, MeritError> {
+    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let from = midnight(date(2025, 2, 3));
         let start = from - DAY * 2;
         let until = from + DAY * self.days;
@@ -41,17 +40,13 @@ impl WaterPlan {
         alone.take_utility_figures();
         alone.drive(until);
         let ways = [planned, alone.take_utility_figures()];
-        Ok(Merit {
-            service: SERVICE,
-            played: format!("Seed {}: four tanks with two pumps each, {} days.", self.seed, self.days),
-            ways: vec!["planned", "level switches"],
-            figures: vec![
-                Figure::of("energy", "kWh", &ways, |sum| sum.water_pumps_kwh),
-                Figure::of("price of it", "EUR/MWh", &ways, |sum| 1_000.0 * sum.water_pumps_eur / sum.water_pumps_kwh),
-                Figure::of("below the lowest level", "min", &ways, |sum| sum.tanks_low_min.into()),
-                Figure::of("water that ran over", "m³", &ways, |sum| sum.spilled_m3),
-            ],
-            plots: Vec::new(),
-        })
+        let played = format!("Seed {}: four tanks with two pumps each, {} days.", self.seed, self.days);
+        let figures = vec![
+            Figure::of("energy", "kWh", &ways, |sum| sum.water_pumps_kwh),
+            Figure::of("price of it", "EUR/MWh", &ways, |sum| 1_000.0 * sum.water_pumps_eur / sum.water_pumps_kwh),
+            Figure::of("below the lowest level", "min", &ways, |sum| sum.tanks_low_min.into()),
+            Figure::of("water that ran over", "m³", &ways, |sum| sum.spilled_m3),
+        ];
+        Ok(Merit::new(SERVICE, played, &["planned", "level switches"], figures))
     }
 }

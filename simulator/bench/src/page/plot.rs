@@ -1,5 +1,4 @@
 //! One plot as SVG: lines over a linear or logarithmic axis.
-use std::fmt::Write;
 
 use super::escaped;
 
@@ -86,15 +85,12 @@ impl Plot {
             let shape = if points.len() == 1 { "stroke-width=\"6\" stroke-linecap=\"round\"" } else { "" };
             let path = points.iter().chain(points.first().filter(|_| points.len() == 1));
             let path = path.map(String::as_str).collect::<Vec<_>>().join(" ");
-            append(&mut svg, format_args!("<polyline class=\"line\" stroke=\"{color}\" {shape} points=\"{path}\"/>\n"));
+            svg += &format!("<polyline class=\"line\" stroke=\"{color}\" {shape} points=\"{path}\"/>\n");
             let at = TOP + 8.0 + 16.0 * f64::from(row);
             let from = WIDTH - RIGHT + 12.0;
-            append(
-                &mut svg,
-                format_args!(
-                    "<line stroke=\"{color}\" stroke-width=\"3\" x1=\"{from}\" x2=\"{}\" y1=\"{at}\" y2=\"{at}\"/>\n",
-                    from + 16.0
-                ),
+            svg += &format!(
+                "<line stroke=\"{color}\" stroke-width=\"3\" x1=\"{from}\" x2=\"{}\" y1=\"{at}\" y2=\"{at}\"/>\n",
+                from + 16.0
             );
             text(&mut svg, from + 21.0, at + 4.0, "start", "tick", &line.name);
         }
@@ -159,25 +155,15 @@ impl Scale {
 }
 
 fn rule(svg: &mut String, from: (f64, f64), to: (f64, f64), class: &str) {
-    append(
-        svg,
-        format_args!(
-            "<line class=\"{class}\" x1=\"{:.1}\" y1=\"{:.1}\" x2=\"{:.1}\" y2=\"{:.1}\"/>\n",
-            from.0, from.1, to.0, to.1
-        ),
+    *svg += &format!(
+        "<line class=\"{class}\" x1=\"{:.1}\" y1=\"{:.1}\" x2=\"{:.1}\" y2=\"{:.1}\"/>\n",
+        from.0, from.1, to.0, to.1
     );
 }
 
 fn text(svg: &mut String, x: f64, y: f64, anchor: &str, class: &str, words: &str) {
     let words = escaped(words);
-    append(
-        svg,
-        format_args!("<text class=\"{class}\" x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\">{words}</text>\n"),
-    );
-}
-
-fn append(svg: &mut String, words: std::fmt::Arguments<'_>) {
-    svg.write_fmt(words).expect("a string takes what is written to it");
+    *svg += &format!("<text class=\"{class}\" x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\">{words}</text>\n");
 }
 
 /// A number in few characters: 250k, 1.5M, 0.05.

@@ -1,5 +1,4 @@
 //! The map of a town as SVG, in metres.
-use std::fmt::Write;
 
 /// Width in metres and colour of a street by class, from motorway to local street.
 const STREETS: [(f64, &str); 4] = [(34.0, "#b5523b"), (26.0, "#e08a2e"), (18.0, "#e3c14f"), (9.0, "#8d8d8d")];
@@ -19,7 +18,7 @@ pub struct StreetPlan {
 impl StreetPlan {
     /// Adds an area; `class` is `sea`, `land` or `open`. Areas may end outside of the picture.
     pub fn area(&mut self, class: &str, outline: &[[f64; 2]]) {
-        self.append(format_args!("<polygon class=\"{class}\" points=\"{}\"/>\n", points(outline)));
+        self.shapes += &format!("<polygon class=\"{class}\" points=\"{}\"/>\n", points(outline));
     }
 
     /// Adds a street; `class` is 0 (motorway) to 3 (local street).
@@ -30,10 +29,10 @@ impl StreetPlan {
                 Some([low_east.min(*east), low_north.min(*north), high_east.max(*east), high_north.max(*north)]);
         }
         let (width, color) = STREETS[class.min(STREETS.len() - 1)];
-        self.append(format_args!(
+        self.shapes += &format!(
             "<polyline class=\"street\" stroke=\"{color}\" stroke-width=\"{width}\" points=\"{}\"/>\n",
             points(line)
-        ));
+        );
     }
 
     /// The map as an `svg` element.
@@ -46,10 +45,6 @@ impl StreetPlan {
              {}</svg>\n",
             self.shapes
         )
-    }
-
-    fn append(&mut self, words: std::fmt::Arguments<'_>) {
-        self.shapes.write_fmt(words).expect("a string takes what is written to it");
     }
 }
 

@@ -51,7 +51,6 @@ impl UsageWatch {
 
 fn point(before: Duration, used: &Usage, at: Duration, usage: &Usage) -> UsagePoint {
     let seconds = (at - before).as_secs_f64();
-    #[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 bytes")]
     let written = usage.written_bytes.saturating_sub(used.written_bytes) as f64;
     UsagePoint {
         at_s: at.as_secs_f64(),

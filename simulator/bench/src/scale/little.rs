@@ -11,12 +11,9 @@ use tokio_util::sync::CancellationToken;
 use super::ScalePlan;
 use crate::compare::kvarter::{ClusterSize, KvarterCluster};
 use crate::compare::system::System;
-use crate::compare::{CompareError, Tell};
 use crate::load::{Load, LoadPlan};
 
 const DEVICES: u32 = 5_000;
-const STREAMS: u32 = 3;
-const LINGER: Duration = Duration::from_millis(5);
 /// For missing acknowledgements at the end.
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -36,8 +33,8 @@ pub(crate) struct LittleFigures {
 pub(super) async fn measure(
     plan: &ScalePlan,
     dir: &Path,
-    tell: &mut impl Tell,
-) -> Result<Vec<LittleFigures>, CompareError> {
+    tell: &mut impl FnMut(&str),
+) -> anyhow::Result<Vec<LittleFigures>> {
     let readings = plan.rates.0.iter().map(|&readings_per_s| (f64::from(readings_per_s), 0.0));
     let commands = plan.commands.0.iter().map(|&commands_per_s| (plan.rate, f64::from(commands_per_s)));
     let loads: Vec<(f64, f64)> = readings.chain(commands).collect();
@@ -48,7 +45,7 @@ pub(super) async fn measure(
     let mut measured = Vec::new();
     for (readings_per_s, commands_per_s) in loads {
         let figures = one(plan, &cluster, readings_per_s, commands_per_s).await?;
-        tell.tell(&figures.to_string());
+        tell(&figures.to_string());
         measured.push(figures);
     }
     cluster.pause().await?;
@@ -60,18 +57,10 @@ async fn one(
     cluster: &KvarterCluster,
     readings_per_s: f64,
     commands_per_s: f64,
-) -> Result<LittleFigures, CompareError> {
+) -> anyhow::Result<LittleFigures> {
     let duration = plan.warm_up + plan.duration;
     let load = if readings_per_s > 0.0 {
-        let of = LoadPlan {
-            devices: DEVICES,
-            districts: LoadPlan::DISTRICTS,
-            readings_per_s,
-            duration,
-            gateways: STREAMS,
-            linger: LINGER,
-            district_prefix: "little".to_owned(),
-        };
+        let of = LoadPlan::new("little", DEVICES, readings_per_s, duration);
         let load = Load::prepare(cluster.client(), of).await?.with_warm_up(plan.warm_up);
         Some(load.with_commands(cluster.client(), commands_per_s).await?)
     } else {

@@ -47,7 +47,7 @@ impl Scale {
         let devices = Series {
             clusters: &self.by_devices,
             name: "devices",
-            number: |of| precise(of.devices),
+            number: |of| of.devices as f64,
             axis: Axis::Logarithmic,
         };
         if !devices.clusters.is_empty() {
@@ -137,62 +137,28 @@ impl Series<'_> {
     }
 }
 
-#[expect(clippy::cast_precision_loss, reason = "far fewer than 2^53 devices")]
-fn precise(count: usize) -> f64 {
-    count as f64
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::compare::{PhaseFigures, RequestShape};
+    use crate::compare::PhaseFigures;
 
     #[test]
     fn one_page_has_what_grows_with_devices_nodes_and_shards() {
-        let phase = |records_per_s: f64, cpu_us_per_record| PhaseFigures {
-            shape: RequestShape { clients: 256, records_per_request: 128, leader_only: false },
-            asked_per_s: None,
-            records_per_s,
-            latency: LatencySummary::default(),
-            cpu_us_per_record,
-            written_bytes_per_record: 300.0,
-            errors: 0,
-            last_error: None,
+        let cluster = |devices, nodes, shards, records_per_s, cpu_us_per_record| {
+            let phase = PhaseFigures { records_per_s, cpu_us_per_record, ..PhaseFigures::default() };
+            ClusterFigures { devices, nodes, shards, prepare_s: 1.0, resident_bytes_per_node: 2e8, phase }
         };
-        let cluster = |devices, nodes, shards, phase| ClusterFigures {
-            devices,
-            nodes,
-            shards,
-            prepare_s: 1.0,
-            resident_bytes_per_node: 2e8,
-            phase,
-        };
-        let nodes = |nodes| cluster(10_000, nodes, 16, phase(77_777.0, 12.5));
+        let nodes = |nodes| cluster(10_000, nodes, 16, 77_777.0, 12.5);
         let scale = Scale {
-            processors: 2,
-            clients: 256,
-            readings_per_batch: 128,
-            phase_s: 10.0,
-            warm_up_s: 3.0,
-            nodes_fixed: 3,
-            shards_fixed: 16,
-            devices_fixed: 10_000,
             little: vec![LittleFigures { readings_per_s: 1_000.0, cores: 0.37, ..LittleFigures::default() }],
-            by_devices: [10_000, 1_000_000].map(|devices| cluster(devices, 3, 16, phase(20_000.0, 31.5))).to_vec(),
+            by_devices: [10_000, 1_000_000].map(|devices| cluster(devices, 3, 16, 20_000.0, 31.5)).to_vec(),
             by_nodes: vec![nodes(1), nodes(3), nodes(5)],
-            by_shards: vec![cluster(10_000, 3, 64, phase(66_666.0, 11.0))],
+            by_shards: vec![cluster(10_000, 3, 64, 66_666.0, 11.0)],
+            ..Scale::default()
         };
         let html = scale.page();
-        for cell in [
-            "<td>1000000</td>",
-            "<td>5</td>",
-            "<td>64</td>",
-            "<td>31.5</td>",
-            "<td>77777</td>",
-            "<td>66666</td>",
-            "<td>0.37</td>",
-        ] {
-            assert!(html.contains(cell), "{cell} is missing");
+        for cell in ["1000000", "5", "64", "31.5", "77777", "66666", "0.37"] {
+            assert!(html.contains(&format!("<td>{cell}</td>")), "{cell} is missing");
         }
         assert_eq!(html.matches("<svg").count(), 2 + 4 + 2 + 3);
     }

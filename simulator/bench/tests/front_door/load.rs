@@ -10,15 +10,7 @@ use tokio_util::sync::CancellationToken;
 use crate::city::StubCity;
 
 fn plan() -> LoadPlan {
-    LoadPlan {
-        devices: 50,
-        districts: 8,
-        readings_per_s: 4_000.0,
-        duration: Duration::from_secs(1),
-        gateways: 2,
-        linger: Duration::from_millis(5),
-        district_prefix: "load".to_owned(),
-    }
+    LoadPlan { districts: 8, gateways: 2, ..LoadPlan::new("load", 50, 4_000.0, Duration::from_secs(1)) }
 }
 
 #[tokio::test]

@@ -3,7 +3,8 @@ use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
 use jiff::civil::date;
-use kvarter_bench::{LightingPlan, MeritError};
+use kvarter_bench::merit::MeritError;
+use kvarter_bench::merit::lighting::LightingPlan;
 use kvarter_simulator::Preset;
 
 use crate::city::StubCity;
@@ -46,5 +47,5 @@ async fn a_day_that_is_not_over_is_refused() {
     let (_city, _nodes, client) = StubCity::start(vec![], None).await;
     let future = LightingPlan { days: vec![date(2999, 6, 21)], ..plan() };
     let refused = future.run(&client, &mut |_: &str| {}).await.unwrap_err();
-    assert!(matches!(refused, MeritError::DayNotOver { .. }), "{refused}");
+    assert!(matches!(refused.downcast_ref(), Some(MeritError::DayNotOver { .. })), "{refused}");
 }

@@ -57,20 +57,14 @@ fn bent(price: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::causes::sun::sun_height;
+    use crate::causes::Sky;
     use crate::device::Place;
 
     #[test]
     fn prices_of_a_year_are_like_those_of_western_denmark() {
         let place = Place { latitude: 56.15, longitude: 10.2 };
-        let mut prices: Vec<f64> = (0..365 * 24)
-            .map(|hour| {
-                let moment = Timestamp::from_second(1_754_006_400 + hour * 3_600).unwrap();
-                let local = LocalTime::of(moment);
-                let weather = Weather::at(3, moment, &local, sun_height(moment, place));
-                price(3, moment, &local, &weather)
-            })
-            .collect();
+        let hours = (0..365 * 24).map(|hour| Timestamp::from_second(1_754_006_400 + hour * 3_600).unwrap());
+        let mut prices: Vec<f64> = hours.map(|moment| Sky::at(3, place, moment).price).collect();
         prices.sort_by(f64::total_cmp);
         let mean = prices.iter().sum::<f64>() / prices.len() as f64;
         let negative = prices.partition_point(|price| *price < 0.0) as f64 / prices.len() as f64;

@@ -114,17 +114,13 @@ pub(crate) fn share_below(value: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::causes::sun::sun_height;
+    use crate::causes::Sky;
     use crate::device::Place;
 
-    fn year(seed: u64) -> Vec<(i64, Weather)> {
+    fn year(seed: u64) -> Vec<Weather> {
         let place = Place { latitude: 56.15, longitude: 10.2 };
         let hours = (0..365 * 24).map(|hour| Timestamp::from_second(1_735_689_600 + hour * HOUR_S).unwrap());
-        let at = |moment: Timestamp| {
-            let local = LocalTime::of(moment);
-            (moment.as_second(), Weather::at(seed, moment, &local, sun_height(moment, place)))
-        };
-        hours.map(at).collect()
+        hours.map(|moment| Sky::at(seed, place, moment).weather).collect()
     }
 
     fn mean(values: impl Iterator<Item = f64>) -> f64 {
@@ -136,23 +132,22 @@ mod tests {
     fn a_year_is_a_danish_one() {
         for seed in [1, 2] {
             let year = year(seed);
-            let all = || year.iter().map(|(_, weather)| *weather);
-            assert!((7.0..10.5).contains(&mean(all().map(|weather| weather.temperature))));
-            assert!(all().all(|weather| (-20.0..38.0).contains(&weather.temperature)));
-            assert!((4.0..6.5).contains(&mean(all().map(|weather| weather.wind))));
-            let wet = mean(all().map(|weather| if weather.rain > 0.05 { 1.0 } else { 0.0 }));
-            let rain_mm: f64 = all().map(|weather| weather.rain).sum();
+            assert!((7.0..10.5).contains(&mean(year.iter().map(|weather| weather.temperature))));
+            assert!(year.iter().all(|weather| (-20.0..38.0).contains(&weather.temperature)));
+            assert!((4.0..6.5).contains(&mean(year.iter().map(|weather| weather.wind))));
+            let wet = mean(year.iter().map(|weather| if weather.rain > 0.05 { 1.0 } else { 0.0 }));
+            let rain_mm: f64 = year.iter().map(|weather| weather.rain).sum();
             assert!((0.04..0.2).contains(&wet), "{wet}");
             assert!((450.0..1_200.0).contains(&rain_mm), "{rain_mm} mm");
-            let summer = mean(year[180 * 24..210 * 24].iter().map(|(_, weather)| weather.temperature));
-            let winter = mean(year[..30 * 24].iter().map(|(_, weather)| weather.temperature));
+            let summer = mean(year[180 * 24..210 * 24].iter().map(|weather| weather.temperature));
+            let winter = mean(year[..30 * 24].iter().map(|weather| weather.temperature));
             assert!(summer > winter + 11.0, "{summer} against {winter}");
         }
     }
 
     #[test]
     fn wind_power_has_the_measured_spread_and_memory() {
-        let power: Vec<f64> = (1..4).flat_map(year).map(|(_, weather)| weather.wind_power).collect();
+        let power: Vec<f64> = (1..4).flat_map(year).map(|weather| weather.wind_power).collect();
         let average = mean(power.iter().copied());
         assert!((average - 0.367).abs() < 0.06, "mean {average}");
         let likeness = |hours: usize| {

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::plan::{Ordinal, Plan};
+use crate::causes::Causes;
 use crate::causes::calendar::{LocalTime, moment_of};
 use crate::draw::{Draw, Subject, wave};
 use crate::record::Record;
@@ -65,7 +66,6 @@ pub(crate) struct Buses {
 
 #[derive(Clone, Debug)]
 struct Bus {
-    aboard: f64,
     /// The last one is current.
     visits: VecDeque<Visit>,
     /// A trip, and when the bus may leave its stops at the earliest.
@@ -85,13 +85,6 @@ struct Visit {
     /// When its passengers are aboard; `None` before it arrives.
     ready_s: Option<i64>,
     aboard: f64,
-}
-
-/// What influences buses in a minute.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Street {
-    pub(crate) speed_share: f64,
-    pub(crate) people: f64,
 }
 
 /// Where a bus is.
@@ -139,7 +132,7 @@ impl Buses {
         for bus in 0..plan.count(SimulatedKind::Bus) {
             if let Some(visit) = buses.scheduled(bus, start.as_second()) {
                 buses.queue.insert((visit.next_s(buses.scheduled_s(bus, &visit)), bus));
-                buses.buses.push(Bus { aboard: 0.0, visits: VecDeque::from([visit]), held: None });
+                buses.buses.push(Bus { visits: VecDeque::from([visit]), held: None });
             }
         }
         buses
@@ -194,13 +187,13 @@ impl Buses {
     }
 
     /// Lets the buses drive up to `at`. `street` gives the conditions at a moment.
-    pub(crate) fn advance(&mut self, at: Timestamp, mut street: impl FnMut(Timestamp) -> Street) {
+    pub(crate) fn advance(&mut self, at: Timestamp, mut street: impl FnMut(Timestamp) -> Causes) {
         while let Some((now_s, bus)) = self.queue.first().copied().filter(|(next_s, _)| *next_s <= at.as_second()) {
             self.queue.pop_first();
             let street = street(Timestamp::from_second(now_s).unwrap_or(at));
             let visit = *self.current(bus);
             let next_s =
-                if visit.ready_s.is_none() { self.arrive(bus, street) } else { self.leave(bus, now_s, street) };
+                if visit.ready_s.is_none() { self.arrive(bus, &street) } else { self.leave(bus, now_s, &street) };
             self.queue.insert((next_s, bus));
         }
     }
@@ -210,7 +203,7 @@ impl Buses {
     }
 
     /// People get off and on. Returns when the bus leaves.
-    fn arrive(&mut self, bus: Ordinal, street: Street) -> i64 {
+    fn arrive(&mut self, bus: Ordinal, street: &Causes) -> i64 {
         let mut visit = *self.current(bus);
         let (_, pattern) = self.trip(bus, &visit);
         let (stop, is_last) = (pattern.stops[visit.stop], visit.stop + 1 == pattern.stops.len());
@@ -221,19 +214,18 @@ impl Buses {
         let usual = Draw::new(self.seed, Subject::Bus, stop, i64::from(direction)).between(least, most);
         let mut draw = Draw::new(self.seed, Subject::Bus, bus, visit.arrives_s);
         let waiting = usual * street.people * gap_s.clamp(0, GAP_MAX_S) as f64 / 3_600.0;
-        let aboard = self.buses[bus as usize].aboard;
+        let aboard = visit.aboard;
         let off = if is_last { aboard } else { draw.count(aboard * GET_OFF).min(aboard) };
         let on = if is_last { 0.0 } else { draw.count(waiting).min(PLACES - aboard + off) };
         let stand_s = if on + off > 0.0 { DOORS_S + GET_ON_S * on + off } else { 0.0 };
         visit.aboard = aboard + on - off;
         visit.ready_s = Some(visit.arrives_s + seconds(stand_s));
-        self.buses[bus as usize].aboard = visit.aboard;
         *self.buses[bus as usize].visits.back_mut().expect("a bus has a visit") = visit;
         visit.next_s(self.earliest_s(bus, &visit))
     }
 
     /// The bus drives to its next stop, or turns for its next trip. Returns when it arrives.
-    fn leave(&mut self, bus: Ordinal, now_s: i64, street: Street) -> i64 {
+    fn leave(&mut self, bus: Ordinal, now_s: i64, street: &Causes) -> i64 {
         let visit = *self.current(bus);
         let (_, pattern) = self.trip(bus, &visit);
         let stop = visit.stop + 1;
@@ -343,10 +335,9 @@ fn local_traffic(seed: u64, from: Ordinal, to: Ordinal, at_s: i64) -> f64 {
     (STREETS * always + LOCAL_TRAFFIC * now + DAYS * wave(seed, Subject::Bus, DAYS_S, at_s)).exp()
 }
 
+#[expect(clippy::cast_possible_truncation, reason = "minutes at most")]
 fn seconds(duration_s: f64) -> i64 {
-    #[expect(clippy::cast_possible_truncation, reason = "minutes at most")]
-    let whole = duration_s.round() as i64;
-    whole
+    duration_s.round() as i64
 }
 
 #[cfg(test)]

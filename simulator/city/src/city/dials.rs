@@ -254,10 +254,9 @@ pub(crate) fn milliseconds(seconds: f64) -> SignedDuration {
     SignedDuration::from_millis(whole(seconds * 1_000.0))
 }
 
+#[expect(clippy::cast_possible_truncation, reason = "saturates; times of a device are some days")]
 fn whole(number: f64) -> i64 {
-    #[expect(clippy::cast_possible_truncation, reason = "saturates; times of a device are some days")]
-    let whole = number as i64;
-    whole
+    number as i64
 }
 
 #[cfg(test)]

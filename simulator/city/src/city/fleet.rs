@@ -17,7 +17,7 @@ use super::SimulatedCity;
 use super::plan::{Ordinal, Plan};
 use crate::causes::Causes;
 use crate::measure::{Site, waste};
-use crate::record::{Record, integer, text};
+use crate::record::Record;
 use crate::signal::SimulatedKind;
 use crate::streets::{Segment, Spot};
 pub use jobs::Job;
@@ -109,9 +109,9 @@ impl Fleet {
 /// The low-emission zone.
 pub(crate) fn zone(plan: &Plan) -> Record {
     let content = vec![
-        ("status", text("active")),
-        ("area", text(zone_area(plan))),
-        ("emissionClassMin", integer(ZONE_CLASS_MIN)),
+        ("status", "active".into()),
+        ("area", zone_area(plan).into()),
+        ("emissionClassMin", i64::from(ZONE_CLASS_MIN).into()),
     ];
     Record {
         name: format!("districts/{}-0/devices/old-centre", plan.name()),

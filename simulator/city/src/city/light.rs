@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::SimulatedCity;
 use super::plan::{District, Ordinal, Plan};
 use crate::device::DeviceIndex;
-use crate::measure::Site;
+use crate::measure::{Site, lights};
 use crate::signal::SimulatedKind;
 
 const MINUTE: SignedDuration = SignedDuration::from_mins(1);
@@ -115,14 +115,14 @@ impl LightFigures {
     fn add<'a>(&mut self, lamps: impl Iterator<Item = Site<'a>>) {
         let (mut is_dark, mut is_unsafe) = (false, false);
         for lamp in lamps {
-            let glow = lamp.glow();
+            let glow = lights::glow(&lamp);
             if glow.is_dark {
                 self.drivers.add(lamp.causes.flow, glow.level);
                 self.pedestrians.add(lamp.causes.people, glow.level);
             }
             self.energy_kwh += glow.power_w / MINUTES_AN_HOUR / 1_000.0;
             is_dark |= glow.is_dark;
-            is_unsafe |= glow.is_unsafe();
+            is_unsafe |= glow.is_dark && !glow.is_defective && glow.level < glow.minimum;
         }
         self.dark_street_minutes += u64::from(is_dark);
         self.unsafe_street_minutes += u64::from(is_unsafe);

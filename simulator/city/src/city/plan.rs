@@ -13,8 +13,8 @@ use super::preset::{Counts, LAMP_SPACING_M};
 use crate::device::{DeviceIndex, Place, SimulatedDevice};
 use crate::draw::{Draw, Subject};
 use crate::signal::SimulatedKind;
-use crate::streets::{BusLine, RoadClass, Segment, Spot, Streets};
-use positions::{Position, Positions};
+use crate::streets::{BusLine, RoadClass, Segment, Spot, Streets, bus_lines};
+use positions::Position;
 
 /// Metres of street for each device of some kinds; the kind that needs most decides how large the town is.
 const STREET_M: [(SimulatedKind, f64); 3] = [
@@ -253,7 +253,7 @@ impl Plan {
     }
 
     pub(crate) fn place_of(&self, kind: SimulatedKind, ordinal: Ordinal) -> Place {
-        self.place(self.beside_street(kind, ordinal))
+        self.centre.moved(self.beside_street(kind, ordinal))
     }
 
     /// Number of the segment at which the device is.
@@ -297,15 +297,15 @@ impl Plan {
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share of the list's length")]
         let number = (share * network.segments.len() as f64) as usize;
         let segment = &network.segments[number.min(network.segments.len() - 1)];
-        self.place(network.at(segment, segment.length_m / 2.0).0)
+        self.centre.moved(network.at(segment, segment.length_m / 2.0).0)
     }
 
     /// The place of a bus at `share` (0 to 1) of its line, and the direction there as metres north and east. `None` if
     /// the town has no bus line.
     pub(crate) fn on_bus_line(&self, bus: Ordinal, share: f64) -> Option<(Place, (f64, f64))> {
-        let line = self.bus_line(bus)?;
+        let line = self.town.bus_lines.get(self.bus_line_number(bus) as usize - 1)?;
         let (spot, heading) = line.at(share);
-        Some((self.place(spot), (heading.north, heading.east)))
+        Some((self.centre.moved(spot), (heading.north, heading.east)))
     }
 
     /// Number of a bus's line, from 1.
@@ -322,10 +322,6 @@ impl Plan {
     pub(crate) fn bus_stop(&self, crossing: u32) -> Ordinal {
         let place = self.town.bus_stops.iter().position(|(known, _)| *known == crossing);
         u32::try_from(place.expect("every stop of a line is known")).expect("fewer than 2^32")
-    }
-
-    fn bus_line(&self, bus: Ordinal) -> Option<&BusLine> {
-        self.town.bus_lines.get(self.bus_line_number(bus) as usize - 1)
     }
 
     fn position(&self, kind: SimulatedKind, ordinal: Ordinal) -> Position {
@@ -369,10 +365,6 @@ impl Plan {
         };
         spot + heading.left() * away_m
     }
-
-    fn place(&self, spot: Spot) -> Place {
-        self.centre.moved(spot)
-    }
 }
 
 impl Town {
@@ -380,10 +372,10 @@ impl Town {
     fn new(mut streets: Streets, counts: &Counts, districts: u32) -> Self {
         let load = positions::load(&streets, counts);
         let districts: Vec<District> = streets.divide(&load, districts).into_iter().map(District).collect();
-        let Positions { positions, signals } = Positions::new(&streets, &districts, counts);
+        let (positions, signals) = positions::positions(&streets, &districts, counts);
         let buses = counts.of(SimulatedKind::Bus);
         let lines = (buses / BUSES_PER_LINE).clamp(BUS_LINES.0, BUS_LINES.1);
-        let bus_lines = streets.bus_lines(lines.min(buses));
+        let bus_lines = bus_lines(&streets.network, lines.min(buses));
         let bus_stops = positions::bus_stops(&streets.network, &bus_lines);
         let district_count = districts.last().map_or(1, |last| last.0 + 1);
         Self {

@@ -15,11 +15,8 @@ pub(crate) struct Counts([u32; SimulatedKind::ALL.len()]);
 impl Counts {
     /// Only the given kinds.
     pub(crate) fn only(counts: &[(SimulatedKind, u32)]) -> Self {
-        let mut all = [0; SimulatedKind::ALL.len()];
-        for (kind, count) in counts {
-            all[*kind as usize] = *count;
-        }
-        Self(all)
+        let none = Self([0; SimulatedKind::ALL.len()]);
+        counts.iter().fold(none, |all, (kind, count)| all.with(*kind, *count))
     }
 
     pub(crate) fn of(&self, kind: SimulatedKind) -> u32 {

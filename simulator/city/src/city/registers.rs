@@ -105,11 +105,7 @@ impl Registers {
         }
     }
 
-    /// The sum between two moments, in hours. Only valid up to the last [`Registers::extend`].
-    pub(crate) fn between(&self, sum: Sum, from: Timestamp, to: Timestamp) -> f64 {
-        self.since_fitted(sum, to) - self.since_fitted(sum, from)
-    }
-
+    /// The sum up to a moment, in hours. Only valid up to the last [`Registers::extend`].
     pub(crate) fn since_fitted(&self, sum: Sum, moment: Timestamp) -> f64 {
         let second = (moment.as_second() - FITTED_S).max(0);
         let hour = usize::try_from(second / HOUR_S).unwrap_or(usize::MAX);

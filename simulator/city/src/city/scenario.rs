@@ -3,16 +3,15 @@
 //! A file has a `name`, a `description` and any number of `[[change]]`; see `simulator/scenarios`. Times of day are
 //! Danish, and days count from the first day of the world.
 use std::path::{Path, PathBuf};
-use std::str::FromStr;
 use std::{fs, io};
 
 use jiff::civil::Time;
 use jiff::{SignedDuration, Timestamp};
-use serde::de::Error as _;
-use serde::{Deserialize, Deserializer};
+use serde::Deserialize;
 
 use super::dials::{Dials, milliseconds};
 use crate::causes::calendar::LocalTime;
+use crate::clock::parse_time;
 
 /// A day in seconds. No setting needs a higher value.
 const DIAL_MAX: f64 = 86_400.0;
@@ -45,13 +44,13 @@ struct Change {
     #[serde(default)]
     day: u32,
     /// Time of the day, e.g. `17:30`.
-    #[serde(deserialize_with = "parsed")]
+    #[serde(deserialize_with = "parse_time")]
     at: Time,
     /// E.g. `45m`.
-    #[serde(rename = "for", deserialize_with = "parsed")]
+    #[serde(rename = "for", deserialize_with = "parse_time")]
     duration: SignedDuration,
     /// The change fades in and out over this time; without it, the change is immediate.
-    #[serde(default, deserialize_with = "parsed")]
+    #[serde(default, deserialize_with = "parse_time")]
     ramp: SignedDuration,
     /// Range of the affected districts, as shares counted outwards from the centre.
     #[serde(default = "everywhere")]
@@ -272,9 +271,4 @@ fn one() -> f64 {
 
 fn yes() -> bool {
     true
-}
-
-/// Parses a value that is text in the file.
-fn parsed<'de, D: Deserializer<'de>, T: FromStr<Err = jiff::Error>>(deserializer: D) -> Result<T, D::Error> {
-    String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
 }

@@ -2,7 +2,6 @@
 use jiff::Timestamp;
 
 use super::SimulatedCity;
-use super::buses::Street;
 use super::plan::Ordinal;
 use super::traffic::Conditions;
 use crate::causes::Causes;
@@ -32,10 +31,7 @@ impl SimulatedCity {
             return;
         }
         let mut buses = std::mem::take(&mut self.buses);
-        buses.advance(at, |moment| {
-            let causes = Causes::of(&self.sky(moment), &self.course.effect(moment, 0.5));
-            Street { speed_share: causes.speed_share, people: causes.people }
-        });
+        buses.advance(at, |moment| Causes::of(&self.sky(moment), &self.course.effect(moment, 0.5)));
         self.buses = buses;
     }
 
@@ -80,10 +76,11 @@ impl SimulatedCity {
         self.drive(at);
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a small whole number")]
         let number = number as usize;
+        let junction = &mut self.traffic.junctions[ordinal as usize];
         match signal {
-            Signal::TrafficSignalCyclePhase => self.traffic.wish_phase(ordinal, number),
-            Signal::TrafficSignalCurrentTimePlan => self.traffic.want_plan(ordinal, number),
-            Signal::TrafficSignalEmergencyRoute => self.traffic.want_route(ordinal, number),
+            Signal::TrafficSignalCyclePhase => junction.wish(number),
+            Signal::TrafficSignalCurrentTimePlan => junction.want_plan(number),
+            Signal::TrafficSignalEmergencyRoute => junction.want_route(number),
             _ => {}
         }
     }

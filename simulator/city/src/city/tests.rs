@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::preset::Preset;
 use super::*;
 use crate::order::Argument;
+use crate::order::tests::order;
 use crate::signal::Shape;
 
 fn start() -> Timestamp {
@@ -19,14 +20,19 @@ fn village(scenario: Option<&Scenario>) -> SimulatedCity {
     SimulatedCity::new(plan, start(), &Signal::ALL, Dials::default(), scenario)
 }
 
+/// The readings of all reports that are due before `end`.
+fn reports(city: &mut SimulatedCity, end: Timestamp) -> Vec<TimedReading> {
+    let mut readings = Vec::new();
+    while city.next_due().is_some_and(|due| due < end) {
+        city.report_next(&mut readings);
+    }
+    readings
+}
+
 /// The value of device 0 of the signal's kind at a moment.
 fn shown(city: &mut SimulatedCity, signal: Signal, at: Timestamp) -> Value {
     let device = city.plan.device(signal.kind(), 0);
-    city.registers.extend(at, &city.course);
-    city.run_utilities(at);
-    city.advance_charger(device, at);
-    let sky = city.sky(at);
-    Site::new(city, device, at, &sky).value(signal).unwrap()
+    city.inspect(device, at, |site| site.value(signal)).unwrap()
 }
 
 fn number(city: &mut SimulatedCity, signal: Signal, at: Timestamp) -> f64 {
@@ -34,11 +40,9 @@ fn number(city: &mut SimulatedCity, signal: Signal, at: Timestamp) -> f64 {
 }
 
 fn tell(city: &mut SimulatedCity, kind: SimulatedKind, action: &str, arguments: &[(&str, Argument)], at: Timestamp) {
-    let arguments: BTreeMap<_, _> = arguments.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();
-    let order = Order { action: action.to_owned(), arguments };
     let mut readings = Vec::new();
     let device = city.plan.device(kind, 0);
-    assert_eq!(city.execute(device, &order, at, &mut readings), Ok(Obedience::Prompt));
+    assert_eq!(city.execute(device, &order(action, arguments), at, &mut readings), Ok(Obedience::Prompt));
     assert!(!readings.is_empty() && readings.iter().all(|reading| reading.device == device));
 }
 
@@ -85,13 +89,8 @@ fn a_charger_s_load_follows_its_limit() {
     let charging = (0..40_000)
         .find(|minute| number(&mut city, Signal::EvChargerPowerActiveImport, after(*minute)) > 3_000.0)
         .unwrap();
-    tell(
-        &mut city,
-        SimulatedKind::EvCharger,
-        "set_charging_limit",
-        &[("limit", Argument::Number(1_500.0))],
-        after(charging),
-    );
+    let limit = [("limit", Argument::Number(1_500.0))];
+    tell(&mut city, SimulatedKind::EvCharger, "set_charging_limit", &limit, after(charging));
     assert!((number(&mut city, Signal::EvChargerPowerActiveImport, after(charging)) - 1_500.0).abs() < 1e-9);
     let register = number(&mut city, Signal::EvChargerEnergyActiveImportRegister, after(charging));
     let later = number(&mut city, Signal::EvChargerEnergyActiveImportRegister, after(charging + 2));
@@ -111,13 +110,8 @@ fn a_closed_valve_a_curtailed_plant_and_an_open_meter_stand_still() {
     let mut city = village(None);
     tell(&mut city, SimulatedKind::WaterMeter, "set_valve", &[("open", Argument::Boolean(false))], after(0));
     tell(&mut city, SimulatedKind::Solar, "set_power_limit", &[("limit", Argument::Number(0.0))], after(0));
-    tell(
-        &mut city,
-        SimulatedKind::ElectricityMeter,
-        "set_disconnector",
-        &[("closed", Argument::Boolean(false))],
-        after(0),
-    );
+    let open = [("closed", Argument::Boolean(false))];
+    tell(&mut city, SimulatedKind::ElectricityMeter, "set_disconnector", &open, after(0));
     for register in [
         Signal::WaterMeterWaterConsumption,
         Signal::SolarEnergyGenerated,
@@ -168,10 +162,7 @@ fn a_signal_reports_its_cars_last_and_for_the_same_lanes() {
         Signal::ALL.into_iter().filter(|signal| signal.kind() == SimulatedKind::TrafficSignal).collect();
     let plan = Plan::new("village", 7, Preset::Village.centre(), Preset::Village.counts());
     let mut city = SimulatedCity::new(plan, after(6 * 60), &signals, Dials::default(), None);
-    let mut readings = Vec::new();
-    while city.next_due().is_some_and(|due| due < after(6 * 60 + 10)) {
-        city.report_next(&mut readings);
-    }
+    let readings = reports(&mut city, after(6 * 60 + 10));
     let length = |reading: &TimedReading| {
         let Value::Text(text) = &reading.value else { panic!("{reading:?}") };
         serde_json::from_str::<Vec<serde_json::Value>>(text).unwrap().len()
@@ -220,11 +211,7 @@ fn the_shipped_scenarios_are_valid_and_change_the_city() {
     let trace = |scenario: Option<&Scenario>| {
         let plan = Plan::new("village", 7, Preset::Village.centre(), Preset::Village.counts().scaled(100));
         let mut city = SimulatedCity::new(plan, start(), &Signal::ALL, Dials::default(), scenario);
-        let mut readings = Vec::new();
-        while city.next_due().is_some_and(|due| due < after(23 * 60)) {
-            city.report_next(&mut readings);
-        }
-        readings
+        reports(&mut city, after(23 * 60))
     };
     let usual = trace(None);
     for entry in std::fs::read_dir(dir).unwrap() {
@@ -296,10 +283,7 @@ fn reported(days: i64, act: impl FnOnce(&mut SimulatedCity)) -> BTreeMap<String,
     let plan = Plan::new("odense", 7, Preset::Odense.centre(), Preset::Odense.counts());
     let mut city = SimulatedCity::new(plan, start(), &signals, Dials::default(), None);
     act(&mut city);
-    let mut readings = Vec::new();
-    while city.next_due().is_some_and(|due| due < after(days * 24 * 60)) {
-        city.report_next(&mut readings);
-    }
+    let readings = reports(&mut city, after(days * 24 * 60));
     let Shape::Enum(services) = Signal::CitizenReportsServiceCode.shape() else { unreachable!("it is an enumeration") };
     let mut counts = BTreeMap::new();
     for reading in readings.iter().filter(|reading| reading.signal == Signal::CitizenReportsServiceCode) {
@@ -318,10 +302,7 @@ fn people_report_what_is_wrong_and_dark_lamps_more_the_more_there_are() {
     assert!((6..120).contains(&all), "{usual:?}");
     let count = |counts: &BTreeMap<String, usize>, service: &str| counts.get(service).copied().unwrap_or(0);
     let off = |city: &mut SimulatedCity| {
-        let level = Order {
-            action: "set_level".to_owned(),
-            arguments: BTreeMap::from([("level".to_owned(), Argument::Number(0.0))]),
-        };
+        let level = order("set_level", &[("level", Argument::Number(0.0))]);
         for lamp in 0..2_000 {
             let device = city.plan.device(SimulatedKind::Luminaire, lamp);
             city.execute(device, &level, after(0), &mut Vec::new()).unwrap();
@@ -336,15 +317,9 @@ fn people_report_what_is_wrong_and_dark_lamps_more_the_more_there_are() {
 fn a_blackout_silences_the_wired_devices_and_all_come_back_at_once() {
     let text = format!("{HEAD}power = false\n[change.dials]\nreconnect_spread_s = 10.0\n");
     let mut city = village(Some(&scenario(&text).unwrap()));
-    let mut readings = Vec::new();
-    while city.next_due().is_some_and(|due| due < after(30)) {
-        city.report_next(&mut readings);
-    }
+    let readings = reports(&mut city, after(30));
     assert!(!readings.is_empty() && readings.iter().all(|reading| is_on_radio(reading.signal.kind())));
-    readings.clear();
-    while city.next_due().is_some_and(|due| due < after(30) + SignedDuration::from_secs(10)) {
-        city.report_next(&mut readings);
-    }
+    let readings = reports(&mut city, after(30) + SignedDuration::from_secs(10));
     let back: BTreeSet<_> = readings.iter().map(|reading| reading.device).collect();
     assert!(back.len() as f64 > 0.7 * f64::from(city.plan.device_count()), "{}", back.len());
 }

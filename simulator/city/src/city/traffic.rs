@@ -36,7 +36,8 @@ pub(crate) struct Traffic {
     start_s: i64,
     /// The next second to simulate.
     next_s: i64,
-    junctions: Vec<Junction>,
+    /// By ordinal of the signal.
+    pub(super) junctions: Vec<Junction>,
     /// The approaches that lead over a segment.
     over: BTreeMap<u32, Vec<(usize, usize)>>,
 }
@@ -173,24 +174,9 @@ impl Traffic {
         Some(Passage { cars: f64::from(cars), length_m: approach.length_m, travel_s })
     }
 
-    /// Gives green to a phase, from 1, as soon as the rules allow it.
-    pub(crate) fn wish_phase(&mut self, signal: Ordinal, phase: usize) {
-        self.junctions[signal as usize].wish(phase);
-    }
-
     /// Ends a wish for a phase.
     pub(crate) fn release_phase(&mut self, signal: Ordinal) {
         self.junctions[signal as usize].control.follow_plan();
-    }
-
-    /// Switches to a fixed plan, which ignores wishes; 0 permits them again.
-    pub(crate) fn want_plan(&mut self, signal: Ordinal, plan: usize) {
-        self.junctions[signal as usize].want_plan(plan);
-    }
-
-    /// Gives green along an emergency route; 0 ends it.
-    pub(crate) fn want_route(&mut self, signal: Ordinal, route: usize) {
-        self.junctions[signal as usize].want_route(route);
     }
 
     /// The fixed plan in use; 0 while a service decides the phase.

@@ -41,14 +41,8 @@ pub(crate) struct Glow {
     pub(crate) is_dark: bool,
 }
 
-impl Glow {
-    /// Whether it is dark, and the lamp works but gives less than its road needs.
-    pub(crate) fn is_unsafe(&self) -> bool {
-        self.is_dark && !self.is_defective && self.level < self.minimum
-    }
-}
-
-pub(super) fn glow(site: &Site<'_>) -> Glow {
+/// The site must be that of a lamp.
+pub(crate) fn glow(site: &Site<'_>) -> Glow {
     let is_on = is_fed(site) && site.causes.has_power;
     Glow {
         power_w: power_w(site),

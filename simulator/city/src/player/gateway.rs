@@ -8,22 +8,13 @@ use kvarter_api::{
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use super::Seating;
 use super::outbox::{Outbox, Parcel};
-use crate::device::DeviceIndex;
 use crate::enroll::{EnrollError, open_attached};
-use crate::world::World;
 
 /// Buffered parcels between stage and speaker: enough that the speaker never waits for the stage's next tick.
 const PARCELS_MAX: usize = 4;
 /// How far the devices' clocks may deviate from the cluster's: the limit that nodes have among themselves.
 const CLOCK_BOUND: Duration = Duration::from_millis(500);
-
-#[derive(Debug)]
-pub(super) struct PlayerGateway {
-    stream: GatewayStream,
-    events: GatewayEvents,
-}
 
 /// The tasks of all gateways of a player.
 #[derive(Debug, Default)]
@@ -36,7 +27,7 @@ pub(super) struct GatewayTasks {
 
 /// A gateway whose tasks are running.
 #[derive(Debug)]
-pub(super) struct ActiveGateway {
+pub(super) struct PlayerGateway {
     pub(super) outbox: Outbox,
     pub(super) commands: CommandLedger,
     stream: Arc<GatewayStream>,
@@ -44,37 +35,24 @@ pub(super) struct ActiveGateway {
 }
 
 impl PlayerGateway {
-    /// Opens a stream and attaches the devices of gateway `number` under their aliases.
+    /// Opens a stream and attaches the devices `names` under their aliases. Starts the speaker and the listener, which
+    /// sends events to `heard` with the gateway's `number`.
     pub(super) async fn open(
         client: &Client,
-        world: &World,
-        seating: Seating,
-        number: u32,
-    ) -> Result<Self, EnrollError> {
-        let own = (number..world.device_count()).step_by(seating.gateways as usize);
-        let names: Vec<String> = own.map(|device| world.device(DeviceIndex(device)).name).collect();
-        let (stream, events, _shards) = open_attached(client, GatewayOptions::default(), &names).await?;
-        Ok(Self { stream, events })
-    }
-
-    /// Starts the speaker and the listener, which sends events to `heard` with the gateway's `number`.
-    pub(super) fn start(
-        self,
+        names: &[String],
         number: usize,
         heard: mpsc::Sender<(usize, GatewayEvent)>,
         tasks: &mut GatewayTasks,
-    ) -> ActiveGateway {
+    ) -> Result<Self, EnrollError> {
+        let (stream, events, _shards) = open_attached(client, GatewayOptions::default(), names).await?;
         let (parcels_tx, parcels) = mpsc::channel(PARCELS_MAX);
-        let outbox = Outbox::new(self.stream.batch_readings_max() as usize);
-        let stream = Arc::new(self.stream);
+        let outbox = Outbox::new(stream.batch_readings_max() as usize);
+        let stream = Arc::new(stream);
         tasks.speakers.spawn(speak(Arc::clone(&stream), parcels));
-        tasks.listeners.spawn(listen(number, self.events, heard));
-        let commands = CommandLedger::new(CLOCK_BOUND);
-        ActiveGateway { outbox, commands, stream, parcels: parcels_tx }
+        tasks.listeners.spawn(listen(number, events, heard));
+        Ok(Self { outbox, commands: CommandLedger::new(CLOCK_BOUND), stream, parcels: parcels_tx })
     }
-}
 
-impl ActiveGateway {
     /// Passes on as many parcels as the speaker accepts now.
     pub(super) fn flush(&mut self) {
         while let Ok(place) = self.parcels.try_reserve() {

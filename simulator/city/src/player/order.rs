@@ -46,12 +46,12 @@ mod tests {
     use crate::signal::tests::kinds;
 
     fn number(number: f64) -> Option<v1::Value> {
-        Some(v1::Value { kind: Some(v1::value::Kind::Number(number)) })
+        Some(v1::Value::from(number))
     }
 
     #[test]
     fn a_command_keeps_its_arguments() {
-        let text = Some(v1::Value { kind: Some(v1::value::Kind::Text("now".to_owned())) });
+        let text = Some(v1::Value::from("now".to_owned()));
         let argument = |name: &str, value| v1::Argument { name: name.to_owned(), value };
         let delivery = v1::CommandDelivery {
             action: SET_LEVEL.to_owned(),

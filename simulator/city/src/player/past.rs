@@ -147,7 +147,7 @@ impl Player {
         self.report(signals, at);
         self.await_decisions(&SLOWEST, at).await?;
         self.while_playing(sleep(QUIET)).await?;
-        while let Some(left) = QUIET.checked_sub(self.stage.ordered_at().elapsed()) {
+        while let Some(left) = QUIET.checked_sub(self.stage.ordered_at.elapsed()) {
             self.while_playing(sleep(left)).await?;
         }
         Ok(())

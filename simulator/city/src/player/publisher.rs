@@ -4,7 +4,7 @@ use tokio::task::JoinSet;
 
 use super::{PlayError, register_world};
 use crate::enroll::register;
-use crate::record::Record;
+use crate::record::{Record, setting};
 use crate::world::World;
 
 #[derive(Debug)]
@@ -54,7 +54,7 @@ impl RecordPublisher {
 pub(super) async fn publish(client: &Client, records: &[Record]) -> Result<(), PlayError> {
     register(client, records.iter().map(Record::registration).collect()).await?;
     for record in records {
-        client.patch_desired(record.patch()).await?;
+        client.patch_desired(setting(&record.name, record.content.clone())).await?;
     }
     Ok(())
 }

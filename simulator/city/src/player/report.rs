@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::city::charging::ChargingFigures;
 use crate::city::light::LightFigures;
-use crate::clock::rfc3339;
+use crate::clock::write_time;
 use crate::latency::LatencySummary;
 use crate::replay::FileTally;
 
@@ -37,7 +37,7 @@ pub struct PlayStatus {
 /// readings_unanswered` is `readings_sent`.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct PlayReport {
-    #[serde(serialize_with = "rfc3339::serialize")]
+    #[serde(serialize_with = "write_time")]
     pub simulated_until: Timestamp,
     pub readings_sent: u64,
     pub readings_stored: u64,

@@ -3,23 +3,22 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
-use kvarter_api::{Admission, BatchAcknowledgement, DeviceName, GatewayEvent, GatewayStream, StreamTotals, v1};
+use kvarter_api::{Admission, BatchAcknowledgement, Client, DeviceName, GatewayEvent, GatewayStream, StreamTotals, v1};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep_until, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use super::gateway::{ActiveGateway, GatewayTasks, PlayerGateway};
+use super::gateway::{GatewayTasks, PlayerGateway};
 use super::order::Desired;
 use super::pace::Pace;
 use super::publisher::RecordPublisher;
 use super::report::{PlayReport, PlayStatus};
 use super::townspeople::Townspeople;
-use super::{PlayEnded, PlayOptions, Seating, order};
+use super::{PlayEnded, PlayError, PlayOptions, Seating, order, register_world};
 use crate::city::dials::Obedience;
 use crate::clock::wall_clock;
 use crate::device::DeviceIndex;
 use crate::latency::Latencies;
-use crate::order::OrderRefused;
 use crate::signal::{SignalCatalog, SimulatedKind, TimedReading};
 use crate::world::World;
 
@@ -38,7 +37,7 @@ pub(super) struct Stage {
     pub(super) townspeople: Option<Townspeople>,
     catalog: SignalCatalog,
     seating: Seating,
-    gateways: Vec<ActiveGateway>,
+    gateways: Vec<PlayerGateway>,
     heard: mpsc::Receiver<(usize, GatewayEvent)>,
     tasks: GatewayTasks,
     publisher: RecordPublisher,
@@ -52,7 +51,8 @@ pub(super) struct Stage {
     pub(super) warm_up: Duration,
     /// The time up to which the world has been measured.
     position: Timestamp,
-    ordered_at: Instant,
+    /// When devices last received a command or desired value.
+    pub(super) ordered_at: Instant,
     latencies: Latencies,
     status: PlayStatus,
     failures: Vec<String>,
@@ -68,21 +68,22 @@ struct SlowAnswer {
 }
 
 impl Stage {
-    pub(super) fn new(
-        world: World,
-        catalog: SignalCatalog,
-        (gateways, seating): (Vec<PlayerGateway>, Seating),
-        publisher: RecordPublisher,
-        options: PlayOptions,
-    ) -> Self {
+    /// Registers the devices of `world`, opens the streams and attaches each device to one.
+    pub(super) async fn open(client: &Client, world: World, options: PlayOptions) -> Result<Self, PlayError> {
+        let catalog = register_world(client, &world).await?;
+        let seating = Seating { gateways: options.gateways.max(1) };
         let (heard_tx, heard) = mpsc::channel(EVENTS_MAX);
         let mut tasks = GatewayTasks::default();
-        let start = |(number, gateway): (usize, PlayerGateway)| gateway.start(number, heard_tx.clone(), &mut tasks);
-        let gateways = gateways.into_iter().enumerate().map(start).collect();
+        let mut gateways = Vec::new();
+        for number in 0..seating.gateways {
+            let own = (number..world.device_count()).step_by(seating.gateways as usize);
+            let names: Vec<String> = own.map(|device| world.device(DeviceIndex(device)).name).collect();
+            gateways.push(PlayerGateway::open(client, &names, number as usize, heard_tx.clone(), &mut tasks).await?);
+        }
         let (now, position) = (Instant::now(), world.start());
         let mut beats = interval(BEAT);
         beats.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        Self {
+        Ok(Self {
             pace: Pace::new(position, options.speed),
             led_to: None,
             townspeople: None,
@@ -101,9 +102,9 @@ impl Stage {
             gateways,
             heard,
             tasks,
-            publisher,
+            publisher: RecordPublisher::new(client.clone()),
             position,
-        }
+        })
     }
 
     pub(super) async fn play(mut self, stop: &CancellationToken, status: &watch::Sender<PlayStatus>) -> PlayReport {
@@ -157,12 +158,7 @@ impl Stage {
 
     /// Whether everything up to `until` has been sent and has its outcome.
     pub(super) fn is_at(&self, until: Timestamp) -> bool {
-        self.position >= until && self.publisher.is_idle() && self.gateways.iter().all(ActiveGateway::is_settled)
-    }
-
-    /// When devices last received a command or desired value.
-    pub(super) fn ordered_at(&self) -> Instant {
-        self.ordered_at
+        self.position >= until && self.publisher.is_idle() && self.gateways.iter().all(PlayerGateway::is_settled)
     }
 
     pub(super) fn orders(&self) -> u64 {
@@ -184,7 +180,7 @@ impl Stage {
     /// Whether the play is ending and nothing is pending, or a stream has failed.
     fn is_over(&self, give_up: Option<Instant>) -> bool {
         let is_answered = || self.slow.is_empty() && self.ordered_at.elapsed() >= QUIET;
-        let is_done = || self.gateways.iter().all(ActiveGateway::is_settled) && is_answered();
+        let is_done = || self.gateways.iter().all(PlayerGateway::is_settled) && is_answered();
         !self.failures.is_empty() || give_up.is_some() && is_done()
     }
 
@@ -200,7 +196,7 @@ impl Stage {
         }
         self.publisher.go_on(&mut self.world);
         self.answer_slowly();
-        self.gateways.iter_mut().for_each(ActiveGateway::flush);
+        self.gateways.iter_mut().for_each(PlayerGateway::flush);
     }
 
     /// Measures what is due, as long as no outbox is full.
@@ -213,7 +209,7 @@ impl Stage {
         loop {
             match self.world.next_due().filter(|due| *due <= reached) {
                 Some(_) if self.gateways.iter().any(|gateway| gateway.outbox.is_full()) => {
-                    self.gateways.iter_mut().for_each(ActiveGateway::flush);
+                    self.gateways.iter_mut().for_each(PlayerGateway::flush);
                     if self.gateways.iter().any(|gateway| gateway.outbox.is_full()) {
                         return;
                     }
@@ -290,12 +286,10 @@ impl Stage {
 
     /// Executes a command on the device and answers it: at once, late, or never.
     fn carry_out(&mut self, gateway: usize, delivery: v1::CommandDelivery) {
-        let order = order::from_command(&delivery);
-        let unknown = OrderRefused::UnknownAction { action: order.action.clone() };
-        let at = self.position;
-        let obeyed = self.with_device(gateway, delivery.alias, unknown, |world, device, readings| {
-            world.execute(device, &order, at, readings)
-        });
+        let Some(device) = self.device(gateway, delivery.alias) else { return };
+        let mut readings = Vec::new();
+        let obeyed = self.world.execute(device, &order::from_command(&delivery), self.position, &mut readings);
+        self.take(&mut readings);
         match obeyed {
             Ok(Obedience::Ignored) => self.status.commands_ignored += 1,
             Ok(Obedience::Prompt) => {
@@ -331,8 +325,7 @@ impl Stage {
     }
 
     fn obey_desired(&mut self, gateway: usize, desired: &v1::DesiredState) {
-        let device = self.seating.device(gateway, desired.alias).filter(|device| device.0 < self.world.device_count());
-        let Some(device) = device else { return };
+        let Some(device) = self.device(gateway, desired.alias) else { return };
         let wishes = order::from_desired(desired, self.world.kind(device), &self.catalog);
         if wishes.is_empty() {
             return;
@@ -349,10 +342,9 @@ impl Stage {
                 self.world.release(device, signal, at);
                 continue;
             };
-            let unknown = OrderRefused::NotWritable { attribute: signal.attribute() };
-            let followed = self.with_device(gateway, desired.alias, unknown, |world, device, readings| {
-                world.follow(device, signal, &value, at, readings)
-            });
+            let mut readings = Vec::new();
+            let followed = self.world.follow(device, signal, &value, at, &mut readings);
+            self.take(&mut readings);
             match followed {
                 Ok(Obedience::Ignored) => self.status.commands_ignored += 1,
                 Ok(Obedience::Prompt | Obedience::Slow(_)) => self.status.commands_executed += 1,
@@ -364,30 +356,17 @@ impl Stage {
         }
     }
 
-    /// The name of the device with `alias`; `None` if there is none.
-    fn device_name(&self, gateway: usize, alias: u32) -> Option<DeviceName> {
-        let device = self.seating.device(gateway, alias).filter(|device| device.0 < self.world.device_count())?;
-        self.world.device(device).name.parse().ok()
+    /// The device with `alias`; `None` if there is none.
+    fn device(&self, gateway: usize, alias: u32) -> Option<DeviceIndex> {
+        self.seating.device(gateway, alias).filter(|device| device.0 < self.world.device_count())
     }
 
-    /// Applies `act` to the device with `alias`, and adds the readings that this causes. Fails with `unknown` if there
-    /// is no such device.
-    fn with_device(
-        &mut self,
-        gateway: usize,
-        alias: u32,
-        unknown: OrderRefused,
-        act: impl FnOnce(&mut World, DeviceIndex, &mut Vec<TimedReading>) -> Result<Obedience, OrderRefused>,
-    ) -> Result<Obedience, OrderRefused> {
-        let device = self.seating.device(gateway, alias).filter(|device| device.0 < self.world.device_count());
-        let mut readings = Vec::new();
-        let obedience = act(&mut self.world, device.ok_or(unknown)?, &mut readings)?;
-        self.take(&mut readings);
-        Ok(obedience)
+    fn device_name(&self, gateway: usize, alias: u32) -> Option<DeviceName> {
+        self.world.device(self.device(gateway, alias)?).name.parse().ok()
     }
 
     pub(super) fn totals(&self) -> StreamTotals {
-        self.gateways.iter().map(ActiveGateway::totals).sum()
+        self.gateways.iter().map(PlayerGateway::totals).sum()
     }
 
     fn refresh_status(&mut self) {
@@ -403,7 +382,7 @@ impl Stage {
         drop(heard);
         tasks.listeners.shutdown().await;
         // The speakers end when their channels close, and release their references to the streams.
-        let streams: Vec<Arc<GatewayStream>> = gateways.into_iter().map(ActiveGateway::into_stream).collect();
+        let streams: Vec<Arc<GatewayStream>> = gateways.into_iter().map(PlayerGateway::into_stream).collect();
         let ended = async { while tasks.speakers.join_next().await.is_some() {} };
         if timeout_at(give_up, ended).await.is_err() {
             tasks.speakers.shutdown().await;

@@ -43,7 +43,7 @@ impl Steps {
     /// Waits until no command has arrived for `quiet` of real time. Returns the number since the play began.
     pub async fn quiet(&mut self, quiet: Duration) -> Result<u64, PlayEnded> {
         let begun = Instant::now();
-        while self.stage.ordered_at().max(begun).elapsed() < quiet {
+        while self.stage.ordered_at.max(begun).elapsed() < quiet {
             self.turn().await?;
         }
         Ok(self.orders())

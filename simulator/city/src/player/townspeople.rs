@@ -3,13 +3,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::v1::{DesiredValue, Device, PatchDesiredRequest, Priority, Twin, Value};
+use kvarter_api::v1::{Device, PatchDesiredRequest, Priority, Twin, Value};
 use kvarter_api::{Client, DeviceName, TwinSelection};
 use kvarter_conventions::last_part;
 use tokio::task::JoinSet;
 
 use super::PlayError;
 use crate::enroll::register;
+use crate::record::setting;
 use crate::signal::TimedReading;
 use crate::world::World;
 use crate::world::citizens::{MISTAKEN, REPORT_INTERVAL_S, SIMULATED_LABEL};
@@ -115,15 +116,9 @@ async fn round(client: Client, new: Vec<Device>, now_s: i64) -> Result<BTreeSet<
         let order = client.twin(&name, Duration::ZERO).await?.twin.unwrap_or_default();
         let Some(status) = visit.next_status(&order, now_s) else { continue };
         let request = PatchDesiredRequest {
-            name: name.to_string(),
-            set: vec![DesiredValue {
-                attribute: "status".to_owned(),
-                value: Some(status.into()),
-                ..Default::default()
-            }],
             priority: Priority::Operator.into(),
             if_version: order.version,
-            ..Default::default()
+            ..setting(name.as_str(), [("status", status.into())])
         };
         client.patch_desired(request).await?;
     }

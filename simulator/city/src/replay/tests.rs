@@ -112,7 +112,7 @@ fn files_are_merged_by_time_with_their_own_observation_times() {
 fn a_tally_foretells_stored_late_and_duplicate() {
     let late = ["2014-09-01T00:05:00Z,1,3,80,105", "2014-09-01T00:00:00Z,1,2,83,101"];
     let replay = Recording::new(&late, &PARKING_ROWS).load(None).unwrap();
-    let [traffic, parking] = replay.tallies() else { panic!("two files are played") };
+    let [traffic, parking] = &replay.tallies[..] else { panic!("two files are played") };
     assert_eq!((traffic.rows, traffic.readings, traffic.stored, traffic.late, traffic.duplicate), (2, 6, 3, 3, 0));
     assert_eq!((parking.rows, parking.readings, parking.stored, parking.late, parking.duplicate), (2, 4, 2, 0, 2));
 }
@@ -123,7 +123,7 @@ fn only_the_chosen_span_is_played() {
     let at = |text: &str| text.parse().unwrap();
     let span = ReplaySpan { from: at("2014-09-01T00:01:00Z"), to: at("2014-09-01T00:05:00Z") };
     let replay = city.load(Some(span)).unwrap();
-    assert_eq!(replay.tallies().iter().map(|tally| tally.rows).collect::<Vec<_>>(), [0, 2]);
+    assert_eq!(replay.tallies.iter().map(|tally| tally.rows).collect::<Vec<_>>(), [0, 2]);
     assert_eq!(replay.devices.len(), 2 + 12 + 1, "the city is the same in every span");
     let empty = ReplaySpan { from: at("2015-01-01T00:00:00Z"), to: at("2015-01-02T00:00:00Z") };
     assert!(matches!(city.load(Some(empty)), Err(ReplayError::NothingInSpan { .. })));

@@ -114,8 +114,7 @@ fn outwards(owner: &[u32], middles: &[Spot], count: usize) -> Vec<u32> {
 }
 
 /// A comparable number.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
 fn thousandths(value: f64) -> u64 {
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
-    let whole = (value * 1_000.0) as u64;
-    whole
+    (value * 1_000.0) as u64
 }

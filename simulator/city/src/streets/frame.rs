@@ -27,7 +27,7 @@ pub(super) struct Extent {
 }
 
 /// The main roads, before anything is between them.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Frame {
     pub(super) draft: Draft,
     /// On land.
@@ -62,16 +62,7 @@ impl Frame {
             next *= RING_GROWTH;
         }
         rings.push(extent.radius_m);
-        let mut frame = Self {
-            draft: Draft::default(),
-            faces: Vec::new(),
-            piers: Vec::new(),
-            radials,
-            streets: 0,
-            coast: 0,
-            sea: Vec::new(),
-            rings: Vec::new(),
-        };
+        let mut frame = Self { radials, ..Self::default() };
         frame.lay_out(&rings, draw);
         let coast_m = extent.core_m * draw.between(1.1, 1.9);
         let sea = Spot::heading(draw.share());

@@ -1,4 +1,5 @@
 //! From the draft of a town to its network: the lines that border on a block become streets.
+use super::Streets;
 use super::blocks::{self, Blocks};
 use super::class::RoadClass;
 use super::draft::{Draft, Face, Road};
@@ -21,27 +22,9 @@ const DENSITY: f64 = 0.012;
 const TOLERANCE: f64 = 0.06;
 const TRIES: u32 = 8;
 
-/// What is laid out from a seed.
-#[derive(Clone, Debug)]
-pub(super) struct GeneratedTown {
-    pub(super) network: Network,
-    /// Outlines of parks, woods and fields.
-    pub(super) open: Vec<Vec<Spot>>,
-    /// Outlines of the blocks on land.
-    pub(super) blocks: Vec<Vec<Spot>>,
-    /// Outlines of the sea and of the piers in it.
-    pub(super) sea: Vec<Spot>,
-    pub(super) piers: Vec<Vec<Spot>>,
-    /// Of the old centre.
-    pub(super) core_m: f64,
-    /// Numbers of the street along the coast, and of those around the centre.
-    pub(super) coast: u32,
-    pub(super) rings: Vec<u32>,
-}
-
-impl GeneratedTown {
-    /// The town of `seed` with about this length of streets.
-    pub(super) fn new(seed: u64, wanted_m: f64) -> Self {
+impl Streets {
+    /// A town with about this length of streets. The same seed gives the same town on every machine.
+    pub(crate) fn laid_out(seed: u64, wanted_m: f64) -> Self {
         let mut radius_m = (wanted_m / DENSITY / 3.0).sqrt();
         let mut best: Option<(f64, Self)> = None;
         for _ in 0..TRIES {
@@ -56,7 +39,9 @@ impl GeneratedTown {
                 break;
             }
         }
-        best.expect("there is at least one try").1
+        let (_, mut town) = best.expect("there is at least one try");
+        town.name();
+        town
     }
 
     fn of_radius(seed: u64, radius_m: f64) -> Self {
@@ -64,7 +49,7 @@ impl GeneratedTown {
         let mut draw = Draw::new(seed, Subject::Street, 0, 0);
         let mut frame = Frame::new(extent, &mut draw);
         let blocks = blocks::divide(&mut frame, extent, &mut draw);
-        let warp = Warp::new(seed, extent, frame.radials.clone());
+        let warp = Warp { seed, extent, radials: frame.radials.clone() };
         let network = network(&frame.draft, &blocks, &warp).connected();
         let outline = |face: &Face| {
             let sides = (0..face.len()).map(|side| [face[side].node, face[(side + 1) % face.len()].node]);
@@ -75,7 +60,8 @@ impl GeneratedTown {
         let sea = frame.sea.iter().map(|spot| warp.place(*spot)).collect();
         // The piers are the first faces.
         let blocks = blocks.faces.iter().skip(frame.piers.len()).map(outline).collect();
-        Self { network, open, blocks, sea, piers, core_m: extent.core_m, coast: frame.coast, rings: frame.rings }
+        let (core_m, coast) = (extent.core_m, Some(frame.coast));
+        Self { network, open, blocks, sea, piers, core_m, coast, rings: frame.rings, ..Self::default() }
     }
 }
 

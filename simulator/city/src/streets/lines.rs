@@ -34,7 +34,7 @@ impl BusLine {
 
 /// `count` lines, each from the outermost crossing in some direction to the one on the other side. There are fewer if
 /// the town has no way between them.
-pub(super) fn bus_lines(network: &Network, count: u32) -> Vec<BusLine> {
+pub(crate) fn bus_lines(network: &Network, count: u32) -> Vec<BusLine> {
     let meetings = network.meetings();
     let is_served = |segment: u32| network.segments[segment as usize].class <= RoadClass::Collector;
     let stops = |heading: Spot| {

@@ -94,14 +94,9 @@ impl StreetMap {
     }
 
     /// Number of lamps along the streets.
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
     pub(crate) fn lamps(&self) -> u32 {
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]
-        let lamps = (self.length_m() / LAMP_SPACING_M) as u32;
-        lamps
-    }
-
-    fn length_m(&self) -> f64 {
-        self.streets.network.length_m()
+        (self.streets.network.length_m() / LAMP_SPACING_M) as u32
     }
 
     fn new(read: &StreetNetwork, middle: Place) -> Self {
@@ -110,16 +105,7 @@ impl StreetMap {
         let network = network(read, centre).connected();
         let name = |street: u32| read.streets[street as usize].name.clone().unwrap_or_default();
         let names = network.segments.iter().map(|segment| (segment.street, name(segment.street))).collect();
-        let streets = Streets {
-            network,
-            names,
-            open: Vec::new(),
-            blocks: Vec::new(),
-            sea: Vec::new(),
-            piers: Vec::new(),
-            core_m: CORE_M,
-            coast: None,
-        };
+        let streets = Streets { network, names, core_m: CORE_M, ..Streets::default() };
         Self { streets: Arc::new(streets), centre }
     }
 }

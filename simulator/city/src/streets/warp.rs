@@ -10,16 +10,12 @@ const CROOKED: (f64, f64) = (90.0, 12.0);
 
 #[derive(Clone, Debug)]
 pub(super) struct Warp {
-    seed: u64,
-    extent: Extent,
-    radials: Vec<Spot>,
+    pub(super) seed: u64,
+    pub(super) extent: Extent,
+    pub(super) radials: Vec<Spot>,
 }
 
 impl Warp {
-    pub(super) fn new(seed: u64, extent: Extent, radials: Vec<Spot>) -> Self {
-        Self { seed, extent, radials }
-    }
-
     /// Where a point of the draft lies in the town.
     pub(super) fn place(&self, drawn: Spot) -> Spot {
         let round = self.rounded(drawn);

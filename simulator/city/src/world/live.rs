@@ -148,7 +148,7 @@ mod tests {
     #[test]
     fn devices_and_districts_have_titles_and_keep_their_names() {
         let town = town();
-        let plain = World::town(7, night());
+        let plain = World::city(&CityOptions { seed: 7, ..CityOptions::default() }, night());
         let mut lamps = BTreeSet::new();
         for (device, before) in town.registrations().zip(plain.registrations()) {
             assert_eq!((&device.name, before.title), (&before.name, None));

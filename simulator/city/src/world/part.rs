@@ -44,15 +44,15 @@ impl World {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::{BTreeMap, BTreeSet};
+    use std::collections::BTreeSet;
 
     use jiff::SignedDuration;
 
     use super::*;
-    use crate::city::dials::Dials;
     use crate::city::light::LightFigures;
     use crate::city::preset::Preset;
-    use crate::order::{Argument, LEVEL_ARGUMENT, Order, SET_LEVEL};
+    use crate::order::tests::order;
+    use crate::order::{Argument, LEVEL_ARGUMENT, SET_LEVEL};
     use crate::signal::TimedReading;
 
     const KINDS: [SimulatedKind; 4] =
@@ -64,14 +64,7 @@ mod tests {
     }
 
     fn options() -> CityOptions {
-        CityOptions {
-            seed: 3,
-            preset: Preset::Odense,
-            devices: Some(60_000),
-            dials: Dials::measured(),
-            scenario: None,
-            streets: None,
-        }
+        CityOptions { seed: 3, preset: Preset::Odense, devices: Some(60_000), ..CityOptions::default() }
     }
 
     fn part() -> World {
@@ -94,12 +87,9 @@ mod tests {
         let mut readings = Vec::new();
         if let Some(level) = level {
             world.step(at(1), &mut readings);
-            let arguments = BTreeMap::from([(LEVEL_ARGUMENT.to_owned(), Argument::Number(level))]);
-            let order = Order { action: SET_LEVEL.to_owned(), arguments };
-            for device in (0..world.device_count()).map(DeviceIndex) {
-                if world.kind(device) == SimulatedKind::Luminaire {
-                    world.execute(device, &order, at(1), &mut readings).unwrap();
-                }
+            let order = order(SET_LEVEL, &[(LEVEL_ARGUMENT, Argument::Number(level))]);
+            for lamp in world.devices_of(SimulatedKind::Luminaire) {
+                world.execute(lamp, &order, at(1), &mut readings).unwrap();
             }
         }
         world.step(until, &mut readings);

@@ -7,7 +7,7 @@ use crate::causes::Sky;
 use crate::city::plan::District;
 use crate::device::DeviceIndex;
 use crate::measure::Site;
-use crate::record::{Record, text};
+use crate::record::Record;
 use crate::signal::{Signal, SimulatedKind};
 
 /// The title of a town whose streets are laid out from a seed.
@@ -78,7 +78,7 @@ impl World {
             kind: "district",
             title,
             place: Some(place),
-            content: vec![("status", text("current"))],
+            content: vec![("status", "current".into())],
         };
         let mut records = Vec::new();
         for (district, title) in (0..).map(District).zip(plan.district_titles()) {
@@ -87,13 +87,13 @@ impl World {
         if plan.streets().is_generated() {
             records.push(record("city", Some(TOWN_TITLE.to_owned()), plan.centre));
         }
-        let rate = v1::value::Kind::Number(kvarter_conventions::DKK_PER_EUR);
+        let rate = v1::Value::from(kvarter_conventions::DKK_PER_EUR);
         records.push(Record {
             name: "districts/city/devices/forecast".to_owned(),
             kind: "forecast",
             title: None,
             place: None,
-            content: vec![("tariffs", text(TARIFFS)), ("currency", text("DKK")), ("exchangeRate", rate)],
+            content: vec![("tariffs", TARIFFS.into()), ("currency", "DKK".into()), ("exchangeRate", rate)],
         });
         records
     }
@@ -110,11 +110,11 @@ impl World {
         let property = |signal: Signal| Some((signal.attribute().to_owned(), site.value(signal)?.encode(signal)));
         record.properties = signals.filter_map(property).collect();
         if description.kind == SimulatedKind::Building && self.city.plan.is_live {
-            let rating = v1::Value { kind: Some(v1::value::Kind::Number(self.fan_rating_kw(device))) };
+            let rating = v1::Value::from(self.fan_rating_kw(device));
             record.properties.insert("fanRating".to_owned(), rating);
         }
         if description.kind == SimulatedKind::EvCharger {
-            let power_min = v1::Value { kind: Some(v1::value::Kind::Number(CHARGER_POWER_MIN_W)) };
+            let power_min = v1::Value::from(CHARGER_POWER_MIN_W);
             record.properties.insert("powerMin".to_owned(), power_min);
         }
         record

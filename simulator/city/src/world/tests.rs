@@ -1,11 +1,12 @@
 //! Equal seeds give equal traces, every kind reports, and memory stays small.
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use jiff::SignedDuration;
 use proptest::prelude::*;
 
 use super::*;
 use crate::city::plan::UTILITIES;
+use crate::order::tests::order;
 use crate::order::{LEVEL_ARGUMENT, SET_LEVEL};
 use crate::signal::Value;
 
@@ -40,8 +41,7 @@ fn trace(seed: u64, steps_ms: &[i64]) -> Vec<TimedReading> {
         let next = (at + SignedDuration::from_millis(*step_ms)).min(end);
         while ordered <= next {
             world.step(ordered, &mut readings);
-            let arguments = BTreeMap::from([(LEVEL_ARGUMENT.to_owned(), Argument::Number(30.0))]);
-            let order = Order { action: SET_LEVEL.to_owned(), arguments };
+            let order = order(SET_LEVEL, &[(LEVEL_ARGUMENT, Argument::Number(30.0))]);
             world.execute(DeviceIndex(3), &order, ordered, &mut readings).unwrap();
             ordered += SignedDuration::from_mins(15);
         }

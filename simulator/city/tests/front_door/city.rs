@@ -19,7 +19,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::service::Routes;
 use tonic::{Request as Call, Response as Answer, Status, Streaming};
 
-use crate::node::Nodes;
+use crate::node::{Nodes, not_served};
 
 const SHARDS: u32 = 4;
 const BATCH_READINGS_MAX: u32 = 100;
@@ -107,16 +107,10 @@ impl KindService for StubCity {
         Ok(Answer::new(v1::ListKindsResponse { kinds: kinds.into_values().collect() }))
     }
 
-    async fn get_kind(&self, _: Call<v1::GetKindRequest>) -> Result<Answer<v1::Kind>, Status> {
-        Err(Status::unimplemented("not needed"))
-    }
-
-    async fn put_kind(&self, _: Call<v1::PutKindRequest>) -> Result<Answer<v1::Kind>, Status> {
-        Err(Status::unimplemented("not needed"))
-    }
-
-    async fn delete_kind(&self, _: Call<v1::DeleteKindRequest>) -> Result<Answer<v1::DeleteKindResponse>, Status> {
-        Err(Status::unimplemented("not needed"))
+    not_served! {
+        get_kind(GetKindRequest) -> v1::Kind;
+        put_kind(PutKindRequest) -> v1::Kind;
+        delete_kind(DeleteKindRequest) -> v1::DeleteKindResponse;
     }
 }
 
@@ -150,26 +144,11 @@ impl CommandService for StubCity {
         Ok(Answer::new(v1::Command::default()))
     }
 
-    async fn get_command(&self, _: Call<v1::GetCommandRequest>) -> Result<Answer<v1::Command>, Status> {
-        Err(Status::unimplemented("not needed"))
-    }
-
-    async fn issue_commands(
-        &self,
-        _: Call<v1::IssueCommandsRequest>,
-    ) -> Result<Answer<Self::IssueCommandsStream>, Status> {
-        Err(Status::unimplemented("not needed"))
-    }
-
-    async fn cancel_command(&self, _: Call<v1::CancelCommandRequest>) -> Result<Answer<v1::Command>, Status> {
-        Err(Status::unimplemented("not needed"))
-    }
-
-    async fn watch_command(
-        &self,
-        _: Call<v1::WatchCommandRequest>,
-    ) -> Result<Answer<Self::WatchCommandStream>, Status> {
-        Err(Status::unimplemented("not needed"))
+    not_served! {
+        get_command(GetCommandRequest) -> v1::Command;
+        issue_commands(IssueCommandsRequest) -> Self::IssueCommandsStream;
+        cancel_command(CancelCommandRequest) -> v1::Command;
+        watch_command(WatchCommandRequest) -> Self::WatchCommandStream;
     }
 }
 
@@ -187,17 +166,6 @@ impl TwinService for StubCity {
         Ok(Answer::new(v1::BatchRegisterDevicesResponse { registrations: registered.collect() }))
     }
 
-    async fn get_twin(&self, _: Call<v1::GetTwinRequest>) -> Result<Answer<v1::GetTwinResponse>, Status> {
-        Err(Status::unimplemented("not needed"))
-    }
-
-    async fn batch_get_twins(
-        &self,
-        _: Call<v1::BatchGetTwinsRequest>,
-    ) -> Result<Answer<v1::BatchGetTwinsResponse>, Status> {
-        Err(Status::unimplemented("not needed"))
-    }
-
     /// Every district has a lighting service, which sets no desired values.
     async fn list_twins(&self, request: Call<v1::ListTwinsRequest>) -> Result<Answer<v1::ListTwinsResponse>, Status> {
         let parent = request.into_inner().parent;
@@ -212,23 +180,16 @@ impl TwinService for StubCity {
         request: Call<v1::PatchDesiredRequest>,
     ) -> Result<Answer<v1::PatchDesiredResponse>, Status> {
         let v1::PatchDesiredRequest { name, set, .. } = request.into_inner();
-        let modes = set.into_iter().filter_map(|set| match set.value?.kind? {
-            v1::value::Kind::Text(mode) => Some((name.clone(), mode)),
-            _ => None,
-        });
+        let modes = set.into_iter().filter_map(|set| Some((name.clone(), set.value?.text()?.to_owned())));
         self.state().modes.extend(modes);
         Ok(Answer::new(v1::PatchDesiredResponse::default()))
     }
 
-    async fn get_twin_history(&self, _: Call<v1::GetTwinHistoryRequest>) -> Result<Answer<v1::TwinHistory>, Status> {
-        Err(Status::unimplemented("not needed"))
-    }
-
-    async fn retire_device(
-        &self,
-        _: Call<v1::RetireDeviceRequest>,
-    ) -> Result<Answer<v1::RetireDeviceResponse>, Status> {
-        Err(Status::unimplemented("not needed"))
+    not_served! {
+        get_twin(GetTwinRequest) -> v1::GetTwinResponse;
+        batch_get_twins(BatchGetTwinsRequest) -> v1::BatchGetTwinsResponse;
+        get_twin_history(GetTwinHistoryRequest) -> v1::TwinHistory;
+        retire_device(RetireDeviceRequest) -> v1::RetireDeviceResponse;
     }
 }
 

@@ -5,7 +5,8 @@ use std::time::{Duration, SystemTime};
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1;
 use kvarter_simulator::{
-    LEVEL_ARGUMENT, PlayOptions, PlayStatus, Player, SET_LEVEL, Signal, SimulatedKind, Speed, World, wall_clock,
+    CityOptions, LEVEL_ARGUMENT, PlayOptions, PlayStatus, Player, SET_LEVEL, Signal, SimulatedKind, Speed, World,
+    wall_clock,
 };
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -60,15 +61,12 @@ async fn a_replay_has_the_outcomes_that_its_files_foretell_over_lost_connections
 
 /// The town, and a command to one of its lamps.
 fn town() -> (World, String, v1::CommandDelivery) {
-    let world = World::town(7, START.parse().expect("a moment"));
+    let world = World::city(&CityOptions { seed: 7, ..CityOptions::default() }, START.parse().expect("a moment"));
     let lamp = world.devices().find(|device| device.kind == SimulatedKind::Luminaire).expect("a town has lamps").name;
     let delivery = v1::CommandDelivery {
         id: "dim".to_owned(),
         action: SET_LEVEL.to_owned(),
-        arguments: vec![v1::Argument {
-            name: LEVEL_ARGUMENT.to_owned(),
-            value: Some(v1::Value { kind: Some(v1::value::Kind::Number(40.0)) }),
-        }],
+        arguments: vec![v1::Argument { name: LEVEL_ARGUMENT.to_owned(), value: Some(v1::Value::from(40.0)) }],
         deadline: Some((SystemTime::from(wall_clock()) + Duration::from_secs(600)).into()),
         epoch: 1,
         ..Default::default()

@@ -16,7 +16,7 @@ use tonic::{Code, Status};
 
 use super::{Aftermath, Context, unharmed};
 use crate::check::Violations;
-use crate::drill::fault_injection::wire::{self, Greeting, HandshakeError, Papers};
+use crate::drill::fault_injection::wire::{self, Greeting, HandshakeError};
 use crate::drill::fault_injection::{Fault, FaultInjection};
 
 /// The expired client certificate of `kvarter dev`.
@@ -68,31 +68,30 @@ impl Fault for Garbage {
 
 /// Sends every input to every node.
 async fn throw(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
-    let tls = &ctx.client.config().tls;
-    let own = Papers::of(tls);
+    let own = &ctx.client.config().tls;
     let data = ctx.fleet.data_dir();
-    let (expired, stranger) = (papers(data, EXPIRED)?, stranger()?);
+    let (expired, stranger) = (papers(own, data, EXPIRED)?, stranger(own)?);
     let strangers = [("an expired certificate", &expired), ("a certificate of another authority", &stranger)];
     let status = ctx.client.cluster_status().await?;
     register(ctx.client, vec![calls::hostile_device()]).await?;
     let mut aftermath = Aftermath::default();
     for node in status.nodes {
-        let of_node = papers(data, &format!("tls/node{}", node.id))?;
+        let of_node = papers(own, data, &format!("tls/node{}", node.id))?;
         for address in [&node.api_address, &node.peer_address] {
-            welcome(address, tls, &own).await?;
+            welcome(address, own).await?;
         }
         let mut answers = bytes(&node.api_address, &node.peer_address).await;
-        for (what, papers) in strangers {
+        for (what, tls) in strangers {
             for address in [&node.api_address, &node.peer_address] {
-                answers.push(Answer::of_greeting(what, hello(address, tls, Some(papers)).await));
+                answers.push(Answer::of_greeting(what, hello(address, tls).await));
             }
         }
-        answers.push(Answer::of_greeting("no certificate", hello(&node.peer_address, tls, None).await));
-        answers.push(calls::anonymous(&wire::channel(&node.api_address, tls, None)?).await);
-        let channel = |address: &str, papers: &Papers| wire::channel(address, tls, Some(papers));
-        let (as_node, as_client) = (channel(&node.api_address, &of_node)?, channel(&node.peer_address, &own)?);
+        answers.push(Answer::of_greeting("no certificate", hello(&node.peer_address, &anonymous(own)).await));
+        answers.push(calls::anonymous(&wire::channel(&node.api_address, &anonymous(own))?).await);
+        let (as_node, as_client) =
+            (wire::channel(&node.api_address, &of_node)?, wire::channel(&node.peer_address, own)?);
         answers.extend(calls::unauthorized(&as_node, &as_client).await);
-        let api = channel(&node.api_address, &own)?;
+        let api = wire::channel(&node.api_address, own)?;
         answers.extend(calls::broken(&api).await);
         answers.extend(calls::rule_breaking(&api).await);
         answers.extend(readings::send(ctx.client, &node.api_address).await?);
@@ -132,35 +131,39 @@ async fn bytes(api_address: &str, peer_address: &str) -> Vec<Answer> {
 }
 
 /// A handshake with these credentials, followed by the beginning of HTTP/2. Only an accepted client gets an answer.
-async fn hello(address: &str, tls: &TlsIdentity, papers: Option<&Papers>) -> Result<Greeting, HandshakeError> {
-    let connection = wire::handshake(address, tls, papers).await?;
+async fn hello(address: &str, tls: &TlsIdentity) -> Result<Greeting, HandshakeError> {
+    let connection = wire::handshake(address, tls).await?;
     Ok(wire::greet(connection, b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").await)
 }
 
 /// Checks that valid credentials are accepted. Otherwise the refusal of others would prove nothing.
-async fn welcome(address: &str, tls: &TlsIdentity, own: &Papers) -> anyhow::Result<()> {
-    match hello(address, tls, Some(own)).await {
+async fn welcome(address: &str, own: &TlsIdentity) -> anyhow::Result<()> {
+    match hello(address, own).await {
         Ok(Greeting::Answered) => Ok(()),
         Ok(Greeting::HungUp | Greeting::Silent) => bail!("{address} does not answer a valid certificate"),
         Err(error) => bail!("{address} does not accept a valid certificate: {error}"),
     }
 }
 
-fn papers(data: &Path, name: &str) -> anyhow::Result<Papers> {
+fn anonymous(own: &TlsIdentity) -> TlsIdentity {
+    TlsIdentity { certificate_pem: Vec::new(), key_pem: Vec::new(), ..own.clone() }
+}
+
+fn papers(own: &TlsIdentity, data: &Path, name: &str) -> anyhow::Result<TlsIdentity> {
     let read = |end: &str| {
         let file = data.join(format!("{name}.{end}"));
         std::fs::read(&file).with_context(|| format!("{}; begin anew with `kvarter dev --clean`", file.display()))
     };
-    Ok(Papers { certificate_pem: read("pem")?, key_pem: read("key")? })
+    Ok(TlsIdentity { certificate_pem: read("pem")?, key_pem: read("key")?, ..own.clone() })
 }
 
 /// Credentials like a client's, issued by an unknown authority.
-fn stranger() -> anyhow::Result<Papers> {
+fn stranger(own: &TlsIdentity) -> anyhow::Result<TlsIdentity> {
     let mut params = CertificateParams::new(vec!["localhost".to_owned()])?;
     params.distinguished_name.push(DnType::CommonName, "client:dev");
     let key = KeyPair::generate()?;
-    let certificate = params.self_signed(&key)?;
-    Ok(Papers { certificate_pem: certificate.pem().into_bytes(), key_pem: key.serialize_pem().into_bytes() })
+    let certificate_pem = params.self_signed(&key)?.pem().into_bytes();
+    Ok(TlsIdentity { certificate_pem, key_pem: key.serialize_pem().into_bytes(), ..own.clone() })
 }
 
 #[cfg(test)]
@@ -187,12 +190,11 @@ mod tests {
         assert!(Answer::of_greeting("x", Ok(Greeting::Silent)).wrong.is_some());
     }
 
-    /// A port that trusts only `papers`, and answers every accepted client.
-    async fn port(papers: &Papers) -> (String, JoinSet<()>) {
+    /// A port that trusts only `own`, and answers every accepted client.
+    async fn port(own: &TlsIdentity) -> (String, JoinSet<()>) {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
-        let Papers { certificate_pem, key_pem } = papers.clone();
-        let ca_pem = certificate_pem.clone();
+        let TlsIdentity { ca_pem, certificate_pem, key_pem, .. } = own.clone();
         let port = PortTls::new(&kvarter_cluster::TlsIdentity { ca_pem, certificate_pem, key_pem }).unwrap();
         let incoming = stream::unfold(listener, async |listener| Some((listener.accept().await.unwrap().0, listener)));
         let mut serving = JoinSet::new();
@@ -209,30 +211,27 @@ mod tests {
 
     #[tokio::test]
     async fn only_who_is_turned_away_by_the_other_end_was_refused() {
-        let (own, stranger) = (stranger().unwrap(), stranger().unwrap());
-        let tls = TlsIdentity {
-            ca_pem: own.certificate_pem.clone(),
-            certificate_pem: own.certificate_pem.clone(),
-            key_pem: own.key_pem.clone(),
-            domain: "localhost".to_owned(),
-        };
+        let domain = "localhost".to_owned();
+        let blank = TlsIdentity { ca_pem: Vec::new(), certificate_pem: Vec::new(), key_pem: Vec::new(), domain };
+        let mut own = stranger(&blank).unwrap();
+        own.ca_pem = own.certificate_pem.clone();
+        let stranger = stranger(&own).unwrap();
         let (address, serving) = port(&own).await;
-        welcome(&address, &tls, &own).await.unwrap();
-        let judge =
-            async |tls: &TlsIdentity, papers| Answer::of_greeting("x", hello(&address, tls, papers).await).wrong;
-        assert_eq!([judge(&tls, Some(&stranger)).await, judge(&tls, None).await], [None, None]);
-        assert_eq!(judge(&tls, Some(&own)).await.as_deref(), Some("let in, and answered"));
+        welcome(&address, &own).await.unwrap();
+        let judge = async |tls: &TlsIdentity| Answer::of_greeting("x", hello(&address, tls).await).wrong;
+        assert_eq!([judge(&stranger).await, judge(&anonymous(&own)).await], [None, None]);
+        assert_eq!(judge(&own).await.as_deref(), Some("let in, and answered"));
 
-        let misfit = Papers { key_pem: b"no key".to_vec(), ..own.clone() };
-        let distrustful = TlsIdentity { ca_pem: stranger.certificate_pem.clone(), ..tls.clone() };
-        let unmade = [judge(&tls, Some(&misfit)).await, judge(&distrustful, Some(&stranger)).await];
+        let misfit = TlsIdentity { key_pem: b"no key".to_vec(), ..own.clone() };
+        let distrustful = TlsIdentity { ca_pem: stranger.certificate_pem.clone(), ..stranger };
+        let unmade = [judge(&misfit).await, judge(&distrustful).await];
         drop(serving);
         let nobody = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap().local_addr().unwrap().to_string();
-        let absent = Answer::of_greeting("x", hello(&nobody, &tls, None).await).wrong;
+        let absent = Answer::of_greeting("x", hello(&nobody, &anonymous(&own)).await).wrong;
         for wrong in unmade.into_iter().chain([absent]) {
             assert!(wrong.as_ref().is_some_and(|wrong| wrong.starts_with("no handshake took place")), "{wrong:?}");
         }
-        welcome(&nobody, &tls, &own).await.unwrap_err();
+        welcome(&nobody, &own).await.unwrap_err();
     }
 
     #[test]

@@ -7,15 +7,15 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use async_trait::async_trait;
-use kvarter_api::v1::{DesiredValue, ErrorReason, PatchDesiredRequest, Value, value};
+use kvarter_api::v1::ErrorReason;
 use kvarter_api::{ApiError, Client, ClientConfig};
 use kvarter_bench::{Load, LoadReport};
-use kvarter_simulator::register;
+use kvarter_simulator::{register, setting};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::{Aftermath, Context, load_plan, precise, unharmed};
+use super::{Aftermath, Context, load_plan, unharmed};
 use crate::drill::device;
 use crate::drill::fault_injection::{Fault, FaultInjection};
 use crate::drill::health::LOOK_INTERVAL;
@@ -120,11 +120,11 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
         ("found readings/s", capacity),
         ("goodput readings/s", goodput),
         ("p99 ms", flooded.latency.p99_ms),
-        ("calls served", precise(told.served)),
-        ("calls refused with RetryInfo", precise(told.refused)),
-        ("calls that failed otherwise", precise(told.other)),
-        ("growth MB", precise(growth_max) / 1e6),
-        ("peak MB", precise(peak_max) / 1e6),
+        ("calls served", told.served as f64),
+        ("calls refused with RetryInfo", told.refused as f64),
+        ("calls that failed otherwise", told.other as f64),
+        ("growth MB", growth_max as f64 / 1e6),
+        ("peak MB", peak_max as f64 / 1e6),
     ]
     .into();
     Ok(aftermath)
@@ -169,9 +169,7 @@ async fn call_in_flood(config: &ClientConfig, factor: u32, stop: &CancellationTo
 async fn call_again_and_again(client: Client, number: u32, stop: CancellationToken) -> Told {
     let mut told = Told::default();
     let setpoint = 5.0 + f64::from(number % 250) / 10.0;
-    let value = Some(Value { kind: Some(value::Kind::Number(setpoint)) });
-    let set = vec![DesiredValue { attribute: "temperatureSetpoint".to_owned(), value, ..Default::default() }];
-    let request = PatchDesiredRequest { name: WISHED.to_owned(), set, ..PatchDesiredRequest::default() };
+    let request = setting(WISHED, [("temperatureSetpoint", setpoint.into())]);
     while !stop.is_cancelled() {
         let pause = match client.patch_desired(request.clone()).await {
             Ok(_) => {

@@ -23,10 +23,10 @@ use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
 use tonic::{Status, Streaming};
 
-use super::{Aftermath, Context, load_plan, precise};
+use super::{Aftermath, Context, load_plan};
 use crate::drill::RECOVERY_MAX;
 use crate::drill::fault_injection::proxy::Proxy;
-use crate::drill::fault_injection::wire::{self, CONNECT, Papers};
+use crate::drill::fault_injection::wire::{self, CONNECT};
 use crate::drill::fault_injection::{Fault, FaultInjection};
 use crate::fault::Victims;
 
@@ -70,9 +70,8 @@ async fn misbehave(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
 
 async fn channels(ctx: Context<'_>) -> anyhow::Result<Vec<Channel>> {
     let tls = &ctx.client.config().tls;
-    let papers = Papers::of(tls);
     let nodes = ctx.client.cluster_status().await?.nodes;
-    nodes.iter().map(|node| Ok(wire::channel(&node.api_address, tls, Some(&papers))?)).collect()
+    nodes.iter().map(|node| Ok(wire::channel(&node.api_address, tls)?)).collect()
 }
 
 /// Gateways send over connections that are all cut at once, and resume on other nodes with everything unacknowledged.
@@ -108,7 +107,7 @@ async fn lose_connections(ctx: Context<'_>, aftermath: &mut Aftermath) -> anyhow
     let LoadOutcome { report, ledgers, .. } = outcome;
     aftermath.acts += cuts?;
     aftermath.ledgers.extend(ledgers);
-    aftermath.figures.insert("resumes", precise(report.disconnects));
+    aftermath.figures.insert("resumes", report.disconnects as f64);
     let (unanswered, failures, resumes) = (report.unanswered, report.errors, report.disconnects);
     if failures > 0 || unanswered > 0 || resumes == 0 {
         aftermath.violations.broken(format!(

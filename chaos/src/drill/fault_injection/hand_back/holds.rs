@@ -5,7 +5,7 @@ use anyhow::{Context as _, ensure};
 use futures::future::try_join_all;
 use kvarter_api::v1::service_steps_client::ServiceStepsClient;
 use kvarter_api::v1::{
-    Argument, DesiredValue, Device, DeviceValues, GetServiceStateRequest, Input, Kind, KindClass, Order, OrderPlan,
+    Argument, Device, DeviceValues, GetServiceStateRequest, Input, Kind, KindClass, Order, OrderPlan,
     PatchDesiredRequest, Priority, StartOrderRequest, StepServiceRequest, StepServiceResponse, Value,
 };
 use kvarter_api::{Client, DeviceName};
@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tonic::transport::Channel;
 
 use crate::check::Ending;
-use crate::drill::fault_injection::wire::{self, Papers};
+use crate::drill::fault_injection::wire;
 use crate::drill::health::until;
 use crate::drill::{RECOVERY_MAX, device};
 
@@ -75,7 +75,7 @@ impl<'a> Holder<'a> {
         let pumps: Vec<_> = holds.iter().map(pump).collect();
         until(RECOVERY_MAX, async || Ok(client.register_all(pumps.clone()).await??)).await?;
         let config = client.config();
-        let channel = |address: &String| wire::channel(address, &config.tls, Some(&Papers::of(&config.tls)));
+        let channel = |address: &String| wire::channel(address, &config.tls);
         Ok(Self { client, nodes: config.endpoints.iter().map(channel).collect::<Result<_, _>>()? })
     }
 
@@ -196,8 +196,8 @@ async fn step_at(node: &Channel, hold: &Hold, speed: Option<f64>) -> anyhow::Res
 }
 
 fn setting(twin: &DeviceName, attribute: &str, value: Value) -> PatchDesiredRequest {
-    let set = vec![DesiredValue { attribute: attribute.to_owned(), value: Some(value), ..DesiredValue::default() }];
-    PatchDesiredRequest { name: twin.to_string(), set, priority: Priority::Operator.into(), ..Default::default() }
+    let request = kvarter_simulator::setting(twin.as_str(), [(attribute, value)]);
+    PatchDesiredRequest { priority: Priority::Operator.into(), ..request }
 }
 
 fn clearing(twin: &DeviceName, attribute: &str) -> PatchDesiredRequest {

@@ -2,11 +2,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use anyhow::ensure;
 use jiff::civil::date;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_simulator::{Draw, midnight, recorded};
 
-use crate::merit::MeritError;
 use crate::merit::detection::Truth;
 
 pub(super) const STEP: SignedDuration = SignedDuration::from_mins(5);
@@ -60,15 +60,17 @@ impl Traffic {
     }
 
     /// The first and the second half of the recorded days.
-    pub(super) fn recorded_halves(dir: &Path, seed: u64) -> Result<[Self; 2], MeritError> {
+    pub(super) fn recorded_halves(dir: &Path, seed: u64) -> anyhow::Result<[Self; 2]> {
         let rows = recorded::read::<recorded::TrafficRow>(dir, recorded::TRAFFIC)?;
         let start = rows.iter().map(|row| row.ts_utc).min().unwrap_or_default();
         let step_of = |at: Timestamp| usize::try_from(at.duration_since(start).as_secs() / STEP.as_secs()).unwrap_or(0);
         let all_steps = rows.iter().map(|row| step_of(row.ts_utc) + 1).max().unwrap_or(0);
         let steps = all_steps.div_ceil(DAY_STEPS) / 2 * DAY_STEPS;
-        if steps < 2 * DAY_STEPS {
-            return Err(MeritError::TooFewDays { file: dir.join(recorded::TRAFFIC) });
-        }
+        ensure!(
+            steps >= 2 * DAY_STEPS,
+            "{} has readings of less than four days",
+            dir.join(recorded::TRAFFIC).display()
+        );
         let mut segments = BTreeMap::new();
         for row in &rows {
             let reports = segments.entry(row.report_id).or_insert_with(|| vec![None; all_steps.max(2 * steps)]);

@@ -38,7 +38,8 @@ pub(super) struct Row {
 /// When a service first named a faulty device, and in which words.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Naming {
-    first: Option<(SignedDuration, String)>,
+    after: Option<SignedDuration>,
+    text: Option<String>,
 }
 
 impl Naming {
@@ -48,17 +49,9 @@ impl Naming {
             let mut words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '-');
             faulty.is_empty() || words.any(|word| faulty.iter().any(|name| name == word))
         };
-        if self.first.is_none() {
-            self.first = texts.iter().find(names_one).map(|text| (since_onset, text.clone()));
+        if let (None, Some(text)) = (self.after, texts.iter().find(names_one)) {
+            *self = Self { after: Some(since_onset), text: Some(text.clone()) };
         }
-    }
-
-    fn after(&self) -> Option<SignedDuration> {
-        self.first.as_ref().map(|(after, _)| *after)
-    }
-
-    fn text(&self) -> Option<&str> {
-        self.first.as_ref().map(|(_, text)| text.as_str())
     }
 }
 
@@ -74,7 +67,7 @@ impl FaultTable {
     }
 
     fn verdict(&self, row: &Row) -> String {
-        let remark = match (row.fault, row.detected_within, row.naming.after()) {
+        let remark = match (row.fault, row.detected_within, row.naming.after) {
             (None, ..) => format!("; {} false releases", row.releases),
             (Some(_), None, _) => "; cannot be detected".to_owned(),
             (Some(_), Some(_), None) => "; not named".to_owned(),
@@ -90,8 +83,8 @@ impl FaultTable {
             json!({
                 "fault": row.fault,
                 "stated_s": row.detected_within.map(|time| time.as_secs()),
-                "named_after_s": row.naming.after().map(|time| time.as_secs()),
-                "named_as": row.naming.text(),
+                "named_after_s": row.naming.after.map(|time| time.as_secs()),
+                "named_as": row.naming.text,
                 "releases": row.releases,
                 "undecided_steps": row.undecided_steps,
                 "kvarter": row.kvarter,
@@ -120,7 +113,7 @@ impl FaultTable {
             vec![
                 row.fault.unwrap_or("none").to_owned(),
                 time(row.detected_within),
-                time(row.fault.and(row.naming.after())),
+                time(row.fault.and(row.naming.after)),
                 scores(&row.kvarter),
                 scores(&row.local),
                 self.verdict(row),
@@ -135,7 +128,7 @@ impl FaultTable {
         let scores: Vec<String> = self.scores.iter().map(score).collect();
         let mut notes = vec![format!("Scores after the stated time: {}.", scores.join(" / "))];
         let sound = self.rows.iter().filter(|row| row.fault.is_none());
-        let texts = sound.filter_map(|row| row.naming.text());
+        let texts = sound.filter_map(|row| row.naming.text.as_ref());
         notes.extend(texts.map(|text| format!("Without a fault, the service said: {text}")));
         let undecided: u32 = self.rows.iter().map(|row| row.undecided_steps).sum();
         if undecided > 0 {

@@ -8,10 +8,9 @@ use std::collections::btree_map::Entry;
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::{Client, v1};
-use kvarter_simulator::{DeviceIndex, Signal, World, wall_clock};
+use kvarter_simulator::{DeviceIndex, Signal, World, setting, wall_clock};
 
 use super::twins_of;
-use crate::merit::MeritError;
 
 #[derive(Default)]
 pub(super) struct Holds {
@@ -21,7 +20,8 @@ pub(super) struct Holds {
     held: BTreeMap<(DeviceIndex, Signal), Hold>,
     /// The values in force after the last step.
     in_force: BTreeMap<(DeviceIndex, Signal), Option<v1::Value>>,
-    releases: u32,
+    /// How many desired values the services have ended.
+    pub(super) releases: u32,
 }
 
 /// A service's desired value.
@@ -33,7 +33,7 @@ struct Hold {
 }
 
 impl Holds {
-    pub(super) async fn new(client: &Client, world: &World, signals: &[Signal]) -> Result<Self, MeritError> {
+    pub(super) async fn new(client: &Client, world: &World, signals: &[Signal]) -> anyhow::Result<Self> {
         let mut actuators = Vec::new();
         for signal in signals {
             actuators.push((*signal, client.kind(signal.kind().name()).await?));
@@ -42,18 +42,8 @@ impl Holds {
         Ok(Self { actuators, devices, ..Self::default() })
     }
 
-    /// How many desired values the services have ended.
-    pub(super) fn releases(&self) -> u32 {
-        self.releases
-    }
-
     /// Ends what is over at `at`, and returns how many new desired values are on their way to devices.
-    pub(super) async fn follow(
-        &mut self,
-        client: &Client,
-        world: &mut World,
-        at: Timestamp,
-    ) -> Result<u64, MeritError> {
+    pub(super) async fn follow(&mut self, client: &Client, world: &mut World, at: Timestamp) -> anyhow::Result<u64> {
         let mut deliveries = 0;
         let mut twins = BTreeMap::new();
         for (signal, kind) in &self.actuators {
@@ -82,8 +72,10 @@ impl Holds {
                 let released_for = at.duration_since(*hold.released.get_or_insert(at));
                 let is_kept = in_force.is_some_and(|it| it.priority() == v1::Priority::Default);
                 let safe_value = kind.safe_state.get(signal.attribute()).filter(|_| is_kept);
-                if safe_value.is_some() && released_for.as_secs() >= i64::from(kind.safe_after_s) {
-                    client.patch_desired(default_value(name, *signal, safe_value)).await?;
+                if let Some(value) = safe_value
+                    && released_for.as_secs() >= i64::from(kind.safe_after_s)
+                {
+                    client.patch_desired(setting(name, [(signal.attribute(), value.clone())])).await?;
                     deliveries += u64::from(safe_value != reported(twin, *signal));
                     self.held.remove(&key);
                 } else if !is_kept && hold.time.is_some_and(|time| released_for >= time) {
@@ -103,10 +95,4 @@ fn reported(twin: &v1::Twin, signal: Signal) -> Option<&v1::Value> {
 fn time_left(desired: &v1::DesiredValue) -> Option<SignedDuration> {
     let until = Timestamp::from_second(desired.until_time?.seconds).ok()?;
     Some(until.duration_since(wall_clock()))
-}
-
-fn default_value(name: &str, signal: Signal, value: Option<&v1::Value>) -> v1::PatchDesiredRequest {
-    let attribute = signal.attribute().to_owned();
-    let set = vec![v1::DesiredValue { attribute, value: value.cloned(), ..Default::default() }];
-    v1::PatchDesiredRequest { name: name.to_owned(), set, ..Default::default() }
 }

@@ -74,9 +74,8 @@ fn the_timetable_has_every_trip_once() {
     let town = town();
     let records = town.buses.records(&town.plan, at(0.0));
     let of = |record: &Record, name: &str| -> Vec<serde_json::Value> {
-        let text = &record.content.iter().find(|(attribute, _)| *attribute == name).unwrap().1;
-        let kvarter_api::v1::value::Kind::Text(text) = text else { panic!("a list is a text") };
-        serde_json::from_str(text).unwrap()
+        let list = &record.content.iter().find(|(attribute, _)| *attribute == name).unwrap().1;
+        serde_json::from_str(list.text().expect("a list is a text")).unwrap()
     };
     let mut trips = BTreeSet::new();
     for record in &records {

@@ -1,13 +1,11 @@
 //! The timetable: trips there and back on each line, from morning to night, with more time where traffic is slower.
-use std::fmt::Write as _;
-
 use serde_json::json;
 
 use super::usual_leg_s;
 use crate::causes::calendar::{DayType, LocalTime};
 use crate::causes::traffic::speed_share;
 use crate::city::plan::{Ordinal, Plan};
-use crate::record::{Record, text};
+use crate::record::Record;
 use crate::signal::SimulatedKind;
 
 /// Parts of a day with their own running times: the hour at which each begins, and one that is typical of it.
@@ -131,10 +129,7 @@ impl Timetable {
                 if let Some((district, _)) = stops[0].split_once('/') {
                     name = format!("districts/{district}/devices/{name}");
                 }
-                let mut sequences = String::new();
-                (1..=stops.len()).for_each(|number| {
-                    write!(sequences, "{}{number}", if number == 1 { "" } else { "," }).expect("a string takes all");
-                });
+                let sequences: Vec<usize> = (1..=stops.len()).collect();
                 let times = json!(pattern.times_s).to_string();
                 records.push(Record {
                     name,
@@ -146,7 +141,7 @@ impl Timetable {
                         ("line", pattern.line.to_string()),
                         ("headSign", destination.to_owned()),
                         ("stops", json!(stops).to_string()),
-                        ("stopSequences", format!("[{sequences}]")),
+                        ("stopSequences", json!(sequences).to_string()),
                         ("arrivalTimes", times.clone()),
                         ("departureTimes", times),
                         ("trips", json!(trips.concat()).to_string()),
@@ -154,7 +149,7 @@ impl Timetable {
                         ("operatingDays", days(pattern.is_on_free_days)),
                         ("timezone", "Europe/Copenhagen".to_owned()),
                     ]
-                    .map(|(attribute, value)| (attribute, text(value)))
+                    .map(|(attribute, value)| (attribute, value.into()))
                     .into(),
                 });
             }

@@ -9,7 +9,7 @@ use crate::causes::Causes;
 use crate::city::plan::Plan;
 use crate::device::Place;
 use crate::draw::{Draw, Subject};
-use crate::record::{Record, integer};
+use crate::record::Record;
 
 /// Local hours.
 const ORDERING: Range<f64> = 6.0..20.0;
@@ -82,10 +82,10 @@ impl Jobs {
         let record = |job: &mut Job| {
             job.is_published = true;
             let content = vec![
-                ("destination", Kind::Point(v1::Point::from(job.to))),
-                ("readyAt", integer(job.ready_s)),
-                ("dueAt", integer(job.due_s)),
-                ("volume", Kind::Number(job.volume)),
+                ("destination", v1::Value { kind: Some(Kind::Point(job.to.into())) }),
+                ("readyAt", job.ready_s.into()),
+                ("dueAt", job.due_s.into()),
+                ("volume", job.volume.into()),
             ];
             let name = format!("districts/{}", job.name.replace('/', "/devices/"));
             Record { name, kind: "job", title: None, place: Some(job.from), content }

@@ -11,7 +11,7 @@ use crate::streets::{BusLine, Network, RoadClass, Streets};
 const SIGNALS_APART_M: f64 = 90.0;
 
 /// Where a device is.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Position {
     pub(crate) segment: u32,
     /// From the segment's first end.
@@ -24,13 +24,13 @@ impl Position {
         let along_m = (network.segments[segment as usize].length_m / 2.0) as f32;
         Self { segment, along_m }
     }
-}
 
-/// The places of all devices, numbered kind by kind.
-pub(super) struct Positions {
-    pub(super) positions: Vec<Position>,
-    /// The crossing of each traffic signal.
-    pub(super) signals: Vec<u32>,
+    fn at_crossing(network: &Network, segment: u32, crossing: u32) -> Self {
+        let street = &network.segments[segment as usize];
+        #[expect(clippy::cast_possible_truncation, reason = "centimetres are enough")]
+        let along_m = if street.ends[0] == crossing { 0.0 } else { street.length_m as f32 };
+        Self { segment, along_m }
+    }
 }
 
 /// The crossings at which buses stop, in the order of their segments, each with a place at one of its streets.
@@ -39,10 +39,7 @@ pub(super) fn bus_stops(network: &Network, lines: &[BusLine]) -> Vec<(u32, Posit
     let meetings = network.meetings();
     let stop = |crossing: u32| {
         let segment = meetings[crossing as usize].iter().copied().min().expect("a line leads to the crossing");
-        let street = &network.segments[segment as usize];
-        #[expect(clippy::cast_possible_truncation, reason = "centimetres are enough")]
-        let along_m = if street.ends[0] == crossing { 0.0 } else { street.length_m as f32 };
-        (crossing, Position { segment, along_m })
+        (crossing, Position::at_crossing(network, segment, crossing))
     };
     let mut stops: Vec<_> = crossings.into_iter().map(stop).collect();
     stops.sort_by_key(|(crossing, position)| (position.segment, *crossing));
@@ -65,38 +62,33 @@ pub(super) fn load(streets: &Streets, counts: &Counts) -> Vec<f64> {
     load
 }
 
-impl Positions {
-    /// `districts` has the district of each segment, in order.
-    pub(super) fn new(streets: &Streets, districts: &[District], counts: &Counts) -> Self {
-        let sums: Vec<Vec<f64>> =
-            Distribution::ALL.into_iter().map(|distribution| sums(distribution, streets, districts)).collect();
-        let signals = signals(&streets.network, counts.of(SimulatedKind::TrafficSignal));
-        let mut positions = Vec::new();
-        for kind in SimulatedKind::ALL {
-            if kind == SimulatedKind::TrafficSignal {
-                positions.extend(signals.iter().map(|(position, _)| *position));
-            } else {
-                spread(&sums[Distribution::of(kind) as usize], &streets.network, counts.of(kind), &mut positions);
-            }
+/// The places of all devices, numbered kind by kind, and the crossing of each traffic signal. `districts` has the
+/// district of each segment, in order.
+pub(super) fn positions(streets: &Streets, districts: &[District], counts: &Counts) -> (Vec<Position>, Vec<u32>) {
+    let sums: Vec<Vec<f64>> =
+        Distribution::ALL.into_iter().map(|distribution| sums(distribution, streets, districts)).collect();
+    let signals = signals(&streets.network, counts.of(SimulatedKind::TrafficSignal));
+    let mut positions = Vec::new();
+    for kind in SimulatedKind::ALL {
+        if kind == SimulatedKind::TrafficSignal {
+            positions.extend(signals.iter().map(|(position, _)| *position));
+        } else {
+            spread(&sums[Distribution::of(kind) as usize], &streets.network, counts.of(kind), &mut positions);
         }
-        Self { positions, signals: signals.into_iter().map(|(_, crossing)| crossing).collect() }
     }
+    (positions, signals.into_iter().map(|(_, crossing)| crossing).collect())
 }
 
 /// The sum of a distribution's weights up to and including each segment.
 fn sums(distribution: Distribution, streets: &Streets, districts: &[District]) -> Vec<f64> {
     let mut sum = 0.0;
     let segments = streets.network.segments.iter().enumerate();
-    let weights = segments.map(|(number, segment)| {
+    let sums = segments.map(|(number, segment)| {
         let is_first = number == 0 || districts[number - 1] != districts[number];
-        distribution.weight(streets, segment, is_first)
+        sum += distribution.weight(streets, segment, is_first);
+        sum
     });
-    weights
-        .map(|weight| {
-            sum += weight;
-            sum
-        })
-        .collect()
+    sums.collect()
 }
 
 /// Appends the places of `count` devices, spread evenly by weight.
@@ -148,12 +140,6 @@ fn signals(network: &Network, count: Ordinal) -> Vec<(Position, u32)> {
     let others: Vec<u32> = others.copied().take(count as usize - chosen.len()).collect();
     chosen.extend(others);
     chosen.sort_by_key(|crossing| meetings[*crossing as usize][0]);
-    let position = |crossing: u32| {
-        let segment = meetings[crossing as usize][0];
-        let Some(found) = network.segments.get(segment as usize) else { return Position::default() };
-        #[expect(clippy::cast_possible_truncation, reason = "centimetres are enough")]
-        let along_m = if found.ends[0] == crossing { 0.0 } else { found.length_m as f32 };
-        Position { segment, along_m }
-    };
+    let position = |crossing: u32| Position::at_crossing(network, meetings[crossing as usize][0], crossing);
     chosen.into_iter().map(|crossing| (position(crossing), crossing)).collect()
 }

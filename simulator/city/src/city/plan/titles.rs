@@ -73,7 +73,7 @@ impl Plan {
     }
 
     pub(crate) fn district_place(&self, district: District) -> Place {
-        self.place(self.middle(district))
+        self.centre.moved(self.middle(district))
     }
 
     fn middle(&self, district: District) -> Spot {

@@ -31,7 +31,7 @@ const DARK_HEADWAY_S: i64 = 5;
 const MINUTES: usize = 6;
 
 #[derive(Clone, Debug)]
-pub(super) struct Junction {
+pub(crate) struct Junction {
     pub(super) layout: Layout,
     timetables: [Timetable; PLANNED.len()],
     pub(super) control: Control,
@@ -103,20 +103,22 @@ impl Junction {
     }
 
     /// Gives green to a phase, from 1, as soon as the rules allow it. A wanted plan ignores this.
-    pub(super) fn wish(&mut self, phase: usize) {
+    pub(crate) fn wish(&mut self, phase: usize) {
         if self.plan == 0 && (1..=self.layout.phases.len()).contains(&phase) {
             self.control.wish(phase - 1);
         }
     }
 
-    pub(super) fn want_plan(&mut self, plan: usize) {
+    /// Switches to a fixed plan, which ignores wishes; 0 permits them again.
+    pub(crate) fn want_plan(&mut self, plan: usize) {
         self.plan = plan;
         if plan > 0 {
             self.control.follow_plan();
         }
     }
 
-    pub(super) fn want_route(&mut self, route: usize) {
+    /// Gives green along an emergency route; 0 ends it.
+    pub(crate) fn want_route(&mut self, route: usize) {
         self.route = route;
         if route == 0 {
             self.control.follow_plan();

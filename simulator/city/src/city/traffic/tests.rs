@@ -45,7 +45,7 @@ fn longest_queue(traffic: &mut Traffic) {
         if let Some(green) = junction.control.green()
             && queues[best] > 2 * queues[green]
         {
-            traffic.wish_phase(u32::try_from(signal).unwrap(), best + 1);
+            traffic.junctions[signal].wish(best + 1);
         }
     }
 }
@@ -63,7 +63,7 @@ fn a_signal_that_follows_the_queues_shortens_them_and_one_that_never_changes_jam
     let fixed = wait_s(&plan, 1.9, |_| {});
     let adaptive = wait_s(&plan, 1.9, longest_queue);
     assert!(adaptive < fixed, "{adaptive} {fixed}");
-    let night_plan = |traffic: &mut Traffic| (0..12).for_each(|signal| traffic.want_plan(signal, 3));
+    let night_plan = |traffic: &mut Traffic| (0..12).for_each(|signal| traffic.junctions[signal].want_plan(3));
     assert!(wait_s(&plan, 2.6, night_plan) > 1.3 * wait_s(&plan, 2.6, |_| {}));
 }
 

@@ -2,10 +2,10 @@
 use bytes::Bytes;
 use futures::future::join_all;
 use kvarter_api::v1::{
-    Argument, AttachDevices, Attachment, ConnectRequest, DesiredValue, GetTwinRequest, IssueCommandRequest,
-    ListTwinsRequest, OpenStream, PatchDesiredRequest, Position, ReadingBatch, SubscribeRequest, Value,
-    WatchCommandRequest, connect_request, value,
+    Argument, AttachDevices, Attachment, ConnectRequest, GetTwinRequest, IssueCommandRequest, ListTwinsRequest,
+    OpenStream, Position, ReadingBatch, SubscribeRequest, Value, WatchCommandRequest, connect_request,
 };
+use kvarter_simulator::setting;
 use prost::Message;
 use tonic::Code;
 use tonic::transport::Channel;
@@ -146,13 +146,11 @@ async fn on_streams(channel: &Channel) -> Vec<Answer> {
 const DEVICE: &str = "districts/drill-0/devices/hostile";
 
 fn patch(attribute: &str, number: f64) -> Vec<u8> {
-    let value = Some(Value { kind: Some(value::Kind::Number(number)) });
-    let set = vec![DesiredValue { attribute: attribute.to_owned(), value, ..Default::default() }];
-    PatchDesiredRequest { name: DEVICE.to_owned(), set, ..PatchDesiredRequest::default() }.encode_to_vec()
+    setting(DEVICE, [(attribute, number.into())]).encode_to_vec()
 }
 
 fn order(action: &str, setpoint: f64, timeout_s: i64) -> Vec<u8> {
-    let value = Some(Value { kind: Some(value::Kind::Number(setpoint)) });
+    let value = Some(Value::from(setpoint));
     let request = IssueCommandRequest {
         device: DEVICE.to_owned(),
         action: action.to_owned(),

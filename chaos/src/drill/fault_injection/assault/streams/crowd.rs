@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout};
 use tonic::Status;
 use tonic::transport::Channel;
 
-use super::{batch, channels, open_stream, precise};
+use super::{batch, channels, open_stream};
 use crate::drill::device;
 use crate::drill::fault_injection::{Aftermath, Context};
 
@@ -41,7 +41,7 @@ pub(super) async fn gather(ctx: Context<'_>, api: &[Channel]) -> anyhow::Result<
     let joined: Vec<_> = stream::iter(joining).buffer_unordered(OPENING_MAX).collect().await;
     let served = joined.iter().filter(|joined| joined.is_ok()).count();
     let mut aftermath = Aftermath { acts: u64::from(STREAMS), ..Aftermath::default() };
-    aftermath.figures.insert("streams at once", precise(served as u64));
+    aftermath.figures.insert("streams at once", served as f64);
     aftermath.figures.insert("s until all were served", begin.elapsed().as_secs_f64());
     if let Some(first) = joined.iter().find_map(|joined| joined.as_ref().err()) {
         aftermath.violations.broken(format!("{served} of {STREAMS} streams were served; {first}"));

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
-use super::{batch, open_stream, precise};
+use super::{batch, open_stream};
 use crate::drill::device;
 use crate::drill::fault_injection::wire;
 use crate::drill::fault_injection::{Aftermath, Context};
@@ -35,7 +35,7 @@ pub(super) async fn idle(ctx: Context<'_>, api: &[Channel]) -> anyhow::Result<Af
     let (sent, slow) = tokio::join!(send_without_reading(ctx, first), read_too_slowly(last));
     let (sent, growth_bytes) = sent?;
     aftermath.acts += sent + 1;
-    aftermath.figures.insert("readings taken of an idle gateway", precise(sent));
+    aftermath.figures.insert("readings taken of an idle gateway", sent as f64);
     if growth_bytes > GROWTH_BYTES_MAX {
         aftermath
             .violations
