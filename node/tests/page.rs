@@ -15,8 +15,8 @@ fn the_page_works_in_a_browser() {
     let check = Path::new(env!("CARGO_MANIFEST_DIR")).join("page/check");
     let lacks = if !runs("node") {
         Some("Node.js, from 20.19 on")
-    } else if !runs("chromium") {
-        Some("Chromium: `apt install chromium`")
+    } else if !runs("chromium-headless-shell") && !runs("chromium") {
+        Some("Chromium: `apt install chromium-headless-shell`")
     } else if !Path::new("/usr/sbin/nginx").exists() {
         Some("nginx: `apt install nginx`")
     } else if !check.join("node_modules").exists() {

@@ -5,234 +5,58 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The other crates that each crate may depend on (see node/docs/architecture.md), and the crates that it must not.
-const CRATES: [Crate; 28] = [
-    Crate { dir: ".cargo/features", name: "kvarter-features", knows: &[], never: &["ractor", "openraft", "tonic"] },
-    Crate { dir: "cluster", name: "kvarter-cluster", knows: &["kvarter-features"], never: &["ractor"] },
-    Crate {
-        dir: "actors",
-        name: "kvarter-actors",
-        knows: &[
-            "kvarter-access",
-            "kvarter-cluster",
-            "kvarter-control",
-            "kvarter-conventions",
-            "kvarter-model",
-            "kvarter-services",
-        ],
-        never: &["openraft", "raft-engine", "sled", "tonic", "hyper"],
-    },
-    Crate {
-        dir: "node/api",
-        name: "kvarter-api",
-        knows: &["kvarter-conventions", "kvarter-features"],
-        never: &["ractor", "openraft", "raft-engine", "sled"],
-    },
-    Crate {
-        dir: "actors/control",
-        name: "kvarter-control",
-        knows: &["kvarter-conventions"],
-        never: &["ractor", "tokio", "tonic"],
-    },
-    Crate {
-        dir: "actors/model",
-        name: "kvarter-model",
-        knows: &["kvarter-control", "kvarter-conventions"],
-        never: &["ractor", "tokio", "tonic"],
-    },
-    Crate {
-        dir: "actors/services",
-        name: "kvarter-services",
-        knows: &["kvarter-control", "kvarter-conventions", "kvarter-routing"],
-        never: &["ractor", "tokio", "tonic"],
-    },
-    Crate { dir: "actors/access", name: "kvarter-access", knows: &["kvarter-conventions"], never: &["tokio", "tonic"] },
-    Crate { dir: "actors/conventions", name: "kvarter-conventions", knows: &[], never: &["tokio", "prost", "tonic"] },
-    Crate {
-        dir: "actors/routing",
-        name: "kvarter-routing",
-        knows: &["kvarter-conventions"],
-        never: &["tokio", "prost", "tonic"],
-    },
-    Crate { dir: "node/voting", name: "kvarter-voting", knows: &[], never: &["tokio", "prost", "tonic"] },
-    Crate { dir: "node/geo", name: "kvarter-geo", knows: &[], never: &["tokio", "prost", "tonic"] },
-    Crate { dir: "node/history", name: "kvarter-history", knows: &[], never: &["tokio", "prost", "tonic", "openraft"] },
-    Crate { dir: "node/page", name: "kvarter-page", knows: &[], never: &["ractor", "openraft", "raft-engine", "sled"] },
-    Crate {
-        dir: "node/records",
-        name: "kvarter-records",
-        knows: &["kvarter-api", "kvarter-control", "kvarter-conventions", "kvarter-features", "kvarter-model"],
-        never: &["ractor", "openraft", "raft-engine", "sled"],
-    },
-    Crate {
-        dir: "node/local",
-        name: "kvarter-local",
-        knows: &["kvarter-api", "kvarter-features"],
-        never: &["ractor", "openraft", "raft-engine", "sled", "tonic"],
-    },
-    Crate {
-        dir: "node/kit",
-        name: "kvarter-kit",
-        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features"],
-        never: &["ractor", "openraft", "raft-engine", "sled"],
-    },
-    Crate {
-        dir: "node/connectors",
-        name: "kvarter-connectors",
-        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features", "kvarter-kit", "kvarter-routing"],
-        never: &["ractor", "openraft", "raft-engine", "sled"],
-    },
-    Crate {
-        dir: "node/import",
-        name: "kvarter-import",
-        knows: &[
-            "kvarter-api",
-            "kvarter-conventions",
-            "kvarter-geo",
-            "kvarter-kit",
-            "kvarter-model",
-            "kvarter-records",
-        ],
-        never: &["ractor", "openraft", "raft-engine", "sled"],
-    },
-    Crate {
-        dir: "node/edge",
-        name: "kvarter-edge",
-        knows: &[
-            "kvarter-api",
-            "kvarter-control",
-            "kvarter-conventions",
-            "kvarter-kit",
-            "kvarter-local",
-            "kvarter-model",
-            "kvarter-records",
-            "kvarter-services",
-        ],
-        never: &["ractor", "openraft", "raft-engine", "sled"],
-    },
-    Crate {
-        dir: "node/portal",
-        name: "kvarter-portal",
-        knows: &[
-            "kvarter-api",
-            "kvarter-control",
-            "kvarter-conventions",
-            "kvarter-features",
-            "kvarter-kit",
-            "kvarter-model",
-            "kvarter-page",
-            "kvarter-records",
-            "kvarter-routing",
-            "kvarter-voting",
-        ],
-        never: &["ractor", "openraft", "raft-engine", "sled"],
-    },
-    Crate {
-        dir: "simulator/city",
-        name: "kvarter-simulator",
-        knows: &["kvarter-api", "kvarter-conventions", "kvarter-features", "kvarter-geo", "kvarter-routing"],
-        never: &["ractor", "openraft", "raft-engine", "sled"],
-    },
-    Crate {
-        dir: "simulator/bench",
-        name: "kvarter-bench",
-        knows: &[
-            "kvarter-api",
-            "kvarter-connectors",
-            "kvarter-kit",
-            "kvarter-local",
-            "kvarter-routing",
-            "kvarter-simulator",
-        ],
-        never: &["ractor", "openraft", "raft-engine", "sled"],
-    },
-    Crate {
-        dir: "node/server",
-        name: "kvarter-server",
-        knows: &[
-            "kvarter-access",
-            "kvarter-actors",
-            "kvarter-api",
-            "kvarter-cluster",
-            "kvarter-conventions",
-            "kvarter-history",
-            "kvarter-page",
-            "kvarter-records",
-            "kvarter-services",
-        ],
-        never: &["openraft", "raft-engine", "sled"],
-    },
-    Crate {
-        dir: "node/cli",
-        name: "kvarter-cli",
-        knows: &[
-            "kvarter-access",
-            "kvarter-api",
-            "kvarter-connectors",
-            "kvarter-control",
-            "kvarter-conventions",
-            "kvarter-edge",
-            "kvarter-geo",
-            "kvarter-import",
-            "kvarter-kit",
-            "kvarter-local",
-            "kvarter-model",
-            "kvarter-page",
-            "kvarter-records",
-            "kvarter-services",
-            "kvarter-voting",
-        ],
-        never: &["kvarter-actors", "kvarter-cluster", "kvarter-server", "ractor", "openraft", "raft-engine", "sled"],
-    },
-    Crate {
-        dir: "node",
-        name: "kvarter-node",
-        knows: &[
-            "kvarter-access",
-            "kvarter-actors",
-            "kvarter-api",
-            "kvarter-cli",
-            "kvarter-cluster",
-            "kvarter-control",
-            "kvarter-conventions",
-            "kvarter-import",
-            "kvarter-kit",
-            "kvarter-local",
-            "kvarter-portal",
-            "kvarter-records",
-            "kvarter-server",
-            "kvarter-services",
-            "kvarter-simulator",
-        ],
-        never: &["openraft", "raft-engine", "sled"],
-    },
-    Crate {
-        dir: "chaos",
-        name: "kvarter-chaos",
-        knows: &[
-            "kvarter-actors",
-            "kvarter-api",
-            "kvarter-bench",
-            "kvarter-cluster",
-            "kvarter-local",
-            "kvarter-services",
-            "kvarter-simulator",
-        ],
-        never: &[],
-    },
-    Crate {
-        dir: "chaos/fuzz",
-        name: "kvarter-fuzz",
-        knows: &["kvarter-access", "kvarter-actors", "kvarter-cluster", "kvarter-page", "kvarter-server"],
-        never: &["openraft", "raft-engine", "sled"],
-    },
-];
+/// A row for each crate: its directory, its name, the libraries that it must not depend on, and the only crates that
+/// it may depend on (see node/docs/architecture.md). Names lack `kvarter-`, and `RAFT` is Raft with its stores.
+const CRATES: &str = "\
+.cargo/features    | features    | ractor openraft tonic      |
+cluster            | cluster     | ractor                     | features
+actors             | actors      | RAFT tonic hyper           | access cluster control conventions model services
+node/api           | api         | ractor RAFT                | conventions features
+actors/control     | control     | ractor tokio tonic         | conventions
+actors/model       | model       | ractor tokio tonic         | control conventions
+actors/services    | services    | ractor tokio tonic         | control conventions routing
+actors/access      | access      | tokio tonic                | conventions
+actors/conventions | conventions | tokio prost tonic          |
+actors/routing     | routing     | tokio prost tonic          | conventions
+node/voting        | voting      | tokio prost tonic          |
+node/geo           | geo         | tokio prost tonic          |
+node/history       | history     | tokio prost tonic openraft |
+node/languages     | languages   | tokio prost tonic          |
+node/login         | login       | prost tonic                |
+node/page          | page        | ractor RAFT                | languages login
+node/records       | records     | ractor RAFT                | api control conventions features languages model
+node/local         | local       | ractor RAFT tonic          | api features kit
+node/kit           | kit         | ractor RAFT                | api conventions features
+node/connectors    | connectors  | ractor RAFT                | api conventions features kit records routing
+node/import        | import      | ractor RAFT                | api conventions geo kit model records
+node/documents     | documents   | ractor RAFT                | api control conventions import kit languages model records
+node/edge          | edge        | ractor RAFT                | api control conventions kit languages model records services
+node/portal        | portal      | ractor RAFT                | api control conventions features kit languages login model records routing voting
+simulator/city     | simulator   | ractor RAFT                | api conventions features geo routing
+simulator/bench    | bench       | ractor RAFT                | api connectors kit local records routing simulator
+node/server        | server      | RAFT                       | access actors api cluster control conventions history languages page records services
+node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge geo import kit languages login model records services voting
+node               | node        | RAFT                       | access actors api cli cluster control conventions import kit languages local portal records server services simulator
+chaos              | chaos       |                            | actors api bench cluster kit local services simulator
+chaos/fuzz         | fuzz        | RAFT                       | access actors cluster login server
+";
 
 struct Crate {
     dir: &'static str,
-    name: &'static str,
-    knows: &'static [&'static str],
-    never: &'static [&'static str],
+    name: String,
+    never: Vec<String>,
+    knows: Vec<String>,
+}
+
+fn crates() -> Vec<Crate> {
+    let full_name = |name: &str| format!("kvarter-{name}");
+    let of_row = |row: &'static str| {
+        let [dir, name, never, knows]: [&str; 4] =
+            row.split('|').map(str::trim).collect::<Vec<_>>().try_into().unwrap();
+        let never = never.replace("RAFT", "openraft raft-engine sled").split_whitespace().map(str::to_owned).collect();
+        Crate { dir, name: full_name(name), never, knows: knows.split_whitespace().map(full_name).collect() }
+    };
+    CRATES.lines().map(of_row).collect()
 }
 
 fn root() -> PathBuf {
@@ -255,7 +79,7 @@ fn dependencies(manifest: &toml::Table) -> BTreeSet<String> {
 
 /// Source files of the workspace, without generated ones.
 fn sources() -> Vec<PathBuf> {
-    let mut open: Vec<PathBuf> = CRATES.iter().map(|one| root().join(one.dir)).collect();
+    let mut open: Vec<PathBuf> = crates().iter().map(|one| root().join(one.dir)).collect();
     let mut files = BTreeSet::new();
     while let Some(dir) = open.pop() {
         for entry in std::fs::read_dir(dir).unwrap() {
@@ -278,22 +102,22 @@ fn every_member_of_the_workspace_has_its_place() {
     let workspace = manifest(".");
     let members = workspace["workspace"]["members"].as_array().unwrap();
     let members: BTreeSet<&str> = members.iter().map(|member| member.as_str().unwrap()).collect();
-    assert_eq!(members, CRATES.iter().map(|one| one.dir).collect());
-    for one in &CRATES {
-        assert_eq!(manifest(one.dir)["package"]["name"].as_str(), Some(one.name));
+    assert_eq!(members, crates().iter().map(|one| one.dir).collect());
+    for one in crates() {
+        assert_eq!(manifest(one.dir)["package"]["name"].as_str(), Some(one.name.as_str()));
     }
 }
 
 #[test]
 fn dependencies_point_one_way() {
-    let names: BTreeSet<&str> = CRATES.iter().map(|one| one.name).collect();
+    let names: BTreeSet<String> = crates().into_iter().map(|one| one.name).collect();
     let mut found = BTreeMap::new();
-    for one in &CRATES {
+    for one in crates() {
         let dependencies = dependencies(&manifest(one.dir));
         let strange: Vec<_> = dependencies
             .iter()
-            .filter(|name| names.contains(name.as_str()) && !one.knows.contains(&name.as_str()))
-            .chain(dependencies.iter().filter(|name| one.never.contains(&name.as_str())))
+            .filter(|name| names.contains(name.as_str()) && !one.knows.contains(name))
+            .chain(dependencies.iter().filter(|name| one.never.contains(name)))
             .collect();
         assert!(strange.is_empty(), "{} must not know {strange:?}", one.name);
         found.insert(one.name, dependencies.len());
@@ -317,9 +141,9 @@ fn a_library_is_built_once_whichever_crate_is_chosen() {
     for edges in ["normal,dev", "normal,build,dev"] {
         let all = libraries(&root(), edges, &["--locked", "--workspace"]);
         // Crates that depend only on these are pure, and have so few libraries that a second build of them is quick.
-        let pure = ["kvarter-control", "kvarter-conventions", "kvarter-routing"];
-        for one in CRATES.iter().filter(|one| one.knows.iter().any(|name| !pure.contains(name))) {
-            let chosen = libraries(&root(), edges, &["--locked", "--package", one.name]);
+        let pure = ["kvarter-control", "kvarter-conventions", "kvarter-languages", "kvarter-login", "kvarter-routing"];
+        for one in crates().iter().filter(|one| one.knows.iter().any(|name| !pure.contains(&name.as_str()))) {
+            let chosen = libraries(&root(), edges, &["--locked", "--package", &one.name]);
             let strange: Vec<_> = chosen.difference(&all).collect();
             assert!(
                 strange.is_empty(),
@@ -360,6 +184,13 @@ fn only_the_development_cluster_knows_the_simulator() {
 }
 
 #[test]
+fn the_portal_includes_no_file_of_the_page() {
+    for file in sources().iter().filter(|file| file.starts_with(root().join("node/portal"))) {
+        assert!(!std::fs::read_to_string(file).unwrap().contains("../page/"), "{}", file.display());
+    }
+}
+
+#[test]
 fn every_file_says_what_it_is() {
     for file in sources() {
         let text = std::fs::read_to_string(&file).unwrap();
@@ -387,7 +218,7 @@ fn services_and_conditions_take_their_sentences_from_kinds() {
         let found = literals.filter(|literal| literal.split(' ').filter(is_word).count() > 2);
         sentences.extend(found.map(|sentence| format!("{name}: {sentence}")));
     }
-    assert!(sentences.is_empty(), "declare these in the `texts` of a kind, with their Danish: {sentences:#?}");
+    assert!(sentences.is_empty(), "declare these in the `texts` of a kind: {sentences:#?}");
 }
 
 #[test]
@@ -414,12 +245,11 @@ fn a_change_of_a_service_recompiles_no_shard_code() {
     assert!(dependencies.get("kvarter-control").is_some() && dependencies.get("kvarter-services").is_none());
 }
 
-/// Counts calls such as `twin.text("status")` outside of tests: a reading function with the name of a built-in
-/// attribute. Fields of forms and queries do not count.
+/// Finds calls such as `twin.text("status")` outside of tests: a reading function with the name of a built-in
+/// attribute. Fields of forms and queries, cells of a sheet, and members of an NGSI-LD entity do not count.
 #[test]
-fn reads_of_attributes_by_string_only_become_fewer() {
-    const READS: usize = 66;
-    let clients = ["cli", "connectors", "edge", "import", "kit", "portal", "records"];
+fn clients_read_no_built_in_attribute_by_string() {
+    let clients = ["cli", "connectors", "documents", "edge", "import", "kit", "portal", "records"];
     let readers = ["cells", "current", "flag", "holder", "number", "observed_at", "text", "time", "value"];
     let kinds: String = kvarter_control::kinds::SOURCES.iter().map(|(_, _, document)| *document).collect();
     let mut reads = Vec::new();
@@ -434,11 +264,13 @@ fn reads_of_attributes_by_string_only_become_fewer() {
             let attribute = code[index + opening.len()..].split('"').next().unwrap();
             let mut words = code[..index].rsplit(|sign: char| !sign.is_alphanumeric() && sign != '_');
             let is_read = readers.contains(&words.next().unwrap());
-            let is_field = words.next().is_some_and(|owner| ["fields", "form", "query", "typed"].contains(&owner));
+            let is_field = words
+                .next()
+                .is_some_and(|owner| ["fields", "form", "query", "typed", "writer", "entity"].contains(&owner));
             if is_read && !is_field && kinds.contains(&format!("\n    name: {attribute}\n")) {
                 reads.push(format!("{name}: {attribute}"));
             }
         }
     }
-    assert_eq!(reads.len(), READS, "read with `kvarter_records::Record`, and only lower READS: {reads:#?}");
+    assert!(reads.is_empty(), "read these with `kvarter_records::Record`: {reads:#?}");
 }

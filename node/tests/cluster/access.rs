@@ -7,13 +7,13 @@ mod reflected;
 mod scopes;
 mod vendors;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use kvarter_api::v1::{Device, RegistrationOutcome};
 use kvarter_api::{Client, DeviceName, Profile};
 use kvarter_local::connected;
 
-use crate::fleet::{Fleet, NODES, PATIENCE, kvarter};
+use crate::fleet::{Fleet, PATIENCE, kvarter};
 
 /// A client with a token.
 struct Program {
@@ -32,11 +32,8 @@ impl Program {
         }
         let config = Profile::load(&profile).unwrap().client_config().unwrap();
         let program = Self { client: connected(config, PATIENCE).await.unwrap(), profile };
-        for node in NODES {
-            let client = program.at(fleet, node);
-            let is_known = async || client.caller().await.ok().filter(|caller| caller.bindings.len() == grants.len());
-            fleet.eventually("the node knows the client", is_known).await;
-        }
+        let is_known = async |node: &Client| node.caller().await.is_ok_and(|it| it.bindings.len() == grants.len());
+        fleet.everywhere(&program.client, "the node knows the client", is_known).await;
         program
     }
 
@@ -46,16 +43,20 @@ impl Program {
 }
 
 /// Runs a command as the admin.
-async fn run(fleet: &Fleet, command: &str) -> String {
+pub(crate) async fn run(fleet: &Fleet, command: &str) -> String {
     fleet.command(&command.split_whitespace().collect::<Vec<_>>()).await
 }
 
 /// Runs a command as the admin, and returns all that it printed before it failed.
 async fn run_failing(fleet: &Fleet, command: &str) -> String {
-    let mut program = kvarter();
-    let output = program.args(command.split(' ')).env("KVARTER_PROFILE", fleet.profile()).output().await.unwrap();
+    run_as(&fleet.profile(), command, false).await
+}
+
+/// Runs a command with `profile`, and returns all that it has printed.
+async fn run_as(profile: &Path, command: &str, must_succeed: bool) -> String {
+    let output = kvarter().args(command.split(' ')).env("KVARTER_PROFILE", profile).output().await.unwrap();
     let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    assert!(!output.status.success(), "{command}: {printed}");
+    assert_eq!(output.status.success(), must_succeed, "{command}: {printed}");
     printed
 }
 

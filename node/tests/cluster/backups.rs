@@ -8,12 +8,9 @@ use kvarter_records::conversion::timestamp;
 use serde_json::Value as Json;
 use tokio::time::timeout;
 
-use crate::fleet::{Fleet, PATIENCE, kvarter};
+use crate::access::run;
+use crate::fleet::{Fleet, PATIENCE, kvarter, set};
 use crate::sensors::Sensors;
-
-async fn run(fleet: &Fleet, command: &str) -> String {
-    fleet.command(&command.split(' ').collect::<Vec<_>>()).await
-}
 
 /// The readings of the first sensor, and the warnings about gaps.
 async fn history(fleet: &Fleet, sensors: &Sensors) -> (Json, Json) {
@@ -56,10 +53,9 @@ async fn a_restored_town_has_its_state_history_and_audit_log_and_steers_once_it_
     assert!(kvarter().args(["check-backup", to, "--complete"]).output().await.unwrap().status.success());
 
     let fleet = Fleet::start_with(|settings| {
-        let cluster = settings["cluster"].as_table_mut().unwrap();
-        cluster.insert("restore_from".to_owned(), to.into());
-        cluster.insert("restore_at".to_owned(), chosen.to_string().into());
-        cluster.insert("restore_holds_orders".to_owned(), true.into());
+        set(settings, "cluster", "restore_from", to);
+        set(settings, "cluster", "restore_at", chosen.to_string());
+        set(settings, "cluster", "restore_holds_orders", true);
     })
     .await;
     let pump = DeviceName::new("quay", "pump").unwrap();

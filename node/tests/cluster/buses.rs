@@ -1,6 +1,5 @@
 //! A bus line through two districts: arrivals are predicted at its stops, also after the node that predicts them is killed.
 //! Imports of timetables do what their dry runs say.
-use std::process::Stdio;
 
 use kvarter_api::TwinSelection;
 use kvarter_cluster::Ports;
@@ -10,7 +9,7 @@ use serde_json::{Value as Json, json};
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::ChildStdin;
 
-use crate::fleet::{Fleet, kvarter};
+use crate::fleet::{Fleet, set};
 
 const SERVICE: &str = "city/public-transport";
 const STOPS: [&str; 4] = ["north/stop-1", "north/stop-2", "south/stop-3", "south/stop-4"];
@@ -18,7 +17,7 @@ const DAY_S: i64 = 86_400;
 
 /// The trips that a stop shows.
 async fn shown(fleet: &Fleet, stop: &str) -> Vec<Json> {
-    let twin: Json = serde_json::from_str(&fleet.command(&["twin", "get", stop, "--json"]).await).unwrap();
+    let twin = fleet.twin(stop).await;
     let list: Vec<Json> = serde_json::from_str(twin["desired"]["arrivals"].as_str().unwrap_or("[]")).unwrap();
     list.chunks(4).map(|arrival| arrival[2].clone()).collect()
 }
@@ -39,7 +38,6 @@ async fn shows(fleet: &Fleet, bus: &mut ChildStdin, place: &[u8], expected: [boo
 #[tokio::test(flavor = "multi_thread")]
 async fn arrivals_are_predicted_across_districts_when_the_leader_is_killed() {
     let mut fleet = Fleet::start().await;
-    fleet.eventually("the kind of timetables", async || fleet.client().kind("timetable").await.ok()).await;
     for stop in STOPS {
         fleet.command(&["twin", "register", stop, "--kind", "bus_stop"]).await;
     }
@@ -61,9 +59,7 @@ async fn arrivals_are_predicted_across_districts_when_the_leader_is_killed() {
     fleet.command(&set.collect::<Vec<_>>()).await;
 
     fleet.command(&["twin", "register", "north/bus-7", "--kind", "bus"]).await;
-    let mut bus = kvarter();
-    bus.args(["device", "north/bus-7", "--profile"]).arg(fleet.profile()).stdin(Stdio::piped()).stdout(Stdio::null());
-    let mut bus = bus.spawn().unwrap();
+    let mut bus = fleet.device("north/bus-7");
     let mut bus = bus.stdin.take().unwrap();
     fleet.automate(SERVICE).await;
     let place = b"tripId=morning currentStopSequence=2 currentStatus=IN_TRANSIT_TO\n";
@@ -73,7 +69,7 @@ async fn arrivals_are_predicted_across_districts_when_the_leader_is_killed() {
     let place = b"tripId=morning currentStopSequence=4 currentStatus=IN_TRANSIT_TO\n";
     shows(&fleet, &mut bus, place, [false, false, false, true]).await;
     let is_told = async || {
-        let bus: Json = serde_json::from_str(&fleet.command(&["twin", "get", "north/bus-7", "--json"]).await).ok()?;
+        let bus = fleet.twin("north/bus-7").await;
         let departures: Vec<Json> = serde_json::from_str(bus["desired"]["departures"].as_str()?).ok()?;
         (departures.len() == 5 && departures[0] == "morning").then_some(())
     };
@@ -101,16 +97,11 @@ fn feed(minutes: &[u32]) -> tempfile::TempDir {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_does_what_its_dry_run_says_and_a_refused_one_changes_nothing() {
-    let fleet = Fleet::start_with(|settings| {
-        let city = settings.entry("city").or_insert_with(|| toml::Table::new().into());
-        city.as_table_mut().unwrap().insert("district_devices_max".to_owned(), 3.into());
-    })
-    .await;
-    fleet.eventually("the kind of timetables", async || fleet.client().kind("timetable").await.ok()).await;
+    let fleet = Fleet::start_with(|settings| set(settings, "city", "district_devices_max", 3)).await;
     let import = async |minutes: &[u32], options: &[&str]| {
-        let (feed, mut command) = (feed(minutes), kvarter());
-        command.args(["timetable", "import", "--json"]).arg(feed.path()).args(options);
-        let output = command.arg("--profile").arg(fleet.profile()).output().await.unwrap();
+        let feed = feed(minutes);
+        let mut command = fleet.program(&["timetable", "import", "--json"]);
+        let output = command.arg(feed.path()).args(options).output().await.unwrap();
         match output.status.code() {
             Some(0) => Ok(serde_json::from_slice::<Json>(&output.stdout).unwrap()),
             code => Err((code, String::from_utf8(output.stderr).unwrap())),

@@ -2,8 +2,9 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use kvarter_api::v1::{DesiredValue, Device, ErrorReason, PatchDesiredRequest, Value, value};
+use kvarter_api::v1::ErrorReason;
 use kvarter_api::{ApiError, Client, ClientConfig, DeviceName};
+use kvarter_simulator::setting;
 
 use crate::fleet::{Fleet, NODES, PATIENCE};
 
@@ -14,9 +15,7 @@ const ROUNDS: usize = 5;
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_bears_as_many_calls_at_once_as_it_may_have() {
     let fleet = Fleet::start().await;
-    let device = DeviceName::new("harbour", "building-1").unwrap();
-    let registered = Device { name: device.to_string(), kind: "building".to_owned(), ..Device::default() };
-    fleet.client().register(vec![registered]).await.expect("registered");
+    let device = fleet.register("harbour/building-1", "building").await;
     let config = fleet.only(NODES[0]).config().clone();
     let once = ClientConfig { attempts_max: 1, deadline: PATIENCE, attempt_deadline: PATIENCE, ..config };
     let client = Client::connect(ClientConfig { keep_alive_deadline: PATIENCE, ..once }).await.unwrap();
@@ -33,7 +32,6 @@ async fn a_connection_bears_as_many_calls_at_once_as_it_may_have() {
 }
 
 async fn wish(client: &Client, device: &DeviceName, number: u32) -> Result<(), ApiError> {
-    let value = Some(Value { kind: Some(value::Kind::Number(5.0 + f64::from(number % 250) / 10.0)) });
-    let set = vec![DesiredValue { attribute: "temperatureSetpoint".to_owned(), value, ..Default::default() }];
-    client.patch_desired(PatchDesiredRequest { name: device.to_string(), set, ..Default::default() }).await.map(|_| ())
+    let degrees = 5.0 + f64::from(number % 250) / 10.0;
+    client.patch_desired(setting(device.as_str(), [("temperatureSetpoint", degrees.into())])).await.map(drop)
 }

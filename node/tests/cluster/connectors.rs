@@ -113,9 +113,7 @@ async fn each(cases: &[Case], step: impl AsyncFn(&Case)) {
 async fn lose_majority(fleet: &mut Fleet, cases: &[Case]) {
     let before = join_all(cases.iter().map(Case::settled)).await;
     let killed = &NODES[..2];
-    for node in killed {
-        fleet.kill(*node).await;
-    }
+    fleet.kill_each(killed).await;
     let outage = async {
         each(cases, async |case| case.holds_messages().await).await;
         let read = timeout(OUTAGE, fleet.client().twin(&cases[0].twin(), Duration::ZERO)).await;
@@ -124,25 +122,18 @@ async fn lose_majority(fleet: &mut Fleet, cases: &[Case]) {
             assert_eq!(case.confirmed(), before, "{} acknowledges without a commit", case.name);
             case.kill_connector().await;
         }
-        killed.iter().for_each(|node| fleet.restart(*node));
-        fleet.formed().await;
+        fleet.bring_back(killed).await;
         cases.iter().for_each(Case::start_connector);
     };
     join(each(cases, async |case| case.flow().await), outage).await;
 }
 
 async fn kill_leader(fleet: &mut Fleet, cases: &[Case]) {
-    let twin = cases[0].twin();
-    let find_leader = async || {
-        let shard = fleet.client().twin(&twin, Duration::ZERO).await.ok()?.position?.shard;
-        fleet.client().cluster_status().await.ok()?.shards.iter().find(|status| status.shard == shard)?.leader
-    };
-    let leader = fleet.eventually("the district has a leader", find_leader).await;
+    let leader = fleet.leader_of(case::DISTRICT).await;
     // The last case is among the fastest, so the others are still sending.
     let (last, others) = cases.split_last().unwrap();
     join(each(others, async |case| case.flow().await), last.flow_during(fleet.kill(leader))).await;
-    fleet.restart(leader);
-    fleet.formed().await;
+    fleet.bring_back(&[leader]).await;
 }
 
 /// Past the test harness, which hides what passing tests print.

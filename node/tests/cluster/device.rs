@@ -1,31 +1,25 @@
 //! `kvarter device`, while another client speaks for its device and while the device is not registered.
 use std::process::Stdio;
-use std::time::Duration;
 
-use kvarter_api::DeviceName;
-use kvarter_api::v1::value;
-use serde_json::Value as Json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::ChildStdout;
 use tokio::time::timeout;
 
-use crate::fleet::{Fleet, PATIENCE, kvarter};
+use crate::fleet::{Fleet, PATIENCE};
 
 const LAMP: &str = "yard/lamp";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn values_are_read_as_the_kind_says_and_refused_ones_are_named() {
     let fleet = Fleet::start().await;
-    fleet.eventually("the kinds of records", async || fleet.client().kind("work_order").await.ok()).await;
     fleet.command(&["twin", "register", "yard/order", "--kind", "work_order"]).await;
     fleet.command(&["twin", "set", "yard/order", "description=4711"]).await;
-    let order: Json = serde_json::from_str(&fleet.command(&["twin", "get", "yard/order", "--json"]).await).unwrap();
+    let order = fleet.twin("yard/order").await;
     assert_eq!(order["desired"]["description"], "4711");
 
     fleet.command(&["twin", "register", "yard/air", "--kind", "air_quality"]).await;
-    let mut device = kvarter();
-    device.args(["device", "yard/air", "--profile"]).arg(fleet.profile()).stdin(Stdio::piped()).stdout(Stdio::piped());
-    let mut device = device.spawn().unwrap();
+    let mut device =
+        fleet.program(&["device", "yard/air"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     device.stdin.take().unwrap().write_all(b"temperature=nan pm10=12.5\n").await.unwrap();
     let ended = timeout(PATIENCE, device.wait_with_output()).await.expect("it ends").unwrap();
     let told = String::from_utf8(ended.stdout).unwrap();
@@ -42,12 +36,9 @@ async fn said(lines: &mut Lines<BufReader<ChildStdout>>, text: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_device_goes_on_after_a_second_gateway_and_after_it_was_retired() {
     let fleet = Fleet::start().await;
-    // The newest kinds exist once the cluster has the newest version.
-    fleet.eventually("the kinds of records", async || fleet.client().kind("work_order").await.ok()).await;
     let register = ["twin", "register", LAMP, "--kind", "luminaire"];
     fleet.command(&register).await;
-    let mut device = kvarter();
-    device.args(["device", LAMP, "--obey", "--profile"]).arg(fleet.profile());
+    let mut device = fleet.program(&["device", LAMP, "--obey"]);
     let mut device = device.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let (mut typed, mut lines) = (device.stdin.take().unwrap(), BufReader::new(device.stdout.take().unwrap()).lines());
     said(&mut lines, "you are").await;
@@ -63,8 +54,5 @@ async fn a_device_goes_on_after_a_second_gateway_and_after_it_was_retired() {
     typed.write_all(b"dimmingLevel=2\n").await.unwrap();
     drop(typed);
     said(&mut lines, "readings are stored").await;
-    let lamp = DeviceName::from_short(LAMP).unwrap();
-    let twin = fleet.client().twin(&lamp, Duration::ZERO).await.unwrap().twin.unwrap();
-    let level = twin.reported.iter().find(|one| one.attribute == "dimmingLevel").and_then(|one| one.value.clone());
-    assert_eq!(level.and_then(|level| level.kind), Some(value::Kind::Number(2.0)));
+    assert_eq!(fleet.read(LAMP).await.unwrap().value("dimmingLevel"), Some(&2.0.into()));
 }

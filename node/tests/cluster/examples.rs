@@ -1,6 +1,4 @@
 //! The Rust client's example for integrators, as it is today and as it was released.
-use kvarter_api::DeviceName;
-
 use crate::fleet::Fleet;
 
 #[expect(dead_code, reason = "`main` is for those who run it by itself")]
@@ -16,15 +14,10 @@ mod released_lamp_with_gateway;
 #[tokio::test(flavor = "multi_thread")]
 async fn the_example_dims_its_lamp() {
     let fleet = Fleet::start().await;
-    let lamp = register(&fleet, "harbour/lamp-9").await;
+    let lamp = fleet.register("harbour/lamp-9", "luminaire").await;
     assert_eq!(lamp::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
-    let lamp = register(&fleet, "quay/lamp-9").await;
+    let lamp = fleet.register("quay/lamp-9", "luminaire").await;
     assert_eq!(released_lamp::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
-    let lamp = register(&fleet, "pier/lamp-9").await;
+    let lamp = fleet.register("pier/lamp-9", "luminaire").await;
     assert_eq!(released_lamp_with_gateway::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
-}
-
-async fn register(fleet: &Fleet, name: &str) -> DeviceName {
-    fleet.command(&["twin", "register", name, "--kind", "luminaire"]).await;
-    DeviceName::from_short(name).unwrap()
 }

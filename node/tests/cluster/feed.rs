@@ -13,6 +13,15 @@ pub(crate) async fn cursors(client: &Client) -> Vec<Position> {
     client.subscribe(SubscribeRequest::default()).await.expect("a subscription").cursors()
 }
 
+/// Skips the messages of a stream until it fails.
+pub(crate) async fn first_error<T, E>(mut next: impl AsyncFnMut() -> Result<T, E>) -> E {
+    loop {
+        if let Err(error) = next().await {
+            return error;
+        }
+    }
+}
+
 /// Reads from `cursors` until all of `expected` have appeared. Each must appear once, in the order of positions,
 /// without a gap and without other observations.
 pub(crate) async fn check(client: &Client, cursors: &[Position], expected: &BTreeSet<Observation>) {

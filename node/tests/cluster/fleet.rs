@@ -5,10 +5,12 @@ use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
-use kvarter_api::{Client, ClientConfig, Profile};
+use kvarter_api::v1::{Device, Twin};
+use kvarter_api::{Client, ClientConfig, DeviceName, Profile};
 use kvarter_cluster::{NodeId, Ports};
 use kvarter_local::{Nodes, Signal, connected, signal, start_logged};
 use kvarter_node::dev::{Home, HomeOptions};
+use serde_json::Value as Json;
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep, timeout};
@@ -37,25 +39,6 @@ impl Fleet {
         Self::start_with(|_settings| {}).await
     }
 
-    /// Like [`Fleet::start`], with nodes that keep `entries` entries of their logs.
-    pub(crate) async fn start_keeping(entries: u32) -> Self {
-        Self::start_with(|settings| {
-            let number = |name: &str, number: i64| toml::Table::from_iter([(name.to_owned(), number.into())]);
-            settings.insert("retention".to_owned(), number("entries", entries.into()).into());
-            settings.insert("history".to_owned(), number("file_rows", 500).into());
-        })
-        .await
-    }
-
-    /// Like [`Fleet::start`], with nodes that begin with the backups in `place`, at `time`.
-    pub(crate) async fn start_from_backup(place: &str, time: &str) -> Self {
-        let change = |settings: &mut toml::Table| {
-            settings["cluster"].as_table_mut().unwrap().insert("restore_from".to_owned(), place.into());
-            settings["cluster"].as_table_mut().unwrap().insert("restore_at".to_owned(), time.into());
-        };
-        Self::start_with(change).await
-    }
-
     pub(crate) async fn start_with(change: impl Fn(&mut toml::Table)) -> Self {
         use_ring();
         let dir = tempfile::tempdir().unwrap();
@@ -71,15 +54,11 @@ impl Fleet {
             let file = home.fleet().node_settings(node);
             let mut settings: toml::Table = std::fs::read_to_string(&file).unwrap().parse().unwrap();
             // What the city has to say must not depend on the disk of this machine.
-            let disk = toml::Table::from_iter([("free_min_percent".to_owned(), 0.into())]);
-            settings.insert("disk".to_owned(), disk.into());
+            set(&mut settings, "disk", "free_min_percent", 0);
             change(&mut settings);
             std::fs::write(file, toml::to_string(&settings).unwrap()).unwrap();
         }
-        let mut processes = BTreeMap::new();
-        for node in NODES {
-            processes.insert(node, spawn(&home, node));
-        }
+        let processes = NODES.map(|node| (node, spawn(&home, node))).into();
         let client = connected(client_config(&home), PATIENCE).await.expect("a node answers");
         let fleet = Self { processes, client, home, joined: BTreeMap::new(), _dir: dir };
         fleet.formed().await;
@@ -129,6 +108,12 @@ impl Fleet {
         process.kill().await.unwrap();
     }
 
+    pub(crate) async fn kill_each(&mut self, nodes: &[u64]) {
+        for node in nodes {
+            self.kill(*node).await;
+        }
+    }
+
     /// Sends SIGTERM to the process, and returns its exit status.
     pub(crate) async fn terminate(&mut self, node: u64) -> ExitStatus {
         terminate(self.processes.remove(&node).expect("the node runs")).await
@@ -167,12 +152,60 @@ impl Fleet {
         self.processes.insert(node, spawn(&self.home, node));
     }
 
+    /// A command of the program that calls this cluster.
+    pub(crate) fn program(&self, arguments: &[&str]) -> Command {
+        let mut command = kvarter();
+        command.args(arguments).arg("--profile").arg(self.profile());
+        command
+    }
+
+    /// Writes a file for a command, and returns its path.
+    pub(crate) fn file(&self, name: &str, content: &str) -> String {
+        let file = self.home.dir().join(name);
+        std::fs::write(&file, content).unwrap();
+        file.display().to_string()
+    }
+
+    /// Starts `kvarter device`, which reads readings from its standard input.
+    pub(crate) fn device(&self, name: &str) -> Child {
+        self.program(&["device", name]).stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap()
+    }
+
+    /// Repeats a command until it succeeds, and returns its output.
+    pub(crate) async fn succeed(&self, arguments: &[&str]) -> String {
+        let attempt = async || {
+            let output = self.program(arguments).output().await.unwrap();
+            output.status.success().then(|| String::from_utf8(output.stdout).unwrap())
+        };
+        self.eventually(&arguments.join(" "), attempt).await
+    }
+
     /// Runs a command of the program against the cluster and returns its output. The command must succeed.
     pub(crate) async fn command(&self, arguments: &[&str]) -> String {
-        let run = kvarter().args(arguments).arg("--profile").arg(self.profile()).output();
-        let output = timeout(PATIENCE, run).await.expect("it ends").unwrap();
+        let output = timeout(PATIENCE, self.program(arguments).output()).await.expect("it ends").unwrap();
         assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).unwrap()
+    }
+
+    /// Like [`Fleet::command`], for a command that prints one JSON value.
+    pub(crate) async fn json(&self, arguments: &[&str]) -> Json {
+        serde_json::from_str(&self.command(arguments).await).unwrap()
+    }
+
+    pub(crate) async fn twin(&self, name: &str) -> Json {
+        self.json(&["twin", "get", name, "--json"]).await
+    }
+
+    /// Reads a twin through the API; `None` if it is missing or its shard does not answer.
+    pub(crate) async fn read(&self, short_name: &str) -> Option<Twin> {
+        self.client.twin(&DeviceName::from_short(short_name).unwrap(), Duration::ZERO).await.ok()?.twin
+    }
+
+    pub(crate) async fn register(&self, short_name: &str, kind: &str) -> DeviceName {
+        let name = DeviceName::from_short(short_name).unwrap();
+        let device = Device { name: name.to_string(), kind: kind.to_owned(), ..Device::default() };
+        self.client.register(vec![device]).await.expect("registered");
+        name
     }
 
     /// Waits for a process that ends on its own.
@@ -186,7 +219,13 @@ impl Fleet {
         assert!(earlier.is_none(), "the node runs already");
     }
 
-    /// Waits until all running nodes reach each other and know a leader of every shard.
+    /// Restarts the nodes, and waits until the cluster has formed again.
+    pub(crate) async fn bring_back(&mut self, nodes: &[u64]) {
+        nodes.iter().for_each(|node| self.restart(*node));
+        self.formed().await;
+    }
+
+    /// Waits until all running nodes reach each other, know a leader of every shard, and have the built-in kinds.
     pub(crate) async fn formed(&self) {
         let running: Vec<String> = self.processes.keys().map(|node| self.address(*node)).collect();
         let nodes = Nodes::new(&self.client, &running).unwrap();
@@ -197,15 +236,18 @@ impl Fleet {
 
     /// Makes a service automatic as soon as it exists.
     pub(crate) async fn automate(&self, service: &str) {
-        let is_set = async || {
-            let run = kvarter()
-                .args(["service", "set", service, "automatic", "--profile"])
-                .arg(self.profile())
-                .output()
-                .await;
-            run.unwrap().status.success().then_some(())
+        self.succeed(&["service", "set", service, "automatic"]).await;
+    }
+
+    /// Waits until the district's shard has a leader.
+    pub(crate) async fn leader_of(&self, district: &str) -> u64 {
+        let name = format!("districts/{district}");
+        let leader = async || {
+            let status = self.client.cluster_status().await.ok()?;
+            let shard = status.districts.iter().find(|it| it.name == name)?.shard;
+            status.shards.iter().find(|it| it.shard == shard)?.leader
         };
-        self.eventually(service, is_set).await;
+        self.eventually(&format!("a leader of {name}"), leader).await
     }
 
     /// They run where the first shard is led.
@@ -227,6 +269,14 @@ impl Fleet {
         }
     }
 
+    /// Waits at each node until `holds` for a copy of `client` that calls only that node.
+    pub(crate) async fn everywhere(&self, client: &Client, what: &str, holds: impl AsyncFn(&Client) -> bool) {
+        for node in NODES {
+            let client = client.only(&self.address(node)).unwrap();
+            self.eventually(what, async || holds(&client).await.then_some(())).await;
+        }
+    }
+
     fn logs(&self) -> String {
         let nodes = NODES.into_iter().chain(self.joined.keys().copied());
         nodes.map(|node| last_lines(node, &self.home.fleet().node_log(node))).collect::<Vec<_>>().join("\n")
@@ -234,6 +284,12 @@ impl Fleet {
 }
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_kvarter");
+
+/// Sets `key` in the table `section` of a node's settings.
+pub(crate) fn set(settings: &mut toml::Table, section: &str, key: &str, value: impl Into<toml::Value>) {
+    let section = settings.entry(section).or_insert_with(|| toml::Table::new().into());
+    section.as_table_mut().unwrap().insert(key.to_owned(), value.into());
+}
 
 /// The program under test.
 pub(crate) fn kvarter() -> Command {

@@ -1,13 +1,11 @@
 //! A feed whose beginning no node keeps any more.
-use kvarter_api::v1::{
-    DesiredValue, Device, Fact, FeedMessage, GetTwinHistoryRequest, PatchDesiredRequest, Position, SubscribeRequest,
-    Value, fact, value,
-};
+use kvarter_api::v1::{Fact, FeedMessage, GetTwinHistoryRequest, Position, SubscribeRequest, fact};
 use kvarter_api::{Client, DeviceName};
+use kvarter_simulator::setting;
 use tokio::time::timeout;
 
 use crate::feed::cursors;
-use crate::fleet::{Fleet, NODES, PATIENCE, SHARDS};
+use crate::fleet::{Fleet, NODES, PATIENCE, SHARDS, set};
 
 const ATTRIBUTE: &str = "temperatureSetpoint";
 /// The minimum setting of a node; its shards share it with the meta group.
@@ -20,19 +18,19 @@ fn setpoint(number: u32) -> f64 {
 }
 
 async fn order(client: &Client, device: &DeviceName, number: u32) {
-    let value = Value { kind: Some(value::Kind::Number(setpoint(number))) };
-    let set = vec![DesiredValue { attribute: ATTRIBUTE.to_owned(), value: Some(value), ..Default::default() }];
-    let request = PatchDesiredRequest { name: device.to_string(), set, ..Default::default() };
+    let request = setting(device.as_str(), [(ATTRIBUTE, setpoint(number).into())]);
     client.patch_desired(request).await.expect("it is stored");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_it() {
-    let mut fleet = Fleet::start_keeping(KEPT).await;
+    let mut fleet = Fleet::start_with(|settings| {
+        set(settings, "retention", "entries", i64::from(KEPT));
+        set(settings, "history", "file_rows", 500);
+    })
+    .await;
     let client = &fleet.client().clone();
-    let device = DeviceName::new("harbour", "hall").unwrap();
-    let hall = Device { name: device.to_string(), kind: "building".to_owned(), ..Device::default() };
-    client.register(vec![hall]).await.expect("registered");
+    let device = fleet.register("harbour/hall", "building").await;
     let begin = cursors(client).await;
     for number in 1..=WRITES {
         order(client, &device, number).await;
@@ -58,11 +56,8 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
     assert!(to.index > from.index, "{told:?}");
     assert_purged(&fleet, to).await;
 
-    let twin = client.twin(&device, std::time::Duration::ZERO).await.expect("what was in the gap is in the twin");
-    assert_eq!(
-        twin.twin.expect("a twin").desired[0].value.as_ref().unwrap().kind,
-        Some(value::Kind::Number(setpoint(WRITES)))
-    );
+    let twin = fleet.read(&device.short()).await.expect("what was in the gap is in the twin");
+    assert_eq!(twin.desired[0].value, Some(setpoint(WRITES).into()));
     // Nothing is missing between the end of the last gap and the end of the feed.
     let mut seen = Vec::new();
     while seen.last() != Some(&setpoint(WRITES)) {
@@ -75,13 +70,8 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
             to = ends;
             seen.clear();
         }
-        assert!(
-            message
-                .facts
-                .iter()
-                .filter_map(|fact| fact.position)
-                .all(|at| at.shard != from.shard || at.index >= to.index)
-        );
+        let mut positions = message.facts.iter().filter_map(|fact| fact.position);
+        assert!(positions.all(|at| at.shard != from.shard || at.index >= to.index));
         seen.extend(message.facts.iter().filter_map(ordered));
     }
     let first = WRITES + 1 - u32::try_from(seen.len()).unwrap();
@@ -91,8 +81,7 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
     // A node that has lost its history gets it from the others, although the log no longer has it.
     fleet.kill(3).await;
     std::fs::remove_dir_all(fleet.data_dir(3).join("history")).unwrap();
-    fleet.restart(3);
-    fleet.formed().await;
+    fleet.bring_back(&[3]).await;
     let mut number = WRITES;
     let request =
         GetTwinHistoryRequest { name: device.to_string(), attribute: ATTRIBUTE.to_owned(), ..Default::default() };
@@ -102,8 +91,7 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
             order(client, &device, number).await;
         }
         let known = fleet.only(3).twin_history(request.clone()).await.ok()?;
-        let first = known.events.first()?.value.as_ref()?.kind.clone();
-        (first == Some(value::Kind::Number(setpoint(1)))).then_some(())
+        (known.events.first()?.value == Some(setpoint(1).into())).then_some(())
     };
     fleet.eventually("node 3 knows the first setpoint", is_whole).await;
 }
@@ -121,8 +109,5 @@ async fn assert_purged(fleet: &Fleet, position: Position) {
 /// The set point in a fact.
 fn ordered(fact: &Fact) -> Option<f64> {
     let Some(fact::Fact::DesiredChanged(changed)) = &fact.fact else { return None };
-    match changed.set.first()?.value.as_ref()?.kind {
-        Some(value::Kind::Number(number)) => Some(number),
-        _ => None,
-    }
+    changed.set.first()?.value.as_ref()?.number()
 }

@@ -10,15 +10,14 @@ use prost_types::Timestamp;
 use serde_json::Value;
 use tokio::process::Child;
 
-use crate::fleet::{Fleet, NODES, SHARDS, kvarter, terminate};
+use crate::fleet::{Fleet, NODES, SHARDS, kvarter, set, terminate};
 use crate::sensors::{ALARM_SERVICE, Observation, Sensors};
 
 /// So small that files are sealed continuously.
 const SEGMENT_BYTES: &str = "8000";
 
 fn archive(fleet: &Fleet, dir: &Path) -> Child {
-    let mut command = kvarter();
-    command.args(["feed", "archive", "--segment-bytes", SEGMENT_BYTES, "--profile"]).arg(fleet.profile());
+    let mut command = fleet.program(&["feed", "archive", "--segment-bytes", SEGMENT_BYTES]);
     command.arg("--dir").arg(dir).stdout(Stdio::null()).spawn().unwrap()
 }
 
@@ -65,8 +64,7 @@ async fn history_has_everything_once_although_its_writer_and_nodes_are_killed() 
         fleet.eventually("files are sealed", more).await;
         archiver.kill().await.unwrap();
         if round == 1 {
-            fleet.restart(1);
-            fleet.formed().await;
+            fleet.bring_back(&[1]).await;
         }
         // The archiver does not run while these are sent.
         for _ in 0..5 {
@@ -117,11 +115,7 @@ async fn known(fleet: &Fleet, node: u64, device: &DeviceName) -> Option<Vec<i64>
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_node_knows_every_value_once_although_nodes_are_killed() {
-    let mut fleet = Fleet::start_with(|settings| {
-        let small = toml::Table::from_iter([("file_rows".to_owned(), 300.into())]);
-        settings.insert("history".to_owned(), small.into());
-    })
-    .await;
+    let mut fleet = Fleet::start_with(|settings| set(settings, "history", "file_rows", 300)).await;
     let mut sensors = Sensors::connect(fleet.client()).await;
     for node in 1..=3 {
         for _ in 0..10 {
@@ -131,8 +125,7 @@ async fn each_node_knows_every_value_once_although_nodes_are_killed() {
         for _ in 0..10 {
             sensors.send_round().await;
         }
-        fleet.restart(node);
-        fleet.formed().await;
+        fleet.bring_back(&[node]).await;
         sensors.acknowledged().await;
     }
     let expected = sensors.observations();
@@ -164,23 +157,17 @@ async fn an_object_store_gets_each_range_once_although_it_could_not_be_reached()
     // Nobody can create a directory where a file is.
     std::fs::write(&store, "").unwrap();
     let mut fleet = Fleet::start_with(|settings| {
-        let copied = [("file_rows", 300.into()), ("copy_to", store.display().to_string().into())];
-        let copied = copied.map(|(key, value): (&str, toml::Value)| (key.to_owned(), value));
-        settings.insert("history".to_owned(), toml::Table::from_iter(copied).into());
+        set(settings, "history", "file_rows", 300);
+        set(settings, "history", "copy_to", store.display().to_string());
     })
     .await;
     let mut sensors = Sensors::connect(fleet.client()).await;
     for _ in 0..60 {
         sensors.report().await;
     }
-    for node in NODES {
-        fleet.kill(node).await;
-    }
+    fleet.kill_each(&NODES).await;
     std::fs::remove_file(&store).unwrap();
-    for node in NODES {
-        fleet.restart(node);
-    }
-    fleet.formed().await;
+    fleet.bring_back(&NODES).await;
     for _ in 0..30 {
         sensors.report().await;
     }
@@ -211,8 +198,8 @@ async fn an_object_store_gets_each_range_once_although_it_could_not_be_reached()
 async fn a_damaged_file_is_replaced_and_a_node_without_history_forwards_queries() {
     let mut fleet = Fleet::start_with(|settings| {
         let days = if settings["id"].as_integer() == Some(3) { 0 } else { 1 };
-        let history = [("file_rows", 100), ("days", days)].map(|(key, value)| (key.to_owned(), value.into()));
-        settings.insert("history".to_owned(), toml::Table::from_iter(history).into());
+        set(settings, "history", "file_rows", 100);
+        set(settings, "history", "days", days);
     })
     .await;
     let mut sensors = Sensors::connect(fleet.client()).await;

@@ -1,25 +1,21 @@
 //! Imports several lists of devices, one after the other.
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use kvarter_api::v1::Point;
 use serde_json::{Value as Json, json};
 
-use crate::fleet::{Fleet, kvarter};
+use crate::fleet::{Fleet, set};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_later_list_does_not_mention_stays() {
-    let (fleet, directory) = (Fleet::start().await, tempfile::tempdir().unwrap());
-    let file = directory.path().join("list.csv");
+    let fleet = Fleet::start().await;
     for list in [
         "device,kind,latitude,longitude,street\nharbour/lamp-1,luminaire,56.15,10.2,Algade\n",
         "device,kind,pole\nharbour/lamp-1,luminaire,0042\n",
     ] {
-        std::fs::write(&file, list).unwrap();
-        fleet.command(&["twin", "import", file.to_str().unwrap()]).await;
+        fleet.command(&["twin", "import", &fleet.file("list.csv", list)]).await;
     }
-    let name = "districts/harbour/devices/lamp-1".parse().unwrap();
-    let device = fleet.client().twin(&name, Duration::ZERO).await.unwrap().twin.unwrap().device.unwrap();
+    let device = fleet.read("harbour/lamp-1").await.unwrap().device.unwrap();
     assert_eq!(device.location, Some(Point { latitude: 56.15, longitude: 10.2 }));
     let labels = [("pole", "0042"), ("street", "Algade")].map(|(key, value)| (key.to_owned(), value.to_owned()));
     assert_eq!(device.labels, BTreeMap::from(labels));
@@ -27,18 +23,11 @@ async fn what_a_later_list_does_not_mention_stays() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_list_is_checked_before_anything_is_registered_and_its_export_changes_nothing() {
-    let fleet = Fleet::start_with(|settings| {
-        let city = settings.entry("city").or_insert_with(|| toml::Table::new().into());
-        city.as_table_mut().unwrap().insert("district_devices_max".to_owned(), 4.into());
-    })
-    .await;
-    let file = tempfile::NamedTempFile::new().unwrap();
+    let fleet = Fleet::start_with(|settings| set(settings, "city", "district_devices_max", 4)).await;
     // The exit code, the last line of the result, and the error.
     let import = async |list: &str, options: &[&str]| {
-        std::fs::write(&file, list).unwrap();
-        let mut command = kvarter();
-        command.args(["twin", "import", "--json", "--district", "works"]).arg(file.path()).args(options);
-        let output = command.arg("--profile").arg(fleet.profile()).output().await.unwrap();
+        let mut command = fleet.program(&["twin", "import", "--json", "--district", "works"]);
+        let output = command.arg(fleet.file("list", list)).args(options).output().await.unwrap();
         let last = String::from_utf8(output.stdout).unwrap().lines().last().map(|line| line.parse::<Json>().unwrap());
         (output.status.code().unwrap(), last.unwrap_or_default(), String::from_utf8(output.stderr).unwrap())
     };
@@ -51,8 +40,7 @@ async fn a_list_is_checked_before_anything_is_registered_and_its_export_changes_
     assert_eq!((code, &totals["new"], &totals["refused"]), (1, &json!(3), &json!(1)));
     let missing = "row 3: tank refers to `works/t9`, which is neither registered nor in this file";
     assert_eq!(totals["warnings"].as_array().unwrap().last().unwrap(), missing);
-    let tank = fleet.client().twin(&"districts/works/devices/t1".parse().unwrap(), Duration::ZERO).await.unwrap();
-    assert_eq!(tank.twin.unwrap().value("capacity"), Some(&800.0.into()));
+    assert_eq!(fleet.read("works/t1").await.unwrap().value("capacity"), Some(&800.0.into()));
 
     let (code, _, error) = import("id\nl1\nl2\n", &["--kind", "luminaire"]).await;
     assert!(code == 1 && error.contains("would have 5 devices, and may have 4"), "{error}");

@@ -1,9 +1,8 @@
 //! An incident on real nodes, from readings to messages, while the node that runs its playbook is killed.
 use std::sync::atomic::Ordering;
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use kvarter_api::{DeviceName, Gateway};
-use serde_json::Value as Json;
 use tokio::task::JoinSet;
 
 use crate::fleet::Fleet;
@@ -24,9 +23,7 @@ steps:
 async fn a_killed_node_repeats_and_loses_no_step_of_a_playbook() {
     let mut fleet = Fleet::start().await;
     let (dir, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
-    let file = dir.path().join("fires.yaml");
-    std::fs::write(&file, PLAYBOOK).unwrap();
-    fleet.command(&["incident", "playbook", "apply", file.to_str().unwrap()]).await;
+    fleet.command(&["incident", "playbook", "apply", &fleet.file("fires.yaml", PLAYBOOK)]).await;
     let webhooks = Webhooks::start(dir.path(), &mut tasks).await;
     webhooks.is_repaired.store(true, Ordering::Relaxed);
     let _notifier = notifier(&fleet, dir.path(), "only");
@@ -52,17 +49,21 @@ async fn a_killed_node_repeats_and_loses_no_step_of_a_playbook() {
     webhooks.wait_for(&fleet, "raised burning").await;
 
     assert_eq!(["raised open-incident", "raised playbook-message"].map(|change| webhooks.count(change)), [1, 1]);
-    let incident: Json = serde_json::from_str(&fleet.command(&["incident", "get", "1", "--json"]).await).unwrap();
+    let incident = fleet.json(&["incident", "get", "1", "--json"]).await;
     let count =
         |event: &str| incident["log"].as_array().unwrap().iter().filter(|entry| entry["event"] == event).count();
     assert_eq!(["opened", "step_done", "closed"].map(count), [1, 5, 1], "{incident:#}");
     assert!(count("resumed") > 0, "{incident:#}");
     let orders = fleet.command(&["twin", "list", "--kind", "work_order", "--json"]).await;
     assert_eq!(orders.lines().count(), 2, "{orders}");
+
+    let opened = fleet.command(&["incident", "open", "fires", "--district", "park"]).await;
+    let (name, _) = opened.split_once(':').unwrap();
+    let (_, number_in_title) = name.rsplit_once('-').unwrap();
+    assert!(fleet.command(&["incident", "get", number_in_title, "--json"]).await.contains(name));
 }
 
 /// Whether the playbook holds the lamp; `None` while its shard does not answer.
 async fn is_lit(fleet: &Fleet) -> Option<bool> {
-    let lamp = fleet.client().twin(&DeviceName::new("park", "lamp").unwrap(), Duration::ZERO).await.ok()?.twin?;
-    Some(lamp.desired.iter().any(|desired| desired.value == Some(93.0.into())))
+    Some(fleet.read("park/lamp").await?.desired.iter().any(|desired| desired.value == Some(93.0.into())))
 }

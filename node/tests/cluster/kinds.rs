@@ -7,16 +7,13 @@ use crate::fleet::{Fleet, NODES};
 #[tokio::test(flavor = "multi_thread")]
 async fn a_kind_is_removed_once_no_device_is_of_it() {
     let fleet = Fleet::start().await;
-    let client = fleet.client();
+    let client = fleet.only(1);
     let luminaire = client.kind("luminaire").await.expect("a built-in kind");
     let bench = client.put_kind(Kind { name: "bench".to_owned(), ..luminaire }).await.expect("a new kind");
     let name = DeviceName::new("harbour", "bench-1").unwrap();
-    let is_registered = async || {
-        let device = Device { name: name.to_string(), kind: bench.name.clone(), ..Device::default() };
-        let registrations = client.register(vec![device]).await.expect("an answer");
-        registrations[0].error.is_empty().then_some(())
-    };
-    fleet.eventually("the kind is known where the device belongs", is_registered).await;
+    let device = Device { name: name.to_string(), kind: bench.name.clone(), ..Device::default() };
+    let registrations = client.register(vec![device.clone()]).await.expect("an answer");
+    assert_eq!(registrations[0].error, "");
 
     let in_use = client.delete_kind("bench").await.expect_err("it has a device");
     assert_eq!(in_use.reason(), Some(ErrorReason::KindInUse), "{in_use}");
@@ -39,5 +36,5 @@ async fn a_kind_is_removed_once_no_device_is_of_it() {
     }
     client.delete_kind("bench").await.expect("harmless");
     assert_eq!(client.put_kind(bench.clone()).await.expect("it is back"), bench);
-    fleet.eventually("a device can be of it", is_registered).await;
+    assert_eq!(client.register(vec![device]).await.expect("an answer")[0].error, "");
 }

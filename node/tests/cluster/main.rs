@@ -25,6 +25,7 @@ mod identity;
 mod imports;
 mod incidents;
 mod kinds;
+mod lamps;
 mod members;
 mod metrics;
 mod node_loss;

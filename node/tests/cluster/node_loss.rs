@@ -22,8 +22,7 @@ async fn the_city_goes_on_when_a_node_is_killed_and_when_it_returns() {
             }
         }
         sensors.acknowledged().await;
-        fleet.restart(node);
-        fleet.formed().await;
+        fleet.bring_back(&[node]).await;
     }
     for node in NODES {
         sensors.check_twins(&fleet.only(node)).await;

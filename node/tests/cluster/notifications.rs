@@ -1,6 +1,6 @@
 //! Delivery of alarms: notifiers that share receivers, receivers that fail, and a cluster that is down.
+use std::io;
 use std::path::Path;
-use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
@@ -18,6 +18,8 @@ pub(crate) struct Webhooks {
     pub(crate) is_repaired: AtomicBool,
     /// The changes that `room` got, such as `raised undelivered`.
     changes: Mutex<Vec<String>>,
+    /// The texts that `moved` got.
+    texts: Mutex<String>,
     heartbeats: Mutex<usize>,
 }
 
@@ -28,7 +30,7 @@ impl Webhooks {
         let url = format!("http://{}", listener.local_addr().unwrap());
         let config = format!(
             "[[receiver]]\nname = 'room'\nwebhook = '{url}/room'
-            [[receiver]]\nname = 'moved'\nwebhook = '{url}/moved/s3cret'
+            [[receiver]]\nname = 'moved'\nlanguage = 'da'\nwebhook = '{url}/moved/s3cret'
             [heartbeat]\nurl = '{url}/heartbeat'"
         );
         std::fs::write(dir.join("receivers.toml"), config).unwrap();
@@ -37,32 +39,25 @@ impl Webhooks {
         tasks.spawn(async move {
             loop {
                 // A notifier may be stopped in the middle of a request.
-                drop(serving.answer(&listener).await);
+                drop(answer(&listener, |head, body| serving.take(head, body)).await);
             }
         });
         webhooks
     }
 
-    async fn answer(&self, listener: &TcpListener) -> std::io::Result<()> {
-        let mut stream = BufReader::new(listener.accept().await?.0);
-        let mut head = String::new();
-        while stream.read_line(&mut head).await? > "\r\n".len() {}
-        let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
-        let mut body = vec![0; length.map_or(0, |length| length.parse().unwrap())];
-        stream.read_exact(&mut body).await?;
-        let mut status = "200 OK";
+    fn take(&self, head: &str, body: &[u8]) -> io::Result<&'static str> {
         if head.starts_with("POST /room ") {
-            let notice: Json = serde_json::from_slice(&body)?;
+            let notice: Json = serde_json::from_slice(body)?;
             let words = |change: &Json| format!("{} {}", change["event"], change["alarm"]["rule"]).replace('"', "");
             self.changes.lock().unwrap().extend(notice["news"].as_array().unwrap().iter().map(words));
         } else if head.starts_with("GET /heartbeat ") {
             *self.heartbeats.lock().unwrap() += 1;
         } else if !self.is_repaired.load(Ordering::Relaxed) {
-            status = "301 Moved Permanently\r\nLocation: /login";
+            return Ok("301 Moved Permanently\r\nLocation: /login");
+        } else {
+            *self.texts.lock().unwrap() += serde_json::from_slice::<Json>(body)?["text"].as_str().unwrap();
         }
-        stream
-            .write_all(format!("HTTP/1.1 {status}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n").as_bytes())
-            .await
+        Ok("200 OK")
     }
 
     pub(crate) fn count(&self, change: &str) -> usize {
@@ -72,6 +67,21 @@ impl Webhooks {
     pub(crate) async fn wait_for(&self, fleet: &Fleet, change: &str) {
         fleet.eventually(change, async || (self.count(change) > 0).then_some(())).await;
     }
+}
+
+/// Answers the next request with the status that `take` returns for its head and body.
+pub(crate) async fn answer(
+    listener: &TcpListener,
+    take: impl FnOnce(&str, &[u8]) -> io::Result<&'static str>,
+) -> io::Result<()> {
+    let mut stream = BufReader::new(listener.accept().await?.0);
+    let mut head = String::new();
+    while stream.read_line(&mut head).await? > "\r\n".len() {}
+    let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
+    let mut body = vec![0; length.map_or(0, |length| length.parse().unwrap())];
+    stream.read_exact(&mut body).await?;
+    let answer = format!("HTTP/1.1 {}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", take(&head, &body)?);
+    stream.write_all(answer.as_bytes()).await
 }
 
 pub(crate) fn notifier(fleet: &Fleet, dir: &Path, name: &str) -> Child {
@@ -84,7 +94,6 @@ pub(crate) fn notifier(fleet: &Fleet, dir: &Path, name: &str) -> Child {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failed_delivery_is_an_alarm_and_a_standby_notifier_takes_over() {
     let fleet = Fleet::start().await;
-    fleet.eventually("the kind of receivers", async || fleet.client().kind("receiver").await.ok()).await;
     let (dir, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
     let webhooks = Webhooks::start(dir.path(), &mut tasks).await;
     let first = notifier(&fleet, dir.path(), "first");
@@ -93,10 +102,8 @@ async fn a_failed_delivery_is_an_alarm_and_a_standby_notifier_takes_over() {
     let log = |name: &str| std::fs::read_to_string(dir.path().join(name).with_extension("log")).unwrap();
     fleet.eventually("a standby", async || log("second").contains("room: standing by").then_some(())).await;
 
-    fleet.command(&["twin", "register", "park/bin", "--kind", "waste_container"]).await;
-    let mut bin = kvarter();
-    bin.args(["device", "park/bin", "--profile"]).arg(fleet.profile()).stdin(Stdio::piped()).stdout(Stdio::null());
-    let mut bin = bin.spawn().unwrap();
+    fleet.command(&["twin", "register", "park/bin", "--kind", "waste_container", "--title", "Ved søen"]).await;
+    let mut bin = fleet.device("park/bin");
     bin.stdin.as_mut().unwrap().write_all(b"status=burning\n").await.unwrap();
     webhooks.wait_for(&fleet, "raised undelivered").await;
     let listed = fleet.command(&["alarm", "list"]).await;
@@ -108,14 +115,15 @@ async fn a_failed_delivery_is_an_alarm_and_a_standby_notifier_takes_over() {
     webhooks.wait_for(&fleet, "cleared undelivered").await;
     let changes = webhooks.changes.lock().unwrap().clone();
     assert_eq!(webhooks.count(&changes[0]), 1, "the fire is reported once: {changes:?}");
+    let texts = webhooks.texts.lock().unwrap().clone();
+    assert!(texts.contains("– Ved søen\n") && texts.contains(" kl. ") && !texts.contains("UTC"), "{texts}");
+    assert!(texts.contains("\n  http://") && texts.contains("/alarms/burning-park-bin\n"), "{texts}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_notifier_that_starts_while_the_cluster_is_down_reports_that_and_its_return() {
     let mut fleet = Fleet::start().await;
-    for node in NODES {
-        fleet.kill(node).await;
-    }
+    fleet.kill_each(&NODES).await;
     let (dir, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
     let webhooks = Webhooks::start(dir.path(), &mut tasks).await;
     let _notifier = notifier(&fleet, dir.path(), "only");

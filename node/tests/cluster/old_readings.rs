@@ -1,8 +1,6 @@
 //! Old readings come in from a file, and history goes out as CSV.
 use std::fmt::Write as _;
-use std::time::Duration;
 
-use kvarter_api::DeviceName;
 use kvarter_cluster::Ports;
 use serde_json::Value;
 
@@ -13,7 +11,7 @@ async fn import(fleet: &Fleet, content: &str, options: &[&str]) -> [u64; 3] {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, content).unwrap();
     let arguments = [&["import", "readings", file.path().to_str().unwrap(), "--json"], options].concat();
-    let report: Value = serde_json::from_str(&fleet.command(&arguments).await).unwrap();
+    let report = fleet.json(&arguments).await;
     ["new", "known", "conflicting"].map(|count| report[count].as_u64().unwrap())
 }
 
@@ -39,9 +37,8 @@ async fn imported_readings_teach_a_service_once_and_come_back_as_csv() {
     }
     assert_eq!(import(&fleet, &levels, &["--dry-run"]).await, [504, 0, 0]);
     assert_eq!(import(&fleet, &levels, &[]).await, [504, 0, 0]);
-    let bin = DeviceName::from_typed("a/bin").unwrap();
     let has_forecast = async || {
-        let twin = fleet.client().twin(&bin, Duration::ZERO).await.ok()?.twin?;
+        let twin = fleet.read("a/bin").await?;
         assert_eq!(twin.value("fillingLevel"), None);
         twin.value("fullAt").and(twin.value("fillingRate")?.number().filter(|rate| (rate - 0.24).abs() < 0.02))
     };

@@ -7,9 +7,8 @@ use kvarter_api::v1::{AddCredentialRequest, RoleBinding, SubscribeRequest};
 use kvarter_api::{Client, TlsIdentity};
 use kvarter_local::connected;
 use ring::digest::{SHA256, digest};
-use serde_json::Value as Json;
 
-use crate::fleet::{Fleet, NODES, PATIENCE};
+use crate::fleet::{Fleet, NODES, PATIENCE, set};
 
 const ANNA: &str = "anna.holm@example.org";
 const RETENTION_S: i64 = 5;
@@ -27,12 +26,9 @@ async fn assign(fleet: &Fleet, order: &str, name: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_erased_name_leaves_every_file_of_every_node() {
     let mut fleet = Fleet::start_with(|settings| {
-        settings.insert(
-            "retention".to_owned(),
-            toml::Table::from_iter([("seconds".to_owned(), RETENTION_S.into())]).into(),
-        );
-        settings.insert("history".to_owned(), toml::Table::from_iter([("file_rows".to_owned(), 100.into())]).into());
-        settings["disk"].as_table_mut().unwrap().insert("ballast_bytes".to_owned(), 0.into());
+        set(settings, "retention", "seconds", RETENTION_S);
+        set(settings, "history", "file_rows", 100);
+        set(settings, "disk", "ballast_bytes", 0);
     })
     .await;
     let binding = RoleBinding { subject: ANNA.to_owned(), role: "crew".to_owned(), ..RoleBinding::default() };
@@ -50,7 +46,7 @@ async fn an_erased_name_leaves_every_file_of_every_node() {
 
     let planned = fleet.command(&["erase", ANNA, "--dry-run"]).await;
     assert!(planned.contains("would erase assignedTo of quay/order-2"), "{planned}");
-    let erasure: Json = serde_json::from_str(&fleet.command(&["erase", &ANNA.to_uppercase(), "--json"]).await).unwrap();
+    let erasure = fleet.json(&["erase", &ANNA.to_uppercase(), "--json"]).await;
     let erased_at = tokio::time::Instant::now();
     assert_eq!([&erasure["value_count"], &erasure["binding_count"]], [2, 1], "{erasure}");
     assert!(fleet.command(&["erase", ANNA]).await.contains("nothing to erase"));
@@ -58,12 +54,9 @@ async fn an_erased_name_leaves_every_file_of_every_node() {
     fleet.eventually("files without the name", async || is_clean(&fleet).then_some(())).await;
     println!("no file had the name after {:?}; the stated time is {} s", erased_at.elapsed(), 4 * RETENTION_S);
 
-    for node in NODES {
-        fleet.kill(node).await;
-    }
+    fleet.kill_each(&NODES).await;
     assert_eq!(files_with_name(fleet.profile().parent().unwrap()), "", "with what the nodes printed");
-    NODES.into_iter().for_each(|node| fleet.restart(node));
-    fleet.formed().await;
+    fleet.bring_back(&NODES).await;
     assert!(fleet.command(&["twin", "get", "quay/order-3"]).await.contains("Bo Lund"));
 }
 

@@ -1,11 +1,7 @@
 //! Properties, references, titles and forecasts, set and read with the command line.
-use serde_json::{Value as Json, json};
+use serde_json::json;
 
 use crate::fleet::Fleet;
-
-async fn twin(fleet: &Fleet, name: &str) -> Json {
-    serde_json::from_str(&fleet.command(&["twin", "get", name, "--json"]).await).unwrap()
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn assets_are_described_and_found_without_a_gateway() {
@@ -20,7 +16,7 @@ async fn assets_are_described_and_found_without_a_gateway() {
     assert!(moved.starts_with("set place 56.160000,10.200000, no label zone;"), "{moved}");
     fleet.command(&["twin", "release-all", "--district", "works"]).await;
 
-    let tower = twin(&fleet, "works/tower-1").await;
+    let tower = fleet.twin("works/tower-1").await;
     assert_eq!(tower["device"]["labels"], json!({ "owner": "works" }));
     assert_eq!(tower["device"]["location"], json!({ "latitude": 56.16, "longitude": 10.2 }));
     assert_eq!(tower["device"]["properties"], json!({ "capacity": 500.5, "levelMin": 40.0 }));
@@ -38,12 +34,11 @@ async fn assets_are_described_and_found_without_a_gateway() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_forecast_is_read_from_a_spreadsheet_and_shown_as_rows() {
-    let (fleet, directory) = (Fleet::start().await, tempfile::tempdir().unwrap());
-    let file = directory.path().join("prices.csv");
-    std::fs::write(&file, "Price;Time\n61,5;2027-01-15T08:00:00Z\n-2;2027-01-15T08:15:00Z\n").unwrap();
-    let prices = format!("prices=@{}", file.display());
+    let fleet = Fleet::start().await;
+    let file = fleet.file("prices.csv", "Price;Time\n61,5;2027-01-15T08:00:00Z\n-2;2027-01-15T08:15:00Z\n");
+    let prices = format!("prices=@{file}");
     fleet.command(&["twin", "register", "city/forecast", "--kind", "forecast", &prices]).await;
-    let forecast = twin(&fleet, "city/forecast").await;
+    let forecast = fleet.twin("city/forecast").await;
     assert_eq!(forecast["desired"]["prices"], "[1800000000,61.5,1800000900,-2]");
     assert_eq!(forecast["rows"]["prices"][1], json!({ "time": "2027-01-15T08:15:00Z", "price": -2.0 }));
 }

@@ -6,17 +6,18 @@ use std::time::Duration;
 use kvarter_api::v1::issue_commands_progress::State;
 use kvarter_api::v1::twin_filter::Area;
 use kvarter_api::v1::{
-    Argument, Attachment, AttributeCondition, Circle, CommandAcknowledgement, CommandOutcome, CommandState, Comparison,
-    Device, IssueCommandRequest, IssueCommandsRequest, ListTwinsRequest, Point, Reading, Twin, TwinFilter, Value,
-    reading, value,
+    AttributeCondition, Circle, CommandAcknowledgement, CommandOutcome, CommandState, Comparison, Device,
+    IssueCommandsRequest, ListTwinsRequest, Point, Reading, Twin, TwinFilter, reading,
 };
 use kvarter_api::{
     ApiError, Client, DeviceName, GatewayEvent, GatewayEvents, GatewayOptions, GatewayStream, TwinSelection,
 };
 use kvarter_cluster::Ports;
+use kvarter_simulator::open_attached;
 use tokio::time::timeout;
 
-use crate::fleet::{Fleet, PATIENCE, kvarter};
+use crate::fleet::{Fleet, PATIENCE};
+use crate::lamps::{level, set_level};
 
 const LAMPS: u32 = 30;
 const KIND: &str = "luminaire";
@@ -43,9 +44,8 @@ async fn lamps(client: &Client) -> (GatewayStream, GatewayEvents) {
     client.register((0..LAMPS).map(device).collect()).await.expect("registered");
     let kind = client.kind(KIND).await.expect("a built-in kind");
     let attribute = kind.attributes.iter().find(|attribute| attribute.name == LEVEL).unwrap().number;
-    let (stream, events) = GatewayStream::open(client, GatewayOptions::default()).await.expect("a stream");
-    let attachments = (0..LAMPS).map(|alias| Attachment { alias, device: lamp(alias).to_string(), first: false });
-    stream.attach(attachments.collect()).await.expect("attached");
+    let names: Vec<_> = (0..LAMPS).map(|number| lamp(number).to_string()).collect();
+    let (stream, events, _) = open_attached(client, GatewayOptions::default(), &names).await.expect("attached");
     let observed_us = Ports::system().clock.now().0;
     let reading = |alias: u32| {
         let value = Some(reading::Value::Number(f64::from(alias)));
@@ -57,7 +57,7 @@ async fn lamps(client: &Client) -> (GatewayStream, GatewayEvents) {
 }
 
 fn brighter_than(level: i64) -> TwinFilter {
-    let value = Some(Value { kind: Some(value::Kind::Integer(level)) });
+    let value = Some(level.into());
     let comparison = Comparison::Greater.into();
     TwinFilter {
         r#where: vec![AttributeCondition { attribute: LEVEL.to_owned(), comparison, value }],
@@ -116,27 +116,17 @@ async fn twins_are_found_by_what_they_report_and_where_they_stand() {
 
     let asked: Vec<_> = [7, 3].map(lamp).into_iter().chain([DeviceName::new("nowhere", "lamp").unwrap()]).collect();
     let found = client.twins_named(&asked, Duration::ZERO).await.expect("twins");
-    assert_eq!(
-        found.iter().map(|twin| twin.device.clone().unwrap().name).collect::<Vec<_>>(),
-        [lamp(7).to_string(), lamp(3).to_string()]
-    );
+    let found: Vec<_> = found.into_iter().map(|twin| twin.device.unwrap().name).collect();
+    assert_eq!(found, [lamp(7).to_string(), lamp(3).to_string()]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_command_that_nobody_has_taken_is_called_back() {
     let fleet = Fleet::start().await;
     let client = fleet.client();
-    let device = Device { name: lamp(0).to_string(), kind: KIND.to_owned(), ..Device::default() };
-    client.register(vec![device]).await.expect("registered");
+    fleet.register(&lamp(0).short(), KIND).await;
     // No gateway speaks for the lamp.
-    let level = Value { kind: Some(value::Kind::Number(40.0)) };
-    let request = IssueCommandRequest {
-        device: lamp(0).to_string(),
-        action: "set_level".to_owned(),
-        arguments: vec![Argument { name: "level".to_owned(), value: Some(level) }],
-        ..IssueCommandRequest::default()
-    };
-    let issued = client.issue_command(request).await.expect("issued");
+    let issued = client.issue_command(set_level(lamp(0).as_str(), 40.0)).await.expect("issued");
     let name = issued.name.parse().unwrap();
     let mut watch = client.watch_command(&name);
     assert_eq!(watch.next().await.expect("a watch").map(|command| command.state()), Some(CommandState::Accepted));
@@ -159,16 +149,12 @@ async fn obey(stream: GatewayStream, mut events: GatewayEvents, sent: Sent) {
         if !command.id.starts_with("lighting-") {
             sent.lock().unwrap().entry(command.alias).or_default().insert(command.id.clone());
         }
-        let goes_out = command.arguments.iter().any(|one| one.value.as_ref().is_some_and(is_zero));
+        let goes_out = command.arguments.iter().any(|one| one.value == Some(0.0.into()));
         let outcome = if goes_out { CommandOutcome::Failed } else { CommandOutcome::Succeeded };
         let (alias, id, outcome) = (command.alias, command.id, outcome.into());
         let acknowledgement = CommandAcknowledgement { alias, id, outcome, detail: String::new() };
         stream.acknowledge(acknowledgement).await.expect("taken");
     }
-}
-
-fn is_zero(value: &Value) -> bool {
-    matches!(value.kind, Some(value::Kind::Number(number)) if number == 0.0)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -179,18 +165,15 @@ async fn an_order_goes_to_all_that_match_in_waves_and_to_none_twice() {
     let sent = Sent::default();
     let mut lamps = tokio::task::JoinSet::new();
     lamps.spawn(obey(stream, events, Arc::clone(&sent)));
-    let order = |id: &str, level: f64| {
-        let level = Value { kind: Some(value::Kind::Number(level)) };
-        IssueCommandsRequest {
-            parent: "districts/-".to_owned(),
-            kind: KIND.to_owned(),
-            filter: Some(brighter_than(9)),
-            action: "set_level".to_owned(),
-            arguments: vec![Argument { name: "level".to_owned(), value: Some(level) }],
-            request_id: id.to_owned(),
-            wave_size: 6,
-            ..IssueCommandsRequest::default()
-        }
+    let order = |id: &str, percent: f64| IssueCommandsRequest {
+        parent: "districts/-".to_owned(),
+        kind: KIND.to_owned(),
+        filter: Some(brighter_than(9)),
+        action: "set_level".to_owned(),
+        arguments: level(percent),
+        request_id: id.to_owned(),
+        wave_size: 6,
+        ..IssueCommandsRequest::default()
     };
     let all_of = async |request: IssueCommandsRequest| {
         let (mut waves, mut told) = (client.issue_commands(request), Vec::new());
@@ -222,8 +205,8 @@ async fn an_order_goes_to_all_that_match_in_waves_and_to_none_twice() {
     let told = all_of(IssueCommandsRequest { failures_max: 5, ..order("out", 0.0) }).await;
     let last = told.last().unwrap();
     assert_eq!((told.len(), last.state(), last.totals.unwrap().failed), (1, State::Halted, 6));
-    let refused =
-        all_of_refused(client, IssueCommandsRequest { action: "explode".to_owned(), ..order("x", 1.0) }).await;
+    let unknown = IssueCommandsRequest { action: "explode".to_owned(), ..order("x", 1.0) };
+    let refused = client.issue_commands(unknown).next().await.expect_err("an order that can not be");
     assert!(
         matches!(&refused, ApiError::Rejected { violations, .. } if violations[0].field == "action"),
         "{refused:?}"
@@ -237,8 +220,6 @@ async fn what_an_order_holds_is_listed_and_released_together() {
     let (stream, events) = lamps(client).await;
     let mut lamps = tokio::task::JoinSet::new();
     lamps.spawn(obey(stream, events, Sent::default()));
-    // Kinds of records exist once the cluster has the newest version.
-    fleet.eventually("the newest kinds", async || client.kind("work_order").await.ok()).await;
     fleet
         .command(&["command", "send-all", "set_level", "level=100", "--kind", KIND, "--where", "dimmingLevel>9"])
         .await;
@@ -266,7 +247,6 @@ async fn what_an_order_holds_is_listed_and_released_together() {
 #[tokio::test(flavor = "multi_thread")]
 async fn devices_are_found_and_retired_by_their_labels() {
     let fleet = Fleet::start().await;
-    fleet.eventually("the newest kinds", async || fleet.client().kind("work_order").await.ok()).await;
     for (device, street) in [("yard/lamp-1", "Algade"), ("yard/lamp-2", "Havnegade"), ("quay/lamp-3", "Algade")] {
         let label = format!("street={street}");
         fleet.command(&["twin", "register", device, "--kind", KIND, "--label", &label, "--label", "owner=city"]).await;
@@ -276,18 +256,14 @@ async fn devices_are_found_and_retired_by_their_labels() {
     let told = listed().await;
     assert!(told.contains("yard/lamp-1") && told.contains("quay/lamp-3") && !told.contains("yard/lamp-2"), "{told}");
 
-    let refused = kvarter().args(["twin", "retire"]).args(algade).arg("--profile").arg(fleet.profile()).output();
+    let refused = fleet.program(&["twin", "retire"]).args(algade).output();
     let refused = timeout(PATIENCE, refused).await.expect("it ends").unwrap();
     let problem = String::from_utf8(refused.stderr).unwrap();
     assert!(!refused.status.success() && problem.contains("2 devices match: add --yes"), "{problem}");
     assert_eq!(listed().await, told, "nothing was retired");
     for retired in [2, 0] {
-        let told = fleet.command(&[&["twin", "retire", "--yes", "--json"], &algade[..]].concat()).await;
-        assert_eq!(serde_json::from_str::<serde_json::Value>(&told).unwrap()["retired"], retired);
+        let told = fleet.json(&[&["twin", "retire", "--yes", "--json"], &algade[..]].concat()).await;
+        assert_eq!(told["retired"], retired);
     }
     assert!(fleet.command(&["twin", "list"]).await.contains("yard/lamp-2"));
-}
-
-async fn all_of_refused(client: &Client, request: IssueCommandsRequest) -> ApiError {
-    client.issue_commands(request).next().await.expect_err("an order that can not be")
 }

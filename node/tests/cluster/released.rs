@@ -78,6 +78,7 @@ impl Reopened {
     }
 
     async fn start_in(dir: TempDir, options: &[&str]) -> Self {
+        use_ring();
         let profile = dir.path().join(Profile::DEFAULT_FILE);
         let opened = timestamp(Ports::system().clock.now().0);
         let mut dev = kvarter();
@@ -236,7 +237,6 @@ async fn service_control(client: &Client, config: ClientConfig) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn released_data_is_found_whole_and_json_keeps_its_fields() {
-    use_ring();
     let releases = std::fs::read_dir(releases()).unwrap();
     let releases: Vec<_> = releases.map(|release| release.unwrap().path()).collect();
     let mut all_answers = Vec::new();

@@ -13,13 +13,8 @@ async fn what_was_acknowledged_survives_the_death_of_all_nodes() {
         sensors.send_round().await;
     }
     sensors.acknowledged().await;
-    for node in NODES {
-        fleet.kill(node).await;
-    }
-    for node in NODES {
-        fleet.restart(node);
-    }
-    fleet.formed().await;
+    fleet.kill_each(&NODES).await;
+    fleet.bring_back(&NODES).await;
     sensors.check_twins(fleet.client()).await;
     // The stream continues too, since its sequence numbers survived.
     sensors.report().await;

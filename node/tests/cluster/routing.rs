@@ -1,10 +1,11 @@
 //! A client that learns which node leads.
 use std::time::Duration;
 
-use kvarter_api::v1::{Attachment, Device};
+use kvarter_api::v1::Attachment;
 use kvarter_api::{Client, ClientConfig, DeviceName, GatewayEvent, GatewayOptions, GatewayStream};
+use tokio::time::timeout;
 
-use crate::fleet::{Fleet, NODES};
+use crate::fleet::{Fleet, NODES, PATIENCE, set};
 use crate::metrics::{page, samples};
 
 const CALLS: usize = 20;
@@ -30,24 +31,27 @@ async fn reads_without_detour(fleet: &Fleet, nodes: &[u64], client: &Client, dev
     fleet.eventually("reads go to the leader", is_direct).await;
 }
 
-/// Registers a sensor, and returns it with the node that leads its district.
-async fn sensor_in_harbour(fleet: &Fleet) -> (DeviceName, u64) {
-    let device = DeviceName::new("harbour", "sensor-1").unwrap();
-    let registered = Device { name: device.to_string(), kind: "air_quality".to_owned(), ..Device::default() };
-    fleet.client().register(vec![registered]).await.expect("registered");
-    let led_by = async || {
+/// A device, and the preferred leader of its shard. That stays in office while it waits for a processor of a busy machine.
+async fn steady_fleet() -> (Fleet, DeviceName, u64) {
+    let fleet = Fleet::start_with(|settings| {
+        set(settings, "cluster", "election_timeout_min_ms", 3_000);
+        set(settings, "cluster", "election_timeout_max_ms", 5_000);
+    })
+    .await;
+    let device = fleet.register("harbour/sensor-1", "air_quality").await;
+    let preferred = async || {
         let status = fleet.client().cluster_status().await.ok()?;
-        let district = status.districts.iter().find(|district| district.name == "districts/harbour")?;
-        status.shards.iter().find(|shard| shard.shard == district.shard)?.leader
+        let district = status.districts.iter().find(|it| it.name == "districts/harbour")?;
+        let shard = status.shards.iter().find(|it| it.shard == district.shard)?;
+        shard.leader.filter(|leader| shard.replicas.first() == Some(leader))
     };
-    let leader = fleet.eventually("the district's shard has a leader", led_by).await;
-    (device, leader)
+    let leader = fleet.eventually("the preferred node leads", preferred).await;
+    (fleet, device, leader)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_calls_the_leader_it_was_told_of_and_follows_it() {
-    let mut fleet = Fleet::start().await;
-    let (device, leader) = sensor_in_harbour(&fleet).await;
+    let (mut fleet, device, leader) = steady_fleet().await;
     let follower = NODES.into_iter().find(|node| *node != leader).unwrap();
 
     // It knows only the follower, which names the leader.
@@ -72,19 +76,21 @@ async fn a_client_calls_the_leader_it_was_told_of_and_follows_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gateway_stream_moves_to_the_node_that_leads_its_devices() {
-    let fleet = Fleet::start().await;
-    let (device, leader) = sensor_in_harbour(&fleet).await;
+    let (fleet, device, leader) = steady_fleet().await;
     let address = &fleet.config().endpoints[usize::try_from(leader - 1).unwrap()];
-    // The streams of one client begin on different nodes in turn, so two of them on nodes that do not lead.
+    // The streams of a new client begin on different nodes in turn, so two of them on nodes that do not lead. The fleet's
+    // client may still avoid a node that did not listen yet when it connected.
+    let client = Client::connect(fleet.config()).await.expect("a client");
     let mut moved = 0;
     let mut streams = Vec::new();
     for _ in NODES {
-        let (stream, events) = GatewayStream::open(fleet.client(), GatewayOptions::default()).await.expect("opened");
+        let (stream, events) = GatewayStream::open(&client, GatewayOptions::default()).await.expect("opened");
         stream.attach(vec![Attachment { alias: 0, device: device.to_string(), first: false }]).await.expect("attached");
         streams.push((stream, events));
     }
     while moved < NODES.len() - 1 {
-        let next = futures::future::select_all(streams.iter_mut().map(|(_, events)| Box::pin(events.next()))).await.0;
+        let any = futures::future::select_all(streams.iter_mut().map(|(_, events)| Box::pin(events.next())));
+        let (next, ..) = timeout(PATIENCE, any).await.expect("a stream moves");
         match next.expect("the streams live") {
             GatewayEvent::Resumed { endpoint } => {
                 assert_eq!(&endpoint, address);

@@ -2,9 +2,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use kvarter_api::v1::{Attachment, Device, Reading, Value, reading, value};
+use kvarter_api::v1::{Device, Reading, Value, reading};
 use kvarter_api::{Client, DeviceName, GatewayOptions, GatewayStream, StreamTotals};
 use kvarter_cluster::Ports;
+use kvarter_simulator::open_attached;
 use tokio::time::timeout;
 
 use crate::fleet::PATIENCE;
@@ -43,12 +44,9 @@ impl Sensors {
 
         let kind = client.kind(KIND).await.expect("a built-in kind");
         let attribute = kind.attributes.iter().find(|attribute| attribute.name == ATTRIBUTE).unwrap().number;
+        let names: Vec<_> = devices.iter().map(DeviceName::to_string).collect();
         // The events are not needed: the totals are sufficient here.
-        let (stream, _) = GatewayStream::open(client, GatewayOptions::default()).await.expect("a stream");
-        let attachments =
-            (0..).zip(&devices).map(|(alias, name)| Attachment { alias, device: name.to_string(), first: false });
-        let attached = stream.attach(attachments.collect()).await.expect("attached");
-        assert!(attached.iter().all(|device| device.error.is_empty()), "{attached:?}");
+        let (stream, _, _) = open_attached(client, GatewayOptions::default(), &names).await.expect("attached");
         let first_observed_us = Ports::system().clock.now().0 - AGE_US;
         Self { devices, stream, attribute, first_observed_us, rounds: 0 }
     }
@@ -97,7 +95,7 @@ impl Sensors {
 
     /// Checks through `client` that every twin shows the last round, with linearizable reads.
     pub(crate) async fn check_twins(&self, client: &Client) {
-        let last = Some(Value { kind: Some(value::Kind::Number(f64::from(self.rounds - 1))) });
+        let last = Some(Value::from(f64::from(self.rounds - 1)));
         for device in &self.devices {
             let twin = client.twin(device, Duration::ZERO).await.expect("a twin").twin.expect("it is set");
             let reported = twin.reported.iter().find(|reported| reported.attribute == ATTRIBUTE);

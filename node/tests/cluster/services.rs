@@ -7,15 +7,14 @@ use serde_json::{Value as Json, json};
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
-use crate::fleet::{Fleet, PATIENCE, SHARDS, kvarter};
+use crate::fleet::{Fleet, PATIENCE, SHARDS};
 use crate::trace::channel;
 
 const SERVICE: &str = "works/water-supply";
 
 /// Whether a command succeeds, and its output.
 async fn run(fleet: &Fleet, command: &str, input: &str) -> (bool, String) {
-    let mut program = kvarter();
-    program.args(command.split(' ')).arg("--profile").arg(fleet.profile());
+    let mut program = fleet.program(&Vec::from_iter(command.split(' ')));
     let mut process = program.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     process.stdin.take().unwrap().write_all(input.as_bytes()).await.unwrap();
     let ended = timeout(PATIENCE, process.wait_with_output()).await.expect("it ends").unwrap();
@@ -28,39 +27,37 @@ async fn succeed(fleet: &Fleet, command: &str, input: &str) -> String {
     text
 }
 
+/// Takes the next step of an external service, as soon as the node knows its kind.
+pub(crate) async fn take_step(fleet: &Fleet, name: &str, kind: &str, step: StepServiceRequest) {
+    let mut steps = ServiceStepsClient::new(channel(fleet.config()).await);
+    let step = StepServiceRequest { name: name.to_owned(), kind: kind.to_owned(), ..step };
+    let attempt = async || {
+        let state = steps.get_service_state(GetServiceStateRequest { name: name.to_owned() }).await.ok()?.into_inner();
+        let next = StepServiceRequest { expected: state.cursor, cursor: state.cursor, ..step.clone() };
+        steps.step_service(next).await.ok()
+    };
+    fleet.eventually("the service takes a step", attempt).await;
+}
+
 /// A service of the town's own gains 30 EUR in December 2025 and loses 20 of them.
 async fn check_the_report(fleet: &Fleet) {
-    let dir = tempfile::tempdir().unwrap();
     let kind = "{name: thrift, class: service, description: d, source: s, baseline: {en: waste}, \
                 attributes: [{number: 100, name: gain, type: number, unit: EUR}]}";
-    std::fs::write(dir.path().join("thrift.yaml"), kind).unwrap();
-    let dir = dir.path().display();
-    succeed(fleet, &format!("kind put {dir}/thrift.yaml"), "").await;
-    let mut steps = ServiceStepsClient::new(channel(fleet.config()).await);
-    let name = "districts/works/devices/thrift".to_owned();
+    succeed(fleet, &format!("kind put {}", fleet.file("thrift.yaml", kind)), "").await;
     for (day, total) in [("2025-11-20", 500.0_f64), ("2025-12-10", 530.0), ("2025-12-20", 510.0), ("2026-01-10", 0.0)] {
-        let step = async || {
-            let state = steps.get_service_state(GetServiceStateRequest { name: name.clone() }).await.ok()?.into_inner();
-            let request = StepServiceRequest {
-                name: name.clone(),
-                kind: "thrift".to_owned(),
-                expected: state.cursor,
-                cursor: state.cursor,
-                figures: [("gain".to_owned(), total.into())].into(),
-                observe_time: Some(format!("{day}T12:00:00Z").parse().unwrap()),
-                ..StepServiceRequest::default()
-            };
-            steps.step_service(request).await.ok()
-        };
-        fleet.eventually("the node knows the kind, and takes the step", step).await;
+        let figures = [("gain".to_owned(), total.into())].into();
+        let observe_time = Some(format!("{day}T12:00:00Z").parse().unwrap());
+        let step = StepServiceRequest { figures, observe_time, ..StepServiceRequest::default() };
+        take_step(fleet, "districts/works/devices/thrift", "thrift", step).await;
     }
-    let command = format!("report --month 2025-12 --currency DKK --json --out {dir}/december.html");
+    let out = fleet.profile().with_file_name("december.html");
+    let command = format!("report --month 2025-12 --currency DKK --json --out {}", out.display());
     let has_kroner = async || {
         let report: Json = serde_json::from_str(&run(fleet, &command, "").await.1).ok()?;
         (report["achieved"]["money"] == 74.604 && report["days_with_data"] == 2).then_some(())
     };
     fleet.eventually("the report has 10 EUR in kroner", has_kroner).await;
-    assert!(std::fs::read_to_string(format!("{dir}/december.html")).unwrap().contains("<strong>75 DKK</strong>"));
+    assert!(std::fs::read_to_string(out).unwrap().contains("<strong>75 DKK</strong>"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,6 +1,4 @@
 //! Imports streets into an empty cluster, and again after their file has changed.
-use std::path::Path;
-
 use kvarter_api::TwinSelection;
 use serde_json::{Value as Json, json};
 
@@ -19,20 +17,19 @@ fn block() -> Vec<Json> {
 }
 
 /// The numbers of new, changed, unchanged, missing and retired segments.
-async fn import(fleet: &Fleet, file: &Path, features: &[Json], options: &[&str]) -> [u64; 5] {
-    std::fs::write(file, json!({"features": features}).to_string()).unwrap();
-    let command = ["import", "streets", file.to_str().unwrap(), "--district", "town", "--per-district", "3", "--json"];
-    let report: Json = serde_json::from_str(&fleet.command(&[&command, options].concat()).await).unwrap();
+async fn import(fleet: &Fleet, features: &[Json], options: &[&str]) -> [u64; 5] {
+    let file = fleet.file("streets.geojson", &json!({"features": features}).to_string());
+    let command = ["import", "streets", &file, "--district", "town", "--per-district", "3", "--json"];
+    let report = fleet.json(&[&command, options].concat()).await;
     ["new", "changed", "unchanged", "missing", "retired"].map(|count| report[count].as_u64().unwrap())
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_changes_only_what_has_changed_in_its_file() {
-    let (fleet, directory) = (Fleet::start().await, tempfile::tempdir().unwrap());
-    let file = directory.path().join("streets.geojson");
+    let fleet = Fleet::start().await;
     let mut sides = block();
-    assert_eq!(import(&fleet, &file, &sides, &["--dry-run"]).await, [4, 0, 0, 0, 0]);
-    assert_eq!(import(&fleet, &file, &sides, &[]).await, [4, 0, 0, 0, 0]);
+    assert_eq!(import(&fleet, &sides, &["--dry-run"]).await, [4, 0, 0, 0, 0]);
+    assert_eq!(import(&fleet, &sides, &[]).await, [4, 0, 0, 0, 0]);
     let selection = TwinSelection { kind: Some("road_segment".to_owned()), ..TwinSelection::default() };
     let twins = fleet.client().twins(selection).collect().await.unwrap();
     let overflow =
@@ -40,11 +37,11 @@ async fn an_import_changes_only_what_has_changed_in_its_file() {
     assert_eq!(overflow.device.as_ref().unwrap().title(), "Bøgevej");
     assert_eq!(["length", "maximumAllowedSpeed"].map(|name| overflow.value(name)?.number()), [Some(0.556), Some(30.0)]);
     sides.reverse();
-    assert_eq!(import(&fleet, &file, &sides, &[]).await, [0, 0, 4, 0, 0]);
+    assert_eq!(import(&fleet, &sides, &[]).await, [0, 0, 4, 0, 0]);
 
     sides[0]["properties"]["oneway"] = "yes".into();
     sides.pop();
-    assert_eq!(import(&fleet, &file, &sides, &[]).await, [0, 1, 2, 1, 0]);
-    assert_eq!(import(&fleet, &file, &sides, &["--retire-missing"]).await, [0, 0, 3, 1, 1]);
-    assert_eq!(import(&fleet, &file, &sides, &[]).await, [0, 0, 3, 0, 0]);
+    assert_eq!(import(&fleet, &sides, &[]).await, [0, 1, 2, 1, 0]);
+    assert_eq!(import(&fleet, &sides, &["--retire-missing"]).await, [0, 0, 3, 1, 1]);
+    assert_eq!(import(&fleet, &sides, &[]).await, [0, 0, 3, 0, 0]);
 }

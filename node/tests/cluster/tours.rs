@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use kvarter_conventions::district_of_short;
 use kvarter_simulator::{CityOptions, Dials, PlayOptions, Player, SimulatedKind, Speed, Steps, WatchedPart, World};
-use serde_json::Value as Json;
 
 use crate::fleet::{Fleet, PATIENCE};
 
@@ -18,15 +17,11 @@ fn ahead(town: &World, of_trucks: bool) -> BTreeSet<String> {
     stops.map(|stop| stop.subject.clone()).filter(|subject| !subject.is_empty()).collect()
 }
 
-async fn twin(fleet: &Fleet, name: &str) -> Json {
-    serde_json::from_str(&fleet.command(&["twin", "get", name, "--json"]).await).unwrap()
-}
-
 /// Waits until the vans have all jobs, and the service `waste` knows what its trucks have left.
 async fn agree(fleet: &Fleet, play: &mut Steps) {
     let look = async || {
         play.quiet(Duration::from_millis(50)).await.unwrap();
-        let (town, waste) = (play.world(), twin(fleet, "city/waste").await);
+        let (town, waste) = (play.world(), fleet.twin("city/waste").await);
         let figure = |name: &str| waste["reported"][name]["value"].clone();
         let has_bins = figure("planning") == false && figure("plannedBins") == ahead(town, true).len();
         let has_jobs = ahead(town, false) == town.jobs().iter().map(|job| job.name.clone()).collect();
@@ -71,7 +66,7 @@ async fn no_stop_is_lost_or_served_twice_when_the_leader_is_killed() {
     }
     assert_eq!((play.world().fleet_figures().emptyings as usize, ahead(play.world(), true).len()), (bins.len(), 0));
     for job in jobs {
-        let delivered = async || Some(twin(&fleet, &job).await).filter(|job| job["desired"]["status"] == "delivered");
+        let delivered = async || Some(fleet.twin(&job).await).filter(|job| job["desired"]["status"] == "delivered");
         assert_eq!(fleet.eventually("the job is delivered", delivered).await["desired"]["pickUps"], 1);
     }
 }

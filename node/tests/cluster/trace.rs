@@ -1,8 +1,7 @@
 //! Follows a caller's trace from an integrator's call to the device.
 use kvarter_api::v1::command_service_client::CommandServiceClient;
 use kvarter_api::v1::{
-    Argument, Attachment, CommandAcknowledgement, CommandOutcome, CommandState, Device, GetCommandRequest,
-    IssueCommandRequest, Value, value,
+    Attachment, CommandAcknowledgement, CommandOutcome, CommandState, GetCommandRequest, IssueCommandRequest,
 };
 use kvarter_api::{ClientConfig, GatewayEvent, GatewayOptions, GatewayStream};
 use tokio::time::timeout;
@@ -10,9 +9,9 @@ use tonic::Request;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 
 use crate::fleet::{Fleet, PATIENCE};
+use crate::lamps::set_level;
 
 const TRACEPARENT: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
-const LAMP: &str = "districts/harbour/devices/lamp-1";
 
 /// A channel of an integrator that does not use our client.
 pub(crate) async fn channel(config: ClientConfig) -> Channel {
@@ -28,20 +27,13 @@ pub(crate) async fn channel(config: ClientConfig) -> Channel {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_callers_trace_reaches_the_device_that_acknowledges_its_command() {
     let fleet = Fleet::start().await;
-    let lamp = Device { name: LAMP.to_owned(), kind: "luminaire".to_owned(), ..Device::default() };
-    fleet.client().register(vec![lamp]).await.expect("registered");
+    let lamp = fleet.register("harbour/lamp-1", "luminaire").await;
     let (stream, mut events) = GatewayStream::open(fleet.client(), GatewayOptions::default()).await.expect("a stream");
-    stream.attach(vec![Attachment { alias: 0, device: LAMP.to_owned(), first: false }]).await.expect("attached");
+    stream.attach(vec![Attachment { alias: 0, device: lamp.to_string(), first: false }]).await.expect("attached");
 
     let mut commands = CommandServiceClient::new(channel(fleet.config()).await);
-    let level = Value { kind: Some(value::Kind::Number(40.0)) };
-    let mut request = Request::new(IssueCommandRequest {
-        device: LAMP.to_owned(),
-        action: "set_level".to_owned(),
-        arguments: vec![Argument { name: "level".to_owned(), value: Some(level) }],
-        request_id: "traced".to_owned(),
-        ..IssueCommandRequest::default()
-    });
+    let dimming = IssueCommandRequest { request_id: "traced".to_owned(), ..set_level(lamp.as_str(), 40.0) };
+    let mut request = Request::new(dimming);
     request.metadata_mut().insert("traceparent", TRACEPARENT.parse().unwrap());
     let issued = commands.issue_command(request).await.expect("issued").into_inner();
     assert_eq!(issued.caller, "client:dev");

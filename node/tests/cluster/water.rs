@@ -1,7 +1,5 @@
 //! Imports a water network, and then a later version of its model.
-use std::time::Duration;
-
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::fleet::Fleet;
 
@@ -21,17 +19,15 @@ UNITS CMH
 
 #[tokio::test(flavor = "multi_thread")]
 async fn leaks_accepts_an_imported_network_and_follows_its_changes() {
-    let (fleet, directory) = (Fleet::start().await, tempfile::tempdir().unwrap());
-    let file = directory.path().join("town.inp");
+    let fleet = Fleet::start().await;
     let import = async |model: &str, option: &str| {
-        std::fs::write(&file, model).unwrap();
-        let arguments = ["import", "epanet", file.to_str().unwrap(), "--district", "water", "--json", option];
-        serde_json::from_str::<Value>(&fleet.command(&arguments).await).unwrap()["twins"].take()
+        let file = fleet.file("town.inp", model);
+        let arguments = ["import", "epanet", &file, "--district", "water", "--json", option];
+        fleet.json(&arguments).await["twins"].take()
     };
     let accepts = async |expected: &str| {
-        let name = "districts/water/devices/leaks".parse().unwrap();
         let says_it = async || {
-            let twin = fleet.client().twin(&name, Duration::ZERO).await.ok()?.twin?;
+            let twin = fleet.read("water/leaks").await?;
             twin.value("network")?.text()?.starts_with(expected).then_some(())
         };
         fleet.eventually(expected, says_it).await;

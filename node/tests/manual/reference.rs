@@ -1,6 +1,6 @@
-//! Generates `node/docs/reference`, and the generated block of each service's page. One module for each page.
+//! Generates `node/docs/reference`, the block of each service's page, and the tables of results.
 //!
-//! Each test fails if its page is out of date. With the variable `KVARTER_REWRITE`, it writes the page instead.
+//! A test fails if one of its pages is out of date. With the variable `KVARTER_REWRITE`, it writes the pages instead.
 mod api;
 mod commands;
 mod constants;
@@ -36,42 +36,18 @@ fn check_page(name: &str, title: &str, origin: &str, body: &str) {
 }
 
 #[test]
-fn the_page_of_the_api_is_up_to_date() {
+fn the_pages_of_the_reference_are_up_to_date() {
     check_page("api", "gRPC API", "node/api/proto", &api::page());
-}
-
-#[test]
-fn the_page_of_commands_is_up_to_date() {
     check_page("commands", "Commands", "the help of `kvarter`", &commands::page());
-}
-
-#[test]
-fn the_page_of_errors_is_up_to_date() {
     check_page("errors", "Errors", "node/api/proto", &errors::page());
-}
-
-#[test]
-fn the_page_of_kinds_is_up_to_date() {
     check_page("kinds", "Kinds", "actors/kinds", &kinds::page());
-}
-
-#[test]
-fn the_page_of_limits_is_up_to_date() {
     check_page("limits", "Limits", limits::TEMPLATE, &limits::page());
-}
-
-#[test]
-fn the_page_of_metrics_is_up_to_date() {
     check_page("metrics", "Metrics", "the instruments in node/server", &metrics::page());
-}
-
-#[test]
-fn the_page_of_settings_is_up_to_date() {
     check_page("settings", "Settings of a node", "node/server/src/config/sample.toml", &settings::page());
 }
 
 #[test]
-fn every_service_has_a_page_with_its_inputs_and_settings() {
+fn the_pages_of_services_and_the_tables_of_their_results_are_up_to_date() {
     for (path, text) in services::pages() {
         check_file(&path, &text);
     }

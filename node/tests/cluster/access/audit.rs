@@ -6,7 +6,7 @@ use kvarter_api::{GatewayOptions, GatewayStream};
 use serde_json::Value;
 
 use super::{Program, device, name, register, run};
-use crate::fleet::{Fleet, kvarter};
+use crate::fleet::Fleet;
 
 fn described(entry: &AuditEntry) -> String {
     format!("{} {} {}", entry.subject, entry.method, entry.objects.join(" "))
@@ -21,8 +21,7 @@ async fn changes_and_denials_are_listed_after_their_node_is_killed() {
     run(&fleet, "twin set harbour/foreign dimmingLevel=40 --for 2h").await;
     // No device answers, so the command fails after its first wave.
     let bulk = "command send-all set_level level=20 --kind luminaire --label vendor=a --for 1h --timeout 1s";
-    let mut command = kvarter();
-    command.args(bulk.split(' ')).env("KVARTER_PROFILE", fleet.profile()).output().await.expect("it runs");
+    fleet.program(&Vec::from_iter(bulk.split(' '))).output().await.expect("it runs");
 
     let own = run(&fleet, "audit --label vendor=a --json").await;
     let own: Vec<Value> = own.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
@@ -80,9 +79,7 @@ async fn changes_and_denials_are_listed_after_their_node_is_killed() {
     assert_eq!(described(&page.entries[0]), "client:dev GrantRole client:vendor");
     assert_eq!(page.entries[0].summary, "role=gateway vendor=a");
 
-    let profile = fleet.profile();
-    let incomplete =
-        kvarter().args(["audit", "--csv"]).env("KVARTER_PROFILE", profile).output().await.expect("it runs");
+    let incomplete = fleet.program(&["audit", "--csv"]).output().await.expect("it runs");
     assert!(String::from_utf8_lossy(&incomplete.stdout).contains("client:vendor"));
     assert!(String::from_utf8_lossy(&incomplete.stderr).starts_with("incomplete: ") && !incomplete.status.success());
 }

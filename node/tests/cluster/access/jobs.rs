@@ -8,16 +8,13 @@ use tokio::time::{Instant, timeout};
 
 use super::scopes::{attach, report};
 use super::{Program, device, name, register, run, run_failing};
-use crate::fleet::{Fleet, NODES, PATIENCE};
+use crate::feed::first_error;
+use crate::fleet::{Fleet, NODES, PATIENCE, set};
 
 /// Waits until all nodes refuse `client` for `reason`.
 async fn refused_everywhere(fleet: &Fleet, client: &Client, reason: ErrorReason) {
-    for node in NODES {
-        let client = client.only(&fleet.only(node).config().endpoints[0]).unwrap();
-        fleet
-            .eventually("a refusal", async || client.kinds().await.err().filter(|error| error.reason() == Some(reason)))
-            .await;
-    }
+    let refuses = async |node: &Client| node.kinds().await.is_err_and(|error| error.reason() == Some(reason));
+    fleet.everywhere(client, "a refusal", refuses).await;
 }
 
 /// For a cluster with `client:stolen`, and a probe with the label `vendor=a`.
@@ -58,20 +55,8 @@ async fn a_revoked_token_ends_its_streams_on_every_node_and_a_new_one_works() {
 
     let began = Instant::now();
     let ends = streams.into_iter().map(async |(mut feed, mut map, _gateway, mut events)| {
-        let of_feed = async {
-            loop {
-                if let Err(error) = feed.next().await {
-                    break error;
-                }
-            }
-        };
-        let of_map = async {
-            loop {
-                if let Err(status) = map.message().await {
-                    break ApiError::from(status);
-                }
-            }
-        };
+        let of_feed = first_error(async || feed.next().await);
+        let of_map = first_error(async || map.message().await.map_err(ApiError::from));
         let of_gateway = async {
             loop {
                 if let GatewayEvent::Failed(error) = events.next().await.unwrap() {
@@ -90,9 +75,8 @@ async fn a_revoked_token_ends_its_streams_on_every_node_and_a_new_one_works() {
 
     fleet.command(&["client", "rotate", "stolen", "--out", stolen.profile.to_str().unwrap()]).await;
     let renewed = Profile::load(&stolen.profile).unwrap().connect().await.unwrap();
-    fleet
-        .eventually("the new token works", async || renewed.twin(&name("quay/probe"), Duration::ZERO).await.ok())
-        .await;
+    let read = async || renewed.twin(&name("quay/probe"), Duration::ZERO).await.ok();
+    fleet.eventually("the new token works", read).await;
     refused_everywhere(&fleet, &stolen.client, ErrorReason::Unauthenticated).await;
 }
 
@@ -110,8 +94,9 @@ async fn certificates_lose_their_rights_by_one_command_also_in_a_restored_cluste
     run(&fleet, "role grant reader name@town.example --district quay --until 2d").await;
     run(&fleet, "role grant crew client:dev").await;
     run(&fleet, "twin register quay/order --kind work_order assignedTo=anna@example.org").await;
-    let exported = run(&fleet, "config export").await;
-    assert!(exported.contains("person:name@town.example") && !exported.contains("certificates"), "{exported}");
+    let export = async || Some(run(&fleet, "config export").await).filter(|it| it.contains("person:name@town.example"));
+    let exported = fleet.eventually("the export has the person's role", export).await;
+    assert!(!exported.contains("certificates"), "{exported}");
     admin.revoke_role(request).await.unwrap();
     let is_closed = async |fleet: &Fleet, node| {
         let client = fleet.only(node);
@@ -126,14 +111,18 @@ async fn certificates_lose_their_rights_by_one_command_also_in_a_restored_cluste
 
     let place = tempfile::tempdir().unwrap();
     let place = place.path().to_str().unwrap();
-    let first: serde_json::Value = serde_json::from_str(&fleet.command(&["backup", place, "--json"]).await).unwrap();
+    let first = fleet.json(&["backup", place, "--json"]).await;
     assert_eq!(admin.erase_personal_data("anna@example.org", false).await.unwrap().value_count, 1);
     fleet.command(&["backup", place]).await;
     let town = admin.cluster_status().await.unwrap().town;
     admin.revoke_credentials("client:dev", "").await.unwrap();
     refused_everywhere(&fleet, fleet.client(), ErrorReason::Unauthenticated).await;
     drop(fleet);
-    let fleet = Fleet::start_from_backup(place, first["time"].as_str().unwrap()).await;
+    let fleet = Fleet::start_with(|settings| {
+        set(settings, "cluster", "restore_from", place);
+        set(settings, "cluster", "restore_at", first["time"].as_str().unwrap());
+    })
+    .await;
     assert!(is_closed(&fleet, 1).await);
     let is_erased = async || (!run(&fleet, "twin get quay/order").await.contains("anna")).then_some(());
     fleet.eventually("the later erasure is repeated", is_erased).await;
@@ -166,8 +155,7 @@ async fn a_node_that_is_cut_off_keeps_its_bindings_and_gateways_go_on() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_above_its_limit_is_refused_and_another_is_served() {
-    let limit = toml::Table::from_iter([("calls_per_second".to_owned(), 10.into())]);
-    let fleet = Fleet::start_with(|settings| drop(settings.insert("access".to_owned(), limit.clone().into()))).await;
+    let fleet = Fleet::start_with(|settings| set(settings, "access", "calls_per_second", 10)).await;
     let once = async |name| {
         let config = Program::add(&fleet, name, &["reader"]).await.at(&fleet, 1).config().clone();
         let config = ClientConfig { attempts_max: 1, deadline: PATIENCE, attempt_deadline: PATIENCE, ..config };
@@ -177,11 +165,8 @@ async fn a_client_above_its_limit_is_refused_and_another_is_served() {
     let began = Instant::now();
     let (answers, other) = tokio::join!(join_all((0..500).map(|_| greedy.kind("probe"))), modest.kind("probe"));
     assert_eq!(other.unwrap().name, "probe");
-    assert!(
-        answers
-            .iter()
-            .all(|answer| answer.as_ref().err().is_none_or(|it| it.reason() == Some(ErrorReason::Overloaded)))
-    );
+    let mut errors = answers.iter().filter_map(|answer| answer.as_ref().err());
+    assert!(errors.all(|error| error.reason() == Some(ErrorReason::Overloaded)));
     let served = u64::try_from(answers.iter().flatten().count()).unwrap();
     assert!((1..=10 * (began.elapsed().as_secs() + 4)).contains(&served), "{served} in {:?}", began.elapsed());
 }

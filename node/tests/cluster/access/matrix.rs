@@ -3,13 +3,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kvarter_access::Role;
-use kvarter_api::v1::{Argument, IssueCommandRequest};
+use kvarter_api::v1::IssueCommandRequest;
 use prost_reflect::DescriptorPool;
 use tonic::Code;
 
 use super::reflected::Reflected;
 use super::{Program, device, name, register, run};
 use crate::fleet::Fleet;
+use crate::lamps::set_level;
 
 const OWN: &str = "quay/lamp-1";
 const SCOPE: &str = "--district quay --kind luminaire,loud_reports,noise,citizen_reports";
@@ -22,10 +23,10 @@ const FOREIGN: [(&str, &str); 3] = [
 
 const ALL: &str =
     "reader gateway operator crew engineer auditor admin service notifier portal ocpp vendor backup maintainer";
-const READERS: &str = "reader gateway operator crew engineer admin service vendor";
-/// The notifier, the portal and the OCPP connector read only some kinds.
+const READERS: &str = "reader gateway operator crew engineer admin service notifier vendor";
+/// The portal and the OCPP connector read only some kinds.
 const ANY_READERS: &str = "reader gateway operator crew engineer admin service notifier portal ocpp vendor";
-const INSPECTORS: &str = "reader gateway operator crew engineer admin service vendor maintainer";
+const INSPECTORS: &str = "reader gateway operator crew engineer admin service notifier vendor maintainer";
 const STEERERS: &str = "operator admin vendor";
 
 /// `TWIN` stands for a twin's name, `DEVICE` for its last part, `DISTRICT` and `SHARD` for its place.
@@ -118,6 +119,8 @@ fn rules_of_twins() -> Vec<Rule> {
     let registration = r#"{"devices": [{"name": "TWIN", "kind": "luminaire", "labels": {"vendor": "a"}}]}"#;
     let preview = r#"{"plan": {"parent": "districts/-", "kind": "luminaire", "holdTime": "60s", "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}}"#;
     let start = r#"{"requestId": "DISTRICT-DEVICE", "plan": {"devices": ["TWIN"], "kind": "luminaire", "holdTime": "60s", "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}}"#;
+    let check = r#"{"services": [{"name": "districts/DISTRICT/devices/lighting", "kind": "lighting"}]}"#;
+    let gains = r#"{"names": ["TWIN"], "borderTimes": ["2025-01-01T00:00:00Z", "2099-01-01T00:00:00Z"]}"#;
     let no_order =
         |method, roles| rule(method, roles, r#"{"name": "TWIN"}"#).answers(Code::NotFound, "there is no order");
     vec![
@@ -141,6 +144,11 @@ fn rules_of_twins() -> Vec<Rule> {
         no_order("OrderService/GetOrder", ANY_READERS),
         no_order("OrderService/HaltOrder", STEERERS),
         no_order("OrderService/UndoOrder", STEERERS),
+        rule("ServiceResults/CheckInputs", READERS, check).answers(Code::Ok, OWN),
+        rule("ServiceResults/ListGains", READERS, gains).answers(Code::Ok, "retentionDays"),
+        rule("WarningService/ListWarnings", ANY_READERS, r#"{"incident": "TWIN"}"#),
+        rule("WarningService/PrepareWarning", READERS, r#"{"step": "TWIN", "messageType": "Alert"}"#)
+            .answers(Code::NotFound, "is no incident_step"),
         rule("ServiceSteps/StepService", "service admin", step),
         rule("ServiceSteps/GetServiceInputs", "service admin", service),
         rule("ServiceSteps/GetServiceState", "service admin", r#"{"name": "districts/DISTRICT/devices/loud-reports"}"#),
@@ -180,7 +188,7 @@ async fn subjects(fleet: &Fleet) -> Vec<Subject> {
                 format!("{role} --district quay --kind loud_reports,noise,citizen_reports,tour"),
             ],
         };
-        let may_have_scope = READERS.contains(role);
+        let may_have_scope = READERS.contains(role) && role != "notifier";
         for (is_scoped, grants) in [(false, vec![role.to_owned()]), (true, scoped)] {
             if may_have_scope || !is_scoped {
                 let grants: Vec<_> = grants.iter().map(String::as_str).collect();
@@ -200,11 +208,8 @@ async fn set_up(fleet: &Fleet) {
         [device(OWN, "luminaire", "a"), device(FOREIGN[0].0, "luminaire", "a"), device(FOREIGN[2].0, "luminaire", "b")];
     register(fleet.client(), lamps.clone().into_iter().chain([device(FOREIGN[1].0, "probe", "a")])).await;
     for lamp in lamps {
-        let arguments = vec![Argument { name: "level".to_owned(), value: Some(20.0.into()) }];
         let timeout = Some(Duration::from_secs(600).try_into().unwrap());
-        let (request_id, action) = ("first".to_owned(), "set_level".to_owned());
-        let request =
-            IssueCommandRequest { device: lamp.name, request_id, action, arguments, timeout, ..Default::default() };
+        let request = IssueCommandRequest { request_id: "first".to_owned(), timeout, ..set_level(&lamp.name, 20.0) };
         fleet.client().issue_command(request).await.unwrap();
     }
 }

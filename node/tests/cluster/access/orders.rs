@@ -3,16 +3,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kvarter_api::v1::{
-    Argument, Attachment, CommandAcknowledgement, CommandOutcome, DesiredValue, ErrorReason, HaltCause,
-    ListOrdersRequest, Order, OrderPlan, OrderState, Priority, StartOrderRequest,
+    CommandAcknowledgement, CommandOutcome, DesiredValue, ErrorReason, HaltCause, ListOrdersRequest, Order, OrderPlan,
+    OrderState, Priority, StartOrderRequest,
 };
 use kvarter_api::{ApiError, Client, DeviceName, GatewayEvent, GatewayEvents, GatewayOptions, GatewayStream};
 use kvarter_conventions::last_part;
+use kvarter_simulator::open_attached;
 use serde_json::Value as Json;
 use tokio::time::timeout;
 
 use super::{Program, device, name, register, run, run_failing};
 use crate::fleet::{Fleet, PATIENCE};
+use crate::lamps::level;
 
 /// The last one has no gateway.
 const LAMPS: [&str; 7] = ["quay/a", "quay/b", "quay/c", "quay/d", "park/a", "park/b", "quay/offline"];
@@ -28,9 +30,8 @@ struct Lamps {
 impl Lamps {
     async fn connect(client: &Client) -> Self {
         register(client, LAMPS.map(|lamp| device(lamp, "luminaire", "a"))).await;
-        let (stream, events) = GatewayStream::open(client, GatewayOptions::default()).await.unwrap();
-        let attachment = |(lamp, alias): (&&str, u32)| Attachment { alias, device: name(lamp).into(), first: false };
-        stream.attach(LAMPS[..6].iter().zip(0..).map(attachment).collect()).await.unwrap();
+        let names = LAMPS.map(|lamp| name(lamp).to_string());
+        let (stream, events, _) = open_attached(client, GatewayOptions::default(), &names[..6]).await.unwrap();
         Self { stream, events, executed: BTreeMap::new() }
     }
 
@@ -76,7 +77,7 @@ fn dimming(id: &str, lamps: &[&str]) -> StartOrderRequest {
         parent: if lamps.is_empty() { "districts/-".to_owned() } else { String::new() },
         devices: lamps.iter().map(|lamp| name(lamp).into()).collect(),
         action: "set_level".to_owned(),
-        arguments: vec![Argument { name: "level".to_owned(), value: Some(30.0.into()) }],
+        arguments: level(30.0),
         timeout: Some(Duration::from_secs(600).try_into().unwrap()),
         priority: Priority::Operator.into(),
         wave_size: 1,
@@ -95,8 +96,7 @@ async fn ended(fleet: &Fleet, order: &Order) -> Order {
 }
 
 async fn held(fleet: &Fleet, lamp: &str) -> Option<DesiredValue> {
-    let twin = fleet.client().twin(&name(lamp), Duration::ZERO).await.unwrap().twin.unwrap();
-    twin.desired.into_iter().find(|value| value.priority() == Priority::Operator)
+    fleet.read(lamp).await.unwrap().desired.into_iter().find(|value| value.priority() == Priority::Operator)
 }
 
 fn reason<T: std::fmt::Debug>(answer: Result<T, ApiError>) -> ErrorReason {
@@ -161,11 +161,8 @@ async fn end_of_rights(fleet: &Fleet, lamps: &mut Lamps, quay: &Client, park: &C
     assert!(!quay.order(&name_of(&order)).await.unwrap().steerable);
     assert_eq!(reason(quay.undo_order(&name_of(&order)).await), ErrorReason::Forbidden);
     run(fleet, "role revoke operator client:park").await;
-    for node in crate::fleet::NODES {
-        let client = park.only(&fleet.only(node).config().endpoints[0]).unwrap();
-        let is_known = async || client.caller().await.ok().filter(|caller| caller.bindings.is_empty());
-        fleet.eventually("the node knows that the role has ended", is_known).await;
-    }
+    let is_known = async |node: &Client| node.caller().await.is_ok_and(|caller| caller.bindings.is_empty());
+    fleet.everywhere(park, "the node knows that the role has ended", is_known).await;
     lamps.acknowledge(first).await;
     let order = lamps.until(ended(fleet, &order)).await;
     assert_eq!((order.halt_cause(), order.totals.unwrap().devices), (HaltCause::Refused, 1));
@@ -176,12 +173,7 @@ async fn death_of_the_node(fleet: &mut Fleet, lamps: &mut Lamps) {
     let order = fleet.client().start_order(dimming("all", &[])).await.unwrap();
     lamps.obey(2).await;
     let open = lamps.receive().await;
-    let leader = async || {
-        let status = fleet.client().cluster_status().await.ok()?;
-        let shard = status.districts.iter().find(|district| district.name == "districts/city")?.shard;
-        status.shards.iter().find(|it| it.shard == shard)?.leader
-    };
-    let leader = fleet.eventually("a leader of the orders' shard", leader).await;
+    let leader = fleet.leader_of("city").await;
     fleet.kill(leader).await;
     lamps.acknowledge(open).await;
     lamps.obey(3).await;

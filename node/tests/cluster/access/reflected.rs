@@ -1,14 +1,16 @@
 //! Calls any method of a node with JSON, and asks the node which methods it has.
+#[path = "../../../../chaos/src/drill/fault_injection/wire/unchecked.rs"]
+mod unchecked;
+
 use std::collections::BTreeSet;
 
-use bytes::{Buf as _, BufMut as _, Bytes};
+use bytes::Bytes;
 use futures::stream;
 use kvarter_api::ClientConfig;
 use prost::Message as _;
 use prost_reflect::{DescriptorPool, DynamicMessage};
 use prost_types::FileDescriptorProto;
 use tonic::client::Grpc;
-use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint};
 use tonic::{Code, Request, Status};
 use tonic_reflection::pb::v1::ServerReflectionRequest;
@@ -84,52 +86,17 @@ impl Reflected {
                 DynamicMessage::deserialize(descriptor.input(), &mut serde_json::Deserializer::from_str(line));
             message.unwrap_or_else(|error| panic!("{method}: {error}")).encode_to_vec()
         };
-        let requests: Vec<_> = json.lines().map(encode).collect();
+        let requests: Vec<_> = json.lines().map(encode).map(Bytes::from).collect();
         let count = requests.len();
         let mut grpc = Grpc::new(self.channel.clone());
         grpc.ready().await.unwrap();
         let path = http::uri::PathAndQuery::try_from(format!("/kvarter.v1.{method}")).unwrap();
-        let mut answers = grpc.streaming(self.request(stream::iter(requests)), path, AsBytes).await?.into_inner();
+        let mut answers =
+            grpc.streaming(self.request(stream::iter(requests)), path, unchecked::Unchecked).await?.into_inner();
         let mut last = Bytes::new();
         for _ in 0..count {
             last = answers.message().await?.unwrap_or_default();
         }
         Ok(serde_json::to_string(&DynamicMessage::decode(descriptor.output(), last).unwrap()).unwrap())
-    }
-}
-
-struct AsBytes;
-
-impl Codec for AsBytes {
-    type Encode = Vec<u8>;
-    type Decode = Bytes;
-    type Encoder = Self;
-    type Decoder = Self;
-
-    fn encoder(&mut self) -> Self {
-        Self
-    }
-
-    fn decoder(&mut self) -> Self {
-        Self
-    }
-}
-
-impl Encoder for AsBytes {
-    type Item = Vec<u8>;
-    type Error = Status;
-
-    fn encode(&mut self, message: Vec<u8>, buffer: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        buffer.put_slice(&message);
-        Ok(())
-    }
-}
-
-impl Decoder for AsBytes {
-    type Item = Bytes;
-    type Error = Status;
-
-    fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
-        Ok(Some(buffer.copy_to_bytes(buffer.remaining())))
     }
 }

@@ -1,6 +1,4 @@
 //! What a vendor's streams carry while labels and bindings change.
-use std::time::Duration;
-
 use kvarter_api::v1::{
     Attachment, ListTwinsRequest, Reading, ReadingRejectionReason, RegistrationOutcome, SubscribeRequest, fact, reading,
 };
@@ -54,9 +52,7 @@ async fn a_device_that_changes_its_vendor_leaves_the_streams_of_the_old_one() {
         [ReadingRejectionReason::Forbidden, ReadingRejectionReason::UnknownDevice].contains(&rejection),
         "{rejection:?}"
     );
-    let is_connected = async |device| {
-        admin.twin(&name(device), Duration::ZERO).await.unwrap().twin.unwrap().connectivity.unwrap().connected
-    };
+    let is_connected = async |device| fleet.read(device).await.unwrap().connectivity.unwrap().connected;
     assert!(is_connected("quay/kept").await && !is_connected("quay/sold").await);
     let (buyer, mut bought) = GatewayStream::open(admin, GatewayOptions::default()).await.unwrap();
     attach(&buyer, &["quay/sold"]).await;

@@ -1,8 +1,10 @@
 //! A vendor's limits from the grant to the refusal, and how many denials a refused command causes.
-use kvarter_api::v1::{Argument, OrderPlan, Priority, StartOrderRequest};
+use kvarter_api::Client;
+use kvarter_api::v1::{OrderPlan, Priority, StartOrderRequest};
 
-use super::{Program, device, name, register, run, run_failing};
-use crate::fleet::{Fleet, NODES, kvarter};
+use super::{Program, device, name, register, run, run_as, run_failing};
+use crate::fleet::Fleet;
+use crate::lamps::level;
 
 const LAMP: &str = "quay/lamp-0";
 /// More than the denials that raise an alarm.
@@ -18,42 +20,30 @@ async fn a_vendor_steers_within_its_limits_and_refused_commands_raise_no_alarm()
     refused_commands_do_not_insist(&fleet).await;
 }
 
-/// Returns all that the command has printed.
-async fn run_as(program: &Program, command: &str, must_succeed: bool) -> String {
-    let output = kvarter().args(command.split(' ')).env("KVARTER_PROFILE", &program.profile).output().await.unwrap();
-    let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    assert_eq!(output.status.success(), must_succeed, "{command}: {printed}");
-    printed
-}
-
 async fn limits_are_shown_and_exported(fleet: &Fleet, vendor: &Program) {
-    assert!(run_as(vendor, "whoami", true).await.contains("vendor (no emergency, holds up to 2h)"));
+    assert!(run_as(&vendor.profile, "whoami", true).await.contains("vendor (no emergency, holds up to 2h)"));
     assert!(run(fleet, &format!("role explain client:lumen steer {LAMP}")).await.contains("for at most 2h"));
     assert!(run_failing(fleet, "role grant operator client:lumen --hold-max 2h").await.contains("`vendor`"));
-    let file = vendor.profile.with_file_name("settings.yaml");
-    std::fs::write(&file, run(fleet, "config export").await).unwrap();
+    let file = fleet.file("settings.yaml", &run(fleet, "config export").await);
     run(fleet, "role revoke vendor client:lumen").await;
     let is_revoked = async || fleet.client().bindings("client:lumen").await.ok().filter(Vec::is_empty);
     fleet.eventually("the role is revoked", is_revoked).await;
-    let apply = format!("config apply {}", file.display());
+    let apply = format!("config apply {file}");
     let is_granted = async || Some(run(fleet, &apply).await).filter(|said| said.contains("holds up to 2h"));
     fleet.eventually("the role is granted again", is_granted).await;
-    for node in NODES {
-        let client = vendor.at(fleet, node);
-        let is_known = async || client.caller().await.ok().filter(|caller| !caller.bindings.is_empty());
-        fleet.eventually("the node knows the role", is_known).await;
-    }
+    let is_known = async |node: &Client| node.caller().await.is_ok_and(|caller| !caller.bindings.is_empty());
+    fleet.everywhere(&vendor.client, "the node knows the role", is_known).await;
 }
 
 async fn limits_hold(fleet: &Fleet, vendor: &Program) {
-    let refusal = async |command: &str| run_as(vendor, command, false).await;
+    let refusal = async |command: &str| run_as(&vendor.profile, command, false).await;
     let dark = format!("twin set {LAMP} dimmingLevel=0");
     assert!(refusal(&format!("{dark} --priority emergency --for 1h")).await.contains("use `operator`"));
     assert!(refusal(&dark).await.contains("`--for 2h`"));
     assert!(refusal("command send-all set_level level=0 --kind luminaire --for 3h").await.contains("not for 3h"));
     for priority in ["operator", "default"] {
-        run_as(vendor, &format!("{dark} --priority {priority} --for 2h"), true).await;
-        run_as(vendor, &format!("twin release {LAMP} dimmingLevel --priority {priority}"), true).await;
+        run_as(&vendor.profile, &format!("{dark} --priority {priority} --for 2h"), true).await;
+        run_as(&vendor.profile, &format!("twin release {LAMP} dimmingLevel --priority {priority}"), true).await;
     }
     run(fleet, &format!("twin set {LAMP} dimmingLevel=100 --priority emergency")).await;
     assert!(refusal(&format!("twin release {LAMP} dimmingLevel --priority emergency")).await.contains("client:dev"));
@@ -62,7 +52,7 @@ async fn limits_hold(fleet: &Fleet, vendor: &Program) {
         devices: vec![name(LAMP).into()],
         kind: "luminaire".to_owned(),
         action: "set_level".to_owned(),
-        arguments: vec![Argument { name: "level".to_owned(), value: Some(100.0.into()) }],
+        arguments: level(100.0),
         priority: Priority::Emergency.into(),
         ..OrderPlan::default()
     };
@@ -78,7 +68,7 @@ async fn refused_commands_do_not_insist(fleet: &Fleet) {
         run(fleet, &format!("twin set quay/lamp-{number} dimmingLevel=50")).await;
     }
     let reader = Program::add(fleet, "curious", &["reader --district quay --kind luminaire"]).await;
-    let refusal = async |command: &str| run_as(&reader, command, false).await;
+    let refusal = async |command: &str| run_as(&reader.profile, command, false).await;
     assert!(refusal("service set quay/lighting off").await.contains("needs the role engineer"));
     assert!(refusal("twin release-all --kind luminaire").await.contains("25 devices failed"));
     assert!(refusal("twin retire --kind luminaire --yes").await.contains("25 failed"));

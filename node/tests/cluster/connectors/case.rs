@@ -15,7 +15,7 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::peer::{CONNECTOR_LOG, Flaw, Peer, read_log};
-use crate::fleet::{Fleet, NODES, PATIENCE, kvarter};
+use crate::fleet::{Fleet, PATIENCE, kvarter};
 
 /// Of all cases, so that one node leads them all.
 pub(super) const DISTRICT: &str = "street";
@@ -59,6 +59,15 @@ pub(super) async fn add_client(name: &str, fleet: &Fleet, dir: &Path) {
     fleet.command(&["role", "grant", "gateway", &subject, "--label", &format!("connector={name}")]).await;
 }
 
+async fn wait_for_role(fleet: &Fleet, dir: &Path) {
+    let config = kvarter_api::Profile::load(&dir.join("client.toml")).unwrap().client_config().unwrap();
+    let own = kvarter_local::connected(config, PATIENCE).await.unwrap();
+    let has_role = async |node: &Client| {
+        node.caller().await.is_ok_and(|caller| caller.bindings.iter().any(|it| it.role == "gateway"))
+    };
+    fleet.everywhere(&own, "the node knows the connector's role", has_role).await;
+}
+
 impl Case {
     /// Starts the connector, after [`add_client`].
     pub(super) async fn start(name: &'static str, peer: Box<dyn Peer>, fleet: &Fleet, dir: PathBuf) -> Self {
@@ -77,21 +86,10 @@ impl Case {
             acknowledged: watch::Sender::default(),
             stored: RefCell::default(),
         };
-        case.wait_for_role(fleet).await;
+        wait_for_role(fleet, &case.dir).await;
         case.start_connector();
         case.eventually("it is ready", async || case.peer.is_ready()).await;
         case
-    }
-
-    async fn wait_for_role(&self, fleet: &Fleet) {
-        let config = kvarter_api::Profile::load(&self.dir.join("client.toml")).unwrap().client_config().unwrap();
-        let own = kvarter_local::connected(config, PATIENCE).await.unwrap();
-        for node in NODES {
-            let own = own.only(&fleet.only(node).config().endpoints[0]).unwrap();
-            let has_role =
-                async || own.caller().await.is_ok_and(|caller| caller.bindings.iter().any(|it| it.role == "gateway"));
-            self.eventually("the node knows its role", has_role).await;
-        }
     }
 
     pub(super) fn twin(&self) -> DeviceName {

@@ -1,7 +1,6 @@
 //! Desired values and commands reach the peer, but no command after its deadline.
 use kvarter_api::CommandName;
 use kvarter_api::v1::CommandState;
-use serde_json::Value as Json;
 
 use super::case::{Case, DISTRICT};
 use super::peer::lamp;
@@ -61,7 +60,7 @@ impl Lamp<'_> {
     async fn send(&self, level: f64, timeout: &str, end: CommandState) {
         let level = format!("level={level}");
         let arguments = ["command", "send", &self.name, "set_level", &level, "--timeout", timeout, "--json"];
-        let command: Json = serde_json::from_str(&self.fleet.command(&arguments).await).unwrap();
+        let command = self.fleet.json(&arguments).await;
         let name: CommandName = command["name"].as_str().unwrap().parse().unwrap();
         let has_ended = async || self.fleet.client().command(&name).await.is_ok_and(|command| command.state() == end);
         self.case.eventually(&format!("the command with {level} is {end:?}"), has_ended).await;

@@ -6,10 +6,8 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use kvarter_api::DeviceName;
-use kvarter_api::v1::service_steps_client::ServiceStepsClient;
-use kvarter_api::v1::{
-    DesiredValue, DeviceValues, GetServiceStateRequest, PatchDesiredRequest, Priority, StepServiceRequest, Twin,
-};
+use kvarter_api::v1::{DeviceValues, PatchDesiredRequest, Priority, StepServiceRequest, Twin};
+use kvarter_simulator::setting;
 
 use super::case::{self, Case, DISTRICT};
 use super::mosquitto::{self, Mosquitto};
@@ -17,8 +15,8 @@ use super::peer::Peer;
 use super::plants::{Plants, Steering};
 use super::stations::Stations;
 use super::{OCPP, each};
-use crate::fleet::{Fleet, NODES, kvarter};
-use crate::trace::channel;
+use crate::fleet::{Fleet, NODES};
+use crate::services::take_step;
 
 /// Long enough for a busy machine to deliver the hold, and to kill two nodes.
 const OUTAGE_HOLD_S: i64 = 10;
@@ -41,7 +39,7 @@ async fn every_connector_that_steers_hands_its_devices_back_however_a_hold_ends(
         peer.set_up(&fleet).await;
         case::add_client(name, &fleet, &dir.path().join(name)).await;
         run(&fleet, &format!("role grant gateway client:{name} --label supplier={name}")).await;
-        put_kinds(peer.plants().unwrap().steering(), &fleet, dir.path()).await;
+        put_kinds(peer.plants().unwrap().steering(), &fleet).await;
     }
     let starts = peers.into_iter().map(|(name, peer)| Case::start(name, peer, &fleet, dir.path().join(name)));
     let cases = join_all(starts).await;
@@ -76,7 +74,7 @@ async fn peers(dir: &Path) -> Vec<(&'static str, Box<dyn Peer>)> {
 }
 
 /// Adds the kind of a service that needs the devices' property, and lets their safe state follow after a second.
-async fn put_kinds(Steering { kind, property: (property, _), .. }: Steering, fleet: &Fleet, dir: &Path) {
+async fn put_kinds(Steering { kind, property: (property, _), .. }: Steering, fleet: &Fleet) {
     let mut kinds = vec![format!(
         "{{name: steers_{kind}, class: service, description: d, source: s, \
         attributes: [{{number: 10, name: steps, type: integer}}], \
@@ -88,8 +86,7 @@ async fn put_kinds(Steering { kind, property: (property, _), .. }: Steering, fle
         kinds.push(yaml.replace(&format!("safe_after_s: {safe_after_s}"), "safe_after_s: 1"));
     }
     for yaml in kinds {
-        std::fs::write(dir.join("kind.yaml"), yaml).unwrap();
-        run(fleet, &format!("kind put {}/kind.yaml", dir.display())).await;
+        fleet.succeed(&["kind", "put", &fleet.file("kind.yaml", &yaml)]).await;
     }
 }
 
@@ -106,13 +103,15 @@ async fn an_operator_sets_what_is_reported_and_releases_it(case: &Case, fleet: &
     plant.plants.report(&plant.id, plant.steering.values[1]).await;
     let reported = async || plant.twin(fleet).await?.value(plant.steering.attribute)?.number();
     let reported = fleet.eventually("it reports the steered attribute", reported).await;
-    // The second time, it also equals an earlier message. A charger reports its safe state, so its release cannot be
-    // awaited, and its connector may rightly see the same hold again.
-    let rounds = if reported.total_cmp(&plant.steering.values[1]).is_eq() { 2 } else { 1 };
-    for _ in 0..rounds {
+    // A charger reports its safe state. It has that as a profile, so its connector need not send it again.
+    let needs_message = reported.total_cmp(&plant.steering.values[1]).is_eq();
+    // The second time, the value also equals an earlier message.
+    for _ in 0..2 {
         let before = plant.messages().await;
         plant.set(reported, None, fleet).await;
-        plant.eventually("gets the value that it reports", async || plant.messages().await > before).await;
+        if needs_message {
+            plant.eventually("gets the value that it reports", async || plant.messages().await > before).await;
+        }
         plant.release(fleet).await;
         plant.is_handed_back(fleet).await;
     }
@@ -200,9 +199,7 @@ async fn a_hold_ends_while_the_cluster_is_away(cases: &[Case], fleet: &mut Fleet
         plant.obeys(Some(plant.steering.values[0])).await;
     };
     join_all(timed.iter().map(hold)).await;
-    for node in &NODES[..2] {
-        fleet.kill(*node).await;
-    }
+    fleet.kill_each(&NODES[..2]).await;
     join_all(timed.iter().map(|plant| plant.obeys(None))).await;
     for plant in endless {
         assert_eq!(plant.order().await, Some(plant.steering.values[0]), "{}", plant.id);
@@ -259,31 +256,18 @@ impl<'a> Plant<'a> {
 
     /// Takes a step of its service, which wants the first value.
     async fn step(&self, fleet: &Fleet) {
-        let mut steps = ServiceStepsClient::new(channel(fleet.config()).await);
-        let name = self.service().to_string();
         let Steering { kind, attribute, values: [value, _], .. } = self.steering;
-        let step = async || {
-            let state = steps.get_service_state(GetServiceStateRequest { name: name.clone() }).await.ok()?.into_inner();
-            let values = [(attribute.to_owned(), value.into())].into();
-            let request = StepServiceRequest {
-                name: name.clone(),
-                kind: format!("steers_{kind}"),
-                expected: state.cursor,
-                cursor: state.cursor,
-                wishes: vec![DeviceValues { device: self.name.to_string(), values }],
-                ..StepServiceRequest::default()
-            };
-            steps.step_service(request).await.ok()
-        };
-        fleet.eventually("the service takes a step", step).await;
+        let values = [(attribute.to_owned(), value.into())].into();
+        let wishes = vec![DeviceValues { device: self.name.to_string(), values }];
+        let step = StepServiceRequest { wishes, ..StepServiceRequest::default() };
+        take_step(fleet, self.service().as_str(), &format!("steers_{kind}"), step).await;
     }
 
     /// As an operator, for `hold_s` or without an end.
     async fn set(&self, value: f64, hold_s: Option<i64>, fleet: &Fleet) {
-        let attribute = self.steering.attribute.to_owned();
-        let set = vec![DesiredValue { attribute, value: Some(value.into()), ..DesiredValue::default() }];
+        let change = setting(self.name.as_str(), [(self.steering.attribute, value.into())]);
         let hold_time = hold_s.map(|seconds| prost_types::Duration { seconds, nanos: 0 });
-        self.patch(PatchDesiredRequest { set, hold_time, ..PatchDesiredRequest::default() }, fleet).await;
+        self.patch(PatchDesiredRequest { hold_time, ..change }, fleet).await;
     }
 
     async fn release(&self, fleet: &Fleet) {
@@ -338,9 +322,5 @@ fn has_route(twin: Twin) -> bool {
 
 /// Repeats a command until it succeeds, since one of many may time out on a busy machine.
 async fn run(fleet: &Fleet, command: &str) -> String {
-    let attempt = async || {
-        let output = kvarter().args(command.split(' ')).arg("--profile").arg(fleet.profile()).output().await.unwrap();
-        output.status.success().then(|| String::from_utf8(output.stdout).unwrap())
-    };
-    fleet.eventually(command, attempt).await
+    fleet.succeed(&Vec::from_iter(command.split(' '))).await
 }

@@ -26,7 +26,9 @@ pub(super) trait Peer {
     async fn set_up(&self, _fleet: &Fleet) {}
 
     /// Whether the connector can be sent its first message.
-    fn is_ready(&self) -> bool;
+    fn is_ready(&self) -> bool {
+        true
+    }
 
     /// Tries once. `true` if the source has an acknowledgement, and would never send the message again.
     async fn send(&self, number: u32) -> bool;
@@ -35,7 +37,9 @@ pub(super) trait Peer {
     async fn send_bad(&self, flaw: Flaw) -> &'static str;
 
     /// `None` if the connector polls the peer, and so confirms nothing to it.
-    fn traffic(&self) -> Option<Traffic>;
+    fn traffic(&self) -> Option<Traffic> {
+        None
+    }
 
     /// Breaks all connections without notice, as if the peer's process had ended.
     async fn stop(&self);

@@ -8,7 +8,7 @@ use kvarter_cluster::Ports;
 use prost_types::Timestamp;
 use serde_json::{Value as Json, json};
 
-use super::peer::{Flaw, Peer, Traffic};
+use super::peer::{Flaw, Peer};
 use super::site::Site;
 
 /// Above the size limit of an answer.
@@ -87,10 +87,6 @@ impl Peer for Provider {
         self.arguments.split(' ').map(str::to_owned).collect()
     }
 
-    fn is_ready(&self) -> bool {
-        true
-    }
-
     async fn send(&self, number: u32) -> bool {
         self.site.offer((self.format.answer)(&number.into()).to_string())
     }
@@ -104,10 +100,6 @@ impl Peer for Provider {
         };
         self.site.offer(answer);
         reason
-    }
-
-    fn traffic(&self) -> Option<Traffic> {
-        None
     }
 
     async fn stop(&self) {

@@ -10,7 +10,7 @@ use kvarter_cluster::Ports;
 use prost::encoding::{bytes, double, float, int64};
 
 use super::case::DISTRICT;
-use super::peer::{Flaw, Peer, Traffic};
+use super::peer::{Flaw, Peer};
 use super::site::Site;
 use crate::fleet::Fleet;
 
@@ -91,10 +91,6 @@ impl Peer for Vehicles {
         self.site.offer(feed([]));
     }
 
-    fn is_ready(&self) -> bool {
-        true
-    }
-
     async fn send(&self, number: u32) -> bool {
         let now_s = Ports::system().clock.now().0 / 1_000_000;
         let mut positions = self.positions.borrow_mut();
@@ -115,10 +111,6 @@ impl Peer for Vehicles {
         };
         self.site.offer(answer);
         reason
-    }
-
-    fn traffic(&self) -> Option<Traffic> {
-        None
     }
 
     async fn stop(&self) {

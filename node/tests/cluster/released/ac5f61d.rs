@@ -4,7 +4,6 @@ use serde_json::{Value, json};
 
 use super::{Reopened, moment, releases};
 use crate::dev::eventually;
-use crate::fleet::use_ring;
 
 async fn twin(city: &Reopened, name: &str) -> Value {
     city.run(&format!("twin get {name}")).await.remove(0)
@@ -27,7 +26,6 @@ async fn wait_for_steps(city: &Reopened) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn released_settings_records_history_and_state_of_services_are_kept() {
-    use_ring();
     let city = Reopened::start(&releases().join("ac5f61d"), &["--idle"]).await;
     wait_for_steps(&city).await;
 

@@ -5,11 +5,10 @@ use serde_json::json;
 
 use super::{Reopened, releases, unpack};
 use crate::dev::eventually;
-use crate::fleet::{kvarter, use_ring};
+use crate::fleet::kvarter;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn released_roles_properties_and_imports_are_kept_and_a_held_pump_can_be_handed_back() {
-    use_ring();
     let city = Reopened::start(&releases().join("b6e6a86c"), &["--idle"]).await;
     let tower = city.run("twin get w/tower").await.remove(0);
     assert_eq!(tower["device"]["title"], "Vandtårnet");
@@ -32,7 +31,6 @@ async fn released_roles_properties_and_imports_are_kept_and_a_held_pump_can_be_h
 /// `backup.tar.gz` has two backups that the release took of its data, with a lamp set to 57 between them.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_released_backup_restores_whole() {
-    use_ring();
     let dir = tempfile::tempdir().unwrap();
     unpack(&releases().join("b6e6a86c/backup.tar.gz"), &dir.path().join("saved")).await;
     let restore = kvarter().args("restore saved --data .kvarter/dev --nodes 1".split(' ')).current_dir(&dir).output();

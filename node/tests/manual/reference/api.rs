@@ -1,12 +1,11 @@
 //! The page of the gRPC API: its methods, messages and enums.
 use std::collections::BTreeSet;
 
-use prost_types::field_descriptor_proto::{Label, Type};
-use prost_types::{DescriptorProto, FieldDescriptorProto, ServiceDescriptorProto};
+use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind, MessageDescriptor, MethodDescriptor, ServiceDescriptor};
 
 use super::errors;
-use super::markdown::{code, heading, link, paragraph, table};
-use super::protos::{Item, PACKAGE, Protos, files, one_line, paragraphs};
+use super::markdown::{code, codes, heading, link, paragraph, table};
+use super::protos::{PREFIX, comment, enum_section, one_line, own, paragraphs, pool};
 use crate::page::anchor;
 
 const INTRODUCTION: &str = "\
@@ -16,95 +15,86 @@ generated clients. See also [the guide for integrators](../guide/integrators.md)
 ";
 
 pub(super) fn page() -> String {
-    let files = files();
-    let protos = Protos::of(&files);
-    let names = protos.messages.iter().map(|item| &item.name).chain(protos.enums.iter().map(|item| &item.name));
+    let pool = pool();
+    let services = own(pool.services(), ServiceDescriptor::full_name);
+    let messages = own(pool.all_messages(), MessageDescriptor::full_name);
+    let enums = own(pool.all_enums(), EnumDescriptor::full_name);
     let mut anchors = BTreeSet::new();
-    for name in names {
+    for name in messages.keys().chain(enums.keys()) {
         assert!(anchors.insert(anchor(name)), "`{name}` has the same anchor as another type");
     }
 
-    let summary = |service: &Item<'_, ServiceDescriptorProto>| {
-        let methods = service.descriptor.method.iter().map(|method| method.name());
-        let links = methods.map(|method| format!("[`{method}`](#{})", anchor(&format!("{}.{method}", service.name))));
-        [link("", &service.name), links.collect::<Vec<_>>().join(", ")]
+    let summary = |service: &ServiceDescriptor| {
+        let links = service.methods().map(|method| format!("[`{}`](#{})", method.name(), anchor(&title(&method))));
+        [link("", service.name()), links.collect::<Vec<_>>().join(", ")]
     };
-    let mut page = INTRODUCTION.to_owned() + &table(["service", "methods"], protos.services.iter().map(summary));
-    page.extend(protos.services.iter().map(service));
+    let mut page = INTRODUCTION.to_owned() + &table(["service", "methods"], services.values().map(summary));
+    page.extend(services.values().map(service));
     page += &heading(2, "Messages");
-    let messages = protos.messages.iter().filter(|item| !is_map_entry(item.descriptor));
-    page.extend(messages.map(|item| message(item, &protos)));
+    page.extend(messages.iter().filter(|(_, item)| !item.is_map_entry()).map(|(name, item)| message(name, item)));
     page += &heading(2, "Enums");
-    for item in &protos.enums {
-        page += &heading(3, &item.name);
-        page += &match errors::ENUMS.iter().find(|(name, _)| *name == item.name) {
+    for (name, item) in &enums {
+        page += &heading(3, name);
+        page += &match errors::ENUMS.iter().find(|(listed, _)| listed == name) {
             Some((_, title)) => paragraph(&format!("See [errors](errors.md#{}).", anchor(title))),
-            None => item.section(),
+            None => enum_section(item),
         };
     }
     page
 }
 
-fn service(service: &Item<'_, ServiceDescriptorProto>) -> String {
-    let mut text = heading(2, &service.name) + &service.description();
-    let side = |is_stream, name| format!("{}{}", if is_stream { "a stream of " } else { "" }, type_link(name));
-    for (method, index) in service.descriptor.method.iter().zip(0..) {
-        text += &heading(3, &format!("{}.{}", service.name, method.name()));
-        let request = side(method.client_streaming(), method.input_type());
-        let response = side(method.server_streaming(), method.output_type());
+fn title(method: &MethodDescriptor) -> String {
+    format!("{}.{}", method.parent_service().name(), method.name())
+}
+
+fn service(service: &ServiceDescriptor) -> String {
+    let file = service.parent_file();
+    let mut text = heading(2, service.name()) + &paragraphs(&comment(&file, service.path()));
+    let side = |is_stream, name: &str| format!("{}{}", if is_stream { "a stream of " } else { "" }, type_link(name));
+    for method in service.methods() {
+        text += &heading(3, &title(&method));
+        let request = side(method.is_client_streaming(), method.input().full_name());
+        let response = side(method.is_server_streaming(), method.output().full_name());
         text += &paragraph(&format!("Takes {request}, returns {response}."));
-        text += &paragraphs(&service.member_comment(index));
+        text += &paragraphs(&comment(&file, method.path()));
     }
     text
 }
 
-fn message(message: &Item<'_, DescriptorProto>, protos: &Protos<'_>) -> String {
-    let DescriptorProto { field: fields, oneof_decl: oneofs, .. } = message.descriptor;
-    let row = |(field, index): (&FieldDescriptorProto, i32)| {
-        [code(field.name()), field_type(field, protos), one_line(&message.member_comment(index))]
-    };
-    let mut text = heading(3, &message.name) + &message.description();
-    text += &table(["field", "type", "meaning"], fields.iter().zip(0..).map(row));
+/// With its fields in the order of their declaration.
+fn message(name: &str, message: &MessageDescriptor) -> String {
+    let file = message.parent_file();
+    let mut fields: Vec<_> = message.fields().collect();
+    fields.sort_by_key(|field| field.path().to_vec());
+    let row = |it: &FieldDescriptor| [code(it.name()), field_type(it), one_line(&comment(&file, it.path()))];
+    let mut text = heading(3, name) + &paragraphs(&comment(&file, message.path()));
+    text += &table(["field", "type", "meaning"], fields.iter().map(row));
     if fields.is_empty() {
         text += &paragraph("It has no fields.");
     }
-    for (_, index) in oneofs.iter().zip(0..) {
-        let members = fields.iter().filter(|field| field.oneof_index == Some(index) && !field.proto3_optional());
-        let members: Vec<_> = members.map(|field| code(field.name())).collect();
-        if !members.is_empty() {
-            let comment = one_line(&message.oneof_comment(index));
-            text += &paragraph(&format!("Only one of {} can be set. {comment}", members.join(", ")));
-        }
+    for oneof in message.oneofs().filter(|oneof| !oneof.is_synthetic()) {
+        let members = codes(oneof.fields().map(|field| field.name().to_owned()), ", ");
+        text += &paragraph(&format!("Only one of {members} can be set. {}", one_line(&comment(&file, oneof.path()))));
     }
     text
 }
 
-fn is_map_entry(message: &DescriptorProto) -> bool {
-    message.options.as_ref().is_some_and(|options| options.map_entry())
-}
-
-fn field_type(field: &FieldDescriptorProto, protos: &Protos<'_>) -> String {
-    let message = protos.messages.iter().find(|item| Some(&*item.name) == own_name(field.type_name()));
-    if let Some(entry) = message.filter(|item| is_map_entry(item.descriptor)) {
-        let [key, value] = &entry.descriptor.field[..] else { panic!("{} is no map", entry.name) };
-        return format!("map from {} to {}", field_type(key, protos), field_type(value, protos));
-    }
-    let single = match field.r#type() {
-        Type::Message | Type::Enum => type_link(field.type_name()),
-        scalar => scalar.as_str_name().trim_start_matches("TYPE_").to_lowercase(),
+fn field_type(field: &FieldDescriptor) -> String {
+    let single = match field.kind() {
+        Kind::Message(entry) if entry.is_map_entry() => {
+            let key = field_type(&entry.map_entry_key_field());
+            return format!("map from {key} to {}", field_type(&entry.map_entry_value_field()));
+        }
+        Kind::Message(item) => type_link(item.full_name()),
+        Kind::Enum(item) => type_link(item.full_name()),
+        scalar => format!("{scalar:?}"),
     };
-    match field.label() {
-        Label::Repeated => format!("list of {single}"),
-        _ if field.proto3_optional() => format!("optional {single}"),
-        _ => single,
+    if field.is_list() {
+        return format!("list of {single}");
     }
-}
-
-/// The name of a type without the package, if it is ours.
-fn own_name(full_name: &str) -> Option<&str> {
-    full_name.strip_prefix('.')?.strip_prefix(PACKAGE)?.strip_prefix('.')
+    if field.field_descriptor_proto().proto3_optional() { format!("optional {single}") } else { single }
 }
 
 fn type_link(full_name: &str) -> String {
-    own_name(full_name).map_or_else(|| code(full_name.trim_start_matches('.')), |name| link("", name))
+    full_name.strip_prefix(PREFIX).map_or_else(|| code(full_name), |name| link("", name))
 }

@@ -1,6 +1,6 @@
 //! The page of errors: why calls fail, and why readings are rejected.
 use super::markdown::heading;
-use super::protos::{Protos, files};
+use super::protos::{PREFIX, enum_section, pool};
 
 /// The enums of the API on this page, each with its heading.
 pub(super) const ENUMS: [(&str, &str); 3] = [
@@ -22,12 +22,11 @@ const EXIT_CODES: &str = "\
 ";
 
 pub(super) fn page() -> String {
-    let files = files();
-    let protos = Protos::of(&files);
+    let pool = pool();
     let mut page = String::new();
     for (name, title) in ENUMS {
         page += &heading(2, title);
-        page += &protos.enums.iter().find(|item| item.name == name).expect(name).section();
+        page += &enum_section(&pool.get_enum_by_name(&format!("{PREFIX}{name}")).expect(name));
     }
     page + EXIT_CODES
 }

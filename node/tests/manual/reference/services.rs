@@ -1,4 +1,7 @@
 //! The generated block of each built-in service's page: where it runs, its inputs, settings and metrics.
+//!
+//! Also the tables of results in README and in the index of services. A row has the title or the first sentence of a
+//! service's page, and its headline: the bold text with which the section "Result" begins.
 use kvarter_actors::{Attribute, Catalog, Class, Definition, Input, Kind};
 use kvarter_control::Reach;
 
@@ -7,30 +10,61 @@ use super::markdown::{code, codes, link, paragraph, table};
 use super::quantity::duration;
 use crate::repository;
 
-const BEGIN: &str = "<!-- generated: inputs and settings -->\n";
+const INPUTS: &str = "<!-- generated: inputs and settings -->\n";
+const RESULTS: &str = "<!-- generated: results -->\n";
 const END: &str = "<!-- end of generated -->\n";
 const KINDS_PAGE: &str = "../reference/kinds.md";
+const DIRECTORY: &str = "node/docs/services";
 
-/// The path of each page, and its text with a current block.
+/// The path of each page that has a generated block, and its text with a current block.
 pub(super) fn pages() -> Vec<(String, String)> {
     let definitions = kvarter_services::all();
-    let page = |kind: &Kind| {
-        let path = format!("node/docs/services/{}.md", kind.name);
-        assert!(repository::paths().contains(&path), "the service needs a page {path}, with the lines\n{BEGIN}{END}");
-        let text = repository::read(&path);
-        let around = text.split_once(BEGIN).and_then(|(before, rest)| Some((before, rest.split_once(END)?.1)));
-        let (before, after) = around.unwrap_or_else(|| panic!("{path} needs the lines\n{BEGIN}{END}"));
-        let definition = definitions.iter().find(|definition| definition.kind == kind.name);
-        let text = format!("{before}{BEGIN}{}{END}{after}", block(kind, definition));
-        (path, text)
-    };
-    Catalog::built_in().kinds().filter(|kind| kind.class == Class::Service).map(|kind| page(kind)).collect()
+    let mut pages = Vec::new();
+    let mut readme_rows = Vec::new();
+    let mut index_rows = Vec::new();
+    for kind in Catalog::built_in().kinds().filter(|kind| kind.class == Class::Service) {
+        let name = &kind.name;
+        let path = format!("{DIRECTORY}/{name}.md");
+        let text = repository::read(&path).replace('\n', " ");
+        let part = |begin: &str, end: &str| match split(&text, begin, end) {
+            Some((_, part, _)) => part.to_owned(),
+            None => panic!("{path} needs the text \"{begin}…{end}\", as lighting.md has it"),
+        };
+        let title = part("# ", "  ");
+        let purpose = part(&format!("  `{name}` "), ". ");
+        let headline = part("## Result **", "**");
+        readme_rows.push([format!("[{title}]({path})"), headline.clone()]);
+        index_rows.push([format!("[`{name}`]({name}.md)"), purpose, headline]);
+        let definition = definitions.iter().find(|definition| definition.kind == *name);
+        pages.push(with_block(&path, INPUTS, "actors/kinds/services", &block(kind, definition)));
+    }
+    readme_rows.sort();
+    index_rows.sort();
+    let readme = table(["service", "result"], readme_rows);
+    let index = table(["service", "what it does", "result"], index_rows);
+    pages.push(with_block("README.md", RESULTS, "the services' pages", &readme));
+    pages.push(with_block(&format!("{DIRECTORY}/README.md"), RESULTS, "the services' pages", &index));
+    pages
+}
+
+/// The text before the first `begin`, between that and the next `end`, and after it.
+fn split<'a>(text: &'a str, begin: &str, end: &str) -> Option<(&'a str, &'a str, &'a str)> {
+    let (before, rest) = text.split_once(begin)?;
+    let (between, after) = rest.split_once(end)?;
+    Some((before, between, after))
+}
+
+/// The path of a page, and its text with `block` after the line `begin`. `origin` says where to change the block.
+fn with_block(path: &str, begin: &str, origin: &str, block: &str) -> (String, String) {
+    let text = repository::read(path);
+    let (before, _, after) = split(&text, begin, END).unwrap_or_else(|| panic!("{path} needs the lines\n{begin}{END}"));
+    let notice = format!("<!-- From {origin}. Do not edit; run: {} -->", super::REWRITE);
+    (path.to_owned(), format!("{before}{begin}{notice}\n\n{block}{END}{after}"))
 }
 
 /// The service `alarms` is part of the shards, and has no definition.
 fn block(kind: &Kind, definition: Option<&Definition>) -> String {
-    let mut text = format!("<!-- From actors/kinds/services. Do not edit; run: {} -->\n\n", super::REWRITE);
-    text.extend(definition.map(scope));
+    let mut text = definition.map(scope).unwrap_or_default();
     let headings = ["input", "need", "age at most", "must be followed within", "without it"];
     text += &table(headings, kind.inputs.iter().map(input));
     if !kind.inputs.is_empty() {
