@@ -65,6 +65,9 @@ monitoring:
   # Of the ConfigMap with the dashboard: what Grafana's sidecar looks for.
   dashboardLabels: {grafana_dashboard: "1"}
 
+# A ConfigMap for each language that the town adds or rewords, as node/docs/guide/languages.md explains, e.g. {de: texts-de}.
+languages: {}
+
 # Two notifiers on different machines send alarms by webhook and e-mail, as node/docs/guide/notifications.md explains.
 alarms:
   # Secret with receivers.toml, and with the files that it names in /etc/kvarter, such as mail-password. Empty: nobody is notified.

@@ -180,6 +180,9 @@ spec:
     env:
     - {name: KVARTER_PROFILE, value: /etc/kvarter/client.toml}
     - {name: NO_COLOR, value: "1"}
+    {{- if .context.Values.languages }}
+    - {name: KVARTER_LANGUAGES, value: /languages}
+    {{- end }}
     {{- if .cache }}
     - {name: CACHE_DIRECTORY, value: /cache}
     {{- end }}
@@ -189,8 +192,12 @@ spec:
     {{- with .container }}{{ toYaml . | nindent 4 }}{{ end }}
     volumeMounts: [{name: profile, mountPath: /etc/kvarter, readOnly: true}{{ if .claim }}, {name: data, mountPath: /data{{ if .isClaimReadOnly }}, readOnly: true{{ end }}}{{ end }}
       {{- if .cache }}, {name: cache, mountPath: /cache}{{ end }}
+      {{- range $tag, $_ := .context.Values.languages }}, {name: language-{{ lower $tag }}, mountPath: /languages/{{ $tag }}, readOnly: true}{{ end }}
       {{- range $index, $secret := .secrets }}, {name: secret-{{ $index }}, mountPath: /secrets/{{ $secret }}, readOnly: true}{{ end }}]
   volumes:
+  {{- range $tag, $configMap := .context.Values.languages }}
+  - {name: language-{{ lower $tag }}, configMap: {name: {{ quote $configMap }}, optional: true}}
+  {{- end }}
   {{- range $index, $secret := .secrets }}
   - {name: secret-{{ $index }}, secret: {secretName: {{ quote $secret }}, defaultMode: 0440}}
   {{- end }}

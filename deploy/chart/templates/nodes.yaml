@@ -52,6 +52,9 @@ spec:
         {{- if include "kvarter.enforcesRoles" . }}
         - {name: KVARTER_NODE__ACCESS__GRANTS, value: {{ include "kvarter.grants" . | quote }}}
         {{- end }}
+        {{- if .Values.languages }}
+        - {name: KVARTER_LANGUAGES, value: /languages}
+        {{- end }}
         - {name: KVARTER_NODE__DATA_DIR, value: /data}
         - {name: KVARTER_NODE__ZONE_FILE, value: /zone/zone}
         - {name: KVARTER_NODE__TLS__CA, value: /etc/kvarter/ca.crt}
@@ -74,7 +77,13 @@ spec:
         - {name: data, mountPath: /data}
         - {name: settings, mountPath: /etc/kvarter, readOnly: true}
         - {name: zone, mountPath: /zone, readOnly: true}
+        {{- range $tag, $_ := .Values.languages }}
+        - {name: language-{{ lower $tag }}, mountPath: /languages/{{ $tag }}, readOnly: true}
+        {{- end }}
       volumes:
+      {{- range $tag, $configMap := .Values.languages }}
+      - {name: language-{{ lower $tag }}, configMap: {name: {{ quote $configMap }}, optional: true}}
+      {{- end }}
       - {name: zone, emptyDir: {}}
       - name: settings
         projected:
