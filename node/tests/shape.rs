@@ -30,13 +30,13 @@ node/kit           | kit         | ractor RAFT                | api conventions 
 node/connectors    | connectors  | ractor RAFT                | api conventions features kit records routing
 node/import        | import      | ractor RAFT                | api conventions geo kit model records
 node/documents     | documents   | ractor RAFT                | api control conventions import kit languages model records
-node/edge          | edge        | ractor RAFT                | api control conventions kit languages model records services
+node/edge          | edge        | RAFT                       | api control conventions kit languages model records services
 node/portal        | portal      | ractor RAFT                | api control conventions features kit languages login model records routing voting
 simulator/city     | simulator   | ractor RAFT                | api conventions features geo routing
 simulator/bench    | bench       | ractor RAFT                | api connectors kit local records routing simulator
 node/server        | server      | RAFT                       | access actors api cluster control conventions history languages page records services
 node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge geo import kit languages login model records services voting
-node               | node        | RAFT                       | access actors api cli cluster control conventions import kit languages local portal records server services simulator
+node               | node        | RAFT                       | access actors api cli cluster connectors control conventions edge import kit languages local portal records server services simulator
 chaos              | chaos       |                            | actors api bench cluster kit local services simulator
 chaos/fuzz         | fuzz        | RAFT                       | access actors cluster login server
 ";

@@ -14,6 +14,7 @@ pub mod http_server;
 mod log;
 pub mod mail;
 pub mod output;
+pub mod part;
 pub mod progress;
 mod retry;
 mod rights;
@@ -26,7 +27,7 @@ pub mod unit;
 mod value_json;
 
 pub use connection::ConnectionArguments;
-pub use log::{counted, log, printable};
+pub use log::{counted, label_log, log, printable};
 pub use retry::{OUTAGE_MAX, or_empty, random, through_outages};
 pub use rights::warn_of_admin;
 pub use signal::stop_signal;

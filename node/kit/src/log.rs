@@ -1,11 +1,28 @@
 //! What a client tells its operator, on standard error.
 
+use std::cell::RefCell;
 use std::fmt::Display;
 use std::io::Write as _;
 
+thread_local! {
+    static LABEL: RefCell<String> = const { RefCell::new(String::new()) };
+}
+
 pub fn log(line: impl Display) {
+    let label = label();
+    let separator = if label.is_empty() { "" } else { ": " };
+    let line = format!("{label}{separator}{}\n", printable(&line.to_string(), usize::MAX));
     // A connector goes on if nobody reads its log.
-    drop(writeln!(std::io::stderr(), "{}", printable(&line.to_string(), usize::MAX)));
+    drop(std::io::stderr().write_all(line.as_bytes()));
+}
+
+/// Begins each further line of this thread with `label`, since many parts share one log.
+pub fn label_log(label: &str) {
+    LABEL.set(label.to_owned());
+}
+
+pub(crate) fn label() -> String {
+    LABEL.with_borrow(String::clone)
 }
 
 /// `text` on one line and without control characters, shortened to at most `bytes_max`.
