@@ -3,7 +3,9 @@
 //! They know the cluster by its public API alone. Their arguments are in `node/cli`.
 
 pub mod archive;
+pub mod credential;
 pub mod history;
 pub mod notify;
+pub mod plan;
 pub mod record;
 mod town;

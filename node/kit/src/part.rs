@@ -16,7 +16,7 @@ use kvarter_api::v1::AccessScope;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-pub use self::options::{keys_of, parse_options};
+pub use self::options::{did_you_mean, keys_of, options_as_keys, parse_options};
 use crate::{ConnectionArguments, stop_signal};
 
 /// The settings of a part, with the files that they name already read. Each start reads them anew.
