@@ -6,6 +6,7 @@
 
 mod gateways;
 mod nodes;
+mod parts;
 mod receivers;
 mod references;
 mod releases;
@@ -85,6 +86,7 @@ impl<'a> Scan<'a> {
         let Some(rules) = self.kinds.get(twin.kind()) else { return };
         if rules.kind.class == Class::Record {
             self.conditions.extend(receivers::undelivered(rules.kind, twin, self.now));
+            self.conditions.extend(parts::condition(rules.kind, twin, self.now));
             return;
         }
         for rule in &rules.of_values {

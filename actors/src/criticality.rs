@@ -15,7 +15,7 @@ pub enum Criticality {
     Normal,
     /// Commands and desired values of services and integrators, and opening of streams.
     High,
-    /// Emergency and operator commands, and devices' answers to commands. Callers cannot request it.
+    /// Emergency and operator commands, devices' answers to them, and leases of parts. Callers cannot request it.
     Vital,
 }
 

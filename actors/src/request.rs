@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use kvarter_access::{Permission, Rights};
 use kvarter_cluster::ShardId;
+use kvarter_model::part;
 
 use crate::message::{self, Consistency, shard_request::Request};
 use crate::{Criticality, DeviceNumber, Priority, StreamId};
@@ -51,6 +52,9 @@ pub const ACCESS_VERSION: u32 = 9;
 
 /// The first cluster version with the role `vendor`.
 pub const VENDORS_VERSION: u32 = 10;
+
+/// The first cluster version with the role `part`.
+pub const PARTS_VERSION: u32 = 10;
 
 /// The first cluster version with orders, whose commands can be undone.
 pub const ORDERS_VERSION: u32 = 9;
@@ -132,9 +136,11 @@ impl Request {
             Self::CountDevices(_) => RequestKind::Count.of(Normal).since(RETIREMENT_VERSION),
             Self::PatchDesired(patch) => {
                 let is_plain = matches!(patch.priority, 0 | 5) && patch.holder.is_empty() && patch.for_ms == 0;
-                let criticality = if is_urgent(patch.priority) { Vital } else { High };
-                // Releasing a value needs no room.
-                let kind = if patch.set.is_empty() { RequestKind::Change } else { RequestKind::Intake };
+                // A part that cannot renew its lease stops, and with it the orders to its devices.
+                let is_renewal = patch.if_version != 0 && patch.name.starts_with(part::RECORD_PREFIX);
+                let criticality = if is_urgent(patch.priority) || is_renewal { Vital } else { High };
+                // Releasing or replacing a value needs no room.
+                let kind = if patch.set.is_empty() || is_renewal { RequestKind::Change } else { RequestKind::Intake };
                 let has_bounds = patch.set.iter().any(|named| named.bound > 0);
                 kind.of(criticality).since(match (has_bounds, is_plain) {
                     (true, _) => LIMITS_VERSION,
@@ -167,6 +173,9 @@ impl Request {
             } else {
                 RECORDS_VERSION
             }),
+            Self::ReadTwin(read) if read.name.starts_with(part::RECORD_PREFIX) => {
+                RequestKind::Read.of(Vital).stale(read.consistency)
+            }
             Self::ReadTwin(read) => RequestKind::Read.of(Normal).stale(read.consistency),
             Self::ReadTwins(read) => RequestKind::Read.of(Low).stale(read.consistency).since(2),
             Self::ListTwins(list) => RequestKind::Read.of(Low).stale(list.consistency).since(list_version(list)),

@@ -17,12 +17,14 @@ pub struct Role {
 
 impl Role {
     pub const ADMIN: &str = "admin";
+    /// Its renewals of leases are not audited.
+    pub const PART: &str = "part";
     /// Only it writes ballots and the results of rounds.
     pub const PORTAL: &str = "portal";
     /// Its permission to steer is limited: see [`crate::Rights::hold_max`].
     pub const VENDOR: &str = "vendor";
 
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self { name: "reader", purpose: "people and programs that only read", parts: &[(&[Read], &[])] },
         Self { name: "gateway", purpose: "programs that connect devices", parts: &[(&[Read, Report, Register], &[])] },
         Self {
@@ -86,6 +88,11 @@ impl Role {
         },
         Self { name: "backup", purpose: "`kvarter backup`", parts: &[(&[BackUp], &[])] },
         Self { name: "maintainer", purpose: "scripts that drain and remove nodes", parts: &[(&[ManageNodes], &[])] },
+        Self {
+            name: Self::PART,
+            purpose: "parts of `kvarter edge`, beside the roles for their work",
+            parts: &[(&[Read, EditRecords], &["part"])],
+        },
     ];
 
     pub fn named(name: &str) -> Option<&'static Self> {

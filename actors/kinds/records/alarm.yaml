@@ -122,6 +122,8 @@ alarm_titles:
   service_refused: {en: Service request was refused}
   undelivered: {en: Alarms are not delivered}
   unserved: {en: No notifier is running}
+  part_down: {en: Part runs nowhere}
+  part_failing: {en: Part keeps failing}
   overflow: {en: Too many alarms}
   records_nearly_full: {en: Little room for records}
   reports_nearly_full: {en: Little room for reports}
@@ -205,6 +207,10 @@ texts:
     en: 'alarms do not reach {receiver:word}: {cause:detail}'
   no_notifier:
     en: 'no notifier runs for it; start one, or: kvarter twin retire {record:word}'
+  part_down:
+    en: 'runs nowhere: start `kvarter edge` on a server; if the part is no longer in edge.toml, run `kvarter edge enrol --prune`'
+  part_failing:
+    en: 'keeps failing, so run `kvarter edge check` on its server: {cause:detail}'
   wrong_answer:
     en: its answer has the wrong type
   records_nearly_full:

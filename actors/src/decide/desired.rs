@@ -115,10 +115,10 @@ impl Decider<'_> {
         }
         // The change may have ended or renewed what outranked it, such as a limit on the rate of change.
         let outranked_by = self.current_values(number, &outranked_by);
-        let outranked_in = if outranked_by.is_empty() { String::new() } else { kind.name.clone() };
+        let names_kind = kind.class == Class::Record || !outranked_by.is_empty();
         let version = self.version(number);
         let erased = if ended.is_empty() { Vec::new() } else { super::erasure::erased_by(kind, &request.clear) };
-        let kind = outranked_in;
+        let kind = if names_kind { kind.name.clone() } else { String::new() };
         Ok(Reply::DesiredPatched(message::DesiredPatched { version, position, outranked_by, kind, erased }))
     }
 

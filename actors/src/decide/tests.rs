@@ -26,6 +26,7 @@ mod links;
 mod map;
 mod operations;
 mod orders;
+mod parts;
 mod personal;
 mod plausibility;
 mod properties;

@@ -12,6 +12,7 @@ pub mod incident;
 pub mod input_check;
 pub mod link;
 pub mod list_preview;
+pub mod parts;
 pub mod plan;
 mod record;
 pub mod report;

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use kvarter_access::{Binding, ChangeError, Identity, Policy};
-use kvarter_actors::{ACCESS_VERSION, VENDORS_VERSION};
+use kvarter_access::{Binding, ChangeError, Identity, Policy, Role};
+use kvarter_actors::{ACCESS_VERSION, PARTS_VERSION, VENDORS_VERSION};
 use kvarter_cluster::{Cluster, MetaError, MetaView, NodeId};
 use kvarter_page::Neighbour;
 use prost::{DecodeError, Message as _};
@@ -142,6 +142,11 @@ impl Access {
             // An older program would drop the longest hold when it writes the policy.
             if meta.version() < VENDORS_VERSION && stored.bindings.iter().any(|binding| binding.hold_max().is_some()) {
                 let problem = format!("the role `vendor` needs cluster version {VENDORS_VERSION}: upgrade every node");
+                return Err(ChangeError::Limit { problem }.into());
+            }
+            // A node with an older program would deny the renewals of leases.
+            if meta.version() < PARTS_VERSION && stored.bindings.iter().any(|binding| binding.role == Role::PART) {
+                let problem = format!("the role `part` needs cluster version {PARTS_VERSION}: upgrade every node");
                 return Err(ChangeError::Limit { problem }.into());
             }
             Ok((stored.encode_to_vec(), result))

@@ -13,9 +13,11 @@ use super::area::is_within;
 use super::{City, Playbooks};
 
 /// Faults of the cluster and of its messages. A flood of alarms never hides them.
-const CLUSTER_RULES: [&str; 8] = [
+const CLUSTER_RULES: [&str; 10] = [
     "cluster",
     "node_gone",
+    "part_down",
+    "part_failing",
     "service_failed",
     "service_problem",
     "service_refused",

@@ -27,6 +27,7 @@ page-role-notifier = Alarmafsender
 page-role-backup = Backup
 page-role-portal = Portal
 page-role-maintainer = Vedligeholder
+page-role-part = Edge-del
 page-frame-hold-limit = ingen nødprioritet, fastholder i højst { $time }
 page-frame-whole-city = hele byen
 page-frame-no-role = Du har ingen rolle. En administrator kan give dig en med `kvarter role grant`.

@@ -30,6 +30,7 @@ page-role-notifier = Notifier
 page-role-backup = Backup
 page-role-portal = Portal
 page-role-maintainer = Maintainer
+page-role-part = Edge part
 page-frame-hold-limit = no emergency priority, holds up to { $time }
 # The scope of a role, within a sentence or a list.
 page-frame-whole-city = the whole city

@@ -13,6 +13,8 @@ use kvarter_api::v1::{
     GetTwinHistoryRequest, GetTwinRequest, GetTwinResponse, ListTwinsRequest, ListTwinsResponse, PatchDesiredRequest,
     PatchDesiredResponse, Position, RetireDeviceRequest, RetireDeviceResponse, TwinHistory,
 };
+use kvarter_records::kinds::Part;
+use kvarter_records::{Kind as _, parts};
 use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
@@ -115,12 +117,20 @@ pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Resu
     let has_holder = priority != Priority::Default.to_message() || caller.rights().is_vendor();
     let holder = if has_holder { caller.identity().subject.clone() } else { String::new() };
     let is_of_portal = has_role_portal(caller, &name) || as_portal && caller.rights().is_unrestricted;
+    let may_be_renewal = if_version != 0 && name.starts_with(parts::RECORD_PREFIX) && may_be_part(caller);
     let patch = message::PatchDesired { name, set, clear, if_version, priority, holder, for_ms, is_of_portal };
-    let answer: message::DesiredPatched = caller.ask(shard, patch).await?;
-    caller.access().note_cleared(device.short(), answer.erased).await;
-    if answer.kind == LEASE_KIND && may_be_notifier(caller) {
+    let answer: Result<message::DesiredPatched, Status> = caller.ask(shard, patch).await;
+    let is_routine = match &answer {
+        Ok(patched) if patched.kind == LEASE_KIND => may_be_notifier(caller),
+        Ok(patched) => may_be_renewal && patched.kind == Part::NAME,
+        // The processes of a part often conflict, and each tries again within seconds.
+        Err(_) => may_be_renewal,
+    };
+    if is_routine {
         caller.audit().mark_as_routine();
     }
+    let answer = answer?;
+    caller.access().note_cleared(device.short(), answer.erased).await;
     let position = answer.position.map(|at| conversion::position(shard, at));
     let catalog = caller.catalog();
     let kind = catalog.kind(&answer.kind).map(AsRef::as_ref);
@@ -138,7 +148,18 @@ fn has_role_portal(caller: &Caller, twin: &str) -> bool {
 
 /// Whether the caller has the role of a notifier, or all rights by a certificate, as notifiers of earlier releases do.
 fn may_be_notifier(caller: &Caller) -> bool {
-    let rights = caller.rights();
-    let edits_only_leases = rights.scopes(Permission::EditRecords).all(|scope| scope.kinds == [LEASE_KIND]);
-    edits_only_leases || rights.is_unrestricted && caller.identity().proof() == Proof::Certificate
+    let is_lease = |kinds: &[String]| kinds == [LEASE_KIND] || kinds == [Part::NAME];
+    let edits_only_leases = caller.rights().scopes(Permission::EditRecords).all(|scope| is_lease(&scope.kinds));
+    edits_only_leases || is_admin_by_certificate(caller)
+}
+
+/// Whether the caller has the role of a part, or all rights by a certificate, as a part on a development cluster may.
+fn may_be_part(caller: &Caller) -> bool {
+    let policy = caller.access().policy();
+    let bindings = policy.bindings_of(caller.identity(), caller.access().now_us());
+    bindings.iter().any(|binding| binding.role == Role::PART) || is_admin_by_certificate(caller)
+}
+
+fn is_admin_by_certificate(caller: &Caller) -> bool {
+    caller.rights().is_unrestricted && caller.identity().proof() == Proof::Certificate
 }

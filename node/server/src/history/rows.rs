@@ -1,10 +1,15 @@
-//! What history has of a fact: nothing of personal attributes. Pure.
+//! What history has of a fact: nothing of personal attributes, and no renewals of the leases of parts. Pure.
 
 use std::borrow::Cow;
 
 use kvarter_actors::message::{self, fact::Fact as Logged};
 use kvarter_actors::{AttributeNumber, Catalog, DeviceNumber, ReadingMark, ShardState, ValueRef};
+use kvarter_control::AttributeKey;
+use kvarter_control::kinds::part;
 use kvarter_history::{Draft, Event, Value};
+
+/// These change every few seconds, for as long as a part runs.
+const RENEWED: [AttributeKey; 3] = [part::RENEWED_AT.key, part::RENEWALS.key, part::INSTANCES.key];
 
 /// Adds the rows of an entry.
 pub(crate) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState, catalog: &Catalog) {
@@ -73,7 +78,8 @@ fn series(draft: &mut Draft, device: u32, attribute: u32, state: &ShardState, ca
     draft.series(device, attribute, || {
         let (name, kind) = state.identity(DeviceNumber(device))?;
         let attribute = catalog.kind(kind)?.attribute(AttributeNumber::from_message(attribute)?)?;
-        (!attribute.is_personal()).then_some((name, attribute.name.as_str()))
+        let is_renewed = RENEWED.iter().any(|key| key.kind == kind && key.name == attribute.name);
+        (!attribute.is_personal() && !is_renewed).then_some((name, attribute.name.as_str()))
     })
 }
 

@@ -22,10 +22,10 @@ const FOREIGN: [(&str, &str); 3] = [
 ];
 
 const ALL: &str =
-    "reader gateway operator crew engineer auditor admin service notifier portal ocpp vendor backup maintainer";
+    "reader gateway operator crew engineer auditor admin service notifier portal ocpp vendor backup maintainer part";
 const READERS: &str = "reader gateway operator crew engineer admin service notifier vendor";
-/// The portal and the OCPP connector read only some kinds.
-const ANY_READERS: &str = "reader gateway operator crew engineer admin service notifier portal ocpp vendor";
+/// The portal, the OCPP connector and parts read only some kinds.
+const ANY_READERS: &str = "reader gateway operator crew engineer admin service notifier portal ocpp vendor part";
 const INSPECTORS: &str = "reader gateway operator crew engineer admin service notifier vendor maintainer";
 const STEERERS: &str = "operator admin vendor";
 

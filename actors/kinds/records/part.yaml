@@ -1,0 +1,87 @@
+name: part
+title: {en: Edge part}
+class: record
+description: A connector, the notifier, the portal, the archive or the backup under `kvarter edge`. Its processes keep this record, and the cluster raises an alarm when it runs nowhere or keeps failing.
+source: this program
+closed: [removed]
+kept_days: 1
+attributes:
+  - number: 1
+    name: status
+    title: {en: Status}
+    type: enum
+    values: [waiting, running, failing, removed]
+    value_titles:
+      waiting: {en: Waiting}
+      running: {en: Running}
+      failing: {en: Failing}
+      removed: {en: Removed}
+    description: As its processes last wrote it. It waits after enrolment and after a planned stop, and is failing while it restarts with backoff.
+  - number: 2
+    name: sort
+    title: {en: Sort}
+    type: text
+    description: Its table in `edge.toml`, such as `connect` or `portal`.
+  - number: 3
+    name: server
+    title: {en: Server}
+    type: text
+    bytes_max: 1100
+    description: The servers on which it runs, separated by commas.
+  - number: 4
+    name: standby
+    title: {en: Standby}
+    type: text
+    bytes_max: 1100
+    description: The servers that would take it over.
+  - number: 5
+    name: restarts
+    title: {en: Restarts}
+    type: integer
+    minimum: 0
+  - number: 6
+    name: lastFailure
+    title: {en: Last failure}
+    type: text
+    bytes_max: 600
+  - number: 7
+    name: failedAt
+    title: {en: Failed}
+    type: integer
+    unit: SEC
+    time: true
+    description: Seconds since 1970, like all times here.
+  - number: 8
+    name: holder
+    title: {en: Lease holder}
+    type: text
+    description: Id of the process that holds the lease. Empty if the lease is free, and for a part that runs on all servers.
+  - number: 9
+    name: renewedAt
+    title: {en: Lease renewed}
+    type: integer
+    unit: SEC
+    time: true
+    description: The last write by a process in which it runs or restarts, or else its enrolment. It has no history.
+  - number: 10
+    name: renewals
+    title: {en: Renewals}
+    type: integer
+    minimum: 0
+    description: Counts the renewals of the lease. It has no history.
+  - number: 11
+    name: instances
+    title: {en: Processes}
+    type: list
+    bytes_max: 2000
+    columns:
+      - name: server
+        title: {en: Server}
+        type: text
+      - name: status
+        title: {en: Status}
+        type: text
+      - name: seenAt
+        title: {en: Last seen}
+        type: integer
+    description: One for each server, with the status `running`, `failing` or `standby`. It has no history.

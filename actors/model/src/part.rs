@@ -1,0 +1,7 @@
+//! What shards and clients both know of the records that `kvarter edge` keeps for its parts.
+
+/// The record of the part `bins` is `city/part-bins`.
+pub const RECORD_PREFIX: &str = "city/part-";
+
+/// A part whose record was not renewed for longer than this runs nowhere. A move to another server takes less.
+pub const RENEWAL_AGE_MAX_S: i64 = 30;

@@ -1,0 +1,44 @@
+//! Conditions of the records that `kvarter edge` keeps for its parts: a part runs nowhere, or keeps failing.
+
+use kvarter_cluster::Timestamp;
+use kvarter_control::kinds::alarm::text;
+use kvarter_control::kinds::part;
+use kvarter_control::{AttributeKey, Value};
+use kvarter_model::part::{RECORD_PREFIX, RENEWAL_AGE_MAX_S};
+
+use crate::kind::Kind;
+use crate::message::Condition;
+use crate::setting;
+use crate::state::TwinRef;
+
+/// Time for a part to take its lease again after an outage or a restore of the cluster, which takes up to 20 s.
+const DOWN_DELAY_S: u32 = 30;
+/// A part that recovers within this time raises no alarm.
+const FAILING_DELAY_S: u32 = 30;
+/// A part that fails at each start also runs for moments. It has recovered after this time without a failure.
+const RECOVERY_S: i64 = 60;
+
+/// `None` for a part that runs, and for other records.
+pub(super) fn condition(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
+    if !kind.has(part::RENEWED_AT.key) || !record.name().starts_with(RECORD_PREFIX) || setting::is_closed(kind, record)
+    {
+        return None;
+    }
+    let value = |key: AttributeKey| setting::value(kind, Some(record), key.name);
+    let age_s = |key: AttributeKey| match value(key) {
+        Some(Value::Integer(time_s)) => Some((now.0 / 1_000_000).saturating_sub(*time_s)),
+        _ => None,
+    };
+    if age_s(part::RENEWED_AT.key).is_none_or(|age_s| age_s > RENEWAL_AGE_MAX_S) {
+        let down = Condition::new("part_down", "high", record.name(), text::PART_DOWN);
+        return Some(Condition { lasting_s: DOWN_DELAY_S, ..down });
+    }
+    let is_failing = value(part::STATUS.key).and_then(Value::text) == Some("failing");
+    let has_just_failed = age_s(part::FAILED_AT.key).is_some_and(|age_s| age_s < RECOVERY_S);
+    if !is_failing && !has_just_failed {
+        return None;
+    }
+    let text = text::part_failing(value(part::LAST_FAILURE.key).and_then(Value::text).unwrap_or_default());
+    let failing = Condition::with_numbers("part_failing", "high", record.name(), &text);
+    Some(Condition { lasting_s: FAILING_DELAY_S, is_easing: !is_failing, ..failing })
+}
