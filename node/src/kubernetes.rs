@@ -10,6 +10,7 @@ use std::process::ExitCode;
 use anyhow::Context;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use kvarter_edge::credential;
 use serde_json::{Value as Json, json};
 
 use crate::certificates::{self, Holder, Identity};
@@ -30,6 +31,8 @@ Secrets: {NAME}-authority, {NAME}-node, and {NAME}-client-{CLIENT} for each clie
 After seven years, a new authority is created. The first call at least ten minutes later, when all pods trust the new \
 authority, reissues all certificates.")]
     Certs(CertsArguments),
+    /// Create the keys of `kvarter edge` in a Secret; a key that exists is never replaced
+    Keys(KeysArguments),
     /// Write the zone of this pod's machine to a file; the file is empty if the machine has no zone
     Zone {
         /// Name of the machine
@@ -55,6 +58,16 @@ pub(super) struct CertsArguments {
     renewal: certificates::Renewal,
 }
 
+#[derive(Debug, clap::Args)]
+pub(super) struct KeysArguments {
+    /// Name of the Secret
+    #[arg(long)]
+    secret: String,
+    /// Sorts of parts, such as `connect`; each gets the entry SORT.key
+    #[arg(value_name = "SORT", required = true)]
+    sorts: Vec<String>,
+}
+
 impl KubernetesCommand {
     pub(super) fn run(self) -> anyhow::Result<ExitCode> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
@@ -62,6 +75,7 @@ impl KubernetesCommand {
             let kubernetes = Kubernetes::of_this_pod()?;
             match self {
                 Self::Certs(arguments) => arguments.run(&kubernetes).await?,
+                Self::Keys(arguments) => arguments.run(&kubernetes).await?,
                 Self::Zone { machine, file } => {
                     let found = kubernetes.read(&format!("/api/v1/nodes/{machine}")).await?;
                     let found = found.with_context(|| format!("there is no machine {machine}"))?;
@@ -86,6 +100,34 @@ impl CertsArguments {
         let holders = std::iter::once(("node".to_owned(), node)).chain(clients);
         certificates::keep(&secrets, holders, self.renewal, certificates::now()?).await
     }
+}
+
+impl KeysArguments {
+    async fn run(self, kubernetes: &Kubernetes) -> anyhow::Result<()> {
+        let name = self.secret;
+        let path = format!("/api/v1/namespaces/{}/secrets", kubernetes.namespace);
+        let found = kubernetes.read(&format!("{path}/{name}")).await?;
+        let mut secret =
+            found.unwrap_or_else(|| json!({ "apiVersion": "v1", "kind": "Secret", "metadata": { "name": name } }));
+        if add_keys(&mut secret, &self.sorts)? {
+            kubernetes.write(&path, &secret).await?;
+            writeln!(std::io::stdout(), "Secret {name} is written")?;
+        }
+        Ok(())
+    }
+}
+
+/// Adds a new key for each of `sorts` that has none. Returns whether it has added one.
+fn add_keys(secret: &mut Json, sorts: &[String]) -> anyhow::Result<bool> {
+    let mut is_changed = false;
+    for sort in sorts {
+        let entry = &mut secret["data"][format!("{sort}.key")];
+        if entry.is_null() {
+            *entry = BASE64_STANDARD.encode(credential::new_key()?).into();
+            is_changed = true;
+        }
+    }
+    Ok(is_changed)
 }
 
 /// Secrets with certificates, in a namespace.
@@ -127,5 +169,22 @@ impl certificates::Store for Secrets<'_> {
         self.kubernetes.write(&self.path, &secret).await?;
         writeln!(std::io::stdout(), "Secret {name} is written")?;
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_gets_only_the_keys_that_it_lacks() {
+        let sorts = ["connect", "portal"].map(str::to_owned);
+        let mut secret = json!({ "kind": "Secret" });
+        assert!(add_keys(&mut secret, &sorts[..1]).unwrap());
+        let first = secret["data"]["connect.key"].clone();
+        assert!(add_keys(&mut secret, &sorts).unwrap());
+        assert!(!add_keys(&mut secret, &sorts).unwrap());
+        assert_eq!(secret["data"]["connect.key"], first);
+        assert_ne!(secret["data"]["portal.key"], first);
     }
 }

@@ -37,18 +37,24 @@ pub fn key_file(secrets: &Path, sort: &str) -> PathBuf {
     secrets.join(format!("{sort}.key"))
 }
 
+/// The text of a new key.
+pub fn new_key() -> anyhow::Result<String> {
+    let mut random = [0; KEY_BYTES_MIN];
+    SystemRandom::new().fill(&mut random).ok().context("the system has no random numbers")?;
+    Ok(format!("{}\n", URL_SAFE_NO_PAD.encode(random)))
+}
+
 /// Writes a new key that only its owner can read. Returns false, and changes nothing, if there is one.
 pub fn create_key(secrets: &Path, sort: &str) -> anyhow::Result<bool> {
     let file = key_file(secrets, sort);
-    let mut random = [0; KEY_BYTES_MIN];
-    SystemRandom::new().fill(&mut random).ok().context("the system has no random numbers")?;
+    let key = new_key()?;
     let write = || -> std::io::Result<bool> {
         DirBuilder::new().recursive(true).mode(0o700).create(secrets)?;
         let mut written = match File::options().write(true).create_new(true).mode(0o600).open(&file) {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => return Ok(false),
             opened => opened?,
         };
-        written.write_all(format!("{}\n", URL_SAFE_NO_PAD.encode(random)).as_bytes())?;
+        written.write_all(key.as_bytes())?;
         written.sync_all()?;
         Ok(true)
     };
