@@ -5,7 +5,9 @@
 //! past. `replicas` compares state hashes.
 //! `commands` compares the records of operators, devices and the feed, `registers` writes with reads, and `hand_back` the ends
 //! of holds with what their devices were told. `recovery` compares a restored town with the one that was backed up.
+//! `edge` judges the moves of a part, and what its pump was told meanwhile.
 mod commands;
+mod edge;
 mod feed;
 mod hand_back;
 mod history;
@@ -21,6 +23,7 @@ pub(crate) use commands::{
     CLOCK_BOUND_US, CommandAudit, CommandCounts, Deed, DeliveredCommand, DeliveredDesired, Deliveries, IssueOutcome,
     IssuedCommand, Receipt, is_end,
 };
+pub(crate) use edge::{PartMove, check_edge};
 pub(crate) use feed::{FeedAudit, FeedPosition};
 pub(crate) use hand_back::{Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back};
 pub(crate) use history::{ToldValue, check_history};

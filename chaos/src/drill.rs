@@ -7,14 +7,18 @@
 //! `subscriber` reads the feed continuously, `health` decides when the next fault may begin, and `evidence` collects
 //! the other data for the checkers, `histories` that of the past. `trial` runs all of them. If the cluster does not recover, the drill injects no
 //! further faults, but still judges.
-//! A `witness` is a drill whose faults are caused by others. A `recovery` destroys and restores a cluster of its own.
+//! A `witness` is a drill whose faults are caused by others. A `recovery` destroys and restores a cluster of its own, in a
+//! `site`. `edge` has such a cluster too, and injects its faults into edge processes. `proxy` cuts clients off.
+mod edge;
 mod evidence;
 pub(crate) mod fault_injection;
 mod health;
 mod histories;
 mod probe;
+mod proxy;
 mod recovery;
 mod report;
+mod site;
 mod steering;
 mod street;
 mod subscriber;
@@ -33,6 +37,7 @@ use tokio::time::timeout;
 
 use crate::check::{Violation, Violations};
 use crate::fault::Victims;
+pub(crate) use edge::{EdgeDrill, EdgeReport, EdgeRound};
 use fault_injection::{Fault, FaultInjection};
 use health::Health;
 use histories::compare_histories;

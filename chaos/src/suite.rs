@@ -10,7 +10,7 @@ use crate::drill::fault_injection::{
     DamagedDisk, Double, Fault, FullDisk, Garbage, HandBack, HungDisk, Kill, KillWriters, Overload, Panics, Partition,
     Pause, Poison, PowerCut, SlowDisk, Streams, WrongClock,
 };
-use crate::drill::{Drill, DrillReport, RecoveryReport};
+use crate::drill::{Drill, DrillReport, EdgeReport, RecoveryReport};
 use crate::fault::Victims;
 use crate::fault::Victims::{All, BusiestLeader, EachInTurn};
 use crate::stage::CutOff;
@@ -92,6 +92,9 @@ pub(crate) enum SuiteOutcome {
     /// The same for a drill that restores a town.
     #[serde(rename = "ran")]
     Restored(RecoveryReport),
+    /// The same for the drill of edge processes.
+    #[serde(rename = "ran")]
+    Moved(EdgeReport),
     /// Neither failed nor passed.
     Skipped {
         reason: String,
@@ -115,6 +118,7 @@ impl SuiteRow {
         match &self.outcome {
             SuiteOutcome::Ran(report) => !report.is_passed,
             SuiteOutcome::Restored(report) => !report.is_passed,
+            SuiteOutcome::Moved(report) => !report.is_passed,
             SuiteOutcome::Broken { .. } => true,
             SuiteOutcome::Skipped { .. } => false,
         }
@@ -126,6 +130,7 @@ impl fmt::Display for SuiteRow {
         match &self.outcome {
             SuiteOutcome::Ran(report) => write!(f, "{}: {}\n\n{report}", self.name, self.how),
             SuiteOutcome::Restored(report) => write!(f, "{}: {}\n\n{report}", self.name, self.how),
+            SuiteOutcome::Moved(report) => write!(f, "{}: {}\n\n{report}", self.name, self.how),
             SuiteOutcome::Skipped { reason } => write!(f, "skipped: {reason}"),
             SuiteOutcome::Broken { reason } => write!(f, "FAILED: {reason}"),
         }
@@ -135,7 +140,7 @@ impl fmt::Display for SuiteRow {
 impl Suite {
     /// Passes if at least one drill ran and none failed; skipped ones are ignored.
     pub(crate) fn new(rows: Vec<SuiteRow>, elapsed: Duration) -> Self {
-        let has_run = rows.iter().any(|row| matches!(row.outcome, SuiteOutcome::Ran(_) | SuiteOutcome::Restored(_)));
+        let has_run = rows.iter().any(|row| !matches!(row.outcome, SuiteOutcome::Skipped { .. }));
         Self { is_passed: has_run && !rows.iter().any(SuiteRow::has_failed), elapsed_s: elapsed.as_secs(), rows }
     }
 
@@ -159,6 +164,13 @@ impl Suite {
                     "-".to_owned(),
                     if report.is_passed { "passed" } else { "FAILED" }.to_owned(),
                 ],
+                SuiteOutcome::Moved(report) => [
+                    report.moves.len().to_string(),
+                    (report.readings + report.told).to_string(),
+                    "-".to_owned(),
+                    report.moves.iter().map(|it| it.reading_ms).max().unwrap_or_default().to_string(),
+                    if report.is_passed { "passed" } else { "FAILED" }.to_owned(),
+                ],
                 _ => ["-", "-", "-", "-", &row.to_string()].map(str::to_owned),
             };
             vec![row.name.to_owned(), row.how.to_owned(), times, checked, median, worst, outcome]
@@ -179,6 +191,10 @@ impl Suite {
         page.table(&self.table());
         for SuiteRow { name, outcome, .. } in &self.rows {
             if let SuiteOutcome::Restored(report) = outcome {
+                page.heading(name);
+                report.to_string().lines().for_each(|line| page.paragraph(line));
+            }
+            if let SuiteOutcome::Moved(report) = outcome {
                 page.heading(name);
                 report.to_string().lines().for_each(|line| page.paragraph(line));
             }
@@ -205,6 +221,7 @@ impl fmt::Display for Suite {
             let found = match &row.outcome {
                 SuiteOutcome::Ran(report) => report.verdict.values().collect(),
                 SuiteOutcome::Restored(report) => vec![&report.violations],
+                SuiteOutcome::Moved(report) => vec![&report.violations],
                 SuiteOutcome::Skipped { .. } | SuiteOutcome::Broken { .. } => continue,
             };
             for violation in found.into_iter().flat_map(|found| &found.first).take(SHOWN_MAX) {

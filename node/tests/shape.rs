@@ -37,7 +37,7 @@ simulator/bench    | bench       | ractor RAFT                | api connectors k
 node/server        | server      | RAFT                       | access actors api cluster control conventions history languages page records services
 node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge geo import kit languages login model records services voting
 node               | node        | RAFT                       | access actors api cli cluster connectors control conventions edge import kit languages local portal records server services simulator
-chaos              | chaos       |                            | actors api bench cluster kit local services simulator
+chaos              | chaos       |                            | actors api bench cluster connectors kit local services simulator
 chaos/fuzz         | fuzz        | RAFT                       | access actors cluster login server
 ";
 

@@ -9,7 +9,7 @@ use super::{Violation, Violations};
 /// It includes a change of leader.
 const HAND_BACK_MAX: Duration = Duration::from_secs(30);
 /// The same for a hold that expires while its gateway runs, which needs no cluster: the client waits 3 to 4 s.
-const EXPIRY_MAX: Duration = Duration::from_secs(8);
+pub(super) const EXPIRY_MAX: Duration = Duration::from_secs(8);
 
 /// Why a hold ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,6 +97,12 @@ fn violation_of(plant: &PlantHistory, due: Option<Duration>) -> Option<Violation
     if let Some(got) = values.find(|value| *value != held) {
         return Some(Violation::ToldOtherValue { device, got: got.to_string(), held: held.to_string() });
     }
+    violation_of_release(plant, due)
+}
+
+/// Finds a release before the end of the hold, and none by the time that it is `due`.
+pub(super) fn violation_of_release(plant: &PlantHistory, due: Option<Duration>) -> Option<Violation> {
+    let device = plant.device.clone();
     let first_release = plant.orders.iter().find(|order| order.value.is_none());
     if first_release.is_some_and(|release| plant.end.is_none_or(|end| release.time < end.earliest)) {
         return Some(Violation::ReleasedEarly { device });

@@ -11,7 +11,7 @@ use kvarter_bench::parse_duration;
 use kvarter_local::Fleet;
 
 use super::load::LoadArgs;
-use crate::drill::{Drill, Recovery};
+use crate::drill::{Drill, EdgeDrill, EdgeRound, Recovery};
 use crate::suite::{DRILLS, Suite, SuiteOutcome, SuiteRow};
 
 /// Selects every drill.
@@ -28,6 +28,9 @@ pub(super) struct DrillArgs {
     /// Duration of faults that do not end by themselves, e.g. 10s [default: each drill's own time]
     #[arg(long = "for", value_name = "TIME", value_parser = parse_duration)]
     time: Option<Duration>,
+    /// Rounds of the drill `edge`, separated by commas [default: all]
+    #[arg(long, value_enum, value_name = "ROUNDS", value_delimiter = ',')]
+    edge_rounds: Vec<EdgeRound>,
     #[command(flatten)]
     load: LoadArgs,
     /// Print one line of JSON instead of the tables
@@ -41,7 +44,8 @@ pub(super) struct DrillArgs {
 fn names() -> impl Iterator<Item = PossibleValue> {
     let drills = DRILLS.iter().map(|drill| PossibleValue::new(drill.name).help(drill.how));
     let recoveries = Recovery::ALL.map(|drill| PossibleValue::new(drill.name()).help(drill.how()));
-    drills.chain(recoveries).chain([PossibleValue::new(ALL).help("every drill, in about 25 minutes")])
+    let edge = PossibleValue::new(EdgeDrill::NAME).help(EdgeDrill::HOW);
+    drills.chain(recoveries).chain([edge, PossibleValue::new(ALL).help("every drill, in about 30 minutes")])
 }
 
 impl DrillArgs {
@@ -68,6 +72,12 @@ impl DrillArgs {
             rows.push(SuiteRow { name: drill.name(), how: drill.how(), outcome });
             self.write_page(&rows, begin)?;
         }
+        if self.wants(EdgeDrill::NAME) {
+            tracing::info!(drill = EdgeDrill::NAME, "begins");
+            let outcome = self.carry_out_edge().await;
+            rows.push(SuiteRow { name: EdgeDrill::NAME, how: EdgeDrill::HOW, outcome });
+            self.write_page(&rows, begin)?;
+        }
         let has_failed = if let [row] = &rows[..] {
             super::print(row, self.json)?;
             row.has_failed()
@@ -88,6 +98,16 @@ impl DrillArgs {
         let Some(page) = &self.report else { return Ok(()) };
         let html = Suite::new(rows.to_vec(), begin.elapsed()).page();
         std::fs::write(page, html).with_context(|| format!("cannot write {}", page.display()))
+    }
+
+    async fn carry_out_edge(&self) -> SuiteOutcome {
+        if let Some(reason) = EdgeDrill::unable() {
+            return SuiteOutcome::Skipped { reason };
+        }
+        match Box::pin(EdgeDrill::run(&self.edge_rounds)).await {
+            Ok(report) => SuiteOutcome::Moved(report),
+            Err(error) => SuiteOutcome::Broken { reason: format!("{error:#}") },
+        }
     }
 
     async fn carry_out(&self, mut drill: Drill, client: &Client, fleet: &Fleet) -> SuiteOutcome {

@@ -2,6 +2,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use kvarter_api::v1::Twin;
 use kvarter_api::{Client, TwinSelection};
 use kvarter_bench::{Ledger, LoadPlan};
 use tokio::time::{Instant, sleep};
@@ -67,17 +68,18 @@ pub(super) async fn examine(
     Ok((checked, found.into()))
 }
 
-async fn observe_twins(client: &Client) -> anyhow::Result<Vec<TwinObservation>> {
+pub(super) async fn observe_twins(client: &Client) -> anyhow::Result<Vec<TwinObservation>> {
     let selection = TwinSelection { kind: Some(LoadPlan::KIND.to_owned()), ..TwinSelection::default() };
-    let observe = |twin: kvarter_api::v1::Twin| {
-        let reported = twin.reported.iter().find(|reported| reported.attribute == LoadPlan::ATTRIBUTE);
-        TwinObservation {
-            observed_us: reported.and_then(|reported| reported.observe_time.as_ref().map(micros)),
-            value: reported.and_then(|reported| reported.value.as_ref().and_then(number)),
-            device: twin.device.map(|device| device.name).unwrap_or_default(),
-        }
-    };
     Ok(client.twins(selection).collect().await?.into_iter().map(observe).collect())
+}
+
+pub(super) fn observe(twin: Twin) -> TwinObservation {
+    let reported = twin.reported.iter().find(|reported| reported.attribute == LoadPlan::ATTRIBUTE);
+    TwinObservation {
+        observed_us: reported.and_then(|reported| reported.observe_time.as_ref().map(micros)),
+        value: reported.and_then(|reported| reported.value.as_ref().and_then(number)),
+        device: twin.device.map(|device| device.name).unwrap_or_default(),
+    }
 }
 
 /// Asks the nodes until all expected replicas of each of `shards` were seen at one index.

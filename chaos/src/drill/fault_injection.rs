@@ -2,7 +2,7 @@
 //! own.
 //!
 //! Each fault is a [`Fault`] in a file of its own. Everything to undo is written to the journal first. `wire` speaks to
-//! nodes below the client crate, and `proxy` cuts the connections of clients.
+//! nodes below the client crate.
 mod assault;
 mod clock;
 mod damage;
@@ -15,7 +15,6 @@ mod kill_writers;
 mod partition;
 mod pause;
 mod power_cut;
-mod proxy;
 mod slow_disk;
 mod wire;
 

@@ -3,7 +3,6 @@
 //! Start at [`Recovery::run`]. Each has a cluster of its own in a temporary directory (`site`), and uses only the
 //! commands and pages that operators and citizens use (`town`). `inventory` reads what is compared.
 mod inventory;
-mod site;
 mod town;
 
 use std::collections::BTreeMap;
@@ -18,8 +17,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::RECOVERY_MAX;
 use super::health::until;
+use super::site::{BACKUPS, DATA, STORE, Site};
 use crate::check::{Inventory, Violations, check_recovery};
-use site::{BACKUPS, DATA, STORE, Site};
+use crate::tool;
 use town::{Pump, Round};
 
 /// A command is killed when it has created this many files, and then run again.
@@ -78,7 +78,9 @@ impl Recovery {
 
     /// Fails only if it cannot begin. A drill that does not pass leaves its directory, with the logs.
     pub(crate) async fn run(self) -> anyhow::Result<RecoveryReport> {
-        let mut run = RecoveryRun { drill: self, site: Site::create()?, report: RecoveryReport::default() };
+        ensure!(tool::is_installed("curl"), "it needs curl, to visit the portal");
+        let site = Site::create(self.name())?;
+        let mut run = RecoveryRun { drill: self, site, report: RecoveryReport::default() };
         let ended = Box::pin(run.lose_and_restore()).await;
         let RecoveryRun { mut site, mut report, .. } = run;
         for error in [ended, site.stop().await].into_iter().filter_map(Result::err) {

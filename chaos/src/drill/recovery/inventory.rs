@@ -4,10 +4,10 @@ use kvarter_bench::LoadPlan;
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::site::Site;
 use crate::check::Inventory;
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::until;
+use crate::drill::site::Site;
 
 /// Their twins describe the running installation, so a restore changes them. So do those of services.
 const LIVE_KINDS: [&str; 2] = ["alarm", "connector"];

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use tokio::process::Child;
 
 use super::inventory::twins;
-use super::site::{ESCROW_PUBLIC, STORE, Site};
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::until;
+use crate::drill::site::{ESCROW_PUBLIC, STORE, Site};
 
 const ESCROW_PRIVATE: &str = "escrow.key";
 const PUMP: &str = "harbour/pump-1";

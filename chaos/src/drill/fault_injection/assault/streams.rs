@@ -25,9 +25,9 @@ use tonic::{Status, Streaming};
 
 use super::{Aftermath, Context, load_plan};
 use crate::drill::RECOVERY_MAX;
-use crate::drill::fault_injection::proxy::Proxy;
 use crate::drill::fault_injection::wire::{self, CONNECT};
 use crate::drill::fault_injection::{Fault, FaultInjection};
+use crate::drill::proxy::Proxy;
 use crate::fault::Victims;
 
 /// How long gateways send over connections that are cut repeatedly.

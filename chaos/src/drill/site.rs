@@ -3,11 +3,12 @@
 //! Commands get none of the caller's `KVARTER_…` variables, and only paths within the directory, so they reach no other
 //! cluster.
 use std::collections::BTreeSet;
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, bail};
 use kvarter_api::{Client, Profile};
 use kvarter_local::{Fleet, Signal, signal, start_logged};
 use tempfile::TempDir;
@@ -42,11 +43,10 @@ pub(super) struct Site {
 
 impl Site {
     /// Uses the program `kvarter` beside this one, or else the one on the path.
-    pub(super) fn create() -> anyhow::Result<Self> {
+    pub(super) fn create(drill: &str) -> anyhow::Result<Self> {
         let beside = std::env::current_exe()?.with_file_name("kvarter");
         let program = if beside.is_file() { beside } else { PathBuf::from("kvarter") };
-        ensure!(tool::is_installed("curl"), "it needs curl, to visit the portal");
-        Ok(Self { dev: None, directory: TempDir::with_prefix("kvarter-recovery-")?, program })
+        Ok(Self { dev: None, directory: TempDir::with_prefix(format!("kvarter-{drill}-"))?, program })
     }
 
     /// Leaves the directory in place.
@@ -130,11 +130,16 @@ impl Site {
                 std::fs::remove_file(file)?;
             }
         }
-        let mut dev = self.command(&["dev", "--idle", "--data", DATA]);
-        dev.env("KVARTER_PORTAL_VOTE_ESCROW", self.path(ESCROW_PUBLIC));
-        self.dev = Some(start_logged(&mut dev, &self.path(DEV_LOG))?);
+        self.launch("KVARTER_PORTAL_VOTE_ESCROW", self.path(ESCROW_PUBLIC))?;
         let started = until(RECOVERY_MAX, async || self.visit("/", &[]).await).await;
         started.map(drop).with_context(|| format!("the town does not start: see {DEV_LOG}"))
+    }
+
+    /// Starts `kvarter dev` with a variable for its nodes or its portal, and does not wait for them.
+    pub(super) fn launch(&mut self, variable: &str, value: impl AsRef<OsStr>) -> anyhow::Result<()> {
+        let mut dev = self.command(&["dev", "--idle", "--data", DATA]);
+        self.dev = Some(start_logged(dev.env(variable, value), &self.path(DEV_LOG))?);
+        Ok(())
     }
 
     /// Kills the nodes, and waits until `kvarter dev` has ended.
@@ -161,7 +166,7 @@ impl Site {
         Ok(std::fs::remove_dir_all(self.path(STORE))?)
     }
 
-    fn fleet(&self) -> Fleet {
+    pub(super) fn fleet(&self) -> Fleet {
         Fleet::at(&self.path(DATA).join(Fleet::FILE))
     }
 }

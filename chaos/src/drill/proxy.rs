@@ -1,6 +1,8 @@
-//! A proxy between a client and a node. It forwards bytes in both directions, and can break or block all connections.
+//! A proxy between a client and a server. It forwards bytes in both directions, and can break, block or silence all
+//! connections.
 use std::io;
 use std::net::Ipv4Addr;
+use std::pin::pin;
 
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
@@ -10,9 +12,16 @@ use tokio::task::JoinSet;
 /// Runs until it is dropped.
 pub(super) struct Proxy {
     address: String,
-    /// Each value that is sent breaks all connections.
-    is_blocked: watch::Sender<bool>,
+    /// Each value that is sent ends the forwarding on all connections.
+    mode: watch::Sender<Mode>,
     _task: JoinSet<()>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    Open,
+    Blocked,
+    Silent,
 }
 
 impl Proxy {
@@ -20,10 +29,10 @@ impl Proxy {
     pub(super) async fn open(address: String) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let own = listener.local_addr()?.to_string();
-        let (is_blocked, seen) = watch::channel(false);
+        let (mode, seen) = watch::channel(Mode::Open);
         let mut task = JoinSet::new();
         task.spawn(serve(listener, address, seen));
-        Ok(Self { address: own, is_blocked, _task: task })
+        Ok(Self { address: own, mode, _task: task })
     }
 
     pub(super) fn address(&self) -> &str {
@@ -32,35 +41,44 @@ impl Proxy {
 
     /// Breaks all connections; new ones are accepted.
     pub(super) fn cut(&self) {
-        self.is_blocked.send_replace(false);
+        self.mode.send_replace(Mode::Open);
     }
 
     /// Breaks all connections, and new ones until the next [`Self::cut`].
     pub(super) fn block(&self) {
-        self.is_blocked.send_replace(true);
+        self.mode.send_replace(Mode::Blocked);
+    }
+
+    /// Keeps all connections open until the next [`Self::cut`], and forwards nothing, like a network that drops packets.
+    pub(super) fn silence(&self) {
+        self.mode.send_replace(Mode::Silent);
     }
 }
 
-async fn serve(listener: TcpListener, address: String, is_blocked: watch::Receiver<bool>) {
+async fn serve(listener: TcpListener, address: String, mode: watch::Receiver<Mode>) {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
             accepted = listener.accept() => {
                 let Ok((client, _)) = accepted else { continue };
-                let (address, mut cuts) = (address.clone(), is_blocked.clone());
-                if *cuts.borrow_and_update() {
-                    continue;
-                }
-                connections.spawn(async move {
-                    tokio::select! {
-                        () = pass(client, &address) => {}
-                        _ = cuts.changed() => {}
-                    }
-                });
+                connections.spawn(keep(client, address.clone(), mode.clone()));
             }
             Some(_ended) = connections.join_next() => {}
         }
     }
+}
+
+async fn keep(client: TcpStream, address: String, mut mode: watch::Receiver<Mode>) {
+    // It owns the sockets, which so stay open while it is not polled.
+    let mut passing = pin!(pass(client, &address));
+    let is_open = *mode.borrow_and_update() == Mode::Open;
+    if is_open {
+        tokio::select! {
+            () = &mut passing => return,
+            _ = mode.changed() => {}
+        }
+    }
+    drop(mode.wait_for(|mode| *mode != Mode::Silent).await);
 }
 
 async fn pass(mut client: TcpStream, address: &str) {
