@@ -113,7 +113,27 @@ impl MailServer {
         self.submit(&message).await.with_context(|| format!("{}:{}", self.host, self.port))
     }
 
+    /// Connects and logs in, and sends nothing.
+    pub async fn probe(&self) -> anyhow::Result<()> {
+        let mut connection = Box::pin(self.open()).await.with_context(|| format!("{}:{}", self.host, self.port))?;
+        drop(timeout(QUIT_TIMEOUT, connection.abort()).await);
+        Ok(())
+    }
+
+    /// The files that its settings name.
+    pub fn files(&self) -> Vec<PathBuf> {
+        self.settings.password_file.iter().chain(&self.settings.ca_file).cloned().collect()
+    }
+
     async fn submit(&self, message: &Message) -> anyhow::Result<()> {
+        let mut connection = Box::pin(self.open()).await?;
+        step("sending", connection.send(message.envelope(), &message.formatted())).await?;
+        // The mail is accepted, whatever the server answers to QUIT.
+        drop(timeout(QUIT_TIMEOUT, connection.abort()).await);
+        Ok(())
+    }
+
+    async fn open(&self) -> anyhow::Result<AsyncSmtpConnection> {
         let hello = ClientId::Domain(self.hello_name());
         let implicit = (self.encryption == Encryption::Implicit).then(|| self.tls.clone());
         let connect = AsyncSmtpConnection::connect_tokio1((&*self.host, self.port), None, &hello, implicit, None);
@@ -125,10 +145,7 @@ impl MailServer {
         if let Some(credentials) = self.credentials()? {
             step("logging in", connection.auth(DEFAULT_MECHANISMS, &credentials)).await?;
         }
-        step("sending", connection.send(message.envelope(), &message.formatted())).await?;
-        // The mail is accepted, whatever the server answers to QUIT.
-        drop(timeout(QUIT_TIMEOUT, connection.abort()).await);
-        Ok(())
+        Ok(connection)
     }
 
     /// Reads the password each time, so that it can be replaced without a restart.

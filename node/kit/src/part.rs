@@ -4,6 +4,8 @@
 //! leases, restarts and the file `edge.toml`, which are in `node/edge`.
 
 mod options;
+pub mod place;
+mod typed;
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -17,6 +19,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 pub use self::options::{did_you_mean, keys_of, options_as_keys, parse_options};
+pub use self::typed::parse_typed;
 use crate::{ConnectionArguments, stop_signal};
 
 /// The settings of a part, with the files that they name already read. Each start reads them anew.
@@ -98,6 +101,8 @@ pub struct Settings {
     pub table: toml::Table,
     /// For what the part keeps on this server only. It may not exist yet.
     pub state_dir: PathBuf,
+    /// The server that runs it. `None` if the file is read for all servers.
+    pub server: Option<String>,
 }
 
 /// A table that `edge.toml` can have, and the code that it runs.

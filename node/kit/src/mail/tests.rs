@@ -25,6 +25,21 @@ struct SmtpServer {
 impl SmtpServer {
     /// Sends one mail to this server, with further `settings` after its address.
     async fn receive(&mut self, settings: &str, to: &str) -> Result<(), String> {
+        let to = to.parse().unwrap();
+        let mail = Mail {
+            id: "7".to_owned(),
+            subject: "A pump is blocked".to_owned(),
+            text: "See to it.".to_owned(),
+            unsubscribe_url: Some("https://town.example/stop".to_owned()),
+        };
+        Box::pin(self.serve(settings, async move |client| client.send(&to, mail).await)).await
+    }
+
+    async fn serve(
+        &mut self,
+        settings: &str,
+        call: impl AsyncFnOnce(&MailServer) -> anyhow::Result<()>,
+    ) -> Result<(), String> {
         use_ring();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let settings =
@@ -39,15 +54,8 @@ impl SmtpServer {
             }
             std::future::pending().await
         };
-        let to = to.parse().unwrap();
-        let mail = Mail {
-            id: "7".to_owned(),
-            subject: "A pump is blocked".to_owned(),
-            text: "See to it.".to_owned(),
-            unsubscribe_url: Some("https://town.example/stop".to_owned()),
-        };
         tokio::select! {
-            sent = client.send(&to, mail) => sent.map_err(|error| format!("{error:#}")),
+            sent = call(&client) => sent.map_err(|error| format!("{error:#}")),
             never = serve => never,
         }
     }
@@ -110,6 +118,13 @@ async fn a_mail_arrives_with_its_headers_and_text() {
     ] {
         assert!(mail.contains(part), "{part}: {mail}");
     }
+}
+
+#[tokio::test]
+async fn a_probe_sends_no_mail() {
+    let mut server = SmtpServer::default();
+    Box::pin(server.serve("'", async |client| client.probe().await)).await.unwrap();
+    assert_eq!([server.position("EHLO"), server.position("MAIL")], [Some(0), None]);
 }
 
 #[tokio::test]
