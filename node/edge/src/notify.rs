@@ -2,7 +2,7 @@
 //!
 //! One `watcher` polls the cluster. Each webhook and each mail address is a `channel`, which compares the alarms with
 //! its `ledger` and sends the difference, as `wording` writes it. Notifiers with the same receivers agree by a `lease` on
-//! which of them sends.
+//! which of them sends. `part` is what `kvarter edge` and the notifier's own command run.
 
 mod channel;
 mod config;
@@ -12,8 +12,10 @@ mod heartbeat;
 mod incidents;
 mod lease;
 mod ledger;
+mod log;
 mod notice;
 mod pace;
+mod part;
 mod receiver;
 mod store;
 #[cfg(test)]
@@ -27,14 +29,17 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use futures::future::{join_all, try_join_all};
+use kvarter_kit::ConnectionArguments;
 use kvarter_kit::output::Output;
-use kvarter_kit::{ConnectionArguments, stop_signal};
 use serde_json::json;
 use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
 
 use self::channel::{Channel, Outcome};
 pub use self::config::Config;
 use self::glossary::Glossary;
+use self::log::Log;
+pub use self::part::{alone, config_in_edge_file, sort};
 use self::store::Store;
 use self::watcher::{View, Watcher};
 
@@ -51,7 +56,7 @@ Example of a configuration:
   name = \"pager\"
   format = \"pagerduty\"                      # or kvarter (default), slack, teams, alertmanager
   webhook = \"https://events.pagerduty.com/v2/enqueue\"
-  routing_key = \"…\"
+  routing_key = \"…\"                         # or routing_key_file; also webhook_file and header_files
 
   [[receiver]]
   name = \"on-call\"
@@ -81,16 +86,21 @@ Receivers are notified when an alarm is raised, escalates, changes or is cleared
 answer. A failed delivery is retried, and is itself an alarm. A retry has the same `Idempotency-Key` or `Message-ID`.
 
 Run a notifier with the same configuration on each of several servers: one delivers, and another takes over when it \
-fails.";
+fails. `kvarter edge` does that for the table [notifier] of edge.toml, and --test also reads such a file.";
 
-/// Runs until a signal stops it, or until any part fails for good.
-pub async fn serve(
+/// Runs until `stop`, or until something fails for good.
+async fn serve(
     config: &Config,
     dir: &Path,
     connection: &ConnectionArguments,
-    output: Output,
-) -> anyhow::Result<ExitCode> {
-    let store = Store::open(dir).await?;
+    stop: &CancellationToken,
+    log: Log,
+) -> anyhow::Result<()> {
+    let Some(store) = stop.run_until_cancelled(Store::open(dir)).await.transpose()? else { return Ok(()) };
+    if config.receivers.is_empty() {
+        // It still polls, to close the records of receivers that were removed.
+        kvarter_kit::log("there is no receiver yet, so nobody gets alarms: add a [[notifier.receiver]]");
+    }
     let ledgers = store.load(&config.receivers)?;
     let (view_tx, view) = watch::channel(View::default());
     let glossary = watch::Sender::new(Glossary::new(config.page.clone()));
@@ -98,19 +108,18 @@ pub async fn serve(
     let mut outcomes = Vec::new();
     for (receiver, ledger) in config.receivers.iter().zip(ledgers) {
         let (outcome_tx, outcome) = watch::channel(Outcome::Unknown);
-        channels.push(Channel::new(receiver, &store, &glossary, ledger, outcome_tx, output).run(view.clone()));
+        channels.push(Channel::new(receiver, &store, &glossary, ledger, outcome_tx, log).run(view.clone()));
         outcomes.push((receiver, outcome));
     }
-    let mut watcher = Watcher::new(store.notifier(), &outcomes, view_tx, &glossary, output);
-    let stop = stop_signal()?;
+    let mut watcher = Watcher::new(store.notifier(), &outcomes, view_tx, &glossary, log);
     let ended = tokio::select! {
         ended = watcher.run(connection, dir) => ended.map(drop),
-        ended = try_join_all(channels) => ended.map(drop),
-        ended = heartbeat::run(config.heartbeat.as_ref(), view, &outcomes, output) => ended.map(drop),
-        () = stop => Ok(()),
+        ended = try_join_all(channels), if !outcomes.is_empty() => ended.map(drop),
+        ended = heartbeat::run(config.heartbeat.as_ref(), view, &outcomes, log) => ended.map(drop),
+        () = stop.cancelled() => Ok(()),
     };
     watcher.release_leases().await;
-    ended.map(|()| ExitCode::SUCCESS)
+    ended
 }
 
 /// Sends a sample alarm to each receiver. Needs no cluster.
@@ -128,18 +137,13 @@ pub async fn send_samples(config: &Config, output: Output) -> anyhow::Result<Exi
         }
     }
     if let Some(heartbeat) = &config.heartbeat {
-        if heartbeat::send(heartbeat, output).await? {
+        if heartbeat::send(heartbeat, Log::Command(output)).await? {
             output.say(&json!({ "receiver": "", "message": "heartbeat: delivered" }), "heartbeat: delivered")?;
         } else {
             is_delivered = false;
         }
     }
     Ok(if is_delivered { ExitCode::SUCCESS } else { ExitCode::FAILURE })
-}
-
-/// Prints a failure that concerns no single receiver.
-fn log_error(output: Output, error: &str) -> std::io::Result<()> {
-    output.say(&json!({ "receiver": "", "error": error }), error)
 }
 
 #[cfg(test)]

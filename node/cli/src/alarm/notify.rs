@@ -6,12 +6,13 @@ use std::process::ExitCode;
 use kvarter_edge::notify;
 use kvarter_kit::ConnectionArguments;
 use kvarter_kit::output::Output;
+use kvarter_kit::part::run_alone;
 use kvarter_languages::Source;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = notify::HELP)]
 pub(crate) struct NotifyArguments {
-    /// Receivers, in TOML
+    /// Receivers, in TOML; with --test also an edge.toml
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
     /// Directory that records what was delivered to each receiver; created if missing
@@ -29,11 +30,19 @@ impl NotifyArguments {
         output: Output,
         languages: &Source,
     ) -> anyhow::Result<ExitCode> {
-        let config = notify::Config::read(&self.config, languages.load())?;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        match self.dir {
-            Some(dir) if !self.test => runtime.block_on(notify::serve(&config, &dir, connection, output)),
-            _ => runtime.block_on(notify::send_samples(&config, output)),
+        let languages = languages.load();
+        if !self.test
+            && let Some(dir) = self.dir
+        {
+            let config = notify::Config::read(&self.config, languages)?;
+            run_alone(notify::alone(config, dir, output), connection.clone())?;
+            return Ok(ExitCode::SUCCESS);
         }
+        let config = match notify::config_in_edge_file(&self.config, languages)? {
+            Some(config) => config,
+            None => notify::Config::read(&self.config, languages)?,
+        };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        runtime.block_on(notify::send_samples(&config, output))
     }
 }

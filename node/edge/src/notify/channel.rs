@@ -3,7 +3,6 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use kvarter_kit::output::Output;
 use kvarter_kit::time::now;
 use kvarter_model::CITY;
 use kvarter_records::link::is_same_crew;
@@ -14,6 +13,7 @@ use super::format::Format;
 use super::glossary::Glossary;
 use super::lease::Role;
 use super::ledger::Ledger;
+use super::log::Log;
 use super::notice::{Change, Event, Notice};
 use super::pace::Pace;
 use super::receiver::{Receiver, Topic};
@@ -55,7 +55,7 @@ pub(super) struct Channel<'a> {
     /// Changes in one notice. It falls when the receiver refuses a request as too large.
     changes_max: usize,
     outcome: watch::Sender<Outcome>,
-    output: Output,
+    log: Log,
 }
 
 impl<'a> Channel<'a> {
@@ -65,7 +65,7 @@ impl<'a> Channel<'a> {
         glossary: &'a watch::Sender<Glossary>,
         ledger: Ledger,
         outcome: watch::Sender<Outcome>,
-        output: Output,
+        log: Log,
     ) -> Self {
         let is_pagerduty = matches!(receiver.format(), Some(Format::PagerDuty { .. }));
         let changes_max = if is_pagerduty { PAGERDUTY_CHANGES_MAX } else { usize::MAX };
@@ -79,7 +79,7 @@ impl<'a> Channel<'a> {
             pace: Pace::default(),
             changes_max,
             outcome,
-            output,
+            log,
         }
     }
 
@@ -94,7 +94,7 @@ impl<'a> Channel<'a> {
                 let pause = backoff.max(asked.unwrap_or_default().min(RETRY_AFTER_MAX));
                 let error = format!("{error:#}");
                 let text = format!("{}: failed, next attempt in {pause:?}: {error}", self.receiver);
-                self.output.say(&self.receiver.log_entry("error", &*error), text)?;
+                self.log.say(&self.receiver.log_entry("error", &*error), text)?;
                 if began.elapsed() + pause >= DELAY_MAX {
                     self.outcome.send_replace(Outcome::Failed(error));
                 }
@@ -223,7 +223,7 @@ impl<'a> Channel<'a> {
         if count > 0 {
             let text =
                 format!("{}: delivered {count} {}", self.receiver, if count == 1 { "change" } else { "changes" });
-            self.output.say(&self.receiver.log_entry("told", count), text)?;
+            self.log.say(&self.receiver.log_entry("told", count), text)?;
         }
         Ok(())
     }

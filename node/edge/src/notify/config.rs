@@ -1,33 +1,43 @@
-//! The notifier's configuration file. It holds secrets, so errors quote none of its values.
+//! The notifier's settings: its own file, or its table in `edge.toml`. Errors quote no value, which may be a secret.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, anyhow, ensure};
 use kvarter_kit::mail::{MailServer, MailSettings};
-use kvarter_kit::text_file::secret_toml;
-use kvarter_languages::Languages;
+use kvarter_kit::part::{Fault, parse_typed};
+use kvarter_kit::text_file::{read_secret, secret_toml};
+use kvarter_languages::{Language, Languages};
 use lettre::message::Mailbox;
 use reqwest::Url;
 use serde::Deserialize;
+use toml::{Table, Value};
 
 use super::format::Format;
 use super::receiver::{Destination, Receiver, Topic};
 use super::webhook::Webhook;
 use crate::record::Severity;
 
+#[derive(Default)]
 pub struct Config {
     /// One for each webhook and each mail address.
     pub(super) receivers: Vec<Receiver>,
+    /// By the name of a receiver with a webhook: the key of its address, such as `receiver.1.webhook`.
+    pub(super) webhook_keys: BTreeMap<String, String>,
+    pub(super) mail_server: Option<Arc<MailServer>>,
     pub(super) heartbeat: Option<Webhook>,
     /// The origin of links. `None`: that which the cluster names.
     pub(super) page: Option<String>,
+    /// The files that the settings name.
+    pub(super) files: Vec<PathBuf>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Settings {
+    /// For receivers that name none.
+    language: Option<String>,
     #[serde(default)]
     receiver: Vec<ReceiverSettings>,
     mail_server: Option<MailSettings>,
@@ -45,10 +55,14 @@ struct ReceiverSettings {
     work_orders: bool,
     crew: Option<String>,
     webhook: Option<String>,
+    webhook_file: Option<PathBuf>,
     #[serde(default)]
     headers: BTreeMap<String, String>,
+    #[serde(default)]
+    header_files: BTreeMap<String, PathBuf>,
     format: Option<String>,
     routing_key: Option<String>,
+    routing_key_file: Option<PathBuf>,
     #[serde(default)]
     mail: Vec<Mailbox>,
 }
@@ -56,7 +70,8 @@ struct ReceiverSettings {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct HeartbeatSettings {
-    url: String,
+    url: Option<String>,
+    url_file: Option<PathBuf>,
 }
 
 #[derive(Deserialize)]
@@ -66,6 +81,7 @@ struct PageSettings {
 }
 
 impl Config {
+    /// Reads the notifier's own file.
     pub fn read(path: &Path, languages: Languages) -> anyhow::Result<Self> {
         let text = std::fs::read_to_string(path).with_context(|| path.display().to_string())?;
         Self::parse(&text, languages).with_context(|| path.display().to_string())
@@ -74,24 +90,110 @@ impl Config {
     pub(super) fn parse(text: &str, languages: Languages) -> anyhow::Result<Self> {
         let settings: Settings = secret_toml(text)?;
         ensure!(!settings.receiver.is_empty(), "there is no [[receiver]]: see `kvarter alarm notify --help`");
-        let mail_server = settings.mail_server.map(MailServer::new).transpose().context("[mail_server]")?.map(Arc::new);
+        Self::new(settings, languages).map_err(|faults| anyhow!("{}", faults[0].cause))
+    }
+
+    /// Reads the table of `edge.toml`, which may have no receiver.
+    pub(super) fn of_table(table: Table, languages: Languages) -> Result<Self, Vec<Fault>> {
+        // Each receiver is read alone first, since the library's errors lack the index.
+        let mut faults = Vec::new();
+        for (index, receiver) in table.get("receiver").and_then(Value::as_array).into_iter().flatten().enumerate() {
+            faults.extend(parse_typed::<ReceiverSettings>(&format!("receiver.{index}"), receiver.clone()).err());
+        }
+        if !faults.is_empty() {
+            return Err(faults);
+        }
+        Self::new(parse_typed("", Value::Table(table)).map_err(|fault| vec![fault])?, languages)
+    }
+
+    /// An error has at least one fault.
+    fn new(settings: Settings, languages: Languages) -> Result<Self, Vec<Fault>> {
+        let mut config = Self::default();
+        if let Some(mail_server) = settings.mail_server {
+            let server = MailServer::new(mail_server).context("[mail_server]");
+            let server = server.map_err(|error| vec![Fault::new("mail_server", error)])?;
+            config.files = server.files();
+            config.mail_server = Some(Arc::new(server));
+        }
+        let language = settings.language.as_ref().map_or(Ok(languages.english()), |tag| languages.find(tag));
+        let language = language.map_err(|error| vec![Fault::new("language", error)])?;
+        let mut faults = Vec::new();
         let mut names = BTreeSet::new();
-        let mut receivers = Vec::new();
-        for receiver in settings.receiver {
-            let name = receiver.name.clone();
-            let severity = receiver.severity.unwrap_or(Severity::Medium);
-            ensure!(names.insert(name.clone()), "receiver `{name}` is defined twice");
-            let context = || format!("receiver `{name}`");
-            let topic = receiver.topic().with_context(context)?;
-            let language = receiver.language.as_ref().map_or(Ok(languages.english()), |tag| languages.find(tag));
-            let language = language.with_context(context)?;
-            for destination in receiver.destinations(mail_server.as_ref()).with_context(context)? {
-                receivers.push(Receiver::new(name.clone(), severity, topic.clone(), language, destination));
+        for (index, receiver) in settings.receiver.iter().enumerate() {
+            let (key, name) = (format!("receiver.{index}"), &receiver.name);
+            if !names.insert(name) {
+                faults.push(Fault::new(&format!("{key}.name"), format!("receiver `{name}` is defined twice")));
+            } else if let Err(fault) = config.add(&key, receiver, language) {
+                faults.push(Fault::new(&format!("{key}.{}", fault.key), format!("receiver `{name}`: {}", fault.cause)));
             }
         }
-        let page = settings.page.map(|page| page.origin()).transpose().context("[page]")?;
-        let heartbeat = settings.heartbeat.map(|heartbeat| Webhook::new(&heartbeat.url, &BTreeMap::new()));
-        Ok(Self { receivers, page, heartbeat: heartbeat.transpose().context("[heartbeat]")? })
+        match settings.page.as_ref().map(PageSettings::origin).transpose() {
+            Ok(page) => config.page = page,
+            Err(error) => faults.push(Fault::new("page.address", error.context("[page]"))),
+        }
+        if let Some(Err(Fault { key, cause })) = settings.heartbeat.map(|heartbeat| config.set_heartbeat(&heartbeat)) {
+            faults.push(Fault::new(&format!("heartbeat.{key}"), format!("[heartbeat]: {cause}")));
+        }
+        if faults.is_empty() { Ok(config) } else { Err(faults) }
+    }
+
+    /// `key` is that of the receiver's table. A fault has a key within it.
+    fn add(&mut self, key: &str, settings: &ReceiverSettings, default_language: Language) -> Result<(), Fault> {
+        let name = &settings.name;
+        let topic = settings.topic()?;
+        let language = settings.language.as_ref().map_or(Ok(default_language), |tag| default_language.all().find(tag));
+        let language = language.map_err(|error| Fault::new("language", error))?;
+        let is_file_name = !name.is_empty() && !name.contains(['/', '\\', '.']);
+        require(is_file_name, "name", "its name must not be empty, nor contain `/`, `\\` or `.`")?;
+        let destinations =
+            match self.secret("webhook", settings.webhook.as_deref(), settings.webhook_file.as_deref())? {
+                Some(url) => {
+                    self.webhook_keys.insert(name.clone(), format!("{key}.{}", settings.webhook_key()));
+                    vec![self.webhook(settings, &url)?]
+                }
+                None => settings.mailboxes(self.mail_server.as_ref())?,
+            };
+        let severity = settings.severity.unwrap_or(Severity::Medium);
+        for destination in destinations {
+            self.receivers.push(Receiver::new(name.clone(), severity, topic.clone(), language, destination));
+        }
+        Ok(())
+    }
+
+    fn webhook(&mut self, settings: &ReceiverSettings, url: &str) -> Result<Destination, Fault> {
+        require(settings.mail.is_empty(), "mail", "it has both `webhook` and `mail`: make two receivers of it")?;
+        let routing_key =
+            self.secret("routing_key", settings.routing_key.as_deref(), settings.routing_key_file.as_deref())?;
+        let format =
+            Format::new(settings.format.as_deref(), routing_key).map_err(|error| Fault::new("format", error))?;
+        let mut headers = settings.headers.clone();
+        for (name, file) in &settings.header_files {
+            let is_new = headers.insert(name.clone(), self.read_file("header_files", file)?).is_none();
+            require(is_new, "header_files", &format!("header `{name}` is also in `headers`"))?;
+        }
+        let webhook = Webhook::new(url, &headers).map_err(|error| Fault::new(settings.webhook_key(), error))?;
+        Ok(Destination::Webhook { webhook: webhook.with_default_path(format.default_path()), format })
+    }
+
+    fn set_heartbeat(&mut self, settings: &HeartbeatSettings) -> Result<(), Fault> {
+        let url = self.secret("url", settings.url.as_deref(), settings.url_file.as_deref())?;
+        let url = url.ok_or_else(|| Fault::new("url", "it needs `url` or `url_file`"))?;
+        let key = if settings.url.is_some() { "url" } else { "url_file" };
+        self.heartbeat = Some(Webhook::new(&url, &BTreeMap::new()).map_err(|error| Fault::new(key, error))?);
+        Ok(())
+    }
+
+    /// The value of `key`, or the content of the file that `KEY_file` names.
+    fn secret(&mut self, key: &str, value: Option<&str>, file: Option<&Path>) -> Result<Option<String>, Fault> {
+        let Some(file) = file else { return Ok(value.map(str::to_owned)) };
+        let file_key = format!("{key}_file");
+        require(value.is_none(), key, &format!("it has both `{key}` and `{file_key}`: leave one out"))?;
+        self.read_file(&file_key, file).map(Some)
+    }
+
+    fn read_file(&mut self, key: &str, file: &Path) -> Result<String, Fault> {
+        self.files.push(file.to_owned());
+        read_secret(file).map_err(|error| Fault::new(key, error))
     }
 }
 
@@ -108,76 +210,38 @@ impl PageSettings {
 }
 
 impl ReceiverSettings {
-    fn topic(&self) -> anyhow::Result<Topic> {
+    fn topic(&self) -> Result<Topic, Fault> {
         if !self.work_orders {
-            ensure!(self.crew.is_none(), "`crew` applies only with `work_orders = true`");
+            require(self.crew.is_none(), "crew", "`crew` applies only with `work_orders = true`")?;
             return Ok(Topic::Alarms);
         }
-        ensure!(self.severity.is_none(), "work orders have no `severity`: make another receiver for alarms");
-        ensure!(self.crew.as_ref().is_none_or(|crew| !crew.trim().is_empty()), "`crew` is empty: leave it out");
+        let cause = "work orders have no `severity`: make another receiver for alarms";
+        require(self.severity.is_none(), "severity", cause)?;
+        let is_named = self.crew.as_ref().is_none_or(|crew| !crew.trim().is_empty());
+        require(is_named, "crew", "`crew` is empty: leave it out")?;
         Ok(Topic::WorkOrders { crew: self.crew.clone() })
     }
 
-    fn destinations(mut self, mail_server: Option<&Arc<MailServer>>) -> anyhow::Result<Vec<Destination>> {
-        let is_file_name = !self.name.is_empty() && !self.name.contains(['/', '\\', '.']);
-        ensure!(is_file_name, "its name must not be empty, nor contain `/`, `\\` or `.`");
-        if let Some(url) = &self.webhook {
-            ensure!(self.mail.is_empty(), "it has both `webhook` and `mail`: make two receivers of it");
-            let format = Format::new(self.format.as_deref(), self.routing_key)?;
-            let webhook = Webhook::new(url, &self.headers)?.with_default_path(format.default_path());
-            return Ok(vec![Destination::Webhook { webhook, format }]);
-        }
-        ensure!(!self.mail.is_empty(), "it needs `webhook`, or `mail` with at least one address");
-        if self.format.is_some() || self.routing_key.is_some() || !self.headers.is_empty() {
-            bail!("`format`, `routing_key` and `headers` apply only to a `webhook`");
-        }
-        let server = mail_server.context("it needs a [mail_server]")?;
-        let mut addresses = BTreeSet::new();
-        self.mail.retain(|to| addresses.insert(to.email.to_string()));
-        Ok(self.mail.into_iter().map(|to| Destination::Mail { server: Arc::clone(server), to }).collect())
+    fn webhook_key(&self) -> &'static str {
+        if self.webhook_file.is_some() { "webhook_file" } else { "webhook" }
     }
+
+    fn mailboxes(&self, mail_server: Option<&Arc<MailServer>>) -> Result<Vec<Destination>, Fault> {
+        require(!self.mail.is_empty(), "mail", "it needs `webhook`, or `mail` with at least one address")?;
+        let has_routing_key = self.routing_key.is_some() || self.routing_key_file.is_some();
+        let has_headers = !self.headers.is_empty() || !self.header_files.is_empty();
+        let is_plain = self.format.is_none() && !has_routing_key && !has_headers;
+        require(is_plain, "mail", "`format`, `routing_key` and `headers` apply only to a `webhook`")?;
+        let server = mail_server.ok_or_else(|| Fault::new("mail", "it needs a [mail_server]"))?;
+        let mut addresses = BTreeSet::new();
+        let distinct = self.mail.iter().filter(|to| addresses.insert(to.email.to_string()));
+        Ok(distinct.map(|to| Destination::Mail { server: Arc::clone(server), to: to.clone() }).collect())
+    }
+}
+
+fn require(is_met: bool, key: &str, cause: &str) -> Result<(), Fault> {
+    if is_met { Ok(()) } else { Err(Fault::new(key, cause)) }
 }
 
 #[cfg(test)]
-mod tests {
-    use kvarter_languages::test_harness::languages;
-
-    use super::super::test_harness::use_ring;
-    use super::*;
-
-    #[test]
-    fn a_wrong_configuration_is_explained_without_its_secrets() {
-        use_ring();
-        let hook = "webhook = 'https://hooks.example/s3cret'";
-        let mail = "mail = ['duty@example.org']\n[mail_server]\nfrom = 'city@example.org'";
-        let cases = [
-            (String::new(), "receiver `a`: it needs `webhook`, or `mail`"),
-            ("webhook = 'https://hooks.example/s3cret".to_owned(), "line 3: "),
-            ("webhook = 'hooks.example/s3cret'".to_owned(), "must begin with https:// or http://"),
-            ("webhook = 'http://me:s3cret@hooks.example'".to_owned(), "password would travel unencrypted"),
-            ("webhok = 'https://hooks.example/s3cret'".to_owned(), "line 3: unknown field `webhok`"),
-            (format!("{hook}\nheaders = 'Bearer s3cret'"), "line 4: invalid type: string \"…\", expected a map"),
-            (format!("{hook}\nheaders = {{ Key = \"s3cret\\n\" }}"), "header `Key` has a character"),
-            (format!("{hook}\nlanguage = 'de'"), "receiver `a`: there is no language \"de\"; there are en, da"),
-            (format!("{hook}\n[page]\naddress = 'https://k.example/open?link=s3cret'"), "[page]: `address` must"),
-            (format!("{hook}\ncrew = 'Roads'"), "only with `work_orders = true`"),
-            (format!("{hook}\nwork_orders = true\nseverity = 'high'"), "work orders have no `severity`"),
-            (format!("{hook}\nformat = 'discord'"), "`format` must be kvarter, slack, teams"),
-            (format!("{hook}\nformat = 'pagerduty'"), "needs a `routing_key`"),
-            (format!("{hook}\nrouting_key = 's3cret'"), "`routing_key` applies only to"),
-            (format!("{hook}\nmail = ['duty@example.org']"), "both `webhook` and `mail`"),
-            (format!("{hook}\n[[receiver]]\nname = 'a'\n{hook}"), "receiver `a` is defined twice"),
-            ("mail = ['duty@example.org']".to_owned(), "it needs a [mail_server]"),
-            (format!("{mail}\nserver = 'smtp://me:s3cret@mail.example'"), "password would travel unencrypted"),
-            (format!("{mail}\nserver = 'smtp://mail.example:587?tls=none'\npassword_file = 'x'"), "unencrypted"),
-            (format!("{mail}\nserver = 'smtp://mail.example?tls=yes'"), "`tls` must be required"),
-            (format!("{mail}\nserver = 'smtps://mail.example'\npassword_file = '/no/file'"), "/no/file"),
-        ];
-        for (settings, expected) in cases {
-            let error =
-                Config::parse(&format!("[[receiver]]\nname = 'a'\n{settings}"), languages()).err().expect(&settings);
-            let error = format!("{error:#}");
-            assert!(error.contains(expected) && !error.contains("s3cret"), "{settings}: {error}");
-        }
-    }
-}
+mod tests;

@@ -12,14 +12,13 @@ use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_control::resolve;
 use kvarter_conventions::{district_of_short, last_part};
 use kvarter_kit::mail::host_name;
-use kvarter_kit::output::Output;
 use kvarter_model::CITY;
 use kvarter_records::catalog::Kinds;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 use super::incidents::incident_of;
-use super::log_error;
+use super::log::Log;
 use super::watcher::Snapshot;
 use crate::record::Alarm;
 
@@ -97,7 +96,7 @@ pub(super) async fn follow(
     client: &Client,
     mut wanted: watch::Receiver<Wanted>,
     glossary: &watch::Sender<Glossary>,
-    output: Output,
+    log: Log,
 ) -> anyhow::Result<Infallible> {
     let mut refreshed: Option<Instant> = None;
     let mut is_failing = false;
@@ -118,7 +117,7 @@ pub(super) async fn follow(
         let (status, kinds, twins) = tokio::join!(status, read_kinds, read_twins(client, &names, is_refresh, glossary));
         let read = status.and(kinds).and(twins);
         match &read {
-            Err(error) if !is_failing => log_error(output, &format!("messages may lack titles: {error}"))?,
+            Err(error) if !is_failing => log.error(&format!("messages may lack titles: {error}"))?,
             _ => {}
         }
         is_failing = read.is_err();

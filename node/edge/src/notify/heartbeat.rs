@@ -3,12 +3,11 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use kvarter_kit::output::Output;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::channel::Outcome;
-use super::log_error;
+use super::log::Log;
 use super::watcher::{Outcomes, View};
 use super::webhook::Webhook;
 
@@ -20,22 +19,22 @@ pub(super) async fn run(
     monitor: Option<&Webhook>,
     mut view: watch::Receiver<View>,
     outcomes: &Outcomes<'_>,
-    output: Output,
+    log: Log,
 ) -> anyhow::Result<Infallible> {
     let Some(monitor) = monitor else { return std::future::pending().await };
     loop {
         view.changed().await?;
         let is_delivering = outcomes.iter().any(|(_, outcome)| matches!(*outcome.borrow(), Outcome::Delivered(_)));
         if view.borrow().outage.is_none() && is_delivering {
-            send(monitor, output).await?;
+            send(monitor, log).await?;
             sleep(INTERVAL).await;
         }
     }
 }
 
 /// Returns whether the monitor has accepted the request, and logs the cause if not.
-pub(super) async fn send(monitor: &Webhook, output: Output) -> std::io::Result<bool> {
+pub(super) async fn send(monitor: &Webhook, log: Log) -> std::io::Result<bool> {
     let Err(error) = monitor.get().await else { return Ok(true) };
-    log_error(output, &format!("heartbeat: not delivered: {error:#}"))?;
+    log.error(&format!("heartbeat: not delivered: {error:#}"))?;
     Ok(false)
 }

@@ -19,8 +19,9 @@ use super::channel::Outcome;
 use super::receiver::Receiver;
 use crate::record::records;
 
-const RENEWAL_S: i64 = 10;
-const LEASE_S: i64 = 30;
+const RENEWAL_S: i64 = 5;
+/// With a poll and a call to a lost node, another notifier delivers within 30 s. Earlier releases renew every 10 s.
+const LEASE_S: i64 = 20;
 /// After this time another notifier tries a receiver that fails, since the cause may be the holder's own network.
 const FAILING_TURN_S: i64 = 60;
 /// Room for texts in the record.
@@ -188,17 +189,23 @@ mod tests {
     #[test]
     fn another_notifier_takes_over_when_the_lease_expires_or_is_released() {
         let lease = held_by_a();
-        assert_eq!(lease.next("b", &Outcome::Unknown, 1_030), None);
-        assert!(lease.next("b", &Outcome::Unknown, 1_031).unwrap().is_held_by("b"));
+        assert_eq!(lease.next("b", &Outcome::Unknown, 1_020), None);
+        assert!(lease.next("b", &Outcome::Unknown, 1_021).unwrap().is_held_by("b"));
         let released = Lease { status: Some(Status::Released), ..lease };
         assert!(released.next("b", &Outcome::Unknown, 1_001).unwrap().is_held_by("b"));
     }
 
     #[test]
+    fn a_holder_of_an_earlier_release_keeps_its_lease_also_after_a_slow_poll() {
+        let (renewal_s, poll_s, slow_call_s) = (10, 2, 3);
+        assert_eq!(held_by_a().next("b", &Outcome::Unknown, 1_000 + renewal_s + poll_s + 2 * slow_call_s), None);
+    }
+
+    #[test]
     fn the_holder_writes_only_to_renew_or_to_report() {
         let lease = held_by_a();
-        assert_eq!(lease.next("a", &Outcome::Unknown, 1_009).unwrap(), lease);
-        assert_eq!(lease.next("a", &Outcome::Unknown, 1_010).unwrap().renewed_s, 1_010);
+        assert_eq!(lease.next("a", &Outcome::Unknown, 1_004).unwrap(), lease);
+        assert_eq!(lease.next("a", &Outcome::Unknown, 1_005).unwrap().renewed_s, 1_005);
         assert_eq!(lease.next("a", &Outcome::Delivered("1f".to_owned()), 1_001).unwrap().delivered, "1f");
     }
 

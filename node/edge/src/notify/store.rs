@@ -38,7 +38,9 @@ impl Store {
             match file.try_lock() {
                 Ok(()) => break,
                 Err(TryLockError::WouldBlock) if Instant::now() < deadline => sleep(LOCK_PAUSE).await,
-                Err(TryLockError::WouldBlock) => bail!("another notifier uses this directory: give each its own --dir"),
+                Err(TryLockError::WouldBlock) => {
+                    bail!("another notifier uses this directory: give each its own --dir or --state-dir")
+                }
                 Err(TryLockError::Error(error)) => return Err(error.into()),
             }
         }

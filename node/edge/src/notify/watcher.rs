@@ -7,9 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use kvarter_api::{ApiError, Client, ProfileError};
+use kvarter_api::{ApiError, Client, ConnectError, ProfileError};
 use kvarter_kit::ConnectionArguments;
-use kvarter_kit::output::Output;
 use kvarter_records::kinds::receiver::Status;
 use serde_json::json;
 use tokio::sync::watch;
@@ -20,7 +19,7 @@ use super::channel::Outcome;
 use super::glossary::{self, Glossary, Wanted};
 use super::incidents::alarms;
 use super::lease::{self, Lease, Role, leases};
-use super::log_error;
+use super::log::Log;
 use super::receiver::{Receiver, Topic};
 use super::work_orders::{self, WorkOrders};
 use crate::record::{Alarm, Severity};
@@ -59,7 +58,7 @@ pub(super) struct Watcher<'a> {
     outcomes: &'a Outcomes<'a>,
     view: watch::Sender<View>,
     glossary: &'a watch::Sender<Glossary>,
-    output: Output,
+    log: Log,
     client: Option<Client>,
     answered: Instant,
     /// The error that was logged last, so that each poll does not repeat it.
@@ -111,9 +110,9 @@ impl<'a> Watcher<'a> {
         outcomes: &'a Outcomes<'a>,
         view: watch::Sender<View>,
         glossary: &'a watch::Sender<Glossary>,
-        output: Output,
+        log: Log,
     ) -> Self {
-        Self { notifier, outcomes, view, glossary, output, client: None, answered: Instant::now(), logged: None }
+        Self { notifier, outcomes, view, glossary, log, client: None, answered: Instant::now(), logged: None }
     }
 
     /// Ends only if the client profile is unusable, or the output or `dir` cannot be written.
@@ -122,9 +121,9 @@ impl<'a> Watcher<'a> {
         self.client = Some(client.clone());
         let orders = watch::Sender::default();
         let wants_orders = self.outcomes.iter().any(|(receiver, _)| receiver.topic != Topic::Alarms);
-        let following = work_orders::follow(&client, &orders, self.output);
+        let following = work_orders::follow(&client, &orders, self.log);
         let (wanted_tx, wanted) = watch::channel(Wanted::default());
-        let looking_up = Box::pin(glossary::follow(&client, wanted, self.glossary, self.output));
+        let looking_up = Box::pin(glossary::follow(&client, wanted, self.glossary, self.log));
         let polling = async {
             loop {
                 let latest = orders.borrow().clone();
@@ -156,6 +155,7 @@ impl<'a> Watcher<'a> {
                 }
                 Some(ProfileError::Untrusted { .. }) => self.on_failure(&error.to_string())?,
                 None if error.is::<ApiError>() => self.on_failure(&error.to_string())?,
+                None if error.is::<ConnectError>() => self.on_failure(&format!("{error:#}"))?,
                 _ => return Err(error),
             }
             sleep(POLL_INTERVAL).await;
@@ -178,7 +178,9 @@ impl<'a> Watcher<'a> {
             tokio::join!(glossary::look_up(&snapshot, wanted, self.glossary), self.maintain_leases(client, &mut roles));
         match maintained {
             Ok(()) => self.logged = None,
-            Err(error) => self.log(format!("delivering without a lease, so messages may arrive twice: {error:#}"))?,
+            Err(error) => {
+                self.log_once(format!("delivering without a lease, so messages may arrive twice: {error:#}"))?
+            }
         }
         self.log_new_standby_roles(&roles)?;
         self.view.send_modify(|view| view.advance(snapshot, roles));
@@ -192,7 +194,7 @@ impl<'a> Watcher<'a> {
             let outage = Alarm::local(Alarm::OUTAGE, Severity::Critical, "cluster", description);
             self.view.send_modify(|view| view.outage = view.outage.take().or(Some(outage)));
         }
-        self.log(format!("cannot read the alarms: {error}"))
+        self.log_once(format!("cannot read the alarms: {error}"))
     }
 
     /// Adds the role for each receiver whose lease is usable, also if others fail.
@@ -243,15 +245,15 @@ impl<'a> Watcher<'a> {
         for (receiver, _) in self.outcomes {
             if is_standby(roles.get(&receiver.record)) && !is_standby(self.view.borrow().roles.get(&receiver.record)) {
                 let message = "standing by, since another notifier delivers";
-                self.output.say(&receiver.log_entry("message", message), format!("{receiver}: {message}"))?;
+                self.log.say(&receiver.log_entry("message", message), format!("{receiver}: {message}"))?;
             }
         }
         Ok(())
     }
 
-    fn log(&mut self, error: String) -> std::io::Result<()> {
+    fn log_once(&mut self, error: String) -> std::io::Result<()> {
         if self.logged.as_ref() != Some(&error) {
-            log_error(self.output, &error)?;
+            self.log.error(&error)?;
             self.logged = Some(error);
         }
         Ok(())

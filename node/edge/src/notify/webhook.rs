@@ -5,10 +5,15 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use http::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, LOCATION, RETRY_AFTER};
+use kvarter_kit::tls;
 use reqwest::redirect::Policy;
 use reqwest::{RequestBuilder, Response, StatusCode, Url};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
+const PROXY_VARIABLES: [&str; 6] = ["HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"];
 /// Longer parts of a path could be tokens.
 const WORD_BYTES_MAX: usize = 20;
 
@@ -64,6 +69,30 @@ impl Webhook {
 
     pub(super) async fn get(&self) -> anyhow::Result<()> {
         self.send(self.client.get(self.url.clone())).await
+    }
+
+    /// Connects to the host and checks its certificate. It makes no request, since any could count as a message.
+    pub(super) async fn probe(&self) -> anyhow::Result<()> {
+        let connected = timeout(PROBE_TIMEOUT, Box::pin(self.connect())).await;
+        match connected.unwrap_or_else(|elapsed| Err(elapsed.into())) {
+            Err(_) if PROXY_VARIABLES.iter().any(|name| std::env::var_os(name).is_some()) => {
+                let origin = origin(&self.url);
+                kvarter_kit::log(format_args!("{origin} is not checked, since requests may go through a proxy"));
+                Ok(())
+            }
+            connected => connected.with_context(|| format!("no connection to {}", origin(&self.url))),
+        }
+    }
+
+    async fn connect(&self) -> anyhow::Result<()> {
+        let host = self.url.host_str().expect("an HTTP address has a host").trim_matches(['[', ']']);
+        let port = self.url.port_or_known_default().expect("HTTP has a default port");
+        let tcp = TcpStream::connect((host, port)).await?;
+        if self.url.scheme() == "https" {
+            let name = host.to_owned().try_into()?;
+            tls::connector(None, None)?.connect(name, tcp).await?;
+        }
+        Ok(())
     }
 
     async fn send(&self, request: RequestBuilder) -> anyhow::Result<()> {

@@ -7,14 +7,13 @@ use std::time::Duration;
 use kvarter_api::v1::Twin;
 use kvarter_api::{Client, TwinSelection};
 use kvarter_conventions::short;
-use kvarter_kit::output::Output;
 use kvarter_records::Record;
 use kvarter_records::kinds::work_order;
 use kvarter_records::work_order::is_closed;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::log_error;
+use super::log::Log;
 use super::notice::time;
 use crate::record::{Alarm, Severity, State, WorkDetails};
 
@@ -29,7 +28,7 @@ pub(super) type WorkOrders = Option<Arc<[Alarm]>>;
 pub(super) async fn follow(
     client: &Client,
     orders: &watch::Sender<WorkOrders>,
-    output: Output,
+    log: Log,
 ) -> anyhow::Result<Infallible> {
     let mut is_failing = false;
     loop {
@@ -38,7 +37,7 @@ pub(super) async fn follow(
         match &twins {
             Ok(twins) => drop(orders.send_replace(Some(twins.iter().filter_map(read).collect()))),
             Err(_) if is_failing => {}
-            Err(error) => log_error(output, &format!("cannot read the work orders: {error}"))?,
+            Err(error) => log.error(&format!("cannot read the work orders: {error}"))?,
         }
         is_failing = twins.is_err();
         sleep(POLL_INTERVAL).await;

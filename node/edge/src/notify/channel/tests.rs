@@ -31,7 +31,7 @@ impl Setup {
     fn channel(&self) -> Channel<'_> {
         let ledger = self.store.load(&self.config.receivers).unwrap().remove(0);
         let outcome = watch::Sender::new(Outcome::Unknown);
-        Channel::new(&self.config.receivers[0], &self.store, &self.glossary, ledger, outcome, Output::new(false))
+        Channel::new(&self.config.receivers[0], &self.store, &self.glossary, ledger, outcome, Log::Part)
     }
 
     async fn poll(&self, channel: &mut Channel<'_>, alarms: &[Alarm], role: Role) -> anyhow::Result<()> {

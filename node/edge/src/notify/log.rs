@@ -1,0 +1,30 @@
+//! Where the notifier says what it has delivered, and what has failed.
+
+use std::fmt::Display;
+use std::io;
+
+use kvarter_kit::output::Output;
+use serde_json::{Value, json};
+
+#[derive(Clone, Copy)]
+pub(super) enum Log {
+    /// The standard output of `kvarter alarm notify`.
+    Command(Output),
+    /// The log that all parts of an edge process share.
+    Part,
+}
+
+impl Log {
+    pub(super) fn say(self, json: &Value, text: impl Display) -> io::Result<()> {
+        match self {
+            Self::Command(output) => output.say(json, text)?,
+            Self::Part => kvarter_kit::log(text),
+        }
+        Ok(())
+    }
+
+    /// A failure that concerns no single receiver.
+    pub(super) fn error(self, error: &str) -> io::Result<()> {
+        self.say(&json!({ "receiver": "", "error": error }), error)
+    }
+}
