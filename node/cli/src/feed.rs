@@ -5,15 +5,15 @@ mod fact;
 mod last_values;
 
 use jiff::tz::TimeZone;
-use kvarter_api::v1::{Fact, FeedFilter, FeedMessage, Gap, Position, SubscribeRequest};
-use kvarter_api::{Client, DistrictName};
-use kvarter_import::value::parse_kind_name;
+use kvarter_api::Client;
+use kvarter_api::v1::{Fact, FeedMessage, Gap, Position, SubscribeRequest};
+use kvarter_edge::archive::{ArchiveArguments, Devices};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use serde_json::json;
 
 use super::call::Call;
-use super::{json, query};
+use super::json;
 use last_values::LastValues;
 
 #[derive(Debug, clap::Subcommand)]
@@ -49,34 +49,14 @@ so. Readings that do not change the value are left out, unless --all or --json i
         limit: Option<u64>,
     },
     /// Save the feed to files, longer than the cluster keeps it, until interrupted
-    Archive(archive::ArchiveArguments),
-}
-
-/// Which devices the facts are about.
-#[derive(Debug, clap::Args)]
-pub(super) struct Devices {
-    /// Only these districts
-    #[arg(long = "district", value_name = "DISTRICT", value_parser = DistrictName::from_typed)]
-    districts: Vec<DistrictName>,
-    /// Only devices of these kinds
-    #[arg(long = "kind", value_name = "KIND", value_parser = parse_kind_name)]
-    kinds: Vec<String>,
-    /// Only devices with this label, e.g. street=Algade; repeat it for more labels, which must all match
-    #[arg(long = "label", value_name = "NAME=VALUE", value_parser = query::label)]
-    labels: Vec<(String, String)>,
-}
-
-impl Devices {
-    fn filter(self) -> anyhow::Result<FeedFilter> {
-        let labels = query::labels(&self.labels)?;
-        Ok(FeedFilter { districts: self.districts.into_iter().map(String::from).collect(), kinds: self.kinds, labels })
-    }
+    #[command(after_help = archive::HELP)]
+    Archive(ArchiveArguments),
 }
 
 impl Call for FeedCommand {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let (request, all, limit) = match self {
-            FeedCommand::Archive(arguments) => return arguments.run(client, output).await,
+            FeedCommand::Archive(arguments) => return archive::run(&arguments, client, output).await,
             FeedCommand::Watch { devices, from_beginning, cursors, all, reasons, limit } => {
                 let filter = Some(devices.filter()?);
                 let request = SubscribeRequest {

@@ -3,6 +3,9 @@
 //! One task reads the feed and one thread writes. The queue between them is bounded, so a slow disk slows the reading.
 //! The directory belongs to one town, and the positions in its files to one cluster of that town.
 
+mod arguments;
+mod part;
+
 use std::io;
 use std::path::{Path, PathBuf};
 use std::pin::{Pin, pin};
@@ -17,7 +20,9 @@ use prost_types::Timestamp;
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::history::{Archive, SealedFile, SegmentBounds};
+pub use self::arguments::{ArchiveArguments, Devices};
+pub use self::part::sort;
+use crate::history::{Archive, SealedFile, SegmentBounds, show};
 use crate::town;
 
 /// Messages that wait for the disk; each has a few thousand facts at most.
@@ -49,25 +54,40 @@ struct Archiver<'a, F> {
     on_sealed: F,
 }
 
-/// Writes the feed to `dir` until `stop` ends. An error of `on_sealed` ends it, too.
+/// Writes the feed to files until `stop` ends. An error of `on_sealed` ends it, too.
 pub async fn run(
     client: &Client,
-    dir: PathBuf,
-    mut filter: FeedFilter,
-    bounds: SegmentBounds,
+    arguments: &ArchiveArguments,
     on_sealed: impl Fn(&SealedFile) -> io::Result<()> + Clone + Send + 'static,
     stop: impl Future<Output = ()>,
 ) -> anyhow::Result<()> {
+    let mut filter = arguments.devices.filter()?;
     filter.districts.sort();
     filter.kinds.sort();
+    let dir = arguments.dir.clone();
     std::fs::create_dir_all(&dir).with_context(|| dir.display().to_string())?;
-    town::keep(client, &dir).await?;
-    let cluster = client.cluster_status().await?.cluster;
+    let starting = async {
+        town::keep(client, &dir).await?;
+        anyhow::Ok(client.cluster_status().await?.cluster)
+    };
+    let mut stop = pin!(stop);
+    let cluster = tokio::select! {
+        cluster = starting => cluster?,
+        () = &mut stop => return Ok(()),
+    };
+    let bounds = SegmentBounds { bytes: arguments.segment_bytes, age: arguments.segment_age };
     let archiver = Archiver { client, dir, filter, bounds, on_sealed };
     tokio::select! {
         ended = archiver.run(cluster, stop) => ended,
         never = log_refusals(client) => match never {},
     }
+}
+
+/// A line for people.
+pub fn sealed_text(sealed: &SealedFile) -> String {
+    let SealedFile { file, account } = sealed;
+    let path = file.path.display();
+    format!("sealed {path}: {} facts, {} gaps, up to {}", account.facts, account.gaps, show(&account.next))
 }
 
 impl<F: Fn(&SealedFile) -> io::Result<()> + Clone + Send + 'static> Archiver<'_, F> {

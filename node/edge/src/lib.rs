@@ -1,6 +1,6 @@
-//! Clients that run for long beside the nodes: the notifier ([`notify::serve`]) and the archive ([`archive::run`]).
+//! Clients that run for long beside the nodes: the notifier ([`notify::sort`]) and the archive ([`archive::sort`]).
 //!
-//! They know the cluster by its public API alone. Their arguments are in `node/cli`.
+//! They know the cluster by its public API alone. Their commands are in `node/cli`.
 
 pub mod archive;
 pub mod credential;
