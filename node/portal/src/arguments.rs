@@ -1,4 +1,4 @@
-//! The command line of `kvarter portal`.
+//! The command line of `kvarter portal`. Its options are also the keys of the table `[portal]`.
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
@@ -6,13 +6,14 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use ipnet::IpNet;
+use kvarter_kit::part::run_alone;
 use kvarter_kit::{ConnectionArguments, text_file};
 use kvarter_languages::Source;
 use kvarter_voting::Escrow;
 use url::Url;
 
-/// A flood can take no more processors than these, and one for photos, from nodes on the same machine.
-const THREADS: usize = 2;
+use crate::part::PortalPart;
+
 pub(crate) const DEFAULT_PHOTOS: &str = ".kvarter/photos";
 
 const EXAMPLES: &str = "\
@@ -36,11 +37,17 @@ Several portals can serve a town if they share --photos. A store belongs to one 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct PortalArguments {
+    #[command(flatten)]
+    connection: ConnectionArguments,
+    #[command(flatten)]
+    options: PortalOptions,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct PortalOptions {
     /// Address and port to listen on, e.g. 127.0.0.1:8080; port 0 takes a free one
     #[arg(long, value_name = "ADDRESS", env = "KVARTER_PORTAL_LISTEN", value_parser = address)]
     pub(crate) listen: SocketAddr,
-    #[command(flatten)]
-    pub(crate) connection: ConnectionArguments,
     /// Where people reach the portal, for links in mails and to photos. Default: the address of --listen
     #[arg(long, value_name = "URL", env = "KVARTER_PORTAL_PUBLIC_URL", value_parser = origin)]
     pub(crate) public_url: Option<String>,
@@ -111,11 +118,23 @@ pub struct PortalArguments {
 impl PortalArguments {
     /// Serves until a signal stops it. Needs the process's cryptography provider.
     pub fn run(self, languages: &Source) -> anyhow::Result<ExitCode> {
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(THREADS).enable_all().build()?;
-        let ended = runtime.block_on(Box::pin(crate::portal::run(self, languages.load())));
-        // A thread may still wait for standard input.
-        runtime.shutdown_background();
-        ended.map(|()| ExitCode::SUCCESS)
+        let part = PortalPart::read(self.options, languages.load());
+        let part = part.map_err(|faults| anyhow::anyhow!("{}", faults[0].cause))?;
+        run_alone(Box::new(part), self.connection).map(|()| ExitCode::SUCCESS)
+    }
+}
+
+impl PortalOptions {
+    /// Whether nobody could open its links.
+    pub(crate) fn lacks_address(&self) -> bool {
+        self.public_url.is_none() && self.listen.ip().is_unspecified()
+    }
+
+    /// The files that a start reads.
+    pub(crate) fn files(&self) -> Vec<PathBuf> {
+        let named = [&self.mail, &self.certificate, &self.key, &self.api_keys, &self.map];
+        let escrow = self.vote_escrow.as_deref().filter(|given| !given.is_empty() && !Escrow::looks_like_key(given));
+        named.into_iter().flatten().cloned().chain(escrow.map(PathBuf::from)).chain(self.login.files()).collect()
     }
 
     /// No error repeats the value, which may be the private key.

@@ -12,8 +12,9 @@ use parking_lot::Mutex;
 use prometheus::IntCounter;
 use tokio::time::Instant;
 
+use crate::Problem;
+use crate::arguments::PortalOptions;
 use crate::monitoring::Metrics;
-use crate::{PortalArguments, Problem};
 
 const CLIENT_CONNECTIONS_MAX: usize = 64;
 /// Uploads in memory; and as much again for large responses that clients have not taken yet.
@@ -90,7 +91,7 @@ pub(crate) struct Limits {
 }
 
 impl Limits {
-    pub(crate) fn new(settings: &PortalArguments, metrics: &Metrics) -> Self {
+    pub(crate) fn new(settings: &PortalOptions, metrics: &Metrics) -> Self {
         let named = |limit| Refusals::new(limit, metrics);
         let bursting = |per_second: u32| RateLimit::with_burst(per_second.into(), f64::from(per_second) * BURST_S);
         let hourly = |count: u32| RateLimit::with_burst(f64::from(count) / HOUR_S, count.into());

@@ -1,4 +1,4 @@
-//! What all requests share, and the life of the process: checks at the start, its tasks, and the stop.
+//! What all requests share, and the life of a portal: checks at the start, its tasks, and the stop.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -9,17 +9,19 @@ use kvarter_api::v1::Criticality;
 use kvarter_api::{Client, ClientConfig};
 use kvarter_kit::guard::Tokens;
 use kvarter_kit::mail::MailServer;
-use kvarter_kit::tls::KeyPair;
-use kvarter_kit::{log, stop_signal, text_file, tls};
+use kvarter_kit::part::Context;
+use kvarter_kit::{ConnectionArguments, log};
 use kvarter_languages::Languages;
 use tokio::net::TcpListener;
+use tokio_rustls::TlsAcceptor;
 
-use crate::arguments::DEFAULT_PHOTOS;
+use crate::arguments::{DEFAULT_PHOTOS, PortalOptions};
 use crate::city::City;
 use crate::departures::Editions;
 use crate::limits::Limits;
 use crate::map::Streets;
 use crate::monitoring::{self, Metrics};
+use crate::part::PortalPart;
 use crate::reports::danger::DangerWords;
 use crate::reports::mailer;
 use crate::reports::photos::sweep;
@@ -28,12 +30,14 @@ use crate::store::Store;
 use crate::town::{self, Town};
 use crate::voting::vault::Vault;
 use crate::voting::{closing, custody};
-use crate::{Language, Listed as _, PortalArguments, server};
+use crate::{Language, Listed as _, server};
 
-const ROLE: &str = "portal";
+pub(crate) const ROLE: &str = "portal";
+/// With it, an edge process keeps the portal's own twin.
+const PART_ROLE: &str = "part";
 
 pub(crate) struct Portal {
-    pub(crate) settings: PortalArguments,
+    pub(crate) settings: PortalOptions,
     pub(crate) city: City,
     pub(crate) editions: Editions,
     pub(crate) zone: TimeZone,
@@ -66,32 +70,57 @@ impl Portal {
     }
 }
 
-pub(crate) async fn run(settings: PortalArguments, languages: Languages) -> anyhow::Result<()> {
-    let default_language = languages.find(&settings.language).context("--language")?;
-    let tls = KeyPair::of(settings.certificate.as_deref(), settings.key.as_deref()).map(tls::acceptor).transpose()?;
-    let streets = settings.map.as_deref().map(Streets::read).transpose()?;
-    let mail = settings.mail.as_deref().map(mailer::server).transpose()?;
-    let api_keys = settings
-        .api_keys
-        .as_deref()
-        .map(|file| Tokens::parse(&text_file::read(file)?))
-        .transpose()
-        .context("--api-keys")?;
-    let escrow = settings.escrow()?;
+/// A portal that has passed its checks, and answers nobody yet.
+struct Started {
+    portal: Arc<Portal>,
+    client: Client,
+    listener: TcpListener,
+    admin_listener: Option<TcpListener>,
+    tls: Option<TlsAcceptor>,
+    local_url: String,
+}
+
+pub(crate) async fn run(part: PortalPart, context: Context) -> anyhow::Result<()> {
+    let started = context.stop.run_until_cancelled(Box::pin(start(part, &context.connection))).await;
+    let Some(Started { portal, client, listener, admin_listener, tls, local_url }) = started.transpose()? else {
+        return Ok(());
+    };
+    let stop = async {
+        tokio::select! {
+            () = context.stop.cancelled() => {}
+            () = end_of_stdin(), if portal.settings.stop_with_stdin => {}
+        }
+    };
+    log(format_args!("listening on {local_url}"));
+    tokio::select! {
+        () = server::serve(Arc::clone(&portal), listener, tls, stop) => Ok(()),
+        never = monitoring::serve(admin_listener, &portal.metrics) => match never {},
+        never = mailer::run(&portal) => match never {},
+        never = town::watch(&portal) => match never {},
+        never = town::heed_refusals(&portal, &client) => match never {},
+        never = Box::pin(custody::run(&portal)) => match never {},
+        never = Box::pin(closing::run(&portal)) => match never {},
+        never = Box::pin(sweep::run(&portal)) => match never {},
+        never = context.connection.follow_certificate(&client) => match never {},
+    }
+}
+
+async fn start(part: PortalPart, connection: &ConnectionArguments) -> anyhow::Result<Started> {
+    let PortalPart { settings, languages, default_language, tls, streets, mail, api_keys, escrow, identity_provider } =
+        part;
     let store = Arc::new(open_store(&settings)?);
     let takes_photos = store.is_open() && !settings.no_photos;
-    let identity_provider = settings.login.provider()?;
     let listener = bind(settings.listen).await?;
     let admin_listener = match settings.admin_listen {
         Some(address) => Some(bind(address).await?),
         None => None,
     };
     let local_url = format!("{}://{}", if tls.is_some() { "https" } else { "http" }, listener.local_addr()?);
-    if settings.public_url.is_none() && settings.listen.ip().is_unspecified() {
+    if settings.lacks_address() {
         anyhow::ensure!(mail.is_none(), "--mail needs --public-url, for the links in the mails");
         log(format_args!("warning: links will begin with {local_url}, which nobody can open: set --public-url"));
     }
-    let client = connect(&settings).await?;
+    let client = connect(connection).await?;
     let status = client.cluster_status().await?;
     client.keep_to_town(status.town_id());
     let zone = &status.time_zone;
@@ -117,29 +146,11 @@ pub(crate) async fn run(settings: PortalArguments, languages: Languages) -> anyh
         settings,
     });
     town::claim_store(&portal).await?;
-    let signal = stop_signal().context("cannot install signal handlers")?;
-    let stop = async {
-        tokio::select! {
-            () = signal => {}
-            () = end_of_stdin(), if portal.settings.stop_with_stdin => {}
-        }
-    };
-    log(format_args!("listening on {local_url}"));
-    tokio::select! {
-        () = server::serve(Arc::clone(&portal), listener, tls, stop) => Ok(()),
-        never = monitoring::serve(admin_listener, &portal.metrics) => match never {},
-        never = mailer::run(&portal) => match never {},
-        never = town::watch(&portal) => match never {},
-        never = town::heed_refusals(&portal, &client) => match never {},
-        never = Box::pin(custody::run(&portal)) => match never {},
-        never = Box::pin(closing::run(&portal)) => match never {},
-        never = Box::pin(sweep::run(&portal)) => match never {},
-        never = portal.settings.connection.follow_certificate(&client) => match never {},
-    }
+    Ok(Started { portal, client, listener, admin_listener, tls, local_url })
 }
 
 /// A portal that was not asked to store photos also runs on a disk that it cannot write.
-fn open_store(settings: &PortalArguments) -> anyhow::Result<Store> {
+fn open_store(settings: &PortalOptions) -> anyhow::Result<Store> {
     match Store::open(&settings.photos).with_context(|| format!("--photos {} cannot be used", settings.photos)) {
         Err(error) if settings.no_photos || settings.photos == DEFAULT_PHOTOS => {
             log(format_args!("warning: reports can have no photos, and nobody can vote: {error:#}"));
@@ -154,8 +165,8 @@ async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
 }
 
 /// A client whose calls a busy cluster refuses before all others.
-async fn connect(settings: &PortalArguments) -> anyhow::Result<Client> {
-    let config = settings.connection.connect().await?.config().clone();
+async fn connect(connection: &ConnectionArguments) -> anyhow::Result<Client> {
+    let config = connection.connect().await?.config().clone();
     let client = Client::connect(ClientConfig { criticality: Criticality::Low, ..config }).await?;
     let caller = client.caller().await?;
     let subject = &caller.subject;
@@ -166,7 +177,7 @@ async fn connect(settings: &PortalArguments) -> anyhow::Result<Client> {
         "the role of {subject} does not cover all reports, which are in the district `city`: \
          run `kvarter role grant {ROLE} {subject}` without a district, kind or label"
     );
-    if caller.bindings.iter().any(|binding| binding.role != ROLE) {
+    if caller.bindings.iter().any(|binding| binding.role != ROLE && binding.role != PART_ROLE) {
         log(format_args!("warning: {subject} has more rights than a portal needs; see `kvarter portal --help`"));
     }
     Ok(client)

@@ -5,9 +5,11 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use anyhow::Context as _;
 use axum::body::Body;
 use bytes::Bytes;
 use kvarter_conventions::portal_store::{self, TOWN, VOTES};
+use kvarter_kit::part::place::try_writing;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
@@ -39,8 +41,7 @@ impl Store {
     /// `place` is a directory or a URL. The settings of an object store come from the environment.
     pub(crate) fn open(place: &str) -> anyhow::Result<Self> {
         let files: Box<dyn ObjectStore> = if let Ok(url) = Url::parse(place) {
-            let (store, prefix) = object_store::parse_url_opts(&url, std::env::vars())?;
-            Box::new(PrefixStore::new(store, prefix))
+            remote(&url)?
         } else {
             std::fs::create_dir_all(place)?;
             // Fails now if the directory cannot be written.
@@ -50,6 +51,25 @@ impl Store {
             Box::new(LocalFileSystem::new_with_prefix(place)?.with_fsync(true))
         };
         Ok(Self { files: Some(files), ..Self::absent(place) })
+    }
+
+    /// Reads who owns the store, and changes nothing. `None`: it does not exist yet, or does not say.
+    pub(crate) async fn probe(place: &str) -> anyhow::Result<Option<Ownership>> {
+        let files: Box<dyn ObjectStore> = if let Ok(url) = Url::parse(place) {
+            remote(&url)?
+        } else {
+            let directory = std::path::Path::new(place);
+            try_writing(directory)?;
+            if !directory.exists() {
+                return Ok(None);
+            }
+            Box::new(LocalFileSystem::new_with_prefix(directory)?)
+        };
+        // The other calls only log their errors.
+        let votes = timeout(TIMEOUT, files.list_with_delimiter(Some(&Path::from(VOTES)))).await;
+        votes.with_context(|| format!("{place} does not answer"))??;
+        let store = Self { files: Some(files), ..Self::absent(place) };
+        Ok(store.ownership().await.ok())
     }
 
     /// One that could not be opened.
@@ -152,6 +172,11 @@ impl Store {
         self.log.warn(format_args!("the store of --photos fails: {cause}"));
         Problem::Unavailable
     }
+}
+
+fn remote(url: &Url) -> anyhow::Result<Box<dyn ObjectStore>> {
+    let (store, prefix) = object_store::parse_url_opts(url, std::env::vars())?;
+    Ok(Box::new(PrefixStore::new(store, prefix)))
 }
 
 async fn if_present<T>(call: impl Future<Output = object_store::Result<T>>) -> object_store::Result<Option<T>> {

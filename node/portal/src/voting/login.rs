@@ -51,6 +51,10 @@ fn scopes(text: &str) -> Result<String, &'static str> {
 }
 
 impl VoterLoginArguments {
+    pub(crate) fn files(&self) -> Vec<PathBuf> {
+        self.oidc_client_secret_file.iter().chain(&self.oidc_ca).cloned().collect()
+    }
+
     pub(crate) fn provider(&self) -> anyhow::Result<Option<Provider>> {
         let Some((issuer, client_id)) = self.oidc_issuer.clone().zip(self.oidc_client_id.clone()) else {
             return Ok(None);
