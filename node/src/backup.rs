@@ -1,4 +1,8 @@
 //! `kvarter backup` and `kvarter check-backup`: stores a town's data in a safe place, and checks what is stored.
+//! `part` takes the same backups regularly, for `kvarter edge`.
+
+mod part;
+mod schedule;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -14,6 +18,8 @@ use kvarter_server::backup::{
     Contents, Progress, Recovery, Retention, TakeOptions, Taken, Vault, Wanted, moment, take, time,
 };
 use serde_json::{Value as Json, json};
+
+pub(crate) use self::part::sort;
 
 /// Where backups are, and how they are sealed.
 #[derive(Debug, clap::Args)]
@@ -63,6 +69,19 @@ pub(super) struct BackupArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
     #[command(flatten)]
+    options: BackupOptions,
+    /// Copy everything again, and at once delete all that no kept backup needs
+    #[arg(long)]
+    full: bool,
+    /// Print JSON
+    #[arg(long)]
+    json: bool,
+}
+
+// Also the keys of the table `[backup]`.
+#[derive(Debug, clap::Args)]
+struct BackupOptions {
+    #[command(flatten)]
     place: Place,
     /// Also copy photos, results of votes and sealed keys from here: the --photos of `kvarter portal`
     #[arg(long, value_name = "PLACE")]
@@ -76,12 +95,6 @@ pub(super) struct BackupArguments {
     /// Instead, keep only the newest N backups of this cluster
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     keep: Option<u32>,
-    /// Copy everything again, and at once delete all that no kept backup needs
-    #[arg(long)]
-    full: bool,
-    /// Print JSON
-    #[arg(long)]
-    json: bool,
 }
 
 impl BackupArguments {
@@ -91,26 +104,13 @@ impl BackupArguments {
 
     async fn back_up(&self, client: &Client, output: Output) -> anyhow::Result<ExitCode> {
         kvarter_kit::warn_of_admin(client, "a backup", "backup").await;
-        let place = &self.place.place;
-        let now_us = Ports::system().clock.now().0;
-        let taken = Box::pin(self.take(client, now_us)).await;
-        let missing_parts = taken.iter().flat_map(|taken| taken.contents.missing_parts()).map(str::to_owned).collect();
-        // A node of an earlier release would take any time for that of a backup.
-        let begin_time = taken.is_ok().then(|| timestamp(now_us));
-        let outcome = NoteBackupRequest { begin_time, missing_parts, failed: taken.is_err() };
-        let noted = client.note_backup_outcome(outcome).await;
-        let Taken { contents, added, has_failed_part } = taken?;
-        if let Err(error) = noted {
-            note(format_args!("warning: the cluster could not record the backup: {error:#}"));
-        }
+        let (began_us, taken) = Box::pin(self.options.back_up(client, self.full, |line| note(line))).await?;
         let text = format!(
-            "backup of {} in {place}: {} bytes, {} of them new (states copied in full: {})\n\
-             The files of earlier backups are not read again; `kvarter check-backup` verifies them.\n{contents}",
-            time(now_us),
-            contents.bytes,
-            added.bytes,
-            added.states
+            "{}\nThe files of earlier backups are not read again; `kvarter check-backup` verifies them.\n{}",
+            summary(&self.options.place.place, began_us, &taken),
+            taken.contents
         );
+        let Taken { contents, added, has_failed_part } = taken;
         let mut json = contents_json(&contents);
         json["pieces"] = added.pieces.into();
         json["states"] = added.states.into();
@@ -118,14 +118,52 @@ impl BackupArguments {
         output.say(&json, text)?;
         Ok(if has_failed_part { ExitCode::FAILURE } else { ExitCode::SUCCESS })
     }
+}
 
-    async fn take(&self, client: &Client, now_us: i64) -> anyhow::Result<Taken> {
+impl BackupOptions {
+    /// Takes one backup, notes its outcome in the cluster, and returns the time of its beginning. `show` gets progress.
+    async fn back_up(&self, client: &Client, is_whole: bool, show: fn(&str)) -> anyhow::Result<(i64, Taken)> {
+        let now_us = Ports::system().clock.now().0;
+        let taken = match Box::pin(self.take(client, now_us, is_whole, show)).await {
+            Ok(taken) => taken,
+            Err(error) => {
+                note_failure(client).await;
+                return Err(error);
+            }
+        };
+        let missing_parts = taken.contents.missing_parts().into_iter().map(str::to_owned).collect();
+        let outcome = NoteBackupRequest { begin_time: Some(timestamp(now_us)), missing_parts, failed: false };
+        if let Err(error) = client.note_backup_outcome(outcome).await {
+            show(&format!("warning: the cluster could not record the backup: {error:#}"));
+        }
+        Ok((now_us, taken))
+    }
+
+    async fn take(&self, client: &Client, now_us: i64, is_whole: bool, show: fn(&str)) -> anyhow::Result<Taken> {
         let vault = Vault::open(&self.place.place, self.place.key_file.as_deref())?;
         let retention = Retention { days: self.keep_days, count: self.keep.map(|count| count as usize) };
         let portal_store = self.portal_store.clone();
-        let options = TakeOptions { retention, is_whole: self.full, portal_store, included: self.include.clone() };
-        take(client, &vault, now_us, &options, &Progress::new(|line| note(line))).await
+        let options = TakeOptions { retention, is_whole, portal_store, included: self.include.clone() };
+        take(client, &vault, now_us, &options, &Progress::new(show)).await
     }
+}
+
+async fn note_failure(client: &Client) {
+    // A node of an earlier release would take any time for that of a backup.
+    let outcome = NoteBackupRequest { begin_time: None, missing_parts: Vec::new(), failed: true };
+    // The caller reports the failure, which is often that the cluster does not answer.
+    drop(client.note_backup_outcome(outcome).await);
+}
+
+fn summary(place: &str, began_us: i64, taken: &Taken) -> String {
+    let Taken { contents, added, .. } = taken;
+    format!(
+        "backup of {} in {place}: {} bytes, {} of them new (states copied in full: {})",
+        time(began_us),
+        contents.bytes,
+        added.bytes,
+        added.states
+    )
 }
 
 #[derive(Debug, clap::Args)]
