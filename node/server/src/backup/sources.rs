@@ -172,6 +172,10 @@ fn find_settings(path: &Path, above: &mut Vec<PathBuf>, files: &mut Vec<File>) -
         let mut entries = std::fs::read_dir(path).with_context(named)?.collect::<Result<Vec<_>, _>>()?;
         // A link may lead nowhere.
         entries.retain(|entry| !matches!(entry.path().try_exists(), Ok(false)));
+        // In a volume of Kubernetes, each file is a link into a directory whose name changes.
+        if path.join("..data").is_symlink() {
+            entries.retain(|entry| !entry.file_name().as_encoded_bytes().starts_with(b".."));
+        }
         entries.sort_by_key(std::fs::DirEntry::file_name);
         above.push(real);
         entries.iter().try_for_each(|entry| find_settings(&entry.path(), above, files))?;
@@ -235,5 +239,19 @@ mod tests {
         find_settings(&root, &mut Vec::new(), &mut files).unwrap();
         let paths: Vec<_> = files.iter().map(|file| Path::new("/").join(&file.path)).collect();
         assert_eq!(paths, [root.join("node.key"), root.join("tls.key")]);
+    }
+
+    #[test]
+    fn a_file_in_a_volume_of_kubernetes_is_found_once() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path().canonicalize().unwrap();
+        std::fs::create_dir(root.join("..2026_12_18")).unwrap();
+        std::fs::write(root.join("..2026_12_18/edge.toml"), "").unwrap();
+        std::os::unix::fs::symlink("..2026_12_18", root.join("..data")).unwrap();
+        std::os::unix::fs::symlink("..data/edge.toml", root.join("edge.toml")).unwrap();
+        let mut files = Vec::new();
+        find_settings(&root, &mut Vec::new(), &mut files).unwrap();
+        let paths: Vec<_> = files.iter().map(|file| Path::new("/").join(&file.path)).collect();
+        assert_eq!(paths, [root.join("edge.toml")]);
     }
 }
