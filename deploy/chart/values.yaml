@@ -68,6 +68,56 @@ monitoring:
 # A ConfigMap for each language that the town adds or rewords, as node/docs/guide/languages.md explains, e.g. {de: texts-de}.
 languages: {}
 
+# Connectors, the notifier, the portal, the archive and backups, from the edge.toml of node/docs/guide/edge.md. The pods' directory
+# /etc/kvarter/edge has that file, `files`, and in secrets/ the keys and the entries of `secrets`.
+edge:
+  # The content of edge.toml: --set-file edge.config=edge.toml. The chart replaces the endpoints and the authority of its [cluster].
+  # A change restarts only the parts that it concerns. Empty: there is no edge.
+  config: ""
+  # The files that it names, by their relative paths: --set-file 'edge.files.bins\.yaml=bins.yaml'. They are in ConfigMaps.
+  files: {}
+  # Secrets with passwords, tokens and certificates. Their entries are the files secrets/{entry}.
+  secrets: []
+  # A Secret with connect.key, notifier.key, portal.key, archive.key and backup.key, from which the parts' tokens are derived.
+  # Empty: the chart creates the Secret {release}-edge-keys, which outlives the release.
+  keys: ""
+  # A Secret whose entries are variables for object stores: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, …
+  env: ""
+  # Claims by the paths at which all pods mount them, for parts with `shared = true`, e.g. {/srv/backups: backups}. Create them with the
+  # access mode ReadWriteMany.
+  volumes: {}
+  # For each part that listens, a Service {release}-edge-{name}. `portal` and `portal-admin` lead to the pods that run the portal.
+  services: {}
+    # os2iot:
+    #   # That of `listen = "0.0.0.0:8090"`, and that of the Service.
+    #   port: 8090
+    #   type: ClusterIP
+    #   # Who may connect, as `from` of a NetworkPolicy. Empty: everybody, or `allowed.monitoring` for `portal-admin`.
+    #   allowed: []
+    #   # As for the page. A change of the host of `portal` restarts the nodes one after the other.
+    #   ingress: {host: os2iot.town.example}
+    #   # Only this pod, for a part with `servers`.
+    #   server: kvarter-edge-0
+  # The pods are the servers {release}-edge-0, {release}-edge-1, …
+  replicas: 3
+  # Of each pod's own volume, /var/lib/kvarter-edge. It cannot be changed later.
+  storageSize: 2Gi
+  # Empty: 1 GiB of memory.
+  resources: {}
+  # true: the enrolment removes the roles and twins of parts that the file no longer has.
+  prune: false
+  portal:
+    # true: the portal runs in the pods {release}-edge-portal-0, …, which have only its key and what is named here.
+    apart: false
+    secrets: []
+    env: ""
+    volumes: {}
+    replicas: 2
+    storageSize: 2Gi
+    resources: {}
+
+# `alarms`, `connectors`, `portal` and `backup.to` run parts without `edge`, each in pods of its own.
+
 # Two notifiers on different machines send alarms by webhook and e-mail, as node/docs/guide/notifications.md explains.
 alarms:
   # Secret with receivers.toml, and with the files that it names in /etc/kvarter, such as mail-password. Empty: nobody is notified.

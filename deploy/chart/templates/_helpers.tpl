@@ -71,6 +71,16 @@ rules:
 {{ .Values.portal.photos | default "/data/photos" }}
 {{- end }}
 
+{{- define "kvarter.portalAnnotations" -}}
+nginx.ingress.kubernetes.io/proxy-body-size: 32m
+nginx.ingress.kubernetes.io/enable-access-log: "false"
+{{- end }}
+
+{{- /* Whether backups are taken: by the CronJob, or by the edge. */}}
+{{- define "kvarter.takesBackups" -}}
+{{ if or .Values.backup.to (include "kvarter.edgeHas" (dict "context" . "table" "backup")) }}yes{{ end }}
+{{- end }}
+
 {{- define "kvarter.peer" -}}
 {{ include "kvarter.name" . }}-nodes.{{ .Release.Namespace }}.svc
 {{- end }}

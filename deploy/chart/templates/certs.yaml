@@ -8,6 +8,7 @@ spec:
       serviceAccountName: {{ include "kvarter.name" . }}-certs
       restartPolicy: OnFailure
       containers:
+      {{- if not (include "kvarter.certManager" .) }}
       - name: certs
         {{- include "kvarter.container" (dict "context" .) | nindent 8 }}
         args:
@@ -20,8 +21,15 @@ spec:
         {{- range splitList " " (include "kvarter.clients" .) }}
         - --client={{ . }}
         {{- end }}
+      {{- end }}
+      {{- with include "kvarter.edgeOwnKeys" . }}
+      - name: keys
+        {{- include "kvarter.container" (dict "context" $) | nindent 8 }}
+        args: {{ concat (list "kubernetes" "keys" (printf "--secret=%s" .)) (splitList " " (include "kvarter.edgeSorts" $)) | toJson }}
+      {{- end }}
 {{- end }}
-{{- if not (include "kvarter.certManager" .) }}
+{{- $hasOwnCertificates := not (include "kvarter.certManager" .) }}
+{{- if or $hasOwnCertificates (include "kvarter.edgeOwnKeys" .) }}
 {{- $name := include "kvarter.name" . }}
 {{- $job := include "kvarter.certs" . }}
 # Makes what is missing, at once and then each night, and renews what two thirds of its time are over. The Secrets outlive the release, as volumes do.
@@ -30,6 +38,7 @@ apiVersion: batch/v1
 kind: Job
 metadata: {{ include "kvarter.metadata" (dict "context" . "suffix" (printf "certs-%s" (sha256sum $job | trunc 8))) | nindent 2 }}
 {{- $job }}
+{{- if $hasOwnCertificates }}
 ---
 apiVersion: {{ include "kvarter.cron" . }}
 kind: CronJob
@@ -38,6 +47,7 @@ spec:
   schedule: 17 3 * * *
   concurrencyPolicy: Forbid
   jobTemplate: {{- $job | nindent 4 }}
+{{- end }}
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -52,10 +62,15 @@ rules:
   resources: [secrets]
   verbs: [get, update]
   resourceNames:
+  {{- if $hasOwnCertificates }}
   - {{ $name }}-authority
   - {{ $name }}-node
   {{- range splitList " " (include "kvarter.clients" .) }}
   - {{ $name }}-client-{{ . }}
+  {{- end }}
+  {{- end }}
+  {{- with include "kvarter.edgeOwnKeys" . }}
+  - {{ . }}
   {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

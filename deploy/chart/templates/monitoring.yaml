@@ -13,8 +13,11 @@ kind: PrometheusRule
 metadata: {{ include "kvarter.metadata" (dict "context" . "labels" $labels.labels) | nindent 2 }}
 spec:
   {{- .Files.Get "files/alerts.yaml" | replace "RELEASE" .Release.Namespace | nindent 2 }}
-  {{- if .Values.backup.to }}
+  {{- if include "kvarter.takesBackups" . }}
   {{- .Files.Get "files/backup-alert.yaml" | replace "AGE_MAX" (mul 60 .Values.backup.ageMaxMinutes | toString) | nindent 2 }}
+  {{- if not .Values.backup.to }}
+          For the edge's backups, `kvarter cluster status` shows the last failure of the part `backup`.
+  {{- end }}
   {{- end }}
 ---
 apiVersion: v1

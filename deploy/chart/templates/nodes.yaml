@@ -45,7 +45,7 @@ spec:
         {{- with (.Values.ingress | default dict).host }}
         - {name: KVARTER_NODE__PAGE__ADDRESS, value: "{{ . }}:443"}
         {{- end }}
-        {{- with (.Values.portal | default dict).host }}
+        {{- with or (.Values.portal | default dict).host (dig "services" "portal" "ingress" "host" "" (.Values.edge | default dict)) }}
         - {name: KVARTER_NODE__PAGE__PORTAL_URL, value: "https://{{ . }}"}
         {{- end }}
         {{- /* Only on request: programs from before roles refuse the setting. */}}

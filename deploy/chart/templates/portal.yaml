@@ -71,7 +71,7 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata: {{ $metadata }}
   # By default, ingress-nginx refuses photos of more than 1 MB, and logs the secrets in links.
-  annotations: {{ merge (dict) ($ingress.annotations | default dict) (dict "nginx.ingress.kubernetes.io/proxy-body-size" "32m" "nginx.ingress.kubernetes.io/enable-access-log" "false") | toJson }}
+  annotations: {{ merge (dict) ($ingress.annotations | default dict) (include "kvarter.portalAnnotations" . | fromYaml) | toJson }}
 spec:
   {{- include "kvarter.ingress" (merge (dict "host" $portal.host "service" $name "port" "http") $ingress) | nindent 2 }}
 {{- end }}
