@@ -5,7 +5,11 @@
 pub mod archive;
 pub mod credential;
 pub mod history;
+mod keeper;
+mod lease;
 pub mod notify;
 pub mod plan;
 pub mod record;
+pub mod supervisor;
 mod town;
+pub mod twin;

@@ -1,0 +1,282 @@
+//! The actor of one part: keeps its lease, starts and stops its thread, and restarts it. Start at [`Keeper::step`].
+//!
+//! It never waits. Calls run in tasks that send it their answers, and it polls the part's thread. So neither a silent
+//! cluster nor a blocked part delays it.
+
+mod restarts;
+mod thread;
+mod twin_client;
+
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kvarter_kit::part::Placement;
+use kvarter_kit::{log, random};
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+use self::restarts::Restarts;
+use self::thread::PartThread;
+pub(crate) use self::thread::Slot;
+use self::twin_client::TwinClient;
+use crate::lease::{Answer, Intent, LOSS_GRACE, Lease, TERM};
+use crate::plan::PlannedPart;
+
+/// Between two steps without another cause. The end of a term has its own timer, in the part's thread.
+const TICK: Duration = Duration::from_millis(250);
+/// Time for a part to end in a planned stop.
+const STOP_GRACE: Duration = Duration::from_secs(10);
+/// A call that a part began before it was enrolled fails within this time.
+const ENROLMENT_GRACE: Duration = Duration::from_secs(10);
+
+pub(crate) enum KeeperMessage {
+    Tick,
+    Answered(Answer),
+    /// Restarts the part with other settings, and keeps its lease. It must run everywhere if, and only if, it did so far.
+    Replace(Box<PlannedPart>),
+    /// Stops the part, frees its lease, and ends the actor.
+    Leave,
+}
+
+pub(crate) struct KeeperActor;
+
+pub(crate) struct Keeper {
+    myself: ActorRef<KeeperMessage>,
+    part: PlannedPart,
+    slot: Slot,
+    thread: Option<PartThread>,
+    restarts: Restarts,
+    lease: Lease,
+    /// It holds the lease, but its term was over at the last step.
+    has_lapsed: bool,
+    client: Arc<TwinClient>,
+    access: Access,
+    /// Earlier failures are not stored in the twin. `None` before the cluster has accepted a write.
+    counted_from: Option<Instant>,
+    is_leaving: bool,
+    /// The next tick, and the call that has no answer yet.
+    tasks: JoinSet<()>,
+}
+
+/// What the cluster does with the part's credential.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Access {
+    Unknown,
+    Granted,
+    Refused,
+    Unreachable,
+}
+
+pub(crate) fn is_everywhere(part: &PlannedPart) -> bool {
+    part.needs.placement == Placement::Everywhere
+}
+
+impl Actor for KeeperActor {
+    type Msg = KeeperMessage;
+    type State = Keeper;
+    /// With the name of this server.
+    type Arguments = (PlannedPart, Slot, String);
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<KeeperMessage>,
+        (part, slot, server): Self::Arguments,
+    ) -> Result<Keeper, ActorProcessingErr> {
+        myself.send_message(KeeperMessage::Tick)?;
+        Ok(Keeper {
+            lease: Lease::new(format!("{:016x}", random()), &server, is_everywhere(&part), Instant::now()),
+            client: Arc::new(TwinClient::new(&part)),
+            myself,
+            part,
+            slot,
+            thread: None,
+            restarts: Restarts::default(),
+            has_lapsed: false,
+            access: Access::Unknown,
+            counted_from: None,
+            is_leaving: false,
+            tasks: JoinSet::new(),
+        })
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<KeeperMessage>,
+        message: KeeperMessage,
+        keeper: &mut Keeper,
+    ) -> Result<(), ActorProcessingErr> {
+        while let Some(ended) = keeper.tasks.try_join_next() {
+            ended?;
+        }
+        let now = Instant::now();
+        match message {
+            KeeperMessage::Tick => keeper.send_later(async {
+                sleep(TICK).await;
+                KeeperMessage::Tick
+            }),
+            KeeperMessage::Answered(answer) => keeper.on_answer(answer, now),
+            KeeperMessage::Replace(part) => {
+                keeper.stop_thread(STOP_GRACE, now);
+                keeper.client = Arc::new(TwinClient::new(&part));
+                keeper.restarts = Restarts::default();
+                keeper.part = *part;
+            }
+            KeeperMessage::Leave => {
+                keeper.stop_thread(STOP_GRACE, now);
+                keeper.is_leaving = true;
+            }
+        }
+        keeper.step(now);
+        if keeper.has_left() {
+            myself.stop(None);
+        }
+        Ok(())
+    }
+}
+
+impl Keeper {
+    fn step(&mut self, now: Instant) {
+        self.log_lapse(now);
+        // Before a stop, so that a deposed part can tell it from a planned one.
+        if let Some(thread) = &self.thread {
+            thread.set_term_end(self.lease.term_end());
+        }
+        if !self.may_go_on(now) {
+            self.stop_thread(LOSS_GRACE, now);
+        }
+        self.poll_thread(now);
+        if self.intent(now) == Intent::Acquire && self.may_start(now) {
+            self.start_thread(now);
+        }
+        let is_failing = self.thread.is_none() && (self.restarts.has_failed(now) || self.slot.is_taken());
+        if let Some(call) = self.lease.next_call(self.intent(now), is_failing, now, wall_s()) {
+            let client = Arc::clone(&self.client);
+            self.send_later(async move { KeeperMessage::Answered(client.call(call).await) });
+        }
+    }
+
+    fn intent(&self, now: Instant) -> Intent {
+        if self.thread.is_some() || self.slot.is_taken() {
+            Intent::Keep
+        } else if self.is_leaving {
+            Intent::Leave
+        } else {
+            self.restarts.intent(now)
+        }
+    }
+
+    fn may_start(&self, now: Instant) -> bool {
+        self.lease.may_write(now) && matches!(self.access, Access::Granted | Access::Unreachable)
+    }
+
+    fn may_go_on(&self, now: Instant) -> bool {
+        match self.part.needs.placement {
+            Placement::Once => self.lease.may_write(now),
+            Placement::OnceWithHandBack => self.lease.is_holder(),
+            // It may have started while the cluster was out of reach, and now turns out not to be enrolled.
+            Placement::Everywhere => self.access != Access::Refused || self.counted_from.is_some(),
+        }
+    }
+
+    /// A lease that cannot be freed expires.
+    fn has_left(&self) -> bool {
+        let cannot_free = self.slot.is_taken() || matches!(self.access, Access::Refused | Access::Unreachable);
+        self.is_leaving && self.thread.is_none() && (cannot_free || self.lease.has_left())
+    }
+
+    fn start_thread(&mut self, now: Instant) {
+        self.restarts.on_start(now);
+        match PartThread::start(&self.part, &self.slot, self.lease.term_end()) {
+            Ok(thread) => {
+                self.thread = Some(thread);
+                self.log("started");
+            }
+            Err(error) => self.on_failure(&format!("{error:#}"), now),
+        }
+    }
+
+    fn stop_thread(&self, grace: Duration, now: Instant) {
+        if let Some(thread) = &self.thread {
+            thread.stop(now + grace);
+        }
+    }
+
+    fn poll_thread(&mut self, now: Instant) {
+        let Some(ended) = self.thread.as_mut().and_then(|thread| thread.poll_end(now)) else { return };
+        self.thread = None;
+        match ended {
+            Ok(()) => self.log("stopped"),
+            Err(cause) => self.on_failure(&cause, now),
+        }
+    }
+
+    fn on_failure(&mut self, cause: &str, now: Instant) {
+        self.restarts.on_failure(self.lease.has_standby(now), now, random());
+        if self.access != Access::Refused && self.counted_from.is_some_and(|from| now >= from) {
+            self.lease.on_failure(cause, wall_s());
+        }
+        self.log(format_args!("failed: {cause}"));
+        if self.intent(now) == Intent::Yield {
+            self.log("keeps failing here, so a standby may try it");
+        }
+    }
+
+    fn on_answer(&mut self, answer: Answer, now: Instant) {
+        match &answer {
+            Answer::Written { .. } => self.on_granted(now),
+            Answer::Refused(cause) if self.access != Access::Refused => {
+                self.access = Access::Refused;
+                self.log(format_args!("is not enrolled ({cause}): run `kvarter edge enrol`"));
+            }
+            Answer::Failed(cause) if self.access != Access::Unreachable => {
+                self.access = Access::Unreachable;
+                self.log(format_args!("waits for the cluster ({cause}); if that lasts, run `kvarter edge check`"));
+            }
+            Answer::Read(_) | Answer::Conflict | Answer::Refused(_) | Answer::Failed(_) => {}
+        }
+        if let Some(line) = self.lease.on_answer(answer, now) {
+            self.log(line);
+        }
+    }
+
+    fn on_granted(&mut self, now: Instant) {
+        match self.access {
+            Access::Granted => return,
+            Access::Unknown => {}
+            Access::Refused => self.log("is enrolled now"),
+            Access::Unreachable => self.log("the cluster answers now"),
+        }
+        if self.access == Access::Refused || self.counted_from.is_none() {
+            self.restarts = Restarts::default();
+            self.counted_from = Some(if self.thread.is_some() { now + ENROLMENT_GRACE } else { now });
+        }
+        self.access = Access::Granted;
+    }
+
+    fn log_lapse(&mut self, now: Instant) {
+        let has_lapsed = self.lease.is_holder() && !self.lease.may_write(now);
+        if has_lapsed && !self.has_lapsed {
+            self.log(format_args!("writes nothing more; it could not renew its lease for {} s", TERM.as_secs()));
+        } else if self.has_lapsed && self.lease.may_write(now) {
+            self.log("has renewed its lease again");
+        }
+        self.has_lapsed = has_lapsed;
+    }
+
+    fn send_later(&mut self, message: impl Future<Output = KeeperMessage> + Send + 'static) {
+        let myself = self.myself.clone();
+        let message = Box::pin(message);
+        // The actor may have ended by then.
+        self.tasks.spawn(async move { drop(myself.send_message(message.await)) });
+    }
+
+    fn log(&self, line: impl Display) {
+        log(format_args!("{}: {line}", self.part.settings.name));
+    }
+}
+
+fn wall_s() -> i64 {
+    kvarter_kit::time::now().as_second()
+}

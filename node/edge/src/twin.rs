@@ -1,0 +1,123 @@
+//! A part's twin: its name, and its content as keepers read and write it. What they write is decided in `lease`.
+
+use kvarter_api::DeviceName;
+use kvarter_api::v1::{Device, PatchDesiredRequest, Twin};
+use kvarter_kit::time::now;
+use kvarter_records::kinds::part::Status;
+use kvarter_records::kinds::{self, part};
+pub(crate) use kvarter_records::rows::part::Instances as Instance;
+use kvarter_records::{Record, new_record, parts, patch, set, set_time};
+use serde_json::json;
+
+use crate::plan::PlannedPart;
+
+/// The statuses of an [`Instance`].
+pub(crate) const RUNNING: &str = "running";
+pub(crate) const FAILING: &str = "failing";
+pub(crate) const STANDBY: &str = "standby";
+
+/// Room in the twin.
+pub(crate) const INSTANCES_MAX: usize = 16;
+pub(crate) const SERVER_BYTES_MAX: usize = 63;
+pub(crate) const FAILURE_BYTES_MAX: usize = 600;
+
+/// The full name of the twin of `part`.
+pub fn twin_name(part: &str) -> String {
+    DeviceName::in_full(&parts::record_name(part))
+}
+
+/// The twin of a part that has not run yet. It has no `holder`, so registering it again frees no lease.
+pub fn new_twin(planned: &PlannedPart) -> Device {
+    let name = &planned.settings.name;
+    let content =
+        [set(part::STATUS, Status::Waiting), set(part::SORT, planned.sort.table), set_time(part::RENEWED_AT, now())];
+    let labels = [(parts::LABEL.to_owned(), name.clone())].into();
+    Device { labels, ..new_record::<kinds::Part>(&twin_name(name), content) }
+}
+
+/// The attributes of the kind `part` that keepers change. Times are seconds since 1970, and only for people.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Content {
+    pub(crate) version: u64,
+    pub(crate) status: Option<Status>,
+    pub(crate) restarts: i64,
+    pub(crate) last_failure: String,
+    pub(crate) failed_s: i64,
+    pub(crate) holder: String,
+    pub(crate) renewed_s: i64,
+    pub(crate) renewals: i64,
+    pub(crate) instances: Vec<Instance>,
+}
+
+impl Content {
+    pub(crate) fn of(twin: &Twin) -> Self {
+        let record = Record::<kinds::Part>::of(twin);
+        Self {
+            version: twin.version,
+            status: record.get(part::STATUS),
+            restarts: record.whole(part::RESTARTS).unwrap_or(0),
+            last_failure: record.text(part::LAST_FAILURE).to_owned(),
+            failed_s: record.whole(part::FAILED_AT).unwrap_or(0),
+            holder: record.text(part::HOLDER).to_owned(),
+            renewed_s: record.whole(part::RENEWED_AT).unwrap_or(0),
+            renewals: record.whole(part::RENEWALS).unwrap_or(0),
+            instances: record.rows::<Instance>(None),
+        }
+    }
+
+    /// Writes it to the twin with the full `name`, unless that has another version by then.
+    pub(crate) fn to_request(&self, name: &str) -> PatchDesiredRequest {
+        let cells = |row: &Instance| [json!(row.server), json!(row.status), json!(row.seen_at)];
+        let instances: serde_json::Value = self.instances.iter().flat_map(cells).collect();
+        let changes = [
+            set(part::STATUS, self.status.unwrap_or(Status::Waiting)),
+            set(part::SERVER, &self.servers()),
+            set(part::STANDBY, &self.servers_with(&[STANDBY])),
+            set(part::RESTARTS, self.restarts),
+            set(part::LAST_FAILURE, &self.last_failure),
+            set(part::FAILED_AT, self.failed_s),
+            set(part::HOLDER, &self.holder),
+            set(part::RENEWED_AT, self.renewed_s),
+            set(part::RENEWALS, self.renewals),
+            set(part::INSTANCES, &instances.to_string()),
+        ];
+        PatchDesiredRequest { if_version: self.version, ..patch(name, changes) }
+    }
+
+    /// Where the part runs or restarts.
+    pub(crate) fn servers(&self) -> String {
+        self.servers_with(&[RUNNING, FAILING])
+    }
+
+    fn servers_with(&self, statuses: &[&str]) -> String {
+        let rows = self.instances.iter().filter(|row| statuses.contains(&row.status.as_str()));
+        rows.map(|row| row.server.as_str()).collect::<Vec<_>>().join(", ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_written_is_read_again() {
+        let row = |server: &str, status: &str| Instance { server: server.into(), status: status.into(), seen_at: 90 };
+        let content = Content {
+            version: 7,
+            status: Some(Status::Failing),
+            restarts: 2,
+            last_failure: "no broker".to_owned(),
+            failed_s: 80,
+            holder: "1f".to_owned(),
+            renewed_s: 90,
+            renewals: 5,
+            instances: vec![row("kv1", FAILING), row("kv2", STANDBY), row("kv3", STANDBY)],
+        };
+        let request = content.to_request(&twin_name("bins"));
+        assert_eq!(request.name, "districts/city/devices/part-bins");
+        let twin = Twin { version: request.if_version, desired: request.set, ..Twin::default() };
+        assert_eq!(Content::of(&twin), content);
+        let record = Record::<kinds::Part>::of(&twin);
+        assert_eq!([record.text(part::SERVER), record.text(part::STANDBY)], ["kv1", "kv2, kv3"]);
+    }
+}
