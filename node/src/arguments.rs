@@ -1,6 +1,7 @@
 //! The arguments of `kvarter`, and the call of the command that they name.
 //!
-//! Exit codes: 0 done, 1 failed, 2 wrong usage, and 3 for a node that was removed from its cluster.
+//! Exit codes: 0 done, 1 failed, 2 wrong usage, and 3 for a node that was removed from its cluster. `doctor` has
+//! those of monitoring plugins.
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -9,9 +10,9 @@ use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
 use kvarter_languages::Source;
 
-use crate::{backup, certs, dev, kubernetes, languages, packaging, restore, server};
+use crate::{backup, certs, dev, edge, doctor, kubernetes, languages, packaging, restore, server, setup};
 
-const LOCALES: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/files.rs"));
+pub(crate) pub(crate) const LOCALES: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/files.rs"));
 
 const EXAMPLES: &str = "\
 Examples:
@@ -40,15 +41,21 @@ enum Subject {
     Node(server::NodeArguments),
     /// Start a cluster of three nodes and a simulated town on this machine
     Dev(dev::DevArguments),
+    /// Run the connectors, the notifier, the portal, the archive and backups of a town from one file
+    Edge(Box<edge::EdgeArguments>),
     Portal(Box<kvarter_portal::PortalArguments>),
     #[command(flatten)]
     Status(Box<kvarter_cli::StatusCommand>),
+    /// Say what stands between this installation and production, and what to do about it
+    Doctor(doctor::DoctorArguments),
     /// Back up the cluster to a directory or an object store
     Backup(Box<backup::BackupArguments>),
     /// Check that a new cluster can be restored from a backup
     CheckBackup(backup::CheckBackupArguments),
     #[command(flatten)]
     Other(Box<kvarter_cli::Command>),
+    /// Write all files that a new town needs on its servers
+    Setup(Box<setup::SetupArguments>),
     /// Make certificates and settings for servers and clients
     Certs(certs::CertsArguments),
     /// Make certificates and look up zones, for the pods of the Helm chart
@@ -101,11 +108,14 @@ fn dispatch(subject: Subject) -> anyhow::Result<ExitCode> {
     match subject {
         Subject::Node(arguments) => server::run(&arguments, &languages),
         Subject::Dev(arguments) => runtime()?.block_on(dev::run(arguments, &languages)),
+        Subject::Edge(arguments) => arguments.run(&languages),
         Subject::Portal(arguments) => arguments.run(&languages),
         Subject::Status(command) => command.run(),
+        Subject::Doctor(arguments) => arguments.run(&languages),
         Subject::Backup(arguments) => arguments.run(),
         Subject::CheckBackup(arguments) => arguments.run(),
         Subject::Other(command) => command.run(&languages),
+        Subject::Setup(arguments) => arguments.run(&languages),
         Subject::Certs(arguments) => arguments.run(),
         Subject::Kubernetes(command) => command.run(),
         Subject::ReadList => kvarter_import::devices::read_list(),

@@ -7,10 +7,13 @@ mod backup;
 mod certificates;
 mod certs;
 pub mod dev;
+mod doctor;
+mod edge;
 mod kubernetes;
 mod languages;
 mod packaging;
 mod restore;
 mod server;
+mod setup;
 
 pub use arguments::{command, run};

@@ -1,15 +1,22 @@
 //! Clients that run for long beside the nodes: the notifier ([`notify::sort`]) and the archive ([`archive::sort`]).
 //!
+//! [`serve()`] runs all parts of an `edge.toml`, which [`plan`] reads; [`check`] and [`enrol`] prepare that.
+//!
 //! They know the cluster by its public API alone. Their commands are in `node/cli`.
 
 pub mod archive;
+pub mod check;
 pub mod credential;
+pub mod enrol;
 pub mod history;
 mod keeper;
 mod lease;
 pub mod notify;
 pub mod plan;
 pub mod record;
+mod serve;
 pub mod supervisor;
 mod town;
 pub mod twin;
+
+pub use serve::serve;

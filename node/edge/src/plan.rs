@@ -1,24 +1,57 @@
 //! The file `edge.toml`, read and checked. Start at [`Plan::read`].
+//!
+//! `outline` finds the tables, and each sort reads its own. Nothing here uses the network, or creates a file.
 
+mod document;
+mod faults;
+mod outline;
+mod right;
+mod selection;
+
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use anyhow::Context as _;
 use kvarter_api::v1::AccessScope;
 use kvarter_kit::ConnectionArguments;
-use kvarter_kit::part::{Grant, Needs, Settings, Sort};
+use kvarter_kit::file::directory_of;
+use kvarter_kit::part::{Fault, Grant, Needs, Settings, Sort};
+use kvarter_records::parts;
 
+pub use self::faults::{Faults, FileFault};
+pub(crate) use self::outline::{CLUSTER, ClusterTable, Outline, PartTable};
+pub use self::right::Right;
+pub use self::selection::{Selection, host_server};
 use crate::credential;
 
-/// The role with which a part writes its own twin, and the label that marks that twin.
-const PART: &str = "part";
+/// The role with which a part writes its own twin.
+const PART_ROLE: &str = "part";
 
-/// Which parts of the file count. Names are those of parts or of sorts.
-#[derive(Clone, Debug, Default)]
-pub struct Selection {
-    /// Empty: all.
-    pub only: Vec<String>,
-    pub except: Vec<String>,
-    /// Only the parts that this server runs. `None`: those of all servers.
-    pub server: Option<String>,
+/// A file, and which of its parts are meant.
+pub struct PlanSource {
+    /// Absolute, since the working directory changes.
+    pub file: PathBuf,
+    pub sorts: Vec<Arc<Sort>>,
+    pub selection: Selection,
+    /// Absolute.
+    pub state_dir: PathBuf,
+    /// Replaces the nodes that the file names, so that a file for servers also serves in Kubernetes.
+    pub nodes: Option<OtherNodes>,
+}
+
+pub struct OtherNodes {
+    pub endpoints: Vec<String>,
+    /// Absolute.
+    pub ca: PathBuf,
+}
+
+pub struct Plan {
+    /// The selected parts, in the order of the file.
+    pub parts: Vec<PlannedPart>,
+    /// All files that these parts depend on, with `edge.toml`.
+    pub files: Vec<PathBuf>,
 }
 
 /// A part whose settings and files are sound.
@@ -34,12 +67,83 @@ pub struct PlannedPart {
     pub fingerprint: u64,
 }
 
+impl PlanSource {
+    /// Makes the file's directory the working directory of the process, since relative paths start there. It must be
+    /// repeated before each reading: the directory may have been replaced.
+    pub fn enter(&self) -> anyhow::Result<()> {
+        let file = self.file.display();
+        std::env::set_current_dir(directory_of(&self.file))
+            .with_context(|| format!("{file} cannot be read (--config names another file)"))
+    }
+
+    pub fn read(&self) -> anyhow::Result<Plan> {
+        self.enter()?;
+        Ok(Plan::of(self)?)
+    }
+}
+
+impl Plan {
+    /// Reads `file`, and the files and keys of the selected parts. Sorts find their files from the working directory.
+    pub fn read(file: &Path, sorts: &[Arc<Sort>], selection: &Selection, state_dir: &Path) -> Result<Self, Faults> {
+        Self::of(&PlanSource {
+            file: file.to_owned(),
+            sorts: sorts.to_vec(),
+            selection: selection.clone(),
+            state_dir: state_dir.to_owned(),
+            nodes: None,
+        })
+    }
+
+    fn of(source: &PlanSource) -> Result<Self, Faults> {
+        let (outline, mut faults) = Outline::read(source);
+        let mut plan = Self::of_sound_parts(&outline, &source.selection, &source.state_dir, &mut faults);
+        plan.files.push(source.file.clone());
+        if faults.is_empty() { Ok(plan) } else { Err(faults) }
+    }
+
+    /// Leaves out the parts that cannot be read, and adds what is wrong to `faults`.
+    pub(crate) fn of_sound_parts(
+        outline: &Outline,
+        selection: &Selection,
+        state_dir: &Path,
+        faults: &mut Faults,
+    ) -> Self {
+        let mut plan = Self { parts: Vec::new(), files: Vec::new() };
+        for table in outline.parts.iter().filter(|table| selection.has(table)) {
+            let connection = connection_of(table, outline.cluster.as_ref(), &mut plan.files, faults);
+            let settings = table.settings(state_dir, selection.server.clone());
+            let needs = match (table.sort.read)(settings.clone()) {
+                Ok(part) => part.needs(),
+                Err(found) => {
+                    faults.add_of_part(&table.path, &found);
+                    continue;
+                }
+            };
+            let misplaced = directory_fault(table, &needs).into_iter().chain(address_fault(table, &needs, &plan.parts));
+            misplaced.for_each(|fault| faults.add(&table.path, &fault));
+            plan.files.extend_from_slice(&needs.files);
+            plan.parts.extend(connection.map(|connection| PlannedPart::new(table, settings, needs, connection)));
+        }
+        plan
+    }
+}
+
 impl PlannedPart {
+    pub(crate) fn new(table: &PartTable, settings: Settings, needs: Needs, connection: ConnectionArguments) -> Self {
+        let fingerprint = fingerprint(&settings, &needs, &connection);
+        Self { sort: Arc::clone(&table.sort), settings, needs, connection, servers: table.servers.clone(), fingerprint }
+    }
+
     /// All roles that it needs, with that for its own twin.
     pub fn grants(&self) -> Vec<Grant> {
-        let labels = [(PART.to_owned(), self.settings.name.clone())].into();
-        let own_twin = Grant { role: PART, scope: AccessScope { labels, ..AccessScope::default() } };
+        let labels = [(parts::LABEL.to_owned(), self.settings.name.clone())].into();
+        let own_twin = Grant { role: PART_ROLE, scope: AccessScope { labels, ..AccessScope::default() } };
         self.needs.grants.iter().cloned().chain([own_twin]).collect()
+    }
+
+    /// The same, to compare them with bindings.
+    pub fn rights(&self) -> Vec<Right> {
+        self.grants().into_iter().map(|grant| Right::new(grant.role, grant.scope)).collect()
     }
 
     /// Its name in the cluster, unless it has a `profile`.
@@ -47,3 +151,76 @@ impl PlannedPart {
         credential::subject_of(&self.settings.name)
     }
 }
+
+/// How the part calls the cluster. Adds what it reads to `files`. `None`: `faults` has the reason.
+fn connection_of(
+    table: &PartTable,
+    cluster: Option<&ClusterTable>,
+    files: &mut Vec<PathBuf>,
+    faults: &mut Faults,
+) -> Option<ConnectionArguments> {
+    if let Some(profile) = &table.profile {
+        files.push(profile.clone());
+        let connection = ConnectionArguments::of_profile(profile.clone());
+        let config = if profile.try_exists().unwrap_or(true) {
+            connection.config().map_err(|error| Fault::new("profile", error))
+        } else {
+            Err(Fault::new("profile", format!("there is no {}: `kvarter client add` writes one", profile.display())))
+        };
+        return faults.take(&table.path, config).map(|_config| connection);
+    }
+    let cluster = cluster?;
+    files.extend([cluster.ca.clone(), credential::key_file(&cluster.secrets, table.sort.table)]);
+    let authority = faults.take(CLUSTER, cluster.check_authority());
+    let token = faults.take(CLUSTER, cluster.token(table));
+    authority.and(token).map(|token| cluster.connection(token))
+}
+
+fn fingerprint(settings: &Settings, needs: &Needs, connection: &ConnectionArguments) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    format!("{settings:?}").hash(&mut hasher);
+    if let Ok(config) = connection.config() {
+        let tls = config.tls;
+        (config.endpoints, tls.ca_pem, tls.certificate_pem, tls.key_pem, tls.domain).hash(&mut hasher);
+    }
+    for file in &needs.files {
+        std::fs::read(file).ok().hash(&mut hasher);
+    }
+    hasher.finish()
+}
+
+/// A part that moves would leave its data behind, and parts that run everywhere would each have some.
+fn directory_fault(table: &PartTable, needs: &Needs) -> Option<Fault> {
+    let key = needs.directories.first()?;
+    let cause = format!(
+        "`{key}` is a directory, and each server has its own: name one server with `servers = [\"NAME\"]`, or set \
+         `shared = true` if all servers mount the same one"
+    );
+    (table.servers.len() != 1 && !table.is_shared).then(|| Fault::new(key, cause))
+}
+
+/// Whether the part, or an `earlier` one on the same server, would listen twice on a port.
+fn address_fault(table: &PartTable, needs: &Needs, earlier: &[PlannedPart]) -> Option<Fault> {
+    let mut taken: Vec<(&str, SocketAddr)> = Vec::new();
+    for part in earlier.iter().filter(|part| selection::overlap(&part.servers, &table.servers)) {
+        taken.extend(part.needs.listens.iter().map(|(_, address)| (part.settings.name.as_str(), *address)));
+    }
+    for (key, address) in &needs.listens {
+        if let Some((part, other)) = taken.iter().find(|(_, other)| is_same_socket(*address, *other)) {
+            return Some(Fault::new(key, format!("`{key}`: {part} listens on {other} too; choose another port")));
+        }
+        taken.push((table.name.as_str(), *address));
+    }
+    None
+}
+
+/// Port 0 is any free one, and an unspecified address is all of a server's.
+fn is_same_socket(one: SocketAddr, other: SocketAddr) -> bool {
+    let is_same_host = one.ip() == other.ip() || one.ip().is_unspecified() || other.ip().is_unspecified();
+    is_same_host && one.port() == other.port() && one.port() != 0
+}
+
+#[cfg(test)]
+pub(crate) mod test_harness;
+#[cfg(test)]
+mod tests;

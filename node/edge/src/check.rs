@@ -1,0 +1,176 @@
+//! `kvarter edge check`: reads the file, and tries what each part would use, with that part's own credential.
+//!
+//! It changes nothing, and does not disturb parts that run.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use kvarter_api::v1::{Caller, ErrorReason};
+use kvarter_api::{ApiError, Client};
+use kvarter_kit::part::{Fault, Placement};
+use tokio::time::timeout;
+
+use crate::plan::{CLUSTER, Faults, Outline, PartTable, Plan, PlanSource, PlannedPart, Right, Selection, host_server};
+
+/// For all connections of one part, after that to the cluster.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
+
+pub struct CheckOutcome {
+    pub faults: Faults,
+    /// The parts without a fault.
+    pub sound: Vec<SoundPart>,
+    /// Warnings, and what was not checked.
+    pub notes: Vec<String>,
+}
+
+pub struct SoundPart {
+    pub name: String,
+    /// Such as `on one of kv1, kv2`.
+    pub runs: String,
+}
+
+/// What the trial of one part has found.
+#[derive(Default)]
+struct Findings {
+    /// Why the nodes in `[cluster]` cannot be called. It is the same for all parts.
+    unreachable: Option<String>,
+    of_access: Vec<Fault>,
+    of_probe: Vec<Fault>,
+    /// What its client has beyond its needs.
+    excess: Vec<Right>,
+}
+
+/// Without a server in the selection, a host that the file names checks its own parts, and any other host checks all.
+pub async fn check(source: &PlanSource, is_offline: bool) -> CheckOutcome {
+    let (outline, mut faults) = Outline::read(source);
+    let own_server = || Some(host_server()).filter(|server| outline.has_server(server));
+    let server = source.selection.server.clone().or_else(own_server);
+    let selection = Selection { server, ..source.selection.clone() };
+    let plan = Plan::of_sound_parts(&outline, &selection, &source.state_dir, &mut faults);
+    let table_of = |part: &PlannedPart| outline.parts.iter().find(|table| table.name == part.settings.name);
+    let parts: Vec<_> = plan.parts.iter().filter_map(|part| Some((table_of(part)?, part))).collect();
+    let trials = parts.iter().map(|&(table, part)| async move {
+        if is_offline { Findings::default() } else { Box::pin(try_part(table, part)).await }
+    });
+    let findings = join_all(trials).await;
+
+    if let Some(cause) = findings.iter().find_map(|found| found.unreachable.as_ref()) {
+        faults.add(CLUSTER, &Fault::new("endpoints", cause));
+    }
+    let mut sound = Vec::new();
+    let mut notes = Vec::new();
+    for ((table, part), found) in parts.into_iter().zip(findings) {
+        let name = &table.name;
+        found.of_access.iter().for_each(|fault| faults.add(&table.path, fault));
+        faults.add_of_part(&table.path, &found.of_probe);
+        if found.unreachable.is_none() && faults.iter().all(|fault| fault.part != *name) {
+            sound.push(SoundPart { name: name.clone(), runs: where_it_runs(part.needs.placement, &part.servers) });
+        }
+        notes.extend(found.excess.iter().map(|right| format!("warning: {name} has `{right}`, more than it needs")));
+    }
+    for table in outline.parts.iter().filter(|table| selection.names(table) && !selection.has(table)) {
+        notes.push(format!("{} is not checked here: check it on {}", table.name, table.servers.join(", ")));
+    }
+    CheckOutcome { faults, sound, notes }
+}
+
+fn where_it_runs(placement: Placement, servers: &[String]) -> String {
+    match (servers, placement) {
+        ([only], _) => format!("on {only}"),
+        ([], Placement::Everywhere) => "on every server".to_owned(),
+        ([], _) => "on one server at a time".to_owned(),
+        (_, Placement::Everywhere) => format!("on each of {}", servers.join(", ")),
+        _ => format!("on one of {}", servers.join(", ")),
+    }
+}
+
+async fn try_part(table: &PartTable, part: &PlannedPart) -> Findings {
+    let mut found = Findings::default();
+    let client = try_access(table, part, &mut found).await;
+    found.of_probe = probe(part, client).await;
+    found
+}
+
+/// The part's client, if the cluster admits it with all roles that it needs.
+async fn try_access(table: &PartTable, part: &PlannedPart, found: &mut Findings) -> Option<Client> {
+    let has_profile = table.profile.is_some();
+    let called: anyhow::Result<(Caller, Client)> = async {
+        let client = part.connection.connect().await?;
+        Ok((client.caller().await?, client))
+    }
+    .await;
+    let is_refused = |error: &anyhow::Error| {
+        let of_call = error.downcast_ref::<ApiError>();
+        of_call.is_some_and(|error| error.reason() == Some(ErrorReason::Unauthenticated))
+    };
+    match called {
+        Ok((caller, client)) => {
+            compare_roles(&part.rights(), &caller, has_profile, found);
+            return found.of_access.is_empty().then_some(client);
+        }
+        Err(error) if has_profile => found.of_access.push(Fault::new("profile", error)),
+        Err(error) if is_refused(&error) => {
+            let sort = part.sort.table;
+            let remedy = format!("run `kvarter edge enrol`, or copy the {sort}.key with which it ran");
+            found.of_access.push(Fault::new("", format!("the cluster refuses its token ({error}): {remedy}")));
+        }
+        Err(error) => found.unreachable = Some(format!("{error:#}")),
+    }
+    None
+}
+
+fn compare_roles(needed: &[Right], caller: &Caller, has_profile: bool, found: &mut Findings) {
+    let held: Vec<Right> = caller.bindings.iter().map(Right::of).collect();
+    let remedy = if has_profile { "give it with `kvarter role grant`" } else { "run `kvarter edge enrol`" };
+    for right in needed.iter().filter(|right| !held.iter().any(|own| own.includes(right))) {
+        found.of_access.push(Fault::new("", format!("{} lacks the role `{right}`: {remedy}", caller.subject)));
+    }
+    found.excess = held.into_iter().filter(|own| !needed.iter().any(|right| right.includes(own))).collect();
+}
+
+async fn probe(part: &PlannedPart, client: Option<Client>) -> Vec<Fault> {
+    let probing = match (part.sort.read)(part.settings.clone()) {
+        Ok(read) => read.probe(client),
+        Err(faults) => return faults,
+    };
+    timeout(PROBE_TIMEOUT, probing).await.unwrap_or_else(|_elapsed| {
+        vec![Fault::new("", format!("one of its connections has not answered within {PROBE_TIMEOUT:?}"))]
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_api::v1::RoleBinding;
+
+    use super::*;
+    use crate::plan::test_harness::{Town, right};
+
+    #[tokio::test]
+    async fn sound_parts_are_named_beside_the_faults_of_others() {
+        let mut town = Town::new();
+        town.source.selection.server = Some("kv2".to_owned());
+        town.write("[connect.bins]\n[connect.lamps]\nservers = 'kv1'\n[portal]\ndir = 'photos'");
+        let CheckOutcome { faults, sound, notes } = check(&town.source, true).await;
+        assert_eq!(faults.iter().map(|fault| fault.part.as_str()).collect::<Vec<_>>(), ["portal"]);
+        let sound: Vec<String> = sound.iter().map(|part| format!("{} {}", part.name, part.runs)).collect();
+        assert_eq!(sound, ["bins on one server at a time"]);
+        assert_eq!(notes, ["lamps is not checked here: check it on kv1"]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_probe_that_never_ends_is_a_fault() {
+        let faults = probe(&Town::new().plan("[portal]").parts[0], None).await;
+        assert!(faults[0].cause.contains("has not answered within 30s"), "{faults:?}");
+    }
+
+    #[test]
+    fn a_missing_role_is_a_fault_and_a_wider_one_is_only_named() {
+        let bindings = vec![RoleBinding { role: "gateway".to_owned(), ..RoleBinding::default() }];
+        let caller = Caller { subject: "client:edge-bins".to_owned(), bindings, ..Caller::default() };
+        let mut found = Findings::default();
+        compare_roles(&[right("gateway", &["street"]), right("ocpp", &[])], &caller, false, &mut found);
+        let lack = "client:edge-bins lacks the role `ocpp`: run `kvarter edge enrol`";
+        assert_eq!(found.of_access, [Fault::new("", lack)]);
+        assert_eq!(found.excess, [right("gateway", &[])]);
+    }
+}

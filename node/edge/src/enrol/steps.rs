@@ -1,0 +1,184 @@
+//! Finds the steps from what a cluster has to what the file needs. It is pure: `enrol.rs` reads both, and applies them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use kvarter_api::v1::{Credential, CredentialState, Device, RoleBinding};
+use kvarter_conventions::duration_text;
+use kvarter_records::parts::record_name;
+
+use crate::credential::{key_file, part_of, subject_of};
+use crate::plan::Right;
+
+/// What the file needs.
+pub(super) struct Wanted {
+    /// The selected parts.
+    pub(super) parts: Vec<WantedPart>,
+    /// The sort of each part of the file, selected or not.
+    pub(super) sorts: BTreeMap<String, &'static str>,
+    /// Whether the selection also has the parts that the file no longer has.
+    pub(super) has_removed_parts: bool,
+    pub(super) secrets: PathBuf,
+}
+
+pub(super) struct WantedPart {
+    pub(super) name: String,
+    pub(super) sort: &'static str,
+    pub(super) token: WantedToken,
+    pub(super) rights: Vec<Right>,
+    pub(super) twin: Device,
+}
+
+#[derive(PartialEq)]
+pub(super) enum WantedToken {
+    /// With the id of its credential.
+    Derived(String),
+    /// The key of its sort does not exist yet.
+    WithoutKey,
+    /// It has a `profile`, whose client is made by hand.
+    OfProfile,
+}
+
+/// What the cluster has.
+#[derive(Default)]
+pub(super) struct Enrolled {
+    pub(super) credentials: Vec<Credential>,
+    pub(super) bindings: Vec<RoleBinding>,
+    /// The parts with a twin that is not marked as removed.
+    pub(super) twins: BTreeSet<String>,
+}
+
+/// One change. Each is safe to repeat.
+#[derive(Clone, Debug, PartialEq)]
+pub enum EnrolStep {
+    CreateKey { sort: &'static str, file: PathBuf },
+    Grant { part: String, right: Right },
+    CreateTwin { part: String, twin: Box<Device> },
+    AddToken { part: String, sort: &'static str, replaces_after: Option<Duration> },
+    Revoke { part: String, right: Right },
+    RetireTwin { part: String },
+}
+
+#[derive(Debug, PartialEq, thiserror::Error)]
+pub(super) enum KeyError {
+    #[error(
+        "there is no {file}, but {part} has a token from such a key. Copy the key from a server. If it is lost, write a \
+         new one, which replaces the tokens: head -c 32 /dev/urandom | base64 > {file}"
+    )]
+    Missing { file: String, part: String },
+    #[error(
+        "{file} gives {part} a token that was replaced or revoked. Copy the current key from a server, or write a new \
+         one: head -c 32 /dev/urandom | base64 > {file}"
+    )]
+    Outdated { file: String, part: String },
+}
+
+/// What is missing. Keys come first, so that nothing changes if they cannot be written. A part's token follows its
+/// roles and its twin, so that a part that waits for it finds both. `grace` is how long replaced tokens stay valid.
+pub(super) fn missing(wanted: &Wanted, enrolled: &Enrolled, grace: Duration) -> Result<Vec<EnrolStep>, KeyError> {
+    let mut steps = missing_keys(wanted, enrolled)?;
+    for part in &wanted.parts {
+        let name = &part.name;
+        let has_token = part.token != WantedToken::OfProfile;
+        let lasting = enrolled.bindings_of(name).filter(|binding| binding.until_time.is_none());
+        let held: Vec<Right> = lasting.map(Right::of).collect();
+        for right in part.rights.iter().filter(|right| has_token && !held.contains(right)) {
+            steps.push(EnrolStep::Grant { part: name.clone(), right: right.clone() });
+        }
+        if !enrolled.twins.contains(name) {
+            steps.push(EnrolStep::CreateTwin { part: name.clone(), twin: Box::new(part.twin.clone()) });
+        }
+        if has_token && !is_admitted(part, wanted, enrolled)? {
+            // A part without roles does not run. Its old token, perhaps of a stolen key, must not get the new ones.
+            let grace = if enrolled.bindings_of(name).next().is_some() { grace } else { Duration::ZERO };
+            let replaces_after = enrolled.has_valid_credential(name).then_some(grace);
+            steps.push(EnrolStep::AddToken { part: name.clone(), sort: part.sort, replaces_after });
+        }
+    }
+    Ok(steps)
+}
+
+fn missing_keys(wanted: &Wanted, enrolled: &Enrolled) -> Result<Vec<EnrolStep>, KeyError> {
+    let without_key = wanted.parts.iter().filter(|part| part.token == WantedToken::WithoutKey);
+    let sorts: BTreeSet<&'static str> = without_key.map(|part| part.sort).collect();
+    let mut steps = Vec::new();
+    for sort in sorts {
+        let file = key_file(&wanted.secrets, sort);
+        let mut of_sort = wanted.sorts.iter().filter(|(_, own)| **own == sort).map(|(part, _)| part);
+        if let Some(part) = of_sort.find(|part| enrolled.has_valid_credential(part)) {
+            return Err(KeyError::Missing { file: file.display().to_string(), part: part.clone() });
+        }
+        steps.push(EnrolStep::CreateKey { sort, file });
+    }
+    Ok(steps)
+}
+
+/// Whether the cluster has the part's token. It never takes one again that has ended, or is about to.
+fn is_admitted(part: &WantedPart, wanted: &Wanted, enrolled: &Enrolled) -> Result<bool, KeyError> {
+    let WantedToken::Derived(id) = &part.token else { return Ok(false) };
+    let Some(own) = enrolled.credentials.iter().find(|credential| credential.id == *id) else { return Ok(false) };
+    if own.state() == CredentialState::Valid && own.end_time.is_none() {
+        return Ok(true);
+    }
+    let file = key_file(&wanted.secrets, part.sort).display().to_string();
+    Err(KeyError::Outdated { file, part: part.name.clone() })
+}
+
+/// Removes what no part needs. Tokens stay: without roles they allow nothing, and a part that returns derives the same
+/// token, which the cluster would refuse once it was revoked.
+pub(super) fn needless(wanted: &Wanted, enrolled: &Enrolled) -> Vec<EnrolStep> {
+    let is_removed = |name: &str| wanted.has_removed_parts && !wanted.sorts.contains_key(name);
+    let mut steps = Vec::new();
+    // Those in the nodes' settings cannot be revoked by a call.
+    for binding in enrolled.bindings.iter().filter(|binding| !binding.configured) {
+        let Some(name) = part_of(&binding.subject) else { continue };
+        let right = Right::of(binding);
+        let is_needless = match wanted.parts.iter().find(|part| part.name == name) {
+            Some(part) => part.token == WantedToken::OfProfile || !part.rights.contains(&right),
+            None => is_removed(name),
+        };
+        if is_needless {
+            steps.push(EnrolStep::Revoke { part: name.to_owned(), right });
+        }
+    }
+    let removed = enrolled.twins.iter().filter(|name| is_removed(name));
+    steps.extend(removed.map(|name| EnrolStep::RetireTwin { part: name.clone() }));
+    steps
+}
+
+impl Enrolled {
+    fn bindings_of(&self, part: &str) -> impl Iterator<Item = &RoleBinding> {
+        self.bindings.iter().filter(move |binding| part_of(&binding.subject) == Some(part))
+    }
+
+    fn has_valid_credential(&self, part: &str) -> bool {
+        let mut own = self.credentials.iter().filter(|credential| part_of(&credential.subject) == Some(part));
+        own.any(|credential| credential.state() == CredentialState::Valid)
+    }
+}
+
+impl fmt::Display for EnrolStep {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::CreateKey { file, .. } => write!(f, "create the key {}", file.display()),
+            Self::Grant { part, right } => write!(f, "grant {} the role {right}", subject_of(part)),
+            Self::CreateTwin { part, .. } => write!(f, "create the twin {}", record_name(part)),
+            Self::AddToken { part, replaces_after: None, .. } => write!(f, "add the token of {}", subject_of(part)),
+            Self::AddToken { part, replaces_after: Some(grace), .. } => {
+                let end = if grace.is_zero() { "at once".to_owned() } else { format!("in {}", duration_text(*grace)) };
+                write!(
+                    f,
+                    "replace the token of {}, since its key has changed; the old one ends {end}",
+                    subject_of(part)
+                )
+            }
+            Self::Revoke { part, right } => write!(f, "revoke from {} the role {right}", subject_of(part)),
+            Self::RetireTwin { part } => write!(f, "retire the twin {}", record_name(part)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,131 @@
+//! The steps of an enrolment, from a new cluster to removed parts and changed keys.
+
+use prost_types::Timestamp;
+
+use super::*;
+use crate::plan::test_harness::right;
+
+const DAY: Duration = Duration::from_secs(24 * 3_600);
+
+fn connector(name: &str, token: WantedToken, districts: &[&str]) -> WantedPart {
+    let rights = vec![right("gateway", districts)];
+    WantedPart { name: name.to_owned(), sort: "connect", token, rights, twin: Device::default() }
+}
+
+fn derived(id: &str) -> WantedToken {
+    WantedToken::Derived(id.to_owned())
+}
+
+fn file_of(parts: Vec<WantedPart>) -> Wanted {
+    let sorts = parts.iter().map(|part| (part.name.clone(), part.sort)).collect();
+    Wanted { parts, sorts, has_removed_parts: true, secrets: "secrets".into() }
+}
+
+/// A file with the part `bins`, whose token has the id `token`.
+fn bins(token: &str, districts: &[&str]) -> Wanted {
+    file_of(vec![connector("bins", derived(token), districts)])
+}
+
+/// A cluster in which `bins` has the token `first`, for the district `street`.
+fn enrolled() -> Enrolled {
+    let subject = subject_of("bins");
+    let Right { role, scope } = right("gateway", &["street"]);
+    let binding = RoleBinding { subject: subject.clone(), role, scope: Some(scope), ..RoleBinding::default() };
+    let of_another = RoleBinding { subject: "client:bins".to_owned(), ..binding.clone() };
+    let state = CredentialState::Valid.into();
+    Enrolled {
+        credentials: vec![Credential { id: "first".to_owned(), subject, state, ..Credential::default() }],
+        bindings: vec![binding, of_another],
+        twins: ["bins".to_owned()].into(),
+    }
+}
+
+fn changes(wanted: &Wanted, enrolled: &Enrolled) -> Vec<String> {
+    missing(wanted, enrolled, DAY).unwrap().iter().map(EnrolStep::to_string).collect()
+}
+
+fn removals(wanted: &Wanted, enrolled: &Enrolled) -> Vec<String> {
+    needless(wanted, enrolled).iter().map(EnrolStep::to_string).collect()
+}
+
+#[test]
+fn a_new_town_gets_one_key_for_a_sort_and_all_that_each_part_needs() {
+    let wanted = file_of(["bins", "lamps"].map(|name| connector(name, WantedToken::WithoutKey, &["street"])).into());
+    let expected = [
+        "create the key secrets/connect.key",
+        "grant client:edge-bins the role gateway --district street",
+        "create the twin city/part-bins",
+        "add the token of client:edge-bins",
+        "grant client:edge-lamps the role gateway --district street",
+        "create the twin city/part-lamps",
+        "add the token of client:edge-lamps",
+    ];
+    assert_eq!(changes(&wanted, &Enrolled::default()), expected);
+}
+
+#[test]
+fn a_second_enrolment_changes_nothing() {
+    let wanted = bins("first", &["street"]);
+    assert!(changes(&wanted, &enrolled()).is_empty());
+    assert!(removals(&wanted, &enrolled()).is_empty());
+}
+
+#[test]
+fn a_wider_or_narrower_scope_is_granted_and_leaves_the_old_binding_needless() {
+    let wider = bins("first", &[]);
+    assert_eq!(changes(&wider, &enrolled()), ["grant client:edge-bins the role gateway"]);
+    assert_eq!(removals(&wider, &enrolled()), ["revoke from client:edge-bins the role gateway --district street"]);
+    let mut everywhere = enrolled();
+    everywhere.bindings[0].scope = None;
+    let narrower = bins("first", &["street"]);
+    assert_eq!(changes(&narrower, &everywhere), ["grant client:edge-bins the role gateway --district street"]);
+    assert_eq!(removals(&narrower, &everywhere), ["revoke from client:edge-bins the role gateway"]);
+}
+
+#[test]
+fn a_removed_part_loses_its_roles_and_works_again_when_it_returns() {
+    let expected =
+        ["revoke from client:edge-bins the role gateway --district street", "retire the twin city/part-bins"];
+    assert_eq!(removals(&file_of(Vec::new()), &enrolled()), expected);
+    let pruned = Enrolled { credentials: enrolled().credentials, ..Enrolled::default() };
+    let expected = ["grant client:edge-bins the role gateway --district street", "create the twin city/part-bins"];
+    assert_eq!(changes(&bins("first", &["street"]), &pruned), expected);
+    let after_a_rotation = changes(&bins("second", &["street"]), &pruned);
+    assert!(after_a_rotation[2].ends_with("the old one ends at once"), "{after_a_rotation:?}");
+}
+
+#[test]
+fn the_rights_of_parts_that_are_not_selected_are_not_needless() {
+    let not_selected = Wanted { parts: Vec::new(), ..bins("first", &[]) };
+    assert!(removals(&not_selected, &enrolled()).is_empty());
+    let only_others = Wanted { has_removed_parts: false, ..file_of(Vec::new()) };
+    assert!(removals(&only_others, &enrolled()).is_empty());
+}
+
+#[test]
+fn a_changed_key_replaces_the_token_after_the_grace_period() {
+    let expected = "replace the token of client:edge-bins, since its key has changed; the old one ends in 1d";
+    assert_eq!(changes(&bins("second", &["street"]), &enrolled()), [expected]);
+}
+
+#[test]
+fn a_copy_with_the_old_key_cannot_undo_a_rotation() {
+    let mut rotated = enrolled();
+    rotated.credentials[0].end_time = Some(Timestamp::default());
+    assert!(matches!(missing(&bins("first", &["street"]), &rotated, DAY), Err(KeyError::Outdated { .. })));
+}
+
+#[test]
+fn a_copy_without_the_key_gets_no_new_one_while_any_part_has_a_token_of_the_old() {
+    let mut only_lamps = file_of(vec![connector("lamps", WantedToken::WithoutKey, &[])]);
+    only_lamps.sorts.insert("bins".to_owned(), "connect");
+    let expected = KeyError::Missing { file: "secrets/connect.key".to_owned(), part: "bins".to_owned() };
+    assert_eq!(missing(&only_lamps, &enrolled(), DAY), Err(expected));
+}
+
+#[test]
+fn a_part_with_a_profile_gets_only_its_twin() {
+    let wanted = file_of(vec![connector("bins", WantedToken::OfProfile, &["street"])]);
+    assert_eq!(changes(&wanted, &Enrolled::default()), ["create the twin city/part-bins"]);
+    assert_eq!(removals(&wanted, &enrolled()), ["revoke from client:edge-bins the role gateway --district street"]);
+}
