@@ -11,6 +11,7 @@ mod call;
 mod calls;
 mod cluster;
 mod commands;
+mod gate;
 mod imports;
 mod kinds;
 mod open_data;
@@ -25,7 +26,7 @@ mod watch;
 mod waves;
 
 use std::fmt;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -57,6 +58,8 @@ struct Shared {
     probes: Mutex<JoinSet<()>>,
     entropy: Entropy,
     town: town::Town,
+    /// Whether it may write.
+    gate: OnceLock<tokio::sync::watch::Receiver<bool>>,
 }
 
 impl Client {
@@ -105,7 +108,15 @@ impl Client {
         let entropy = Entropy::new(config.seed);
         let endpoints = Endpoints::new(&config, |count| entropy.below(count))?;
         let town = town::Town::default();
-        let shared = Shared { config, endpoints, routes: Mutex::default(), probes: Mutex::default(), entropy, town };
+        let shared = Shared {
+            config,
+            endpoints,
+            routes: Mutex::default(),
+            probes: Mutex::default(),
+            entropy,
+            town,
+            gate: OnceLock::new(),
+        };
         Ok(Self { shared: Arc::new(shared) })
     }
 

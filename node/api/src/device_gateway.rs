@@ -193,6 +193,15 @@ impl Gateway {
         self.add(std::slice::from_ref(name)).await?.pop().expect("each name has an outcome")
     }
 
+    /// [`Gateway::add`], also for devices that it has already. Their commands then come here again, although another
+    /// gateway has added them meanwhile. Each takes one of the stream's million aliases, so call it only when needed.
+    pub async fn reclaim(&self, names: &[DeviceName]) -> Result<Vec<Result<AddedDevice, AddError>>, ApiError> {
+        for name in names {
+            self.shared.state.lock().roster.detach_named(name);
+        }
+        self.add(names).await
+    }
+
     async fn attach(&self, outcomes: &mut BTreeMap<DeviceName, Result<AddedDevice, AddError>>) -> Result<(), ApiError> {
         let mut attachments = Vec::new();
         for (name, added) in outcomes.iter() {

@@ -46,6 +46,12 @@ pub(super) enum Repeat {
     Write,
 }
 
+impl Repeat {
+    fn is_write(self) -> bool {
+        matches!(self, Self::IdempotentWrite | Self::LongWrite | Self::Write)
+    }
+}
+
 impl Client {
     /// Calls until it succeeds or a repeat would not help, at most `attempts_max` times within `deadline`. A call for
     /// one district goes to the last known leader of its shard.
@@ -69,7 +75,7 @@ impl Client {
             let (may_repeat, retry_after) = match &error {
                 ApiError::NotApplied { retry_after, .. } => (true, *retry_after),
                 ApiError::Unknown { .. } => {
-                    if matches!(M::REPEAT, Repeat::IdempotentWrite | Repeat::LongWrite | Repeat::Write) {
+                    if M::REPEAT.is_write() {
                         perhaps_applied = Some(error.clone());
                     }
                     (M::REPEAT != Repeat::Write, None)
@@ -101,6 +107,9 @@ impl Client {
         request: Request<M>,
         patience: Duration,
     ) -> Result<(EndpointId, M::Answer), ApiError> {
+        if M::REPEAT.is_write() {
+            self.check_gate()?;
+        }
         let id = self.choose(district);
         let error = match timeout(patience, M::put(self.endpoints().channel(id), request)).await {
             Ok(Ok(response)) => {

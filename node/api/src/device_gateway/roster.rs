@@ -57,6 +57,13 @@ impl Roster {
         }
     }
 
+    /// [`Roster::detach`] by name.
+    pub(super) fn detach_named(&mut self, name: &DeviceName) {
+        if let Some(alias) = self.aliases.get(name).copied() {
+            self.detach(alias);
+        }
+    }
+
     pub(super) fn member(&self, alias: u32) -> Option<&Member> {
         self.members.get(alias as usize)
     }

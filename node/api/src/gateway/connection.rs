@@ -47,6 +47,7 @@ impl Connection {
         number: u64,
         hand_back: HandBack,
     ) -> Result<Self, ApiError> {
+        client.check_gate()?;
         let patience = client.config().attempt_deadline;
         let opened = match timeout(patience, Self::open_at(client, id, stream, number, hand_back)).await {
             Ok(opened) => opened,

@@ -1,6 +1,7 @@
 //! The loop of one connection: sends requests and frames and reads responses, each only while there is room for the
 //! results.
 
+use std::pin::pin;
 use std::time::Duration;
 
 use tokio::sync::mpsc::{Permit, Sender};
@@ -47,7 +48,13 @@ impl Driver {
         let mut leaving: Leaving = None;
         let mut is_writable = true;
         self.heard_at = Instant::now();
+        let client = self.client.clone();
+        let mut gate_closed = pin!(client.gate_closed());
         loop {
+            // `select!` may prefer a frame to the gate.
+            if let Err(error) = client.check_gate() {
+                return End::Lost(error);
+            }
             let is_closing = matches!(leaving, Some((End::Closed, _)));
             let is_moving = leaving.is_some() && !is_closing;
             let has_frame = !is_moving && (!self.urgent.is_empty() || self.window.has_unsent());
@@ -63,6 +70,7 @@ impl Driver {
             }
             let leave_at = leaving.as_ref().map_or_else(Instant::now, |(_, deadline)| *deadline);
             tokio::select! {
+                error = &mut gate_closed => return End::Lost(error),
                 writable = writable(connection.to_node.as_ref()), if has_frame && is_writable => match writable {
                     Some(place) => {
                         if let Some(frame) = self.next_frame() {

@@ -9,7 +9,7 @@ use kvarter_api::v1::{
     CommandDelivery, CommandOutcome, DesiredAttribute, DesiredState, ErrorReason, ReadingRejectionReason, Value,
     reading,
 };
-use kvarter_api::{AddError, Commit, Deliveries, Delivery, DeviceName, Gateway, ReportError};
+use kvarter_api::{AddError, Client, ClientConfig, Commit, Deliveries, Delivery, DeviceName, Gateway, ReportError};
 
 use crate::gateway_node::{self, BATCH_READINGS_MAX, Fate};
 use crate::node::Nodes;
@@ -76,6 +76,36 @@ async fn a_commit_waits_for_its_acknowledgement_across_a_lost_connection() {
     assert_eq!(rejections(commit).await, [None]);
     assert_eq!(fixture.batch_sizes(), [1, 1], "it was sent on both connections");
     assert_eq!(fixture.gateway.close(TIMEOUT).await.stored, 1);
+    fixture.cluster.check();
+}
+
+#[tokio::test]
+async fn a_gated_gateway_sends_nothing_until_it_may_write_again_and_loses_nothing() {
+    let (cluster, nodes) = gateway_node::Gateway::start(Vec::new(), BATCH_READINGS_MAX).await;
+    let client = Client::connect(ClientConfig { attempts_max: 3, ..nodes.config() }).await.unwrap();
+    let (may_write, gate) = tokio::sync::watch::channel(true);
+    client.gate_writes(gate);
+    let (gateway, _deliveries) = Gateway::open(&client).await.unwrap();
+    gateway.add_one(&name("a")).await.unwrap();
+
+    may_write.send_replace(false);
+    let values = vec![("level".to_owned(), 1.5.into())];
+    let commit = gateway.report(&name("a"), SystemTime::UNIX_EPOCH, values).await.unwrap();
+    let refused = client.retire(&name("a")).await.unwrap_err();
+    assert_eq!(refused.to_string(), "not applied: this client may not write at present");
+    assert!(cluster.batches.borrow().is_empty());
+
+    may_write.send_replace(true);
+    assert_eq!(rejections(commit).await, [None]);
+    cluster.check();
+}
+
+#[tokio::test]
+async fn a_reclaimed_device_is_attached_again_and_goes_on_reporting() {
+    let fixture = Fixture::start(Vec::new()).await;
+    fixture.gateway.reclaim(&[name("a")]).await.unwrap();
+    assert_eq!(fixture.cluster.shards().asked_first.len(), 2);
+    assert_eq!(rejections(fixture.report_level("a").await.unwrap()).await, [None]);
     fixture.cluster.check();
 }
 
