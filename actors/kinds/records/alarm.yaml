@@ -259,6 +259,8 @@ texts:
     en: 'it copies no history, since `history.copy_to` belongs to another town: restore that town, or name another place'
   history_damaged:
     en: 'no replica has replaced a damaged file of its history: check the disk, then restore or delete `history/*/*.damaged`'
+  history_lacks_room:
+    en: 'its history lacks room, and is deleted early: raise `history.bytes`, enlarge the disk, or lower `history.days`'
   cannot_scrub:
     en: 'it cannot remove erased and expired data from its files: give its disk more room; its log has the reason'
   many_denials:

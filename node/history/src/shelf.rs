@@ -242,6 +242,16 @@ impl Shelf {
         self.damaged = self.damaged.iter().copied().filter(|entries| self.damaged_path(*entries).exists()).collect();
     }
 
+    /// Whether the files fill most of their room, and at their rate so far will be deleted before their age.
+    pub fn outgrows(&self, bounds: Bounds) -> bool {
+        let [oldest, .., newest] = &self.segments[..] else { return false };
+        let span_us = u128::from(newest.committed_us.abs_diff(oldest.committed_us));
+        // The oldest file was filled before that span.
+        let growth = u128::from(self.bytes() - oldest.bytes);
+        let is_nearly_full = self.bytes() >= bounds.bytes / 5 * 4;
+        is_nearly_full && growth.saturating_mul(bounds.age.as_micros()) > u128::from(bounds.bytes) * span_us
+    }
+
     /// Deletes the oldest files beyond the bounds. Returns how many of them were deleted only for lack of room.
     pub fn prune(&mut self, bounds: Bounds) -> Result<usize, HistoryError> {
         let newest_us = self.segments.last().map_or(0, |segment| segment.committed_us);

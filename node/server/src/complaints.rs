@@ -49,6 +49,7 @@ pub(crate) async fn watch(
             latest_backup: backup::latest::latest_us(&cluster.meta()).map(|latest_us| latest_us / 1_000_000),
             is_copying_late: history.is_copying_late(),
             is_history_damaged: history.has_damaged_files(),
+            lacks_room_for_history: history.lacks_room(),
             is_scrub_put_off: cluster.is_scrub_put_off(),
         };
         let mut complaints = found.complaints(cluster.ports().clock.now().0 / 1_000_000);
@@ -75,6 +76,7 @@ struct Findings {
     /// Of history to an object store.
     is_copying_late: bool,
     is_history_damaged: bool,
+    lacks_room_for_history: bool,
     is_scrub_put_off: bool,
 }
 
@@ -96,6 +98,7 @@ impl Findings {
             (self.latest_backup.is_some_and(|latest| now - latest > BACKUP_AGE_MAX_S), alarm_text::BACKUP_OLD),
             (self.is_copying_late, alarm_text::HISTORY_NOT_COPIED),
             (self.is_history_damaged, alarm_text::HISTORY_DAMAGED),
+            (self.lacks_room_for_history, alarm_text::HISTORY_LACKS_ROOM),
             (self.is_scrub_put_off, alarm_text::CANNOT_SCRUB),
         ];
         all.into_iter().filter(|(is_so, _)| *is_so).map(|(_, text)| text.to_owned()).collect()

@@ -107,6 +107,13 @@ impl History {
         self.0.replicas.lock().values().any(|replica| replica.has_damaged_files())
     }
 
+    /// Whether a shard's files are deleted for lack of room before `history.days`, or soon will be.
+    pub(crate) fn lacks_room(&self) -> bool {
+        // `bounds` takes the same lock.
+        let replicas: Vec<_> = self.0.replicas.lock().values().cloned().collect();
+        replicas.iter().any(|replica| replica.shelf().outgrows(self.bounds(replica)))
+    }
+
     async fn open(&self, city: &City, shard: ShardId) -> Option<Arc<Replica>> {
         let dir = self.0.dir.join(folder(shard));
         let opened = spawn_blocking(move || Shelf::open(&dir)).await.ok()?;

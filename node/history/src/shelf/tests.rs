@@ -304,6 +304,15 @@ fn the_oldest_files_are_deleted_beyond_the_bounds() {
 }
 
 #[test]
+fn files_outgrow_their_room_only_when_it_is_nearly_full_long_before_their_age() {
+    let (_dir, shelf) = shelf_with(0..5, 1);
+    let outgrows = |hours, bytes| shelf.outgrows(Bounds { age: Duration::from_hours(hours), bytes });
+    assert!(outgrows(24, shelf.bytes()));
+    assert!(!outgrows(4, shelf.bytes()), "it has all that it should");
+    assert!(!outgrows(24, 2 * shelf.bytes()), "the rate may change before the room is needed");
+}
+
+#[test]
 fn a_search_ends_with_an_error_when_it_is_cancelled_or_cannot_keep_its_bound() {
     let (_dir, shelf) = shelf_with(0..1, 8);
     let cancelled = Search::new(&shelf, Vec::new(), LAMP, &|| true).summarize(query(0..1, 9));

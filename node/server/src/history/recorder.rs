@@ -127,7 +127,7 @@ impl History {
         Some(())
     }
 
-    fn bounds(&self, replica: &Replica) -> Bounds {
+    pub(super) fn bounds(&self, replica: &Replica) -> Bounds {
         let shards = self.0.replicas.lock().len().max(1) as u64;
         let Settings { days, bytes, .. } = self.0.settings;
         // The log needs the disk more.
