@@ -132,7 +132,7 @@ impl BackupOptions {
             }
         };
         let missing_parts = taken.contents.missing_parts().into_iter().map(str::to_owned).collect();
-        let outcome = NoteBackupRequest { begin_time: Some(timestamp(now_us)), missing_parts, failed: false };
+        let outcome = NoteBackupRequest { begin_time: Some(timestamp(now_us)), missing_parts, ..Default::default() };
         if let Err(error) = client.note_backup_outcome(outcome).await {
             show(&format!("warning: the cluster could not record the backup: {error:#}"));
         }
@@ -150,7 +150,7 @@ impl BackupOptions {
 
 async fn note_failure(client: &Client) {
     // A node of an earlier release would take any time for that of a backup.
-    let outcome = NoteBackupRequest { begin_time: None, missing_parts: Vec::new(), failed: true };
+    let outcome = NoteBackupRequest { failed: true, ..NoteBackupRequest::default() };
     // The caller reports the failure, which is often that the cluster does not answer.
     drop(client.note_backup_outcome(outcome).await);
 }

@@ -1,6 +1,8 @@
 //! `kvarter restore`: fills the data directories of stopped nodes and the portal's store from a backup, or rehearses that
 //! in a development cluster. `kvarter_server::backup` does the work.
 
+mod rehearsal;
+
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -14,12 +16,13 @@ use serde_json::json;
 
 use crate::arguments::runtime;
 use crate::backup::{contents_json, open_recovery};
-use crate::dev::{self, DevArguments, Home, HomeOptions};
+use crate::dev::{self, Home, HomeOptions};
 
 const EXAMPLES: &str = "\
 Examples:
   kvarter restore /mnt/backups --dry-run                      what would come back, and what would not
   kvarter restore /mnt/backups --rehearse                     run a copy on this machine; production is not touched
+  kvarter restore /mnt/backups --rehearse --profile admin.toml            also tell production, for `kvarter doctor`
   kvarter restore /mnt/backups --config /etc/kvarter/node.toml            on each server, with its node stopped
   kvarter restore /mnt/backups --at 2026-12-18T21:30:00Z --replace        an earlier state, instead of the present one
   kvarter restore /mnt/backups --portal-store /var/lib/kvarter/photos     where the portal runs
@@ -75,6 +78,9 @@ pub(crate) struct RestoreArguments {
     /// Run a copy of the town on this machine until Ctrl-C, under another id, which the real town's programs refuse
     #[arg(long, conflicts_with_all = ["config", "portal_store", "dry_run", "json"])]
     rehearse: bool,
+    /// Client profile of the real town, with the role `admin` or `backup`: a rehearsal is recorded there
+    #[arg(long = "profile", value_name = "FILE", env = "KVARTER_PROFILE")]
+    town_profile: Option<PathBuf>,
     /// Only say what would come back
     #[arg(long)]
     dry_run: bool,
@@ -87,6 +93,13 @@ pub(crate) struct RestoreArguments {
 enum Step {
     /// Say that the restored state is the right one, so that the cluster steers devices again
     Confirm(ConfirmRestoreArguments),
+}
+
+struct RestoredBackup {
+    /// The id of the town that it was taken of.
+    town: String,
+    /// Some of its files are missing or damaged.
+    has_failures: bool,
 }
 
 impl RestoreArguments {
@@ -109,16 +122,19 @@ impl RestoreArguments {
             }
         }
         runtime()?.block_on(async {
-            let code = Box::pin(self.restore(is_default_rehearsal)).await?;
-            match self.data.filter(|_| self.rehearse) {
-                Some(data) => Box::pin(dev::run(DevArguments::idle(data), &kvarter_languages::Source::default())).await,
-                None => Ok(code),
+            let backup = Box::pin(self.restore(is_default_rehearsal)).await?;
+            match &self.data {
+                Some(data) if self.rehearse => {
+                    Box::pin(rehearsal::run(data, &backup, self.town_profile.as_deref())).await
+                }
+                _ if backup.has_failures => Ok(ExitCode::FAILURE),
+                _ => Ok(ExitCode::SUCCESS),
             }
         })
     }
 
     /// `cleans`: the directory of `--data` has at most an earlier rehearsal.
-    async fn restore(&self, cleans: bool) -> anyhow::Result<ExitCode> {
+    async fn restore(&self, cleans: bool) -> anyhow::Result<RestoredBackup> {
         let ports = Ports::system();
         let now_us = ports.clock.now().0;
         if self.at.is_some_and(|at_us| at_us > now_us + CLOCKS_APART_MAX_US) {
@@ -149,7 +165,7 @@ impl RestoreArguments {
             json["filled"] = json!(filled);
             writeln!(std::io::stdout(), "{json}")?;
         }
-        Ok(if recovery.has_failures() { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+        Ok(RestoredBackup { town: contents.town, has_failures: recovery.has_failures() })
     }
 
     /// Checks all destinations before it changes one. Returns them.

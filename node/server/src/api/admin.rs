@@ -153,7 +153,7 @@ impl ClusterAdmin for Admin {
     async fn note_backup(&self, request: Request<NoteBackupRequest>) -> Result<Response<NoteBackupResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
         let city = caller.whole_city(&[BackUp])?;
-        if request.begin_time.is_none() && !request.failed {
+        if request.begin_time.is_none() && !request.failed && !request.rehearsed {
             return Err(status::invalid("begin_time", "is required"));
         }
         let parts = &request.missing_parts;

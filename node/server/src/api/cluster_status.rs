@@ -59,6 +59,7 @@ pub(super) async fn of(city: &City, rights: &Rights) -> ClusterStatus {
         latest_backup: backup::latest::latest_us(&meta).map(timestamp),
         latest_backup_lacks: backup::latest::missing_parts(&meta),
         failed_backup: backup::latest::failed_us(&meta).map(timestamp),
+        latest_rehearsal: backup::latest::rehearsed_us(&meta).map(timestamp),
         town: backup::town::id(&meta),
         restores: backup::town::Town::of(&meta.documents).restores,
         replication_factor: u32::try_from(meta.replication_factor()).unwrap_or(u32::MAX),

@@ -13,6 +13,8 @@ use crate::api::{microseconds, timestamp};
 /// Name among the meta group's documents. It and [`BACKUP_FAILED`] have a `google.protobuf.Timestamp`, and
 /// [`BACKUP_LACKS`] has a line for each part.
 const LATEST: &str = "backup/latest";
+/// When a restore was last rehearsed, in the same form.
+const REHEARSED: &str = "backup/rehearsed";
 
 /// When the latest known backup began, microseconds since 1970.
 pub(crate) fn latest_us(meta: &MetaView) -> Option<i64> {
@@ -22,6 +24,10 @@ pub(crate) fn latest_us(meta: &MetaView) -> Option<i64> {
 /// When a later backup has failed.
 pub(crate) fn failed_us(meta: &MetaView) -> Option<i64> {
     time_us(meta, BACKUP_FAILED)
+}
+
+pub(crate) fn rehearsed_us(meta: &MetaView) -> Option<i64> {
+    time_us(meta, REHEARSED)
 }
 
 pub(crate) fn missing_parts(meta: &MetaView) -> Vec<String> {
@@ -37,8 +43,8 @@ fn time_us(meta: &MetaView, document: &str) -> Option<i64> {
         .map(microseconds)
 }
 
-/// Records the outcome of a backup. One that began before the latest changes nothing, and a time in the future counts as
-/// now.
+/// Records a rehearsal, or the outcome of a backup. One that began before the latest backup changes nothing, and a time
+/// in the future counts as now.
 pub(crate) async fn note(cluster: &Cluster, outcome: &NoteBackupRequest) -> Result<(), MetaError> {
     let began_us = outcome.begin_time.map_or(i64::MAX, microseconds).min(cluster.ports().clock.now().0);
     if latest_us(&cluster.meta()).is_some_and(|latest_us| latest_us >= began_us) {
@@ -46,7 +52,9 @@ pub(crate) async fn note(cluster: &Cluster, outcome: &NoteBackupRequest) -> Resu
     }
     let began = Some(Bytes::from(timestamp(began_us).encode_to_vec()));
     let lacks = Some(Bytes::from(outcome.missing_parts.join("\n"))).filter(|lines| !lines.is_empty());
-    let documents = if outcome.failed {
+    let documents = if outcome.rehearsed {
+        vec![(REHEARSED, began)]
+    } else if outcome.failed {
         vec![(BACKUP_FAILED, began)]
     } else {
         vec![(LATEST, began), (BACKUP_LACKS, lacks), (BACKUP_FAILED, None)]
