@@ -2,6 +2,7 @@
 
 mod actors;
 mod nodes;
+pub(crate) mod parts;
 mod status;
 mod trouble;
 
@@ -12,17 +13,19 @@ use serde_json::json;
 use self::nodes::{NodeWord, scale};
 use self::status::{is_healthy, replicas_table, status_json};
 pub(super) use self::status::{replicas_json, status_text};
+pub(super) use self::trouble::troubles;
 use super::call::{Call, succeed_if};
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum ClusterCommand {
-    /// Show problems and how to solve them, then nodes, shards and districts, as one node sees them
+    /// Show problems and how to solve them, then nodes, shards, districts and edge parts, as one node sees them
     #[command(after_help = "\
 Examples:
   kvarter cluster status
   kvarter cluster status --json | jq '.shards[] | select(.leader == null)'
 
-The exit code is 1 if a shard has no leader that a quorum follows, or if a node cannot be reached.")]
+The exit code is 1 if a shard has no leader that a quorum follows, or if a node cannot be reached. Parts do not \
+change it; `kvarter doctor` checks them, and much else.")]
     Status,
     /// Show the replicas on one node, with their progress and contents
     #[command(after_help = "\
@@ -118,7 +121,9 @@ impl Call for ClusterCommand {
         match self {
             ClusterCommand::Status => {
                 let status = client.cluster_status().await?;
-                output.say(&status_json(&status), status_text(&status))?;
+                let parts = parts::read_if_possible(client, &status).await;
+                let text = status_text(&status, parts.as_deref().unwrap_or_default());
+                output.say(&status_json(&status, parts.as_deref()), text)?;
                 succeed_if(is_healthy(&status))
             }
             ClusterCommand::Replicas { hash } => {

@@ -58,7 +58,7 @@ type Files = Vec<(String, String)>;
 
 async fn collect(client: &Client) -> anyhow::Result<Files> {
     let status = client.cluster_status().await?;
-    let mut files = vec![("status.txt".to_owned(), status_text(&status))];
+    let mut files = vec![("status.txt".to_owned(), status_text(&status, &[]))];
     for node in &status.nodes {
         let of_node = timeout(NODE_MAX, ask(client, &node.api_address)).await;
         let of_node = of_node.map_err(anyhow::Error::from).flatten();
@@ -72,8 +72,10 @@ async fn ask(client: &Client, address: &str) -> anyhow::Result<Files> {
     let node = client.only(address)?;
     let status = node.cluster_status().await?;
     let replicas = replicas_json(&node.local_replicas(false).await?);
-    let mut files =
-        vec![("status.txt".to_owned(), status_text(&status)), ("replicas.json".to_owned(), format!("{replicas:#}"))];
+    let mut files = vec![
+        ("status.txt".to_owned(), status_text(&status, &[])),
+        ("replicas.json".to_owned(), format!("{replicas:#}")),
+    ];
     files.extend(node.node_report().await?.files.into_iter().map(|file| (file.name, file.text)));
     Ok(files)
 }

@@ -1,10 +1,13 @@
-//! The cluster as text and as JSON: problems first, then nodes and shards.
+//! The cluster as text and as JSON: problems first, then nodes, shards and parts.
 
+use jiff::tz::TimeZone;
 use kvarter_api::v1::node_status::State;
 use kvarter_api::v1::{ClusterStatus, ListLocalReplicasResponse, NodeStatus, ReplicaStatus, ShardStatus};
 use kvarter_conventions::short;
+use kvarter_kit::time::now;
 use serde_json::{Value as Json, json};
 
+use super::parts::{self, PartRecord};
 use super::trouble::troubles;
 use crate::json::{fields, time};
 use crate::role::OPEN_TO_CERTIFICATES;
@@ -17,7 +20,7 @@ pub(super) fn is_healthy(status: &ClusterStatus) -> bool {
     status.nodes.iter().all(|node| node.reachable) && status.shards.iter().all(|shard| shard.leader.is_some())
 }
 
-pub(crate) fn status_text(status: &ClusterStatus) -> String {
+pub(crate) fn status_text(status: &ClusterStatus, parts: &[PartRecord]) -> String {
     // As everywhere else, the meta group does not count as a shard.
     let city_shards = || status.shards.iter().filter(|shard| shard.shard != 0);
     let led = city_shards().filter(|shard| shard.leader.is_some()).count();
@@ -51,7 +54,12 @@ pub(crate) fn status_text(status: &ClusterStatus) -> String {
     }
     let mut paragraphs = vec![summary];
     paragraphs.extend(troubles);
+    paragraphs.extend(parts.iter().filter_map(|part| parts::trouble(part, now())));
     paragraphs.extend([nodes.to_string(), shards.to_string()]);
+    if !parts.is_empty() {
+        let zone = TimeZone::get(&status.time_zone).unwrap_or(TimeZone::UTC);
+        paragraphs.push(parts::table(parts, now(), &zone).to_string());
+    }
     paragraphs.push(recovery_text(status));
     paragraphs.extend(status.open_to_certificates.then(|| OPEN_TO_CERTIFICATES.to_owned()));
     paragraphs.join("\n\n")
@@ -106,7 +114,9 @@ pub(super) fn shard_name(shard: u32) -> String {
     if shard == 0 { "meta".to_owned() } else { shard.to_string() }
 }
 
-pub(super) fn status_json(status: &ClusterStatus) -> Json {
+/// `parts` are `None` if they could not be read.
+pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[PartRecord]>) -> Json {
+    let parts = parts.map(|all| all.iter().map(|part| parts::json(part, now())).collect::<Vec<_>>());
     let nodes = status.nodes.iter().map(|node| {
         fields!(node: id, name, zone, api_address, peer_address, reachable, drained, complaints, replicas, shards_led;
             "leaving": node.state() == State::Leaving,
@@ -127,6 +137,8 @@ pub(super) fn status_json(status: &ClusterStatus) -> Json {
         "healthy": is_healthy(status),
         "open_to_certificates": status.open_to_certificates,
         "latest_backup": time(status.latest_backup.as_ref()),
+        "latest_rehearsal": time(status.latest_rehearsal.as_ref()),
+        "parts": parts,
         "nodes": nodes.collect::<Vec<_>>(),
         "shards": shards.collect::<Vec<_>>(),
         "districts": districts.collect::<Vec<_>>(),
@@ -179,9 +191,9 @@ mod tests {
         let node = NodeStatus { id: 1, reachable: true, ..NodeStatus::default() };
         let shard = ShardStatus { shard: 1, leader: Some(1), ..ShardStatus::default() };
         let mut status = ClusterStatus { nodes: vec![node], shards: vec![shard], ..ClusterStatus::default() };
-        assert_eq!(status_json(&status)["healthy"], true);
+        assert_eq!(status_json(&status, None)["healthy"], true);
         status.shards[0].leader = None;
-        assert_eq!(status_json(&status)["healthy"], false);
-        assert_eq!(status_json(&status)["shards"][0]["leader"], Json::Null);
+        assert_eq!(status_json(&status, None)["healthy"], false);
+        assert_eq!(status_json(&status, None)["shards"][0]["leader"], Json::Null);
     }
 }

@@ -12,7 +12,7 @@ use super::nodes::{name, ordinal};
 use super::status::{first_of, shard_name};
 
 /// A paragraph for each problem, the worst first; none if all is well.
-pub(super) fn troubles(status: &ClusterStatus) -> Vec<String> {
+pub(crate) fn troubles(status: &ClusterStatus) -> Vec<String> {
     let (stopped, led): (Vec<_>, Vec<_>) = status.shards.iter().partition(|shard| shard.stopped_since.is_some());
     let leaderless: Vec<_> = led.into_iter().filter(|shard| shard.leader.is_none()).collect();
     let silent: Vec<_> = status.nodes.iter().filter(|node| !node.reachable).collect();

@@ -70,6 +70,9 @@ page-cluster-actors-none = It leads no shard, so it runs no actors.
 page-cluster-actors-not-yet = Its actors are starting.
 page-cluster-actors-of-dead-node = The next leaders of its shards start their actors anew.
 page-cluster-actors-no-answer = This browser gets no answer from the node.
+# Connectors, the portal and other programs that `kvarter edge` runs.
+page-cluster-parts = Edge parts
+page-cluster-parts-nowhere = Runs nowhere
 page-cluster-timeline = What has happened
 page-cluster-newest = The newest { $count }
 page-cluster-no-changes = No leader has changed since this node started.

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { PATIENCE_MS, cookieFor, fullName, until } from "./cluster.js";
+import { PATIENCE_MS, cookieFor, fullName, twin, until } from "./cluster.js";
 import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
 import { openPage, show, violations } from "./page.js";
 
@@ -255,6 +255,22 @@ test("a connector shows the message that it has refused, and that it is gone", a
   await assertAccessible(page);
   connector.kill("SIGKILL");
   await page.locator(".standing").getByText("No contact").waitFor();
+});
+
+test("the view of the cluster shows where a part runs, and when it runs nowhere", async () => {
+  const nowS = Math.round(Date.now() / 1000);
+  const content = { status: "running", server: "kv1", standby: "kv2, kv3", restarts: 2, lastFailure: "no broker", failedAt: nowS - 3600, renewedAt: nowS + 3600 };
+  await cluster.register([twin("city/part-bins", "part", content, { labels: { part: "bins" } })]);
+  await show(page, "/cluster", ".edge-parts");
+  const row = page.locator(".edge-parts .row", { hasText: "bins" });
+  await row.getByText("Server: kv1 · Standby: kv2, kv3 · Restarts: 2").waitFor();
+  await row.getByRole("button", { name: "Technical details" }).click();
+  await row.getByText("no broker").waitFor();
+  assert.deepEqual(await violations(page, {}, ".edge-parts"), []);
+  await cluster.set("city/part-bins", "renewedAt", { integer: nowS - 3600 });
+  await row.getByText("Runs nowhere").waitFor();
+  await cluster.set("city/part-bins", "status", { text: "removed" });
+  await row.waitFor({ state: "detached" });
 });
 
 test("a role is granted, its link logs the person in, and revoking one scope keeps the other", async () => {

@@ -51,7 +51,7 @@ const VIEWS = [
   ["/device/quay/p1", ".twin .chart canvas"],
   ["/services", ".all-services"],
   ["/indicators", ".indicators td"],
-  ["/cluster", ".tree"],
+  ["/cluster", ".page:has(.edge-parts) .tree"],
   ["/connectors", ".connector"],
   ["/roles", ".binding"],
   ["/wall", ".wall .needs .row"],
@@ -59,6 +59,7 @@ const VIEWS = [
 ];
 
 async function fill() {
+  const nowS = Math.round(Date.now() / 1000);
   await cluster.run("incident", "playbook", "apply", "--examples");
   await cluster.putKinds({ name: "planner", title: { en: TYPED }, class: "KIND_CLASS_SERVICE" });
   const devices = [
@@ -72,6 +73,7 @@ async function fill() {
     twin("quay/s1", "bus_stop"),
     twin("quay/p1", "battery"),
     twin("city/c1", "connector"),
+    twin("city/part-1", "part", { status: "running", server: TYPED, renewedAt: nowS + 3600, lastFailure: TYPED, failedAt: nowS }, { labels: { part: "1" } }),
     twin("city/idea-1", "idea", { proposedTitle: TYPED, proposal: TYPED }),
     twin("city/round-1", "idea_round", { title: TYPED, currency: "EUR" }),
     // So many begin an incident.
@@ -79,7 +81,6 @@ async function fill() {
   ];
   await cluster.register(devices.map((one) => ({ ...one, location })));
   (await cluster.device("quay/l1", "--obey")).types("dimmingLevel=40 status=defectiveLamp");
-  const nowS = Math.round(Date.now() / 1000);
   await cluster.set("quay/s1", "arrivals", { text: JSON.stringify(["2", TYPED, "7", nowS + 3600]) });
   (await cluster.device("quay/v1")).types("line=2 tripId=7 delay=200");
   await cluster.step(fullName("quay/planner"), "planner", { derived: [{ device: fullName("quay/p1"), values: { plan: { text: JSON.stringify([nowS, 8]) } } }] });

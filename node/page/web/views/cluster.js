@@ -1,10 +1,11 @@
-// The cluster: its nodes with their replicas and actors, and a failover as it happens.
+// The cluster: its nodes with their replicas and actors, a failover as it happens, and the parts of the edge.
 import { tick } from "../city.js";
 import { Badge, Heading, ReadStatus, useRead } from "../parts.js";
 import { Tile } from "../parts/figures.js";
 import { html } from "../vendor/preact.js";
 import { duration, moment, number, relative, t } from "../words.js";
 import { useTrees } from "./cluster/actors.js";
+import { EdgeParts } from "./cluster/edge.js";
 import { NodeCard, districtsOf, shardTitle } from "./cluster/node.js";
 import { Timeline, gapText } from "./cluster/timeline.js";
 
@@ -76,7 +77,8 @@ export function ClusterView() {
       <div class="cluster">
         <div class="nodes">${nodes.map((node) => html`<${NodeCard} key=${node.id} node=${node} status=${status} trees=${trees} again=${again} />`)}</div>
         <${Timeline} status=${status} />
-      </div>`}
+      </div>
+      <${EdgeParts} />`}
     ${status.openToCertificates && html`<p class="notice warning">
       <strong><${Badge} state="warning">${t("open-access")}<//></strong><br />${t("open-access-hint")}<br /><code>${END_OPEN_ACCESS}</code>
     </p>`}
