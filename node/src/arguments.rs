@@ -10,7 +10,7 @@ use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
 use kvarter_languages::Source;
 
-use crate::{backup, certs, dev, edge, doctor, kubernetes, languages, packaging, restore, server, setup};
+use crate::{backup, certs, dev, doctor, edge, kubernetes, languages, packaging, restore, server, setup};
 
 pub(crate) pub(crate) const LOCALES: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/files.rs"));
 

@@ -1,6 +1,6 @@
 //! `kvarter service`: the control loops of the city. They are twins too.
 
-mod check;
+pub(crate) mod check;
 mod decision;
 mod evaluation;
 mod explanation;

@@ -115,7 +115,7 @@ pub(crate) fn is_only_a_name(credential: &Credential) -> bool {
     credential.id.is_empty() && credential.last_use_time.is_none()
 }
 
-fn holds_everywhere(caller: &Caller, permission: Permission) -> bool {
+pub(crate) fn holds_everywhere(caller: &Caller, permission: Permission) -> bool {
     let held = caller.permissions.iter().filter(|held| held.permission == permission.name());
     held.flat_map(|held| &held.scopes).any(|scope| *scope == AccessScope::default())
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{CheckInputsRequest, CheckedService, KindClass, Twin};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, SERVICES_MAX, TwinSelection};
-use kvarter_control::Reach;
+use kvarter_control::{Mode, Reach};
 use kvarter_conventions::{district_of_short, last_part};
 use kvarter_import::value::kind_name;
 use kvarter_kit::output::Output;
@@ -82,6 +82,16 @@ pub(super) async fn warning(name: &str, client: &Client, output: Output) -> anyh
     let Overview { ref kinds, has_scope, .. } = overview;
     let lacks = Explanation { service, evaluations: &evaluations, kinds, detail: Detail::Required, zone, has_scope };
     Ok(Some(if has_scope { format!("{lacks}\n{ONLY_VISIBLE}") } else { lacks.to_string() }))
+}
+
+/// The devices that automatic services steer, and cannot return to their local control. `None`: there is none.
+pub(crate) async fn without_hand_back(client: &Client) -> anyhow::Result<Option<String>> {
+    let mut overview = Overview::read(client).await?;
+    overview.twins.retain(|twin| Instance(twin).mode() == Mode::Automatic.name());
+    let selections = overview.select_all();
+    // As beside JSON, notes go to standard error.
+    let evaluations = overview.evaluate(&selections, client, Output::new(true)).await?;
+    Ok(hand_back_warning(&evaluations.into_iter().flatten().collect::<Vec<_>>()))
 }
 
 /// Whether `typed` names a built-in service, and there is a device that starts it.

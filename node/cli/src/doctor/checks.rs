@@ -1,0 +1,236 @@
+//! The checks of `kvarter doctor`. Pure. A new one is a function and a row in `CHECKS`.
+
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
+use kvarter_api::v1::{CredentialState, CredentialType, NodeStatus};
+use kvarter_kit::{printable, time};
+use kvarter_records::kinds::alarm::text;
+use kvarter_records::kinds::receiver;
+use kvarter_records::parts::Condition;
+
+use super::Level::{Critical, Sound, Warning};
+use super::facts::Facts;
+use super::{Finding, rights};
+use crate::cluster::{parts, troubles};
+use crate::role::OPEN_TO_CERTIFICATES;
+
+/// With fewer replicas, a shard stops when one node fails.
+const REPLICAS_MIN: usize = 3;
+/// Nodes raise an alarm after the same time.
+const BACKUP_AGE_MAX: SignedDuration = SignedDuration::from_hours(24);
+const REHEARSAL_AGE_MAX: SignedDuration = SignedDuration::from_hours(183 * 24);
+/// Nodes report their own certificates as early.
+const CREDENTIAL_LEFT_MIN: SignedDuration = SignedDuration::from_hours(14 * 24);
+/// A new authority has to reach every server and client first.
+const AUTHORITY_LEFT_MIN: SignedDuration = SignedDuration::from_hours(90 * 24);
+/// After this time without a renewal, no notifier serves a receiver.
+const RECEIVER_SILENCE_MAX: SignedDuration = SignedDuration::from_secs(60);
+const ERROR_SHOWN_BYTES: usize = 600;
+
+const RENEW: &str = "run `kvarter certs DIR`, and copy the new files";
+
+/// What is wrong. The error says why that could not be found out.
+pub(super) type Checked<'a> = Result<Vec<Finding>, &'a Finding>;
+type Check = fn(&Facts) -> Checked<'_>;
+
+/// The name of each check, and what holds if it finds nothing.
+const CHECKS: [(&str, Check, &str); 13] = [
+    ("nodes", nodes, "all answer, and none reports a problem"),
+    ("replicas", replicas, "the town goes on when a node fails"),
+    ("roles", roles, "a certificate alone gives no admin's rights"),
+    ("rights", rights::check, "no part and no other program is known to have more than it needs"),
+    ("parts", running_parts, "none is down, failing, or lacks a standby that it could have"),
+    ("backup", backup, "the latest one is complete, and less than a day old"),
+    ("rehearsal", rehearsal, "a restore was rehearsed within half a year"),
+    ("receivers", receivers, "all get their alarms"),
+    ("certificates", node_certificates, "those of the nodes are valid for 14 more days"),
+    ("authority", authority, "its certificate is valid for 90 more days"),
+    ("credentials", credentials, "those of the clients are valid for 14 more days"),
+    ("hand-back", hand_back, "all devices of automatic services can be handed back"),
+    ("history", history, "no node deletes it early"),
+];
+
+pub(super) fn all(facts: &Facts) -> Vec<(&'static str, Finding)> {
+    let mut all = Vec::new();
+    for (name, check, sound) in CHECKS {
+        let mut findings = check(facts).unwrap_or_else(|unknown| vec![unknown.clone()]);
+        if findings.is_empty() {
+            findings.push(Sound.of(sound));
+        }
+        all.extend(findings.into_iter().map(|finding| (name, finding)));
+    }
+    all
+}
+
+fn is_about_certificate(complaint: &str) -> bool {
+    complaint.starts_with("its certificate")
+}
+
+fn is_about_history(complaint: &str) -> bool {
+    [text::HISTORY_LACKS_ROOM, text::HISTORY_DAMAGED, text::HISTORY_NOT_COPIED, text::HISTORY_OF_OTHER_TOWN]
+        .contains(&complaint)
+}
+
+/// What `kvarter cluster status` reports, without what has a check of its own.
+fn nodes(facts: &Facts) -> Checked<'_> {
+    let has_check = |it: &str| is_about_certificate(it) || is_about_history(it) || it == text::BACKUP_OLD;
+    let mut status = facts.status.clone();
+    for node in &mut status.nodes {
+        node.complaints.retain(|complaint| !has_check(complaint));
+    }
+    let has_stopped = status.shards.iter().any(|shard| shard.stopped_since.is_some());
+    let level = if has_stopped { Critical } else { Warning };
+    let mut findings: Vec<Finding> = troubles(&status).into_iter().map(|trouble| level.of(trouble)).collect();
+    if let Some(restore) = status.unconfirmed_restore() {
+        findings.push(Critical.of(if restore.holds_orders { text::RESTORE_HOLDS_ORDERS } else { text::RESTORE_WAITS }));
+    }
+    findings.extend(facts.sees_complaints.clone().err());
+    Ok(findings)
+}
+
+fn complaints(facts: &Facts, is_meant: fn(&str) -> bool) -> Checked<'_> {
+    facts.sees_complaints.as_ref()?;
+    let of_node = |node: &NodeStatus| {
+        let name = if node.name.is_empty() { format!("node {}", node.id) } else { node.name.clone() };
+        let meant = node.complaints.iter().filter(|complaint| is_meant(complaint));
+        meant.map(|complaint| Warning.of(text::complaint(&name, complaint))).collect::<Vec<_>>()
+    };
+    Ok(facts.status.nodes.iter().flat_map(of_node).collect())
+}
+
+fn node_certificates(facts: &Facts) -> Checked<'_> {
+    let with_remedy = |finding: Finding| Warning.of(format!("{}\n  {RENEW}", finding.text));
+    Ok(complaints(facts, is_about_certificate)?.into_iter().map(with_remedy).collect())
+}
+
+fn history(facts: &Facts) -> Checked<'_> {
+    complaints(facts, is_about_history)
+}
+
+fn replicas(facts: &Facts) -> Checked<'_> {
+    let count = facts.status.shards.iter().map(|shard| shard.replicas.len()).min().unwrap_or(0);
+    if count >= REPLICAS_MIN {
+        return Ok(Vec::new());
+    }
+    let remedy = "use at least three nodes, with `replication_factor = 3` in their settings";
+    Ok(vec![Warning.of(format!("a shard has only {count}, so it stops when a node fails\n  {remedy}"))])
+}
+
+fn roles(facts: &Facts) -> Checked<'_> {
+    let text = OPEN_TO_CERTIFICATES.trim_start_matches("warning: ");
+    Ok(Vec::from_iter(facts.status.open_to_certificates.then(|| Critical.of(text))))
+}
+
+fn running_parts(facts: &Facts) -> Checked<'_> {
+    let enrolled = facts.parts.as_ref()?;
+    let in_file = facts.parts_in_file().unwrap_or_default();
+    let mut findings = Vec::new();
+    for name in in_file.iter().map(|part| &part.name) {
+        if enrolled.iter().all(|part| part.part_name() != name) {
+            findings.push(Critical.of(format!("the part `{name}` is not enrolled\n  kvarter edge enrol")));
+        }
+    }
+    for part in enrolled {
+        let name = part.part_name();
+        let is_for_one_server = in_file.iter().any(|part| part.name == name && part.is_for_one_server);
+        let [servers, standby] = parts::servers(part, facts.now);
+        if let Some(trouble) = parts::trouble(part, facts.now) {
+            let runs_elsewhere = part.condition(facts.now) == Condition::Failing && servers.len() > 1;
+            findings.push(if runs_elsewhere { Warning.of(trouble) } else { Critical.of(trouble) });
+        } else if servers.len() == 1 && standby.is_empty() && !is_for_one_server {
+            findings.push(Warning.of(format!(
+                "the part `{name}` runs on {}, and has no standby\n  start `kvarter edge` on another server; if \
+                 `servers` in edge.toml allows only this one, name that file with --config",
+                servers[0]
+            )));
+        }
+    }
+    Ok(findings)
+}
+
+fn backup(facts: &Facts) -> Checked<'_> {
+    let status = &facts.status;
+    let mut findings = Vec::new();
+    match status.latest_backup.map(time::from_message) {
+        None => {
+            findings.push(Critical.of("there is none\n  add `[backup]` to edge.toml, or run `kvarter backup PLACE`"))
+        }
+        Some(begun) if facts.now.duration_since(begun) > BACKUP_AGE_MAX => findings.push(Critical.of(text::BACKUP_OLD)),
+        Some(_) => {}
+    }
+    findings.extend(status.failed_backup.map(|_time| Warning.of(text::BACKUP_FAILS)));
+    if !status.latest_backup_lacks.is_empty() {
+        let lacks = status.latest_backup_lacks.join(", ");
+        findings.push(Warning.of(format!("the latest one lacks: {lacks}\n  `kvarter check-backup PLACE` says why")));
+    }
+    Ok(findings)
+}
+
+fn rehearsal(facts: &Facts) -> Checked<'_> {
+    let fault = match facts.status.latest_rehearsal.map(time::from_message) {
+        None => "no restore was ever rehearsed".to_owned(),
+        Some(latest) if facts.now.duration_since(latest) > REHEARSAL_AGE_MAX => {
+            format!("a restore was last rehearsed at {}", facts.show(latest))
+        }
+        Some(_) => return Ok(Vec::new()),
+    };
+    Ok(vec![Warning.of(format!("{fault}\n  kvarter restore PLACE --key-file FILE --rehearse --profile ADMIN"))])
+}
+
+fn receivers(facts: &Facts) -> Checked<'_> {
+    let all = facts.receivers.as_ref()?;
+    if all.is_empty() {
+        let text = "alarms reach nobody\n  add a `[[notifier.receiver]]` to edge.toml, or run `kvarter alarm notify`";
+        return Ok(vec![Critical.of(text)]);
+    }
+    let mut faults = Vec::new();
+    for record in all {
+        let renewed = record.time(receiver::RENEWED_AT).unwrap_or(record.registered_at());
+        let cause = if facts.now.duration_since(renewed) > RECEIVER_SILENCE_MAX {
+            text::no_notifier(record.name())
+        } else {
+            printable(record.text(receiver::ERROR), ERROR_SHOWN_BYTES)
+        };
+        if !cause.is_empty() {
+            faults.push(text::undelivered(record.text(receiver::RECEIVER), cause));
+        }
+    }
+    let level = if faults.len() == all.len() { Critical } else { Warning };
+    Ok(faults.into_iter().map(|fault| level.of(fault)).collect())
+}
+
+fn authority(facts: &Facts) -> Checked<'_> {
+    let end = *facts.authority_end.as_ref()?;
+    let level = match end.duration_since(facts.now) {
+        left if left < CREDENTIAL_LEFT_MIN => Critical,
+        left if left < AUTHORITY_LEFT_MIN => Warning,
+        _ => return Ok(Vec::new()),
+    };
+    Ok(vec![level.of(format!("its certificate expires at {}\n  {RENEW}", facts.show(end)))])
+}
+
+/// Only the last credential of a client counts, since the others have a successor.
+fn credentials(facts: &Facts) -> Checked<'_> {
+    let mut last_ends: BTreeMap<&str, (Timestamp, CredentialType)> = BTreeMap::new();
+    for credential in facts.credentials.as_ref()?.iter().filter(|it| it.state() == CredentialState::Valid) {
+        let Some(client) = credential.subject.strip_prefix("client:") else { continue };
+        let own = (credential.end_time.map_or(Timestamp::MAX, time::from_message), credential.r#type());
+        let last = last_ends.entry(client).or_insert(own);
+        *last = own.max(*last);
+    }
+    last_ends.retain(|_, (end, _)| end.duration_since(facts.now) < CREDENTIAL_LEFT_MIN);
+    let findings = last_ends.into_iter().map(|(client, (end, proof))| {
+        let end = facts.show(end);
+        Warning.of(if proof == CredentialType::Certificate {
+            format!("the certificate of client:{client} expires at {end}\n  {RENEW}")
+        } else {
+            format!("the token of client:{client} expires at {end}\n  kvarter client rotate {client} --out FILE")
+        })
+    });
+    Ok(findings.collect())
+}
+
+fn hand_back(facts: &Facts) -> Checked<'_> {
+    Ok(facts.without_hand_back.as_ref()?.iter().map(|warning| Warning.of(warning)).collect())
+}

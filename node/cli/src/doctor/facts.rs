@@ -1,0 +1,122 @@
+//! What `kvarter doctor` asks of the cluster. It makes no call that would be denied, since denials fill the audit log.
+
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use kvarter_access::Permission;
+use kvarter_api::v1::{ClusterStatus, Credential, RoleBinding};
+use kvarter_api::{ApiError, Client};
+use kvarter_edge::plan::{Plan, PlannedPart, Right};
+use kvarter_edge::record::records;
+use kvarter_kit::failure::explained_if_of_a_call;
+use kvarter_kit::time;
+use kvarter_records::kinds::{self, receiver};
+use kvarter_records::{Kind as _, Record};
+
+use super::Finding;
+use super::Level::Unknown;
+use crate::cluster::parts::{self, PartRecord};
+use crate::service::check::without_hand_back;
+use crate::subjects::holds_everywhere;
+
+/// What the files on this machine say.
+pub struct LocalFiles {
+    /// `None`: there is no `edge.toml`.
+    pub plan: anyhow::Result<Option<Plan>>,
+    /// When the certificate of the profile's authority expires.
+    pub authority_end: anyhow::Result<Timestamp>,
+}
+
+/// A fact, or why it could not be found out.
+pub(super) type Known<T> = Result<T, Finding>;
+
+pub(super) type ReceiverRecord = Record<'static, kinds::Receiver>;
+
+pub(super) struct Facts {
+    pub(super) now: Timestamp,
+    pub(super) status: ClusterStatus,
+    /// Whether `status` has the complaints of the nodes.
+    pub(super) sees_complaints: Known<()>,
+    pub(super) bindings: Known<Vec<RoleBinding>>,
+    pub(super) credentials: Known<Vec<Credential>>,
+    pub(super) parts: Known<Vec<PartRecord>>,
+    /// Without those that were removed.
+    pub(super) receivers: Known<Vec<ReceiverRecord>>,
+    /// The warning of `kvarter service check`, for the automatic services.
+    pub(super) without_hand_back: Known<Option<String>>,
+    pub(super) plan: Known<Option<Vec<PartInFile>>>,
+    pub(super) authority_end: Known<Timestamp>,
+}
+
+pub(super) struct PartInFile {
+    pub(super) name: String,
+    pub(super) rights: Vec<Right>,
+    /// The file lets only one server run it.
+    pub(super) is_for_one_server: bool,
+}
+
+impl Facts {
+    pub(super) async fn gather(client: &Client, files: LocalFiles) -> Result<Self, ApiError> {
+        let status = client.cluster_status().await?;
+        let caller = client.caller().await?;
+        let need = |permission: Permission, role: &str| -> Known<()> {
+            if holds_everywhere(&caller, permission) {
+                return Ok(());
+            }
+            let subject = &caller.subject;
+            Err(Unknown.of(format!("{subject} may not check this\n  kvarter role grant {role} {subject}")))
+        };
+        let may_read = need(Permission::Read, "reader");
+        let may_audit = need(Permission::Audit, "auditor");
+        let (bindings, credentials, parts, receivers, without_hand_back) = tokio::join!(
+            ask(&may_audit, Box::pin(client.bindings(""))),
+            ask(&may_audit, Box::pin(client.credentials(""))),
+            ask(&may_read, Box::pin(parts::read(client))),
+            ask(&may_read, Box::pin(read_receivers(client))),
+            ask(&may_read, Box::pin(without_hand_back(client))),
+        );
+        let parts_in_file = |plan: Plan| plan.parts.iter().map(PartInFile::of).collect();
+        Ok(Self {
+            now: time::now(),
+            status,
+            sees_complaints: may_read,
+            bindings,
+            credentials: credentials.map(|listed| listed.credentials),
+            parts,
+            receivers,
+            without_hand_back,
+            plan: files.plan.map(|plan| plan.map(parts_in_file)).map_err(unknown),
+            authority_end: files.authority_end.map_err(unknown),
+        })
+    }
+
+    /// `None` without a file that could be read.
+    pub(super) fn parts_in_file(&self) -> Option<&[PartInFile]> {
+        self.plan.as_ref().ok()?.as_deref()
+    }
+
+    /// In the city's time zone.
+    pub(super) fn show(&self, time: Timestamp) -> String {
+        time::show(time, &TimeZone::get(&self.status.time_zone).unwrap_or(TimeZone::UTC))
+    }
+}
+
+impl PartInFile {
+    fn of(part: &PlannedPart) -> Self {
+        Self { name: part.settings.name.clone(), rights: part.rights(), is_for_one_server: part.servers.len() == 1 }
+    }
+}
+
+/// Makes the `call` if it is `allowed`.
+async fn ask<T, E: Into<anyhow::Error>>(allowed: &Known<()>, call: impl Future<Output = Result<T, E>>) -> Known<T> {
+    allowed.clone()?;
+    call.await.map_err(|error| unknown(error.into()))
+}
+
+fn unknown(error: anyhow::Error) -> Finding {
+    Unknown.of(format!("{:#}", explained_if_of_a_call(error)))
+}
+
+async fn read_receivers(client: &Client) -> Result<Vec<ReceiverRecord>, ApiError> {
+    let all = records(client, kinds::Receiver::NAME).await?.into_iter().map(ReceiverRecord::owning);
+    Ok(all.filter(|record| !record.is(receiver::STATUS, receiver::Status::Removed)).collect())
+}

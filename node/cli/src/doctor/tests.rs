@@ -1,0 +1,211 @@
+//! Each check finds its fault in a town that is otherwise sound.
+
+use jiff::{SignedDuration, Timestamp};
+use kvarter_api::v1::{
+    AccessScope, ClusterStatus, Credential, CredentialState, CredentialType, DesiredValue, NodeStatus, Restore,
+    RoleBinding, ShardStatus, Twin,
+};
+use kvarter_edge::plan::Right;
+use kvarter_kit::time::to_message;
+use kvarter_records::kinds::alarm::text;
+use kvarter_records::kinds::{part, receiver};
+use kvarter_records::{set, set_time};
+
+use super::facts::{PartInFile, ReceiverRecord};
+use super::*;
+use crate::cluster::parts::sample;
+
+const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);
+
+fn in_days(days: i64) -> Timestamp {
+    NOW + SignedDuration::from_hours(24 * days)
+}
+
+/// `label` is `KEY=VALUE`, or empty.
+fn binding(role: &str, client: &str, label: &str) -> RoleBinding {
+    let labels = label.split_once('=').map(|(key, value)| (key.to_owned(), value.to_owned())).into_iter().collect();
+    let scope = Some(AccessScope { labels, ..AccessScope::default() });
+    RoleBinding { subject: format!("client:{client}"), role: role.to_owned(), scope, ..RoleBinding::default() }
+}
+
+fn receiver_with(error: &str, renewed: Timestamp) -> ReceiverRecord {
+    let values =
+        [set(receiver::RECEIVER, "on-call"), set(receiver::ERROR, error), set_time(receiver::RENEWED_AT, renewed)];
+    let desired = values.map(|(attribute, value)| DesiredValue {
+        attribute: attribute.to_owned(),
+        value: Some(value),
+        ..DesiredValue::default()
+    });
+    ReceiverRecord::owning(Twin { desired: desired.into(), ..Twin::default() })
+}
+
+/// `bins` needs the role `gateway` for its own devices.
+fn file_with_bins(is_for_one_server: bool) -> Vec<PartInFile> {
+    let needed = [binding("gateway", "", "connector=bins"), binding("part", "", "part=bins")];
+    vec![PartInFile { name: "bins".to_owned(), rights: needed.iter().map(Right::of).collect(), is_for_one_server }]
+}
+
+fn sound() -> Facts {
+    let node = NodeStatus { id: 1, name: "kv1".to_owned(), reachable: true, ..NodeStatus::default() };
+    let status = ClusterStatus {
+        nodes: vec![node],
+        shards: vec![ShardStatus { leader: Some(1), replicas: vec![1, 2, 3], ..ShardStatus::default() }],
+        latest_backup: Some(to_message(NOW)),
+        latest_rehearsal: Some(to_message(in_days(-100))),
+        ..ClusterStatus::default()
+    };
+    let bindings = vec![
+        binding("admin", "anna", ""),
+        binding("gateway", "edge-bins", ""),
+        binding("part", "edge-bins", "part=bins"),
+    ];
+    Facts {
+        now: NOW,
+        status,
+        sees_complaints: Ok(()),
+        bindings: Ok(bindings),
+        credentials: Ok(Vec::new()),
+        parts: Ok(vec![sample("bins", NOW, Vec::new())]),
+        receivers: Ok(vec![receiver_with("", NOW)]),
+        without_hand_back: Ok(None),
+        plan: Ok(None),
+        authority_end: Ok(in_days(1_000)),
+    }
+}
+
+fn diagnosis(change: impl FnOnce(&mut Facts)) -> Diagnosis {
+    let mut facts = sound();
+    change(&mut facts);
+    Diagnosis::new(checks::all(&facts))
+}
+
+/// The level and the check of each finding that is not sound.
+fn faults(change: impl FnOnce(&mut Facts)) -> Vec<String> {
+    let found = diagnosis(change).0.into_iter().filter(|(_, finding)| finding.level != Level::Sound);
+    found.map(|(check, finding)| format!("{} {check}", finding.level.name())).collect()
+}
+
+#[test]
+fn a_sound_town_is_told_what_was_checked() {
+    let diagnosis = diagnosis(|_| {});
+    assert_eq!(diagnosis.level().exit_code(), 0);
+    assert!(diagnosis.text().starts_with("OK: 13 ok\n\nok        nodes: "), "{}", diagnosis.text());
+}
+
+#[test]
+fn the_worst_finding_comes_first_and_decides_the_exit_code() {
+    let diagnosis = diagnosis(|facts| {
+        facts.status.latest_rehearsal = None;
+        facts.status.latest_backup = None;
+    });
+    assert_eq!(diagnosis.summary(), "CRITICAL: 1 critical (backup), 1 warning (rehearsal), 11 ok");
+    assert_eq!(diagnosis.level().exit_code(), 2);
+    assert_eq!(diagnosis.json()["findings"][0]["check"], "backup");
+}
+
+#[test]
+fn what_could_not_be_checked_is_never_sound() {
+    let forbidden = || Level::Unknown.of("forbidden");
+    let hidden = |facts: &mut Facts| facts.sees_complaints = Err(forbidden());
+    assert_eq!(faults(hidden), ["unknown nodes", "unknown certificates", "unknown history"]);
+    assert_eq!(faults(|facts| facts.plan = Err(forbidden())), ["unknown rights"]);
+    let with_warning = diagnosis(|facts| {
+        facts.bindings = Err(forbidden());
+        facts.status.shards[0].replicas = vec![1];
+    });
+    assert_eq!(with_warning.level().exit_code(), 3);
+}
+
+#[test]
+fn each_problem_in_the_status_is_reported_once() {
+    let complaining = |complaint: &str| faults(|facts| facts.status.nodes[0].complaints = vec![complaint.to_owned()]);
+    assert_eq!(complaining(text::DISK_FILLING), ["warning nodes"]);
+    assert_eq!(complaining(text::HISTORY_LACKS_ROOM), ["warning history"]);
+    assert_eq!(complaining(&text::certificate_ends(NOW)), ["warning certificates"]);
+    assert_eq!(faults(|facts| facts.status.restores = vec![Restore::default()]), ["critical nodes"]);
+    assert_eq!(faults(|facts| facts.status.open_to_certificates = true), ["critical roles"]);
+    assert_eq!(faults(|facts| facts.status.shards[0].replicas = vec![1]), ["warning replicas"]);
+}
+
+#[test]
+fn a_backup_must_be_recent_complete_and_rehearsed() {
+    let old = |facts: &mut Facts| {
+        facts.status.latest_backup = Some(to_message(in_days(-2)));
+        facts.status.nodes[0].complaints = vec![text::BACKUP_OLD.to_owned()];
+    };
+    assert_eq!(faults(old), ["critical backup"]);
+    assert_eq!(faults(|facts| facts.status.latest_backup_lacks = vec!["photos".to_owned()]), ["warning backup"]);
+    assert_eq!(faults(|facts| facts.status.failed_backup = Some(to_message(NOW))), ["warning backup"]);
+    assert_eq!(faults(|facts| facts.status.latest_rehearsal = Some(to_message(in_days(-200)))), ["warning rehearsal"]);
+}
+
+#[test]
+fn a_part_needs_a_standby_unless_the_file_names_its_one_server() {
+    let alone = |plan: Option<Vec<PartInFile>>| {
+        faults(|facts| {
+            facts.parts = Ok(vec![sample("bins", NOW, vec![set(part::STANDBY, "")])]);
+            facts.bindings = Ok(Vec::new());
+            facts.plan = Ok(plan);
+        })
+    };
+    assert_eq!(alone(None), ["warning parts"]);
+    assert_eq!(alone(Some(file_with_bins(false))), ["warning parts"]);
+    assert_eq!(alone(Some(file_with_bins(true))), [""; 0]);
+    assert_eq!(faults(|facts| facts.parts = Ok(vec![sample("bins", in_days(-1), Vec::new())])), ["critical parts"]);
+}
+
+#[test]
+fn a_part_in_the_file_must_be_enrolled() {
+    let found = faults(|facts| {
+        facts.parts = Ok(Vec::new());
+        facts.bindings = Ok(Vec::new());
+        facts.plan = Ok(Some(file_with_bins(false)));
+    });
+    assert_eq!(found, ["critical parts"]);
+}
+
+#[test]
+fn roles_beyond_a_programs_work_are_found_and_the_file_shows_a_scope_that_is_too_wide() {
+    let with = |added: RoleBinding| faults(|facts| facts.bindings.as_mut().unwrap().push(added));
+    assert_eq!(with(binding("admin", "edge-bins", "")), ["critical rights"]);
+    assert_eq!(with(binding("operator", "edge-bins", "")), ["warning rights"]);
+    assert_eq!(with(binding("part", "edge-bins", "")), ["warning rights"]);
+    assert_eq!(with(binding("backup", "anna", "")), ["warning rights"]);
+    assert_eq!(with(binding("operator", "anna", "")), [""; 0]);
+    assert_eq!(faults(|facts| facts.plan = Ok(Some(file_with_bins(false)))), ["warning rights"]);
+}
+
+#[test]
+fn a_part_with_the_profile_of_an_admin_is_found_by_its_renewals() {
+    let mut twin = Twin::clone(&sample("bins", NOW, Vec::new()));
+    twin.desired.iter_mut().for_each(|value| "client:anna".clone_into(&mut value.holder));
+    assert_eq!(faults(|facts| facts.parts = Ok(vec![kvarter_records::Record::owning(twin)])), ["critical rights"]);
+}
+
+#[test]
+fn alarms_must_reach_somebody() {
+    let with = |receivers: Vec<ReceiverRecord>| faults(|facts| facts.receivers = Ok(receivers));
+    assert_eq!(with(Vec::new()), ["critical receivers"]);
+    assert_eq!(with(vec![receiver_with("", in_days(-1))]), ["critical receivers"]);
+    assert_eq!(with(vec![receiver_with("503", NOW), receiver_with("", NOW)]), ["warning receivers"]);
+}
+
+#[test]
+fn a_credential_may_end_only_if_it_has_a_successor() {
+    let certificate = |days| Credential {
+        subject: "client:anna".to_owned(),
+        r#type: CredentialType::Certificate.into(),
+        state: CredentialState::Valid.into(),
+        end_time: Some(to_message(in_days(days))),
+        ..Credential::default()
+    };
+    assert_eq!(faults(|facts| facts.credentials = Ok(vec![certificate(3)])), ["warning credentials"]);
+    assert_eq!(faults(|facts| facts.credentials = Ok(vec![certificate(300), certificate(3)])), [""; 0]);
+    assert_eq!(faults(|facts| facts.authority_end = Ok(in_days(60))), ["warning authority"]);
+    assert_eq!(faults(|facts| facts.authority_end = Ok(in_days(3))), ["critical authority"]);
+}
+
+#[test]
+fn a_device_that_cannot_be_handed_back_is_a_warning() {
+    assert_eq!(faults(|facts| facts.without_hand_back = Ok(Some("quay/pump".to_owned()))), ["warning hand-back"]);
+}
