@@ -106,6 +106,8 @@ edge:
   resources: {}
   # true: the enrolment removes the roles and twins of parts that the file no longer has.
   prune: false
+  # How long the tokens of a replaced key stay valid, e.g. 0s for a stolen one. Empty: a day.
+  grace: ""
   portal:
     # true: the portal runs in the pods {release}-edge-portal-0, …, which have only its key and what is named here.
     apart: false

@@ -138,6 +138,7 @@ spec:
 {{- $_ := set $job "volumes" (merge (dict) ($edge.volumes | default dict) ($portal.volumes | default dict)) }}
 {{- $arguments := list "enrol" "--yes" "--profile=/etc/kvarter/cluster/client.toml" }}
 {{- if $edge.prune }}{{ $arguments = append $arguments "--prune" }}{{ end }}
+{{- with $edge.grace }}{{ $arguments = append $arguments (printf "--grace=%s" .) }}{{ end }}
 {{- $profile := dict "configMap" (dict "name" $name "items" (list (dict "key" "client.toml" "path" "client.toml"))) }}
 {{- $enrol := include "kvarter.edgePod" (merge (dict "arguments" $arguments "cluster" (list $profile $admin)) $job $common) }}
 ---
