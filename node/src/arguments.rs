@@ -12,7 +12,7 @@ use kvarter_languages::Source;
 
 use crate::{backup, certs, dev, doctor, edge, kubernetes, languages, packaging, restore, server, setup};
 
-pub(crate) pub(crate) const LOCALES: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/files.rs"));
+pub(crate) const LOCALES: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/files.rs"));
 
 const EXAMPLES: &str = "\
 Examples:

@@ -9,7 +9,7 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, anyhow, bail};
 use kvarter_api::v1::add_credential_request::Credential as Given;
 use kvarter_api::v1::{AddCredentialRequest, Device, ErrorReason, RevokeRoleRequest, RoleBinding};
 use kvarter_api::{ApiError, Client, DeviceName, ProfileError};
@@ -60,9 +60,7 @@ impl Enrolment {
 
     pub async fn apply(&self, step: &EnrolStep) -> anyhow::Result<()> {
         let applied = match step {
-            EnrolStep::CreateKey { sort, .. } => credential::create_key(&self.secrets, sort)
-                .map(drop)
-                .context("enrol where the directory is writable, or put a key there: head -c 32 /dev/urandom | base64"),
+            EnrolStep::CreateKey { sort, .. } => self.create_key(sort),
             EnrolStep::Grant { part, right } => self.grant(part, right).await,
             EnrolStep::CreateTwin { twin, .. } => self.register(twin).await,
             EnrolStep::AddToken { part, sort, replaces_after } => self.add_token(part, sort, *replaces_after).await,
@@ -70,6 +68,11 @@ impl Enrolment {
             EnrolStep::RetireTwin { part } => self.retire(part).await,
         };
         applied.with_context(|| format!("cannot {step}"))
+    }
+
+    fn create_key(&self, sort: &str) -> anyhow::Result<()> {
+        let remedy = "Enrol where that directory is writable, or supply a key: head -c 32 /dev/urandom | base64";
+        credential::create_key(&self.secrets, sort).map(drop).map_err(|error| anyhow!("{error:#}. {remedy}"))
     }
 
     async fn grant(&self, part: &str, right: &Right) -> anyhow::Result<()> {
