@@ -30,6 +30,10 @@ pub(crate) struct Directory<'a> {
     pub(crate) client: &'a Client,
     pub(crate) gateway: &'a Gateway,
     pub(crate) health: &'a Health,
+    /// Other servers run the same connector at the same time.
+    pub(crate) is_shared: bool,
+    /// One of them may have reported since that a device is offline, or back.
+    pub(crate) doubts_offline: bool,
     entries: Mutex<Entries>,
     /// Held while devices are attached, since their deliveries can arrive before they are members.
     attaching: tokio::sync::Mutex<()>,
@@ -86,12 +90,22 @@ impl<'a> Directory<'a> {
             districts_registered_in: HashSet::new(),
             unrouted: BTreeMap::new(),
         };
-        Self { client, gateway, health, entries: Mutex::new(entries), attaching: tokio::sync::Mutex::default() }
+        Self {
+            client,
+            gateway,
+            health,
+            is_shared: false,
+            doubts_offline: false,
+            entries: Mutex::new(entries),
+            attaching: tokio::sync::Mutex::default(),
+        }
     }
 
     /// Attaches the devices of earlier runs, so that they get their desired values before they next report.
-    pub(crate) async fn attach_known(&self, naming: &Naming) -> Result<(), ApiError> {
-        let (names, readings): (Vec<_>, Vec<_>) = naming.own_readings(self.client).await?.into_iter().unzip();
+    /// `skips_connected` leaves the orders of those that another server has attached to that server.
+    pub(crate) async fn attach_known(&self, naming: &Naming, skips_connected: bool) -> Result<(), ApiError> {
+        let known = naming.own_readings(self.client, skips_connected).await?;
+        let (names, readings): (Vec<_>, Vec<_>) = known.into_iter().unzip();
         for names in names.chunks(DEVICES_PER_CALL) {
             self.attach(names, naming).await?;
         }

@@ -18,12 +18,14 @@ use jiff::Timestamp;
 use kvarter_api::{Client, DistrictName};
 use kvarter_conventions::Backoff;
 use kvarter_kit::gtfs_realtime::FeedMessage;
+use kvarter_kit::part::Grant;
 use kvarter_kit::{random, through_outages};
 use tokio::time::{Instant, sleep};
 
 use self::fleet::Fleet;
 use self::source::{FeedServer, SourceArguments, decode};
 use self::trips::Trips;
+use crate::arguments::grant;
 use crate::connector::{Connector, Description, Kinds, Kit, kind_named};
 use crate::naming::Naming;
 use crate::observation::Message;
@@ -123,7 +125,17 @@ impl Connector for GtfsRealtime {
     fn describe(&self) -> Description {
         let origin = self.server.as_ref().map_or_else(|| "a file".to_owned(), FeedServer::origin);
         let source = format!("GTFS-Realtime vehicle positions from {origin}");
-        Description { name: "gtfs-realtime".to_owned(), source, has_districts: false }
+        let kind = Some(KIND.to_owned());
+        Description { name: "gtfs-realtime".to_owned(), source, kind, has_fixed_kind: true, ..Description::default() }
+    }
+
+    fn grants(&self, district: &str) -> Vec<Grant> {
+        vec![grant("reader", &[district.to_owned()], &["bus_stop".to_owned(), "timetable".to_owned()])]
+    }
+
+    async fn probe(&self) -> anyhow::Result<()> {
+        let server = self.server.as_ref().expect("it is no dry run");
+        server.call().await.map(drop).map_err(|failure| anyhow::Error::msg(failure.reason))
     }
 
     fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()> {
@@ -138,7 +150,7 @@ impl Connector for GtfsRealtime {
         if self.server.is_none() {
             return Ok(());
         }
-        let names = Vec::from_iter(naming.own_readings(client).await?.into_keys());
+        let names = Vec::from_iter(naming.own_readings(client, false).await?.into_keys());
         for twin in through_outages(|| client.twins_named(&names, Duration::ZERO)).await? {
             if let Some(device) = &twin.device {
                 self.fleet.resume(naming.stored_address(device).id, &twin);

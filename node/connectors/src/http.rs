@@ -9,8 +9,9 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use kvarter_kit::guard::{RateLimit, Tokens};
+use kvarter_kit::part::Placement;
 use kvarter_kit::tls::KeyPair;
 use kvarter_kit::{http_server, log, text_file, tls};
 use tokio::net::{TcpListener, TcpStream};
@@ -20,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::ngsi::Entities;
 use self::request::Endpoint;
+use crate::blame::require;
 use crate::connector::{Connector, Description, Kinds, Kit};
 use crate::mapping::{Mapping, MappingArguments, Transport};
 use crate::observation::Message;
@@ -71,7 +73,8 @@ pub(crate) struct Http {
 impl HttpArguments {
     pub(crate) fn connector(self) -> anyhow::Result<Http> {
         let is_guarded = self.token_file.is_some() || self.listen.ip().is_loopback();
-        ensure!(is_guarded, "anybody who reaches {} could report readings: set --token-file", self.listen);
+        let cause = format!("anybody who reaches {} could report readings: set --token-file", self.listen);
+        require(is_guarded, "listen", &cause)?;
         let tokens = self.token_file.as_deref().map(|file| {
             Tokens::parse(&text_file::read(file)?).with_context(|| format!("{} cannot be used", file.display()))
         });
@@ -95,9 +98,10 @@ impl Http {
 impl Connector for Http {
     fn describe(&self) -> Description {
         Description {
-            name: format!("http-{}", self.mapping.name()),
             source: format!("POST to {}", self.url(self.listen)),
-            has_districts: self.mapping.has_districts(),
+            placement: Placement::Everywhere,
+            listen: Some(self.listen),
+            ..self.mapping.describe("http")
         }
     }
 

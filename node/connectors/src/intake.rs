@@ -8,7 +8,7 @@ use futures::future::try_join;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Kind, ReadingRejectionReason};
 use kvarter_api::{ApiError, Commit, DeviceName, ReportError};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 
 use crate::directory::Directory;
 use crate::last_readings::Placement;
@@ -54,6 +54,8 @@ pub(crate) struct Submission {
 
 /// A message whose reports wait for their commits.
 struct Reported {
+    /// In the order of arrival, from 1.
+    number: u64,
     origin: String,
     /// Whether it was meant for this connector.
     counts: bool,
@@ -100,17 +102,22 @@ pub(crate) async fn run(
     naming: Naming,
 ) -> anyhow::Result<()> {
     let (reported_tx, reported_rx) = mpsc::channel(MESSAGES_MAX);
-    try_join(report_all(submissions, reported_tx, directory, naming), settle_all(reported_rx, directory)).await?;
+    // The number of the last message that has its receipt.
+    let (settled_tx, settled_rx) = watch::channel(0);
+    let reporting = report_all(submissions, reported_tx, settled_rx, directory, naming);
+    try_join(reporting, settle_all(reported_rx, settled_tx, directory)).await?;
     Ok(())
 }
 
 async fn report_all(
     mut submissions: mpsc::Receiver<Submission>,
     reported: mpsc::Sender<Reported>,
+    mut settled: watch::Receiver<u64>,
     directory: &Directory<'_>,
     mut naming: Naming,
 ) -> Result<(), ApiError> {
     let mut round = Vec::new();
+    let mut number = 0;
     while submissions.recv_many(&mut round, ROUND_MESSAGES).await > 0 {
         let mut named = Vec::with_capacity(round.len());
         for submission in &mut round {
@@ -119,7 +126,9 @@ async fn report_all(
         let seen = named.iter().flatten().flatten().map(|(name, observation)| (name, observation));
         directory.prepare(&seen.collect::<Vec<_>>(), &naming).await?;
         for (Submission { message, arrived, receipt, room }, observations) in round.drain(..).zip(named) {
+            number += 1;
             let mut message = Reported {
+                number,
                 origin: message.origin,
                 counts: !observations.is_empty(),
                 commits: Vec::new(),
@@ -129,7 +138,9 @@ async fn report_all(
             };
             for observation in observations {
                 match observation {
-                    Ok((name, observation)) => message.report(&name, &observation, arrived, directory, &naming).await?,
+                    Ok((name, observation)) => {
+                        message.report(&name, &observation, arrived, directory, &naming, &mut settled).await?;
+                    }
                     Err(refusal) => message.outcome.refusals.push(refusal),
                 }
             }
@@ -164,6 +175,7 @@ impl Reported {
         arrived: Timestamp,
         directory: &Directory<'_>,
         naming: &Naming,
+        settled: &mut watch::Receiver<u64>,
     ) -> Result<(), ApiError> {
         let admitted = match directory.admit(name, observation, naming) {
             Ok(admitted) => admitted,
@@ -192,13 +204,17 @@ impl Reported {
             fitted = observation.fit(&admitted.kind);
         }
         self.outcome.refusals.extend(fitted.refusals);
+        let mut is_shifted = false;
         for FittedValue { attribute, value, time } in fitted.values {
             if let Some(warning) = out_of_range(&value, attribute) {
                 directory.health.warn_once(&attribute.name, format_args!("{}: {warning}", name.short()));
             }
             let mut time = time.unwrap_or(arrived);
             match directory.with_readings(name, |last| last.place(&attribute.name, &value, time, arrived)) {
-                Some(Placement::Newest(placed)) => time = placed,
+                Some(Placement::Newest(placed)) => {
+                    is_shifted |= placed > time;
+                    time = placed;
+                }
                 Some(Placement::Late(lateness)) if lateness > SUSPECT_LATENESS => {
                     let notice = format!(
                         "{} has newer values than those of {time:.0}, which are only in its history. Is a clock wrong?",
@@ -209,6 +225,10 @@ impl Reported {
                 _ => {}
             }
             by_time.entry(time).or_default().push((attribute.name.clone(), value));
+        }
+        if let Some(earlier) = directory.with_readings(name, |last| last.follow(self.number, is_shifted)).flatten() {
+            // It fails only if the connector is ending.
+            drop(settled.wait_for(|settled| *settled >= earlier).await);
         }
         for (time, values) in by_time {
             match directory.gateway.report(name, SystemTime::from(time), values).await {
@@ -227,8 +247,8 @@ impl Reported {
 /// Whether this is a new message of a device that was offline. Not every source says that it is back.
 fn has_returned(name: &DeviceName, observation: &Observation, arrived: Timestamp, directory: &Directory<'_>) -> bool {
     let time = observation.time.unwrap_or(arrived);
-    directory.with_readings(name, |last| last.was_offline_before(time)) == Some(true)
-        && observation.fields.iter().all(|field| field.name != OFFLINE)
+    let was_offline = directory.with_readings(name, |last| last.was_offline_before(time)) == Some(true);
+    (was_offline || directory.doubts_offline) && observation.fields.iter().all(|field| field.name != OFFLINE)
 }
 
 /// Notes what the source says of a device. Returns whether its twin is to be told: it is news, and the kind can show it.
@@ -239,7 +259,7 @@ fn note_offline(
     arrived: Timestamp,
     directory: &Directory<'_>,
 ) -> bool {
-    if directory.has_reported(name, OFFLINE, &is_offline.into()) {
+    if !directory.doubts_offline && directory.has_reported(name, OFFLINE, &is_offline.into()) {
         return false;
     }
     directory.with_readings(name, |last| last.place(OFFLINE, &is_offline.into(), arrived, arrived));
@@ -271,8 +291,12 @@ fn note_heard(
     }
 }
 
-async fn settle_all(mut reported: mpsc::Receiver<Reported>, directory: &Directory<'_>) -> Result<(), ApiError> {
-    while let Some(Reported { origin, counts, commits, mut outcome, receipt, _room }) = reported.recv().await {
+async fn settle_all(
+    mut reported: mpsc::Receiver<Reported>,
+    settled: watch::Sender<u64>,
+    directory: &Directory<'_>,
+) -> Result<(), ApiError> {
+    while let Some(Reported { number, origin, counts, commits, mut outcome, receipt, _room }) = reported.recv().await {
         for (name, kind, commit) in commits {
             for reading in commit.await? {
                 let Some(reason) = reading.rejection else { continue };
@@ -292,6 +316,7 @@ async fn settle_all(mut reported: mpsc::Receiver<Reported>, directory: &Director
         }
         // The transport may have lost its connection.
         drop(receipt.send(outcome));
+        settled.send_replace(number);
     }
     Ok(())
 }

@@ -2,6 +2,8 @@
 //!
 //! Many sources count whole seconds, in which a state can change and change back. A node would take the third reading
 //! for a repeat of the first. So a value that differs from the last one of its time is stored a microsecond later.
+//! Such a time is found again for a message that a broker repeats only while it is the twin's last: see
+//! [`LastReadings::follow`].
 
 use std::hash::Hasher as _;
 use std::time::SystemTime;
@@ -18,6 +20,9 @@ pub(crate) struct LastReadings {
     readings: Vec<LastReading>,
     /// When the device's last message arrived, if one has since the connector started.
     pub(crate) heard_at: Option<Timestamp>,
+    /// The number of that message, and whether a value of it got another time.
+    message: u64,
+    is_shifted: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -50,7 +55,7 @@ impl LastReadings {
                 stored_us,
             })
         });
-        Self { readings: readings.collect(), heard_at: None }
+        Self { readings: readings.collect(), ..Self::default() }
     }
 
     /// Whether this is the last value of the attribute.
@@ -64,6 +69,21 @@ impl LastReadings {
         let attribute = hashed(OFFLINE.as_bytes());
         let is_earlier = |last: &LastReading| last.attribute == attribute && last.stored_us < time.as_microsecond();
         self.readings.iter().any(is_earlier) && self.has(OFFLINE, &true.into())
+    }
+
+    /// Notes a message whose values are placed, and returns the one that has to be acknowledged before it is reported.
+    ///
+    /// Around a shifted time, a device has one message in flight. A broker then repeats only the one that was stored
+    /// last, which is recognised. An earlier one would count as a further change.
+    pub(crate) fn follow(&mut self, message: u64, is_shifted: bool) -> Option<u64> {
+        if message == self.message {
+            self.is_shifted |= is_shifted;
+            return None;
+        }
+        let earlier = (is_shifted || self.is_shifted).then_some(self.message);
+        self.message = message;
+        self.is_shifted = is_shifted;
+        earlier
     }
 
     /// Takes the next reading in the order of arrival.
@@ -123,6 +143,14 @@ mod tests {
         assert_eq!(place(&mut last, "off", 1_000_000), Placement::Newest(after_noon(1_000_000)));
         assert_eq!(place(&mut last, "on", 0), Placement::Late(SignedDuration::from_secs(1)));
         assert!(last.has("powerState", &"off".into()));
+    }
+
+    #[test]
+    fn a_message_with_a_shifted_time_and_the_next_one_wait_for_the_one_before() {
+        let mut last = LastReadings::default();
+        let messages = [(1, false), (4, false), (5, true), (5, false), (8, false), (9, false)];
+        let awaited = messages.map(|(message, is_shifted)| last.follow(message, is_shifted));
+        assert_eq!(awaited, [None, None, Some(4), None, Some(5), None]);
     }
 
     #[test]

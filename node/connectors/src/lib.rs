@@ -9,8 +9,12 @@
 //!       └────── Order ◄──────────────────────────────────┘      health: the connector's own twin
 //! ```
 //!
+//! `part.rs` runs a connector, for its command and for the tables of `edge.toml` that `sort.rs` reads.
+//!
 //! It knows the cluster by its public API alone. What other clients need, too, is in `node/kit`.
 
+mod arguments;
+mod blame;
 mod clock;
 mod connector;
 mod directory;
@@ -20,19 +24,31 @@ mod health;
 mod http;
 mod intake;
 mod last_readings;
+mod lease;
 mod mapping;
 mod mqtt;
 mod naming;
 mod observation;
 mod ocpp;
+mod part;
 mod provider;
+mod sort;
 #[cfg(test)]
 mod test_harness;
 mod values;
 
 use std::io::Write as _;
+use std::path::{Path, PathBuf};
 
-pub use mqtt::{MqttClient, MqttMessage};
+use kvarter_kit::ConnectionArguments;
+use kvarter_kit::part::run_alone;
+
+use self::arguments::CommonArguments;
+use self::blame::TableKeys;
+use self::connector::Connector;
+pub use self::mqtt::{MqttClient, MqttMessage};
+use self::part::ConnectorPart;
+pub use self::sort::sort;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -51,7 +67,12 @@ A connector runs until it is stopped. Its twin shows its health, its counts and 
 #[command(after_help = EXAMPLES)]
 pub struct ConnectArguments {
     #[command(flatten)]
-    common: connector::CommonArguments,
+    connection: ConnectionArguments,
+    #[command(flatten)]
+    common: CommonArguments,
+    /// Show what the recorded messages in FILE would become, and change nothing; `-` is standard input
+    #[arg(long = "try", value_name = "FILE", global = true)]
+    recorded: Option<PathBuf>,
     #[command(subcommand)]
     source: Source,
 }
@@ -75,16 +96,30 @@ enum Source {
 impl ConnectArguments {
     /// Runs the connector until a signal stops it. Needs the process's cryptography provider.
     pub fn run(self) -> anyhow::Result<()> {
-        match self.source {
-            Source::Mqtt(arguments) => self.common.run(arguments.connector(self.common.is_dry_run())?),
-            Source::Http(arguments) => self.common.run(arguments.connector()?),
-            Source::Ocpp(arguments) => self.common.run(arguments.connector()?),
-            Source::Prices(arguments) => self.common.run(arguments.connector(self.common.is_dry_run())?),
-            Source::Weather(arguments) => {
-                self.common.run(arguments.connector(self.common.at, self.common.is_dry_run())?)
-            }
-            Source::GtfsRealtime(arguments) => self.common.run(arguments.connector(self.common.is_dry_run())?),
+        let Self { connection, common, recorded, source } = self;
+        let recorded = recorded.as_deref();
+        let is_dry_run = recorded.is_some();
+        match source {
+            Source::Mqtt(mqtt) => run(mqtt.connector(is_dry_run)?, common, connection, recorded),
+            Source::Http(http) => run(http.connector()?, common, connection, recorded),
+            Source::Ocpp(ocpp) => run(ocpp.connector()?, common, connection, recorded),
+            Source::Prices(prices) => run(prices.connector(is_dry_run)?, common, connection, recorded),
+            Source::Weather(weather) => run(weather.connector(common.at, is_dry_run)?, common, connection, recorded),
+            Source::GtfsRealtime(feed) => run(feed.connector(is_dry_run)?, common, connection, recorded),
             Source::Format { format } => Ok(std::io::stdout().write_all(format.file().as_bytes())?),
         }
+    }
+}
+
+fn run(
+    connector: impl Connector + 'static,
+    common: CommonArguments,
+    connection: ConnectionArguments,
+    recorded: Option<&Path>,
+) -> anyhow::Result<()> {
+    let part = ConnectorPart::new(connector, common, None, TableKeys::default());
+    match recorded {
+        Some(file) => part.try_recorded(&connection, file),
+        None => run_alone(Box::new(part), connection),
     }
 }

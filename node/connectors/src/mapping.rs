@@ -1,12 +1,14 @@
 //! Mappings say how the JSON messages of a source become observations, and how orders become messages. Pure.
 //!
 //! A format is a mapping file that is built in; a user's file changes one. `file.rs` has the keys, `check.rs` compares
-//! them with the kinds, `idle.rs` finds those without effect, and `up.rs` and `down.rs` convert.
+//! them with the kinds, `idle.rs` finds those without effect, `origin.rs` finds the line of a wrong one, and `up.rs`
+//! and `down.rs` convert.
 
 mod check;
 mod down;
 mod file;
 mod idle;
+mod origin;
 mod rule;
 #[cfg(test)]
 mod tests;
@@ -16,7 +18,7 @@ mod up;
 
 use std::path::PathBuf;
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, bail};
 use clap::ValueEnum as _;
 use jiff::Timestamp;
 use kvarter_kit::text_file;
@@ -26,10 +28,13 @@ use serde::de::IgnoredAny;
 pub(crate) use self::down::{DownRules, Downlink, Timing};
 use self::file::File;
 pub(crate) use self::idle::Transport;
+use self::origin::Origin;
 use self::time::TimeReader;
 pub(crate) use self::time::read_time;
 use self::topic::TopicPattern;
 pub(crate) use self::up::{Converted, MESSAGE_ELEMENTS_MAX};
+use crate::blame::{blame, require};
+use crate::connector::Description;
 use crate::observation::Message;
 
 /// The part of an address, and the label, with the {device} of the topic if the key `device` gives another id.
@@ -96,6 +101,7 @@ pub(crate) struct Mapping {
     changed_keys: Vec<&'static str>,
     /// Those that options of the command line replace.
     overridden_keys: Vec<&'static str>,
+    origin: Origin,
     topic: TopicPattern,
     times: TimeReader,
 }
@@ -104,9 +110,15 @@ impl MappingArguments {
     /// `down_rate_max` is the option for the key `down.rate_max`.
     pub(crate) fn load(self, down_rate_max: Option<f64>) -> anyhow::Result<Mapping> {
         let mut own = File::default();
-        if let Some(path) = &self.mapping {
-            own = File::parse(&text_file::read(path)?).with_context(|| format!("{} is no mapping", path.display()))?;
+        let mut origin = Origin { file: self.mapping, ..Origin::default() };
+        if let Some(path) = &origin.file {
+            origin.text = text_file::read(path)?;
+            let parsed = File::parse(&origin.text).with_context(|| format!("{} is no mapping", path.display()));
+            own = parsed.map_err(|error| origin.locate(&error))?;
         }
+        origin.options.extend(self.kind.is_some().then_some("kind"));
+        origin.options.extend(self.topic.is_some().then_some("topic"));
+        origin.options.extend(down_rate_max.is_some().then_some("down.rate_max"));
         let options = [
             ("format", replace(&mut own.format, self.format)),
             ("kind", replace(&mut own.kind, self.kind)),
@@ -114,7 +126,8 @@ impl MappingArguments {
             ("down.rate_max", replace(&mut own.down.rate_max, down_rate_max)),
         ];
         let overridden_keys = options.into_iter().filter_map(|(key, is_lost)| is_lost.then_some(key)).collect();
-        Ok(Mapping { overridden_keys, ..Mapping::new(own)? })
+        let mapping = Mapping::new(own).map_err(|error| origin.locate(&error))?;
+        Ok(Mapping { overridden_keys, origin, ..mapping })
     }
 }
 
@@ -133,16 +146,32 @@ impl Mapping {
         let usual = File::parse(format.source()).expect("a format is valid");
         let changed_keys = own.changed_keys(&usual);
         let file = own.over(usual);
-        let topic = TopicPattern::parse(file.topic.as_deref().unwrap_or("#")).map_err(anyhow::Error::msg)?;
+        let topic = TopicPattern::parse(file.topic.as_deref().unwrap_or("#")).map_err(blame("topic"))?;
         let times = TimeReader::new(file.time_format.clone(), file.time_zone.as_deref())?;
-        ensure!(topic.has_part("device") || file.device.is_some(), "the topic needs {{device}}, or set `device`");
-        Ok(Self { format, file, own_attributes, changed_keys, overridden_keys: Vec::new(), topic, times })
+        let names_device = topic.has_part("device") || file.device.is_some();
+        require(names_device, "topic", "the topic needs {device}, or set `device`")?;
+        Ok(Self {
+            format,
+            file,
+            own_attributes,
+            changed_keys,
+            overridden_keys: Vec::new(),
+            origin: Origin::default(),
+            topic,
+            times,
+        })
     }
 
-    /// For a connector's default name.
-    pub(crate) fn name(&self) -> String {
-        let kind = self.file.kind.iter().map(|kind| format!("-{kind}"));
-        self.format.name() + &kind.collect::<String>()
+    /// What it says about a connector that uses it with `transport`, such as `mqtt`.
+    pub(crate) fn describe(&self, transport: &str) -> Description {
+        let kind = self.file.kind.as_ref().map(|kind| format!("-{kind}")).unwrap_or_default();
+        Description {
+            name: format!("{transport}-{}{kind}", self.format.name()),
+            has_districts: self.has_districts(),
+            kind: if self.topic.has_part("kind") { None } else { self.file.kind.clone() },
+            has_availability: self.file.availability.is_some(),
+            ..Description::default()
+        }
     }
 
     pub(crate) fn kind(&self) -> Option<&str> {

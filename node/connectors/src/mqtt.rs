@@ -1,7 +1,8 @@
 //! The MQTT connector: a client of the town's broker, with a persistent session.
 //!
 //! `packet.rs` has the wire format of MQTT 3.1.1 and 5, `broker.rs` makes a connection, and `session.rs` runs it.
-//! `orders.rs` publishes what `outbox.rs` keeps for devices. `client.rs` is a plain client for simulated devices.
+//! `orders.rs` publishes what `outbox.rs` keeps for devices. `succession.rs` is for the time in which the lease is in
+//! doubt. `client.rs` is a plain client for simulated devices.
 
 mod broker;
 mod client;
@@ -10,11 +11,14 @@ mod orders;
 mod outbox;
 mod packet;
 mod session;
+mod succession;
 
 use std::time::Duration;
 
+use anyhow::{Context as _, bail};
 use kvarter_api::{Confirmation, DeviceName, HandBackOptions};
 use kvarter_conventions::Backoff;
+use kvarter_kit::part::Placement;
 use kvarter_kit::{log, random};
 use tokio::time::{Instant, sleep};
 
@@ -22,8 +26,9 @@ use self::broker::{Broker, BrokerArguments};
 pub use self::client::{MqttClient, MqttMessage};
 use self::orders::Publisher;
 use self::outbox::Outbox;
-use self::session::Session;
+use self::session::{Loss, Session};
 use crate::connector::{Connector, Description, Kinds, Kit};
+use crate::lease::Lease;
 use crate::mapping::{Mapping, MappingArguments, Transport};
 use crate::observation::Message;
 
@@ -77,10 +82,15 @@ impl Connector for Mqtt {
     fn describe(&self) -> Description {
         let broker = self.broker.as_ref().map(Broker::to_string).unwrap_or_default();
         Description {
-            name: format!("mqtt-{}", self.mapping.name()),
             source: format!("{} at {broker}", self.mapping.filter()),
-            has_districts: self.mapping.has_districts(),
+            placement: if self.mapping.can_hand_back() { Placement::OnceWithHandBack } else { Placement::Once },
+            ..self.mapping.describe("mqtt")
         }
+    }
+
+    async fn probe(&self) -> anyhow::Result<()> {
+        let broker = self.broker.as_ref().expect("only a dry run has no broker");
+        broker.try_login().await.with_context(|| broker.to_string())
     }
 
     fn hand_back(&self) -> HandBackOptions {
@@ -107,7 +117,7 @@ impl Connector for Mqtt {
     }
 
     async fn run(self, kit: Kit<'_>) -> anyhow::Result<()> {
-        let Kit { twin, directory, intake, health, mut orders, stop } = kit;
+        let Kit { twin, directory, intake, health, mut orders, stop, lease } = kit;
         let broker = self.broker.expect("only a dry run has no broker");
         if !self.mapping.has_release() {
             log(NO_RELEASE);
@@ -116,37 +126,73 @@ impl Connector for Mqtt {
         let session =
             Session { mapping: &self.mapping, publisher: &publisher, intake: &intake, health: &health, stop: &stop };
         tokio::select! {
-            () = stay_connected(broker, twin, &session) => Ok(publisher.answer().await?),
+            ended = stay_connected(broker, twin, lease, &session) => {
+                ended?;
+                Ok(publisher.answer().await?)
+            }
+            never = publisher.follow(lease) => match never {},
             never = publisher.take_orders(&mut orders) => match never {},
             Err(error) = publisher.keep_answering() => Err(error.into()),
         }
     }
 }
 
-/// Runs one connection after the other, until the connector is stopped.
-async fn stay_connected(mut broker: Broker, twin: &DeviceName, session: &Session<'_>) {
+/// Runs one connection after the other, until the connector is stopped. Fails if the broker shows a successor.
+async fn stay_connected(
+    mut broker: Broker,
+    twin: &DeviceName,
+    lease: &Lease,
+    session: &Session<'_>,
+) -> anyhow::Result<()> {
     let Session { publisher, health, stop, .. } = *session;
     let mut had_session = health.has_run_before();
     let mut failures = 0;
-    while let Some(connected) = stop.run_until_cancelled(broker.connect(twin)).await {
+    while !stop.is_cancelled() {
         let began = Instant::now();
-        let ended = match connected {
-            Ok(link) => {
-                log(format_args!("connected to {broker} with MQTT {}", link.version));
-                if had_session && link.lacks_session {
-                    log(format_args!("warning: {broker}: {FORGOTTEN}"));
-                    health.list_notice("the broker", FORGOTTEN);
-                    publisher.change(Outbox::repeat_waiting);
-                }
-                had_session = true;
-                session::run(link, session).await
+        let is_holder = lease.is_held();
+        let ended = if is_holder {
+            Box::pin(run_as_holder(&mut broker, twin, lease, session, &mut had_session)).await
+        } else {
+            tokio::select! {
+                () = stop.cancelled() => Ok(()),
+                () = lease.held() => Ok(()),
+                ended = Box::pin(succession::publish_as_guest(&broker, publisher)) => ended,
             }
-            Err(error) => Err(error),
         };
         publisher.change(Outbox::disconnect);
         let Err(error) = ended else { continue };
+        let accepts_guest = Box::pin(async { broker.try_login().await.is_ok() });
+        if is_holder && !lease.is_held() && succession::has_successor(Loss::of(&error), accepts_guest).await {
+            bail!("another server has taken over the session at {broker}");
+        }
         health.fail(format_args!("{broker}: {error:#}; trying again"));
         failures = if began.elapsed() > BACKOFF.max { 1 } else { failures + 1 };
         stop.run_until_cancelled(sleep(BACKOFF.delay(failures, random()))).await;
     }
+    Ok(())
+}
+
+/// One connection under the connector's own id. It outlasts the lease, but is not made without it: it would end that of
+/// a successor.
+async fn run_as_holder(
+    broker: &mut Broker,
+    twin: &DeviceName,
+    lease: &Lease,
+    session: &Session<'_>,
+    had_session: &mut bool,
+) -> anyhow::Result<()> {
+    let link = tokio::select! {
+        biased;
+        () = session.stop.cancelled() => return Ok(()),
+        () = lease.lost() => return Ok(()),
+        connected = broker.connect(twin) => connected?,
+    };
+    log(format_args!("connected to {broker} with MQTT {}", link.version));
+    if *had_session && link.lacks_session {
+        log(format_args!("warning: {broker}: {FORGOTTEN}"));
+        session.health.list_notice("the broker", FORGOTTEN);
+        session.publisher.change(Outbox::repeat_waiting);
+    }
+    *had_session = true;
+    session::run(link, session).await
 }

@@ -131,12 +131,11 @@ impl Naming {
     pub(crate) fn objection(&self, twin: &Twin) -> Option<Refusal> {
         let device = twin.device.as_ref()?;
         let name = short(&device.name);
-        let is_connected = twin.connectivity.is_some_and(|connectivity| connectivity.connected);
         match device.labels.get(CONNECTOR_LABEL) {
             _ if !self.kinds.contains_key(&device.kind) => {
                 Some(format!("{name} is a {}, which was no kind of device when the connector started", device.kind))
             }
-            Some(other) if is_connected && self.connector() != other => {
+            Some(other) if is_connected(twin) && self.connector() != other => {
                 Some(format!("{name} is connected, and its label `{CONNECTOR_LABEL}` says that `{other}` serves it"))
             }
             _ => None,
@@ -162,13 +161,18 @@ impl Naming {
     }
 
     /// The devices that have this connector's route or label, each with what it has reported.
-    pub(crate) async fn own_readings(&self, client: &Client) -> Result<BTreeMap<DeviceName, LastReadings>, ApiError> {
+    pub(crate) async fn own_readings(
+        &self,
+        client: &Client,
+        skips_connected: bool,
+    ) -> Result<BTreeMap<DeviceName, LastReadings>, ApiError> {
         let labels = [(CONNECTOR_LABEL.to_owned(), self.connector().to_owned())].into();
         let labelled = TwinFilter { labels, ..TwinFilter::default() };
         let routed = TwinFilter { route_gateway: self.connector().to_owned(), ..TwinFilter::default() };
         let readings = |twin: &Twin| {
             let device = twin.device.as_ref()?;
-            (device.kind != health::KIND && self.is_own(device)).then(|| LastReadings::of(twin))
+            let is_skipped = device.kind == health::KIND || (skips_connected && is_connected(twin));
+            (!is_skipped && self.is_own(device)).then(|| LastReadings::of(twin))
         };
         let mut own = BTreeMap::new();
         for filter in [labelled, routed] {
@@ -187,8 +191,7 @@ impl Naming {
         let stopped = |twin: &Twin| {
             let name =
                 twin.device.as_ref().filter(|device| device.kind == health::KIND)?.labels.get(CONNECTOR_LABEL)?;
-            let runs = twin.connectivity.is_some_and(|connectivity| connectivity.connected);
-            (!runs && name != self.connector()).then(|| name.clone())
+            (!is_connected(twin) && name != self.connector()).then(|| name.clone())
         };
         let filter = TwinFilter { r#where: vec![source], ..TwinFilter::default() };
         Ok(list(client, self.only_district(), filter, stopped).await?.into_iter().map(|(_, name)| name).collect())
@@ -231,6 +234,10 @@ impl Naming {
 /// A source must not report for services, records or connectors.
 pub(crate) fn is_for_sources(kind: &Kind) -> bool {
     matches!(kind.class(), KindClass::Device | KindClass::Unspecified) && kind.name != health::KIND
+}
+
+fn is_connected(twin: &Twin) -> bool {
+    twin.connectivity.is_some_and(|connectivity| connectivity.connected)
 }
 
 /// An import makes the label `dev_eui` of the column `DevEUI`, and people write `deveui`.

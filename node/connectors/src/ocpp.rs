@@ -8,6 +8,7 @@
 //!
 //! `frame`, `request`, `clock`, `meter`, `outlet`, `counter`, `fault`, `session`, `call`, `allowance` and `profile` are
 //! pure. What OCPP 1.6 calls a connector, and 2.0.1 an EVSE, is an *outlet* here. Each outlet has a twin.
+//! `sharing` is for a connector that runs on several servers.
 
 mod admission;
 mod allowance;
@@ -25,6 +26,7 @@ mod profile;
 mod records;
 mod request;
 mod session;
+mod sharing;
 mod station;
 mod steering;
 #[cfg(test)]
@@ -36,10 +38,11 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use jiff::Timestamp;
 use kvarter_api::v1::Value;
 use kvarter_api::{ApiError, Confirmation, Delivery, DesiredSetting, DeviceCommand, Gateway, HandBackOptions};
+use kvarter_kit::part::{Grant, Placement};
 use kvarter_kit::tls::KeyPair;
 use kvarter_kit::{http_server, log, text_file, tls};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -54,8 +57,11 @@ use self::frame::Frame;
 use self::outlet::Outlet;
 use self::records::Records;
 use self::request::StationRequest;
+use self::sharing::{CLAIMS_QUEUED, Claim};
 use self::station::Stations;
-use crate::connector::{Connector, Description, Kinds, Kit, Order, kind_named};
+use crate::arguments::grant;
+use crate::blame::require;
+use crate::connector::{CITY, Connector, Description, Kinds, Kit, Order, kind_named};
 use crate::health::Health;
 use crate::intake::Intake;
 use crate::observation::{Message, Refusal};
@@ -134,18 +140,22 @@ struct Central {
     intake: Intake,
     health: Health,
     completions: mpsc::Sender<Completion>,
+    /// Other servers take the same stations.
+    is_shared: bool,
+    claims: mpsc::Sender<Claim>,
     stop: CancellationToken,
 }
 
 impl OcppArguments {
     pub(crate) fn connector(self) -> anyhow::Result<Ocpp> {
         let authenticates = self.password_file.is_some() || self.station_ca.is_some();
-        ensure!(
-            self.listen.ip().is_loopback() || (authenticates && self.certificate.is_some()),
+        let is_guarded = self.listen.ip().is_loopback() || (authenticates && self.certificate.is_some());
+        let cause = format!(
             "on {}, stations have to authenticate over TLS: set --certificate and --key, and --password-file or \
              --station-ca",
             self.listen
         );
+        require(is_guarded, "listen", &cause)?;
         let passwords = match &self.password_file {
             Some(file) => Passwords::parse(&text_file::read(file)?)
                 .with_context(|| format!("{} cannot be used", file.display()))?,
@@ -165,8 +175,20 @@ impl Ocpp {
 
 impl Connector for Ocpp {
     fn describe(&self) -> Description {
-        let source = format!("charging stations at {}", self.url(self.arguments.listen));
-        Description { name: "ocpp".to_owned(), source, has_districts: false }
+        Description {
+            name: "ocpp".to_owned(),
+            source: format!("charging stations at {}", self.url(self.arguments.listen)),
+            kind: Some(CHARGER_KIND.to_owned()),
+            has_fixed_kind: true,
+            placement: Placement::Everywhere,
+            listen: Some(self.arguments.listen),
+            ..Description::default()
+        }
+    }
+
+    fn grants(&self, district: &str) -> Vec<Grant> {
+        let tokens_of_city = grant("ocpp", &[CITY.to_owned()], &["charging_token".to_owned()]);
+        vec![grant("ocpp", &[district.to_owned()], &[]), tokens_of_city]
     }
 
     fn hand_back(&self) -> HandBackOptions {
@@ -192,7 +214,7 @@ impl Connector for Ocpp {
     }
 
     async fn run(self, kit: Kit<'_>) -> anyhow::Result<()> {
-        let Kit { twin, intake, health, orders, directory, stop } = kit;
+        let Kit { twin, intake, health, orders, directory, stop, .. } = kit;
         let gateway = directory.gateway;
         let (records, reads) = Records::open(directory.client, twin.district(), &health).await?;
         let address = self.arguments.listen;
@@ -200,16 +222,29 @@ impl Connector for Ocpp {
         log(format_args!("listening on {}", self.url(listener.local_addr()?)));
         let stations = Stations::with_outlets(directory.members());
         let (completions, completions_rx) = mpsc::channel(COMPLETIONS_QUEUED);
+        let (claims, claims_rx) = mpsc::channel(CLAIMS_QUEUED);
+        let is_shared = directory.is_shared;
+        let has_real_time = !self.arguments.simulated_time;
         let Self { arguments, gate, kind_safe_w } = self;
-        let central =
-            Arc::new(Central { arguments, gate, kind_safe_w, stations, records, intake, health, completions, stop });
+        let central = Arc::new(Central {
+            arguments,
+            gate,
+            kind_safe_w,
+            stations,
+            records,
+            intake,
+            health,
+            completions,
+            is_shared,
+            claims,
+            stop,
+        });
         tokio::select! {
             () = accept_all(listener, &central) => Ok(()),
             Err(error) = pass_orders(orders, completions_rx, &central, gateway) => Err(error.into()),
             // A reading with the real time would move a simulator's clock.
-            Err(error) = presence::report_offline(&central, gateway), if !central.arguments.simulated_time => {
-                Err(error.into())
-            }
+            Err(error) = presence::report_offline(&central, directory), if has_real_time => Err(error),
+            Err(error) = sharing::claim_all(claims_rx, directory) => Err(error.into()),
             Err(error) = central.records.run(reads) => Err(error.into()),
         }
     }
@@ -242,7 +277,9 @@ fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
 fn make_room_for_connections() -> u64 {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let wanted = (u64::from(OCPP_CONNECTIONS_MAX) + FILES_RESERVED).min(maximum.unwrap_or(u64::MAX));
-    let files = match setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum }) {
+    // Other parts of the process may need a higher limit that it has.
+    let raised = current.map(|current| current.max(wanted));
+    let files = match setrlimit(Resource::Nofile, Rlimit { current: raised, maximum }) {
         Ok(()) => wanted,
         Err(_) => current.unwrap_or(wanted),
     };

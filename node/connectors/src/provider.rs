@@ -20,7 +20,7 @@ mod weather;
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, anyhow, ensure};
 use jiff::Timestamp;
 use kvarter_kit::{log, random};
 use serde::Serialize;
@@ -149,12 +149,25 @@ impl<P: Provider> Polling<P> {
 
 impl<P: Provider> Connector for Polling<P> {
     fn describe(&self) -> Description {
-        let name = format!("{}-connector", self.device_name());
-        Description { name, source: self.provider.source(), has_districts: false }
+        Description {
+            name: format!("{}-connector", self.device_name()),
+            source: self.provider.source(),
+            also_in: self.arguments.also_in.clone(),
+            device: Some(self.device_name().to_owned()),
+            kind: Some(P::KIND.to_owned()),
+            has_fixed_kind: true,
+            ..Description::default()
+        }
     }
 
-    fn device(&self) -> Option<&str> {
-        Some(self.device_name())
+    async fn probe(&self) -> anyhow::Result<()> {
+        let Some(dataset) = self.provider.datasets().first().copied() else { return Ok(()) };
+        let now_s = Timestamp::now().as_second();
+        let request = self.provider.request(dataset, now_s);
+        let answer = self.fetcher.fetch(&request, None, now_s).await;
+        let body = answer.map_err(|failure| anyhow!("{dataset}: {}", failure.reason))?.body.unwrap_or_default();
+        let read = self.provider.read(dataset, &body, &mut P::Known::default());
+        read.map_err(|refusal| anyhow!("{dataset}: {refusal}"))
     }
 
     fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()> {

@@ -12,6 +12,7 @@ use kvarter_kit::text_file::read_secret;
 use prost::Message as _;
 use url::Url;
 
+use crate::blame::blame;
 use crate::provider::fetch::{Failure, Fetcher, decompress, is_loopback};
 
 /// Before and after decompression.
@@ -48,7 +49,8 @@ impl SourceArguments {
             (None, None) => bail!("say where the feed is: --url URL"),
         };
         let url = Url::parse(&address).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-        let url = url.context("the feed's address must begin with https:// or http://; for a file, use --try")?;
+        let url = url.ok_or("the feed's address must begin with https:// or http://; for a file, use --try");
+        let url = url.map_err(blame(if self.url_file.is_some() { "url_file" } else { "url" }))?;
         let mut headers = match &self.header_file {
             Some(file) => headers(&read_secret(file)?).with_context(|| file.display().to_string())?,
             None => HeaderMap::new(),

@@ -1,6 +1,6 @@
 //! Compares a mapping with the kinds, so that a mistake shows at the start and not in each message.
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Attribute, Kind, ValueType};
 use kvarter_conventions::unit_symbol;
 use kvarter_kit::unit;
@@ -9,6 +9,7 @@ use serde_json::Value as Json;
 use super::Mapping;
 use super::down::{END_NAMES, names_in};
 use super::rule::Rule;
+use crate::blame::{blame, require};
 use crate::connector::{Kinds, kind_named};
 use crate::observation::similar;
 use crate::values::from_json;
@@ -19,64 +20,75 @@ const DOWN_RATES: std::ops::RangeInclusive<f64> = 0.001..=1e6;
 impl Mapping {
     /// Without a kind of its own, a mapping may use the attributes and commands of any.
     pub(crate) fn check(&self, kinds: &Kinds) -> anyhow::Result<()> {
+        let checked =
+            self.check_kinds(kinds).and_then(|()| self.check_templates()).and_then(|()| self.check_settings());
+        checked.map_err(|error| self.origin.locate(&error))
+    }
+
+    fn check_kinds(&self, kinds: &Kinds) -> anyhow::Result<()> {
         let (kinds, subject): (Vec<&Kind>, _) = match &self.file.kind {
             Some(name) => {
-                let kind = kind_named(kinds, name).map_err(anyhow::Error::msg)?;
+                let kind = kind_named(kinds, name).map_err(blame("kind"))?;
                 (vec![kind], format!("the kind `{}` has no", kind.name))
             }
             None => (kinds.values().map(AsRef::as_ref).collect(), "no kind has the".to_owned()),
         };
         let attributes = || kinds.iter().flat_map(|kind| &kind.attributes);
         for name in &self.own_attributes {
+            let key = format!("attributes.{name}");
             let rules = &self.file.attributes[name].0;
             let named = attributes().filter(|attribute| attribute.name == *name);
             let checked = named.map(|attribute| rules.iter().try_for_each(|rule| check_rule(rule, attribute)));
             let Some(checked) = checked.reduce(Result::or) else {
                 let hint = similar(name, attributes().map(|attribute| attribute.name.as_str()));
-                bail!("the mapping does not fit: {subject} attribute `{name}`{hint}; see `kvarter kind get KIND`");
+                let cause = format!(
+                    "the mapping does not fit: {subject} attribute `{name}`{hint}; see `kvarter kind get KIND`"
+                );
+                return Err(blame(&key)(cause));
             };
-            checked.with_context(|| format!("the mapping's rule for `{name}` does not fit"))?;
+            checked.with_context(|| format!("the mapping's rule for `{name}` does not fit")).map_err(blame(&key))?;
         }
         let down = &self.file.down;
         for (action, template) in &down.commands {
+            let key = format!("down.commands.{action}");
             let mut commands = kinds.iter().flat_map(|kind| &kind.commands);
-            let command = commands.find(|command| command.name == *action);
-            let command = command.with_context(|| format!("the mapping does not fit: {subject} command `{action}`"))?;
+            let Some(command) = commands.find(|command| command.name == *action) else {
+                return Err(blame(&key)(format!("the mapping does not fit: {subject} command `{action}`")));
+            };
             let arguments = command.arguments.iter().map(|argument| argument.name.as_str());
-            self.check_names(template, &arguments.chain(["deadline"]).collect::<Vec<_>>())
-                .with_context(|| format!("down.commands.{action}"))?;
+            self.check_names(&key, template, &arguments.chain(["deadline"]).collect::<Vec<_>>())?;
         }
         for name in self.own_release().iter().flat_map(|release| release.values.keys()) {
             let writable = || attributes().filter(|it| it.writable).map(|attribute| attribute.name.as_str());
             let hint = similar(name, writable());
-            ensure!(
-                writable().any(|it| it == name),
-                "down.release.values: {subject} writable attribute `{name}`{hint}"
-            );
+            let cause = format!("down.release.values: {subject} writable attribute `{name}`{hint}");
+            require(writable().any(|it| it == name), &format!("down.release.values.{name}"), &cause)?;
         }
-        self.check_templates()?;
-        self.check_settings()
+        Ok(())
     }
 
     fn check_templates(&self) -> anyhow::Result<()> {
         let down = &self.file.down;
-        self.check_names(&down.topic.clone().into(), &["deadline"]).context("down.topic")?;
-        self.check_names(&down.append_topic.clone().into(), &[]).context("down.append_topic")?;
+        self.check_names("down.topic", &down.topic.clone().into(), &["deadline"])?;
+        self.check_names("down.append_topic", &down.append_topic.clone().into(), &[])?;
         let times = [END_NAMES.as_slice(), &["deadline"]].concat();
-        self.check_names(down.message.as_ref().unwrap_or(&Json::Null), &times).context("down.message")?;
+        self.check_names("down.message", down.message.as_ref().unwrap_or(&Json::Null), &times)?;
         let Some(release) = self.own_release() else { return Ok(()) };
-        ensure!(self.has_release(), "down.release needs its `topic`, or `down.topic`");
-        self.check_names(&release.topic.clone().into(), &[]).context("down.release.topic")?;
-        let message = release.message.as_ref().unwrap_or(&Json::Null);
-        self.check_names(message, &["attributes"]).context("down.release.message")
+        require(self.has_release(), "down.release", "down.release needs its `topic`, or `down.topic`")?;
+        self.check_names("down.release.topic", &release.topic.clone().into(), &[])?;
+        self.check_names("down.release.message", release.message.as_ref().unwrap_or(&Json::Null), &["attributes"])
     }
 
     /// `own` are the names that this template may have beside those of the device.
-    fn check_names(&self, template: &Json, own: &[&str]) -> anyhow::Result<()> {
+    fn check_names(&self, key: &str, template: &Json, own: &[&str]) -> anyhow::Result<()> {
         let known = [&["device", "id"], own].concat();
         for name in names_in(template) {
             let is_known = known.contains(&name) || self.topic.has_part(name);
-            ensure!(is_known, "{{{name}}} is not {{{}}}, or a part of `topic`", known.join("}, {"));
+            require(
+                is_known,
+                key,
+                &format!("{key}: {{{name}}} is not {{{}}}, or a part of `topic`", known.join("}, {")),
+            )?;
         }
         Ok(())
     }
@@ -84,21 +96,21 @@ impl Mapping {
     fn check_settings(&self) -> anyhow::Result<()> {
         let file = &self.file;
         let is_rate = file.down.rate_max.is_none_or(|rate| DOWN_RATES.contains(&rate));
-        ensure!(
-            is_rate,
-            "--down-rate-max and down.rate_max must be {} to {} a second",
-            DOWN_RATES.start(),
-            DOWN_RATES.end()
-        );
-        ensure!(file.down.outage_max_s != Some(0), "down.outage_max_s must be above 0; without it, such holds stay");
+        let rates = format!("{} to {} a second", DOWN_RATES.start(), DOWN_RATES.end());
+        require(is_rate, "down.rate_max", &format!("--down-rate-max and down.rate_max must be {rates}"))?;
+        require(
+            file.down.outage_max_s != Some(0),
+            "down.outage_max_s",
+            "down.outage_max_s must be above 0; without it, such holds stay",
+        )?;
         let is_status = file.refusal_status.is_none_or(|status| matches!(status, 200..=202 | 400..=499));
-        ensure!(is_status, "refusal_status must be 200 to 202, or 400 to 499");
+        require(is_status, "refusal_status", "refusal_status must be 200 to 202, or 400 to 499")?;
         let is_level = |level: &String| !level.is_empty() && level.len() < 256 && !level.contains(['/', '+', '#', '{']);
-        ensure!(
+        require(
             file.availability.as_ref().is_none_or(is_level),
-            "availability must be the level that follows a device's topic, such as `status`"
-        );
-        Ok(())
+            "availability",
+            "availability must be the level that follows a device's topic, such as `status`",
+        )
     }
 }
 

@@ -76,6 +76,11 @@ impl Mapping {
         self.file.down.release.as_ref()?.as_ref()
     }
 
+    /// Whether it can end a hold: with a release, or with the value that follows, such as a safe state.
+    pub(crate) fn can_hand_back(&self) -> bool {
+        self.has_release() || self.file.down.topic.is_some()
+    }
+
     pub(crate) fn has_release(&self) -> bool {
         self.own_release().is_some_and(|release| release.topic.is_some() || self.file.down.topic.is_some())
     }

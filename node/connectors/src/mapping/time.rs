@@ -9,6 +9,7 @@ use jiff::tz::TimeZone;
 use kvarter_kit::whole;
 use serde_json::Value as Json;
 
+use crate::blame::{blame, require};
 use crate::observation::Refusal;
 use crate::values::{number, shown, text};
 
@@ -38,13 +39,14 @@ impl TimeReader {
     pub(super) fn new(format: Option<String>, zone: Option<&str>) -> anyhow::Result<Self> {
         let parse = |zone| {
             let advice = || format!("time_zone: `{zone}` is not a time zone; write Europe/Copenhagen, UTC or +01:00");
-            DateTimeParser::new().parse_time_zone(zone).ok().with_context(advice)
+            DateTimeParser::new().parse_time_zone(zone).ok().with_context(advice).map_err(blame("time_zone"))
         };
         if let Some(format) = &format {
             let example = strtime::format(format, &Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC));
             let read = example.and_then(|example| strtime::parse(format, example));
             let is_complete = read.is_ok_and(|read| read.to_datetime().is_ok() || read.to_timestamp().is_ok());
-            anyhow::ensure!(is_complete, "time_format: `{format}` is no form of a time, such as '%d-%m-%Y %H:%M:%S'");
+            let cause = format!("time_format: `{format}` is no form of a time, such as '%d-%m-%Y %H:%M:%S'");
+            require(is_complete, "time_format", &cause)?;
         }
         Ok(Self { format, zone: zone.map(parse).transpose()? })
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use kvarter_api::DeviceName;
+use kvarter_kit::random;
 use kvarter_kit::text_file::read_secret;
 use kvarter_kit::tls::{self, KeyPair, Socket};
 use rustls_pki_types::ServerName;
@@ -16,6 +17,7 @@ use tokio::time::timeout;
 use url::Url;
 
 use super::packet::{self, Connect, FAILURE, Incoming, Outgoing, UNSUPPORTED_VERSION, Version};
+use crate::blame::blame;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const KEEP_ALIVE_S: u16 = 30;
@@ -79,28 +81,34 @@ struct NotUnderstood(String);
 impl BrokerArguments {
     pub(super) fn broker(self) -> anyhow::Result<Option<Broker>> {
         let Some(address) = &self.broker else { return Ok(None) };
-        let scheme = if address.contains("://") { "" } else { "mqtt://" };
-        let advice = "the broker's address must be mqtt://HOST[:PORT], or mqtts://HOST[:PORT] for TLS";
-        let url = Url::parse(&format!("{scheme}{address}")).context(advice)?;
-        let (has_tls, port) = match url.scheme() {
-            "mqtt" | "tcp" => (false, 1883),
-            "mqtts" | "ssl" | "tls" => (true, 8883),
-            _ => bail!("{advice}; WebSockets are not supported"),
-        };
-        let has_user = !url.username().is_empty() || url.password().is_some();
-        ensure!(
-            !has_user,
-            "others can read a command line: use --user and --password-file instead of an address with them"
-        );
-        ensure!(url.path().len() <= 1, "{advice}; give topics with --topic");
+        let (host, port, has_tls) = parse_address(address).map_err(blame("broker"))?;
         ensure!(has_tls || (self.ca.is_none() && self.key.is_none()), "--ca and --certificate need mqtts://");
-        let host = url.host_str().context(advice)?.trim_matches(['[', ']']).to_owned();
-        let broker = Broker { host, port: url.port().unwrap_or(port), has_tls, arguments: self };
+        let broker = Broker { host, port, has_tls, arguments: self };
         // A file that is wrong from the start ends the connector.
         broker.tls()?;
         broker.request(String::new())?;
         Ok(Some(broker))
     }
+}
+
+/// The host, the port, and whether it has TLS.
+fn parse_address(address: &str) -> anyhow::Result<(String, u16, bool)> {
+    let scheme = if address.contains("://") { "" } else { "mqtt://" };
+    let advice = "the broker's address must be mqtt://HOST[:PORT], or mqtts://HOST[:PORT] for TLS";
+    let url = Url::parse(&format!("{scheme}{address}")).context(advice)?;
+    let (has_tls, port) = match url.scheme() {
+        "mqtt" | "tcp" => (false, 1883),
+        "mqtts" | "ssl" | "tls" => (true, 8883),
+        _ => bail!("{advice}; WebSockets are not supported"),
+    };
+    let has_user = !url.username().is_empty() || url.password().is_some();
+    ensure!(
+        !has_user,
+        "others can read a command line: use --user and --password-file instead of an address with them"
+    );
+    ensure!(url.path().len() <= 1, "{advice}; give topics with --topic");
+    let host = url.host_str().context(advice)?.trim_matches(['[', ']']).to_owned();
+    Ok((host, url.port().unwrap_or(port), has_tls))
 }
 
 impl fmt::Display for Broker {
@@ -111,11 +119,24 @@ impl fmt::Display for Broker {
 
 impl Broker {
     /// Connects without credentials, for a session that ends with the connection.
-    pub(super) async fn connect_once(address: &str, client_id: String) -> anyhow::Result<Link> {
+    pub(super) async fn connect_once(address: &str) -> anyhow::Result<Link> {
         let arguments = BrokerArguments { broker: Some(address.to_owned()), ..BrokerArguments::default() };
         let broker = arguments.broker()?.expect("it has an address");
-        let request = Connect { is_clean: true, session_expiry_s: 0, ..broker.request(client_id)? };
-        broker.negotiate(&request).await.with_context(|| broker.to_string())
+        broker.connect_as_guest().await.with_context(|| broker.to_string())
+    }
+
+    /// Connects under a new id, for a session that ends with the connection. It disturbs no other client.
+    pub(super) async fn connect_as_guest(&self) -> anyhow::Result<Link> {
+        // MQTT 3.1.1 promises only ids of up to 23 letters and digits.
+        let client_id = format!("kvarter{:016x}", random());
+        let request = Connect { client_id, is_clean: true, session_expiry_s: 0, ..self.request(String::new())? };
+        self.negotiate(&request).await
+    }
+
+    /// Logs in as a guest, and leaves.
+    pub(super) async fn try_login(&self) -> anyhow::Result<()> {
+        let mut link = Box::pin(self.connect_as_guest()).await?;
+        Ok(send(&mut link.socket, &Outgoing::Disconnect, link.version).await?)
     }
 
     /// Reads the password and the certificates anew, since they may have been renewed.

@@ -6,7 +6,6 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
-use kvarter_kit::random;
 use tokio::io::{AsyncRead, BufReader};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
@@ -30,8 +29,7 @@ pub struct MqttClient(Link);
 impl MqttClient {
     /// Connects to `mqtt://HOST[:PORT]` or `mqtts://HOST[:PORT]`.
     pub async fn connect(address: &str) -> anyhow::Result<Self> {
-        // MQTT 3.1.1 promises only ids of up to 23 letters and digits.
-        Broker::connect_once(address, format!("kvarter{:016x}", random())).await.map(Self)
+        Broker::connect_once(address).await.map(Self)
     }
 
     /// Publishes `messages` until that channel is closed and the broker has acknowledged them all. Meanwhile the

@@ -14,6 +14,7 @@ use super::outbox::{Outbox, Turn};
 use super::packet::{self, FAILURE, NO_SUBSCRIBERS, Outgoing};
 use crate::connector::Order;
 use crate::directory::Directory;
+use crate::lease::Lease;
 use crate::mapping::Mapping;
 use crate::observation::Refusal;
 
@@ -49,6 +50,15 @@ impl<'a> Publisher<'a> {
             self.change(|outbox| outbox.accept(order.delivery));
         }
         std::future::pending().await
+    }
+
+    pub(super) async fn follow(&self, lease: &Lease) -> Infallible {
+        loop {
+            lease.lost().await;
+            self.change(|outbox| outbox.withholds_commands = true);
+            lease.held().await;
+            self.change(|outbox| outbox.withholds_commands = false);
+        }
     }
 
     /// Publishes on one connection, whose broker takes `receive_maximum` messages ahead of its acknowledgements.

@@ -48,6 +48,8 @@ pub(super) struct Outbox<'a> {
     /// When the rate allows the next message.
     free_at: Instant,
     pub(super) is_source_offline: bool,
+    /// The lease is in doubt. A command's result could not be stored, so a successor would send it again.
+    pub(super) withholds_commands: bool,
 }
 
 #[derive(Default)]
@@ -97,6 +99,7 @@ impl<'a> Outbox<'a> {
             results: VecDeque::new(),
             free_at: Instant::now(),
             is_source_offline: false,
+            withholds_commands: false,
         }
     }
 
@@ -200,7 +203,9 @@ impl<'a> Outbox<'a> {
         }
         let mut ids = (SUBSCRIPTION_ID + 1..).take(window.into());
         let Some(id) = ids.find(|id| !self.in_flight.contains_key(id)) else { return Turn::Wait(None) };
-        while let Some(command) = self.commands.pop_front() {
+        while !self.withholds_commands
+            && let Some(command) = self.commands.pop_front()
+        {
             match self.command_message(&command) {
                 Ok(message) => return self.publish(id, message, InFlight::Command(command)),
                 Err(refusal) => self.finish_command(command, Err(refusal)),

@@ -32,6 +32,7 @@ pub(super) const NO_SUBSCRIBERS: u8 = 0x10;
 /// Reason codes from here on are failures.
 pub(super) const FAILURE: u8 = 0x80;
 pub(super) const UNSUPPORTED_VERSION: u8 = 0x84;
+pub(super) const SESSION_TAKEN_OVER: u8 = 0x8e;
 /// The packet id of the subscription. Messages use the others.
 pub(super) const SUBSCRIPTION_ID: u16 = 1;
 
@@ -284,7 +285,7 @@ pub(super) fn reason(code: u8) -> String {
         0x86 | 0x87 => "not authorized: check --user, the password, and the broker's access rules",
         0x88 | 0x89 => "it is unavailable or busy",
         0x8d => "the connection was silent for too long",
-        0x8e => "another client has the same id: give each connector its own --name",
+        SESSION_TAKEN_OVER => "another client has the same id: give each connector its own --name",
         0x8f | 0x90 | 0xa2 => "it does not accept the topic",
         0x95..=0x97 => "a limit on size, rate or quota is exceeded",
         0x9b => "it does not support QoS 1",

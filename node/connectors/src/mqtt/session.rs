@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::broker::{Link, described};
 use super::orders::Publisher;
 use super::outbox::Outbox;
-use super::packet::{self, FAILURE, Incoming, MQTT_MESSAGE_BYTES_MAX, Outgoing, Publish, Version};
+use super::packet::{self, FAILURE, Incoming, MQTT_MESSAGE_BYTES_MAX, Outgoing, Publish, SESSION_TAKEN_OVER, Version};
 use crate::clock;
 use crate::health::Health;
 use crate::intake::{Intake, Receipt};
@@ -48,6 +48,30 @@ enum Inflow {
     Refused,
     /// As `Refused`, and one with QoS 1 was not acknowledged. The broker sends it again on the next connection.
     Left,
+}
+
+/// How a connection was lost.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Loss {
+    /// The broker says that another client has connected with the same id.
+    TakenOver,
+    /// The broker has closed it in order, without a reason.
+    Closed,
+    /// Also a reset, with which a host answers after its restart.
+    Other,
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+struct Ended {
+    loss: Loss,
+    message: String,
+}
+
+impl Loss {
+    pub(super) fn of(error: &anyhow::Error) -> Self {
+        error.downcast_ref::<Ended>().map_or(Self::Other, |ended| ended.loss)
+    }
 }
 
 /// `Ok` if the connector was stopped, or needs a new connection for messages that it has left with the broker.
@@ -93,9 +117,8 @@ impl Session<'_> {
         let reading = async {
             let mut inflow = Inflow::Submitted;
             while inflow != Inflow::Left || !self.intake.is_idle() {
-                let read = timeout(silence_max, packet::read(socket, version)).await;
-                let read = read.map_err(|_elapsed| anyhow!("it has not answered for {silence_max:?}"))?;
-                self.handle(read.map_err(|error| anyhow!(described(&error)))?, &mut inflow, &receipts).await?;
+                let packet = next_packet(socket, version, silence_max).await?;
+                self.handle(packet, &mut inflow, &receipts).await?;
             }
             anyhow::Ok(())
         };
@@ -129,8 +152,7 @@ impl Session<'_> {
                 self.health.succeed();
             }
             Incoming::Acknowledged { id, code } => self.publisher.acknowledge(id, code),
-            Incoming::Pong => {}
-            Incoming::Disconnect { code } => bail!("it has ended the connection: {}", packet::reason(code)),
+            Incoming::Pong | Incoming::Disconnect { .. } => {}
             Incoming::Connected { .. } => bail!("it has accepted the connection twice"),
         }
         Ok(())
@@ -195,6 +217,27 @@ impl Session<'_> {
     }
 }
 
+/// The end of the connection is an error, which [`Loss::of`] can read.
+pub(super) async fn next_packet(
+    socket: &mut (impl AsyncRead + Unpin),
+    version: Version,
+    silence_max: Duration,
+) -> anyhow::Result<Incoming> {
+    let read = timeout(silence_max, packet::read(socket, version)).await;
+    let ended = match read.map_err(|_elapsed| anyhow!("it has not answered for {silence_max:?}"))? {
+        Ok(Incoming::Disconnect { code }) => Ended {
+            loss: if code == SESSION_TAKEN_OVER { Loss::TakenOver } else { Loss::Other },
+            message: format!("it has ended the connection: {}", packet::reason(code)),
+        },
+        Ok(packet) => return Ok(packet),
+        Err(error) => Ended {
+            loss: if error.kind() == std::io::ErrorKind::UnexpectedEof { Loss::Closed } else { Loss::Other },
+            message: described(&error),
+        },
+    };
+    Err(ended.into())
+}
+
 async fn warn_of_silence(health: &Health, mapping: &Mapping) -> Infallible {
     sleep(FIRST_MESSAGE_WAIT).await;
     if !health.has_counted_messages() {
@@ -244,5 +287,21 @@ pub(super) async fn write(
         if end.is_some() {
             return Ok(());
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    async fn loss_after(mut bytes: &[u8]) -> Loss {
+        Loss::of(&next_packet(&mut bytes, Version::V5, Duration::from_secs(45)).await.unwrap_err())
+    }
+
+    #[tokio::test]
+    async fn a_takeover_is_told_from_a_shutdown_and_from_a_close_without_a_reason() {
+        assert_eq!(loss_after(b"\xe0\x02\x8e\x00").await, Loss::TakenOver);
+        assert_eq!(loss_after(b"\xe0\x02\x8b\x00").await, Loss::Other);
+        assert_eq!(loss_after(b"").await, Loss::Closed);
     }
 }

@@ -5,13 +5,15 @@
 use std::convert::Infallible;
 use std::time::{Duration, SystemTime};
 
+use futures::future::try_join_all;
 use jiff::Timestamp;
 use kvarter_api::v1::Value;
-use kvarter_api::{ApiError, Gateway, ReportError};
+use kvarter_api::{DeviceName, ReportError};
 use kvarter_records::kinds::ev_charger;
 use tokio::time::{Instant, sleep};
 
-use super::Central;
+use super::{Central, sharing};
+use crate::directory::Directory;
 
 pub(super) const OFFLINE: &str = ev_charger::STATION_OFFLINE.key.name;
 /// Between two looks at all stations.
@@ -43,17 +45,22 @@ impl Pings {
     }
 }
 
-pub(super) async fn report_offline(central: &Central, gateway: &Gateway) -> Result<Infallible, ApiError> {
+pub(super) async fn report_offline(central: &Central, directory: &Directory<'_>) -> anyhow::Result<Infallible> {
     let started = Instant::now();
+    let started_at = Timestamp::now();
     loop {
         sleep(SWEEP_PAUSE).await;
         let now = SystemTime::from(Timestamp::now());
         let gone = central.stations.take_gone(started.elapsed() >= RETURN_TIMEOUT);
+        let mut twins: Vec<DeviceName> = gone.iter().flat_map(|station| station.twins().into_values()).collect();
+        if central.is_shared {
+            twins = not_served_elsewhere(twins, central, directory, started_at).await?;
+        }
         let mut commits = Vec::new();
-        for twin in gone.iter().flat_map(|station| station.twins().into_values()) {
-            match gateway.report(&twin, now, vec![(OFFLINE.to_owned(), Value::from(true))]).await {
+        for twin in twins {
+            match directory.gateway.report(&twin, now, vec![(OFFLINE.to_owned(), Value::from(true))]).await {
                 Ok(commit) => commits.push(commit),
-                Err(ReportError::Ended(error)) => return Err(error),
+                Err(ReportError::Ended(error)) => return Err(error.into()),
                 Err(refused) => central.health.keep_refusal("an offline station", &refused.to_string()),
             }
         }
@@ -65,4 +72,22 @@ pub(super) async fn report_offline(central: &Central, gateway: &Gateway) -> Resu
             station.changed.notify_one();
         }
     }
+}
+
+/// Leaves out the twins whose station has connected to another server since it was last heard here.
+async fn not_served_elsewhere(
+    names: Vec<DeviceName>,
+    central: &Central,
+    directory: &Directory<'_>,
+    started_at: Timestamp,
+) -> anyhow::Result<Vec<DeviceName>> {
+    let twins = try_join_all(names.iter().map(|name| central.records.twin(name))).await?;
+    let mut unserved = Vec::new();
+    for (name, twin) in names.into_iter().zip(twins) {
+        let heard_at = directory.contact(&name).and_then(|contact| contact.heard_at).unwrap_or(started_at);
+        if !twin.is_some_and(|twin| sharing::has_returned_since(&twin, heard_at)) {
+            unserved.push(name);
+        }
+    }
+    Ok(unserved)
 }

@@ -14,7 +14,7 @@ use super::session::{Stage, Transaction};
 use crate::values;
 
 /// The highest number of a station's outlet.
-const OUTLETS_MAX: u32 = 128;
+pub(super) const OUTLETS_MAX: u32 = 128;
 /// Of a token, a transaction's id or a reason. OCPP allows 36 characters.
 const TEXT_BYTES: usize = 128;
 

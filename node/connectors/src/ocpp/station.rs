@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use jiff::Timestamp;
-use kvarter_api::v1::Twin;
+use jiff::{SignedDuration, Timestamp};
+use kvarter_api::v1::{Connectivity, Twin};
 use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
 use kvarter_kit::random;
 use tokio::sync::Notify;
@@ -21,6 +21,8 @@ use crate::observation::Address;
 
 /// Time for plugging in after the command `start_charging`.
 const START_TIMEOUT: Duration = Duration::from_mins(15);
+/// A station that was silent for longer may have got other limits from another server. It gets a ping each minute.
+const SILENCE_MAX: SignedDuration = SignedDuration::from_mins(2);
 
 /// By their ids in lower case.
 #[derive(Default)]
@@ -52,6 +54,10 @@ pub(super) struct StationState {
     /// The last one since the connector's start. It is cancelled once it has ended.
     connection: Option<CancellationToken>,
     is_reported_offline: bool,
+    /// When it last connected here, or sent a frame.
+    pub(super) heard_at: Option<Timestamp>,
+    /// That of each outlet's twin after this connector's last claim.
+    pub(super) claimed: BTreeMap<u32, Connectivity>,
 }
 
 pub(super) fn address(station: &str, outlet: u32) -> Address {
@@ -128,6 +134,7 @@ impl Station {
             before.cancel();
         }
         state.is_reported_offline = false;
+        state.heard_at = Some(Timestamp::now());
         state.connection.insert(CancellationToken::new()).clone()
     }
 
@@ -166,6 +173,19 @@ impl StationState {
     pub(super) fn restore(&mut self, number: u32, twin: &Twin) {
         let has_new_errors = self.has_new_errors;
         self.outlet(number).restore(twin, has_new_errors);
+    }
+
+    /// Lets its outlets go on from their twins, since it may have been connected to another server.
+    pub(super) fn forget_progress(&mut self, now: Timestamp) {
+        for outlet in self.outlets.values_mut() {
+            let twin = outlet.twin.take();
+            *outlet = Outlet::default();
+            outlet.twin = twin;
+        }
+        self.has_new_errors = false;
+        if self.heard_at.is_some_and(|heard_at| now.duration_since(heard_at) > SILENCE_MAX) {
+            self.allowances.clear();
+        }
     }
 
     /// After its boot, a station reports the errors that it still has.

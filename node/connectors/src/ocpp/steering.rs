@@ -4,6 +4,7 @@
 
 mod limits;
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::time::{Duration, SystemTime};
 
@@ -39,6 +40,8 @@ pub(super) struct Steering<'a> {
     profiles: StationProfiles,
     /// It has left a question about a setting unanswered. Each further one would hold up its commands.
     ignores_reads: bool,
+    /// The outlets whose twins were followed on this connection.
+    followed: BTreeSet<u32>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -59,11 +62,14 @@ enum SteeringError {
 
 impl<'a> Steering<'a> {
     pub(super) fn new(link: &'a StationLink, replies: mpsc::Receiver<CallReply>) -> Self {
-        Self { link, replies, profiles: StationProfiles::default(), ignores_reads: false }
+        Self { link, replies, profiles: StationProfiles::default(), ignores_reads: false, followed: BTreeSet::new() }
     }
 
     pub(super) async fn run(mut self) -> anyhow::Result<Infallible> {
         let station = &self.link.station;
+        if self.link.central.is_shared && station.twins().is_empty() {
+            self.link.find_outlets().await?;
+        }
         drop(timeout(BOOT_TIMEOUT, self.link.answered.notified()).await);
         let has_booted = station.state().has_booted;
         if !has_booted {

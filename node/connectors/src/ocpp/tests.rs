@@ -155,6 +155,17 @@ fn a_station_is_gone_once_for_each_outage_but_not_when_it_replaces_its_connectio
 }
 
 #[test]
+fn an_outlet_that_may_have_been_at_another_server_goes_on_from_its_twin() {
+    let name = kvarter_api::DeviceName::new("garage", "cp-1").unwrap();
+    let mut state = station::StationState::default();
+    state.restore(1, &kvarter_api::v1::Twin::default());
+    state.outlet(1).twin = Some(name.clone());
+    state.forget_progress(now());
+    assert!(!state.outlet(1).is_restored);
+    assert_eq!(state.outlet(1).twin, Some(name));
+}
+
+#[test]
 fn a_need_falls_as_the_meter_rises() {
     let mut outlet = Outlet::default();
     let register = |wh: u32| json!({ "evseId": 1, "meterValue": [{ "sampledValue": [{ "value": wh }] }] });

@@ -73,8 +73,16 @@ impl Steering<'_> {
     async fn follow_twin(&mut self, outlet: u32, twin: &Twin, is_released: bool) -> Result<(), SteeringError> {
         let link = self.link;
         link.station.state().restore(outlet, twin);
-        if twin.value(OFFLINE) == Some(&true.into()) {
+        let is_first_look = self.followed.insert(outlet);
+        let must_claim = link.central.is_shared && link.must_claim(outlet, twin);
+        // That keeps other servers from reporting it as offline.
+        let has_come_here = must_claim || (link.central.is_shared && is_first_look);
+        if has_come_here || twin.value(OFFLINE) == Some(&true.into()) {
             self.report(outlet, OutletReport { has_returned: true, ..OutletReport::default() }).await?;
+        }
+        if must_claim {
+            // After a timeout, the next look claims it.
+            timeout(CLUSTER_TIMEOUT, link.claim(outlet)).await.unwrap_or(Ok(()))?;
         }
         let kind_safe_w = link.central.kind_safe_w;
         match Allowance::desired_by(twin, kind_safe_w) {

@@ -1,0 +1,141 @@
+//! The options that all connectors have, and the names and the rights that follow from them. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Context as _, ensure};
+use kvarter_api::DeviceName;
+use kvarter_api::v1::{AccessScope, Point};
+use kvarter_conventions::{NAME_PART_BYTES_MAX, name_part};
+use kvarter_kit::part::Grant;
+
+use crate::connector::{CITY, Description, Kinds, plain_kind};
+use crate::health;
+use crate::naming::{CONNECTOR_LABEL, Naming, Template};
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct CommonArguments {
+    /// District of the devices, and of the connector's own twin
+    #[arg(long, global = true)]
+    district: Option<String>,
+    /// Name of the connector's twin; each running connector needs its own. Default: from the source and the kind
+    #[arg(long, global = true)]
+    name: Option<String>,
+    /// A label for the connector's twin and the devices that it registers, e.g. vendor=lumen; repeat it for more
+    #[arg(long = "label", value_name = "NAME=VALUE", value_parser = label, global = true)]
+    labels: Vec<(String, String)>,
+    /// Place of new devices whose messages have none, e.g. 56.15,10.21
+    #[arg(long, value_name = "LAT,LON", value_parser = place, allow_hyphen_values = true, global = true)]
+    pub(crate) at: Option<Point>,
+    /// Refuse the messages of devices that are not registered, instead of registering them
+    #[arg(long, global = true)]
+    no_register: bool,
+    /// Find devices by the value of this label, such as `deveui`, instead of by their names. Implies --no-register
+    #[arg(long, value_name = "LABEL", global = true)]
+    id_label: Option<String>,
+}
+
+fn label(text: &str) -> Result<(String, String), String> {
+    let (name, value) = text.split_once('=').ok_or("write NAME=VALUE, e.g. vendor=lumen")?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
+fn place(text: &str) -> Result<Point, String> {
+    let degrees = |text: &str, bound: f64| text.trim().parse().ok().filter(|degrees: &f64| degrees.abs() <= bound);
+    let point = text.split_once(',').and_then(|(latitude, longitude)| {
+        Some(Point { latitude: degrees(latitude, 90.0)?, longitude: degrees(longitude, 180.0)? })
+    });
+    point.ok_or_else(|| "write latitude,longitude in degrees, e.g. 56.15,10.21".to_owned())
+}
+
+impl CommonArguments {
+    fn district(&self) -> Option<String> {
+        self.district.as_deref().map(name_part)
+    }
+
+    /// The district of the connector's twin.
+    pub(crate) fn home(&self) -> String {
+        self.district().unwrap_or_else(|| CITY.to_owned())
+    }
+
+    fn name(&self, description: &Description) -> String {
+        name_part(self.name.as_ref().unwrap_or(&description.name))
+    }
+
+    fn registers(&self) -> bool {
+        !self.no_register && self.id_label.is_none()
+    }
+
+    /// The connector's twin. `server` is given if others run the connector too: each has its own counts and status.
+    pub(crate) fn twin(&self, description: &Description, server: Option<&str>) -> anyhow::Result<DeviceName> {
+        let knows_districts = self.district.is_some() || description.has_districts || self.id_label.is_some();
+        ensure!(knows_districts, "say where the devices are: --district NAME");
+        let name = twin_name(self.name(description), description.device.as_deref(), server);
+        DeviceName::new(&self.home(), &name).context("--district or --name")
+    }
+
+    /// Of the connector's twin, and of the devices that it registers.
+    pub(crate) fn labels(&self, description: &Description) -> BTreeMap<String, String> {
+        let mut labels: BTreeMap<_, _> = self.labels.iter().cloned().collect();
+        labels.insert(CONNECTOR_LABEL.to_owned(), self.name(description));
+        labels
+    }
+
+    pub(crate) fn naming(&self, description: &Description, kinds: Kinds) -> Naming {
+        let template = Template { labels: self.labels(description), location: self.at, registers: self.registers() };
+        Naming::new(self.district(), description.has_districts, self.id_label.clone(), kinds, template)
+    }
+
+    /// The role for the connector's devices and twins. It names no label, which imported devices would lack.
+    pub(crate) fn gateway_grant(&self, description: &Description) -> Grant {
+        let mut districts = BTreeSet::new();
+        if !description.has_districts
+            && let Some(district) = self.district()
+        {
+            districts.insert(district);
+            districts.extend(description.also_in.iter().map(String::as_str).map(name_part));
+        }
+        let mut kinds = BTreeSet::new();
+        // A mapping that registers nothing is the way to serve imported devices of several kinds.
+        if (description.has_fixed_kind || self.registers())
+            && let Some(kind) = &description.kind
+        {
+            kinds.extend([plain_kind(kind), health::KIND.to_owned()]);
+        }
+        grant("gateway", &Vec::from_iter(districts), &Vec::from_iter(kinds))
+    }
+}
+
+/// No districts or no kinds: all.
+pub(crate) fn grant(role: &'static str, districts: &[String], kinds: &[String]) -> Grant {
+    let districts = districts.iter().map(|district| format!("districts/{district}")).collect();
+    Grant { role, scope: AccessScope { districts, kinds: kinds.to_vec(), ..AccessScope::default() } }
+}
+
+/// A connector leaves its name to a `device` that has it, too.
+fn twin_name(mut name: String, device: Option<&str>, server: Option<&str>) -> String {
+    if let Some(server) = server {
+        name.truncate(NAME_PART_BYTES_MAX.saturating_sub(server.len() + 1));
+        return name_part(&format!("{name}-{server}"));
+    }
+    let is_taken = device.is_some_and(|device| name_part(device) == name);
+    if is_taken { format!("{name}-connector") } else { name }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_connector_leaves_its_name_to_a_device_with_the_same_one() {
+        let twin = |name: &str, device| twin_name(name.to_owned(), device, None);
+        assert_eq!(twin("prices", Some("Prices")), "prices-connector");
+        assert_eq!(twin("market", Some("prices")), "market");
+        assert_eq!(twin("prices", None), "prices");
+    }
+
+    #[test]
+    fn each_server_has_its_own_twin_however_long_the_name_is() {
+        assert_eq!(twin_name("ocpp".to_owned(), None, Some("KV1")), "ocpp-kv1");
+        assert!(twin_name("x".repeat(NAME_PART_BYTES_MAX), None, Some("kv1")).ends_with("x-kv1"));
+    }
+}

@@ -1,0 +1,121 @@
+//! Lets the connectors of several servers share their stations. A station may connect to any of them.
+//!
+//! Commands go to the gateway that has attached a twin last, and a gateway that resumes its stream attaches all again.
+//! So the connector that hears a station claims its twins whenever their connectivity has changed.
+
+use std::convert::Infallible;
+use std::time::SystemTime;
+
+use jiff::Timestamp;
+use kvarter_api::v1::Twin;
+use kvarter_api::{ApiError, DeviceName};
+use kvarter_kit::through_outages;
+use tokio::sync::{mpsc, oneshot};
+
+use super::link::StationLink;
+use super::presence::OFFLINE;
+use super::request::OUTLETS_MAX;
+use super::station;
+use crate::directory::Directory;
+
+/// Claims that wait, and then share a call.
+pub(super) const CLAIMS_QUEUED: usize = 1_000;
+
+/// The sender is dropped when the twin is attached.
+pub(super) type Claim = (DeviceName, oneshot::Sender<Infallible>);
+
+pub(super) async fn claim_all(
+    mut claims: mpsc::Receiver<Claim>,
+    directory: &Directory<'_>,
+) -> Result<Infallible, ApiError> {
+    let mut round: Vec<Claim> = Vec::new();
+    loop {
+        claims.recv_many(&mut round, CLAIMS_QUEUED).await;
+        let mut names: Vec<DeviceName> = round.iter().map(|(name, _)| name.clone()).collect();
+        // The directory has refused the others.
+        names.retain(|name| directory.contact(name).is_some());
+        through_outages(|| directory.gateway.reclaim(&names)).await?;
+        round.clear();
+    }
+}
+
+impl StationLink {
+    /// Finds the twins that other servers have registered. A station that merely reconnects does not name its outlets.
+    pub(super) async fn find_outlets(&self) -> anyhow::Result<()> {
+        for number in 1..=OUTLETS_MAX {
+            let twin = self.central.records.charger(&station::address(&self.id, number).id).await?;
+            let Some(device) = twin.and_then(|twin| twin.device) else { break };
+            let name: DeviceName = device.name.parse()?;
+            self.station.state().outlet(number).twin.get_or_insert(name);
+        }
+        Ok(())
+    }
+
+    pub(super) fn must_claim(&self, outlet: u32, twin: &Twin) -> bool {
+        let state = self.station.state();
+        let has_changed = twin.connectivity.as_ref() != state.claimed.get(&outlet);
+        has_changed && state.heard_at.is_some_and(|heard_at| is_unchanged_since(twin, heard_at))
+    }
+
+    pub(super) async fn claim(&self, outlet: u32) -> anyhow::Result<()> {
+        let Some(name) = self.station.twins().remove(&outlet) else { return Ok(()) };
+        let (attached, attached_rx) = oneshot::channel();
+        self.central.claims.send((name, attached)).await?;
+        drop(attached_rx.await);
+        if let Some(connectivity) = self.twin(outlet).await?.connectivity {
+            self.station.state().claimed.insert(outlet, connectivity);
+        }
+        Ok(())
+    }
+}
+
+/// Whether no gateway has attached the twin after `time`. A connection that a station has left may stay open for
+/// minutes, and must not take the twin from its new one.
+fn is_unchanged_since(twin: &Twin, time: Timestamp) -> bool {
+    twin.connectivity.is_some_and(|connectivity| {
+        let changed = connectivity.change_time.and_then(|changed| SystemTime::try_from(changed).ok());
+        changed.is_none_or(|changed| changed <= SystemTime::from(time))
+    })
+}
+
+/// Whether a connector has reported after `time` that it has the twin's station.
+pub(super) fn has_returned_since(twin: &Twin, time: Timestamp) -> bool {
+    let Some(reported) = twin.reported.iter().find(|reported| reported.attribute == OFFLINE) else { return false };
+    let observed = reported.observe_time.and_then(|observed| SystemTime::try_from(observed).ok());
+    reported.value == Some(false.into()) && observed.is_some_and(|observed| observed > SystemTime::from(time))
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_api::v1::{Connectivity, ReportedAttribute};
+
+    use super::*;
+
+    fn at(second: i64) -> Timestamp {
+        Timestamp::from_second(second).unwrap()
+    }
+
+    #[test]
+    fn only_a_connection_that_was_heard_after_the_last_attachment_takes_the_twin() {
+        let change_time = Some(SystemTime::from(at(10)).into());
+        let twin =
+            Twin { connectivity: Some(Connectivity { change_time, ..Connectivity::default() }), ..Twin::default() };
+        assert_eq!([9, 11].map(|second| is_unchanged_since(&twin, at(second))), [false, true]);
+        assert!(!is_unchanged_since(&Twin::default(), at(11)), "it was retired");
+    }
+
+    #[test]
+    fn a_station_is_elsewhere_if_it_has_returned_after_it_was_last_heard_here() {
+        let twin = |is_offline: bool| {
+            let reported = ReportedAttribute {
+                attribute: OFFLINE.to_owned(),
+                value: Some(is_offline.into()),
+                observe_time: Some(SystemTime::from(at(10)).into()),
+                ..ReportedAttribute::default()
+            };
+            Twin { reported: vec![reported], ..Twin::default() }
+        };
+        assert_eq!([9, 11].map(|second| has_returned_since(&twin(false), at(second))), [true, false]);
+        assert!(!has_returned_since(&twin(true), at(9)));
+    }
+}

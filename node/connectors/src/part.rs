@@ -1,0 +1,157 @@
+//! The life of a connector, alone or in `kvarter edge`: checks at the start, its twin, and an orderly stop.
+
+use std::cell::Cell;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use futures::future::LocalBoxFuture;
+use kvarter_api::{Client, Confirmation, DeviceName, Gateway};
+use kvarter_kit::part::{Context, Fault, Needs, Part, Placement};
+use kvarter_kit::{ConnectionArguments, OUTAGE_MAX, log, town, warn_of_admin};
+use tokio::time::timeout;
+
+use crate::arguments::CommonArguments;
+use crate::blame::TableKeys;
+use crate::connector::{Connector, Kinds, STOP_TIMEOUT, serve};
+use crate::directory::Directory;
+use crate::dry_run;
+use crate::health::Health;
+use crate::naming::{Naming, is_for_sources};
+
+/// The keys that say where a source is.
+const ADDRESS_KEYS: [&str; 4] = ["broker", "url", "url_file", "provider"];
+
+pub(crate) struct ConnectorPart<C> {
+    connector: C,
+    common: CommonArguments,
+    /// Given if the connector runs on other servers at the same time.
+    server: Option<String>,
+    pub(crate) keys: TableKeys,
+}
+
+impl<C: Connector + 'static> Part for ConnectorPart<C> {
+    fn needs(&self) -> Needs {
+        let description = self.connector.describe();
+        let mut grants = vec![self.common.gateway_grant(&description)];
+        grants.extend(self.connector.grants(&self.common.home()));
+        Needs {
+            placement: description.placement,
+            grants,
+            files: self.keys.files.iter().map(|(_, path)| PathBuf::from(path)).collect(),
+            listens: Vec::from_iter(description.listen.map(|address| ("listen", address))),
+            ..Needs::default()
+        }
+    }
+
+    fn probe(mut self: Box<Self>, client: Option<Client>) -> LocalBoxFuture<'static, Vec<Fault>> {
+        Box::pin(async move {
+            let mut faults = Vec::new();
+            if let Some(client) = &client
+                && let Err(error) = self.check(client).await
+            {
+                faults.push(self.keys.fault(&error, &[]));
+            }
+            if let Err(error) = Box::pin(self.connector.probe()).await {
+                faults.push(self.keys.fault(&error, &ADDRESS_KEYS));
+            }
+            faults
+        })
+    }
+
+    fn run(self: Box<Self>, context: Context) -> LocalBoxFuture<'static, anyhow::Result<()>> {
+        Box::pin(async move {
+            let has_started = Cell::new(false);
+            // The start may wait for a whole outage, and has nothing to finish.
+            let interrupted = async {
+                context.stop.cancelled().await;
+                if has_started.get() {
+                    std::future::pending::<()>().await;
+                }
+            };
+            tokio::select! {
+                ended = Box::pin((*self).connect(&context, &has_started)) => ended,
+                () = interrupted => Ok(()),
+            }
+        })
+    }
+}
+
+impl<C: Connector> ConnectorPart<C> {
+    /// `server` counts only for a connector that runs everywhere.
+    pub(crate) fn new(connector: C, common: CommonArguments, server: Option<String>, keys: TableKeys) -> Self {
+        let runs_everywhere = connector.describe().placement == Placement::Everywhere;
+        Self { connector, common, server: if runs_everywhere { server } else { None }, keys }
+    }
+
+    pub(crate) fn twin(&self) -> anyhow::Result<DeviceName> {
+        self.common.twin(&self.connector.describe(), self.server.as_deref())
+    }
+
+    /// `--try`. It handles no signal, so one ends it also while it waits for standard input.
+    pub(crate) fn try_recorded(mut self, connection: &ConnectionArguments, file: &Path) -> anyhow::Result<()> {
+        Needs::default().runtime()?.block_on(Box::pin(async {
+            let client = connection.connect_for_outages(OUTAGE_MAX).await?;
+            let (_, naming) = Box::pin(self.prepare(&client)).await?;
+            dry_run::run(file, &self.connector, naming, &client).await
+        }))
+    }
+
+    async fn check(&mut self, client: &Client) -> anyhow::Result<Kinds> {
+        let kinds = client.kinds().await?.into_iter().filter(is_for_sources);
+        let kinds: Kinds = kinds.map(|kind| (kind.name.clone(), Arc::new(kind))).collect();
+        self.connector.check(&kinds)?;
+        Ok(kinds)
+    }
+
+    /// Changes nothing. Also returns the connector's twin.
+    async fn prepare(&mut self, client: &Client) -> anyhow::Result<(DeviceName, Naming)> {
+        let kinds = self.check(client).await?;
+        let twin = self.twin()?;
+        let naming = self.common.naming(&self.connector.describe(), kinds);
+        self.connector.load(client, &naming).await?;
+        Ok((twin, naming))
+    }
+
+    async fn connect(self, context: &Context, has_started: &Cell<bool>) -> anyhow::Result<()> {
+        let client = context.connection.connect_for_outages(OUTAGE_MAX).await?;
+        client.gate_writes(context.lease.clone());
+        tokio::select! {
+            ended = Box::pin(self.start(&client, context, has_started)) => ended,
+            never = context.connection.follow_certificate(&client) => match never {},
+            never = town::log_refusals(&client) => match never {},
+        }
+    }
+
+    async fn start(mut self, client: &Client, context: &Context, has_started: &Cell<bool>) -> anyhow::Result<()> {
+        let (twin, naming) = Box::pin(self.prepare(client)).await?;
+        let Self { connector, common, server, .. } = self;
+        let description = connector.describe();
+        let hand_back = connector.hand_back();
+        town::adopt(client).await?;
+        warn_of_admin(client, "a connector", "gateway").await;
+        let (gateway, deliveries) = Gateway::open_with(client, hand_back).await?;
+        let health =
+            Health::register(client, &gateway, &twin, common.labels(&description), &description.source).await?;
+        let mut directory = Directory::new(client, &gateway, &health);
+        directory.is_shared = server.is_some();
+        directory.doubts_offline = directory.is_shared && description.has_availability;
+        let steers = hand_back.confirmation != Confirmation::Impossible;
+        directory.attach_known(&naming, directory.is_shared && steers).await?;
+        for other in naming.stopped_connectors(client, &description.source).await? {
+            log(format_args!(
+                "warning: the connector `{other}` has served this source. If it had devices, start this one with \
+                 `--name {other}`, or they get no releases before their next message. Otherwise retire its twin"
+            ));
+        }
+        log(format_args!("{}: {}; see `kvarter twin get {}`", twin.short(), description.source, twin.short()));
+        has_started.set(true);
+        let ended = Box::pin(serve(connector, &twin, &directory, naming, deliveries, context)).await;
+        // Otherwise the twin may be that of a successor by now.
+        let may_write = *context.lease.borrow();
+        if may_write {
+            drop(timeout(STOP_TIMEOUT, health.report_stop(&gateway, ended.as_ref().err())).await);
+            gateway.close(STOP_TIMEOUT).await;
+        }
+        ended
+    }
+}

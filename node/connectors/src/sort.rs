@@ -1,0 +1,86 @@
+//! The tables `[connect.NAME]` of `edge.toml`. Their keys are the options of `kvarter connect`, and `source`.
+
+use kvarter_kit::part::{Fault, Part, Settings, Sort, did_you_mean, parse_options};
+use toml::{Table, Value};
+
+use crate::arguments::CommonArguments;
+use crate::blame::TableKeys;
+use crate::connector::Connector;
+use crate::gtfs_realtime::GtfsRealtimeArguments;
+use crate::http::HttpArguments;
+use crate::mqtt::MqttArguments;
+use crate::ocpp::OcppArguments;
+use crate::part::ConnectorPart;
+use crate::provider::{PricesArguments, WeatherArguments};
+
+const SOURCES: [&str; 6] = ["mqtt", "http", "ocpp", "prices", "weather", "gtfs-realtime"];
+
+type Read = Result<Box<dyn Part>, Vec<Fault>>;
+
+#[derive(clap::Args)]
+struct TableOptions<A: clap::Args> {
+    #[command(flatten)]
+    common: CommonArguments,
+    #[command(flatten)]
+    source: A,
+}
+
+/// Connectors as parts of `kvarter edge`. Reading one needs the process's cryptography provider.
+pub fn sort() -> Sort {
+    Sort { table: "connect", is_named: true, inherited: &[], read: Box::new(read) }
+}
+
+fn read(settings: Settings) -> Read {
+    let Settings { name, table, state_dir, server } = settings;
+    let mut table: Table = table.into_iter().map(|(key, value)| (key.replace('-', "_"), value)).collect();
+    let source = table.remove("source");
+    let source = source.as_ref().and_then(Value::as_str).unwrap_or_default();
+    if table.contains_key("reset_session") {
+        let cause = "`reset_session` would discard the waiting messages at each start: set another `client_id` instead";
+        return Err(vec![Fault::new("reset_session", cause)]);
+    }
+    table.entry("name").or_insert(Value::String(name));
+    if matches!(source, "prices" | "weather") {
+        table.entry("cache").or_insert(Value::String(state_dir.display().to_string()));
+    }
+    match source {
+        "mqtt" => part(&table, server, |mqtt: MqttArguments, _| mqtt.connector(false)),
+        "http" => part(&table, server, |http: HttpArguments, _| http.connector()),
+        "ocpp" => part(&table, server, |ocpp: OcppArguments, _| ocpp.connector()),
+        "prices" => part(&table, server, |prices: PricesArguments, _| prices.connector(false)),
+        "weather" => part(&table, server, |weather: WeatherArguments, common| weather.connector(common.at, false)),
+        "gtfs-realtime" => part(&table, server, |feed: GtfsRealtimeArguments, _| feed.connector(false)),
+        "" => Err(vec![Fault::new("source", format!("`source` must be one of {}", SOURCES.join(", ")))]),
+        other => {
+            let hint = did_you_mean(other, SOURCES);
+            Err(vec![Fault::new("source", format!("there is no source `{other}`; {hint}"))])
+        }
+    }
+}
+
+fn part<A: clap::Args, C: Connector + 'static>(
+    table: &Table,
+    server: Option<String>,
+    connector: impl FnOnce(A, &CommonArguments) -> anyhow::Result<C>,
+) -> Read {
+    let TableOptions { common, source } = parse_options::<TableOptions<A>>(table)?;
+    let keys = TableKeys { all: table.keys().cloned().collect(), files: files::<A>(table) };
+    let connector = connector(source, &common).map_err(|error| vec![keys.fault(&error, &[])])?;
+    let part = ConnectorPart::new(connector, common, server, keys);
+    part.twin().map_err(|error| vec![part.keys.fault(&error, &[])])?;
+    Ok(Box::new(part))
+}
+
+/// The keys whose options take a `FILE`, each with its path.
+fn files<A: clap::Args>(table: &Table) -> Vec<(String, String)> {
+    let command = A::augment_args(clap::Command::new("connect"));
+    let file = |option: &clap::Arg| {
+        let key = option.get_long()?.replace('-', "_");
+        let path = table.get(&key)?.as_str()?.to_owned();
+        (option.get_value_names()?.first()?.as_str() == "FILE").then_some((key, path))
+    };
+    command.get_arguments().filter_map(file).collect()
+}
+
+#[cfg(test)]
+mod tests;

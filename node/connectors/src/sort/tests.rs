@@ -1,0 +1,125 @@
+//! What the tables of connectors need, and which key a fault names.
+
+use kvarter_kit::part::{Needs, Placement};
+use tokio::net::TcpListener;
+
+use super::*;
+
+/// Of keys that are separated by `; `.
+fn read_table(keys: &str) -> Read {
+    drop(rustls::crypto::ring::default_provider().install_default());
+    let table = keys.replace("; ", "\n").parse().unwrap();
+    read(Settings { name: "bins".to_owned(), table, state_dir: "state".into(), server: Some("kv1".to_owned()) })
+}
+
+fn needs(keys: &str) -> Needs {
+    read_table(keys).unwrap().needs()
+}
+
+fn fault(keys: &str) -> Fault {
+    read_table(keys).err().unwrap().remove(0)
+}
+
+/// Each as its role, its districts and its kinds.
+fn grants(keys: &str) -> Vec<String> {
+    let grants = needs(keys).grants.into_iter();
+    let words = grants.map(|grant| [vec![grant.role.to_owned()], grant.scope.districts, grant.scope.kinds].concat());
+    words.map(|words| words.join(" ").replace("districts/", "")).collect()
+}
+
+#[test]
+fn a_mapping_gets_its_district_and_its_kind_unless_it_may_serve_others() {
+    let of = |keys: &str| grants(&format!("source = 'mqtt'; broker = 'broker'; {keys}"));
+    assert_eq!(of("district = 'Indre By'; kind = 'Waste-Container'"), ["gateway indre-by connector waste_container"]);
+    assert_eq!(of("district = 'street'"), ["gateway street"]);
+    assert_eq!(of("district = 'street'; kind = 'noise'; no_register = true"), ["gateway street"]);
+    assert_eq!(of("district = 'street'; kind = 'noise'; topic = '{kind}/{device}'"), ["gateway street"]);
+    assert_eq!(of("district = 'street'; kind = 'noise'; topic = '{district}/{device}'"), ["gateway connector noise"]);
+    assert_eq!(of("id_label = 'deveui'"), ["gateway"]);
+}
+
+#[test]
+fn the_other_sources_get_what_they_read_and_write() {
+    assert_eq!(
+        grants("source = 'ocpp'; district = 'garage'"),
+        ["gateway garage connector ev_charger", "ocpp garage", "ocpp city charging_token"]
+    );
+    assert_eq!(
+        grants("source = 'prices'; area = 'DK1'; url = 'http://localhost'; district = 'quay'; also_in = ['centre']"),
+        ["gateway centre quay connector electricity_price"]
+    );
+    assert_eq!(
+        grants("source = 'gtfs-realtime'; url = 'http://localhost'; district = 'transit'"),
+        ["gateway transit bus connector", "reader transit bus_stop timetable"]
+    );
+}
+
+#[test]
+fn a_source_that_listens_runs_everywhere_and_one_that_steers_hands_back() {
+    let http = needs("source = 'http'; district = 'street'; listen = '127.0.0.1:81'");
+    assert_eq!(http.placement, Placement::Everywhere);
+    assert_eq!(http.listens, [("listen", std::net::SocketAddr::from(([127, 0, 0, 1], 81)))]);
+    let mqtt = "source = 'mqtt'; broker = 'broker'; district = 'street'";
+    assert_eq!(needs(mqtt).placement, Placement::OnceWithHandBack);
+    assert_eq!(needs(&format!("{mqtt}; topic = '+/{{device}}/up'")).placement, Placement::Once);
+}
+
+#[test]
+fn a_fault_has_the_key_that_causes_it() {
+    let cases = [
+        ("source = 'mqt'", "source"),
+        ("source = 'mqtt'; broker = 'ws://broker'", "broker"),
+        ("source = 'mqtt'; broker = 'broker'; reset-session = true", "reset_session"),
+        ("source = 'mqtt'; broker = 'broker'; user = 'town'; password_file = 'no/such/file'", "password_file"),
+        ("source = 'mqtt'; broker = 'broker'; format = 'zigbee2mqtt'; topic = 'z/#'", "topic"),
+        ("source = 'mqtt'; broker = 'broker'; try = 'recorded.txt'", "try"),
+        ("source = 'prices'; area = 'SE4'; district = 'quay'", "area"),
+        ("source = 'gtfs-realtime'; url = 'positions.pb'", "url"),
+        ("source = 'http'", ""),
+    ];
+    for (keys, key) in cases {
+        assert_eq!(fault(keys).key, key, "{keys}");
+    }
+}
+
+#[test]
+fn a_mapping_is_a_file_of_its_part_and_its_fault_has_its_line() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("bins.yaml");
+    let keys = format!("source = 'http'; district = 'street'; mapping = '{}'", file.display());
+    std::fs::write(&file, "kind: noise\n").unwrap();
+    assert_eq!(needs(&keys).files, std::slice::from_ref(&file));
+    for mistake in ["colour: red", "time_zone: Denmark"] {
+        std::fs::write(&file, format!("kind: noise\n{mistake}\n")).unwrap();
+        let Fault { key, cause } = fault(&keys);
+        assert_eq!(key, "mapping");
+        assert!(cause.starts_with(&format!("{}:2: ", file.display())), "{cause}");
+    }
+}
+
+#[tokio::test]
+async fn a_probe_logs_in_with_another_id_and_a_clean_session() {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+    const NOT_AUTHORIZED: [u8; 4] = [0x20, 2, 0, 5];
+    const FLAGS_INDEX: usize = 7;
+    const CLEAN_SESSION: u8 = 0b10;
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    let keys =
+        format!("source = 'mqtt'; broker = '{address}'; district = 'street'; user = 'town'; client_id = 'own-id'");
+    let broker = async {
+        let (mut socket, _) = listener.accept().await.unwrap();
+        let mut head = [0_u8; 2];
+        socket.read_exact(&mut head).await.unwrap();
+        let mut request = vec![0_u8; usize::from(head[1])];
+        socket.read_exact(&mut request).await.unwrap();
+        socket.write_all(&NOT_AUTHORIZED).await.unwrap();
+        request
+    };
+    let (faults, request) = tokio::join!(read_table(&keys).unwrap().probe(None), broker);
+    assert_eq!(request[FLAGS_INDEX] & CLEAN_SESSION, CLEAN_SESSION);
+    let request = String::from_utf8_lossy(&request);
+    assert!(request.contains("town") && !request.contains("own-id"), "{request}");
+    assert_eq!(faults[0].key, "user");
+}
