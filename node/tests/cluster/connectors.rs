@@ -7,11 +7,11 @@ mod case;
 mod chargers;
 mod downlinks;
 mod hand_back;
-mod mosquitto;
+pub(crate) mod mosquitto;
 mod peer;
 mod plants;
 mod poster;
-mod provider;
+pub(crate) mod provider;
 mod site;
 mod stations;
 mod vehicles;
@@ -137,6 +137,6 @@ async fn kill_leader(fleet: &mut Fleet, cases: &[Case]) {
 }
 
 /// Past the test harness, which hides what passing tests print.
-fn report(line: &str) {
+pub(crate) fn report(line: &str) {
     writeln!(stderr(), "{line}").expect("standard error is open");
 }

@@ -15,6 +15,7 @@ mod cut_off;
 mod dev;
 mod device;
 mod drain;
+mod edge;
 mod elsewhere;
 mod examples;
 mod feed;

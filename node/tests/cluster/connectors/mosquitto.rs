@@ -48,7 +48,9 @@ const PLAIN: Format =
 /// The speed with which pumps at The Things Stack are released.
 const AUTOMATIC: f64 = -1.0;
 
-pub(super) struct Mosquitto {
+pub(crate) struct Mosquitto {
+    /// For connectors.
+    pub(crate) url: String,
     dir: PathBuf,
     format: Format,
     arguments: Vec<String>,
@@ -57,7 +59,7 @@ pub(super) struct Mosquitto {
     subscriber: RefCell<Option<Child>>,
 }
 
-pub(super) fn is_installed() -> bool {
+pub(crate) fn is_installed() -> bool {
     Path::new(BROKER).exists() && Path::new("/usr/bin/mosquitto_pub").exists()
 }
 
@@ -90,7 +92,7 @@ impl Mosquitto {
     }
 
     /// MQTT 5 and the plain format, which has a topic for releases.
-    pub(super) async fn plain_pumps(dir: &Path) -> Self {
+    pub(crate) async fn plain_pumps(dir: &Path) -> Self {
         std::fs::create_dir(dir).unwrap();
         Self::new(dir, PLAIN, "mqtt", "allow_anonymous true", "--kind pump --mqtt-version 5").await
     }
@@ -115,10 +117,17 @@ impl Mosquitto {
             listener 0 socket\nallow_anonymous true\nlistener {port} 127.0.0.1\n{access}\n"
         );
         std::fs::write(dir.join("mosquitto.conf"), settings).unwrap();
-        let arguments = format!("mqtt --broker {scheme}://127.0.0.1:{port} --client-id connector {options}");
+        let url = format!("{scheme}://127.0.0.1:{port}");
+        let arguments = format!("mqtt --broker {url} --client-id connector {options}");
         let arguments = arguments.split(' ').map(str::to_owned).collect();
-        let mosquitto =
-            Self { dir: dir.to_owned(), format, arguments, broker: RefCell::default(), subscriber: RefCell::default() };
+        let mosquitto = Self {
+            url,
+            dir: dir.to_owned(),
+            format,
+            arguments,
+            broker: RefCell::default(),
+            subscriber: RefCell::default(),
+        };
         mosquitto.start().await;
         mosquitto
     }
@@ -131,7 +140,7 @@ impl Mosquitto {
     }
 
     /// Whether the broker has acknowledged the message.
-    async fn publish(&self, topic: &str, payload: &str) -> bool {
+    pub(crate) async fn publish(&self, topic: &str, payload: &str) -> bool {
         let mut publisher =
             self.client("mosquitto_pub", topic).arg("--stdin-file").stdin(Stdio::piped()).spawn().unwrap();
         publisher.stdin.take().unwrap().write_all(payload.as_bytes()).await.unwrap();
@@ -154,7 +163,7 @@ impl Mosquitto {
         read_log(&self.dir.join("downlinks")).lines().filter_map(downlink).collect()
     }
 
-    fn logged(&self, event: &str) -> usize {
+    pub(crate) fn logged(&self, event: &str) -> usize {
         read_log(&self.dir.join("mosquitto.log")).matches(event).count()
     }
 }

@@ -58,14 +58,14 @@ fn times(step_s: usize) -> impl Iterator<Item = String> {
     (first_s..first_s + ANSWER_S).step_by(step_s).map(|seconds| Timestamp { seconds, nanos: 0 }.to_string())
 }
 
-pub(super) struct Provider {
+pub(crate) struct Provider {
     format: Format,
     arguments: String,
     site: Site,
 }
 
 impl Provider {
-    pub(super) async fn prices(dir: &Path) -> Self {
+    pub(crate) async fn prices(dir: &Path) -> Self {
         Self::new(dir, ENERGINET).await
     }
 
@@ -79,6 +79,15 @@ impl Provider {
         let arguments = format!("{} --url http://{address} --poll-every 1 --cache {}", format.arguments, dir.display());
         Self { format, arguments, site }
     }
+
+    pub(crate) fn url(&self) -> String {
+        format!("http://{}", self.site.address)
+    }
+
+    /// Answers with `number` from now on, and returns whether that has been fetched.
+    pub(crate) fn offer(&self, number: u32) -> bool {
+        self.site.offer((self.format.answer)(&number.into()).to_string())
+    }
 }
 
 #[tonic::async_trait(?Send)]
@@ -88,7 +97,7 @@ impl Peer for Provider {
     }
 
     async fn send(&self, number: u32) -> bool {
-        self.site.offer((self.format.answer)(&number.into()).to_string())
+        self.offer(number)
     }
 
     async fn send_bad(&self, flaw: Flaw) -> &'static str {
