@@ -45,6 +45,7 @@ impl CheckEdgeArguments {
         let parts: Vec<_> = sound.iter().map(|part| json!({ "name": part.name, "runs": part.runs })).collect();
         let listed: Vec<_> = faults.iter().map(of_fault).collect();
         Output::new(self.json).say(&json!({ "faults": listed, "parts": parts, "notes": notes }), lines.join("\n"))?;
-        Ok(if faults.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        anyhow::ensure!(faults.is_empty(), "found {}", counted(listed.len(), "fault"));
+        Ok(ExitCode::SUCCESS)
     }
 }

@@ -198,7 +198,7 @@ impl ClusterTable {
     pub(crate) fn token(&self, part: &PartTable) -> Result<String, Fault> {
         if self.lacks_key(part) {
             let file = credential::key_file(&self.secrets, part.sort.table);
-            let remedy = "copy it from where `kvarter edge enrol` ran, or run that for the first time";
+            let remedy = "`kvarter edge enrol` creates it. If the town has it already, copy it";
             return Err(Fault::new("secrets", format!("there is no {}: {remedy}", file.display())));
         }
         credential::token(&self.secrets, part.sort.table, &part.name).map_err(|error| Fault::new("secrets", error))
