@@ -13,3 +13,10 @@ attributes:
     value_titles:
       current: {en: Current}
       dissolved: {en: Dissolved}
+  - number: 2
+    name: language
+    title: {en: Language}
+    type: text
+    bytes_max: 35
+    property: true
+    description: Only in city/district. The tag of the town's language, such as da. With it, reports and drivers' sheets take their language, currency and heading from the town.

@@ -94,9 +94,9 @@ pub(super) enum IncidentCommand {
         /// The file to write [default: incident-NUMBER.html]
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
-        /// Language of the report, e.g. da
-        #[arg(long, default_value = "en")]
-        language: String,
+        /// Language of the report, e.g. da [default: the town's, or en]
+        #[arg(long)]
+        language: Option<String>,
     },
     /// Release, update and cancel warnings to the public
     #[command(subcommand)]
@@ -204,7 +204,8 @@ impl Call for WithLanguages<'_, IncidentCommand> {
                 warning::remind(client, output, &incident).await
             }
             IncidentCommand::Report { chosen, out, language } => {
-                let language = languages.load().find(&language)?;
+                let town = crate::town::Defaults::read(client).await?;
+                let language = town.language(languages.load(), language.as_deref())?;
                 let dossier = Dossier::read(client, chosen.read(client).await?, language).await?;
                 let file = out.unwrap_or_else(|| format!("{}.html", dossier.incident.local_name()).into());
                 std::fs::write(&file, dossier::html(&dossier))

@@ -14,10 +14,11 @@ use kvarter_kit::{ConnectionArguments, time};
 use kvarter_languages::Source;
 
 use crate::call::with_client;
+use crate::town;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  kvarter report                                               last month, in English and euros
+  kvarter report                                               last month
   kvarter report --month 2026-12 --currency DKK --language da  December, in Danish and kroner
   kvarter report --currency DKK --price lighting=2.10          2.10 kroner for each kWh that had no price
 
@@ -33,12 +34,13 @@ pub(super) struct ReportArguments {
     /// The month in the city's time zone, e.g. 2026-12 [default: the last complete one]
     #[arg(long, value_parser = parse_month)]
     month: Option<Date>,
-    /// Language of the page and the CSV, e.g. da
-    #[arg(long, default_value = "en")]
-    language: String,
-    /// Currency of all money, e.g. DKK; any but EUR and DKK needs --rate
-    #[arg(long, value_name = "CODE", default_value = "EUR", value_parser = parse_currency)]
-    currency: String,
+    /// Language of the page and the CSV, e.g. da [default: the town's, or en]
+    #[arg(long)]
+    language: Option<String>,
+    /// Currency of all money, e.g. DKK; any but EUR and DKK needs a rate [default: that of a town with a language, or
+    /// EUR]
+    #[arg(long, value_name = "CODE", value_parser = parse_currency)]
+    currency: Option<String>,
     /// Value of one euro in that currency [default for DKK: its central rate, 7.46038]
     #[arg(long, value_parser = parse_positive)]
     rate: Option<f64>,
@@ -64,15 +66,20 @@ impl ReportArguments {
 
     async fn report(&self, languages: &Source, client: &Client, output: Output) -> anyhow::Result<()> {
         let languages = languages.load();
-        let language = languages.find(&self.language)?;
-        let currency = Currency::new(&self.currency, self.rate)?;
+        let town = town::Defaults::read(client).await?;
+        let language = town.language(languages, self.language.as_deref())?;
+        let code = self.currency.as_deref().or(town.currency.as_deref()).unwrap_or("EUR");
+        let has_rate_of_town = code != "EUR" && town.currency.as_deref() == Some(code);
+        let rate_of_town = if has_rate_of_town { town.exchange_rate } else { None };
+        let currency = Currency::new(code, self.rate.or(rate_of_town))?;
+        let title = self.town.as_deref().or(town.title.as_deref());
         let month = Month::new(self.month, time::now().to_zoned(time::city_zone(client).await?))?;
         let page_path = self.out.clone().unwrap_or_else(|| format!("report-{month}.html").into());
         check_path(&page_path)?;
         let report = report::read(client, month, currency, &self.prices).await?;
         let sheet_path = page_path.with_extension("csv");
         let dialect = Dialect { decimal_comma: self.decimal_comma || language.decimal_separator() == "," };
-        write(&page_path, report::html(&report, language, self.town.as_deref()).as_bytes())?;
+        write(&page_path, report::html(&report, language, title).as_bytes())?;
         write(&sheet_path, &report::csv(&report, language, dialect)?)?;
         let english = Words { report: &report, language: languages.english() };
         let mut json = summary::json(english, &page_path, &sheet_path);

@@ -53,9 +53,9 @@ pub(super) struct ShowArguments {
     truck: Option<DeviceName>,
     #[command(flatten)]
     day: DayArguments,
-    /// Language of the sheets, e.g. da
-    #[arg(long, default_value = "en")]
-    language: String,
+    /// Language of the sheets, e.g. da [default: the town's, or en]
+    #[arg(long)]
+    language: Option<String>,
     /// Print CSV for spreadsheets, with a row for each stop
     #[arg(long)]
     csv: bool,
@@ -135,7 +135,8 @@ impl Call for WithLanguages<'_, TourCommand> {
                 }
             }
             TourCommand::Show(arguments) => {
-                let language = languages.load().find(&arguments.language)?;
+                let town = crate::town::Defaults::read(client).await?;
+                let language = town.language(languages.load(), arguments.language.as_deref())?;
                 arguments.run(client, &kinds, &zone, language, output).await?;
             }
         }

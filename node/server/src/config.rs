@@ -204,6 +204,11 @@ pub struct CitySettings {
     pub device_actors_max: usize,
     pub stream_age_max_hours: u64,
     pub time_zone: String,
+    /// This and the next three fill records that are missing. Empty or 0: not set.
+    pub title: String,
+    pub language: String,
+    pub currency: String,
+    pub exchange_rate: f64,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

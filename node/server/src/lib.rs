@@ -20,6 +20,7 @@ mod node;
 mod page;
 mod telemetry;
 mod tls;
+mod town_records;
 #[cfg(test)]
 mod whole_path;
 mod wording;

@@ -30,7 +30,7 @@ use crate::history::History;
 use crate::page::PagePort;
 use crate::telemetry::{Telemetry, TelemetryError};
 use crate::tls::TlsError;
-use crate::{backup, complaints, metrics, tls};
+use crate::{backup, complaints, metrics, tls, town_records};
 pub use signal::StopSignals;
 
 /// In the node's data directory.
@@ -155,6 +155,7 @@ impl Node {
         let (calls, reporter) = (telemetry.calls(), Reporter { settings: config.clone(), metrics: telemetry.page() });
         finishing.spawn(history.clone().keep(city.clone(), stop_finishing.clone()));
         background.spawn(history.clone().upload(city.clone()));
+        background.spawn(town_records::create_missing(city.clone(), config.city.clone()));
         let configured = config.access.bindings().expect("the settings were checked");
         let access = Access::new(Arc::clone(&cluster), configured, uses.clone());
         background.spawn(access.clone().follow());

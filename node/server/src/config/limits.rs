@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use kvarter_actors::TimeZone;
+use kvarter_actors::{TITLE_BYTES_MAX, TimeZone};
 use toml::{Table, Value};
 use tracing_subscriber::EnvFilter;
 
@@ -11,7 +11,7 @@ use super::{Config, ConfigError, document};
 use crate::backup;
 
 /// Minimum and maximum of each number.
-const RANGES: [(&str, i64, i64); 29] = [
+const RANGES: [(&str, i64, i64); 30] = [
     ("access.calls_per_second", 10, 1_000_000),
     ("access.readings_per_second", 1_000, 100_000_000),
     ("access.streams_max", 2, 1_000_000),
@@ -40,6 +40,7 @@ const RANGES: [(&str, i64, i64); 29] = [
     ("city.district_devices_max", 1, 1_000_000),
     ("city.device_actors_max", 1, 10_000_000),
     ("city.stream_age_max_hours", 1, 24 * 366),
+    ("city.exchange_rate", 0, 1_000_000_000),
     ("telemetry.trace_ratio", 0, 1),
 ];
 
@@ -51,7 +52,7 @@ const POINTER: &str = "a JSON pointer, e.g. \"/email\"";
 const OPTIONAL_POINTER: &str = "empty, or a JSON pointer, e.g. \"/realm_access/roles\"";
 const NOT_EMPTY: &str = "a text that is not empty";
 
-const TEXTS: [TextRule; 24] = [
+const TEXTS: [TextRule; 27] = [
     ("name", "of letters, digits and hyphens, with at least one letter", is_name),
     ("peer.address", "host:port", is_address),
     ("api.address", "host:port", is_address),
@@ -82,6 +83,13 @@ const TEXTS: [TextRule; 24] = [
     }),
     ("city.time_zone", "a name of the IANA time zone database, e.g. \"Europe/Copenhagen\"", |text| {
         TimeZone::get(text).is_ok()
+    }),
+    ("city.title", "at most 128 bytes long", |text| text.len() <= TITLE_BYTES_MAX),
+    ("city.language", "empty, or the tag of a language, e.g. \"da\"", |text| {
+        text.len() <= 35 && text.chars().all(|sign| sign.is_ascii_alphanumeric() || sign == '-')
+    }),
+    ("city.currency", "empty, or three capitals, e.g. \"DKK\"", |text| {
+        text.is_empty() || text.len() == 3 && text.bytes().all(|letter| letter.is_ascii_uppercase())
     }),
     ("telemetry.log_format", "\"human\" or \"json\"", |text| matches!(text, "human" | "json")),
     ("telemetry.otlp_endpoint", "empty, or http://host:port of a collector on a trusted network", |text| {
@@ -142,6 +150,9 @@ pub(super) fn check_together(config: &Config) -> Result<(), ConfigError> {
     }
     if config.oidc.issuer.is_empty() != config.oidc.client_id.is_empty() {
         return unfit("`oidc.issuer` and `oidc.client_id` must be set together".to_owned());
+    }
+    if !matches!(config.city.currency.as_str(), "" | "EUR" | "DKK") && config.city.exchange_rate == 0.0 {
+        return unfit("`city.currency` needs `city.exchange_rate`, the value of one euro in it".to_owned());
     }
     if !config.name.is_empty() {
         if !cluster.initial.is_empty() || cluster.join.is_empty() {

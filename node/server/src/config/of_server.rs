@@ -1,5 +1,7 @@
 //! Settings for one of several servers, with the documentation of all other keys.
 
+use toml::Value;
+
 use super::SAMPLE;
 
 /// Settings that every node has, with the values from [`SAMPLE`].
@@ -10,17 +12,18 @@ pub fn address(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
-/// [`SAMPLE`] for the node `name` at `host`, which forms or joins the cluster of the nodes at `members`. Optional
-/// settings are comments, so that the defaults of later versions apply.
-pub fn settings_of_server(name: &str, host: &str, members: &[&str]) -> String {
+/// [`SAMPLE`] for the node `name` at `host`, which forms or joins the cluster of the nodes at `members`. `further` has
+/// values by their dotted keys. Other optional settings are comments, so that the defaults of later versions apply.
+pub fn settings_of_server(name: &str, host: &str, members: &[&str], further: &[(&str, Value)]) -> String {
     let quoted = |host: &str, port: u16| format!("\"{}\"", address(host, port));
     let join: Vec<_> = members.iter().map(|member| quoted(member, 7401)).collect();
-    let said = [
+    let mut said = vec![
         ("name", format!("\"{name}\"")),
         ("peer.address", quoted(host, 7401)),
         ("api.address", quoted(host, 7400)),
         ("cluster.join", format!("[{}]", join.join(", "))),
     ];
+    said.extend(further.iter().map(|(key, value)| (*key, value.to_string())));
     let mut section = String::new();
     let mut text = String::new();
     for line in SAMPLE.lines() {

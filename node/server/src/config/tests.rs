@@ -160,7 +160,7 @@ fn relative_paths_start_at_the_files_directory() {
 
 #[test]
 fn a_server_says_what_it_needs_and_leaves_the_rest_at_its_defaults() {
-    let text = settings_of_server("kv2", "10.0.0.2", &["10.0.0.1", "10.0.0.2", "2001:db8::3"]);
+    let text = settings_of_server("kv2", "10.0.0.2", &["10.0.0.1", "10.0.0.2", "2001:db8::3"], &[]);
     let config = load(&text, &[]).expect(&text);
     assert_eq!((config.name.as_str(), config.api.address.as_str()), ("kv2", "10.0.0.2:7400"));
     assert_eq!(config.cluster.join, ["10.0.0.1:7401", "10.0.0.2:7401", "[2001:db8::3]:7401"]);
