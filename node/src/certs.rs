@@ -16,6 +16,10 @@ use crate::certificates::{self, AUTHORITY, Holder, Identity, Renewal, Store};
 
 /// Every node is also called from its own machine.
 const LOOPBACK: [&str; 2] = ["localhost", "127.0.0.1"];
+/// Of new certificates, unless `--days` is given.
+pub(crate) const DAYS_DEFAULT: u32 = 365;
+/// The authorities that the edge trusts, in a directory from `kvarter setup`.
+pub(crate) const TRUSTED_BY_EDGE: &str = "edge/ca.pem";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
@@ -45,13 +49,13 @@ pub(super) struct CertsArguments {
     #[arg(long = "client", value_name = "NAME", value_parser = parse_client)]
     clients: Vec<String>,
     /// Days for which new certificates are valid
-    #[arg(long, default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=3650))]
+    #[arg(long, default_value_t = DAYS_DEFAULT, value_parser = clap::value_parser!(u32).range(1..=3650))]
     days: u32,
     #[command(flatten)]
     renewal: Renewal,
 }
 
-fn parse_node(text: &str) -> Result<(String, Vec<String>), String> {
+pub(crate) fn parse_node(text: &str) -> Result<(String, Vec<String>), String> {
     let (name, hosts) = text.split_once('=').unwrap_or(("", text));
     let hosts: Vec<_> = hosts.split(',').map(|host| host.trim().to_owned()).collect();
     if let Some(wrong) = hosts.iter().find(|host| !is_host(host)) {
@@ -84,27 +88,20 @@ fn is_label(text: &str) -> bool {
 impl CertsArguments {
     pub(super) fn run(self) -> anyhow::Result<ExitCode> {
         let Self { dir, nodes, clients, days, renewal } = self;
-        let store = Directory { dir, written: Cell::new(0) };
+        let store = Directory::new(dir);
         let mut holders = store.holders(days)?;
-        for (name, mut hosts) in nodes {
-            hosts.extend(LOOPBACK.map(str::to_owned));
-            holders.insert(format!("nodes/{name}"), Holder { subject: "node:*".to_owned(), hosts, days });
-        }
-        for name in clients {
-            let subject = format!("client:{name}");
-            holders.insert(format!("clients/{name}"), Holder { subject, hosts: Vec::new(), days });
-        }
+        holders.extend(nodes.iter().map(|(name, hosts)| node(name, hosts, days)));
+        holders.extend(clients.iter().map(|name| client(name, days)));
         anyhow::ensure!(
             !holders.is_empty(),
             "{} has no certificates to renew: add a --node or a --client",
             store.dir.display()
         );
-        let is_new = !store.files(AUTHORITY)[1].exists();
+        let is_new = !store.has_certificate(AUTHORITY);
         let has_nodes = holders.keys().any(|role| role.starts_with("nodes/"));
         anyhow::ensure!(!is_new || has_nodes, "{} has no servers yet: name them with --node", store.dir.display());
-        let runtime = tokio::runtime::Builder::new_current_thread().build()?;
-        runtime.block_on(certificates::keep(&store, holders.clone(), renewal, certificates::now()?))?;
-        store.add_settings(&holders)?;
+        store.keep(holders.clone(), renewal)?;
+        store.add_settings(&holders, &[])?;
         if store.written.get() == 0 {
             writeln!(std::io::stdout(), "{}: nothing is due", store.dir.display())?;
         }
@@ -112,16 +109,41 @@ impl CertsArguments {
     }
 }
 
+/// The role of a server, and the holder of its certificate.
+pub(crate) fn node(name: &str, hosts: &[String], days: u32) -> (String, Holder) {
+    let hosts = hosts.iter().cloned().chain(LOOPBACK.map(str::to_owned)).collect();
+    (format!("nodes/{name}"), Holder { subject: "node:*".to_owned(), hosts, days })
+}
+
+/// The same for a client.
+pub(crate) fn client(name: &str, days: u32) -> (String, Holder) {
+    (format!("clients/{name}"), Holder { subject: format!("client:{name}"), hosts: Vec::new(), days })
+}
+
 /// Certificates, with a directory for each role.
-struct Directory {
+pub(crate) struct Directory {
     dir: PathBuf,
     /// Certificates that were written.
     written: Cell<u32>,
 }
 
 impl Directory {
+    pub(crate) fn new(dir: PathBuf) -> Self {
+        Self { dir, written: Cell::new(0) }
+    }
+
+    /// Issues the certificates of `holders` that are missing or due.
+    pub(crate) fn keep(&self, holders: BTreeMap<String, Holder>, renewal: Renewal) -> anyhow::Result<()> {
+        let runtime = tokio::runtime::Builder::new_current_thread().build()?;
+        runtime.block_on(certificates::keep(self, holders, renewal, certificates::now()?))
+    }
+
+    pub(crate) fn has_certificate(&self, role: &str) -> bool {
+        self.files(role)[1].exists()
+    }
+
     /// The roles that have a certificate.
-    fn holders(&self, days: u32) -> anyhow::Result<BTreeMap<String, Holder>> {
+    pub(crate) fn holders(&self, days: u32) -> anyhow::Result<BTreeMap<String, Holder>> {
         let mut holders = BTreeMap::new();
         for group in ["nodes", "clients"] {
             let entries = match std::fs::read_dir(self.dir.join(group)) {
@@ -158,13 +180,17 @@ impl Directory {
         Ok(Some(Identity { trusted: read(trusted)?, certificate: read(certificate)?, key: read(key)? }))
     }
 
-    /// Writes missing `node.toml` and `client.toml` files.
-    fn add_settings(&self, holders: &BTreeMap<String, Holder>) -> anyhow::Result<()> {
+    /// Writes missing `node.toml` and `client.toml` files. `further` are settings of nodes, by their dotted keys.
+    pub(crate) fn add_settings(
+        &self,
+        holders: &BTreeMap<String, Holder>,
+        further: &[(&str, toml::Value)],
+    ) -> anyhow::Result<()> {
         let nodes = holders.iter().filter_map(|(role, holder)| Some((role.strip_prefix("nodes/")?, &*holder.hosts[0])));
         let nodes: Vec<_> = nodes.collect();
         let hosts: Vec<_> = nodes.iter().map(|(_name, host)| *host).collect();
         for (name, host) in &nodes {
-            self.add(&format!("nodes/{name}/node.toml"), || Ok(settings_of_server(name, host, &hosts)))?;
+            self.add(&format!("nodes/{name}/node.toml"), || Ok(settings_of_server(name, host, &hosts, further)))?;
         }
         for role in holders.keys().filter(|role| role.starts_with("clients/") && !hosts.is_empty()) {
             let [ca, certificate, key] = ["ca.pem", "client.pem", "client.key"].map(PathBuf::from);
@@ -181,7 +207,8 @@ impl Directory {
         Ok(())
     }
 
-    fn add(&self, name: &str, text: impl FnOnce() -> anyhow::Result<String>) -> anyhow::Result<()> {
+    /// Writes the file `name` unless it exists.
+    pub(crate) fn add(&self, name: &str, text: impl FnOnce() -> anyhow::Result<String>) -> anyhow::Result<()> {
         let file = self.dir.join(name);
         if !file.exists() {
             replace_file(&file, text()?.as_bytes()).with_context(|| file.display().to_string())?;
@@ -200,6 +227,10 @@ impl Store for Directory {
     async fn write(&self, role: &str, identity: &Identity, (): ()) -> anyhow::Result<()> {
         let [trusted, certificate, key] = self.files(role);
         std::fs::create_dir_all(self.dir.join(role)).with_context(|| self.dir.display().to_string())?;
+        let of_edge = self.dir.join(TRUSTED_BY_EDGE);
+        if role == AUTHORITY && of_edge.exists() {
+            replace_file(&of_edge, identity.trusted.as_bytes())?;
+        }
         // The certificate is last: without it, the role counts as missing.
         replace_private_file(&key, identity.key.as_bytes())?;
         replace_file(&trusted, identity.trusted.as_bytes())?;

@@ -17,7 +17,7 @@ pub(crate) trait Store {
 }
 
 /// What is renewed before it is due.
-#[derive(Clone, Copy, Debug, clap::Args)]
+#[derive(Clone, Copy, Debug, Default, clap::Args)]
 pub(crate) struct Renewal {
     /// Renew all certificates now, signed by the newest authority
     #[arg(long)]
