@@ -214,6 +214,11 @@ impl Keeper {
 
     fn on_failure(&mut self, cause: &str, now: Instant) {
         self.restarts.on_failure(self.lease.has_standby(now), now, random());
+        if !self.lease.may_write(now) {
+            // That is a move, and no failure: a connector may learn of its successor from its broker.
+            self.log(format_args!("ended without its lease: {cause}"));
+            return;
+        }
         if self.access != Access::Refused && self.counted_from.is_some_and(|from| now >= from) {
             self.lease.on_failure(cause, wall_s());
         }
