@@ -28,6 +28,8 @@ pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
         }
         cluster.complaints(*node).into_iter().for_each(|it| complaints.entry(it).or_default().push(node.to_string()));
     }
+    // A town may mean the size to be the limit of its history, so this is only shown.
+    complaints.remove(text::HISTORY_LACKS_ROOM);
     conditions.extend(complaints.into_iter().map(|(complaint, nodes)| {
         let cause = complaint.split([':', ',']).next().unwrap_or_default();
         let nodes = nodes.join(", ");
