@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use kvarter_access::{Binding, Identity, Permission, Rights, Role, Scope};
 use kvarter_actors::message::{self, Failure};
-use kvarter_actors::{CITY, CallContext, Catalog, City, Kind, TimeZone, check_may_register};
+use kvarter_actors::{CITY, CallContext, Catalog, City, Criticality, Kind, TimeZone, check_may_register};
 use kvarter_cluster::{Opaque, Ports, ShardId};
 use kvarter_languages::Languages;
 use tokio::sync::mpsc;
@@ -116,6 +116,12 @@ impl Caller {
     pub(crate) fn with_deadline(&self, deadline: Duration) -> Self {
         let mut caller = self.clone();
         caller.context.deadline = deadline;
+        caller
+    }
+
+    pub(crate) fn with_criticality_max(&self, max: Criticality) -> Self {
+        let mut caller = self.clone();
+        caller.context.criticality = Some(self.context.criticality.map_or(max, |asked| asked.min(max)));
         caller
     }
 

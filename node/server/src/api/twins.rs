@@ -6,7 +6,7 @@ pub(crate) mod list;
 mod register;
 
 use kvarter_access::{Permission, Proof, Rights, Role, Target};
-use kvarter_actors::{Priority, message};
+use kvarter_actors::{Criticality, Priority, message};
 use kvarter_api::v1::twin_service_server::TwinService;
 use kvarter_api::v1::{
     BatchGetTwinsRequest, BatchGetTwinsResponse, BatchRegisterDevicesRequest, BatchRegisterDevicesResponse,
@@ -91,7 +91,10 @@ pub(super) async fn get(caller: &Caller, request: GetTwinRequest) -> Result<GetT
     let shard = caller.shard_of(device.district()).await?;
     let consistency = Some(twin::consistency_from_public(consistency));
     let read = message::ReadTwin { name: device.short(), consistency };
-    let message::TwinRead { twin, index, age_ms } = caller.ask(shard, read).await?;
+    // Shards take each read of a part's record for vital. Other callers must not crowd out the parts with that.
+    let is_onlooker = read.name.starts_with(parts::RECORD_PREFIX) && !has_role_part(caller);
+    let capped = is_onlooker.then(|| caller.with_criticality_max(Criticality::Normal));
+    let message::TwinRead { twin, index, age_ms } = capped.as_ref().unwrap_or(caller).ask(shard, read).await?;
     let found = twin.ok_or_else(|| ask::unexpected(shard))?;
     let catalog = caller.catalog();
     // The twin contains the whole entry at `index`.
@@ -117,7 +120,7 @@ pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Resu
     let has_holder = priority != Priority::Default.to_message() || caller.rights().is_vendor();
     let holder = if has_holder { caller.identity().subject.clone() } else { String::new() };
     let is_of_portal = has_role_portal(caller, &name) || as_portal && caller.rights().is_unrestricted;
-    let may_be_renewal = if_version != 0 && name.starts_with(parts::RECORD_PREFIX) && may_be_part(caller);
+    let may_be_renewal = if_version != 0 && name.starts_with(parts::RECORD_PREFIX) && has_role_part(caller);
     let patch = message::PatchDesired { name, set, clear, if_version, priority, holder, for_ms, is_of_portal };
     let answer: Result<message::DesiredPatched, Status> = caller.ask(shard, patch).await;
     let is_routine = match &answer {
@@ -148,18 +151,15 @@ fn has_role_portal(caller: &Caller, twin: &str) -> bool {
 
 /// Whether the caller has the role of a notifier, or all rights by a certificate, as notifiers of earlier releases do.
 fn may_be_notifier(caller: &Caller) -> bool {
+    let rights = caller.rights();
     let is_lease = |kinds: &[String]| kinds == [LEASE_KIND] || kinds == [Part::NAME];
-    let edits_only_leases = caller.rights().scopes(Permission::EditRecords).all(|scope| is_lease(&scope.kinds));
-    edits_only_leases || is_admin_by_certificate(caller)
+    let edits_only_leases = rights.scopes(Permission::EditRecords).all(|scope| is_lease(&scope.kinds));
+    edits_only_leases || rights.is_unrestricted && caller.identity().proof() == Proof::Certificate
 }
 
-/// Whether the caller has the role of a part, or all rights by a certificate, as a part on a development cluster may.
-fn may_be_part(caller: &Caller) -> bool {
+/// An admin's rights do not count, so what an admin writes to a part's record is audited.
+fn has_role_part(caller: &Caller) -> bool {
     let policy = caller.access().policy();
     let bindings = policy.bindings_of(caller.identity(), caller.access().now_us());
-    bindings.iter().any(|binding| binding.role == Role::PART) || is_admin_by_certificate(caller)
-}
-
-fn is_admin_by_certificate(caller: &Caller) -> bool {
-    caller.rights().is_unrestricted && caller.identity().proof() == Proof::Certificate
+    bindings.iter().any(|binding| binding.role == Role::PART)
 }
