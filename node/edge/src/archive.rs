@@ -16,6 +16,7 @@ use kvarter_api::v1::{FeedFilter, FeedMessage, Position, SubscribeRequest};
 use kvarter_api::{ApiError, Client, Subscription};
 use kvarter_kit::town::log_refusals;
 use kvarter_kit::{log, through_outages, time};
+use kvarter_records::parts;
 use prost_types::Timestamp;
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
@@ -179,7 +180,10 @@ async fn pass_on(feed: &mut Subscription, is_restored: impl Fn() -> bool, inputs
     loop {
         let next = tokio::select! {
             message = feed.next() => match message {
-                Ok(message) => WriterInput::Message(Box::new(message)),
+                Ok(mut message) => {
+                    message.facts.retain(|fact| !parts::is_renewal(fact));
+                    WriterInput::Message(Box::new(message))
+                }
                 Err(error) => return End::Failed(error),
             },
             _ = ticks.tick() => WriterInput::Tick,

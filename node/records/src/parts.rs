@@ -1,6 +1,9 @@
 //! The parts of `kvarter edge`, read from their records. Deliberately not here: their leases, which are in `node/edge`.
 
 use jiff::Timestamp;
+use kvarter_api::DeviceName;
+use kvarter_api::v1::{DesiredValue, Fact, fact};
+use kvarter_control::AttributeKey;
 pub use kvarter_model::part::RECORD_PREFIX;
 use kvarter_model::part::RENEWAL_AGE_MAX_S;
 
@@ -10,6 +13,9 @@ use crate::kinds::{Part, part};
 
 /// The label that has a part's name. A part's role is limited to it.
 pub const LABEL: &str = "part";
+
+/// These change every few seconds for as long as a part runs, so history and the archive leave them out.
+pub const RENEWED: [AttributeKey; 3] = [part::RENEWED_AT.key, part::RENEWALS.key, part::INSTANCES.key];
 
 /// A part's stored status is out of date once its processes are gone. This one is not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,6 +39,15 @@ impl Condition {
 /// `city/part-NAME`
 pub fn record_name(part: &str) -> String {
     format!("{RECORD_PREFIX}{part}")
+}
+
+/// Whether `fact` changes nothing but what is [`RENEWED`].
+pub fn is_renewal(fact: &Fact) -> bool {
+    let Some(fact::Fact::DesiredChanged(changed)) = &fact.fact else { return false };
+    let is_renewed = |desired: &DesiredValue| RENEWED.iter().any(|key| key.name == desired.attribute);
+    changed.clear.is_empty()
+        && changed.set.iter().chain(&changed.ended).all(is_renewed)
+        && fact.device.starts_with(&DeviceName::in_full(RECORD_PREFIX))
 }
 
 impl Record<'_, Part> {
@@ -59,7 +74,7 @@ impl Record<'_, Part> {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_api::v1::{DesiredValue, Device, Twin};
+    use kvarter_api::v1::{DesiredChanged, Device, Twin};
 
     use super::*;
     use crate::set;
@@ -71,6 +86,19 @@ mod tests {
             DesiredValue { attribute: attribute.to_owned(), value: Some(value), ..DesiredValue::default() }
         });
         Record::owning(Twin { device: Some(device), desired: desired.into(), ..Twin::default() })
+    }
+
+    #[test]
+    fn a_move_and_the_lease_of_a_receiver_are_no_renewals_of_a_part() {
+        let change = |record: &str, attributes: &[&str]| {
+            let desired = |name: &&str| DesiredValue { attribute: (*name).to_owned(), ..DesiredValue::default() };
+            let changed = DesiredChanged { set: attributes.iter().map(desired).collect(), ..DesiredChanged::default() };
+            let fact = Some(fact::Fact::DesiredChanged(changed));
+            Fact { device: format!("districts/city/devices/{record}"), fact, ..Fact::default() }
+        };
+        assert!(is_renewal(&change("part-bins", &["renewedAt", "renewals", "instances"])));
+        assert!(!is_renewal(&change("part-bins", &["renewedAt", "server"])));
+        assert!(!is_renewal(&change("receiver-1", &["renewedAt"])));
     }
 
     #[test]

@@ -4,12 +4,8 @@ use std::borrow::Cow;
 
 use kvarter_actors::message::{self, fact::Fact as Logged};
 use kvarter_actors::{AttributeNumber, Catalog, DeviceNumber, ReadingMark, ShardState, ValueRef};
-use kvarter_control::AttributeKey;
-use kvarter_control::kinds::part;
 use kvarter_history::{Draft, Event, Value};
-
-/// These change every few seconds, for as long as a part runs.
-const RENEWED: [AttributeKey; 3] = [part::RENEWED_AT.key, part::RENEWALS.key, part::INSTANCES.key];
+use kvarter_records::parts::RENEWED;
 
 /// Adds the rows of an entry.
 pub(crate) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState, catalog: &Catalog) {
