@@ -2,13 +2,12 @@
 
 pub(super) mod matches;
 
-use std::collections::BTreeMap;
-
 use jiff::tz::TimeZone;
 use kvarter_api::v1::twin_filter::Area;
 use kvarter_api::v1::{Attribute, AttributeCondition, BoundingBox, Circle, Comparison, Point, TwinFilter};
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_import::value::{self, parse_kind_name};
+pub(super) use kvarter_kit::arguments::{label, labels};
 use kvarter_kit::time;
 
 /// Longest operator first, so that `<=` is not read as `<`.
@@ -101,22 +100,6 @@ impl Condition {
         let value = Some(value::parse_as(attributes, attribute, typed, zone)?);
         Ok(AttributeCondition { attribute: attribute.clone(), comparison: (*comparison).into(), value })
     }
-}
-
-/// The labels that a device must have.
-pub(super) fn labels(pairs: &[(String, String)]) -> anyhow::Result<BTreeMap<String, String>> {
-    let mut labels = BTreeMap::new();
-    for (name, value) in pairs {
-        let is_first = labels.insert(name.clone(), value.clone()).is_none();
-        anyhow::ensure!(is_first, "--label {name} is given twice, and a device has one `{name}`");
-    }
-    Ok(labels)
-}
-
-/// Reads `street=Algade`.
-pub(super) fn label(text: &str) -> Result<(String, String), String> {
-    let (name, value) = text.split_once('=').ok_or("write name=value, e.g. street=Algade")?;
-    Ok((name.to_owned(), value.to_owned()))
 }
 
 /// An empty search would select everything, also for `twin retire`.

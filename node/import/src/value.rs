@@ -3,13 +3,13 @@
 mod typed;
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Point, Value, ValueType, value};
 use kvarter_conventions::unit_symbol;
 use serde_json::{Value as Json, json};
 
+pub use kvarter_kit::arguments::{kind_name, parse_kind_name};
 pub use typed::{check_length, read, read_row, show};
 
 /// Reads `name=value`. The value is read by `parse_as` once the kind is known.
@@ -106,16 +106,6 @@ pub fn sentence(sentences: &BTreeMap<String, String>) -> Option<String> {
 
 pub fn place(point: &Point) -> String {
     format!("{:.6},{:.6}", point.latitude, point.longitude)
-}
-
-/// The name of the kind: users also write `Hot spots` or `hot-spots` for `hot_spots`.
-pub fn kind_name(typed: &str) -> String {
-    typed.to_lowercase().replace([' ', '-'], "_")
-}
-
-/// Like [`kind_name`], as a parser of arguments.
-pub fn parse_kind_name(typed: &str) -> Result<String, Infallible> {
-    Ok(kind_name(typed))
 }
 
 /// Unlike [`kvarter_kit::value_to_json`], it writes a number with its fraction, as in `40.0`.

@@ -3,6 +3,7 @@
 //! Start at [`ConnectionArguments`]. Deliberately not here: kinds, the rules of records, and
 //! anything from inside a node.
 
+pub mod arguments;
 mod connection;
 pub mod data_model;
 pub mod failure;

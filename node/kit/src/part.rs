@@ -18,7 +18,7 @@ use kvarter_api::v1::AccessScope;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-pub use self::options::{did_you_mean, keys_of, options_as_keys, parse_options};
+pub use self::options::{did_you_mean, options_as_keys, parse_options};
 pub use self::typed::parse_typed;
 use crate::{ConnectionArguments, stop_signal};
 

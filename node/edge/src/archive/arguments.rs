@@ -1,12 +1,12 @@
 //! The options of `kvarter feed archive`, which are also the keys of the table `[archive]`.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use kvarter_api::DistrictName;
 use kvarter_api::v1::FeedFilter;
 use kvarter_conventions::parse_duration;
+use kvarter_kit::arguments::{label, labels, parse_kind_name};
 
 #[derive(Debug, clap::Args)]
 pub struct ArchiveArguments {
@@ -30,7 +30,7 @@ pub struct Devices {
     #[arg(long = "district", value_name = "DISTRICT", value_parser = DistrictName::from_typed)]
     districts: Vec<DistrictName>,
     /// Only devices of these kinds
-    #[arg(long = "kind", value_name = "KIND")]
+    #[arg(long = "kind", value_name = "KIND", value_parser = parse_kind_name)]
     kinds: Vec<String>,
     /// Only devices with this label, e.g. street=Algade; repeat it for more labels, which must all match
     #[arg(long = "label", value_name = "NAME=VALUE", value_parser = label)]
@@ -40,19 +40,7 @@ pub struct Devices {
 impl Devices {
     /// Fails if a label is given twice.
     pub fn filter(&self) -> anyhow::Result<FeedFilter> {
-        let mut labels = BTreeMap::new();
-        for (name, value) in &self.labels {
-            let is_first = labels.insert(name.clone(), value.clone()).is_none();
-            anyhow::ensure!(is_first, "--label {name} is given twice, and a device has one `{name}`");
-        }
         let districts = self.districts.iter().cloned().map(String::from).collect();
-        // Users also write `Hot spots` or `hot-spots` for `hot_spots`.
-        let kinds = self.kinds.iter().map(|typed| typed.to_lowercase().replace([' ', '-'], "_")).collect();
-        Ok(FeedFilter { districts, kinds, labels })
+        Ok(FeedFilter { districts, kinds: self.kinds.clone(), labels: labels(&self.labels)? })
     }
-}
-
-fn label(text: &str) -> Result<(String, String), &'static str> {
-    let (name, value) = text.split_once('=').ok_or("write name=value, e.g. street=Algade")?;
-    Ok((name.to_owned(), value.to_owned()))
 }

@@ -37,11 +37,6 @@ pub fn parse_options<A: clap::Args>(table: &Table) -> Result<A, Vec<Fault>> {
     Err(faults)
 }
 
-/// The keys that [`parse_options`] accepts for `A`, with `_`.
-pub fn keys_of<A: clap::Args>() -> Vec<String> {
-    options(&command::<A>()).map(key_of).collect()
-}
-
 /// Follows "there is no …": asks whether the nearest of `known` was meant, or else lists them.
 pub fn did_you_mean<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     let known: Vec<&str> = known.into_iter().collect();

@@ -42,7 +42,6 @@ fn a_table_has_the_options_and_defaults_of_the_command_but_not_its_environment()
     let expected =
         Example { place, key_file: None, labels, days: 30, plain: true, from: None, url: None, internal: false };
     assert_eq!(example, expected);
-    assert_eq!(keys_of::<Example>(), ["place", "key_file", "label", "days", "plain", "from", "url"]);
 }
 
 #[test]
