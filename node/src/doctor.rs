@@ -25,7 +25,7 @@ It changes nothing, and needs the roles `reader` and `auditor`, or `admin`. The 
 pub(crate) struct DoctorArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
-    /// The town's edge.toml, with its keys [default: /etc/kvarter/edge/edge.toml, if it exists]
+    /// The town's edge.toml, with its keys [default: /etc/kvarter/edge/edge.toml, if it can be read]
     #[arg(long, value_name = "FILE", env = "KVARTER_EDGE_CONFIG")]
     config: Option<PathBuf>,
     /// Print JSON
@@ -38,7 +38,9 @@ impl DoctorArguments {
         // Reading the file changes the working directory.
         let connection = self.connection.with_absolute_profile()?;
         let installed = Path::new(edge::INSTALLED_FILE);
-        let file = self.config.as_deref().or(installed.exists().then_some(installed));
+        // The user of a monitor may not read it.
+        let is_readable = std::fs::File::open(installed).is_ok();
+        let file = self.config.as_deref().or(is_readable.then_some(installed));
         let plan = file.map(|file| read_plan(file, languages)).transpose();
         let files = LocalFiles { plan, authority_end: authority_end(&connection) };
         Ok(doctor::run(&connection, self.json, files))

@@ -12,6 +12,7 @@ mod tests;
 use std::cmp::Reverse;
 use std::process::ExitCode;
 
+use kvarter_api::{ApiError, ProfileError};
 use kvarter_kit::ConnectionArguments;
 use kvarter_kit::output::{Output, is_closed};
 use serde_json::{Value as Json, json};
@@ -41,15 +42,25 @@ struct Diagnosis(Vec<(&'static str, Finding)>);
 
 /// Prints the findings, and returns the exit code that monitors expect for the worst one.
 pub fn run(connection: &ConnectionArguments, is_json: bool, files: LocalFiles) -> ExitCode {
-    let facts = with_client(connection, is_json, async |client, _| Ok(Box::pin(Facts::gather(client, files)).await?));
-    let diagnosis = Diagnosis::new(match facts {
+    let facts = with_client(connection, is_json, async |client, _| Ok(Box::pin(Facts::gather(client, files)).await));
+    let diagnosis = Diagnosis::new(match facts.and_then(|facts| Ok(facts?)) {
         Ok(facts) => checks::all(&facts),
-        Err(error) => vec![("cluster", Level::Unknown.of(format!("{error:#}")))],
+        Err(error) => vec![("cluster", of_failure(error))],
     });
     match Output::new(is_json).say(&diagnosis.json(), diagnosis.text()).map_err(anyhow::Error::from) {
         Err(error) if !is_closed(&error) => Level::Unknown.exit_code().into(),
         _ => diagnosis.level().exit_code().into(),
     }
+}
+
+/// Monitors expect a service that does not answer to be critical. A fault of the profile says nothing about it.
+fn of_failure(error: anyhow::Error) -> Finding {
+    let is_unanswered = matches!(error.downcast_ref::<ProfileError>(), Some(ProfileError::Unanswered { .. }));
+    let has_failed = error.downcast_ref::<ApiError>().is_some_and(|it| !matches!(it, ApiError::Rejected { .. }));
+    if is_unanswered || has_failed {
+        return Level::Critical.of(format!("{error:#}"));
+    }
+    facts::unknown(error)
 }
 
 impl Level {

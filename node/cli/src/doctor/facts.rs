@@ -112,7 +112,7 @@ async fn ask<T, E: Into<anyhow::Error>>(allowed: &Known<()>, call: impl Future<O
     call.await.map_err(|error| unknown(error.into()))
 }
 
-fn unknown(error: anyhow::Error) -> Finding {
+pub(super) fn unknown(error: anyhow::Error) -> Finding {
     Unknown.of(format!("{:#}", explained_if_of_a_call(error)))
 }
 

@@ -93,6 +93,14 @@ fn a_sound_town_is_told_what_was_checked() {
 }
 
 #[test]
+fn a_cluster_that_does_not_answer_is_critical_and_a_missing_profile_is_not() {
+    let source = kvarter_api::ConnectError::NoEndpoints;
+    let unanswered = ProfileError::Unanswered { endpoints: "kv1:7400".to_owned(), source };
+    assert_eq!(of_failure(unanswered.into()).level, Level::Critical);
+    assert_eq!(of_failure(ProfileError::Missing { file: "client.toml".into() }.into()).level, Level::Unknown);
+}
+
+#[test]
 fn the_worst_finding_comes_first_and_decides_the_exit_code() {
     let diagnosis = diagnosis(|facts| {
         facts.status.latest_rehearsal = None;
