@@ -174,6 +174,10 @@ mod tests {
         // All tests share one working directory, so this one must not change it.
         let text = EXAMPLE_FILE.replace("secrets/", &format!("{}/", secrets.display()));
         let file = dir.path().join("edge.toml");
+        std::fs::write(&file, text.replacen("shared = true", "servers = ['kv1']", 1)).unwrap();
+        let faults = Plan::read(&file, &sorts, &Selection::default(), dir.path()).err().unwrap().to_string();
+        assert!(faults.contains("backup: it reads the directory of portal, which only kv1 has"), "{faults}");
+
         std::fs::write(&file, text).unwrap();
         let plan = Plan::read(&file, &sorts, &Selection::default(), dir.path());
         let plan = plan.unwrap_or_else(|faults| panic!("{faults}"));

@@ -71,7 +71,16 @@ pub async fn check(source: &PlanSource, is_offline: bool) -> CheckOutcome {
     for table in outline.parts.iter().filter(|table| selection.names(table) && !selection.has(table)) {
         notes.push(format!("{} is not checked here: check it on {}", table.name, table.servers.join(", ")));
     }
+    // In Kubernetes, the servers of the edge are never those of the nodes.
+    if source.nodes.is_none() {
+        notes.extend(outline.parts.iter().flat_map(|table| doubts_of_servers(table, &outline)));
+    }
     CheckOutcome { faults, sound, notes }
+}
+
+fn doubts_of_servers(table: &PartTable, outline: &Outline) -> Vec<String> {
+    let doubted = table.servers.iter().filter(|server| outline.may_be_mistyped(server));
+    doubted.map(|server| format!("warning: {} names the server {server}, which is no endpoint", table.name)).collect()
 }
 
 fn where_it_runs(placement: Placement, servers: &[String]) -> String {
@@ -155,6 +164,14 @@ mod tests {
         let sound: Vec<String> = sound.iter().map(|part| format!("{} {}", part.name, part.runs)).collect();
         assert_eq!(sound, ["bins on one server at a time"]);
         assert_eq!(notes, ["lamps is not checked here: check it on kv1"]);
+    }
+
+    #[tokio::test]
+    async fn a_server_that_is_no_endpoint_gets_a_warning() {
+        let mut town = Town::new();
+        town.source.selection.server = Some("kv1".to_owned());
+        town.write("[connect.bins]\nservers = ['kv1', 'kvl']");
+        assert_eq!(check(&town.source, true).await.notes, ["warning: bins names the server kvl, which is no endpoint"]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -119,7 +119,8 @@ impl Plan {
                     continue;
                 }
             };
-            let misplaced = directory_fault(table, &needs).into_iter().chain(address_fault(table, &needs, &plan.parts));
+            let of_directory = directory_fault(table, &needs).or_else(|| owner_fault(table, &needs, outline));
+            let misplaced = of_directory.into_iter().chain(address_fault(table, &needs, &plan.parts));
             misplaced.for_each(|fault| faults.add(&table.path, &fault));
             plan.files.extend_from_slice(&needs.files);
             plan.parts.extend(connection.map(|connection| PlannedPart::new(table, settings, needs, connection)));
@@ -197,6 +198,19 @@ fn directory_fault(table: &PartTable, needs: &Needs) -> Option<Fault> {
          `shared = true` if all servers mount the same one"
     );
     (table.servers.len() != 1 && !table.is_shared).then(|| Fault::new(key, cause))
+}
+
+/// A part that reads the directory of another must run on that one's server, unless the directory is shared.
+fn owner_fault(table: &PartTable, needs: &Needs, outline: &Outline) -> Option<Fault> {
+    let owner = needs.directories.iter().find_map(|key| outline.owner_of(table, key))?;
+    let [server] = &owner.servers[..] else { return None };
+    let is_beside = table.servers.len() == 1 && selection::overlap(&table.servers, &owner.servers);
+    let name = &owner.name;
+    let cause = format!(
+        "it reads the directory of {name}, which only {server} has: write `servers = [\"{server}\"]` here too, or \
+         mount that directory on all servers, and set `shared = true` in `[{name}]`"
+    );
+    (!owner.is_shared && !is_beside).then(|| Fault::new("servers", cause))
 }
 
 /// Whether the part, or an `earlier` one on the same server, would listen twice on a port.

@@ -13,6 +13,9 @@ use crate::history::SealedFile;
 pub fn sort() -> Sort {
     let read = |settings: Settings| -> Result<Box<dyn Part>, Vec<Fault>> {
         let arguments: ArchiveArguments = parse_options(&settings.table)?;
+        if place::directory(&arguments.dir.to_string_lossy()).is_none() {
+            return Err(vec![Fault::new("dir", "`dir` must be a directory: the archive cannot use an object store")]);
+        }
         match arguments.devices.filter() {
             Ok(_) => Ok(Box::new(arguments)),
             Err(error) => Err(vec![Fault::new("label", error)]),
@@ -78,6 +81,7 @@ mod tests {
     #[test]
     fn a_fault_names_its_key() {
         assert_eq!(needs("").unwrap_err(), ["dir"]);
+        assert_eq!(needs("dir = 's3://city/archive'").unwrap_err(), ["dir"]);
         assert_eq!(needs("dir = 'a'\nsegment_age = 'long'").unwrap_err(), ["segment_age"]);
         assert_eq!(needs("dir = 'a'\nlabel = ['street=a', 'street=b']").unwrap_err(), ["label"]);
     }

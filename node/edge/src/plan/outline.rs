@@ -82,6 +82,13 @@ impl Outline {
         selection.faults(&names, sorts).iter().for_each(|fault| faults.add("", fault));
         (Self { cluster, parts }, faults)
     }
+
+    /// The part whose value `part` has at `key`, as the backup has the portal's store.
+    pub(super) fn owner_of(&self, part: &PartTable, key: &str) -> Option<&PartTable> {
+        let (_, source) = part.sort.inherited.iter().find(|(own, _)| *own == key)?;
+        let (path, source_key) = source.split_once('.')?;
+        self.parts.iter().find(|owner| owner.path == path && owner.keys.get(source_key) == part.keys.get(key))
+    }
 }
 
 /// Writes `_` for `-` in keys, but not in the names of parts.

@@ -47,10 +47,19 @@ impl Selection {
 impl Outline {
     /// Whether `server` is one of the endpoints, or among the `servers` of a part.
     pub(crate) fn has_server(&self, server: &str) -> bool {
-        let endpoints = self.cluster.iter().flat_map(|cluster| &cluster.endpoints);
-        let hosts = endpoints.filter_map(|endpoint| endpoint.split(':').next());
         let named = self.parts.iter().flat_map(|part| &part.servers).map(String::as_str);
-        hosts.chain(named).any(|named| is_same_server(named, server))
+        self.hosts().chain(named).any(|named| is_same_server(named, server))
+    }
+
+    /// Whether `server` is none of the endpoints. It may still be a further machine, and addresses tell no names.
+    pub(crate) fn may_be_mistyped(&self, server: &str) -> bool {
+        let is_other_name = |host: &str| host.starts_with(char::is_alphabetic) && !is_same_server(host, server);
+        self.cluster.is_some() && self.hosts().all(is_other_name)
+    }
+
+    fn hosts(&self) -> impl Iterator<Item = &str> {
+        let endpoints = self.cluster.iter().flat_map(|cluster| &cluster.endpoints);
+        endpoints.filter_map(|endpoint| endpoint.split(':').next())
     }
 }
 
