@@ -29,6 +29,9 @@ pub(super) fn readme(town: &Town, has_own_texts: bool) -> String {
     let update = for_each_server(town, |_name, host| {
         format!("scp -r edge {} && ssh root@{host} systemctl reload kvarter-edge", destination(host))
     });
+    let (name, host) = &town.servers[0];
+    let variables = if town.has_backups_in_directory() { "" } else { "set -a; . /etc/kvarter/edge/secrets/edge.env; " };
+    let check = format!("ssh root@{host} '{variables}kvarter edge check --server {name}'");
     format!(
         include_str!("README.txt"),
         title = town.title,
@@ -39,6 +42,7 @@ pub(super) fn readme(town: &Town, has_own_texts: bool) -> String {
         place = town.backups,
         export = export("\"$PWD\"", has_own_texts),
         update = update,
+        check = check,
     )
 }
 
