@@ -2,6 +2,7 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
+use kvarter_api::v1::{AuditOutcome, GetTwinHistoryRequest, ListAuditEntriesRequest, NoteBackupRequest};
 use kvarter_local::Signal;
 use serde_json::{Value as Json, json};
 use tokio::task::JoinSet;
@@ -66,9 +67,14 @@ async fn a_pilot_runs_from_one_file_with_the_least_rights() {
     Box::pin(use_each_part(&town, &server, &webhooks)).await;
     Box::pin(change_the_file(&town, &server, &lasting, &lamps)).await;
     Box::pin(prune_lamps(&town)).await;
+    Box::pin(expect_no_trace_of_renewals(&town)).await;
 
     let sound = ["roles", "rights", "backup", "receivers"].map(|check| (check, "ok"));
     expect_diagnosis(&town, 1, &[sound.as_slice(), &[("rehearsal", "warning")]].concat()).await;
+    let rehearsal = NoteBackupRequest { rehearsed: true, ..NoteBackupRequest::default() };
+    let is_noted = async || town.fleet.client().note_backup_outcome(rehearsal.clone()).await.ok();
+    town.fleet.eventually("a rehearsal is noted", is_noted).await;
+    expect_diagnosis(&town, 1, &[("rehearsal", "ok")]).await;
     server.signal(Signal::TERM);
     assert!(timeout(PATIENCE, server.process.wait()).await.expect("it ends").unwrap().success());
 }
@@ -154,6 +160,26 @@ async fn prune_lamps(town: &Town) {
     let is_pruned = async || (!roles(town).await.iter().any(|role| role.starts_with("lamps"))).then_some(());
     town.fleet.eventually("the roles of `lamps` are revoked", is_pruned).await;
     expect_running(town, &["archive", "backup", "bins", "market", "notifier", "portal", "posts", "school"]).await;
+}
+
+/// The write that sets a part's status also renews its lease.
+async fn expect_no_trace_of_renewals(town: &Town) {
+    let name = "districts/city/devices/part-bins";
+    let events_of = async |attribute: &str| {
+        let request = GetTwinHistoryRequest { name: name.into(), attribute: attribute.into(), ..Default::default() };
+        town.fleet.client().twin_history(request).await.ok().map(|history| history.events.len())
+    };
+    town.fleet.eventually("history has the status", async || events_of("status").await.filter(|it| *it > 0)).await;
+    assert_eq!(town.fleet.eventually("history answers", async || events_of("renewals").await).await, 0);
+
+    let request = ListAuditEntriesRequest {
+        twins: vec![name.to_owned()],
+        method: "PatchDesired".to_owned(),
+        outcome: AuditOutcome::Done.into(),
+        ..ListAuditEntriesRequest::default()
+    };
+    let listed = async || town.fleet.client().audit_entries(request.clone()).await.ok();
+    assert_eq!(town.fleet.eventually("the audit log answers", listed).await.entries, Vec::new());
 }
 
 /// Sends SIGHUP, and waits for `outcome` in the log. Returns what all reloads so far did to parts that were running.
