@@ -99,6 +99,7 @@ pub(crate) struct Kit<'a> {
     /// A connector that cannot send to its devices drops this at once; their commands then fail with that reason.
     /// Others read it at all times, and keep the latest desired values of each device until the device has them.
     pub(crate) orders: mpsc::Receiver<Order>,
+    /// A connector that finds a successor cancels it itself, so that its end is no failure.
     pub(crate) stop: CancellationToken,
     /// While it is not held, all writes to the cluster wait.
     pub(crate) lease: &'a Lease,

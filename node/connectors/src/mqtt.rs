@@ -13,16 +13,17 @@ mod packet;
 mod session;
 mod succession;
 
+use std::cell::Cell;
 use std::time::Duration;
 
-use anyhow::{Context as _, bail};
+use anyhow::Context as _;
 use kvarter_api::{Confirmation, DeviceName, HandBackOptions};
 use kvarter_conventions::Backoff;
 use kvarter_kit::part::Placement;
 use kvarter_kit::{log, random};
 use tokio::time::{Instant, sleep};
 
-use self::broker::{Broker, BrokerArguments};
+use self::broker::{Broker, BrokerArguments, Link};
 pub use self::client::{MqttClient, MqttMessage};
 use self::orders::Publisher;
 use self::outbox::Outbox;
@@ -126,10 +127,7 @@ impl Connector for Mqtt {
         let session =
             Session { mapping: &self.mapping, publisher: &publisher, intake: &intake, health: &health, stop: &stop };
         tokio::select! {
-            ended = stay_connected(broker, twin, lease, &session) => {
-                ended?;
-                Ok(publisher.answer().await?)
-            }
+            () = stay_connected(broker, twin, lease, &session) => Ok(publisher.answer().await?),
             never = publisher.follow(lease) => match never {},
             never = publisher.take_orders(&mut orders) => match never {},
             Err(error) = publisher.keep_answering() => Err(error.into()),
@@ -137,62 +135,67 @@ impl Connector for Mqtt {
     }
 }
 
-/// Runs one connection after the other, until the connector is stopped. Fails if the broker shows a successor.
-async fn stay_connected(
-    mut broker: Broker,
-    twin: &DeviceName,
-    lease: &Lease,
-    session: &Session<'_>,
-) -> anyhow::Result<()> {
+/// Runs one connection after the other, until the connector is stopped. Stops it if the broker shows a successor.
+async fn stay_connected(mut broker: Broker, twin: &DeviceName, lease: &Lease, session: &Session<'_>) {
     let Session { publisher, health, stop, .. } = *session;
     let mut had_session = health.has_run_before();
     let mut failures = 0;
-    while !stop.is_cancelled() {
+    while let Some(connected) = stop.run_until_cancelled(Box::pin(connect(&mut broker, twin, lease, publisher))).await {
         let began = Instant::now();
-        let is_holder = lease.is_held();
-        let ended = if is_holder {
-            Box::pin(run_as_holder(&mut broker, twin, lease, session, &mut had_session)).await
-        } else {
-            tokio::select! {
-                () = stop.cancelled() => Ok(()),
-                () = lease.held() => Ok(()),
-                ended = Box::pin(succession::publish_as_guest(&broker, publisher)) => ended,
+        let is_on_probation = Cell::new(false);
+        let ended = match connected {
+            Ok(None) => continue,
+            Ok(Some(link)) => {
+                log(format_args!("connected to {broker} with MQTT {}", link.version));
+                if had_session && link.lacks_session {
+                    log(format_args!("warning: {broker}: {FORGOTTEN}"));
+                    health.list_notice("the broker", FORGOTTEN);
+                    publisher.change(Outbox::repeat_waiting);
+                }
+                had_session = true;
+                is_on_probation.set(!lease.is_held());
+                let may_publish = async {
+                    succession::pass_probation(lease).await;
+                    is_on_probation.set(false);
+                };
+                Box::pin(session::run(link, session, may_publish)).await
             }
+            Err(error) => Err(error),
         };
         publisher.change(Outbox::disconnect);
         let Err(error) = ended else { continue };
         let accepts_guest = Box::pin(async { broker.try_login().await.is_ok() });
-        if is_holder && !lease.is_held() && succession::has_successor(Loss::of(&error), accepts_guest).await {
-            bail!("another server has taken over the session at {broker}");
+        if is_on_probation.get() && succession::has_successor(Loss::of(&error), accepts_guest).await {
+            log(format_args!("stops here; another server has the session at {broker}"));
+            stop.cancel();
+            return;
         }
-        health.fail(format_args!("{broker}: {error:#}; trying again"));
+        let outlook = if lease.is_held() { "trying again" } else { "another server may run this connector now" };
+        health.fail(format_args!("{broker}: {error:#}; {outlook}"));
         failures = if began.elapsed() > BACKOFF.max { 1 } else { failures + 1 };
         stop.run_until_cancelled(sleep(BACKOFF.delay(failures, random()))).await;
     }
-    Ok(())
 }
 
-/// One connection under the connector's own id. It outlasts the lease, but is not made without it: it would end that of
-/// a successor.
-async fn run_as_holder(
+/// `None` if the lease is lost or regained meanwhile. A connection ends that of a successor, so without the lease it is
+/// the last resort.
+async fn connect(
     broker: &mut Broker,
     twin: &DeviceName,
     lease: &Lease,
-    session: &Session<'_>,
-    had_session: &mut bool,
-) -> anyhow::Result<()> {
-    let link = tokio::select! {
+    publisher: &Publisher<'_>,
+) -> anyhow::Result<Option<Link>> {
+    let is_held = lease.is_held();
+    let connecting = Box::pin(async {
+        if !is_held {
+            succession::wait_for_need(broker, publisher).await?;
+        }
+        broker.connect(twin).await
+    });
+    tokio::select! {
         biased;
-        () = session.stop.cancelled() => return Ok(()),
-        () = lease.lost() => return Ok(()),
-        connected = broker.connect(twin) => connected?,
-    };
-    log(format_args!("connected to {broker} with MQTT {}", link.version));
-    if *had_session && link.lacks_session {
-        log(format_args!("warning: {broker}: {FORGOTTEN}"));
-        session.health.list_notice("the broker", FORGOTTEN);
-        session.publisher.change(Outbox::repeat_waiting);
+        () = lease.lost(), if is_held => Ok(None),
+        () = lease.held(), if !is_held => Ok(None),
+        connected = connecting => connected.map(Some),
     }
-    *had_session = true;
-    session::run(link, session).await
 }

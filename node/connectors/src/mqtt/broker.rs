@@ -126,7 +126,7 @@ impl Broker {
     }
 
     /// Connects under a new id, for a session that ends with the connection. It disturbs no other client.
-    pub(super) async fn connect_as_guest(&self) -> anyhow::Result<Link> {
+    async fn connect_as_guest(&self) -> anyhow::Result<Link> {
         // MQTT 3.1.1 promises only ids of up to 23 letters and digits.
         let client_id = format!("kvarter{:016x}", random());
         let request = Connect { client_id, is_clean: true, session_expiry_s: 0, ..self.request(String::new())? };

@@ -40,6 +40,10 @@ impl<'a> Publisher<'a> {
         self.has_answers.notify_one();
     }
 
+    pub(super) fn has_recipients(&self) -> bool {
+        self.outbox.borrow().has_recipients()
+    }
+
     /// Takes the broker's acknowledgement of a message.
     pub(super) fn acknowledge(&self, id: u16, code: u8) {
         self.change(|outbox| outbox.settle(id, result_of(code)));

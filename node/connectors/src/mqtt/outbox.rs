@@ -103,6 +103,11 @@ impl<'a> Outbox<'a> {
         }
     }
 
+    /// Whether any device has got a desired value.
+    pub(super) fn has_recipients(&self) -> bool {
+        !self.devices.is_empty()
+    }
+
     pub(super) fn accept(&mut self, delivery: Delivery) {
         match delivery {
             Delivery::Command(command) => self.accept_command(command),

@@ -74,8 +74,13 @@ impl Loss {
     }
 }
 
-/// `Ok` if the connector was stopped, or needs a new connection for messages that it has left with the broker.
-pub(super) async fn run(link: Link, session: &Session<'_>) -> anyhow::Result<()> {
+/// `Ok` if the connector was stopped, or needs a new connection for messages that it has left with the broker. It
+/// publishes nothing before `may_publish` has ended.
+pub(super) async fn run(
+    link: Link,
+    session: &Session<'_>,
+    may_publish: impl Future<Output = ()>,
+) -> anyhow::Result<()> {
     let Link { socket, version, keep_alive, receive_maximum, .. } = link;
     let Session { mapping, publisher, health, .. } = *session;
     let (reading, writing) = tokio::io::split(socket);
@@ -92,12 +97,16 @@ pub(super) async fn run(link: Link, session: &Session<'_>) -> anyhow::Result<()>
         outgoing.send(Outgoing::Disconnect).await?;
         std::future::pending::<anyhow::Result<Infallible>>().await
     };
+    let publishing = async {
+        may_publish.await;
+        publisher.publish(&outgoing, receive_maximum).await
+    };
     tokio::select! {
         // The reader knows better than the writer why a connection has ended.
         biased;
         Err(error) = receiving => return Err(error),
         never = warn_of_silence(health, mapping) => match never {},
-        Err(error) = publisher.publish(&outgoing, receive_maximum) => return Err(error),
+        Err(error) = publishing => return Err(error),
         written = write(writing, outgoing_rx, version, keep_alive) => written.context("cannot send")?,
     }
     // Closing a socket with unread data would reset it, and the broker could miss what was sent last.
@@ -218,7 +227,7 @@ impl Session<'_> {
 }
 
 /// The end of the connection is an error, which [`Loss::of`] can read.
-pub(super) async fn next_packet(
+async fn next_packet(
     socket: &mut (impl AsyncRead + Unpin),
     version: Version,
     silence_max: Duration,

@@ -1,22 +1,21 @@
 //! What a connector does at the broker while its lease is in doubt, since it cannot ask the cluster for a successor.
 //!
-//! All instances have one client id, so a successor's connection ends that of the old holder: the broker is the
-//! witness. A holder that has lost its connection otherwise returns as a guest, under another id, only to end holds.
+//! All instances have one client id, so each connection ends the one before: the broker is the witness. A holder that
+//! has lost its connection, and has holds to end, connects again on probation. A successor then takes the session back
+//! before the holder publishes anything. This needs no topic of our own, and so no further right at the broker.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
-use anyhow::Context as _;
-use kvarter_kit::log;
-use tokio::io::{AsyncRead, BufReader};
-use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};
 
+use super::BACKOFF;
 use super::broker::Broker;
 use super::orders::Publisher;
-use super::packet::{Incoming, Version};
-use super::session::{self, Loss, OUTGOING_MAX};
+use super::session::Loss;
+use crate::lease::Lease;
 
+/// A successor whose connection has ended makes a new one within this time.
+const PROBATION: Duration = BACKOFF.max.saturating_add(Duration::from_secs(2));
 /// A broker that accepts a guest within this time after it has closed a connection has not been restarted.
 const WITNESS_TIMEOUT: Duration = Duration::from_secs(2);
 /// If the broker is back because the network has healed, the supervisor learns of a successor within this time. A call
@@ -25,8 +24,8 @@ const HEALING_PAUSE: Duration = Duration::from_secs(20);
 /// A timer that is this late shows that the process was frozen.
 const LATENESS_MAX: Duration = Duration::from_secs(2);
 
-/// Whether the end of the connection with the connector's own id shows a successor. `accepts_guest` asks the broker,
-/// and is awaited only if that is needed.
+/// Whether the end of a connection on probation shows a successor. `accepts_guest` asks the broker, and is awaited only
+/// if that is needed.
 pub(super) async fn has_successor(loss: Loss, accepts_guest: impl Future<Output = bool>) -> bool {
     match loss {
         Loss::TakenOver => true,
@@ -36,40 +35,25 @@ pub(super) async fn has_successor(loss: Loss, accepts_guest: impl Future<Output 
     }
 }
 
-/// Publishes what is due without a session and a subscription, until the connection fails.
-pub(super) async fn publish_as_guest(broker: &Broker, publisher: &Publisher<'_>) -> anyhow::Result<()> {
-    let link = Box::pin(broker.connect_as_guest()).await?;
-    log(format_args!("connected to {broker} as a guest, to end holds while the lease is in doubt"));
-    let (reading, writing) = tokio::io::split(link.socket);
-    let (outgoing, outgoing_rx) = mpsc::channel(OUTGOING_MAX);
-    let publishing = async {
-        sleep_awake(HEALING_PAUSE).await;
-        publisher.publish(&outgoing, link.receive_maximum).await
-    };
-    let reading = read_acknowledgements(BufReader::new(reading), link.version, link.keep_alive * 3 / 2, publisher);
+/// Returns when a holder without its lease has reason to disturb a successor. Fails while the broker is out of reach.
+pub(super) async fn wait_for_need(broker: &Broker, publisher: &Publisher<'_>) -> anyhow::Result<()> {
+    Box::pin(broker.try_login()).await?;
+    sleep_awake(HEALING_PAUSE).await;
+    if !publisher.has_recipients() {
+        std::future::pending::<()>().await;
+    }
+    Ok(())
+}
+
+/// Returns when a new connection may publish.
+pub(super) async fn pass_probation(lease: &Lease) {
     tokio::select! {
-        // The reader knows better than the writer why a connection has ended.
-        biased;
-        Err(error) = reading => Err(error),
-        Err(error) = publishing => Err(error),
-        written = session::write(writing, outgoing_rx, link.version, link.keep_alive) => written.context("cannot send"),
+        () = lease.held() => {}
+        () = sleep_awake(PROBATION) => {}
     }
 }
 
-async fn read_acknowledgements(
-    mut socket: impl AsyncRead + Unpin,
-    version: Version,
-    silence_max: Duration,
-    publisher: &Publisher<'_>,
-) -> anyhow::Result<Infallible> {
-    loop {
-        if let Incoming::Acknowledged { id, code } = session::next_packet(&mut socket, version, silence_max).await? {
-            publisher.acknowledge(id, code);
-        }
-    }
-}
-
-/// Sleeps again if the process was frozen meanwhile, since its supervisor then had no time to ask the cluster.
+/// Sleeps again if the process was frozen meanwhile, since it then had no time to learn of a successor.
 async fn sleep_awake(pause: Duration) {
     loop {
         let end = Instant::now() + pause;
@@ -84,6 +68,8 @@ async fn sleep_awake(pause: Duration) {
 mod tests {
     use std::future::{pending, ready};
 
+    use tokio::sync::watch;
+
     use super::*;
 
     #[tokio::test(start_paused = true)]
@@ -96,7 +82,19 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_guest_does_not_count_the_time_in_which_it_was_frozen() {
+    async fn without_the_lease_a_connection_publishes_only_after_the_longest_pause_of_a_successor() {
+        let (held_tx, held) = watch::channel(true);
+        let lease = Lease(held);
+        let began = Instant::now();
+        pass_probation(&lease).await;
+        assert_eq!(began.elapsed(), Duration::ZERO);
+        held_tx.send_replace(false);
+        pass_probation(&lease).await;
+        assert!(began.elapsed() > BACKOFF.longest(u32::MAX));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_holder_does_not_count_the_time_in_which_it_was_frozen() {
         let frozen = HEALING_PAUSE * 3;
         let began = Instant::now();
         tokio::join!(biased; sleep_awake(HEALING_PAUSE), tokio::time::advance(frozen));
