@@ -106,13 +106,13 @@ impl StationLink {
         loop {
             let Ok(received) = timeout_at(next_ping, self.receive(&mut stream)).await else {
                 pings.count()?;
-                self.write(Message::Ping(Vec::new().into())).await?;
+                self.ping().await?;
                 next_ping = Instant::now() + PING_PAUSE;
                 continue;
             };
             let Some(message) = received? else { return Ok(()) };
             pings.on_frame(message.is_pong());
-            self.station.state().heard_at = Some(Timestamp::now());
+            self.station.on_frame();
             if !message.is_text() && !message.is_binary() {
                 continue;
             }
@@ -151,6 +151,10 @@ impl StationLink {
 
     pub(super) async fn send(&self, frame: &Json) -> anyhow::Result<()> {
         self.write(Message::text(frame.to_string())).await
+    }
+
+    pub(super) async fn ping(&self) -> anyhow::Result<()> {
+        self.write(Message::Ping(Vec::new().into())).await
     }
 
     async fn write(&self, message: Message) -> anyhow::Result<()> {

@@ -57,6 +57,13 @@ impl StationLink {
         has_changed && state.heard_at.is_some_and(|heard_at| is_unchanged_since(twin, heard_at))
     }
 
+    /// Pings the station once for each attachment by another gateway. Its answer prompts a look, which claims the twin.
+    pub(super) async fn ask_if_here(&self, outlet: u32, twin: &Twin) -> anyhow::Result<()> {
+        let Some(connectivity) = twin.connectivity else { return Ok(()) };
+        let is_due = self.station.state().note_attachment(outlet, connectivity);
+        if is_due { self.ping().await } else { Ok(()) }
+    }
+
     pub(super) async fn claim(&self, outlet: u32) -> anyhow::Result<()> {
         let Some(name) = self.station.twins().remove(&outlet) else { return Ok(()) };
         let (attached, attached_rx) = oneshot::channel();
@@ -102,6 +109,16 @@ mod tests {
             Twin { connectivity: Some(Connectivity { change_time, ..Connectivity::default() }), ..Twin::default() };
         assert_eq!([9, 11].map(|second| is_unchanged_since(&twin, at(second))), [false, true]);
         assert!(!is_unchanged_since(&Twin::default(), at(11)), "it was retired");
+    }
+
+    #[test]
+    fn a_station_is_asked_once_for_each_attachment_by_another_gateway() {
+        let attached =
+            |second| Connectivity { change_time: Some(SystemTime::from(at(second)).into()), ..Connectivity::default() };
+        let mut state = station::StationState::default();
+        state.claimed.insert(1, attached(10));
+        let asked = [10, 20, 20, 30].map(|second| state.note_attachment(1, attached(second)));
+        assert_eq!(asked, [false, true, false, true]);
     }
 
     #[test]

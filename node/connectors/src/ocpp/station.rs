@@ -58,6 +58,10 @@ pub(super) struct StationState {
     pub(super) heard_at: Option<Timestamp>,
     /// That of each outlet's twin after this connector's last claim.
     pub(super) claimed: BTreeMap<u32, Connectivity>,
+    /// That for which it was last asked whether it is still here.
+    asked: BTreeMap<u32, Connectivity>,
+    /// Its next frame answers that, and prompts a look at its twins.
+    is_asked: bool,
 }
 
 pub(super) fn address(station: &str, outlet: u32) -> Address {
@@ -138,6 +142,14 @@ impl Station {
         state.connection.insert(CancellationToken::new()).clone()
     }
 
+    pub(super) fn on_frame(&self) {
+        let mut state = self.state();
+        state.heard_at = Some(Timestamp::now());
+        if std::mem::take(&mut state.is_asked) {
+            self.changed.notify_one();
+        }
+    }
+
     pub(super) fn twins(&self) -> BTreeMap<u32, DeviceName> {
         self.state().outlets.iter().filter_map(|(number, outlet)| Some((*number, outlet.twin.clone()?))).collect()
     }
@@ -186,6 +198,16 @@ impl StationState {
         if self.heard_at.is_some_and(|heard_at| now.duration_since(heard_at) > SILENCE_MAX) {
             self.allowances.clear();
         }
+    }
+
+    /// Returns whether the station has to be asked: another gateway has attached the outlet's twin, and that is new.
+    pub(super) fn note_attachment(&mut self, outlet: u32, connectivity: Connectivity) -> bool {
+        if self.claimed.get(&outlet) == Some(&connectivity) {
+            return false;
+        }
+        let is_new = self.asked.insert(outlet, connectivity) != Some(connectivity);
+        self.is_asked |= is_new;
+        is_new
     }
 
     /// After its boot, a station reports the errors that it still has.

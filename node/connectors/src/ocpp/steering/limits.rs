@@ -83,6 +83,8 @@ impl Steering<'_> {
         if must_claim {
             // After a timeout, the next look claims it.
             timeout(CLUSTER_TIMEOUT, link.claim(outlet)).await.unwrap_or(Ok(()))?;
+        } else if link.central.is_shared {
+            link.ask_if_here(outlet, twin).await?;
         }
         let kind_safe_w = link.central.kind_safe_w;
         match Allowance::desired_by(twin, kind_safe_w) {
