@@ -31,6 +31,9 @@ use crate::check::{PartMove, Violations, check_twins};
 
 /// A drill with fewer messages fails. The shortest round has more.
 const READINGS_MIN: u64 = 200;
+/// Readings that a holder had sent when it was frozen may reach the cluster after it has woken. A holder that writes
+/// without its lease would repeat hundreds.
+const LATE_REPEATS_MAX: u32 = 10;
 
 pub(crate) struct EdgeDrill {
     site: Site,
@@ -82,7 +85,8 @@ impl EdgeDrill {
         let (mut servers, client) = Box::pin(Servers::start(&mut self.site, &broker)).await?;
         let sensors = Sensors::new();
         let pump = Pump::new();
-        let subscriber = Subscriber::open(&client, Run::new(wall_clock().as_microsecond())).await?;
+        let run = Run::new(wall_clock().as_microsecond());
+        let subscriber = Subscriber::open_for_broker(&client, run, LATE_REPEATS_MAX).await?;
         subscriber.follow(vec![sensors.turns()]).await;
 
         let Self { site, report } = &mut *self;

@@ -42,6 +42,8 @@ pub(super) struct Read {
     pub(super) commands: CommandAudit,
     followed: Vec<Arc<Turns>>,
     run: Run,
+    /// How many more readings may occur a second time, if they are then marked as late.
+    late_repeats_left: u32,
     /// Why it ended early.
     failure: Option<String>,
 }
@@ -50,6 +52,12 @@ impl Subscriber {
     /// Reads everything committed from now on; for commands, only those of `run`.
     pub(super) async fn open(client: &Client, run: Run) -> anyhow::Result<Self> {
         Self::begin(client, Read::new(run), SubscribeRequest::default()).await
+    }
+
+    /// The same for readings from a broker, of which `late_repeats_max` may occur a second time, marked as late.
+    pub(super) async fn open_for_broker(client: &Client, run: Run, late_repeats_max: u32) -> anyhow::Result<Self> {
+        let read = Read { late_repeats_left: late_repeats_max, ..Read::new(run) };
+        Self::begin(client, read, SubscribeRequest::default()).await
     }
 
     /// Reads again what `read` has read, from `begin` on.
@@ -91,7 +99,7 @@ impl Subscriber {
 impl Read {
     fn new(run: Run) -> Self {
         let (feed, commands) = (FeedAudit::default(), CommandAudit::default());
-        Self { feed, commands, followed: Vec::new(), run, failure: None }
+        Self { feed, commands, followed: Vec::new(), run, late_repeats_left: 0, failure: None }
     }
 
     /// A violation if the subscription failed.
@@ -175,6 +183,10 @@ impl Read {
         match &fact.fact {
             Some(fact::Fact::AttributeReported(reported)) if reported.attribute == LoadPlan::ATTRIBUTE => {
                 let Some(observed) = reported.observe_time else { return false };
+                if reported.late && self.late_repeats_left > 0 && self.feed.has_shown(&fact.device, micros(&observed)) {
+                    self.late_repeats_left -= 1;
+                    return true;
+                }
                 let value = reported.value.as_ref().and_then(number);
                 self.feed.reading(&fact.device, micros(&observed), value)
             }

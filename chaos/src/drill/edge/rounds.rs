@@ -24,6 +24,8 @@ const HOLD: Duration = Duration::from_secs(30);
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
 /// A gateway that knows of no renewal hands a device back at most 4 s after its hold, so these faults last longer.
 const LONG_FAULT: Duration = Duration::from_secs(36);
+/// A former holder that reaches only the broker would end holds within this time, unless it finds its successor there.
+const BROKER_ONLY: Duration = Duration::from_secs(45);
 /// Time after a repair for a former holder to do harm.
 const SETTLING: Duration = Duration::from_secs(3);
 /// Each further order is for one more.
@@ -145,7 +147,7 @@ impl EdgeTown<'_> {
         if round == EdgeRound::CutOff {
             // The worse order: it can reach the pump before the cluster can tell it of its successor.
             server.reconnect_to_broker();
-            sleep(SETTLING).await;
+            sleep(BROKER_ONLY).await;
         }
         server.reconnect_to_cluster();
         Ok(())
