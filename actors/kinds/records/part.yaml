@@ -52,7 +52,7 @@ attributes:
     time: true
     description: Seconds since 1970, like all times here.
   - number: 8
-    name: holder
+    name: leaseHolder
     title: {en: Lease holder}
     type: text
     description: Id of the process that holds the lease. Empty if the lease is free, and for a part that runs on all servers.
