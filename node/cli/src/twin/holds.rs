@@ -62,7 +62,7 @@ impl Holds {
         }
         let zone = time::shown_zone(client, output).await;
         let note = subjects::name_people(authors(rows.iter_mut().map(|(_, hold)| hold)), client).await;
-        let mut table = Table::new(&["DEVICE", "ATTRIBUTE", "VALUE", "LEASE_HOLDER", "PRIORITY", "UNTIL"]);
+        let mut table = Table::new(&["DEVICE", "ATTRIBUTE", "VALUE", "HOLDER", "PRIORITY", "UNTIL"]);
         for (device, hold) in &rows {
             let priority = json::priority(hold.priority()).to_lowercase();
             let until = hold.until_time.map_or("no end".to_owned(), |until| time::show_message(until, &zone));
