@@ -40,12 +40,15 @@ pub(crate) async fn watch(
             interval = if resident > limit / 2 { INTERVAL_SHORT } else { INTERVAL };
         }
         city.set_memory_short(is_memory_short);
+        // A borrow lasts until the end of its statement. A second one within that time can deadlock with the sender.
+        let disk = *cluster.disk().borrow();
+        let certificate_end = *certificate_end.borrow();
         let found = Findings {
-            disk: *cluster.disk().borrow(),
+            disk,
             free_min_percent,
             is_memory_short,
             is_clock_wrong: cluster.is_clock_wrong(),
-            certificate_end: *certificate_end.borrow(),
+            certificate_end,
             latest_backup: backup::latest::latest_us(&cluster.meta()).map(|latest_us| latest_us / 1_000_000),
             is_copying_late: history.is_copying_late(),
             is_history_damaged: history.has_damaged_files(),
