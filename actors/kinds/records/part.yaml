@@ -85,3 +85,8 @@ attributes:
         title: {en: Last seen}
         type: integer
     description: One for each server, with the status `running`, `failing` or `standby`. It has no history.
+  - number: 12
+    name: settingsDigest
+    title: {en: Digest of the settings}
+    type: text
+    description: Of its table in `edge.toml`, under its token, in the process that last ran it. Empty for a part with a `profile`.

@@ -71,16 +71,8 @@ pub async fn check(source: &PlanSource, is_offline: bool) -> CheckOutcome {
     for table in outline.parts.iter().filter(|table| selection.names(table) && !selection.has(table)) {
         notes.push(format!("{} is not checked here: check it on {}", table.name, table.servers.join(", ")));
     }
-    // In Kubernetes, the servers of the edge are never those of the nodes.
-    if source.nodes.is_none() {
-        notes.extend(outline.parts.iter().flat_map(|table| doubts_of_servers(table, &outline)));
-    }
+    notes.extend(outline.doubts_of_servers(source));
     CheckOutcome { faults, sound, notes }
-}
-
-fn doubts_of_servers(table: &PartTable, outline: &Outline) -> Vec<String> {
-    let doubted = table.servers.iter().filter(|server| outline.may_be_mistyped(server));
-    doubted.map(|server| format!("warning: {} names the server {server}, which is no endpoint", table.name)).collect()
 }
 
 fn where_it_runs(placement: Placement, servers: &[String]) -> String {
@@ -171,7 +163,9 @@ mod tests {
         let mut town = Town::new();
         town.source.selection.server = Some("kv1".to_owned());
         town.write("[connect.bins]\nservers = ['kv1', 'kvl']");
-        assert_eq!(check(&town.source, true).await.notes, ["warning: bins names the server kvl, which is no endpoint"]);
+        let notes = check(&town.source, true).await.notes;
+        assert_eq!(notes.len(), 1);
+        assert!(notes[0].starts_with("warning: bins names the server kvl, which is no endpoint: "), "{notes:?}");
     }
 
     #[tokio::test(start_paused = true)]

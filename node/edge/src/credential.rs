@@ -75,6 +75,14 @@ pub fn token(secrets: &Path, sort: &str, part: &str) -> anyhow::Result<String> {
     Ok(format!("{TOKEN_PREFIX}{}", URL_SAFE_NO_PAD.encode(tag)))
 }
 
+/// Shows whether two copies of a part's `table` are the same. Without its `token`, no secret in the table can be guessed.
+pub(crate) fn settings_digest(token: &str, table: &toml::Table) -> String {
+    let mut json = serde_json::json!(table);
+    json.sort_all_objects();
+    let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, token.as_bytes()), json.to_string().as_bytes());
+    URL_SAFE_NO_PAD.encode(tag)
+}
+
 /// What the cluster knows of a token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TokenDigest(pub Vec<u8>);

@@ -15,11 +15,12 @@ use kvarter_api::v1::{AddCredentialRequest, Device, ErrorReason, RevokeRoleReque
 use kvarter_api::{ApiError, Client, DeviceName, ProfileError};
 use kvarter_conventions::{duration_text, jittered};
 use kvarter_kit::failure::explained;
+use kvarter_kit::time::now;
 use kvarter_kit::{ConnectionArguments, log, random};
 use kvarter_records::{Kind as _, Record, kinds};
 use tokio::time::{Instant, sleep};
 
-pub use self::steps::EnrolStep;
+pub use self::steps::{EnrolStep, RUNS_OTHERWISE, RUNS_WITHOUT_TABLE};
 use self::steps::{Enrolled, Wanted};
 use crate::credential::{self, TokenDigest, subject_of};
 use crate::plan::{PlanSource, Right};
@@ -48,9 +49,12 @@ impl Enrolment {
         let wanted = Wanted::read(source)?;
         let client = connect(admin).await?;
         let enrolled = read_enrolled(&client).await?;
+        wanted.check_kinds(source, &enrolled.kinds)?;
         let missing = steps::missing(&wanted, &enrolled, grace)?;
         let needless = steps::needless(&wanted, &enrolled);
-        Ok(Self { client, missing, needless, notes: wanted.notes(), secrets: wanted.secrets })
+        let mut notes = wanted.notes();
+        notes.extend(steps::differences(&wanted, &enrolled).into_values());
+        Ok(Self { client, missing, needless, notes, secrets: wanted.secrets })
     }
 
     /// The nodes of the admin's profile.
@@ -140,8 +144,15 @@ async fn read_enrolled(client: &Client) -> anyhow::Result<Enrolled> {
     let credentials = once_started(|| client.credentials("")).await.map_err(explained)?.credentials;
     let bindings = once_started(|| client.bindings("")).await.map_err(explained)?;
     let twins = once_started(|| records(client, kinds::Part::NAME)).await.map_err(explained)?;
-    let parts = twins.iter().map(Record::<kinds::Part>::of).filter(|part| part.is_enrolled());
-    Ok(Enrolled { credentials, bindings, twins: parts.map(|part| part.part_name().to_owned()).collect() })
+    let known = once_started(|| client.kinds()).await.map_err(explained)?;
+    let kinds = known.into_iter().map(|kind| kind.name).collect();
+    let mut enrolled = Enrolled { credentials, bindings, kinds, ..Enrolled::default() };
+    for part in twins.iter().map(Record::<kinds::Part>::of).filter(|part| part.is_enrolled()) {
+        let name = part.part_name();
+        enrolled.twins.insert(name.to_owned());
+        enrolled.running.extend(part.running_digest(now()).map(|digest| (name.to_owned(), digest.to_owned())));
+    }
+    Ok(enrolled)
 }
 
 /// Repeats a call that is safe to repeat, while the cluster may still be starting. Until it has raised its version, a

@@ -85,8 +85,10 @@ impl Actor for KeeperActor {
         (part, slot, server): Self::Arguments,
     ) -> Result<Keeper, ActorProcessingErr> {
         myself.send_message(KeeperMessage::Tick)?;
+        let mut lease = Lease::new(format!("{:016x}", random()), &server, is_everywhere(&part), Instant::now());
+        lease.on_settings(&part.settings_digest);
         Ok(Keeper {
-            lease: Lease::new(format!("{:016x}", random()), &server, is_everywhere(&part), Instant::now()),
+            lease,
             client: Arc::new(TwinClient::new(&part)),
             myself,
             part,
@@ -121,6 +123,7 @@ impl Actor for KeeperActor {
                 keeper.stop_thread(STOP_GRACE, now);
                 keeper.client = Arc::new(TwinClient::new(&part));
                 keeper.restarts = Restarts::default();
+                keeper.lease.on_settings(&part.settings_digest);
                 keeper.part = *part;
             }
             KeeperMessage::Leave => {

@@ -73,6 +73,8 @@ pub(crate) struct Lease {
     /// The part runs in each process, and has no holder.
     is_everywhere: bool,
     roster: Roster,
+    /// Of the part in this process.
+    settings_digest: String,
 
     /// The twin at the last answer, which came at `answered_at`.
     content: Content,
@@ -118,6 +120,7 @@ impl Lease {
             id,
             is_everywhere,
             roster: Roster::new(server),
+            settings_digest: String::new(),
             content: Content::default(),
             answered_at: now,
             is_current: false,
@@ -154,6 +157,12 @@ impl Lease {
     /// Whether the twin has nothing of this process any more.
     pub(crate) fn has_left(&self) -> bool {
         self.sent.is_none() && !self.is_named() && !self.roster.lists_own(!self.is_everywhere)
+    }
+
+    /// The twin gets it at once, if the part runs here.
+    pub(crate) fn on_settings(&mut self, digest: &str) {
+        digest.clone_into(&mut self.settings_digest);
+        self.written = None;
     }
 
     /// The next write counts it. If the answer to that write is lost, it may be counted twice.
@@ -303,6 +312,7 @@ impl Lease {
         let mut next = self.content.clone();
         if runs_here {
             next.renewed_s = wall_s;
+            next.settings_digest.clone_from(&self.settings_digest);
         }
         if runs_here && !self.is_everywhere {
             next.holder.clone_from(&self.id);

@@ -65,6 +65,8 @@ pub struct PlannedPart {
     pub servers: Vec<String>,
     /// Changes when the part must restart: with its table, its credential and its files.
     pub fingerprint: u64,
+    /// Of its table with what that inherits. All machines with the same table and key have the same.
+    pub settings_digest: String,
 }
 
 impl PlanSource {
@@ -123,16 +125,25 @@ impl Plan {
             let misplaced = of_directory.into_iter().chain(address_fault(table, &needs, &plan.parts));
             misplaced.for_each(|fault| faults.add(&table.path, &fault));
             plan.files.extend_from_slice(&needs.files);
-            plan.parts.extend(connection.map(|connection| PlannedPart::new(table, settings, needs, connection)));
+            let Some(connection) = connection else { continue };
+            plan.parts.push(PlannedPart::new(table, outline.cluster.as_ref(), settings, needs, connection));
         }
         plan
     }
 }
 
 impl PlannedPart {
-    pub(crate) fn new(table: &PartTable, settings: Settings, needs: Needs, connection: ConnectionArguments) -> Self {
+    pub(crate) fn new(
+        table: &PartTable,
+        cluster: Option<&ClusterTable>,
+        settings: Settings,
+        needs: Needs,
+        connection: ConnectionArguments,
+    ) -> Self {
         let fingerprint = fingerprint(&settings, &needs, &connection);
-        Self { sort: Arc::clone(&table.sort), settings, needs, connection, servers: table.servers.clone(), fingerprint }
+        let settings_digest = cluster.map(|cluster| cluster.settings_digest(table)).unwrap_or_default();
+        let servers = table.servers.clone();
+        Self { sort: Arc::clone(&table.sort), settings, needs, connection, servers, fingerprint, settings_digest }
     }
 
     /// All roles that it needs, with that for its own twin.

@@ -47,6 +47,7 @@ pub(crate) struct Content {
     pub(crate) renewed_s: i64,
     pub(crate) renewals: i64,
     pub(crate) instances: Vec<Instance>,
+    pub(crate) settings_digest: String,
 }
 
 impl Content {
@@ -62,6 +63,7 @@ impl Content {
             renewed_s: record.whole(part::RENEWED_AT).unwrap_or(0),
             renewals: record.whole(part::RENEWALS).unwrap_or(0),
             instances: record.rows::<Instance>(None),
+            settings_digest: record.text(part::SETTINGS_DIGEST).to_owned(),
         }
     }
 
@@ -80,6 +82,7 @@ impl Content {
             set(part::RENEWED_AT, self.renewed_s),
             set(part::RENEWALS, self.renewals),
             set(part::INSTANCES, &instances.to_string()),
+            set(part::SETTINGS_DIGEST, &self.settings_digest),
         ];
         PatchDesiredRequest { if_version: self.version, ..patch(name, changes) }
     }
@@ -112,6 +115,7 @@ mod tests {
             renewed_s: 90,
             renewals: 5,
             instances: vec![row("kv1", FAILING), row("kv2", STANDBY), row("kv3", STANDBY)],
+            settings_digest: "2e".to_owned(),
         };
         let request = content.to_request(&twin_name("bins"));
         assert_eq!(request.name, "districts/city/devices/part-bins");

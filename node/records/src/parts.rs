@@ -61,6 +61,11 @@ impl Record<'_, Part> {
         self.name() == record_name(self.part_name()) && !self.is(part::STATUS, Status::Removed)
     }
 
+    /// The digest of the settings with which it runs or restarts. `None`: it runs nowhere.
+    pub fn running_digest(&self, now: Timestamp) -> Option<&str> {
+        (self.condition(now) != Condition::Nowhere).then(|| self.text(part::SETTINGS_DIGEST))
+    }
+
     pub fn condition(&self, now: Timestamp) -> Condition {
         let renewed_s = self.whole(part::RENEWED_AT).unwrap_or(0);
         let is_renewed = now.as_second().saturating_sub(renewed_s) <= RENEWAL_AGE_MAX_S;

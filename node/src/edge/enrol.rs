@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context as _, ensure};
 use kvarter_conventions::parse_duration;
 use kvarter_edge::enrol::{EnrolStep, Enrolment};
 use kvarter_edge::plan::PlanSource;
@@ -61,8 +61,8 @@ impl EnrolArguments {
         let is_applied = !changes.is_empty() && !self.dry_run;
         if is_applied {
             ensure!(self.yes || is_confirmed()?, "nothing was changed");
-            for step in &changes {
-                Box::pin(enrolment.apply(step)).await?;
+            for (made, step) in changes.iter().enumerate() {
+                Box::pin(enrolment.apply(step)).await.with_context(|| unfinished(made, changes.len()))?;
                 if let EnrolStep::CreateKey { file, .. } = step {
                     output.note(format_args!("copy the new key {} to the servers, and keep it", file.display()))?;
                 }
@@ -85,6 +85,12 @@ impl EnrolArguments {
     }
 }
 
+fn unfinished(made: usize, all: usize) -> String {
+    let done =
+        if made == 0 { "nothing was changed".to_owned() } else { format!("made the first {made} of {all} changes") };
+    format!("{done}; enrol again to make the rest, once this is mended")
+}
+
 fn show(output: Output, heading: &str, steps: &[&EnrolStep]) -> io::Result<()> {
     if steps.is_empty() {
         return Ok(());
@@ -99,4 +105,15 @@ fn is_confirmed() -> anyhow::Result<bool> {
     let mut answer = String::new();
     io::stdin().read_line(&mut answer)?;
     Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_enrolment_that_fails_says_how_far_it_came() {
+        assert!(unfinished(4, 16).starts_with("made the first 4 of 16 changes; enrol again"));
+        assert!(unfinished(0, 16).starts_with("nothing was changed"));
+    }
 }

@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{CredentialState, CredentialType, NodeStatus};
 use kvarter_kit::{printable, time};
 use kvarter_records::kinds::alarm::text;
-use kvarter_records::kinds::receiver;
+use kvarter_records::kinds::{connector, receiver};
 use kvarter_records::parts::Condition;
 
 use super::Level::{Critical, Sound, Warning};
@@ -35,15 +35,20 @@ pub(super) type Checked<'a> = Result<Vec<Finding>, &'a Finding>;
 type Check = fn(&Facts) -> Checked<'_>;
 
 /// The name of each check, and what holds if it finds nothing.
-const CHECKS: [(&str, Check, &str); 13] = [
+const CHECKS: [(&str, Check, &str); 14] = [
     ("nodes", nodes, "all answer, and none reports a problem"),
     ("replicas", replicas, "the town goes on when a node fails"),
     ("roles", roles, "a certificate alone gives no admin's rights"),
     ("rights", rights::check, "no part and no other program is known to have more than it needs"),
     ("parts", running_parts, "none is down, failing, or lacks a standby that it could have"),
+    ("sources", sources, "no connector reports that its source fails"),
     ("backup", backup, "the latest one is complete, and less than a day old"),
     ("rehearsal", rehearsal, "a restore was rehearsed within half a year"),
-    ("receivers", receivers, "all get their alarms"),
+    (
+        "receivers",
+        receivers,
+        "no delivery has failed so far; `kvarter edge check` tries the mail server and the webhooks",
+    ),
     ("certificates", node_certificates, "those of the nodes are valid for 14 more days"),
     ("authority", authority, "its certificate is valid for 90 more days"),
     ("credentials", credentials, "those of the clients are valid for 14 more days"),
@@ -133,10 +138,14 @@ fn running_parts(facts: &Facts) -> Checked<'_> {
     }
     for part in enrolled {
         let name = part.part_name();
-        let is_for_one_server = in_file.iter().any(|part| part.name == name && part.is_for_one_server);
+        let allowed = in_file.iter().find(|part| part.name == name).map(|part| part.servers.as_slice());
+        let is_for_one_server = matches!(allowed, Some([_]));
+        findings.extend(facts.difference(name).map(|difference| Warning.of(format!("the part `{name}` {difference}"))));
         let [servers, standby] = parts::servers(part, facts.now);
-        if let Some(trouble) = parts::trouble(part, facts.now) {
-            let runs_elsewhere = part.condition(facts.now) == Condition::Failing && servers.len() > 1;
+        if part.condition(facts.now) == Condition::Nowhere {
+            findings.push(Critical.of(format!("the part `{name}` runs nowhere\n  {}", where_to_look(allowed))));
+        } else if let Some(trouble) = parts::trouble(part, facts.now) {
+            let runs_elsewhere = servers.len() > 1;
             findings.push(if runs_elsewhere { Warning.of(trouble) } else { Critical.of(trouble) });
         } else if servers.len() == 1 && standby.is_empty() && !is_for_one_server {
             findings.push(Warning.of(format!(
@@ -145,6 +154,29 @@ fn running_parts(facts: &Facts) -> Checked<'_> {
                 servers[0]
             )));
         }
+    }
+    Ok(findings)
+}
+
+/// `allowed` are the `servers` of a part that runs nowhere, if the file has it.
+fn where_to_look(allowed: Option<&[String]>) -> String {
+    let servers = match allowed {
+        None => "a server that its `servers` in edge.toml allows".to_owned(),
+        Some([]) => "a server".to_owned(),
+        Some(named) => format!("{}, which its `servers` names", named.join(" or ")),
+    };
+    format!(
+        "start or reload `kvarter edge` on {servers}; its log says why the part does not start: \
+         journalctl -u kvarter-edge -u kvarter-edge-portal"
+    )
+}
+
+fn sources(facts: &Facts) -> Checked<'_> {
+    let mut findings = Vec::new();
+    for record in facts.connectors.as_ref()?.iter().filter(|it| it.is(connector::STATUS, connector::Status::Failing)) {
+        let cause = printable(record.text(connector::ERROR), ERROR_SHOWN_BYTES);
+        let remedy = "`kvarter edge check` on a server tries its address and its password";
+        findings.push(Warning.of(format!("the source of {} fails: {cause}\n  {remedy}", record.name())));
     }
     Ok(findings)
 }
@@ -162,7 +194,8 @@ fn backup(facts: &Facts) -> Checked<'_> {
     findings.extend(status.failed_backup.map(|_time| Warning.of(text::BACKUP_FAILS)));
     if !status.latest_backup_lacks.is_empty() {
         let lacks = status.latest_backup_lacks.join(", ");
-        findings.push(Warning.of(format!("the latest one lacks: {lacks}\n  `kvarter check-backup PLACE` says why")));
+        let remedy = format!("`kvarter check-backup {}` says why", facts.backup_arguments());
+        findings.push(Warning.of(format!("the latest one lacks: {lacks}\n  {remedy}")));
     }
     Ok(findings)
 }
@@ -175,7 +208,8 @@ fn rehearsal(facts: &Facts) -> Checked<'_> {
         }
         Some(_) => return Ok(Vec::new()),
     };
-    Ok(vec![Warning.of(format!("{fault}\n  kvarter restore PLACE --key-file FILE --rehearse --profile ADMIN"))])
+    let command = format!("kvarter restore {} --rehearse --profile ADMIN", facts.backup_arguments());
+    Ok(vec![Warning.of(format!("{fault}\n  with an admin's profile as ADMIN: {command}"))])
 }
 
 fn receivers(facts: &Facts) -> Checked<'_> {

@@ -4,11 +4,12 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_access::Permission;
 use kvarter_api::v1::{ClusterStatus, Credential, RoleBinding};
-use kvarter_api::{ApiError, Client};
+use kvarter_api::{ApiError, Client, TwinSelection};
+use kvarter_edge::enrol::{RUNS_OTHERWISE, RUNS_WITHOUT_TABLE};
 use kvarter_edge::plan::{Plan, PlannedPart, Right};
 use kvarter_edge::record::records;
 use kvarter_kit::failure::explained_if_of_a_call;
-use kvarter_kit::time;
+use kvarter_kit::{or_empty, time};
 use kvarter_records::kinds::{self, receiver};
 use kvarter_records::{Kind as _, Record};
 
@@ -30,6 +31,7 @@ pub struct LocalFiles {
 pub(super) type Known<T> = Result<T, Finding>;
 
 pub(super) type ReceiverRecord = Record<'static, kinds::Receiver>;
+pub(super) type ConnectorRecord = Record<'static, kinds::Connector>;
 
 pub(super) struct Facts {
     pub(super) now: Timestamp,
@@ -39,6 +41,7 @@ pub(super) struct Facts {
     pub(super) bindings: Known<Vec<RoleBinding>>,
     pub(super) credentials: Known<Vec<Credential>>,
     pub(super) parts: Known<Vec<PartRecord>>,
+    pub(super) connectors: Known<Vec<ConnectorRecord>>,
     /// Without those that were removed.
     pub(super) receivers: Known<Vec<ReceiverRecord>>,
     /// The warning of `kvarter service check`, for the automatic services.
@@ -50,8 +53,11 @@ pub(super) struct Facts {
 pub(super) struct PartInFile {
     pub(super) name: String,
     pub(super) rights: Vec<Right>,
-    /// The file lets only one server run it.
-    pub(super) is_for_one_server: bool,
+    /// Empty: all.
+    pub(super) servers: Vec<String>,
+    pub(super) settings_digest: String,
+    /// Of the backup: its place and its key, as arguments of a command.
+    pub(super) backup_arguments: Option<String>,
 }
 
 impl Facts {
@@ -67,10 +73,11 @@ impl Facts {
         };
         let may_read = need(Permission::Read, "reader");
         let may_audit = need(Permission::Audit, "auditor");
-        let (bindings, credentials, parts, receivers, without_hand_back) = tokio::join!(
+        let (bindings, credentials, parts, connectors, receivers, without_hand_back) = tokio::join!(
             ask(&may_audit, Box::pin(client.bindings(""))),
             ask(&may_audit, Box::pin(client.credentials(""))),
             ask(&may_read, Box::pin(parts::read(client))),
+            ask(&may_read, Box::pin(read_connectors(client))),
             ask(&may_read, Box::pin(read_receivers(client))),
             ask(&may_read, Box::pin(without_hand_back(client))),
         );
@@ -82,6 +89,7 @@ impl Facts {
             bindings,
             credentials: credentials.map(|listed| listed.credentials),
             parts,
+            connectors,
             receivers,
             without_hand_back,
             plan: files.plan.map(|plan| plan.map(parts_in_file)).map_err(unknown),
@@ -94,6 +102,22 @@ impl Facts {
         self.plan.as_ref().ok()?.as_deref()
     }
 
+    /// How the part `name` differs from the file, if it runs.
+    pub(super) fn difference(&self, name: &str) -> Option<&'static str> {
+        let record = self.parts.as_ref().ok()?.iter().find(|part| part.part_name() == name)?;
+        let digest = record.running_digest(self.now)?;
+        match self.parts_in_file()?.iter().find(|part| part.name == name) {
+            Some(part) => (part.settings_digest != digest).then_some(RUNS_OTHERWISE),
+            None => Some(RUNS_WITHOUT_TABLE),
+        }
+    }
+
+    /// The place and the key of the backups, as arguments of a command.
+    pub(super) fn backup_arguments(&self) -> &str {
+        let in_file = self.parts_in_file().unwrap_or_default();
+        in_file.iter().find_map(|part| part.backup_arguments.as_deref()).unwrap_or("PLACE --key-file FILE")
+    }
+
     /// In the city's time zone.
     pub(super) fn show(&self, time: Timestamp) -> String {
         time::show(time, &TimeZone::get(&self.status.time_zone).unwrap_or(TimeZone::UTC))
@@ -102,8 +126,25 @@ impl Facts {
 
 impl PartInFile {
     fn of(part: &PlannedPart) -> Self {
-        Self { name: part.settings.name.clone(), rights: part.rights(), is_for_one_server: part.servers.len() == 1 }
+        Self {
+            name: part.settings.name.clone(),
+            rights: part.rights(),
+            servers: part.servers.clone(),
+            settings_digest: part.settings_digest.clone(),
+            backup_arguments: backup_arguments(&part.settings.table).filter(|_| part.sort.table == "backup"),
+        }
     }
+}
+
+/// Relative paths start at the working directory, which is that of the file by now.
+pub(super) fn backup_arguments(table: &toml::Table) -> Option<String> {
+    let path_at = |key: &str| {
+        let text = table.get(key)?.as_str()?;
+        let absolute = std::path::absolute(text).ok().filter(|_| !text.contains("://"));
+        Some(absolute.map_or_else(|| text.to_owned(), |path| path.display().to_string()))
+    };
+    let key = path_at("key_file").map(|file| format!(" --key-file {file}")).unwrap_or_default();
+    Some(format!("{}{key}", path_at("place")?))
 }
 
 /// Makes the `call` if it is `allowed`.
@@ -114,6 +155,12 @@ async fn ask<T, E: Into<anyhow::Error>>(allowed: &Known<()>, call: impl Future<O
 
 pub(super) fn unknown(error: anyhow::Error) -> Finding {
     Unknown.of(format!("{:#}", explained_if_of_a_call(error)))
+}
+
+async fn read_connectors(client: &Client) -> Result<Vec<ConnectorRecord>, ApiError> {
+    let selection = TwinSelection { kind: Some(kinds::Connector::NAME.to_owned()), ..TwinSelection::default() };
+    let twins: Vec<_> = or_empty(client.twins(selection).collect().await)?;
+    Ok(twins.into_iter().map(ConnectorRecord::owning).collect())
 }
 
 async fn read_receivers(client: &Client) -> Result<Vec<ReceiverRecord>, ApiError> {

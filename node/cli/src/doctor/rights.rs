@@ -36,22 +36,21 @@ pub(super) fn check(facts: &Facts) -> Checked<'_> {
     Ok(findings)
 }
 
-/// The parts that call as `subject`. That of a part with a `profile` is known from its renewals.
+/// The parts that call as `subject`. That of a part with a `profile` is known from its renewals: only its processes write
+/// `instances`, whereas enrolment also sets `renewedAt`.
 fn parts_of<'a>(subject: &'a str, facts: &'a Facts) -> Vec<&'a str> {
     if let Some(part) = part_of(subject) {
         return vec![part];
     }
     let records = facts.parts.as_deref().unwrap_or_default();
-    records
-        .iter()
-        .filter(|record| record.holder(part::RENEWED_AT) == subject)
-        .map(|record| record.part_name())
-        .collect()
+    records.iter().filter(|record| record.holder(part::INSTANCES) == subject).map(|record| record.part_name()).collect()
 }
 
-/// Without the file, whether a part of any sort could need it.
+/// Without a file that says how these parts run, whether a part of any sort could need it.
 fn is_needed(right: &Right, names: &[&str], facts: &Facts) -> bool {
-    if let Some(in_file) = facts.parts_in_file() {
+    if let Some(in_file) = facts.parts_in_file()
+        && names.iter().all(|name| facts.difference(name).is_none())
+    {
         let meant = in_file.iter().filter(|part| names.contains(&part.name.as_str()));
         return meant.flat_map(|part| &part.rights).any(|needed| needed.includes(right));
     }

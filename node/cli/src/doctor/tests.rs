@@ -8,10 +8,10 @@ use kvarter_api::v1::{
 use kvarter_edge::plan::Right;
 use kvarter_kit::time::to_message;
 use kvarter_records::kinds::alarm::text;
-use kvarter_records::kinds::{part, receiver};
+use kvarter_records::kinds::{connector, part, receiver};
 use kvarter_records::{set, set_time};
 
-use super::facts::{PartInFile, ReceiverRecord};
+use super::facts::{ConnectorRecord, PartInFile, ReceiverRecord, backup_arguments};
 use super::*;
 use crate::cluster::parts::sample;
 
@@ -42,7 +42,13 @@ fn receiver_with(error: &str, renewed: Timestamp) -> ReceiverRecord {
 /// `bins` needs the role `gateway` for its own devices.
 fn file_with_bins(is_for_one_server: bool) -> Vec<PartInFile> {
     let needed = [binding("gateway", "", "connector=bins"), binding("part", "", "part=bins")];
-    vec![PartInFile { name: "bins".to_owned(), rights: needed.iter().map(Right::of).collect(), is_for_one_server }]
+    vec![PartInFile {
+        name: "bins".to_owned(),
+        rights: needed.iter().map(Right::of).collect(),
+        servers: Vec::from_iter(is_for_one_server.then(|| "kv1".to_owned())),
+        settings_digest: String::new(),
+        backup_arguments: None,
+    }]
 }
 
 fn sound() -> Facts {
@@ -66,6 +72,7 @@ fn sound() -> Facts {
         bindings: Ok(bindings),
         credentials: Ok(Vec::new()),
         parts: Ok(vec![sample("bins", NOW, Vec::new())]),
+        connectors: Ok(Vec::new()),
         receivers: Ok(vec![receiver_with("", NOW)]),
         without_hand_back: Ok(None),
         plan: Ok(None),
@@ -89,7 +96,7 @@ fn faults(change: impl FnOnce(&mut Facts)) -> Vec<String> {
 fn a_sound_town_is_told_what_was_checked() {
     let diagnosis = diagnosis(|_| {});
     assert_eq!(diagnosis.level().exit_code(), 0);
-    assert!(diagnosis.text().starts_with("OK: 13 ok\n\nok        nodes: "), "{}", diagnosis.text());
+    assert!(diagnosis.text().starts_with("OK: 14 ok\n\nok        nodes: "), "{}", diagnosis.text());
 }
 
 #[test]
@@ -106,7 +113,7 @@ fn the_worst_finding_comes_first_and_decides_the_exit_code() {
         facts.status.latest_rehearsal = None;
         facts.status.latest_backup = None;
     });
-    assert_eq!(diagnosis.summary(), "CRITICAL: 1 critical (backup), 1 warning (rehearsal), 11 ok");
+    assert_eq!(diagnosis.summary(), "CRITICAL: 1 critical (backup), 1 warning (rehearsal), 12 ok");
     assert_eq!(diagnosis.level().exit_code(), 2);
     assert_eq!(diagnosis.json()["findings"][0]["check"], "backup");
 }
@@ -184,10 +191,14 @@ fn roles_beyond_a_programs_work_are_found_and_the_file_shows_a_scope_that_is_too
 }
 
 #[test]
-fn a_part_with_the_profile_of_an_admin_is_found_by_its_renewals() {
-    let mut twin = Twin::clone(&sample("bins", NOW, Vec::new()));
-    twin.desired.iter_mut().for_each(|value| "client:anna".clone_into(&mut value.holder));
-    assert_eq!(faults(|facts| facts.parts = Ok(vec![kvarter_records::Record::owning(twin)])), ["critical rights"]);
+fn a_part_with_the_profile_of_an_admin_is_found_by_its_renewals_and_not_by_its_enrolment() {
+    let written_by_admin = |values: Vec<kvarter_records::Change>| {
+        let mut twin = Twin::clone(&sample("bins", NOW, values));
+        twin.desired.iter_mut().for_each(|value| "client:anna".clone_into(&mut value.holder));
+        faults(|facts| facts.parts = Ok(vec![kvarter_records::Record::owning(twin)]))
+    };
+    assert_eq!(written_by_admin(vec![set(part::INSTANCES, "[]")]), ["critical rights"]);
+    assert_eq!(written_by_admin(vec![set(part::STATUS, part::Status::Waiting)]), ["critical parts"]);
 }
 
 #[test]
@@ -216,4 +227,44 @@ fn a_credential_may_end_only_if_it_has_a_successor() {
 #[test]
 fn a_device_that_cannot_be_handed_back_is_a_warning() {
     assert_eq!(faults(|facts| facts.without_hand_back = Ok(Some("quay/pump".to_owned()))), ["warning hand-back"]);
+}
+
+#[test]
+fn a_copy_that_differs_from_what_runs_is_named_and_nothing_is_to_be_pruned() {
+    for (file, difference) in [(file_with_bins(false), "runs with other settings"), (Vec::new(), "lacks it")] {
+        let found = diagnosis(|facts| {
+            facts.parts = Ok(vec![sample("bins", NOW, vec![set(part::SETTINGS_DIGEST, "other")])]);
+            facts.plan = Ok(Some(file));
+        });
+        assert_eq!(found.summary(), "WARNING: 1 warning (parts), 13 ok");
+        assert!(found.text().contains(difference), "{}", found.text());
+    }
+}
+
+#[test]
+fn a_source_that_fails_is_a_warning() {
+    let with = |status: connector::Status| {
+        let (attribute, value) = set(connector::STATUS, status);
+        let desired = DesiredValue { attribute: attribute.to_owned(), value: Some(value), ..DesiredValue::default() };
+        let record = ConnectorRecord::owning(Twin { desired: vec![desired], ..Twin::default() });
+        faults(|facts| facts.connectors = Ok(vec![record]))
+    };
+    assert_eq!(with(connector::Status::Failing), ["warning sources"]);
+    assert_eq!(with(connector::Status::Stopped), [""; 0]);
+}
+
+#[test]
+fn remedies_name_the_servers_the_place_and_the_key_of_the_file() {
+    let mut file = file_with_bins(true);
+    file[0].backup_arguments = backup_arguments(&"place = 's3://city/b'\nkey_file = '/etc/b.key'".parse().unwrap());
+    let found = diagnosis(|facts| {
+        facts.status.latest_rehearsal = None;
+        facts.parts = Ok(vec![sample("bins", in_days(-1), Vec::new())]);
+        facts.plan = Ok(Some(file));
+    });
+    for remedy in
+        ["restore s3://city/b --key-file /etc/b.key --rehearse", "on kv1, which its `servers`", "-edge-portal"]
+    {
+        assert!(found.text().contains(remedy), "{}", found.text());
+    }
 }

@@ -12,6 +12,12 @@ use kvarter_records::parts::record_name;
 use crate::credential::{key_file, part_of, subject_of};
 use crate::plan::Right;
 
+/// Each follows the name of a part, here and in `kvarter doctor`.
+pub const RUNS_WITHOUT_TABLE: &str = "runs, but this copy of the file lacks it\n  take its table from a server; to \
+    remove the part, first copy this file to the servers, and reload";
+pub const RUNS_OTHERWISE: &str = "runs with other settings or another key than this copy of the file has\n  copy \
+    this one to the servers and reload, or take theirs if it is newer";
+
 /// What the file needs.
 pub(super) struct Wanted {
     /// The selected parts.
@@ -21,6 +27,7 @@ pub(super) struct Wanted {
     /// Whether the selection also has the parts that the file no longer has.
     pub(super) has_removed_parts: bool,
     pub(super) secrets: PathBuf,
+    pub(super) warnings: Vec<String>,
 }
 
 pub(super) struct WantedPart {
@@ -29,6 +36,7 @@ pub(super) struct WantedPart {
     pub(super) token: WantedToken,
     pub(super) rights: Vec<Right>,
     pub(super) twin: Device,
+    pub(super) settings_digest: String,
 }
 
 #[derive(PartialEq)]
@@ -48,6 +56,9 @@ pub(super) struct Enrolled {
     pub(super) bindings: Vec<RoleBinding>,
     /// The parts with a twin that is not marked as removed.
     pub(super) twins: BTreeSet<String>,
+    /// The parts that run or restart, each with the digest of its settings.
+    pub(super) running: BTreeMap<String, String>,
+    pub(super) kinds: Vec<String>,
 }
 
 /// One change. Each is safe to repeat.
@@ -129,11 +140,12 @@ fn is_admitted(part: &WantedPart, wanted: &Wanted, enrolled: &Enrolled) -> Resul
 /// Removes what no part needs. Tokens stay: without roles they allow nothing, and a part that returns derives the same
 /// token, which the cluster would refuse once it was revoked.
 pub(super) fn needless(wanted: &Wanted, enrolled: &Enrolled) -> Vec<EnrolStep> {
-    let is_removed = |name: &str| wanted.has_removed_parts && !wanted.sorts.contains_key(name);
+    let in_use = differences(wanted, enrolled);
+    let is_removed = |name: &str| wanted.lacks(name) && !in_use.contains_key(name);
     let mut steps = Vec::new();
     // Those in the nodes' settings cannot be revoked by a call.
     for binding in enrolled.bindings.iter().filter(|binding| !binding.configured) {
-        let Some(name) = part_of(&binding.subject) else { continue };
+        let Some(name) = part_of(&binding.subject).filter(|name| !in_use.contains_key(name)) else { continue };
         let right = Right::of(binding);
         let is_needless = match wanted.parts.iter().find(|part| part.name == name) {
             Some(part) => part.token == WantedToken::OfProfile || !part.rights.contains(&right),
@@ -146,6 +158,25 @@ pub(super) fn needless(wanted: &Wanted, enrolled: &Enrolled) -> Vec<EnrolStep> {
     let removed = enrolled.twins.iter().filter(|name| is_removed(name));
     steps.extend(removed.map(|name| EnrolStep::RetireTwin { part: name.clone() }));
     steps
+}
+
+/// The parts that do not run as the file says, each with a note. The file cannot tell which roles they need.
+pub(super) fn differences<'a>(wanted: &Wanted, enrolled: &'a Enrolled) -> BTreeMap<&'a str, String> {
+    let mut notes = BTreeMap::new();
+    for (name, digest) in &enrolled.running {
+        if wanted.lacks(name) {
+            notes.insert(name.as_str(), format!("{name} {RUNS_WITHOUT_TABLE}"));
+        } else if wanted.parts.iter().any(|part| part.name == *name && part.settings_digest != *digest) {
+            notes.insert(name.as_str(), format!("{name} {RUNS_OTHERWISE}"));
+        }
+    }
+    notes
+}
+
+impl Wanted {
+    fn lacks(&self, part: &str) -> bool {
+        self.has_removed_parts && !self.sorts.contains_key(part)
+    }
 }
 
 impl Enrolled {

@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use kvarter_kit::part::{Fault, Needs, Settings, Sort};
+use kvarter_kit::part::{Fault, Needs, Settings, Sort, did_you_mean};
 use toml::Value;
 
 use super::steps::{Wanted, WantedPart, WantedToken};
@@ -26,17 +26,32 @@ impl Wanted {
             sorts: outline.parts.iter().map(|table| (table.name.clone(), table.sort.table)).collect(),
             has_removed_parts: source.selection.only.is_empty(),
             secrets: cluster.secrets.clone(),
+            warnings: outline.doubts_of_servers(source),
         };
         if faults.is_empty() { Ok(wanted) } else { Err(faults) }
     }
 
-    /// Names the roles that clients which are made by hand need.
+    /// The cluster grants no role for a kind that is not among its `kinds`.
+    pub(super) fn check_kinds(&self, source: &PlanSource, kinds: &[String]) -> Result<(), Faults> {
+        let (outline, mut faults) = Outline::read(source);
+        for table in &outline.parts {
+            let rights = self.parts.iter().filter(|part| part.name == table.name).flat_map(|part| &part.rights);
+            for kind in rights.flat_map(|right| &right.scope.kinds).filter(|kind| !kinds.contains(kind)) {
+                let hint = did_you_mean(kind, kinds.iter().map(String::as_str));
+                faults.add(&table.path, &Fault::new("kind", format!("there is no kind `{kind}`; {hint}")));
+            }
+        }
+        if faults.is_empty() { Ok(()) } else { Err(faults) }
+    }
+
+    /// Names the roles that clients which are made by hand need, and has the warnings.
     pub(super) fn notes(&self) -> Vec<String> {
         let note = |part: &WantedPart| {
             let roles: Vec<String> = part.rights.iter().map(Right::to_string).collect();
             format!("{} has a `profile`, whose client needs these roles: {}", part.name, roles.join("; "))
         };
-        self.parts.iter().filter(|part| part.token == WantedToken::OfProfile).map(note).collect()
+        let with_profile = self.parts.iter().filter(|part| part.token == WantedToken::OfProfile);
+        with_profile.map(note).chain(self.warnings.iter().cloned()).collect()
     }
 }
 
@@ -52,9 +67,17 @@ fn wanted_part(table: &PartTable, cluster: &ClusterTable, state_dir: &Path, faul
         WantedToken::Derived(TokenDigest::of(&faults.take(CLUSTER, cluster.token(table))?).id())
     };
     // It never connects.
-    let part = PlannedPart::new(table, settings, needs, cluster.connection(String::new()));
+    let part = PlannedPart::new(table, Some(cluster), settings, needs, cluster.connection(String::new()));
     let twin = new_twin(&part);
-    Some(WantedPart { name: table.name.clone(), sort: table.sort.table, token, rights: part.rights(), twin })
+    let rights = part.rights();
+    Some(WantedPart {
+        name: table.name.clone(),
+        sort: table.sort.table,
+        token,
+        rights,
+        twin,
+        settings_digest: part.settings_digest,
+    })
 }
 
 /// If all that is wrong are files of the servers, such as a certificate, the part is read without them.
@@ -125,5 +148,20 @@ mod tests {
         town.write("[portal]\nlisen = '0.0.0.0:80'\ndir = '/srv/absent'");
         let faults = town.lines(&Wanted::read(&town.source).err().unwrap());
         assert_eq!(faults, ["edge.toml:5: portal: there is no key `lisen`; did you mean `listen`?"]);
+    }
+
+    #[test]
+    fn a_mistyped_server_gets_a_warning_and_a_mistyped_kind_is_a_fault_with_its_line() {
+        let town = Town::new();
+        town.write("[connect.bins]\nservers = 'kv4'");
+        let mut wanted = Wanted::read(&town.source).unwrap();
+        assert!(wanted.notes()[0].starts_with("warning: bins names the server kv4"));
+
+        town.write("[connect.bins]\nkind = 'pumps'");
+        wanted.parts[0].rights[0].scope.kinds = vec!["pumps".to_owned()];
+        let faults = town.lines(&wanted.check_kinds(&town.source, &["pump".to_owned()]).unwrap_err());
+        assert!(faults[0].starts_with("edge.toml:5: bins: there is no kind `pumps`"), "{faults:?}");
+        assert!(faults[0].contains("did you mean `pump`"), "{faults:?}");
+        wanted.check_kinds(&town.source, &["pumps".to_owned()]).unwrap();
     }
 }

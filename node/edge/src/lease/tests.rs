@@ -193,3 +193,13 @@ fn standbys_beyond_the_limit_are_not_listed_and_never_displace_the_holder() {
     assert_eq!(town.rows().len(), INSTANCES_MAX);
     assert_eq!(town.twin.servers(), "kv29");
 }
+
+#[test]
+fn the_twin_has_the_settings_of_the_holder_and_not_those_of_a_standby() {
+    let (mut town, mut holder, mut standby) = Town::with_pair();
+    holder.on_settings("new");
+    town.settle(&mut holder, Intent::Acquire, false);
+    standby.on_settings("old");
+    town.settle(&mut standby, Intent::Acquire, false);
+    assert_eq!(town.twin.settings_digest, "new");
+}

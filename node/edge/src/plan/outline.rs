@@ -211,6 +211,12 @@ impl ClusterTable {
         credential::token(&self.secrets, part.sort.table, &part.name).map_err(|error| Fault::new("secrets", error))
     }
 
+    /// Empty for a part without a derived token.
+    pub(crate) fn settings_digest(&self, part: &PartTable) -> String {
+        let token = if part.profile.is_some() { None } else { self.token(part).ok() };
+        token.map(|token| credential::settings_digest(&token, &part.keys)).unwrap_or_default()
+    }
+
     pub(crate) fn connection(&self, token: String) -> ConnectionArguments {
         ConnectionArguments::of_token(self.endpoints.clone(), self.ca.clone(), self.server_name.clone(), token)
     }

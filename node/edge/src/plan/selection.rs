@@ -6,6 +6,7 @@ use std::sync::Arc;
 use kvarter_kit::mail::host_name;
 use kvarter_kit::part::{Fault, Sort, did_you_mean};
 
+use super::PlanSource;
 use super::outline::{Outline, PartTable};
 
 /// Names are those of parts or of sorts.
@@ -51,8 +52,24 @@ impl Outline {
         self.hosts().chain(named).any(|named| is_same_server(named, server))
     }
 
+    /// A warning for each name in `servers` that may be mistyped.
+    pub(crate) fn doubts_of_servers(&self, source: &PlanSource) -> Vec<String> {
+        // In Kubernetes, the servers of the edge are never those of the nodes.
+        if source.nodes.is_some() {
+            return Vec::new();
+        }
+        let remedy = "correct it, unless `kvarter edge` runs on such a server without a node";
+        let mut doubts = Vec::new();
+        for PartTable { name, servers, .. } in &self.parts {
+            for server in servers.iter().filter(|server| self.may_be_mistyped(server)) {
+                doubts.push(format!("warning: {name} names the server {server}, which is no endpoint: {remedy}"));
+            }
+        }
+        doubts
+    }
+
     /// Whether `server` is none of the endpoints. It may still be a further machine, and addresses tell no names.
-    pub(crate) fn may_be_mistyped(&self, server: &str) -> bool {
+    fn may_be_mistyped(&self, server: &str) -> bool {
         let is_other_name = |host: &str| host.starts_with(char::is_alphabetic) && !is_same_server(host, server);
         self.cluster.is_some() && self.hosts().all(is_other_name)
     }

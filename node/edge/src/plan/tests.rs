@@ -202,3 +202,18 @@ fn a_right_includes_the_same_role_in_a_narrower_scope() {
     assert!(!right("reader", &[]).includes(&needed));
     assert_eq!(needed.to_string(), "gateway --district street");
 }
+
+#[test]
+fn the_digest_of_settings_follows_the_table_and_the_key_but_not_the_machine() {
+    let digest = |town: &Town, parts: &str| town.plan(parts).parts[0].settings_digest.clone();
+    let file = "[portal]\n[mail_server]\nfrom = 'a'\nserver = 'b'";
+    let mut town = Town::new();
+    let first = digest(&town, file);
+    assert_ne!(digest(&town, &file.replace("'a'", "'c'")), first);
+    assert_ne!(digest(&Town::new(), file), first);
+
+    town.source.selection.server = Some("pod-0".to_owned());
+    town.source.state_dir = town.dir.path().join("other");
+    town.source.nodes = Some(OtherNodes { endpoints: vec!["pod:7400".to_owned()], ca: town.dir.path().join("ca.pem") });
+    assert_eq!(digest(&town, "[mail_server]\nserver = 'b'\nfrom = 'a'\n[portal]"), first);
+}

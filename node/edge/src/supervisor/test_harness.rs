@@ -49,5 +49,6 @@ pub(crate) fn planned(
         connection: connection.clone(),
         servers: Vec::new(),
         fingerprint: 0,
+        settings_digest: String::new(),
     }
 }

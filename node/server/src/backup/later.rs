@@ -18,6 +18,11 @@ const LISTED_MAX: usize = 16;
 /// An erasure is listed before the shards have done it. This is more than that takes, with the error of the clocks.
 const ERASURE_MAX_US: i64 = 10 * 60 * 1_000_000;
 
+const ADMIN_LOST: &str = "warning: no admin remains in the stored roles. Unless the nodes' settings have one, add \
+    `access.grants = [\"admin=client:NAME\"]` for a client with a certificate";
+/// As in a town that `kvarter setup` has made.
+const ADMIN_IN_SETTINGS: &str = "as before, the admins are those in the nodes' setting `access.grants`";
+
 pub(crate) type Documents = BTreeMap<String, Bytes>;
 
 /// The meta group's documents in another backup of the same town.
@@ -67,11 +72,8 @@ pub(super) fn carry_over(
     let latest_us =
         earlier.into_iter().chain(later).map(|backup| backup.began_us).chain(until_us).max().unwrap_or_default();
     if !policy.may_have_admin(&before, latest_us) {
-        sentences.push(
-            "warning: no admin remains in the stored roles. Unless the nodes' settings have one, add \
-             `access.grants = [\"admin=client:NAME\"]` for a client with a certificate"
-                .to_owned(),
-        );
+        let had_admin = before.may_have_admin(&before, 0);
+        sentences.push(if had_admin { ADMIN_LOST } else { ADMIN_IN_SETTINGS }.to_owned());
     }
     if policy != before {
         documents.insert(access::DOCUMENT.to_owned(), policy.encode_to_vec().into());
@@ -195,5 +197,12 @@ mod tests {
         let [.., more, warning] = &sentences[..] else { panic!("{sentences:?}") };
         assert!(more.starts_with("and 14 more") && warning.contains("access.grants"), "{sentences:?}");
         assert_eq!(read_policy(&restored).unwrap(), Policy::default());
+    }
+
+    #[test]
+    fn a_town_whose_admin_was_always_in_its_settings_gets_no_warning() {
+        let part = Binding { subject: "client:edge-bins".to_owned(), role: "part".to_owned(), ..Binding::default() };
+        let mut restored = documents(&Policy { bindings: vec![part], ..Policy::default() }, &[], None);
+        assert_eq!(carry_over(&mut restored, None, None, &[]).unwrap(), [ADMIN_IN_SETTINGS]);
     }
 }

@@ -150,7 +150,11 @@ async fn change_the_file(town: &Town, server: &Server, lasting: &str, lamps: &st
 }
 
 async fn prune_lamps(town: &Town) {
-    let needless = town.enrol("--yes").await["needless"].clone();
+    let has_stopped = async || {
+        let needless = town.enrol("--yes").await["needless"].clone();
+        (needless != json!([])).then_some(needless)
+    };
+    let needless = town.fleet.eventually("`lamps` has stopped, and is needless", has_stopped).await;
     let steps: Vec<&str> = needless.as_array().unwrap().iter().filter_map(Json::as_str).collect();
     assert!(steps.iter().all(|step| step.contains("-lamps")), "{steps:?}");
     assert!(steps.iter().any(|step| step.contains("client:edge-lamps the role gateway")), "{steps:?}");

@@ -9,7 +9,14 @@ const DAY: Duration = Duration::from_secs(24 * 3_600);
 
 fn connector(name: &str, token: WantedToken, districts: &[&str]) -> WantedPart {
     let rights = vec![right("gateway", districts)];
-    WantedPart { name: name.to_owned(), sort: "connect", token, rights, twin: Device::default() }
+    WantedPart {
+        name: name.to_owned(),
+        sort: "connect",
+        token,
+        rights,
+        twin: Device::default(),
+        settings_digest: "new".to_owned(),
+    }
 }
 
 fn derived(id: &str) -> WantedToken {
@@ -18,7 +25,7 @@ fn derived(id: &str) -> WantedToken {
 
 fn file_of(parts: Vec<WantedPart>) -> Wanted {
     let sorts = parts.iter().map(|part| (part.name.clone(), part.sort)).collect();
-    Wanted { parts, sorts, has_removed_parts: true, secrets: "secrets".into() }
+    Wanted { parts, sorts, has_removed_parts: true, secrets: "secrets".into(), warnings: Vec::new() }
 }
 
 /// A file with the part `bins`, whose token has the id `token`.
@@ -37,6 +44,7 @@ fn enrolled() -> Enrolled {
         credentials: vec![Credential { id: "first".to_owned(), subject, state, ..Credential::default() }],
         bindings: vec![binding, of_another],
         twins: ["bins".to_owned()].into(),
+        ..Enrolled::default()
     }
 }
 
@@ -128,4 +136,15 @@ fn a_part_with_a_profile_gets_only_its_twin() {
     let wanted = file_of(vec![connector("bins", WantedToken::OfProfile, &["street"])]);
     assert_eq!(changes(&wanted, &Enrolled::default()), ["create the twin city/part-bins"]);
     assert_eq!(removals(&wanted, &enrolled()), ["revoke from client:edge-bins the role gateway --district street"]);
+}
+
+#[test]
+fn a_part_that_runs_keeps_its_roles_until_it_runs_as_the_file_says() {
+    let running = |digest: &str| Enrolled { running: [("bins".to_owned(), digest.to_owned())].into(), ..enrolled() };
+    let old = running("old");
+    for (wanted, note) in [(file_of(Vec::new()), RUNS_WITHOUT_TABLE), (bins("first", &["quay"]), RUNS_OTHERWISE)] {
+        assert!(removals(&wanted, &old).is_empty());
+        assert_eq!(differences(&wanted, &old)["bins"], format!("bins {note}"));
+    }
+    assert_eq!(removals(&bins("first", &["quay"]), &running("new")).len(), 1);
 }
