@@ -208,9 +208,9 @@ texts:
   no_notifier:
     en: 'no notifier runs for it; start one, or: kvarter twin retire {record:word}'
   part_down:
-    en: 'runs nowhere: start `kvarter edge` on a server; if the part is no longer in edge.toml, run `kvarter edge enrol --prune`'
+    en: 'start `kvarter edge` on one of its `servers`, or on any if it names none; if the part is no longer in edge.toml, run `kvarter edge enrol --prune`'
   part_failing:
-    en: 'keeps failing, so run `kvarter edge check` on its server: {cause:detail}'
+    en: 'run `kvarter edge check` on its server: {cause:detail}'
   wrong_answer:
     en: its answer has the wrong type
   records_nearly_full:

@@ -82,7 +82,8 @@ impl ApiError {
 
     /// No response arrived in time.
     pub(crate) fn silent(address: &str, waited: Duration) -> Self {
-        Self::Unknown { reason: None, message: format!("{address} did not answer within {waited:?}") }
+        let message = format!("{address} did not answer within {:.1} s", waited.as_secs_f64());
+        Self::Unknown { reason: None, message }
     }
 
     /// The node at `address` violated the protocol.

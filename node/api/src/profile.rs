@@ -56,7 +56,7 @@ pub enum ProfileError {
     Token { file: PathBuf },
     #[error("you are logged out, since there is no {}: log in again with `kvarter login`", file.display())]
     LoggedOut { file: PathBuf },
-    #[error("no node answers at {endpoints}: is the cluster running? `kvarter dev` starts one on this machine")]
+    #[error("no node answers at {endpoints}: is the cluster running?")]
     Unanswered { endpoints: String, source: ConnectError },
 }
 

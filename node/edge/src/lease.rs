@@ -296,6 +296,10 @@ impl Lease {
         if status.is_none() {
             return !self.has_left();
         }
+        // A part with a holder loses its old rows at the next renewal.
+        if self.is_everywhere && self.roster.has_old_row(now) {
+            return true;
+        }
         let is_standby = status == Some(STANDBY);
         let wants_lease = !is_standby && !self.is_everywhere;
         let interval = if wants_lease { RENEWAL_INTERVAL } else { REFRESH_INTERVAL };

@@ -2,6 +2,7 @@
 
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, PatchDesiredRequest, Twin};
+use kvarter_conventions::name_part;
 use kvarter_kit::time::now;
 use kvarter_records::kinds::part::Status;
 use kvarter_records::kinds::{self, part};
@@ -31,8 +32,11 @@ pub fn new_twin(planned: &PlannedPart) -> Device {
     let name = &planned.settings.name;
     let content =
         [set(part::STATUS, Status::Waiting), set(part::SORT, planned.sort.table), set_time(part::RENEWED_AT, now())];
-    let labels = [(parts::LABEL.to_owned(), name.clone())].into();
-    Device { labels, ..new_record::<kinds::Part>(&twin_name(name), content) }
+    let alias = planned.settings.table.get("name").and_then(toml::Value::as_str);
+    let alias = alias.map(|alias| (parts::ALIAS_LABEL.to_owned(), name_part(alias)));
+    let labels = std::iter::once((parts::LABEL.to_owned(), name.clone())).chain(alias).collect();
+    // Alarms name their source by its title.
+    Device { labels, title: Some(name.clone()), ..new_record::<kinds::Part>(&twin_name(name), content) }
 }
 
 /// The attributes of the kind `part` that keepers change. Times are seconds since 1970, and only for people.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use kvarter_api::{Client, ClientConfig, Profile, TlsIdentity};
+use kvarter_api::{Client, ClientConfig, Profile, ProfileError, TlsIdentity};
 use tokio::time::sleep;
 
 /// Pause between two looks for a renewed certificate.
@@ -69,10 +69,19 @@ impl ConnectionArguments {
 
     pub async fn connect(&self) -> anyhow::Result<Client> {
         if self.token.is_none() {
-            return Ok(Profile::load(&self.profile)?.at(&self.endpoints).connect().await?);
+            let connected = Profile::load(&self.profile)?.at(&self.endpoints).connect().await;
+            return connected.map_err(|error| self.with_advice(error));
         }
         let config = self.config()?;
         Client::connect(config).await.with_context(|| format!("no connection to {}", self.endpoints.join(", ")))
+    }
+
+    /// Suggests `kvarter dev` only to a caller of the development cluster.
+    fn with_advice(&self, error: ProfileError) -> anyhow::Error {
+        let is_default = self.endpoints.is_empty() && self.profile.ends_with(Profile::DEFAULT_FILE);
+        let needs_dev = is_default && matches!(error, ProfileError::Unanswered { .. });
+        let error = anyhow::Error::from(error);
+        if needs_dev { error.context("start `kvarter dev` in this directory, or choose a --profile") } else { error }
     }
 
     /// Connects a client whose streams wait for up to `outage_max` while no node can be reached.
@@ -127,6 +136,20 @@ mod tests {
         std::fs::remove_file(dir.path().join("key")).unwrap();
         write("ca", "new");
         assert!(connection.renewed(&used).is_none(), "it is not complete yet");
+    }
+
+    #[test]
+    fn only_the_default_profile_suggests_a_development_cluster() {
+        let suggests = |profile: &str, endpoints: Vec<String>| {
+            let source = kvarter_api::ConnectError::NoEndpoints;
+            let connection = ConnectionArguments { endpoints, profile: profile.into(), token: None };
+            let error = connection.with_advice(ProfileError::Unanswered { endpoints: String::new(), source });
+            assert!(error.is::<ProfileError>());
+            format!("{error:#}").contains("kvarter dev")
+        };
+        assert!(suggests(Profile::DEFAULT_FILE, Vec::new()));
+        assert!(!suggests(Profile::DEFAULT_FILE, vec!["kv1:7400".to_owned()]));
+        assert!(!suggests("city/client.toml", Vec::new()));
     }
 
     #[test]

@@ -13,6 +13,8 @@ use crate::kinds::{Part, part};
 
 /// The label that has a part's name. A part's role is limited to it.
 pub const LABEL: &str = "part";
+/// The label that has a connector's `name`, if its table sets one.
+pub const ALIAS_LABEL: &str = "alias";
 
 /// These change every few seconds for as long as a part runs, so history and the archive leave them out.
 pub const RENEWED: [AttributeKey; 3] = [part::RENEWED_AT.key, part::RENEWALS.key, part::INSTANCES.key];
@@ -54,6 +56,13 @@ impl Record<'_, Part> {
     /// Its name in `edge.toml`.
     pub fn part_name(&self) -> &str {
         self.label(LABEL)
+    }
+
+    /// The label `connector` of the twins that its connector keeps; `None` for other sorts.
+    pub fn connector_name(&self) -> Option<&str> {
+        let alias = self.label(ALIAS_LABEL);
+        let name = if alias.is_empty() { self.part_name() } else { alias };
+        (self.text(part::SORT) == "connect").then_some(name)
     }
 
     /// False for a part that was removed, and for a twin of a kind `part` that a town has defined itself.

@@ -27,7 +27,7 @@ pub(super) fn edge_file(town: &Town) -> String {
 pub(super) fn readme(town: &Town, has_own_texts: bool) -> String {
     let servers: Vec<String> = town.servers.iter().map(|(name, host)| format!("{name} ({host})")).collect();
     let update = for_each_server(town, |_name, host| {
-        format!("scp -r edge {} && ssh root@{host} systemctl reload kvarter-edge", destination(host))
+        format!("scp -r edge {} && ssh root@{host} \"$reload\" || echo 'FAILED on {host}'", destination(host))
     });
     let (name, host) = &town.servers[0];
     let variables = if town.has_backups_in_directory() { "" } else { "set -a; . /etc/kvarter/edge/secrets/edge.env; " };

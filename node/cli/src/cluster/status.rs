@@ -7,7 +7,7 @@ use kvarter_conventions::short;
 use kvarter_kit::time::now;
 use serde_json::{Value as Json, json};
 
-use super::parts::{self, PartRecord};
+use super::parts::{self, ShownPart};
 use super::trouble::troubles;
 use crate::json::{fields, time};
 use crate::role::OPEN_TO_CERTIFICATES;
@@ -20,7 +20,7 @@ pub(super) fn is_healthy(status: &ClusterStatus) -> bool {
     status.nodes.iter().all(|node| node.reachable) && status.shards.iter().all(|shard| shard.leader.is_some())
 }
 
-pub(crate) fn status_text(status: &ClusterStatus, parts: &[PartRecord]) -> String {
+pub(crate) fn status_text(status: &ClusterStatus, parts: &[ShownPart]) -> String {
     // As everywhere else, the meta group does not count as a shard.
     let city_shards = || status.shards.iter().filter(|shard| shard.shard != 0);
     let led = city_shards().filter(|shard| shard.leader.is_some()).count();
@@ -54,7 +54,7 @@ pub(crate) fn status_text(status: &ClusterStatus, parts: &[PartRecord]) -> Strin
     }
     let mut paragraphs = vec![summary];
     paragraphs.extend(troubles);
-    paragraphs.extend(parts.iter().filter_map(|part| parts::trouble(part, now())));
+    paragraphs.extend(parts.iter().filter_map(|part| part.trouble(now())));
     paragraphs.extend([nodes.to_string(), shards.to_string()]);
     if !parts.is_empty() {
         let zone = TimeZone::get(&status.time_zone).unwrap_or(TimeZone::UTC);
@@ -115,7 +115,7 @@ pub(super) fn shard_name(shard: u32) -> String {
 }
 
 /// `parts` are `None` if they could not be read.
-pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[PartRecord]>) -> Json {
+pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[ShownPart]>) -> Json {
     let parts = parts.map(|all| all.iter().map(|part| parts::json(part, now())).collect::<Vec<_>>());
     let nodes = status.nodes.iter().map(|node| {
         fields!(node: id, name, zone, api_address, peer_address, reachable, drained, complaints, replicas, shards_led;

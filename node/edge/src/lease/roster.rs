@@ -10,10 +10,8 @@ use crate::twin::{FAILING, INSTANCES_MAX, Instance, RUNNING, SERVER_BYTES_MAX, S
 
 /// Between two writes of a process that has nothing else to write.
 pub(super) const REFRESH_INTERVAL: Duration = Duration::from_secs(20);
-/// A standby with an older row has missed a refresh, so no holder yields to it.
-const STANDBY_AGE_MAX: Duration = Duration::from_secs(30);
-/// Older rows are dropped.
-const ROW_AGE_MAX: Duration = Duration::from_secs(90);
+/// An older row has missed a refresh. It is dropped, and no holder yields to its standby.
+const ROW_AGE_MAX: Duration = Duration::from_secs(30);
 
 pub(super) struct Roster {
     /// That of this process.
@@ -43,7 +41,12 @@ impl Roster {
     }
 
     pub(super) fn has_standby(&self, now: Instant) -> bool {
-        self.rows.iter().any(|(row, seen_at)| row.status == STANDBY && now < *seen_at + STANDBY_AGE_MAX)
+        self.rows.iter().any(|(row, seen_at)| row.status == STANDBY && now < *seen_at + ROW_AGE_MAX)
+    }
+
+    /// Whether another server has missed a refresh.
+    pub(super) fn has_old_row(&self, now: Instant) -> bool {
+        self.rows.iter().any(|(row, seen_at)| row.server != self.server && now >= *seen_at + ROW_AGE_MAX)
     }
 
     pub(super) fn own_row(&self, status: &str, wall_s: i64) -> Instance {

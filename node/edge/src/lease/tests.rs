@@ -176,9 +176,10 @@ fn a_part_that_runs_everywhere_has_a_row_for_each_server_that_is_seen() {
     town.settle(&mut lost, Intent::Keep, true);
     assert_eq!(town.rows(), ["kv1 failing", "kv2 running"]);
     assert_eq!((town.twin.status, town.twin.holder.as_str()), (Some(Status::Failing), ""));
-    town.pass(100, &mut [&mut other]);
+    town.pass(34, &mut [&mut other]);
     assert_eq!(town.rows(), ["kv2 running"]);
-    assert_eq!((town.twin.status, town.twin.renewed_s), (Some(Status::Running), town.wall_s));
+    assert_eq!(town.twin.status, Some(Status::Running));
+    assert!(town.wall_s - town.twin.renewed_s <= 4);
     assert!(lost.may_write(town.now));
     town.settle(&mut other, Intent::Leave, false);
     assert_eq!((town.twin.status, town.twin.instances.len()), (Some(Status::Waiting), 0));

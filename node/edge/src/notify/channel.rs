@@ -99,6 +99,10 @@ impl<'a> Channel<'a> {
                     self.outcome.send_replace(Outcome::Failed(error));
                 }
                 sleep(pause + jitter()).await;
+                // This server may have been cut off, and be back. The next poll shows whether the outage still lasts.
+                if views.borrow_and_update().outage.is_some() {
+                    views.changed().await?;
+                }
                 backoff = (backoff * 2).min(PAUSE_MAX);
             }
         }
@@ -122,7 +126,14 @@ impl<'a> Channel<'a> {
                     .send_replace(delivered.map_or(Outcome::Unknown, |it| Outcome::Delivered(it.digest.clone())));
                 return Ok(());
             };
-            match self.send(&notice).await {
+            let sent = tokio::select! {
+                sent = self.send(&notice) => sent,
+                () = end_of_outage(views.clone()), if notice.raised_outage().is_some() => {
+                    self.ledger.withdraw_outage(&notice);
+                    continue;
+                }
+            };
+            match sent {
                 Err(error) if is_too_large(&error) && notice.changes.len() > 1 => {
                     self.changes_max = notice.changes.len() / 2;
                     self.ledger.pending = None;
@@ -146,6 +157,11 @@ impl<'a> Channel<'a> {
         let tracks_alarms = format.is_some_and(Format::tracks_alarms);
         let glossary = self.glossary.borrow();
         let wording = self.receiver.wording(&glossary);
+        if view.outage.is_none()
+            && let Some(pending) = self.ledger.pending.clone()
+        {
+            self.ledger.withdraw_outage(&pending);
+        }
         if *role == Role::Holder && self.ledger.pending.is_some() {
             // Earlier releases stored it without its text.
             self.ledger.pending = self.ledger.pending.take().map(|notice| wording.complete(notice));
@@ -235,6 +251,11 @@ impl<'a> Channel<'a> {
         }
         Ok(())
     }
+}
+
+async fn end_of_outage(mut views: watch::Receiver<View>) {
+    // Without a watcher, the notifier ends anyway.
+    drop(views.wait_for(|view| view.outage.is_none()).await);
 }
 
 fn is_too_large(error: &anyhow::Error) -> bool {

@@ -66,6 +66,14 @@ impl Ledger {
         }
     }
 
+    /// Gives up `notice` if it raises an outage, which is over. It was perhaps delivered, so the end is still to be sent.
+    pub(super) fn withdraw_outage(&mut self, notice: &Notice) {
+        if let Some(raised) = notice.raised_outage() {
+            self.confirm(raised);
+            self.pending = None;
+        }
+    }
+
     /// Records that the receiver has got the change.
     pub(super) fn confirm(&mut self, change: &Change) {
         let alarm = &change.alarm;

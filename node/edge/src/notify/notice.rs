@@ -55,6 +55,11 @@ impl Notice {
         let id = format!("{:016x}", xxh3_64(identities.as_bytes()));
         Self { id, changes, subject: String::new(), text: String::new() }
     }
+
+    /// The change that reports the beginning of an outage of the cluster.
+    pub(super) fn raised_outage(&self) -> Option<&Change> {
+        self.changes.iter().find(|change| change.event == Event::Raised && change.alarm.name == Alarm::OUTAGE)
+    }
 }
 
 /// RFC 3339, for the programs that receive it.

@@ -170,6 +170,10 @@ impl<'a> Watcher<'a> {
     ) -> std::io::Result<()> {
         let snapshot = match alarms(client).await {
             Ok(alarms) => Snapshot::new(alarms, orders),
+            // Whether it was applied says nothing about a read.
+            Err(ApiError::NotApplied { message, .. } | ApiError::Unknown { message, .. }) => {
+                return self.on_failure(&message);
+            }
             Err(error) => return self.on_failure(&error.to_string()),
         };
         self.answered = Instant::now();

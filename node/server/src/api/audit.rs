@@ -105,7 +105,8 @@ fn subject(typed: &str, policy: &Policy) -> Result<String, Status> {
 }
 
 fn to_public(entry: Entry) -> AuditEntry {
-    let Entry { time_us, node, subject, credential, address, method, objects, summary, outcome, reason, count } = entry;
+    let Entry { time_us, node, subject, credential, address, method, objects, summary, outcome, reason, count, .. } =
+        entry;
     let outcome = match outcome {
         Outcome::Done => AuditOutcome::Done,
         Outcome::Refused => AuditOutcome::Refused,

@@ -36,11 +36,23 @@ pub(super) struct Attempts {
 struct Tally {
     different: usize,
     denials: u64,
+    /// At most [`ALARM_DENIALS_MIN`].
+    unknown_tokens: BTreeSet<u64>,
+}
+
+impl Tally {
+    /// An unknown token counts once: a client that waits for its enrolment repeats one, and guessing takes many.
+    fn count_denial(&mut self, unknown_token: Option<u64>) {
+        if self.denials < ALARM_DENIALS_MIN && unknown_token.is_none_or(|token| self.unknown_tokens.insert(token)) {
+            self.denials += 1;
+        }
+    }
 }
 
 impl Attempts {
     /// Counts `attempt`, which has no time yet. Returns it if it is to be written now.
     pub(super) fn add(&mut self, mut attempt: Entry) -> Option<Entry> {
+        let unknown_token = attempt.unknown_token.take();
         if attempt.objects.len() > OBJECTS_MAX {
             let more = attempt.objects.drain(OBJECTS_MAX..).len();
             attempt.summary = format!("(and {more} more objects) {}", attempt.summary);
@@ -48,7 +60,9 @@ impl Attempts {
         let caller = if attempt.subject.is_empty() { &attempt.address } else { &attempt.subject };
         let has_room = self.callers.contains_key(caller) || self.callers.len() < CALLERS_MAX;
         let tally = self.callers.entry(if has_room { caller.clone() } else { OTHERS.to_owned() }).or_default();
-        tally.denials += u64::from(attempt.outcome == Outcome::Denied);
+        if attempt.outcome == Outcome::Denied {
+            tally.count_denial(unknown_token);
+        }
         if let Some(count) = self.counts.get_mut(&attempt) {
             *count += 1;
             return None;

@@ -25,6 +25,9 @@ pub(crate) struct Entry {
     /// Absent: one call.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) count: Option<u64>,
+    /// Tells apart the tokens that the cluster does not know. It is never written.
+    #[serde(skip)]
+    pub(crate) unknown_token: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

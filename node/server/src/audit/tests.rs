@@ -144,6 +144,18 @@ fn a_flood_of_denials_is_counted_in_few_entries_and_hides_no_other_caller() {
 }
 
 #[test]
+fn repeats_of_an_unknown_token_are_recorded_but_only_many_different_ones_are_a_complaint() {
+    let harness = Harness::new();
+    let log = harness.open("node", CONFIG);
+    let deny = |token: u64| log.record(Entry { unknown_token: Some(token), ..denial("", "") });
+    (0..100).for_each(|_| deny(0));
+    assert_eq!(log.complaints(), [""; 0]);
+    assert_eq!(all(&log).entries.iter().map(|entry| entry.count.unwrap_or(1)).sum::<u64>(), 100);
+    (1..ALARM_DENIALS_MIN).for_each(deny);
+    assert_eq!(log.complaints().len(), 1);
+}
+
+#[test]
 fn many_denials_are_a_complaint_that_ends_by_itself() {
     let harness = Harness::new();
     let log = harness.open("node", CONFIG);

@@ -99,6 +99,18 @@ async fn a_standby_reports_an_outage_and_its_end() {
 }
 
 #[tokio::test]
+async fn an_outage_that_could_not_be_reported_in_time_is_sent_only_as_ended() {
+    for role in [Role::Holder, Role::Standby { delivered: String::new() }] {
+        let setup = Setup::new("kvarter", &["503 Busy"]).await;
+        let mut channel = setup.channel();
+        setup.view.send_modify(|view| view.outage = Some(alarm(Alarm::OUTAGE)));
+        channel.catch_up(&setup.view.subscribe()).await.unwrap_err();
+        setup.poll(&mut channel, &[], role).await.unwrap();
+        assert_eq!(setup.received()[1..], ["cleared cluster_unreachable"]);
+    }
+}
+
+#[tokio::test]
 async fn a_ledger_that_cannot_be_written_is_a_failure_but_stops_and_repeats_nothing() {
     let setup = Setup::new("kvarter", &[]).await;
     let mut channel = setup.channel();

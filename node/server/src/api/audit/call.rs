@@ -12,6 +12,8 @@ use axum::body::{Body, to_bytes};
 use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
+use http::HeaderValue;
+use http::header::AUTHORIZATION;
 use http_body_util::BodyExt as _;
 use kvarter_access::{Identity, Policy};
 use kvarter_actors::Catalog;
@@ -19,6 +21,7 @@ use kvarter_api::REQUEST_BYTES_MAX;
 use parking_lot::Mutex;
 use prost_reflect::{DescriptorPool, DynamicMessage, MethodDescriptor};
 use prost_types::method_options::IdempotencyLevel;
+use ring::digest::{SHA256, digest};
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tonic::{Code, Status};
@@ -68,6 +71,7 @@ pub(crate) struct AuditedCall {
     auditor: Arc<Auditor>,
     method: Option<&'static MethodDescriptor>,
     address: Option<IpAddr>,
+    authorization: Option<HeaderValue>,
     /// Subject and credential.
     caller: OnceLock<(String, String)>,
     /// As far as it has arrived. Empty for a stream of requests.
@@ -102,6 +106,7 @@ impl AuditedCall {
             auditor: Arc::clone(auditor),
             method,
             address: address(request),
+            authorization: request.headers().get(AUTHORIZATION).cloned(),
             caller: OnceLock::new(),
             request: Mutex::default(),
             is_handled: AtomicBool::new(false),
@@ -116,6 +121,7 @@ impl AuditedCall {
             auditor: Arc::clone(auditor),
             method: METHODS.get(path),
             address: None,
+            authorization: None,
             caller: OnceLock::new(),
             request: Mutex::new([&[0][..], &length[..], message].concat()),
             is_handled: AtomicBool::new(true),
@@ -189,11 +195,21 @@ impl AuditedCall {
         let (subject, credential) = self.caller.get().cloned().unwrap_or_default();
         let address = self.address.map(|address| address.to_string()).unwrap_or_default();
         let method = self.method.map_or(UNKNOWN_METHOD, MethodDescriptor::name).to_owned();
-        let entry = Entry { subject, credential, address, method, outcome, reason, ..Entry::default() };
+        let unknown_token = self.unknown_token();
+        let entry = Entry { subject, credential, address, method, outcome, reason, unknown_token, ..Entry::default() };
         let Some(request) = self.message() else { return entry };
         let catalog = Arc::clone(&self.auditor.catalog.borrow());
         let (objects, summary) = Summary::of(&request, &catalog, [policy, &self.auditor.access.policy()]);
         Entry { objects, summary, ..entry }
+    }
+
+    /// A digest of the token, if that has identified nobody.
+    fn unknown_token(&self) -> Option<u64> {
+        if self.caller.get().is_some() {
+            return None;
+        }
+        let hashed = digest(&SHA256, self.authorization.as_ref()?.as_bytes());
+        hashed.as_ref().first_chunk().copied().map(u64::from_be_bytes)
     }
 
     /// The first message, which is the one that the handler gets.
