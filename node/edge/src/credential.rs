@@ -16,7 +16,7 @@ use ring::hmac;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
 /// The part NAME calls the cluster as `client:edge-NAME`.
-pub const CLIENT_PREFIX: &str = "edge-";
+const CLIENT_PREFIX: &str = "edge-";
 
 /// That of all tokens; it lets scanners for leaked secrets recognise one.
 const TOKEN_PREFIX: &str = "kvt_";
@@ -24,7 +24,7 @@ const KEY_BYTES_MIN: usize = 32;
 /// Bytes of a digest that are the id of its credential; see `access.proto`.
 const ID_BYTES: usize = 10;
 
-pub fn subject_of(part: &str) -> String {
+pub(crate) fn subject_of(part: &str) -> String {
     format!("client:{CLIENT_PREFIX}{part}")
 }
 

@@ -17,6 +17,7 @@ use kvarter_conventions::{duration_text, jittered};
 use kvarter_kit::failure::explained;
 use kvarter_kit::time::now;
 use kvarter_kit::{ConnectionArguments, log, random};
+use kvarter_records::parts::ALIAS_LABEL;
 use kvarter_records::{Kind as _, Record, kinds};
 use tokio::time::{Instant, sleep};
 
@@ -66,7 +67,7 @@ impl Enrolment {
         let applied = match step {
             EnrolStep::CreateKey { sort, .. } => self.create_key(sort),
             EnrolStep::Grant { part, right } => self.grant(part, right).await,
-            EnrolStep::CreateTwin { twin, .. } => self.register(twin).await,
+            EnrolStep::CreateTwin { twin, .. } | EnrolStep::LabelTwin { twin, .. } => self.register(twin).await,
             EnrolStep::AddToken { part, sort, replaces_after } => self.add_token(part, sort, *replaces_after).await,
             EnrolStep::Revoke { part, right } => self.revoke(part, right).await,
             EnrolStep::RetireTwin { part } => self.retire(part).await,
@@ -149,7 +150,7 @@ async fn read_enrolled(client: &Client) -> anyhow::Result<Enrolled> {
     let mut enrolled = Enrolled { credentials, bindings, kinds, ..Enrolled::default() };
     for part in twins.iter().map(Record::<kinds::Part>::of).filter(|part| part.is_enrolled()) {
         let name = part.part_name();
-        enrolled.twins.insert(name.to_owned());
+        enrolled.twins.insert(name.to_owned(), part.label(ALIAS_LABEL).to_owned());
         enrolled.running.extend(part.running_digest(now()).map(|digest| (name.to_owned(), digest.to_owned())));
     }
     Ok(enrolled)

@@ -17,6 +17,6 @@ pub mod record;
 mod serve;
 pub mod supervisor;
 mod town;
-pub mod twin;
+mod twin;
 
 pub use serve::serve;

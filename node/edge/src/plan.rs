@@ -21,7 +21,7 @@ use kvarter_kit::part::{Fault, Grant, Needs, Settings, Sort};
 use kvarter_records::parts;
 
 pub use self::faults::{Faults, FileFault};
-pub(crate) use self::outline::{CLUSTER, ClusterTable, Outline, PartTable};
+pub(crate) use self::outline::{CLUSTER, ClusterTable, MAPPING, Outline, PartTable};
 pub use self::right::Right;
 pub use self::selection::{Selection, host_server};
 use crate::credential;
@@ -65,7 +65,7 @@ pub struct PlannedPart {
     pub servers: Vec<String>,
     /// Changes when the part must restart: with its table, its credential and its files.
     pub fingerprint: u64,
-    /// Of its table with what that inherits. All machines with the same table and key have the same.
+    /// Of its table with what that inherits, and of its mapping. It is the same on all machines with these and its key.
     pub settings_digest: String,
 }
 
@@ -147,7 +147,7 @@ impl PlannedPart {
     }
 
     /// All roles that it needs, with that for its own twin.
-    pub fn grants(&self) -> Vec<Grant> {
+    fn grants(&self) -> Vec<Grant> {
         let labels = [(parts::LABEL.to_owned(), self.settings.name.clone())].into();
         let own_twin = Grant { role: PART_ROLE, scope: AccessScope { labels, ..AccessScope::default() } };
         self.needs.grants.iter().cloned().chain([own_twin]).collect()
@@ -156,11 +156,6 @@ impl PlannedPart {
     /// The same, to compare them with bindings.
     pub fn rights(&self) -> Vec<Right> {
         self.grants().into_iter().map(|grant| Right::new(grant.role, grant.scope)).collect()
-    }
-
-    /// Its name in the cluster, unless it has a `profile`.
-    pub fn subject(&self) -> String {
-        credential::subject_of(&self.settings.name)
     }
 }
 

@@ -23,12 +23,12 @@ pub(crate) const SERVER_BYTES_MAX: usize = 63;
 pub(crate) const FAILURE_BYTES_MAX: usize = 600;
 
 /// The full name of the twin of `part`.
-pub fn twin_name(part: &str) -> String {
+pub(crate) fn twin_name(part: &str) -> String {
     DeviceName::in_full(&parts::record_name(part))
 }
 
 /// The twin of a part that has not run yet. It has no `holder`, so registering it again frees no lease.
-pub fn new_twin(planned: &PlannedPart) -> Device {
+pub(crate) fn new_twin(planned: &PlannedPart) -> Device {
     let name = &planned.settings.name;
     let content =
         [set(part::STATUS, Status::Waiting), set(part::SORT, planned.sort.table), set_time(part::RENEWED_AT, now())];

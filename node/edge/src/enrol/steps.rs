@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use kvarter_api::v1::{Credential, CredentialState, Device, RoleBinding};
 use kvarter_conventions::duration_text;
-use kvarter_records::parts::record_name;
+use kvarter_records::parts::{ALIAS_LABEL, record_name};
 
 use crate::credential::{key_file, part_of, subject_of};
 use crate::plan::Right;
@@ -54,8 +54,8 @@ pub(super) enum WantedToken {
 pub(super) struct Enrolled {
     pub(super) credentials: Vec<Credential>,
     pub(super) bindings: Vec<RoleBinding>,
-    /// The parts with a twin that is not marked as removed.
-    pub(super) twins: BTreeSet<String>,
+    /// The parts with a twin that is not marked as removed, each with its label `alias`, which may be empty.
+    pub(super) twins: BTreeMap<String, String>,
     /// The parts that run or restart, each with the digest of its settings.
     pub(super) running: BTreeMap<String, String>,
     pub(super) kinds: Vec<String>,
@@ -67,6 +67,7 @@ pub enum EnrolStep {
     CreateKey { sort: &'static str, file: PathBuf },
     Grant { part: String, right: Right },
     CreateTwin { part: String, twin: Box<Device> },
+    LabelTwin { part: String, twin: Box<Device> },
     AddToken { part: String, sort: &'static str, replaces_after: Option<Duration> },
     Revoke { part: String, right: Right },
     RetireTwin { part: String },
@@ -98,9 +99,7 @@ pub(super) fn missing(wanted: &Wanted, enrolled: &Enrolled, grace: Duration) -> 
         for right in part.rights.iter().filter(|right| has_token && !held.contains(right)) {
             steps.push(EnrolStep::Grant { part: name.clone(), right: right.clone() });
         }
-        if !enrolled.twins.contains(name) {
-            steps.push(EnrolStep::CreateTwin { part: name.clone(), twin: Box::new(part.twin.clone()) });
-        }
+        steps.extend(twin_step(part, enrolled));
         if has_token && !is_admitted(part, wanted, enrolled)? {
             // A part without roles does not run. Its old token, perhaps of a stolen key, must not get the new ones.
             let grace = if enrolled.bindings_of(name).next().is_some() { grace } else { Duration::ZERO };
@@ -109,6 +108,18 @@ pub(super) fn missing(wanted: &Wanted, enrolled: &Enrolled, grace: Duration) -> 
         }
     }
     Ok(steps)
+}
+
+/// The label `alias` follows a connector's `name`. A registration without properties keeps what its processes wrote.
+fn twin_step(wanted: &WantedPart, enrolled: &Enrolled) -> Option<EnrolStep> {
+    let part = wanted.name.clone();
+    let mut twin = Box::new(wanted.twin.clone());
+    let Some(alias) = enrolled.twins.get(&part) else { return Some(EnrolStep::CreateTwin { part, twin }) };
+    if twin.labels.get(ALIAS_LABEL).map_or("", String::as_str) == alias.as_str() {
+        return None;
+    }
+    twin.properties.clear();
+    Some(EnrolStep::LabelTwin { part, twin })
 }
 
 fn missing_keys(wanted: &Wanted, enrolled: &Enrolled) -> Result<Vec<EnrolStep>, KeyError> {
@@ -155,7 +166,7 @@ pub(super) fn needless(wanted: &Wanted, enrolled: &Enrolled) -> Vec<EnrolStep> {
             steps.push(EnrolStep::Revoke { part: name.to_owned(), right });
         }
     }
-    let removed = enrolled.twins.iter().filter(|name| is_removed(name));
+    let removed = enrolled.twins.keys().filter(|name| is_removed(name));
     steps.extend(removed.map(|name| EnrolStep::RetireTwin { part: name.clone() }));
     steps
 }
@@ -196,6 +207,7 @@ impl fmt::Display for EnrolStep {
             Self::CreateKey { file, .. } => write!(f, "create the key {}", file.display()),
             Self::Grant { part, right } => write!(f, "grant {} the role {right}", subject_of(part)),
             Self::CreateTwin { part, .. } => write!(f, "create the twin {}", record_name(part)),
+            Self::LabelTwin { part, .. } => write!(f, "update the labels of the twin {}", record_name(part)),
             Self::AddToken { part, replaces_after: None, .. } => write!(f, "add the token of {}", subject_of(part)),
             Self::AddToken { part, replaces_after: Some(grace), .. } => {
                 let end = if grace.is_zero() { "at once".to_owned() } else { format!("in {}", duration_text(*grace)) };

@@ -9,11 +9,8 @@ use toml::Value;
 
 use super::steps::{Wanted, WantedPart, WantedToken};
 use crate::credential::TokenDigest;
-use crate::plan::{CLUSTER, ClusterTable, Faults, Outline, PartTable, PlanSource, PlannedPart, Right};
+use crate::plan::{CLUSTER, ClusterTable, Faults, MAPPING, Outline, PartTable, PlanSource, PlannedPart, Right};
 use crate::twin::new_twin;
-
-/// The only file whose content can decide a part's roles.
-const MAPPING: &str = "mapping";
 
 impl Wanted {
     pub(super) fn read(source: &PlanSource) -> Result<Self, Faults> {

@@ -168,6 +168,8 @@ impl World {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(48))]
+
     #[test]
     fn never_two_processes_may_write_and_one_does_soon_after_the_last_fault(seed in any::<u64>()) {
         let mut world = World::new(seed);

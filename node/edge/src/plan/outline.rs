@@ -1,4 +1,4 @@
-//! The tables of `edge.toml`: the cluster, and each part with the keys that all parts have. It reads no other file.
+//! The tables of `edge.toml`: the cluster, and each part with the keys that all parts have.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,6 +22,8 @@ const PARTS_MAX: usize = 100;
 const PART_NAME_LENGTH_MAX: usize = 40;
 /// A part's twin has a row for each.
 const SERVERS_MAX: usize = 16;
+/// The key of the only file whose content can decide a part's roles.
+pub(crate) const MAPPING: &str = "mapping";
 /// A part's keys, and those of its tables. Deeper tables have names that others have chosen, such as HTTP headers.
 const KEY_LEVELS: usize = 2;
 
@@ -211,10 +213,15 @@ impl ClusterTable {
         credential::token(&self.secrets, part.sort.table, &part.name).map_err(|error| Fault::new("secrets", error))
     }
 
-    /// Empty for a part without a derived token.
+    /// Empty without a derived token. Of its files only the mapping counts, since others may be on its server alone.
     pub(crate) fn settings_digest(&self, part: &PartTable) -> String {
         let token = if part.profile.is_some() { None } else { self.token(part).ok() };
-        token.map(|token| credential::settings_digest(&token, &part.keys)).unwrap_or_default()
+        let mut keys = part.keys.clone();
+        let mapping = keys.get(MAPPING).and_then(Value::as_str).and_then(|file| std::fs::read_to_string(file).ok());
+        if let Some(content) = mapping {
+            keys.insert(MAPPING.to_owned(), content.trim_end().into());
+        }
+        token.map(|token| credential::settings_digest(&token, &keys)).unwrap_or_default()
     }
 
     pub(crate) fn connection(&self, token: String) -> ConnectionArguments {

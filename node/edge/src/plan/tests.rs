@@ -18,7 +18,6 @@ fn parts_keep_the_order_of_the_file_and_each_has_its_own_token() {
     assert_eq!(names(&plan), ["portal", "street-lamps", "bins"]);
     let [_, lamps, bins] = plan.parts.as_slice() else { panic!("there are three parts") };
     assert_ne!(lamps.connection, bins.connection);
-    assert_eq!(bins.subject(), "client:edge-bins");
     assert_eq!(bins.servers, ["kv1"]);
     assert_eq!(bins.settings.state_dir, town.dir.path().join("state/bins"));
     let rights: Vec<String> = bins.rights().iter().map(Right::to_string).collect();
@@ -216,4 +215,18 @@ fn the_digest_of_settings_follows_the_table_and_the_key_but_not_the_machine() {
     town.source.state_dir = town.dir.path().join("other");
     town.source.nodes = Some(OtherNodes { endpoints: vec!["pod:7400".to_owned()], ca: town.dir.path().join("ca.pem") });
     assert_eq!(digest(&town, "[mail_server]\nserver = 'b'\nfrom = 'a'\n[portal]"), first);
+}
+
+#[test]
+fn the_digest_of_settings_follows_the_content_of_a_mapping() {
+    let town = Town::new();
+    let mapping = town.dir.path().join("bins.yaml");
+    town.write(&format!("[connect.bins]\nmapping = '{}'", mapping.display()));
+    let (outline, _faults) = Outline::read(&town.source);
+    let digest = |content: &str| {
+        std::fs::write(&mapping, content).unwrap();
+        outline.cluster.as_ref().unwrap().settings_digest(&outline.parts[0])
+    };
+    assert_ne!(digest("kind: pump"), digest("kind: probe"));
+    assert_eq!(digest("kind: pump"), digest("kind: pump\n"));
 }

@@ -43,7 +43,7 @@ fn enrolled() -> Enrolled {
     Enrolled {
         credentials: vec![Credential { id: "first".to_owned(), subject, state, ..Credential::default() }],
         bindings: vec![binding, of_another],
-        twins: ["bins".to_owned()].into(),
+        twins: [("bins".to_owned(), String::new())].into(),
         ..Enrolled::default()
     }
 }
@@ -147,4 +147,13 @@ fn a_part_that_runs_keeps_its_roles_until_it_runs_as_the_file_says() {
         assert_eq!(differences(&wanted, &old)["bins"], format!("bins {note}"));
     }
     assert_eq!(removals(&bins("first", &["quay"]), &running("new")).len(), 1);
+}
+
+#[test]
+fn the_twin_follows_a_new_name_of_its_connector() {
+    let mut wanted = bins("first", &["street"]);
+    wanted.parts[0].twin.labels.insert(ALIAS_LABEL.to_owned(), "waste".to_owned());
+    assert_eq!(changes(&wanted, &enrolled()), ["update the labels of the twin city/part-bins"]);
+    let labelled = Enrolled { twins: [("bins".to_owned(), "waste".to_owned())].into(), ..enrolled() };
+    assert!(changes(&wanted, &labelled).is_empty());
 }
