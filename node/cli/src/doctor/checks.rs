@@ -49,9 +49,9 @@ const CHECKS: [(&str, Check, &str); 14] = [
         receivers,
         "no delivery has failed so far; `kvarter edge check` tries the mail server and the webhooks",
     ),
-    ("certificates", node_certificates, "those of the nodes are valid for 14 more days"),
-    ("authority", authority, "its certificate is valid for 90 more days"),
-    ("credentials", credentials, "those of the clients are valid for 14 more days"),
+    ("certificates", node_certificates, "none of the nodes' ends within 14 days"),
+    ("authority", authority, "its certificate does not end within 90 days"),
+    ("credentials", credentials, "none of the clients' ends within 14 days"),
     ("hand-back", hand_back, "all devices of automatic services can be handed back"),
     ("history", history, "no node deletes it early"),
 ];
