@@ -208,7 +208,7 @@ texts:
   no_notifier:
     en: 'no notifier runs for it; start one, or: kvarter twin retire {record:word}'
   part_down:
-    en: 'start `kvarter edge` on one of its `servers`, or on any if it names none; if the part is no longer in edge.toml, run `kvarter edge enrol --prune`'
+    en: 'no server has it: start `kvarter edge` on one of its `servers`, or on any if it names none; if the part is no longer in edge.toml, run `kvarter edge enrol --prune`'
   part_failing:
     en: 'run `kvarter edge check` on its server: {cause:detail}'
   wrong_answer:

@@ -69,7 +69,8 @@ impl EnrolArguments {
             }
         }
         let summary = match changes.len() {
-            0 => "all parts are enrolled".to_owned(),
+            0 if enrolment.notes.is_empty() => "all parts are enrolled".to_owned(),
+            0 => "there is nothing to enrol, but see the lines above".to_owned(),
             count if is_applied => format!("made {}", counted(count, "change")),
             _ => "nothing was changed".to_owned(),
         };

@@ -21,7 +21,7 @@ const ERASURE_MAX_US: i64 = 10 * 60 * 1_000_000;
 const ADMIN_LOST: &str = "warning: no admin remains in the stored roles. Unless the nodes' settings have one, add \
     `access.grants = [\"admin=client:NAME\"]` for a client with a certificate";
 /// As in a town that `kvarter setup` has made.
-const ADMIN_IN_SETTINGS: &str = "as before, the admins are those in the nodes' setting `access.grants`";
+const ADMIN_IN_SETTINGS: &str = "a restored town takes its admins from the nodes' setting `access.grants`";
 
 pub(crate) type Documents = BTreeMap<String, Bytes>;
 
