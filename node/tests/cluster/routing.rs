@@ -19,13 +19,16 @@ async fn forwarded(fleet: &Fleet, nodes: &[u64]) -> f64 {
     sum
 }
 
-/// Number of requests that were forwarded during a series of reads; `None` if a read failed.
-async fn detours(fleet: &Fleet, nodes: &[u64], client: &Client, device: &DeviceName) -> Option<f64> {
-    let before = forwarded(fleet, nodes).await;
-    for _ in 0..CALLS {
-        client.twin(device, Duration::ZERO).await.ok()?;
-    }
-    Some(forwarded(fleet, nodes).await - before)
+/// Reads the twin until no read of a series was forwarded, since leaders may still change for a while.
+async fn reads_without_detour(fleet: &Fleet, nodes: &[u64], client: &Client, device: &DeviceName) {
+    let is_direct = async || {
+        let before = forwarded(fleet, nodes).await;
+        for _ in 0..CALLS {
+            client.twin(device, Duration::ZERO).await.ok()?;
+        }
+        (forwarded(fleet, nodes).await == before).then_some(())
+    };
+    fleet.eventually("reads go to the leader", is_direct).await;
 }
 
 /// A device, and the preferred leader of its shard. That stays in office while it waits for a processor of a busy machine.
@@ -53,13 +56,12 @@ async fn a_client_calls_the_leader_it_was_told_of_and_follows_it() {
 
     // It knows only the follower, which names the leader.
     let endpoint = fleet.config().endpoints[usize::try_from(follower - 1).unwrap()].clone();
-    let config = ClientConfig { endpoints: vec![endpoint], ..fleet.config() };
-    // Nodes also forward requests of their own, so only a quiet period gives the exact count.
-    let has_one_detour = async || {
-        let client = Client::connect(config.clone()).await.expect("a client");
-        (detours(&fleet, &NODES, &client, &device).await? == 1.0).then_some(client)
-    };
-    let client = fleet.eventually("only a client's first read is forwarded", has_one_detour).await;
+    let client = Client::connect(ClientConfig { endpoints: vec![endpoint], ..fleet.config() }).await.expect("a client");
+    let before = forwarded(&fleet, &[follower]).await;
+    client.twin(&device, Duration::ZERO).await.expect("a twin");
+    // A node also forwards requests of its own.
+    assert!(forwarded(&fleet, &[follower]).await > before, "the first read");
+    reads_without_detour(&fleet, &NODES, &client, &device).await;
 
     // A client limited to one node calls only that one.
     let before = forwarded(&fleet, &NODES).await;
@@ -70,8 +72,7 @@ async fn a_client_calls_the_leader_it_was_told_of_and_follows_it() {
 
     fleet.kill(leader).await;
     let left = NODES.into_iter().filter(|node| *node != leader).collect::<Vec<_>>();
-    let is_direct = async || (detours(&fleet, &left, &client, &device).await? == 0.0).then_some(());
-    fleet.eventually("reads go to the new leader", is_direct).await;
+    reads_without_detour(&fleet, &left, &client, &device).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

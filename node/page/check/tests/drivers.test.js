@@ -101,7 +101,7 @@ test("a board has live times, the timetable and warnings, and no live time while
   await phone.waitForURL(/BOEGE/);
   await checkAccessible(phone, "stops");
   await phone.getByRole("link", { name: "Bøgevej 2A Harbour" }).click();
-  await phone.getByText("3 min late").waitFor();
+  for (const text of ["3 min late", "High water in the centre"]) await phone.getByText(text).waitFor();
   const board = await phone.locator("main").innerText();
   assert.match(board, /High water in the centre.*\d+ min\s+2A\s+Harbour\s+Timetable; no live time\s+\d\d:\d\d/s);
   assert.doesNotMatch(board, /in the harbour/);
