@@ -22,7 +22,7 @@ pub(crate) struct PartMove {
     pub(crate) releases: usize,
 }
 
-/// `pump` was held throughout, by orders for ever higher speeds. Its hold has an end if that was allowed to expire.
+/// `pump` was held throughout, and each order had a higher speed. Its hold has an end only if it expired.
 pub(crate) fn check_edge(moves: &[PartMove], pump: &PlantHistory) -> Violations {
     let mut found = Violations::default();
     for PartMove { round, from, to, reading_ms, .. } in moves {

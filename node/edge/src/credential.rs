@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use kvarter_kit::guard::hashed;
 use kvarter_kit::text_file;
-use ring::digest::{SHA256, digest};
 use ring::hmac;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
@@ -89,7 +89,7 @@ pub struct TokenDigest(pub Vec<u8>);
 
 impl TokenDigest {
     pub fn of(token: &str) -> Self {
-        Self(digest(&SHA256, token.as_bytes()).as_ref().to_vec())
+        Self(hashed(token.as_bytes()))
     }
 
     /// The id of its credential, as `kvarter client list` shows it.

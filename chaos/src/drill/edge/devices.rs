@@ -102,7 +102,7 @@ impl Sensors {
     }
 }
 
-/// It does what it was last told, for ever: it knows no end of a hold, and cannot tell an old order from a new one.
+/// It keeps its last order. It does not end a hold itself, and cannot tell an old order from a new one.
 pub(super) struct Pump {
     /// The times of its orders count from here.
     pub(super) begin: Instant,

@@ -9,7 +9,7 @@ use kvarter_api::v1::{ClusterStatus, Twin};
 use kvarter_api::{ApiError, Client, TwinSelection};
 use kvarter_conventions::short;
 use kvarter_edge::record::records;
-use kvarter_kit::{printable, time};
+use kvarter_kit::{or_empty, printable, time};
 use kvarter_model::CITY;
 use kvarter_records::kinds::alarm::text;
 use kvarter_records::kinds::{self, connector, part};
@@ -88,8 +88,12 @@ pub(super) async fn read_if_possible(client: &Client, status: &ClusterStatus) ->
 
 /// `None` if they cannot be read at once. They are in all districts, and the status names a shard without a leader.
 async fn connectors(client: &Client) -> Option<Vec<Twin>> {
+    tokio::time::timeout(READ_TIMEOUT, Box::pin(connector_twins(client))).await.ok()?.ok()
+}
+
+pub(crate) async fn connector_twins(client: &Client) -> Result<Vec<Twin>, ApiError> {
     let selection = TwinSelection { kind: Some(kinds::Connector::NAME.to_owned()), ..TwinSelection::default() };
-    tokio::time::timeout(READ_TIMEOUT, Box::pin(client.twins(selection).collect())).await.ok()?.ok()
+    or_empty(client.twins(selection).collect().await)
 }
 
 /// What is wrong with a part, and what helps.

@@ -4,12 +4,12 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_access::Permission;
 use kvarter_api::v1::{ClusterStatus, Credential, RoleBinding};
-use kvarter_api::{ApiError, Client, TwinSelection};
+use kvarter_api::{ApiError, Client};
 use kvarter_edge::enrol::{RUNS_OTHERWISE, RUNS_WITHOUT_TABLE};
 use kvarter_edge::plan::{Plan, PlannedPart, Right};
 use kvarter_edge::record::records;
 use kvarter_kit::failure::explained_if_of_a_call;
-use kvarter_kit::{or_empty, time};
+use kvarter_kit::time;
 use kvarter_records::kinds::{self, receiver};
 use kvarter_records::{Kind as _, Record};
 
@@ -158,9 +158,7 @@ pub(super) fn unknown(error: anyhow::Error) -> Finding {
 }
 
 async fn read_connectors(client: &Client) -> Result<Vec<ConnectorRecord>, ApiError> {
-    let selection = TwinSelection { kind: Some(kinds::Connector::NAME.to_owned()), ..TwinSelection::default() };
-    let twins: Vec<_> = or_empty(client.twins(selection).collect().await)?;
-    Ok(twins.into_iter().map(ConnectorRecord::owning).collect())
+    Ok(parts::connector_twins(client).await?.into_iter().map(ConnectorRecord::owning).collect())
 }
 
 async fn read_receivers(client: &Client) -> Result<Vec<ReceiverRecord>, ApiError> {
