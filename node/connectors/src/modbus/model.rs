@@ -1,0 +1,42 @@
+//! What the registers of one model of device mean. A mapping file says that, or the device itself by SunSpec. Pure.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use kvarter_api::v1::Value;
+
+use super::register::{Block, Registers, Write};
+use crate::observation::{Field, Refusal};
+
+/// The desired values in force, by attribute.
+pub(super) type Held = BTreeMap<String, Value>;
+
+pub(super) trait Model {
+    /// What each poll reads: the readings, and the registers that are written, if they can be read back.
+    fn blocks(&self) -> &[Block];
+
+    /// The readings. A sentinel, or a register that was not read, gives no field.
+    fn fields(&self, registers: &Registers) -> Vec<Field>;
+
+    /// What the device must contain to follow this value, in the order of writing. The caller leaves out what it
+    /// contains already. An error says why the attribute or the value cannot be written.
+    fn take(&self, attribute: &str, value: &Value, registers: &Registers) -> Result<Vec<Write>, Refusal>;
+
+    /// What returns an attribute to local control while the values in `held` stay. Empty if only the device's timer does.
+    fn release(&self, attribute: &str, held: &Held, registers: &Registers) -> Result<Vec<Write>, Refusal>;
+
+    /// The timer with which the device ends a hold by itself.
+    fn timer(&self) -> Option<Timer>;
+
+    /// What restarts that timer. It is written even if the device contains it. `beat` counts the calls.
+    fn feed(&self, held: &Held, beat: u16, registers: &Registers) -> Vec<Write>;
+}
+
+/// A watchdog or a revert time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Timer {
+    /// Between two feeds.
+    pub(super) interval: Duration,
+    /// After the last feed, the device is under local control within this time.
+    pub(super) timeout: Duration,
+}

@@ -1,0 +1,57 @@
+//! Addresses and contents of registers, as they are on the wire. Pure.
+
+use std::collections::BTreeMap;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Table {
+    Coil,
+    Discrete,
+    Input,
+    Holding,
+}
+
+/// A register, a coil or a discrete input.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Register {
+    pub(super) table: Table,
+    /// From 0.
+    pub(super) address: u16,
+}
+
+/// Adjacent registers that one request reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Block {
+    pub(super) first: Register,
+    pub(super) count: u16,
+}
+
+/// What one request writes. A coil is 0 or 1.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Write {
+    pub(super) first: Register,
+    pub(super) words: Vec<u16>,
+}
+
+/// What one poll has read. A coil or a discrete input is 0 or 1. A block that has failed is absent.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Registers(BTreeMap<Register, u16>);
+
+impl Registers {
+    pub(super) fn insert(&mut self, first: Register, words: &[u16]) {
+        for (address, word) in (first.address..=u16::MAX).zip(words) {
+            self.0.insert(Register { address, ..first }, *word);
+        }
+    }
+
+    /// `None` unless all of them were read.
+    pub(super) fn words(&self, Block { first, count }: Block) -> Option<Vec<u16>> {
+        let word = |offset| self.0.get(&Register { address: first.address.checked_add(offset)?, ..first }).copied();
+        (0..count).map(word).collect()
+    }
+}
+
+impl Write {
+    pub(super) fn block(&self) -> Block {
+        Block { first: self.first, count: u16::try_from(self.words.len()).expect("a value has few words") }
+    }
+}
