@@ -2,7 +2,7 @@
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const PROTOS: [&str; 22] = [
+const PROTOS: [&str; 23] = [
     "kvarter/v1/access.proto",
     "kvarter/v1/audit.proto",
     "kvarter/v1/cluster_admin.proto",
@@ -19,6 +19,7 @@ const PROTOS: [&str; 22] = [
     "kvarter/v1/open_data.proto",
     "kvarter/v1/order.proto",
     "kvarter/v1/page.proto",
+    "kvarter/v1/schedule.proto",
     "kvarter/v1/service.proto",
     "kvarter/v1/service_control.proto",
     "kvarter/v1/service_results.proto",
