@@ -120,6 +120,7 @@ alarm_titles:
   service_problem: {en: Service has a problem}
   service_failed: {en: Service has failed}
   service_refused: {en: Service request was refused}
+  schedule_problem: {en: Schedule has a problem}
   undelivered: {en: Alarms are not delivered}
   unserved: {en: No notifier is running}
   part_down: {en: Part runs nowhere}

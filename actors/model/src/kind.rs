@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use kvarter_control::{Input, Plausibility};
 use serde::Deserialize;
 
-use crate::version::{RECORDS_VERSION, TRANSLATIONS_VERSION};
+use crate::version::{RECORDS_VERSION, SCHEDULES_VERSION, TRANSLATIONS_VERSION};
 use crate::{AttributeNumber, message};
 use kvarter_control::{TEXT_BYTES_MAX, Value, ValueRef};
 
@@ -29,7 +29,7 @@ mod shape;
 mod summary;
 mod yaml;
 
-pub use alarm::{AlarmRule, Limit, Trigger, is_named, severity_rank};
+pub use alarm::{AlarmRule, Limit, Side, Trigger, is_named, severity_rank};
 pub use check::{KindError, TEXTS_BYTES_MAX};
 pub use class::{ADVICE_NUMBER, MODE_NUMBER, PROBLEM_BYTES_MAX, READINGS_HEARD, STATUS};
 pub use document::DocumentError;
@@ -179,7 +179,7 @@ pub struct Attribute {
     /// Largest change of the desired number in force in a minute; zero: any.
     #[serde(default)]
     pub change_max: f64,
-    /// Computed by a service, not reported by devices.
+    /// Computed by a service or a connector, not reported by devices.
     #[serde(default)]
     pub derived: bool,
     /// Services that use the attribute learn its typical week.
@@ -389,6 +389,9 @@ impl Kind {
     pub fn since(&self) -> u32 {
         if self.has_regional_text() {
             return TRANSLATIONS_VERSION;
+        }
+        if self.is_schedule() {
+            return SCHEDULES_VERSION;
         }
         if let Some(version) = self.alarms_since() {
             return version;

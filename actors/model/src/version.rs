@@ -8,3 +8,5 @@ pub(crate) const TRANSLATIONS_VERSION: u32 = 10;
 pub(crate) const CLEAR_DELAY_VERSION: u32 = 9;
 /// Readings can be uncertain, alarm rules can name that, and the inputs of external services are guarded.
 pub const GUARDS_VERSION: u32 = 9;
+/// The first cluster version in which every program checks the content of schedules, and the rights of their authors.
+pub const SCHEDULES_VERSION: u32 = 10;

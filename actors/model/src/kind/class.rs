@@ -58,6 +58,13 @@ impl Kind {
         self.name == key.kind && self.attribute_named(key.name).is_some()
     }
 
+    /// Whether this is the built-in kind of schedules. That depends only on what cannot change once a twin has a document.
+    pub fn is_schedule(&self) -> bool {
+        let key = kvarter_control::kinds::schedule::DOCUMENT.key;
+        let is_document = |attribute: &Attribute| attribute.number.to_message() == key.number;
+        self.name == key.kind && self.class == Class::Record && self.attribute_named(key.name).is_some_and(is_document)
+    }
+
     /// The attribute in which services of this kind report refused requests.
     pub fn refused_attribute(&self) -> Option<&Attribute> {
         self.attribute(REFUSED_NUMBER).filter(|attribute| attribute.name == REFUSED)

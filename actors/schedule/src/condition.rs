@@ -1,0 +1,268 @@
+//! A condition of a schedule: a rule about one reading, in the syntax of alarm rules.
+//!
+//! ```text
+//! gauge-1.currentLevel > 1.8 hysteresis 1.2 for 60s clear_after 5m
+//! quay/cabinet-1.doorOpen = true
+//! ```
+//!
+//! [`Condition::split`] needs only the text, and [`Condition::bind`] the sensor's kind. [`Condition::step`] follows the
+//! readings that a [`Sensor`] trusts.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use kvarter_control::kinds::alarm::text;
+use kvarter_control::{Class, Quality, Reported, Time, Value, ValueRef};
+use kvarter_conventions::DeviceName;
+use kvarter_model::kind::{AlarmRule, Limit, Trigger, is_named};
+use kvarter_model::{Attribute, AttributeNumber, Kind};
+
+/// Longest condition, bytes. The record stores it beside its state.
+pub const CONDITION_BYTES_MAX: usize = 300;
+
+/// A reading is trusted for at least this long, so that a gateway can connect again.
+const AGE_MAX_MIN: Duration = Duration::from_secs(30);
+
+const FORM: &str = "a condition is `DEVICE.ATTRIBUTE > LIMIT`, `… < LIMIT` or `… = VALUE`, possibly with \
+                    `hysteresis NUMBER`, `for TIME` and `clear_after TIME`, such as 90s, 15m or 2h";
+
+/// A rule for the readings of one kind.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Condition {
+    /// [`Trigger::Beyond`] or [`Trigger::Is`].
+    pub trigger: Trigger,
+    /// The rule must hold this long before the condition is met.
+    pub lasting: Duration,
+    /// The rule must fail this long before the condition is no longer met.
+    pub clear_after: Duration,
+}
+
+/// What a condition remembers between readings.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Latch {
+    pub is_met: bool,
+    /// Since when the readings say the opposite, in whole seconds.
+    pub changing_since: Option<Time>,
+}
+
+/// The values of the twin that a condition names.
+pub struct Sensor<'a> {
+    /// As the condition names it.
+    pub name: &'a str,
+    pub kind: &'a Kind,
+    pub reported: BTreeMap<AttributeNumber, Reported<'a>>,
+    /// Its properties and its desired values in force.
+    pub stated: BTreeMap<AttributeNumber, ValueRef<'a>>,
+}
+
+impl Condition {
+    /// The sensor, as `DEVICE` or `DISTRICT/DEVICE`, and the rule for [`Self::bind`].
+    pub fn split(condition: &str) -> Result<(String, String), String> {
+        if condition.len() > CONDITION_BYTES_MAX {
+            return Err(format!("a condition has at most {CONDITION_BYTES_MAX} bytes"));
+        }
+        let index = condition.find(['>', '<', '=']).ok_or(FORM)?;
+        let (reading, comparison) = condition.split_at(index);
+        let (sign, rest) = comparison.split_at(1);
+        let (sensor, attribute) = reading.trim().rsplit_once('.').ok_or(FORM)?;
+        let words: Vec<&str> = rest.split_whitespace().collect();
+        let is_plain = !condition.contains(|sign: char| sign.is_control() || ['"', '\\'].contains(&sign));
+        if words.is_empty() || rest.contains(['>', '<', '=']) || !is_plain {
+            return Err(FORM.to_owned());
+        }
+        let sensor = sensor.to_ascii_lowercase();
+        let full_name = kvarter_control::resolve(&sensor, "any/twin");
+        DeviceName::from_short(&full_name).map_err(|error| format!("`{sensor}` is no device: {error}"))?;
+        Ok((sensor, format!("{attribute} {sign} {}", words.join(" "))))
+    }
+
+    /// Reads the rule of [`Self::split`] for a sensor of `kind`.
+    pub fn bind(rule: &str, kind: &Kind) -> Result<Self, String> {
+        if kind.class == Class::Record {
+            return Err(format!("a {} is a record, and has no readings", kind.name));
+        }
+        let parsed = AlarmRule::parse(&format!("condition low: {rule}"), kind);
+        // The form of an alarm rule has a name and a severity.
+        let alarm = parsed.map_err(|fault| if fault.contains("SEVERITY") { FORM.to_owned() } else { fault })?;
+        if !matches!(alarm.trigger, Trigger::Beyond { .. } | Trigger::Is { .. }) {
+            return Err(FORM.to_owned());
+        }
+        Ok(Self { trigger: alarm.trigger, lasting: alarm.lasting, clear_after: alarm.clear_after.unwrap_or_default() })
+    }
+
+    /// The state at `now`. The error says which reading cannot be trusted; the state then stays as it was.
+    pub fn step(&self, before: Latch, sensor: &Sensor<'_>, now: Time) -> Result<Latch, String> {
+        let holds = self.holds(before.is_met, sensor, now)?;
+        let since = before.changing_since.unwrap_or(now);
+        let delay = if holds { self.lasting } else { self.clear_after };
+        if holds == before.is_met || now.since(since) >= delay {
+            return Ok(Latch { is_met: holds, changing_since: None });
+        }
+        // Rounded up, so that a delay is never too short.
+        let since = Time(since.0 + 999_999).floor(Duration::from_secs(1));
+        Ok(Latch { changing_since: Some(since), ..before })
+    }
+
+    fn holds(&self, was_met: bool, sensor: &Sensor<'_>, now: Time) -> Result<bool, String> {
+        match &self.trigger {
+            Trigger::Beyond { attribute, side, limit, hysteresis } => {
+                let number = sensor.trusted(*attribute, now)?.number();
+                let limit = match limit {
+                    Limit::Number(limit) => Some(*limit),
+                    Limit::Attribute(limit) => sensor.limit(*limit, now)?.number(),
+                };
+                let margin = if was_met { -hysteresis } else { 0.0 };
+                Ok(number.zip(limit).is_some_and(|(number, limit)| side.has(number, limit, margin)))
+            }
+            Trigger::Is { attribute, value } => Ok(is_named(sensor.trusted(*attribute, now)?, value)),
+            Trigger::Ignored { .. } | Trigger::Uncertain { .. } | Trigger::Silent => Ok(false),
+        }
+    }
+}
+
+impl<'a> Sensor<'a> {
+    /// The value of an attribute, unless it is missing, too old, uncertain or out of range. The error is a text of the
+    /// kind `alarm`.
+    pub fn trusted(&self, number: AttributeNumber, now: Time) -> Result<ValueRef<'a>, String> {
+        let Some(attribute) = self.kind.attribute(number) else { return Err(text::input_missing(self.name, number)) };
+        let name = &attribute.name;
+        let Some(reported) = self.reported.get(&number).filter(|_| !self.is_stated(attribute)) else {
+            let default = self.kind.safe_state.get(name).map(Value::as_ref);
+            let property = self.stated.get(&number).copied().or(default).filter(|_| attribute.property);
+            return property.ok_or_else(|| text::input_missing(self.name, name));
+        };
+        if let Some(age_max) = Self::age_max(self.kind, attribute)
+            && now.since(self.confirmed(attribute, reported)) > age_max
+        {
+            let seconds = age_max.as_secs();
+            let age = if seconds < 120 { format!("{seconds} s") } else { format!("{} min", seconds / 60) };
+            return Err(text::input_stale(self.name, name, age));
+        }
+        match reported.quality {
+            Quality::Uncertain => Err(text::input_uncertain(self.name, name)),
+            Quality::Good if attribute.allows(reported.value) => Ok(reported.value),
+            Quality::Good | Quality::OutOfRange => Err(text::input_out_of_range(self.name, name)),
+        }
+    }
+
+    /// The age at which a reading is no longer trusted: three of its intervals. For an attribute without an interval, the
+    /// device's shortest counts. `None`: the kind has none, so that a dead sensor goes unnoticed.
+    pub fn age_max(kind: &Kind, attribute: &Attribute) -> Option<Duration> {
+        if attribute.property {
+            return None;
+        }
+        let signs = kind.attributes.iter().filter(|sign| kind.is_sign_of_life(sign));
+        let age_us = attribute.stale_after_us().or_else(|| signs.filter_map(Attribute::stale_after_us).min())?;
+        Some(Duration::from_micros(age_us.unsigned_abs()).max(AGE_MAX_MIN))
+    }
+
+    fn is_stated(&self, attribute: &Attribute) -> bool {
+        attribute.property && self.stated.contains_key(&attribute.number)
+    }
+
+    /// A value that is reported only when it changes is as recent as the device's last sign of life.
+    fn confirmed(&self, attribute: &Attribute, reported: &Reported<'_>) -> Time {
+        if attribute.interval_s > 0 {
+            return reported.observed;
+        }
+        let signs = self.kind.attributes.iter().filter(|sign| self.kind.is_sign_of_life(sign));
+        let observed = signs.filter_map(|sign| Some(self.reported.get(&sign.number)?.observed));
+        observed.fold(reported.observed, Time::max)
+    }
+
+    /// As in alarm rules, a desired value counts before the reported one.
+    fn limit(&self, number: AttributeNumber, now: Time) -> Result<ValueRef<'a>, String> {
+        self.stated.get(&number).copied().map_or_else(|| self.trusted(number, now), Ok)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GAUGE: &str = "{name: gauge, description: d, source: s, attributes: [
+        {number: 1, name: level, type: number, maximum: 9, interval_s: 60},
+        {number: 2, name: alert, type: number, property: true},
+        {number: 3, name: open, type: boolean}]}";
+
+    fn second(seconds: i64) -> Time {
+        Time(seconds * 1_000_000)
+    }
+
+    fn bound(condition: &str, kind: &Kind) -> Result<Condition, String> {
+        Condition::bind(&Condition::split(condition)?.1, kind)
+    }
+
+    fn gauge(kind: &Kind, level: f64, observed_s: i64, quality: Quality) -> Sensor<'_> {
+        let reported = Reported { value: ValueRef::Number(level), observed: second(observed_s), quality };
+        Sensor { name: "g", kind, reported: [(AttributeNumber(1), reported)].into(), stated: BTreeMap::new() }
+    }
+
+    /// Whether the condition is met after each of these levels, which are 30 seconds apart.
+    fn follow<const N: usize>(condition: &str, levels: [f64; N]) -> [u8; N] {
+        let kind = Kind::from_yaml(GAUGE).unwrap();
+        let condition = bound(condition, &kind).unwrap();
+        let mut latch = Latch::default();
+        let mut now_s = 0;
+        levels.map(|level| {
+            now_s += 30;
+            latch = condition.step(latch, &gauge(&kind, level, now_s, Quality::Good), second(now_s)).unwrap();
+            latch.is_met.into()
+        })
+    }
+
+    #[test]
+    fn a_pump_starts_above_its_limit_and_stops_below_the_hysteresis() {
+        assert_eq!(follow("g.level > 1.8 hysteresis 1.2", [1.8, 1.9, 0.7, 0.5, 1.7]), [0, 1, 1, 0, 0]);
+    }
+
+    #[test]
+    fn a_delay_begins_again_when_a_reading_interrupts_it() {
+        let levels = [2.0, 2.0, 0.0, 2.0, 2.0, 2.0, 0.0, 0.0];
+        assert_eq!(follow("g.level > 1 for 60s clear_after 30s", levels), [0, 0, 0, 0, 0, 1, 1, 0]);
+    }
+
+    #[test]
+    fn spaces_and_the_case_of_a_device_do_not_matter() {
+        let split = Condition::split(" Quay/Gauge-1.level>1.8  for 2m ").unwrap();
+        assert_eq!(split, ("quay/gauge-1".to_owned(), "level > 1.8 for 2m".to_owned()));
+    }
+
+    #[test]
+    fn a_wrong_condition_says_what_is_wrong() {
+        let kind = Kind::from_yaml(GAUGE).unwrap();
+        for (condition, fault) in [
+            ("level > 1", "a condition is"),
+            ("g.level >= 1", "a condition is"),
+            ("g.level > 1 for ever", "a condition is"),
+            ("g.depth > 1", "`depth` is not a numeric attribute"),
+            ("a/b/c.level > 1", "`a/b/c` is no device"),
+        ] {
+            let error = bound(condition, &kind).unwrap_err();
+            assert!(error.starts_with(fault), "{condition}: {error}");
+        }
+    }
+
+    #[test]
+    fn a_reading_that_is_old_uncertain_impossible_or_missing_is_not_trusted() {
+        let kind = Kind::from_yaml(GAUGE).unwrap();
+        let fault = |condition, level, observed_s, quality| {
+            let sensor = gauge(&kind, level, observed_s, quality);
+            bound(condition, &kind).unwrap().step(Latch::default(), &sensor, second(200)).unwrap_err()
+        };
+        assert_eq!(fault("g.level > 1", 2.0, 19, Quality::Good), "g: `level` is older than 3 min");
+        assert_eq!(fault("g.level > 1", 2.0, 20, Quality::Uncertain), "g: `level` is frozen or implausible");
+        assert_eq!(fault("g.level > 1", 10.0, 20, Quality::Good), "g: `level` is out of range");
+        assert_eq!(fault("g.level > alert", 2.0, 20, Quality::Good), "g: `alert` is missing");
+    }
+
+    #[test]
+    fn a_contact_without_an_interval_is_trusted_while_its_device_reports() {
+        let kind = Kind::from_yaml(GAUGE).unwrap();
+        let mut sensor = gauge(&kind, 0.0, 1_000, Quality::Good);
+        let open = Reported { value: ValueRef::Boolean(true), observed: second(0), quality: Quality::Good };
+        sensor.reported.insert(AttributeNumber(3), open);
+        let trusted = [1_180, 1_181].map(|now_s| sensor.trusted(AttributeNumber(3), second(now_s)).is_ok());
+        assert_eq!(trusted, [true, false]);
+    }
+}
