@@ -1,0 +1,310 @@
+//! One connection to a controller or a gateway, which its units share. Start at [`Line::read`].
+//!
+//! `tokio-modbus` makes the frames, and checks the unit, the function and the transaction or checksum of a reply. This
+//! adds the timeout, the length and the echo. `unanswered.rs` keeps a late reply from being taken for another one.
+
+mod socket;
+mod unanswered;
+
+use std::borrow::Cow;
+use std::io::{self, ErrorKind};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use tokio::net::{TcpStream, lookup_host};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
+use tokio_modbus::client::{Client as _, Context, rtu, tcp};
+use tokio_modbus::slave::SlaveContext as _;
+use tokio_modbus::{Error, ExceptionCode, ProtocolError, Request, Response, Slave};
+
+use self::socket::Socket;
+use self::unanswered::Unanswered;
+pub(super) use super::endpoint::{Endpoint, Networks};
+use super::register::{Block, Register, Table, Write};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct LineSettings {
+    pub(super) framing: Framing,
+    /// For connecting, and again for each reply.
+    pub(super) timeout: Duration,
+    /// Before each request.
+    pub(super) pause: Duration,
+    /// `None`: 6 for one register, and 16 for several.
+    pub(super) write_function: Option<WriteFunction>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Framing {
+    #[default]
+    #[serde(alias = "TCP")]
+    Tcp,
+    /// Serial frames, through a gateway that passes them on as they are.
+    #[serde(alias = "RTU")]
+    Rtu,
+}
+
+/// For holding registers. A coil is written with function 5.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum WriteFunction {
+    /// 6, once for each register.
+    Single,
+    /// 16
+    Multiple,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum LineError {
+    #[error("{0} is in no network that the connector may call: correct the address, or add it with --network")]
+    NotAllowed(IpAddr),
+    #[error("with RTU, unit 0 means all units: give the device its own unit")]
+    Broadcast,
+    #[error("no connection: {0}")]
+    NoConnection(String),
+    #[error("it closes the connection; it may allow only one, which another program has")]
+    Closed,
+    #[error("no reply within {0:?}: check the unit and `framing`, or raise `timeout_s`")]
+    Timeout(Duration),
+    /// Exception 10 or 11.
+    #[error("its gateway cannot reach the unit (exception {})", u8::from(*.0))]
+    NoUnit(ExceptionCode),
+    /// The unit has refused the request.
+    #[error("exception {} ({})", u8::from(*.0), .0.to_string().to_lowercase())]
+    Exception(ExceptionCode),
+    #[error("a wrong reply: {0}")]
+    WrongReply(&'static str),
+}
+
+/// It connects when it has to. All calls are cancel safe: a dropped one ends the connection.
+pub(super) struct Line {
+    endpoint: Endpoint,
+    /// `None`: all.
+    allowed: Option<Networks>,
+    connection: Option<Connection>,
+    unanswered: Unanswered,
+}
+
+struct Connection {
+    context: Context,
+    socket: Socket,
+    framing: Framing,
+    used_at: Instant,
+}
+
+impl Default for LineSettings {
+    fn default() -> Self {
+        Self { framing: Framing::Tcp, timeout: Duration::from_secs(3), pause: Duration::ZERO, write_function: None }
+    }
+}
+
+impl Line {
+    pub(super) fn new(endpoint: Endpoint, allowed: Option<Networks>) -> Self {
+        Self { endpoint, allowed, connection: None, unanswered: Unanswered::default() }
+    }
+
+    /// Exactly the words of `block`. A coil or a discrete input is 0 or 1.
+    pub(super) async fn read(
+        &mut self,
+        unit: u8,
+        block: Block,
+        settings: &LineSettings,
+    ) -> Result<Vec<u16>, LineError> {
+        while let Some(marker) = self.unanswered.marker(unit, block, Instant::now()) {
+            match self.call(unit, read_request(marker), settings).await {
+                Ok(_) | Err(LineError::Exception(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        let mut words = self.call(unit, read_request(block), settings).await?;
+        words.truncate(block.count.into());
+        Ok(words)
+    }
+
+    /// After a timeout, a wrong reply or a closed connection, it is perhaps written.
+    pub(super) async fn write(&mut self, unit: u8, write: &Write, settings: &LineSettings) -> Result<(), LineError> {
+        for request in write_requests(write, settings.write_function) {
+            self.call(unit, request, settings).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn disconnect(&mut self) {
+        self.connection = None;
+    }
+
+    async fn call(&mut self, unit: u8, request: Request<'_>, settings: &LineSettings) -> Result<Vec<u16>, LineError> {
+        if unit == 0 && settings.framing == Framing::Rtu {
+            return Err(LineError::Broadcast);
+        }
+        if let Some(open) = self.connection.take().filter(|open| open.framing == settings.framing) {
+            open.pause(settings).await;
+            if open.socket.is_quiet() {
+                match self.exchange(open, unit, request.clone(), settings).await {
+                    // Many devices close a connection that was idle.
+                    Err(LineError::Closed) => {}
+                    ended => return ended,
+                }
+            }
+        }
+        let connected = timeout(settings.timeout, self.connect()).await;
+        let stream = connected.unwrap_or_else(|_elapsed| Err(no_connection(&ErrorKind::TimedOut.into())))?;
+        let connection = Connection::new(stream, settings.framing);
+        connection.pause(settings).await;
+        self.exchange(connection, unit, request, settings).await
+    }
+
+    /// Calls only addresses that it has checked, so a name cannot lead elsewhere in between.
+    async fn connect(&mut self) -> Result<TcpStream, LineError> {
+        let addresses = lookup_host((self.endpoint.host.as_str(), self.endpoint.port)).await;
+        let mut failure = None;
+        for address in addresses.map_err(|error| no_connection(&error))? {
+            if self.allowed.as_ref().is_some_and(|allowed| !allowed.contains(address.ip())) {
+                failure.get_or_insert(LineError::NotAllowed(address.ip()));
+                continue;
+            }
+            match TcpStream::connect(address).await {
+                Ok(stream) => return Ok(stream),
+                Err(error) => failure = Some(no_connection(&error)),
+            }
+        }
+        Err(failure.unwrap_or_else(|| no_connection(&ErrorKind::NotFound.into())))
+    }
+
+    /// Keeps the connection only if the request has got its reply.
+    async fn exchange(
+        &mut self,
+        mut connection: Connection,
+        unit: u8,
+        request: Request<'_>,
+        settings: &LineSettings,
+    ) -> Result<Vec<u16>, LineError> {
+        let read = block_of(&request);
+        if let Some(block) = read {
+            self.unanswered.note_request(unit, block, Instant::now());
+        }
+        let deadline = Instant::now() + settings.timeout;
+        connection.context.set_slave(Slave(unit));
+        let result = match timeout_at(deadline, connection.context.call(request.clone())).await {
+            Ok(Ok(Ok(response))) => words_of(&request, response),
+            Ok(Ok(Err(code))) => Err(exception(code)),
+            Ok(Err(error)) => Err(failure(&error)),
+            Err(_elapsed) => Err(LineError::Timeout(settings.timeout)),
+        };
+        match &result {
+            Ok(_) | Err(LineError::Exception(_) | LineError::NoUnit(_)) => {
+                if let Some(block) = read {
+                    self.unanswered.note_reply(unit, block, result.is_err());
+                }
+                self.connection = Some(Connection { used_at: Instant::now(), ..connection });
+            }
+            // The right reply may still come, and a gateway would pass it to the next connection.
+            Err(LineError::WrongReply(_)) => sleep_until(deadline).await,
+            Err(_) => {}
+        }
+        result
+    }
+}
+
+impl Connection {
+    fn new(stream: TcpStream, framing: Framing) -> Self {
+        let socket = Socket::new(stream);
+        let context = match framing {
+            Framing::Tcp => tcp::attach(socket.clone()),
+            Framing::Rtu => rtu::attach(socket.clone()),
+        };
+        Self { context, socket, framing, used_at: Instant::now() }
+    }
+
+    /// Does not borrow the connection, which is not `Sync`.
+    fn pause(&self, settings: &LineSettings) -> impl Future<Output = ()> + use<> {
+        let end = self.used_at + settings.pause;
+        async move {
+            if end > Instant::now() {
+                sleep_until(end).await;
+            }
+        }
+    }
+}
+
+fn read_request(Block { first: Register { table, address }, count }: Block) -> Request<'static> {
+    match table {
+        Table::Coil => Request::ReadCoils(address, count),
+        Table::Discrete => Request::ReadDiscreteInputs(address, count),
+        Table::Input => Request::ReadInputRegisters(address, count),
+        Table::Holding => Request::ReadHoldingRegisters(address, count),
+    }
+}
+
+/// `None` for a write.
+fn block_of(request: &Request<'_>) -> Option<Block> {
+    let (table, address, count) = match *request {
+        Request::ReadCoils(address, count) => (Table::Coil, address, count),
+        Request::ReadDiscreteInputs(address, count) => (Table::Discrete, address, count),
+        Request::ReadInputRegisters(address, count) => (Table::Input, address, count),
+        Request::ReadHoldingRegisters(address, count) => (Table::Holding, address, count),
+        _ => return None,
+    };
+    Some(Block { first: Register { table, address }, count })
+}
+
+fn write_requests(Write { first, words }: &Write, function: Option<WriteFunction>) -> Vec<Request<'_>> {
+    let each = (first.address..=u16::MAX).zip(words);
+    let is_single = function.map_or(words.len() == 1, |function| function == WriteFunction::Single);
+    if first.table == Table::Coil {
+        each.map(|(address, word)| Request::WriteSingleCoil(address, *word != 0)).collect()
+    } else if is_single {
+        each.map(|(address, word)| Request::WriteSingleRegister(address, *word)).collect()
+    } else {
+        vec![Request::WriteMultipleRegisters(first.address, Cow::Borrowed(words.as_slice()))]
+    }
+}
+
+/// What a read has got, with bits in whole bytes; nothing for a write. The library has compared the functions.
+fn words_of(request: &Request<'_>, response: Response) -> Result<Vec<u16>, LineError> {
+    let is_echo = match (request, &response) {
+        (Request::WriteSingleCoil(sent, _), Response::WriteSingleCoil(address, _)) => sent == address,
+        // A device may echo the value to which it has limited a setpoint. The next poll shows that.
+        (Request::WriteSingleRegister(sent, _), Response::WriteSingleRegister(address, _)) => sent == address,
+        (Request::WriteMultipleRegisters(sent, words), Response::WriteMultipleRegisters(address, count)) => {
+            sent == address && words.len() == usize::from(*count)
+        }
+        _ => false,
+    };
+    let words: Vec<u16> = match response {
+        Response::ReadCoils(bits) | Response::ReadDiscreteInputs(bits) => bits.into_iter().map(u16::from).collect(),
+        Response::ReadInputRegisters(words) | Response::ReadHoldingRegisters(words) => words,
+        _ if is_echo => return Ok(Vec::new()),
+        _ => return Err(LineError::WrongReply("it confirms another write")),
+    };
+    let is_complete = block_of(request).is_some_and(|block| words.len() == unanswered::reply_length(block));
+    if is_complete { Ok(words) } else { Err(LineError::WrongReply("it has more or fewer registers than were read")) }
+}
+
+fn exception(code: ExceptionCode) -> LineError {
+    match code {
+        ExceptionCode::GatewayPathUnavailable | ExceptionCode::GatewayTargetDevice => LineError::NoUnit(code),
+        _ => LineError::Exception(code),
+    }
+}
+
+fn failure(error: &Error) -> LineError {
+    match error {
+        Error::Protocol(ProtocolError::HeaderMismatch { .. }) => {
+            LineError::WrongReply("it is from another unit, or for an earlier request")
+        }
+        Error::Protocol(ProtocolError::FunctionCodeMismatch { .. }) => LineError::WrongReply("it has another function"),
+        Error::Transport(error) => match error.kind() {
+            ErrorKind::InvalidData | ErrorKind::InvalidInput | ErrorKind::UnexpectedEof => {
+                LineError::WrongReply("it is damaged, or the device needs another `framing`")
+            }
+            _ => LineError::Closed,
+        },
+    }
+}
+
+fn no_connection(error: &io::Error) -> LineError {
+    LineError::NoConnection(error.to_string())
+}
+
+#[cfg(test)]
+mod tests;

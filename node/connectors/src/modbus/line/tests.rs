@@ -1,0 +1,1 @@
+//! The line against servers that misbehave.
