@@ -1,7 +1,7 @@
 //! The kinds of the city, compiled for look-up.
 //!
-//! The built-in kinds are the YAML files in `kinds/`. A cluster's catalog consists of documents in its meta group;
-//! `catalog/renewal.rs` adds the built-in kinds to it.
+//! The built-in kinds are the YAML files in `kinds/`, with what [`modbus`] adds. A cluster's catalog consists of
+//! documents in its meta group; `catalog/renewal.rs` adds the built-in kinds to it.
 
 mod renewal;
 
@@ -12,6 +12,7 @@ use bytes::Bytes;
 use kvarter_control::kinds::DOCUMENTS;
 
 use crate::kind::{Class, DocumentError, Kind};
+use crate::modbus;
 pub use renewal::Renewal;
 
 /// A built-in kind is recognised by its description, or else by its class and its attributes up to this number.
@@ -38,7 +39,8 @@ impl Catalog {
     pub fn built_in() -> Self {
         static READ: LazyLock<Catalog> = LazyLock::new(|| {
             let read = |json| serde_json::from_str::<Kind>(json).expect("the fields of a kind, with their types");
-            DOCUMENTS.iter().map(|&(.., json)| read(json).check().expect("a built-in kind is valid")).collect()
+            let kinds = DOCUMENTS.iter().map(|&(.., json)| modbus::added_to(read(json)));
+            kinds.map(|kind| kind.check().expect("a built-in kind is valid")).collect()
         });
         READ.clone()
     }

@@ -8,6 +8,7 @@ mod attribute_number;
 pub mod catalog;
 mod description;
 pub mod kind;
+pub mod modbus;
 pub mod part;
 mod playbook;
 pub mod version;

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, Kind, Point, Value};
 use kvarter_conventions::unit_symbol;
 use kvarter_kit::{printable, unit};
+use kvarter_records::modbus;
 use serde_json::Value as Json;
 
 use crate::values;
@@ -167,7 +168,7 @@ impl Observation {
             }
         }
         if fitted.values.is_empty() && fitted.refusals.is_empty() {
-            let measured = reported_by_devices(kind).filter(|attribute| !attribute.property);
+            let measured = reported_by_devices(kind).filter(|attribute| !attribute.property && !attribute.derived);
             fitted.refusals.push(format!(
                 "it has no value for an attribute of `{}` ({}); its fields are: {}. A mapping file can rename them",
                 kind.name,
@@ -220,8 +221,9 @@ impl Observation {
     }
 }
 
+/// With those that the Modbus connector derives.
 pub(crate) fn reported_by_devices(kind: &Kind) -> impl Iterator<Item = &Attribute> {
-    kind.attributes.iter().filter(|attribute| !attribute.derived)
+    kind.attributes.iter().filter(|attribute| !attribute.derived || modbus::is_attribute(&attribute.name))
 }
 
 /// `filling_level` is `fillingLevel`.

@@ -29,6 +29,7 @@ pub mod work_order;
 mod write;
 
 pub use kvarter_control::{Attribute, Kind, Text, Type, kinds};
+pub use kvarter_model::modbus;
 pub use record::Record;
 pub use state::state_of;
 pub use write::{Change, clear, named_values, new_record, patch, set, set_time};

@@ -2,8 +2,8 @@
 
 use kvarter_control::kinds::data_set::Content;
 
-use crate::Catalog;
 use crate::kind::{Class, Kind, ValueType};
+use crate::{Catalog, modbus};
 
 const THINGS: &str = "things";
 const PEOPLE: &str = "people";
@@ -34,6 +34,8 @@ impl Kind {
         let is_text = matches!(attribute.value_type, ValueType::Text | ValueType::List);
         let cause = if attribute.is_personal() {
             "it is personal data"
+        } else if modbus::is_attribute(name) {
+            "it tells of the network of the town's plants"
         } else if self.about != THINGS {
             "data about people go out only as counts"
         } else if attribute.about_people {

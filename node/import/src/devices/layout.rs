@@ -3,7 +3,7 @@
 use kvarter_api::v1::{Attribute, Kind, KindClass, ValueType};
 use kvarter_conventions::unit_symbol;
 use kvarter_kit::unit;
-use kvarter_model::LABELS_MAX;
+use kvarter_model::{LABELS_MAX, modbus};
 
 use super::columns::{Columns, FEATURE_ID, Field, Target, Wanted, column_named, is_street};
 use super::heading::{Heading, Role, plain};
@@ -250,6 +250,10 @@ fn is_synonym(heading: &Heading, attribute: &Attribute) -> bool {
 
 /// Whether one name contains the other, or the heading has a unit of the attribute's quantity.
 fn is_similar(heading: &Heading, attribute: &Attribute) -> bool {
+    if modbus::is_attribute(&attribute.name) {
+        // A column `Address`, `Unit` or `Model` is nearly always something else.
+        return plain(&heading.name).contains("modbus");
+    }
     let symbol = unit_symbol(&attribute.unit);
     let unit = heading.unit.as_ref().unwrap_or(&heading.name);
     let has_its_quantity = !symbol.is_empty() && !attribute.time && unit::factor(unit, symbol).is_some();

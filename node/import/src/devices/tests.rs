@@ -237,6 +237,22 @@ fn a_row_that_is_no_device_is_refused_with_the_reason() {
 }
 
 #[test]
+fn only_columns_that_name_modbus_set_or_suggest_its_properties() {
+    let pumps = |list: &str| import(list.as_bytes(), "--kind water_pump --district town").unwrap();
+    let plain = pumps("id,Address,Unit,Model\np1,Havnegade 4,3,Flygt\n");
+    assert_eq!(plain.devices[0].properties.len(), 0);
+    assert!(!plain.summary.contains("modbus"), "{}", plain.summary);
+
+    let named = pumps("id,Address,Modbus address,Modbus-enhed,modbus_model\np1,Havnegade 4,10.0.0.7:502,3,flygt\n");
+    let properties = &named.devices[0].properties;
+    let values = ["modbusAddress", "modbusUnit", "modbusModel"].map(|name| properties[name].clone());
+    assert_eq!(values, [Value::from("10.0.0.7:502"), Value::from(3_i64), Value::from("flygt")]);
+
+    let summary = pumps("id,Modbus IP\np1,10.0.0.7\n").summary;
+    assert!(summary.contains("add --map 'modbusAddress=Modbus IP'"), "{summary}");
+}
+
+#[test]
 fn the_summary_shows_what_is_read_and_what_looks_wrong() {
     let list = format!(
         "id,lat,lon,storedWasteKind,binFullnessThreshold,Størrelse (l),fillingLevel,comment,note\n\

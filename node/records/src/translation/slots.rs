@@ -2,12 +2,14 @@
 
 use kvarter_control::GAIN_METRICS;
 use kvarter_languages::po::Entry;
-use kvarter_model::{Attribute, Class, Kind, Title};
+use kvarter_model::{Attribute, Class, Kind, Title, modbus};
 
 use super::ENGLISH;
 
 /// The context of the attributes that every service gets, also a town's own.
 const COMMON: &str = "all services";
+/// The context of the attributes and alarm rules of [`modbus`], in any kind.
+const MODBUS: &str = "all Modbus devices";
 
 pub(super) struct Slot<'a> {
     /// Its comment names the place, and is unique in the kind.
@@ -18,7 +20,11 @@ pub(super) struct Slot<'a> {
 
 /// The context in which the texts of an attribute of this kind are translated.
 pub fn context<'a>(kind: &'a str, class: Class, attribute: &Attribute) -> &'a str {
-    if class == Class::Service && attribute.is_common() { COMMON } else { kind }
+    match class {
+        Class::Service if attribute.is_common() => COMMON,
+        Class::Device if modbus::is_attribute(&attribute.name) => MODBUS,
+        _ => kind,
+    }
 }
 
 pub(super) fn slots(kind: &mut Kind) -> Vec<Slot<'_>> {
@@ -41,8 +47,11 @@ pub(super) fn slots(kind: &mut Kind) -> Vec<Slot<'_>> {
             add_attribute(&mut slots, name, &format!("{place}, argument"), argument, false);
         }
     }
-    for (part, titles) in [("alarm", &mut kind.alarm_titles), ("reason", &mut kind.reasons), ("text", &mut kind.texts)]
-    {
+    for (rule, texts) in &mut kind.alarm_titles {
+        let context = if modbus::is_rule(rule) { MODBUS } else { name };
+        slots.push(title(context, format!("alarm {rule}"), texts));
+    }
+    for (part, titles) in [("reason", &mut kind.reasons), ("text", &mut kind.texts)] {
         slots.extend(titles.iter_mut().map(|(code, texts)| title(name, format!("{part} {code}"), texts)));
     }
     for input in &mut kind.inputs {

@@ -1,6 +1,7 @@
 //! The page of the built-in kinds, and the descriptions of attributes that the services' pages use too.
 use kvarter_actors::{Attribute, Catalog, Class, CommandKind, Kind, Summary, Title, Value, ValueType};
 use kvarter_conventions::unit_symbol;
+use kvarter_records::modbus;
 
 use super::markdown::{code, codes, heading, link, paragraph, sentences, table};
 use super::quantity::{duration, number, size};
@@ -15,7 +16,7 @@ kind as your cluster has it, with Danish titles. `kvarter kind put FILE` adds a 
 | measured | The device reports it. With an interval, the value is stale after three intervals without a reading. |
 | writable | People and services can set a desired value, which is delivered to the device. |
 | property | A fact about the asset. People or imports set it, and it is never stale. |
-| derived | A service computes it. |
+| derived | A service or a connector computes it. It is no sign of life. |
 
 A reading that breaks a plausibility rule is stored with the quality *uncertain*, and services do not use it.
 [Alarms](../guide/alarms.md) explains the syntax of alarm rules.
@@ -31,6 +32,7 @@ pub(super) fn page() -> String {
         [format!("[{title}](#{})", title.to_lowercase()), links.join(", ")]
     });
     let mut page = INTRODUCTION.to_owned() + &table(["class", "kinds"], index);
+    page += &modbus_section();
     for (class, title) in classes {
         page += &heading(2, title);
         if class == Class::Service {
@@ -51,6 +53,28 @@ pub(super) fn common_service_attributes() -> Vec<Attribute> {
     Kind::from_yaml(yaml).unwrap().attributes
 }
 
+/// Once for all kinds that have these attributes.
+fn modbus_section() -> String {
+    let shared = modbus::definition();
+    let introduction = "The kinds of plants and meters have these attributes for [the Modbus connector](../guide/modbus.md). \
+        They cannot be published. Your own kind can copy them from `kvarter kind get pump --yaml`.";
+    let attributes = attribute_table(shared, |_| true);
+    heading(2, "Modbus attributes") + &paragraph(introduction) + &attributes + &alarm_table(shared, |_| true)
+}
+
+fn attribute_table(kind: &Kind, is_shown: impl Fn(&str) -> bool) -> String {
+    let row = |it: &Attribute| [code(&it.name), values(it, ""), role(kind, it), meaning(it)];
+    table(["attribute", "values", "role", "meaning"], kind.attributes.iter().filter(|it| is_shown(&it.name)).map(row))
+}
+
+fn alarm_table(kind: &Kind, is_shown: impl Fn(&str) -> bool) -> String {
+    let row = |rule: &String| {
+        let title = kind.alarm_titles.get(rule.split(' ').next().unwrap());
+        [code(rule), title.map(english).unwrap_or_default()]
+    };
+    table(["alarm rule", "title"], kind.alarms.iter().filter(|rule| is_shown(rule)).map(row))
+}
+
 fn section(kind: &Kind) -> String {
     let name = &kind.name;
     let mut text = heading(3, name);
@@ -59,19 +83,14 @@ fn section(kind: &Kind) -> String {
     if kind.class == Class::Service {
         text += &paragraph(&format!("[Its page](../services/{name}.md) has its inputs, settings and metrics."));
     } else {
-        let row = |it: &Attribute| [code(&it.name), values(it, ""), role(kind, it), meaning(it)];
-        text += &table(["attribute", "values", "role", "meaning"], kind.attributes.iter().map(row));
+        text += &attribute_table(kind, |name| !modbus::is_attribute(name));
     }
     for list in kind.attributes.iter().filter(|attribute| !attribute.columns.is_empty()) {
         let row = |it: &Attribute| [code(&it.name), values(it, ""), meaning(it)];
         text += &table([&format!("column of `{}`", list.name), "values", "meaning"], list.columns.iter().map(row));
     }
     text += &table(["command", "arguments", "effect"], kind.commands.iter().map(command));
-    let alarm = |rule: &String| {
-        let title = kind.alarm_titles.get(rule.split(' ').next().unwrap());
-        [code(rule), title.map(english).unwrap_or_default()]
-    };
-    text += &table(["alarm rule", "title"], kind.alarms.iter().map(alarm));
+    text += &alarm_table(kind, |rule| !modbus::is_rule(rule));
     text + &paragraph(&rules(kind))
 }
 
@@ -104,6 +123,9 @@ fn after_hold(kind: &Kind) -> Vec<String> {
 
 fn rules(kind: &Kind) -> String {
     let mut rules = Vec::new();
+    if kind.attribute_named(modbus::ADDRESS).is_some() {
+        rules.push("It also has [the Modbus attributes](#modbus-attributes)".to_owned());
+    }
     if !kind.interlocks.is_empty() {
         rules.push(format!("Interlocks, which bound every desired value: {}", codes(&kind.interlocks, ", ")));
     }
