@@ -1,13 +1,15 @@
 //! Conventions that nodes and clients share: the form of names ([`DeviceName`]), distances between places ([`Point`]),
-//! the position of the sun ([`Sun`]), names of units ([`unit_symbol`]), pauses between retries ([`Backoff`]), and
-//! limits for connections.
+//! the sun ([`Sun`], [`SolarDay`]), public holidays ([`Country`]), names of units ([`unit_symbol`]), pauses between
+//! retries ([`Backoff`]), and limits for connections.
 //!
 //! Pure functions of their arguments: the caller provides time and randomness.
 
 mod backoff;
 pub mod citizens;
+mod daylight;
 mod duration;
 mod foreign_id;
+mod holidays;
 mod name;
 mod place;
 pub mod portal_store;
@@ -15,8 +17,10 @@ mod sun;
 mod unit;
 
 pub use backoff::{Backoff, jittered};
+pub use daylight::{Crossing, Horizon, SolarDay};
 pub use duration::{duration_text, parse_duration};
 pub use foreign_id::{ID_LABEL, NAME_PART_BYTES_MAX, ascii_letters, name_part};
+pub use holidays::Country;
 pub use name::{
     CommandId, CommandName, DeviceName, DistrictName, MalformedName, ServiceName, district_of, district_of_short,
     last_part, short,

@@ -66,6 +66,11 @@ impl Sun {
     pub fn elevation_deg(&self, place: Point) -> f64 {
         self.height(place).asin() * 180.0 / PI
     }
+
+    /// Hour angle since the nearest solar noon or midnight at `place`, degrees: -90 to 90.
+    pub(crate) fn past_meridian_deg(&self, place: Point) -> f64 {
+        (self.hour_angle_deg + place.longitude() + 90.0).rem_euclid(180.0) - 90.0
+    }
 }
 
 fn rad(degrees: f64) -> f64 {

@@ -9,6 +9,7 @@ use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::OnHolidays;
 use kvarter_control::kinds::buildings::{CLOSING_DAYS, PUBLIC_HOLIDAYS, PublicHolidays, text};
 use kvarter_control::{Scope, Time, Twin};
+use kvarter_conventions::Country;
 use serde_json::Value;
 
 use super::Buildings;
@@ -19,13 +20,6 @@ const ALL: &str = "all";
 /// Weekdays are counted from Monday.
 const SUNDAY: i64 = 6;
 const THURSDAY: i64 = 3;
-
-/// Month and day of New Year's Day and of both days of Christmas.
-const DANISH_DATES: [(i8, i8); 3] = [(1, 1), (12, 25), (12, 26)];
-
-/// Maundy Thursday, Good Friday, both days of Easter, Ascension Day, and both days of Whitsun. Great Prayer Day was
-/// abolished in 2024.
-const DANISH_DAYS_AFTER_EASTER: [i16; 7] = [-3, -2, 0, 1, 39, 49, 50];
 
 /// Days from today on which a decision depends: yesterday's hours may last past midnight, and a day may have 23 hours.
 pub(super) const KNOWN_DAYS: RangeInclusive<i64> = -1..=2;
@@ -106,21 +100,7 @@ fn date(day: i64) -> Option<Date> {
 }
 
 fn is_danish_holiday(date: Date) -> bool {
-    let days_before_march = 31 + 28 + i16::from(date.in_leap_year());
-    let after_easter = date.day_of_year() - days_before_march - easter_in_march(date.year());
-    DANISH_DATES.contains(&(date.month(), date.day())) || DANISH_DAYS_AFTER_EASTER.contains(&after_easter)
-}
-
-/// Easter Sunday as a day of March, where 32 is 1 April. Gauss's formula in Lichtenberg's form.
-fn easter_in_march(year: i16) -> i16 {
-    let century = year / 100;
-    let skipped_leap_days = (3 * century + 3) / 4;
-    let moon_shift = 15 + skipped_leap_days - (8 * century + 13) / 25;
-    let golden = year % 19;
-    let moon = (19 * golden + moon_shift) % 30;
-    let full_moon = 21 + moon - (moon + golden / 11) / 29;
-    let first_sunday = 7 - (year + year / 4 + 2 - skipped_leap_days) % 7;
-    full_moon + 7 - (full_moon - first_sunday) % 7
+    Country::with_code("DK").is_some_and(|denmark| denmark.is_holiday(date.year(), date.month(), date.day()))
 }
 
 #[cfg(test)]
@@ -134,6 +114,5 @@ mod tests {
         let year = jiff::civil::date(2028, 1, 1).series(1.day()).take(366);
         let holidays = year.filter(|date| is_danish_holiday(*date)).map(|date| date.strftime("%-d/%-m").to_string());
         assert_eq!(holidays.collect::<Vec<_>>().join(" "), "1/1 13/4 14/4 16/4 17/4 25/5 4/6 5/6 25/12 26/12");
-        assert_eq!([2026, 2027, 2038, 2049].map(easter_in_march), [31 + 5, 28, 31 + 25, 31 + 18]);
     }
 }
