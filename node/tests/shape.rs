@@ -10,10 +10,11 @@ use std::process::Command;
 const CRATES: &str = "\
 .cargo/features    | features    | ractor openraft tonic      |
 cluster            | cluster     | ractor                     | features
-actors             | actors      | RAFT tonic hyper           | access cluster control conventions model services
+actors             | actors      | RAFT tonic hyper           | access cluster control conventions model schedule services
 node/api           | api         | ractor RAFT                | conventions features
 actors/control     | control     | ractor tokio tonic         | conventions
 actors/model       | model       | ractor tokio tonic         | control conventions
+actors/schedule    | schedule    | ractor tokio tonic         | control conventions model
 actors/services    | services    | ractor tokio tonic         | control conventions routing
 actors/access      | access      | tokio tonic                | conventions
 actors/conventions | conventions | tokio prost tonic          |
@@ -34,8 +35,8 @@ node/edge          | edge        | RAFT                       | api control conv
 node/portal        | portal      | ractor RAFT                | api control conventions features kit languages login model records routing voting
 simulator/city     | simulator   | ractor RAFT                | api conventions features geo routing
 simulator/bench    | bench       | ractor RAFT                | api connectors kit local records routing simulator
-node/server        | server      | RAFT                       | access actors api cluster control conventions history languages page records services
-node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge geo import kit languages login model records services voting
+node/server        | server      | RAFT                       | access actors api cluster control conventions history languages page records schedule services
+node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge geo import kit languages login model records schedule services voting
 node               | node        | RAFT                       | access actors api cli cluster connectors control conventions edge import kit languages local portal records server services simulator
 chaos              | chaos       |                            | actors api bench cluster connectors kit local services simulator
 chaos/fuzz         | fuzz        | RAFT                       | access actors cluster login server
@@ -141,8 +142,9 @@ fn a_library_is_built_once_whichever_crate_is_chosen() {
     for edges in ["normal,dev", "normal,build,dev"] {
         let all = libraries(&root(), edges, &["--locked", "--workspace"]);
         // Crates that depend only on these are pure, and have so few libraries that a second build of them is quick.
-        let pure = ["kvarter-control", "kvarter-conventions", "kvarter-languages", "kvarter-login", "kvarter-routing"];
-        for one in crates().iter().filter(|one| one.knows.iter().any(|name| !pure.contains(&name.as_str()))) {
+        let pure =
+            ["control", "conventions", "languages", "login", "model", "routing"].map(|name| format!("kvarter-{name}"));
+        for one in crates().iter().filter(|one| one.knows.iter().any(|name| !pure.contains(name))) {
             let chosen = libraries(&root(), edges, &["--locked", "--package", &one.name]);
             let strange: Vec<_> = chosen.difference(&all).collect();
             assert!(

@@ -1,0 +1,163 @@
+//! The days on which a schedule's windows begin: seasons, dates, weekdays and public holidays.
+
+use std::fmt;
+use std::str::FromStr;
+
+use jiff::civil::Date;
+use kvarter_conventions::Country;
+
+const HOLIDAYS: &str = "holidays";
+const WEEKDAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
+/// It has every day that any year has.
+const LEAP_YEAR: i16 = 2028;
+
+const DAYS_FORM: &str = "write MONTH-DAY for each year (06-05 is 5 June, 05-01..09-30 is May to September), a date \
+                         (2027-06-05, 2027-06-01..2027-06-14), or `holidays`";
+const WEEKDAYS_FORM: &str = "write mon, tue, wed, thu, fri, sat or sun, a range such as mon..fri, or `holidays`";
+
+type MonthAndDay = (i8, i8);
+
+/// An entry of `days` or `except`. Ranges include both ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Days {
+    /// It may last over the new year.
+    Yearly(MonthAndDay, MonthAndDay),
+    Dates(Date, Date),
+    Holidays,
+}
+
+/// An entry of `weekdays`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Weekdays {
+    /// Days after Monday. It may last over the weekend.
+    Range(usize, usize),
+    Holidays,
+}
+
+impl Days {
+    pub(crate) fn contains(self, date: Date, country: Option<&Country>) -> bool {
+        match self {
+            Self::Yearly(first, last) => is_in_cycle(first, last, (date.month(), date.day())),
+            Self::Dates(first, last) => (first..=last).contains(&date),
+            Self::Holidays => country.is_some_and(|country| country.is_holiday(date.year(), date.month(), date.day())),
+        }
+    }
+}
+
+impl Weekdays {
+    pub(crate) fn contains(self, date: Date, country: Option<&Country>) -> bool {
+        match self {
+            Self::Range(first, last) => {
+                is_in_cycle(first, last, usize::from(date.weekday().to_monday_zero_offset().unsigned_abs()))
+            }
+            Self::Holidays => Days::Holidays.contains(date, country),
+        }
+    }
+}
+
+fn is_in_cycle<T: Ord + Copy>(first: T, last: T, value: T) -> bool {
+    if first <= last { (first..=last).contains(&value) } else { value >= first || value <= last }
+}
+
+/// In lower case, without spaces, and with `..` for a dash.
+pub(crate) fn compact(text: &str) -> String {
+    text.split_whitespace().collect::<String>().to_lowercase().replace('–', "..")
+}
+
+impl FromStr for Days {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let text = compact(text);
+        if text == HOLIDAYS {
+            return Ok(Self::Holidays);
+        }
+        let (first, last) = text.split_once("..").unwrap_or((&text, &text));
+        if let Some((first, last)) = yearly_day(first).zip(yearly_day(last)) {
+            return Ok(Self::Yearly(first, last));
+        }
+        let (first, last) = date(first).zip(date(last)).ok_or(DAYS_FORM)?;
+        if last < first {
+            return Err("its last day is before its first");
+        }
+        Ok(Self::Dates(first, last))
+    }
+}
+
+fn yearly_day(text: &str) -> Option<MonthAndDay> {
+    let (month, day) = text.split_once('-')?;
+    let date = Date::new(LEAP_YEAR, month.parse().ok()?, day.parse().ok()?).ok()?;
+    Some((date.month(), date.day()))
+}
+
+/// The year has four digits, so that a date in another order is refused.
+fn date(text: &str) -> Option<Date> {
+    let (year, rest) = text.split_once('-').filter(|(year, _)| year.len() == 4)?;
+    let (month, day) = yearly_day(rest)?;
+    Date::new(year.parse().ok()?, month, day).ok()
+}
+
+impl FromStr for Weekdays {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let text = compact(text).replace('-', "..");
+        if text == HOLIDAYS {
+            return Ok(Self::Holidays);
+        }
+        let weekday = |word: &str| WEEKDAYS.iter().position(|name| word.len() >= 3 && name.starts_with(word));
+        let (first, last) = text.split_once("..").unwrap_or((&text, &text));
+        let (first, last) = weekday(first).zip(weekday(last)).ok_or(WEEKDAYS_FORM)?;
+        Ok(Self::Range(first, last))
+    }
+}
+
+impl fmt::Display for Days {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let yearly = |(month, day): MonthAndDay| format!("{month:02}-{day:02}");
+        match *self {
+            Self::Yearly(first, last) => write_range(f, &yearly(first), &yearly(last)),
+            Self::Dates(first, last) => write_range(f, &first.to_string(), &last.to_string()),
+            Self::Holidays => f.write_str(HOLIDAYS),
+        }
+    }
+}
+
+impl fmt::Display for Weekdays {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::Range(first, last) => write_range(f, &WEEKDAYS[first][..3], &WEEKDAYS[last][..3]),
+            Self::Holidays => f.write_str(HOLIDAYS),
+        }
+    }
+}
+
+fn write_range(f: &mut fmt::Formatter<'_>, first: &str, last: &str) -> fmt::Result {
+    if first == last { f.write_str(first) } else { write!(f, "{first}..{last}") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_day_that_does_not_exist_or_may_be_in_another_order_is_refused() {
+        for text in ["", "02-30", "13-01", "5/6", "5.6.", "05-06-2027", "05-06-27", "2027-02-29", "05-01..2027-09-30"] {
+            assert_eq!(text.parse::<Days>(), Err(DAYS_FORM), "{text}");
+        }
+        assert_eq!("2027-06-02..2027-06-01".parse::<Days>(), Err("its last day is before its first"));
+        for text in ["", "s", "mon..", "man", "1"] {
+            assert_eq!(text.parse::<Weekdays>(), Err(WEEKDAYS_FORM), "{text}");
+        }
+    }
+
+    #[test]
+    fn seasons_and_weekdays_may_wrap() {
+        let days = [(12, 30), (12, 31), (1, 1), (1, 2)].map(|(month, day)| jiff::civil::date(2027, month, day));
+        let season: Days = "12-31..01-01".parse().unwrap();
+        assert_eq!(days.map(|day| season.contains(day, None)), [false, true, true, false]);
+        // Thursday, Friday, Friday and Saturday.
+        let weekdays: Weekdays = "sat..thu".parse().unwrap();
+        assert_eq!(days.map(|day| weekdays.contains(day, None)), [true, false, false, true]);
+    }
+}

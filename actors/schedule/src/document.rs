@@ -1,0 +1,201 @@
+//! The document of a schedule, as its record stores it, and the name of that record.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::str::FromStr;
+
+use kvarter_control::{Identity, resolve};
+use kvarter_conventions::{Point, district_of_short};
+use kvarter_model::CITY;
+use serde::{Deserialize, Serialize};
+
+use crate::condition::Condition;
+use crate::days::{Days, Weekdays};
+use crate::hours::Hours;
+
+/// As in the kind.
+pub const DOCUMENT_BYTES_MAX: usize = 13_000;
+/// Devices that a schedule names. Labels and kinds select any number.
+pub const DEVICES_MAX: usize = 100;
+/// With [`RECORD_PREFIX`], it is the longest name of a twin.
+pub const NAME_BYTES_MAX: usize = 54;
+
+const RECORD_PREFIX: &str = "schedule-";
+
+/// `Schedule` in the API's `schedule.proto` describes the fields.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Document {
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub title: String,
+    pub kind: String,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub devices: Vec<String>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub labels: BTreeMap<String, String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub days: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub weekdays: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub except: Vec<String>,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub country: String,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub hours: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub at: Option<Place>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub when: Vec<String>,
+    pub set: BTreeMap<String, serde_json::Value>,
+    #[serde(rename = "else", skip_serializing_if = "BTreeMap::is_empty")]
+    pub otherwise: BTreeMap<String, serde_json::Value>,
+}
+
+/// Degrees, WGS 84.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Place {
+    pub latitude: f64,
+    pub longitude: f64,
+}
+
+impl Place {
+    /// `None`: it is not on Earth.
+    pub fn point(self) -> Option<Point> {
+        Point::from_degrees(self.latitude, self.longitude).filter(|point| point.is_on_earth())
+    }
+}
+
+/// The record of the schedule `{district}/{name}`.
+pub fn record_name(district: &str, name: &str) -> String {
+    format!("{district}/{RECORD_PREFIX}{name}")
+}
+
+/// The schedule `{district}/{name}` of a record. `None`: no schedule has such a record.
+pub fn schedule_name(record: &str) -> Option<String> {
+    let (district, device) = record.split_once('/')?;
+    Some(format!("{district}/{}", device.strip_prefix(RECORD_PREFIX)?))
+}
+
+impl Document {
+    /// Checks only the JSON and its keys.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        serde_json::from_str(text).map_err(|error| format!("it is not the JSON of a schedule: {error}"))
+    }
+
+    pub fn encode(&self) -> String {
+        serde_json::to_string(self).expect("its keys are texts")
+    }
+
+    /// Whether a schedule of `district` steers the device.
+    pub fn selects(&self, district: &str, device: &Identity<'_>) -> bool {
+        let own = device.name.split_once('/').filter(|(its, _)| *its == district).map(|(_, name)| name);
+        let is_named = |name: &String| name == device.name || Some(name.as_str()) == own;
+        device.kind == self.kind
+            && (district == CITY || own.is_some())
+            && (self.devices.is_empty() || self.devices.iter().any(is_named))
+            && self.labels.iter().all(|(key, value)| device.labels.get(key) == Some(value))
+    }
+
+    /// `devices` as `{district}/{device}`, for a schedule of `district`.
+    pub fn device_names(&self, district: &str) -> Vec<String> {
+        self.devices.iter().map(|device| resolve(device, district)).collect()
+    }
+
+    pub fn uses_sun(&self) -> bool {
+        self.hours.iter().any(|text| text.parse().is_ok_and(Hours::uses_sun))
+    }
+
+    pub fn uses_holidays(&self) -> bool {
+        let mut days = self.days.iter().chain(&self.weekdays).chain(&self.except);
+        days.any(|text| text.parse() == Ok(Days::Holidays))
+    }
+
+    /// Rewrites what people may type in several ways, so that equal schedules have equal documents. Entries keep their
+    /// indexes, and those that cannot be read stay as they are.
+    pub fn normalize(&mut self, district: &str) {
+        self.title = self.title.trim().to_owned();
+        self.kind = self.kind.trim().to_lowercase();
+        self.country = self.country.trim().to_uppercase();
+        for device in &mut self.devices {
+            let name = device.trim().to_lowercase();
+            let is_own = district_of_short(&name) == district;
+            *device = name.split_once('/').filter(|_| is_own).map_or(name.as_str(), |(_, own)| own).to_owned();
+        }
+        rewrite::<Days>(&mut self.days);
+        rewrite::<Weekdays>(&mut self.weekdays);
+        rewrite::<Days>(&mut self.except);
+        rewrite::<Hours>(&mut self.hours);
+        for condition in &mut self.when {
+            if let Ok((sensor, rule)) = Condition::split(condition) {
+                *condition = format!("{sensor}.{rule}");
+            }
+        }
+    }
+}
+
+fn rewrite<T: FromStr + Display>(entries: &mut [String]) {
+    for entry in entries {
+        if let Ok(parsed) = entry.parse::<T>() {
+            *entry = parsed.to_string();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_control::Time;
+
+    use super::*;
+
+    #[test]
+    fn a_document_is_stored_as_json_without_empty_keys() {
+        let text =
+            r#"{"kind":"pump","devices":["p-1"],"hours":["08:00..22:00"],"set":{"speed":50.5},"else":{"speed":0}}"#;
+        assert_eq!(Document::parse(text).unwrap().encode(), text);
+        assert!(Document::parse(r#"{"kind":"pump","hour":[]}"#).unwrap_err().contains("`hour`"));
+    }
+
+    #[test]
+    fn what_people_type_gets_one_form() {
+        let typed = r#"{"kind":" Pump","devices":["Quay/P-1","park/p-2"],"days":["5-1 .. 9-30","x"],
+            "weekdays":["Monday-Friday"],"hours":["8:00-22.30"],"when":["g.level>1"]}"#;
+        let mut document = Document::parse(typed).unwrap();
+        document.normalize("quay");
+        let stored = r#"{"kind":"pump","devices":["p-1","park/p-2"],"days":["05-01..09-30","x"],
+            "weekdays":["mon..fri"],"hours":["08:00..22:30"],"when":["g.level > 1"]}"#;
+        assert_eq!(document, Document::parse(stored).unwrap());
+    }
+
+    #[test]
+    fn district_kind_names_and_labels_narrow_each_other() {
+        let labels = BTreeMap::from([("use".to_owned(), "drain".to_owned())]);
+        let pump = Identity {
+            name: "quay/p-1",
+            kind: "pump",
+            location: None,
+            labels: &labels,
+            registered: Time(0),
+            version: 1,
+        };
+        for (district, document, is_selected) in [
+            ("quay", r#"{"kind":"pump"}"#, true),
+            ("city", r#"{"kind":"pump"}"#, true),
+            ("park", r#"{"kind":"pump"}"#, false),
+            ("quay", r#"{"kind":"basin"}"#, false),
+            ("quay", r#"{"kind":"pump","devices":["p-1"],"labels":{"use":"drain"}}"#, true),
+            ("quay", r#"{"kind":"pump","devices":["p-1"],"labels":{"use":"jet"}}"#, false),
+            ("quay", r#"{"kind":"pump","devices":["p-2"]}"#, false),
+            ("park", r#"{"kind":"pump","devices":["quay/p-1"]}"#, false),
+            ("city", r#"{"kind":"pump","devices":["quay/p-1"]}"#, true),
+            ("city", r#"{"kind":"pump","devices":["p-1"]}"#, false),
+        ] {
+            assert_eq!(
+                Document::parse(document).unwrap().selects(district, &pump),
+                is_selected,
+                "{district} {document}"
+            );
+        }
+    }
+}

@@ -1,0 +1,17 @@
+//! Schedules: which values devices get, by the calendar, the clock, the sun and readings. Pure.
+//!
+//! A [`Document`] is what people write and a record stores. [`Schedule::read`] checks it, and its [`Times`] say whether it
+//! is on at any time. Deliberately not here: twins, rights and the clock. The scheduler of `kvarter-actors` has those.
+
+pub mod condition;
+mod days;
+mod document;
+mod error;
+mod hours;
+mod schedule;
+mod times;
+
+pub use document::{DEVICES_MAX, DOCUMENT_BYTES_MAX, Document, NAME_BYTES_MAX, Place, record_name, schedule_name};
+pub use error::{Mistake, ScheduleError};
+pub use schedule::{CONDITIONS_MAX, Rank, Schedule};
+pub use times::{DAY_ENTRIES_MAX, HOURS_MAX, Switching, Times};
