@@ -31,13 +31,14 @@ node/kit           | kit         | ractor RAFT                | api conventions 
 node/connectors    | connectors  | ractor RAFT                | api conventions features kit records routing
 node/import        | import      | ractor RAFT                | api conventions geo kit model records
 node/documents     | documents   | ractor RAFT                | api control conventions import kit languages model records
+node/export        | export      | ractor RAFT                | api conventions import kit model records
 node/edge          | edge        | RAFT                       | api control conventions kit languages model records services
 node/portal        | portal      | ractor RAFT                | api control conventions features kit languages login model records routing voting
 simulator/city     | simulator   | ractor RAFT                | api conventions features geo routing
 simulator/bench    | bench       | ractor RAFT                | api connectors kit local records routing simulator
 node/server        | server      | RAFT                       | access actors api cluster control conventions history languages page records schedule services
-node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge geo import kit languages login model records schedule services voting
-node               | node        | RAFT                       | access actors api cli cluster connectors control conventions edge import kit languages local portal records server services simulator
+node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge export geo import kit languages login model records schedule services voting
+node               | node        | RAFT                       | access actors api cli cluster connectors control conventions edge export import kit languages local portal records server services simulator
 chaos              | chaos       |                            | actors api bench cluster connectors kit local services simulator
 chaos/fuzz         | fuzz        | RAFT                       | access actors cluster login server
 ";
@@ -251,7 +252,7 @@ fn a_change_of_a_service_recompiles_no_shard_code() {
 /// attribute. Fields of forms and queries, cells of a sheet, and members of an NGSI-LD entity do not count.
 #[test]
 fn clients_read_no_built_in_attribute_by_string() {
-    let clients = ["cli", "connectors", "documents", "edge", "import", "kit", "portal", "records"];
+    let clients = ["cli", "connectors", "documents", "edge", "export", "import", "kit", "portal", "records"];
     let readers = ["cells", "current", "flag", "holder", "number", "observed_at", "text", "time", "value"];
     let kinds: String = kvarter_control::kinds::SOURCES.iter().map(|(_, _, document)| *document).collect();
     let mut reads = Vec::new();

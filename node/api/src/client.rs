@@ -107,6 +107,21 @@ impl Client {
     fn new(config: ClientConfig) -> Result<Self, ConnectError> {
         let entropy = Entropy::new(config.seed);
         let endpoints = Endpoints::new(&config, |count| entropy.below(count))?;
+        Ok(Self::of(config, endpoints, entropy))
+    }
+
+    /// A client within a node. It calls `api` without a connection, and `api` knows who its caller is. It cannot open
+    /// gateway streams.
+    #[doc(hidden)]
+    pub fn within(api: tonic::service::Routes) -> Self {
+        let nobody = TlsIdentity::with_token(Vec::new(), "");
+        let config = ClientConfig { routes_to_leaders: false, ..ClientConfig::new(Vec::new(), nobody) };
+        let endpoints = Endpoints::within(api, &config);
+        let entropy = Entropy::new(config.seed);
+        Self::of(config, endpoints, entropy)
+    }
+
+    fn of(config: ClientConfig, endpoints: Endpoints, entropy: Entropy) -> Self {
         let town = town::Town::default();
         let shared = Shared {
             config,
@@ -117,7 +132,7 @@ impl Client {
             town,
             gate: OnceLock::new(),
         };
-        Ok(Self { shared: Arc::new(shared) })
+        Self { shared: Arc::new(shared) }
     }
 
     /// The configuration with which this client was created. Its TLS identity may have been renewed since.

@@ -5,6 +5,7 @@
 
 mod choice;
 pub(crate) mod shared;
+pub(crate) mod transport;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -13,10 +14,12 @@ use kvarter_conventions::STREAM_WINDOW_BYTES;
 use tokio::time::Instant;
 use tonic::Request;
 use tonic::metadata::AsciiMetadataValue;
+use tonic::service::Routes;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 
 use self::choice::Choice;
 use self::shared::{Dialing, SharedConnection, dial};
+use self::transport::Transport;
 use crate::config::{ClientConfig, TlsIdentity};
 
 /// Maximum number of nodes that a client learns from responses.
@@ -88,7 +91,7 @@ pub(crate) struct Named {
 struct Node {
     address: Arc<str>,
     endpoint: Endpoint,
-    channel: Channel,
+    transport: Transport,
     /// New streams join this connection, unless the node has failed meanwhile.
     shared: SharedConnection,
 }
@@ -101,10 +104,27 @@ impl Endpoints {
         if nodes.is_empty() {
             return Err(ConnectError::NoEndpoints);
         }
-        let choice = Choice::new(nodes.len(), first(nodes.len()));
+        let first = first(nodes.len());
+        Ok(Self::of(nodes, first, config))
+    }
+
+    /// Only the node in which the client runs.
+    pub(crate) fn within(api: Routes, config: &ClientConfig) -> Self {
+        let node = Node {
+            address: "this node".into(),
+            // Nothing can listen on port 0.
+            endpoint: Endpoint::from_static("http://127.0.0.1:0"),
+            transport: Transport::Within(api),
+            shared: SharedConnection::default(),
+        };
+        Self::of(vec![node], 0, config)
+    }
+
+    fn of(nodes: Vec<Node>, first: usize, config: &ClientConfig) -> Self {
+        let choice = Choice::new(nodes.len(), first);
         let known =
             Mutex::new(Known { nodes, choice, tls: config.tls.clone(), authorization: authorization(&config.tls) });
-        Ok(Self { connect_deadline: config.connect_deadline, known })
+        Self { connect_deadline: config.connect_deadline, known }
     }
 
     /// Uses `tls` for new connections. Changes nothing if it is invalid.
@@ -184,8 +204,8 @@ impl Endpoints {
     }
 
     /// The connection shared by calls. Made on first use, and again after it was lost.
-    pub(crate) fn channel(&self, id: EndpointId) -> Channel {
-        self.known().nodes[id.0].channel.clone()
+    pub(crate) fn transport(&self, id: EndpointId) -> Transport {
+        self.known().nodes[id.0].transport.clone()
     }
 
     /// Makes a separate connection now.
@@ -220,8 +240,8 @@ impl Node {
             .keep_alive_while_idle(true)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
-        let channel = endpoint.connect_lazy();
-        Ok(Self { address: address.into(), endpoint, channel, shared: SharedConnection::default() })
+        let transport = Transport::Connection(endpoint.connect_lazy());
+        Ok(Self { address: address.into(), endpoint, transport, shared: SharedConnection::default() })
     }
 }
 

@@ -30,13 +30,11 @@ mod login;
 mod order;
 mod page;
 mod permissions;
-mod query;
 mod report;
 mod restore;
 mod role;
 mod secret;
 mod service;
-mod similar;
 mod subjects;
 mod table;
 mod timetable;
@@ -49,7 +47,8 @@ mod whoami;
 use std::process::ExitCode;
 
 use clap::Subcommand;
-use kvarter_kit::failure;
+use kvarter_export::query;
+use kvarter_kit::{failure, similar};
 use kvarter_languages::Source;
 
 pub use call::with_client;

@@ -1,8 +1,10 @@
 //! The clients, people and groups that the caller may see: for the names behind pseudonyms, and for mistyped names.
 
 use kvarter_access::Permission;
-use kvarter_api::v1::{AccessScope, Caller, Credential, CredentialState, RoleBinding};
+use kvarter_api::v1::{Caller, Credential, CredentialState, RoleBinding};
 use kvarter_api::{ApiError, Client};
+pub(crate) use kvarter_kit::has_scope;
+use kvarter_kit::holds_everywhere;
 
 use crate::role::binding::who;
 use crate::similar;
@@ -30,7 +32,7 @@ impl Subjects {
     }
 
     pub(crate) fn shows_credentials(&self) -> bool {
-        [Permission::ManageClients, Permission::Audit].into_iter().any(|one| holds_everywhere(&self.caller, one))
+        [Permission::ManageClients, Permission::Audit].into_iter().any(|one| holds_everywhere(&self.caller, one.name()))
     }
 
     pub(crate) fn credentials_of(&self, subject: &str) -> impl Iterator<Item = &Credential> {
@@ -101,23 +103,9 @@ pub(crate) async fn name_people(texts: impl IntoIterator<Item = &mut String>, cl
     Some(format!("note: people appear by pseudonym; an auditor finds the name with `kvarter audit --who {unnamed}`"))
 }
 
-/// Whether the caller's roles hide some twins.
-pub(crate) async fn has_scope(client: &Client) -> Result<bool, ApiError> {
-    match client.caller().await {
-        // Releases without roles.
-        Err(ApiError::Rejected { code: tonic::Code::Unimplemented, .. }) => Ok(false),
-        caller => Ok(!holds_everywhere(&caller?, Permission::Read)),
-    }
-}
-
 /// Whether the entry stands for the unseen certificates of a revoked name.
 pub(crate) fn is_only_a_name(credential: &Credential) -> bool {
     credential.id.is_empty() && credential.last_use_time.is_none()
-}
-
-pub(crate) fn holds_everywhere(caller: &Caller, permission: Permission) -> bool {
-    let held = caller.permissions.iter().filter(|held| held.permission == permission.name());
-    held.flat_map(|held| &held.scopes).any(|scope| *scope == AccessScope::default())
 }
 
 fn is_meant(typed: &str, subject: &str, name: &str) -> bool {

@@ -16,8 +16,10 @@ use std::time::Duration;
 
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Bound, DesiredValue, Device, Kind, Priority, ServiceActivity, Twin};
-use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
+use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::short;
+pub(super) use kvarter_export::history::read_time;
+pub(super) use kvarter_export::query::kind_of;
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
@@ -30,15 +32,11 @@ use super::{duration, json};
 use change::Change;
 use export::ExportArguments;
 use history::HistoryArguments;
-pub(super) use history::read_time;
 use holds::Holds;
 use import::ImportArguments;
 use registry::Registration;
 use retire::Retirement;
 pub(super) use show::get;
-
-/// A registered device keeps its kind.
-const KIND_AGE_MAX: Duration = Duration::from_secs(60);
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum TwinCommand {
@@ -188,15 +186,6 @@ impl Call for TwinCommand {
             TwinCommand::Retire(retirement) => retirement.run(client, output).await,
         }
     }
-}
-
-pub(super) async fn kind_of(device: &DeviceName, client: &Client) -> Result<Kind, ApiError> {
-    // An old state first: a busy shard refuses other reads before the command that needs this.
-    let twin = match client.twin(device, KIND_AGE_MAX).await {
-        Err(error) if error.is_not_found() => client.twin(device, Duration::ZERO).await,
-        answer => answer,
-    };
-    client.kind(&twin?.twin.unwrap_or_default().device.unwrap_or_default().kind).await
 }
 
 /// `command 5f3a of client:anna`

@@ -1,6 +1,9 @@
-//! Writes the history of devices as CSV to standard output: device after device, each in the order of time.
+//! Writes the history of devices as CSV: device after device, each in the order of time.
 //!
 //! Memory holds a page of each attribute of a few devices, however long the span is.
+
+mod columns;
+mod span;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::Write;
@@ -12,22 +15,30 @@ use kvarter_api::v1::{Attribute, HistoryPoint, Kind, KindClass};
 use kvarter_api::{Client, DeviceName};
 use kvarter_import::sheet::{Dialect, Writer};
 use kvarter_kit::history_pages::{HISTORY_SEARCHES_MAX, HistoryPages};
-use kvarter_kit::progress::{Progress, note};
 use kvarter_kit::{counted, time};
 
-use super::columns::Columns;
-use super::span::{Resolution, Span};
-use crate::query::{Query, matches};
+use self::columns::Columns;
+pub use self::span::{Period, Resolution, Span, read_time};
+use crate::query::{Query, kind_of, matches};
 
 /// Devices that a warning names.
 const NAMED_MAX: usize = 10;
 
-pub(super) struct Export<'a> {
-    pub(super) client: &'a Client,
-    pub(super) span: Span,
-    pub(super) resolution: Resolution,
+pub struct Export<'a> {
+    pub client: &'a Client,
+    pub span: Span,
+    pub resolution: Resolution,
     /// Empty: those that devices measure.
-    pub(super) attributes: Vec<String>,
+    pub attributes: Vec<String>,
+    pub dialect: Dialect,
+}
+
+/// What the file cannot say.
+pub struct Remarks {
+    /// For people, with the gaps.
+    pub lines: Vec<String>,
+    /// Why values may be missing. Empty: the file has all that the cluster keeps.
+    pub gaps: BTreeSet<String>,
 }
 
 /// The devices of an export, each with the name of its kind, and the attributes to write of each kind.
@@ -58,7 +69,14 @@ struct Totals {
 }
 
 impl Export<'_> {
-    pub(super) async fn run(self, device: Option<DeviceName>, query: &Query, dialect: Dialect) -> anyhow::Result<()> {
+    /// Writes `device`, or else those of `query`. `progress` gets how many devices are written, and of how many.
+    pub async fn write(
+        self,
+        device: Option<DeviceName>,
+        query: &Query,
+        output: impl Write,
+        mut progress: impl FnMut(usize, usize),
+    ) -> anyhow::Result<Remarks> {
         let selection = match device {
             Some(device) => self.select_one(device).await?,
             None => self.select_matching(query).await?,
@@ -69,14 +87,12 @@ impl Export<'_> {
         for (kind, attributes) in &selection.attributes {
             indexed.insert(kind, attributes.iter().map(|attribute| (columns.add(attribute), attribute)).collect());
         }
-        let mut writer = Writer::new(std::io::stdout(), dialect)?;
+        let mut writer = Writer::new(output, self.dialect)?;
         columns.write_header(&mut writer)?;
         let mut totals = Totals::default();
         let mut silent = Vec::new();
-        let mut progress = Progress::new();
         for (index, devices) in selection.devices.chunks(HISTORY_SEARCHES_MAX).enumerate() {
-            let done = index * HISTORY_SEARCHES_MAX;
-            progress.show(format_args!("{done} of {} devices are written", selection.devices.len()));
+            progress(index * HISTORY_SEARCHES_MAX, selection.devices.len());
             let opened = devices.iter().map(|(device, kind)| self.open(device, &indexed[&**kind], &borders, &columns));
             for ((device, _), series) in devices.iter().zip(try_join_all(opened).await?) {
                 let written = write_device(&mut writer, &columns, &device.short(), series).await?;
@@ -87,19 +103,19 @@ impl Export<'_> {
             }
         }
         writer.finish()?;
-        self.report(&totals, selection.devices.len() - silent.len(), borders[0]);
+        let mut lines = self.report(&totals, selection.devices.len() - silent.len(), borders[0]);
         if !silent.is_empty() {
             let named = silent[..silent.len().min(NAMED_MAX)].join(", ");
             let more = if silent.len() > NAMED_MAX { ", …" } else { "" };
             let count = counted(silent.len(), "device");
-            note(format_args!("warning: {count} without readings in this span: {named}{more}"));
+            lines.push(format!("warning: {count} without readings in this span: {named}{more}"));
         }
-        Ok(())
+        Ok(Remarks { lines, gaps: totals.warnings })
     }
 
     /// The device may be retired. History then knows its attributes, but only by their names.
     async fn select_one(&self, device: DeviceName) -> anyhow::Result<Selection> {
-        let kind = match crate::twin::kind_of(&device, self.client).await {
+        let kind = match kind_of(&device, self.client).await {
             Err(error) if error.is_not_found() => {
                 ensure!(
                     !self.attributes.is_empty(),
@@ -194,20 +210,21 @@ impl Export<'_> {
         Ok(all)
     }
 
-    fn report(&self, totals: &Totals, devices: usize, from: Timestamp) {
+    fn report(&self, totals: &Totals, devices: usize, from: Timestamp) -> Vec<String> {
         let Totals { rows, out_of_range, uncertain, retention_days, warnings } = totals;
         let begin = time::show(from, self.span.zone());
-        note(format_args!("{} of {}, from {begin}", counted(*rows, "row"), counted(devices, "device")));
+        let mut lines = vec![format!("{} of {}, from {begin}", counted(*rows, "row"), counted(devices, "device"))];
         if *uncertain > 0 {
-            note(format_args!("{uncertain} values are uncertain and count in no summary; --by raw has them"));
+            lines.push(format!("{uncertain} values are uncertain and count in no summary; --by raw has them"));
         }
         if *out_of_range > 0 {
-            note(format_args!("{out_of_range} values are out of range and count in no summary; --by raw has them"));
+            lines.push(format!("{out_of_range} values are out of range and count in no summary; --by raw has them"));
         }
         if self.span.now.timestamp().duration_since(from).as_hours().unsigned_abs() > retention_days * 24 {
-            note(format_args!("nodes keep values for {retention_days} days after they were stored (`history.days`)"));
+            lines.push(format!("nodes keep values for {retention_days} days after they were stored (`history.days`)"));
         }
-        warnings.iter().for_each(|warning| note(format_args!("warning: {warning}")));
+        lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
+        lines
     }
 }
 

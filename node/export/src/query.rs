@@ -1,14 +1,19 @@
 //! Selects devices by district, kind, words, labels, references, values and position.
 
-pub(super) mod matches;
+pub mod matches;
+
+use std::time::Duration;
 
 use jiff::tz::TimeZone;
 use kvarter_api::v1::twin_filter::Area;
-use kvarter_api::v1::{Attribute, AttributeCondition, BoundingBox, Circle, Comparison, Point, TwinFilter};
-use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
+use kvarter_api::v1::{Attribute, AttributeCondition, BoundingBox, Circle, Comparison, Kind, Point, TwinFilter};
+use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_import::value::{self, parse_kind_name};
-pub(super) use kvarter_kit::arguments::{label, labels};
+pub use kvarter_kit::arguments::{label, labels};
 use kvarter_kit::time;
+
+/// A registered device keeps its kind.
+const KIND_AGE_MAX: Duration = Duration::from_secs(60);
 
 /// Longest operator first, so that `<=` is not read as `<`.
 const COMPARISONS: [(&str, Comparison); 6] = [
@@ -21,13 +26,13 @@ const COMPARISONS: [(&str, Comparison); 6] = [
 ];
 
 #[derive(Clone, Debug, Default, PartialEq, clap::Args)]
-pub(super) struct Query {
+pub struct Query {
     /// Only devices of this district
     #[arg(long, value_parser = DistrictName::from_typed)]
-    pub(super) district: Option<DistrictName>,
+    pub district: Option<DistrictName>,
     /// Only devices of this kind
     #[arg(long, value_parser = parse_kind_name)]
-    pub(super) kind: Option<String>,
+    pub kind: Option<String>,
     /// Only devices with these words in their name, title, street or another label, e.g. Bøgevej
     #[arg(long, value_name = "TEXT", value_parser = search)]
     search: Option<String>,
@@ -83,13 +88,13 @@ impl Query {
         })
     }
 
-    pub(super) async fn selection(&self, client: &Client) -> anyhow::Result<TwinSelection> {
+    pub async fn selection(&self, client: &Client) -> anyhow::Result<TwinSelection> {
         let (district, kind) = (self.district.clone(), self.kind.clone());
         Ok(TwinSelection { filter: self.filter(client).await?, district, kind, ..TwinSelection::default() })
     }
 
     /// Whether it selects every device.
-    pub(super) fn is_all(&self) -> bool {
+    pub fn is_all(&self) -> bool {
         *self == Self::default()
     }
 }
@@ -100,6 +105,15 @@ impl Condition {
         let value = Some(value::parse_as(attributes, attribute, typed, zone)?);
         Ok(AttributeCondition { attribute: attribute.clone(), comparison: (*comparison).into(), value })
     }
+}
+
+pub async fn kind_of(device: &DeviceName, client: &Client) -> Result<Kind, ApiError> {
+    // An old state first: a busy shard refuses other reads before the command that needs this.
+    let twin = match client.twin(device, KIND_AGE_MAX).await {
+        Err(error) if error.is_not_found() => client.twin(device, Duration::ZERO).await,
+        answer => answer,
+    };
+    client.kind(&twin?.twin.unwrap_or_default().device.unwrap_or_default().kind).await
 }
 
 /// An empty search would select everything, also for `twin retire`.

@@ -20,6 +20,7 @@ pub mod progress;
 mod retry;
 mod rights;
 mod signal;
+pub mod similar;
 pub mod text_file;
 pub mod time;
 pub mod tls;
@@ -30,7 +31,7 @@ mod value_json;
 pub use connection::ConnectionArguments;
 pub use log::{counted, label_log, log, printable};
 pub use retry::{OUTAGE_MAX, or_empty, random, through_outages};
-pub use rights::warn_of_admin;
+pub use rights::{has_scope, holds_everywhere, warn_of_admin};
 pub use signal::stop_signal;
 pub use value_json::{json_number, value_to_json, whole};
 

@@ -4,7 +4,7 @@
 const TYPO_CHARS_MIN: usize = 3;
 
 /// The known name that differs from `typed` only in case, or else also by one typing error. Of equals, the first.
-pub(crate) fn closest<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub fn closest<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let folded = typed.to_lowercase();
     let errors_max = usize::from(typed.chars().count() >= TYPO_CHARS_MIN);
     let others = known.into_iter().filter(|name| *name != typed);

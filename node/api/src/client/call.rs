@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 use tonic::metadata::MetadataValue;
-use tonic::transport::Channel;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::Client;
 use crate::backoff::Failures;
 use crate::endpoints::EndpointId;
+use crate::endpoints::transport::Transport;
 use crate::error::ApiError;
 use crate::v1::Criticality;
 use crate::{DRAINING_KEY, LEADER_KEY};
@@ -24,7 +24,7 @@ pub(super) trait Call: Clone {
     const REPEAT: Repeat;
 
     fn put(
-        channel: Channel,
+        transport: Transport,
         request: Request<Self>,
     ) -> impl Future<Output = Result<Response<Self::Answer>, Status>> + Send;
 }
@@ -111,7 +111,7 @@ impl Client {
             self.check_gate()?;
         }
         let id = self.choose(district);
-        let error = match timeout(patience, M::put(self.endpoints().channel(id), request)).await {
+        let error = match timeout(patience, M::put(self.endpoints().transport(id), request)).await {
             Ok(Ok(response)) => {
                 self.endpoints().succeeded(id);
                 self.note_cluster(response.metadata());

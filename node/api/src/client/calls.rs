@@ -1,9 +1,9 @@
 //! The methods of the API: the response of each, and whether it can be repeated.
 
-use tonic::transport::Channel;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::call::{Call, Repeat};
+use crate::endpoints::transport::Transport;
 use crate::{ANSWER_BYTES_MAX, v1};
 
 macro_rules! calls {
@@ -12,8 +12,8 @@ macro_rules! calls {
             type Answer = $answer;
             const REPEAT: Repeat = Repeat::$repeat;
 
-            async fn put(channel: Channel, request: Request<Self>) -> Result<Response<$answer>, Status> {
-                v1::$module::$client::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX).$method(request).await
+            async fn put(transport: Transport, request: Request<Self>) -> Result<Response<$answer>, Status> {
+                v1::$module::$client::new(transport).max_decoding_message_size(ANSWER_BYTES_MAX).$method(request).await
             }
         }
     )*)*};

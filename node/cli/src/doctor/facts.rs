@@ -17,7 +17,6 @@ use super::Finding;
 use super::Level::Unknown;
 use crate::cluster::parts::{self, PartRecord};
 use crate::service::check::without_hand_back;
-use crate::subjects::holds_everywhere;
 
 /// What the files on this machine say.
 pub struct LocalFiles {
@@ -65,7 +64,7 @@ impl Facts {
         let status = client.cluster_status().await?;
         let caller = client.caller().await?;
         let need = |permission: Permission, role: &str| -> Known<()> {
-            if holds_everywhere(&caller, permission) {
+            if kvarter_kit::holds_everywhere(&caller, permission.name()) {
                 return Ok(());
             }
             let subject = &caller.subject;

@@ -3,13 +3,10 @@
 use std::io;
 use std::io::BufWriter;
 
-use anyhow::ensure;
-use kvarter_api::v1::KindClass;
+use anyhow::{Context as _, ensure};
 use kvarter_api::{Client, TwinSelection};
-use kvarter_import::devices::Export;
 use kvarter_import::sheet::Dialect;
 use kvarter_kit::output::Output;
-use kvarter_kit::time;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ExportArguments {
@@ -30,22 +27,15 @@ impl ExportArguments {
 
     pub(super) async fn run(
         self,
-        mut selection: TwinSelection,
+        selection: TwinSelection,
         limit: usize,
         client: &Client,
         output: Output,
     ) -> anyhow::Result<()> {
         ensure!(!output.is_json(), "--json cannot be combined with --csv or --geojson: choose one");
-        if selection.kind.is_none() {
-            selection.class = KindClass::Device;
-        }
-        let mut export = Export::new(client.kinds().await?, time::city_zone(client).await?)?;
-        let mut pages = client.twins(selection);
-        while export.count < limit
-            && let Some(twins) = pages.next().await?
-        {
-            twins.iter().take(limit - export.count).try_for_each(|twin| export.add(twin))?;
-        }
+        let spool =
+            tempfile::tempfile().context("a temporary file cannot be created: set TMPDIR to a writable folder")?;
+        let export = kvarter_export::twins::read(selection, limit, spool, client).await?;
         let stdout = BufWriter::new(io::stdout().lock());
         if self.csv { export.write_csv(stdout, self.dialect) } else { export.write_geojson(stdout) }
     }

@@ -1,26 +1,22 @@
 //! `kvarter twin history`: what an attribute was, and who has done what meanwhile.
 //!
-//! One attribute of one device is shown as [`lines`] or as JSON. [`export`] writes many as CSV.
+//! One attribute of one device is shown as [`lines`] or as JSON. [`Export`] writes many as CSV.
 
-mod columns;
-mod export;
 mod lines;
-mod span;
 
 use anyhow::{Context as _, bail, ensure};
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, GetTwinHistoryRequest, HistoryEvent, HistoryPoint, HistoryState, TwinHistory};
 use kvarter_api::{Client, DeviceName};
+use kvarter_export::history::{Export, Period, Resolution, Span};
 use kvarter_import::sheet::Dialect;
 use kvarter_kit::output::Output;
+use kvarter_kit::progress::{Progress, note};
 use kvarter_kit::time;
 
 use crate::json::fields;
 use crate::query::Query;
 use crate::{json, subjects};
-use export::Export;
-pub(crate) use span::read_time;
-use span::{Resolution, Span};
 
 /// Lines that people read at once.
 const LINES: u32 = 40;
@@ -47,15 +43,8 @@ pub(crate) struct HistoryArguments {
     /// Name of the attribute; `kvarter kind get KIND` shows them. With --csv several, by default all that devices measure
     #[arg(value_name = "ATTRIBUTE")]
     attributes: Vec<String>,
-    /// Begin: a time before now (6h, 7d), `today`, `yesterday`, a day (2026-12-20) or a time
-    #[arg(long, visible_alias = "from", value_name = "TIME", default_value = "1d")]
-    since: String,
-    /// End, in the same form. It is not included: a day ends the span at its first midnight [default: now]
-    #[arg(long, visible_alias = "to", value_name = "TIME")]
-    until: Option<String>,
-    /// Time zone of days and times, such as Europe/Copenhagen or UTC [default: the city's; UTC with --json]
-    #[arg(long, value_name = "ZONE", value_parser = time::parse_zone)]
-    time_zone: Option<TimeZone>,
+    #[command(flatten)]
+    period: Period,
     /// Maximum number of lines or points [default: 40; 500 with --json]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=10_000), conflicts_with = "csv")]
     points: Option<u32>,
@@ -75,19 +64,20 @@ impl HistoryArguments {
     pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         ensure!(!(self.csv && output.is_json()), "choose --csv or --json");
         let (device, attributes) = self.subjects()?;
-        let zone = match &self.time_zone {
-            Some(zone) => zone.clone(),
-            None if output.is_json() => TimeZone::UTC,
-            None => time::city_zone(client).await?,
-        };
-        let span = Span::read(&self.since, self.until.as_deref(), time::now().to_zoned(zone))?;
+        let zone = if output.is_json() { TimeZone::UTC } else { time::city_zone(client).await? };
+        let span = self.period.span(zone)?;
         if self.csv {
             ensure!(
                 device.is_some() == self.query.is_all(),
                 "name either one device, as DISTRICT/DEVICE, or a filter such as --kind or --district"
             );
-            let export = Export { client, span, resolution: self.by.unwrap_or(Resolution::Raw), attributes };
-            return export.run(device, &self.query, self.dialect).await;
+            let resolution = self.by.unwrap_or(Resolution::Raw);
+            let export = Export { client, span, resolution, attributes, dialect: self.dialect };
+            let mut progress = Progress::new();
+            let show = |done: usize, all: usize| progress.show(format_args!("{done} of {all} devices are written"));
+            let remarks = export.write(device, &self.query, std::io::stdout(), show).await?;
+            remarks.lines.iter().for_each(note);
+            return Ok(());
         }
         match (&device, &attributes[..]) {
             (Some(device), [attribute]) if self.query.is_all() => {

@@ -3,31 +3,51 @@
 use anyhow::{anyhow, ensure};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, Zoned};
+use kvarter_conventions::parse_duration;
 use kvarter_kit::time;
-
-use crate::duration;
 
 /// The cluster accepts readings of a clock that is ahead by so much.
 const AHEAD_MAX: SignedDuration = SignedDuration::from_mins(10);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(super) enum Resolution {
+pub enum Resolution {
     Raw,
     Hour,
     Day,
     Month,
 }
 
-pub(super) struct Span {
-    pub(super) from: Timestamp,
+#[derive(Debug, clap::Args)]
+pub struct Period {
+    /// Begin: a time before now (6h, 7d), `today`, `yesterday`, a day (2026-12-20) or a time
+    #[arg(long, visible_alias = "from", value_name = "TIME", default_value = "1d")]
+    since: String,
+    /// End, in the same form. It is not included: a day ends the span at its first midnight [default: now]
+    #[arg(long, visible_alias = "to", value_name = "TIME")]
+    until: Option<String>,
+    /// Time zone of days and times, such as Europe/Copenhagen or UTC [default: the city's; UTC with --json]
+    #[arg(long, value_name = "ZONE", value_parser = time::parse_zone)]
+    time_zone: Option<TimeZone>,
+}
+
+impl Period {
+    /// `zone` counts unless the period names another one.
+    pub fn span(&self, zone: TimeZone) -> anyhow::Result<Span> {
+        let zone = self.time_zone.clone().unwrap_or(zone);
+        Span::read(&self.since, self.until.as_deref(), time::now().to_zoned(zone))
+    }
+}
+
+pub struct Span {
+    pub from: Timestamp,
     /// Not included. `None`: up to the present.
-    pub(super) until: Option<Timestamp>,
+    pub until: Option<Timestamp>,
     pub(super) now: Zoned,
 }
 
 impl Span {
     /// Days and times without an offset are in the time zone of `now`.
-    pub(super) fn read(from: &str, until: Option<&str>, now: Zoned) -> anyhow::Result<Self> {
+    fn read(from: &str, until: Option<&str>, now: Zoned) -> anyhow::Result<Self> {
         let from = read_time(from, &now)?;
         let until = until.map(|until| read_time(until, &now)).transpose()?;
         let end = until.unwrap_or(now.timestamp());
@@ -36,7 +56,7 @@ impl Span {
         Ok(Self { from, until, now })
     }
 
-    pub(super) fn zone(&self) -> &TimeZone {
+    pub fn zone(&self) -> &TimeZone {
         self.now.time_zone()
     }
 
@@ -66,8 +86,8 @@ impl Span {
     }
 }
 
-pub(crate) fn read_time(text: &str, now: &Zoned) -> anyhow::Result<Timestamp> {
-    Ok(match (text, duration::parse(text)) {
+pub fn read_time(text: &str, now: &Zoned) -> anyhow::Result<Timestamp> {
+    Ok(match (text, parse_duration(text)) {
         ("today", _) => now.start_of_day()?.timestamp(),
         ("yesterday", _) => now.yesterday()?.start_of_day()?.timestamp(),
         (_, Ok(age)) => now.timestamp().saturating_sub(age)?,

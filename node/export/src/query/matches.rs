@@ -4,12 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_api::v1::{Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, TwinSelection};
-use kvarter_kit::or_empty;
-
-use crate::{similar, subjects};
+use kvarter_kit::{has_scope, or_empty, similar};
 
 /// The first twins of a selection; none only if it has none.
-pub(crate) async fn first(selection: TwinSelection, client: &Client) -> Result<Vec<Twin>, ApiError> {
+pub async fn first(selection: TwinSelection, client: &Client) -> Result<Vec<Twin>, ApiError> {
     let mut pages = client.twins(selection);
     while let Some(twins) = or_empty(pages.next().await)? {
         if !twins.is_empty() {
@@ -20,15 +18,15 @@ pub(crate) async fn first(selection: TwinSelection, client: &Client) -> Result<V
 }
 
 /// What a command says when its selection is empty.
-pub(crate) async fn none_text(selection: &TwinSelection, client: &Client) -> String {
-    let has_scope = subjects::has_scope(client).await.is_ok_and(|has_scope| has_scope);
+pub async fn none_text(selection: &TwinSelection, client: &Client) -> String {
+    let has_scope = has_scope(client).await.is_ok_and(|has_scope| has_scope);
     let hint = label_hint(selection, client).await;
     let readable = if has_scope { "that you may read " } else { "" };
     format!("no device {readable}matches: {}", hint.as_deref().unwrap_or("check the options with `kvarter twin list`"))
 }
 
 /// Names a label that is like one of the selection. It reads only a few pages, and gives up if they cannot be read.
-pub(crate) async fn label_hint(selection: &TwinSelection, client: &Client) -> Option<String> {
+pub async fn label_hint(selection: &TwinSelection, client: &Client) -> Option<String> {
     let wanted = &selection.filter.labels;
     if wanted.is_empty() {
         return None;

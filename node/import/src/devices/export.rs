@@ -4,8 +4,7 @@
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
-use std::io::{BufReader, BufWriter, Read as _, Seek as _, Write};
+use std::io::{BufReader, BufWriter, Read, Seek, Write};
 
 use anyhow::Context as _;
 use jiff::tz::TimeZone;
@@ -21,11 +20,11 @@ use crate::devices::property::is_equivalent;
 use crate::sheet::{Dialect, Writer};
 use crate::value::{self, is_quantity};
 
-/// Keeps the twins in a temporary file until all are known, since they decide the columns. So a listing that fails
-/// prints nothing.
-pub struct Export {
+/// Keeps the twins in a spool, such as a temporary file, until all are known, since they decide the columns. So a
+/// listing that fails prints nothing.
+pub struct Export<S: Write> {
     cells: Cells,
-    twins: BufWriter<File>,
+    twins: BufWriter<S>,
     pub count: usize,
     columns: BTreeSet<Column>,
 }
@@ -33,11 +32,9 @@ pub struct Export {
 /// With its heading.
 type Column = (Role, String);
 
-impl Export {
-    pub fn new(kinds: Vec<Kind>, zone: TimeZone) -> anyhow::Result<Self> {
-        let file =
-            tempfile::tempfile().context("a temporary file cannot be created: set TMPDIR to a writable folder")?;
-        Ok(Self { cells: Cells::new(kinds, zone), twins: BufWriter::new(file), count: 0, columns: BTreeSet::new() })
+impl<S: Read + Write + Seek> Export<S> {
+    pub fn new(kinds: Vec<Kind>, zone: TimeZone, spool: S) -> Self {
+        Self { cells: Cells::new(kinds, zone), twins: BufWriter::new(spool), count: 0, columns: BTreeSet::new() }
     }
 
     pub fn add(&mut self, twin: &Twin) -> anyhow::Result<()> {
@@ -54,7 +51,7 @@ impl Export {
         mut each: impl FnMut(&Cells, Device, BTreeMap<Column, Json>) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
         self.twins.rewind()?;
-        let mut twins = BufReader::new(self.twins.get_ref());
+        let mut twins = BufReader::new(self.twins.get_mut());
         for _ in 0..self.count {
             let mut length = [0; size_of::<usize>()];
             twins.read_exact(&mut length)?;

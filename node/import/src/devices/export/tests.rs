@@ -16,7 +16,7 @@ enum Format {
 const FORMATS: [Format; 3] = [Format::Csv, Format::DanishCsv, Format::GeoJson];
 
 fn exported(twins: &[Twin], format: Format) -> Vec<u8> {
-    let mut export = Export::new(KINDS.clone(), TimeZone::UTC).unwrap();
+    let mut export = Export::new(KINDS.clone(), TimeZone::UTC, std::io::Cursor::new(Vec::new()));
     twins.iter().for_each(|twin| export.add(twin).unwrap());
     let mut bytes = Vec::new();
     match format {

@@ -1,0 +1,214 @@
+//! The CSV files that a node serves: `/twins.csv` and `/history.csv`. Their parameters are the options of
+//! `kvarter twin list` and `kvarter twin history`, without the dashes.
+//!
+//! A file is complete in memory before any of it is sent, so a failure cannot look like a short file.
+
+use std::collections::HashMap;
+use std::io::{self, Cursor, Write};
+use std::time::Duration;
+
+use anyhow::ensure;
+use clap::builder::BoolishValueParser;
+use clap::{ArgAction, Parser};
+use futures::future::LocalBoxFuture;
+use http::Uri;
+use kvarter_api::v1::ErrorReason;
+use kvarter_api::{ApiError, Client, DeviceName, ERROR_DOMAIN, TwinSelection};
+use kvarter_conventions::parse_duration;
+use kvarter_import::sheet::Dialect;
+use kvarter_kit::time;
+use tonic::service::Routes;
+use tonic::{Code, Status};
+use tonic_types::{ErrorDetails, StatusExt as _};
+
+use crate::history::{Export, Period, Resolution};
+use crate::query::Query;
+use crate::twins;
+
+/// Of a file, and of the encoded twins from which it is made.
+const FILE_BYTES_MAX: usize = 32 << 20;
+
+#[derive(Debug, Parser)]
+struct TwinsParameters {
+    #[command(flatten)]
+    query: Query,
+    #[arg(long)]
+    limit: Option<usize>,
+    #[arg(long, value_parser = parse_duration)]
+    stale: Option<Duration>,
+    #[arg(long, action = ArgAction::Set, value_parser = BoolishValueParser::new(), default_value = "false")]
+    decimal_comma: bool,
+}
+
+#[derive(Debug, Parser)]
+struct HistoryParameters {
+    #[arg(long, value_parser = DeviceName::from_typed)]
+    device: Option<DeviceName>,
+    #[command(flatten)]
+    query: Query,
+    #[arg(long = "attribute", value_delimiter = ',')]
+    attributes: Vec<String>,
+    #[command(flatten)]
+    period: Period,
+    #[arg(long, value_enum, ignore_case = true, default_value = "raw")]
+    by: Resolution,
+    #[arg(long, action = ArgAction::Set, value_parser = BoolishValueParser::new(), default_value = "false")]
+    decimal_comma: bool,
+    /// Accept a file although a node warns that values may be missing.
+    #[arg(long, action = ArgAction::Set, value_parser = BoolishValueParser::new(), default_value = "false")]
+    incomplete: bool,
+}
+
+/// The file at `address`, as the caller of `api` may see it. The future computes for long between its calls.
+pub fn csv(address: Uri, api: Routes) -> LocalBoxFuture<'static, Result<Vec<u8>, Status>> {
+    Box::pin(async move {
+        let client = Client::within(api);
+        let parameters = address.query().unwrap_or_default();
+        let mut file = buffer();
+        let written = match address.path() {
+            "/twins.csv" => parse::<TwinsParameters>(parameters)?.write(&client, &mut file).await,
+            "/history.csv" => parse::<HistoryParameters>(parameters)?.write(&client, &mut file).await,
+            _ => return Err(status(Code::NotFound, ErrorReason::NotFound, "there are /twins.csv and /history.csv")),
+        };
+        written.map_err(status_of)?;
+        let length = usize::try_from(file.position()).expect("it is within the buffer");
+        Ok(file.get_ref()[..length].to_vec())
+    })
+}
+
+/// Writing beyond its end fails with [`io::ErrorKind::WriteZero`]. The system provides its pages when they are written.
+fn buffer() -> Cursor<Box<[u8]>> {
+    Cursor::new(vec![0; FILE_BYTES_MAX].into_boxed_slice())
+}
+
+impl TwinsParameters {
+    async fn write(self, client: &Client, file: impl Write) -> anyhow::Result<()> {
+        let selection = self.query.selection(client).await?;
+        let selection = TwinSelection { staleness_max: self.stale.unwrap_or_default(), ..selection };
+        let export = twins::read(selection, self.limit.unwrap_or(usize::MAX), buffer(), client).await?;
+        export.write_csv(file, Dialect { decimal_comma: self.decimal_comma })
+    }
+}
+
+impl HistoryParameters {
+    async fn write(self, client: &Client, file: impl Write) -> anyhow::Result<()> {
+        let Self { device, query, attributes, period, by, decimal_comma, incomplete } = self;
+        let span = period.span(time::city_zone(client).await?)?;
+        ensure!(
+            device.is_some() == query.is_all(),
+            "name either one device, as device=DISTRICT/DEVICE, or a filter such as kind=garage"
+        );
+        let export = Export { client, span, resolution: by, attributes, dialect: Dialect { decimal_comma } };
+        let remarks = Box::pin(export.write(device, &query, file, |_, _| ())).await?;
+        match remarks.gaps.first() {
+            Some(gap) if !incomplete => {
+                let message = format!("{gap}. Try again, or add incomplete=true to get the values that there are");
+                Err(Status::unavailable(message).into())
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Reads the query of an address as the options of a command. An error never quotes the value of an unknown parameter,
+/// which may be a token.
+fn parse<P: Parser>(query: &str) -> Result<P, Status> {
+    let invalid = |message: &str| status(Code::InvalidArgument, ErrorReason::Invalid, message);
+    let command = P::command();
+    let names = command.get_arguments().filter_map(clap::Arg::get_long_and_visible_aliases);
+    let names: Vec<&str> = names.flatten().collect();
+    let mut words = vec!["csv".to_owned()];
+    for (typed, value) in url::form_urlencoded::parse(query.as_bytes()) {
+        let name = typed.to_lowercase().replace('_', "-");
+        if !names.contains(&name.as_str()) {
+            return Err(invalid(&format!("there is no parameter `{typed:.20}`; there are {}", names.join(", "))));
+        }
+        if value.is_empty() {
+            return Err(invalid(&format!("the parameter `{name}` has no value: give it one, or leave it out")));
+        }
+        words.push(format!("--{name}={value}"));
+    }
+    P::try_parse_from(words).map_err(|error| {
+        let text = error.to_string();
+        let cause = text.trim_start_matches("error: ").split("\n\n").next().unwrap_or_default();
+        invalid(&cause.replace("'--", "'").split_whitespace().collect::<Vec<_>>().join(" "))
+    })
+}
+
+fn status_of(error: anyhow::Error) -> Status {
+    if error.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::WriteZero) {
+        let message = format!(
+            "this is more than {} MiB: ask for fewer twins or a shorter period, add by=hour, or use the command line",
+            FILE_BYTES_MAX >> 20
+        );
+        return status(Code::FailedPrecondition, ErrorReason::Limit, &message);
+    }
+    if let Some(error) = error.downcast_ref::<ApiError>() {
+        let (code, message) = match error {
+            ApiError::Rejected { code, message, .. } => (*code, message),
+            ApiError::NotApplied { reason: Some(ErrorReason::Overloaded), message, .. } => {
+                (Code::ResourceExhausted, message)
+            }
+            ApiError::NotApplied { message, .. } => (Code::Unavailable, message),
+            ApiError::Unknown { message, .. } => (Code::DeadlineExceeded, message),
+        };
+        return error.reason().map_or_else(|| Status::new(code, message), |reason| status(code, reason, message));
+    }
+    let invalid = |error: anyhow::Error| status(Code::InvalidArgument, ErrorReason::Invalid, &format!("{error:#}"));
+    error.downcast::<Status>().unwrap_or_else(invalid)
+}
+
+fn status(code: Code, reason: ErrorReason, message: &str) -> Status {
+    let details = ErrorDetails::with_error_info(reason.as_str_name(), ERROR_DOMAIN, HashMap::new());
+    Status::with_error_details(code, message, details)
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_import::sheet::Writer;
+
+    use super::*;
+
+    #[test]
+    fn parameters_are_the_options_of_the_command_line() {
+        let query = "kind=Waste+container&where=fillingLevel%3E0.5&attribute=a,b&attribute=c&from=7d&by=Day\
+            &Decimal_Comma=yes";
+        let read = parse::<HistoryParameters>(query).unwrap();
+        assert_eq!(read.query.kind.as_deref(), Some("waste_container"));
+        assert_eq!(read.attributes, ["a", "b", "c"]);
+        assert_eq!((read.by, read.decimal_comma, read.incomplete), (Resolution::Day, true, false));
+        assert!(parse::<TwinsParameters>("").unwrap().query.is_all());
+    }
+
+    #[test]
+    fn no_parameter_is_ignored() {
+        let cases = [
+            ("knid=garage", "there is no parameter `knid`; there are device, district, kind,"),
+            ("token=kvt_secret", "there is no parameter `token`"),
+            ("help=true", "there is no parameter `help`"),
+            ("kind=", "the parameter `kind` has no value"),
+            ("kind=garage&kind=pump", "cannot be used multiple times"),
+            ("near=56,10", "write 3 numbers"),
+            ("near=56,10,100&box=1,2,3,4", "cannot be used with"),
+            ("by=week", "raw, hour, day, month"),
+            ("time-zone=Mars", "`Mars` is not a time zone"),
+        ];
+        for (query, expected) in cases {
+            let refused = parse::<HistoryParameters>(query).unwrap_err();
+            let message = refused.message();
+            assert_eq!(refused.code(), Code::InvalidArgument);
+            assert!(message.contains(expected) && !message.contains("--") && !message.contains("secret"), "{message}");
+        }
+    }
+
+    #[test]
+    fn a_file_beyond_the_limit_is_refused_and_not_cut() {
+        let mut file = buffer();
+        file.set_position(u64::try_from(FILE_BYTES_MAX).unwrap() - 10);
+        let mut writer = Writer::new(file, Dialect::default()).unwrap();
+        writer.text("centre/garage-1").unwrap();
+        let refused = status_of(writer.finish().unwrap_err().into());
+        assert_eq!(refused.code(), Code::FailedPrecondition);
+        assert!(refused.message().starts_with("this is more than 32 MiB"), "{refused}");
+    }
+}

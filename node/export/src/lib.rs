@@ -1,0 +1,9 @@
+//! Selects twins by the filters that people write, and exports them or their history as CSV.
+//!
+//! Start at [`query::Query`]. The command line and [`address`], which serves `/twins.csv` and `/history.csv`, share all
+//! of it, so both give the same file. It knows the cluster by its public API alone.
+
+pub mod address;
+pub mod history;
+pub mod query;
+pub mod twins;

@@ -1,0 +1,29 @@
+//! Reads the twins of an export. [`Export`] writes them, in forms that `kvarter twin import` reads back.
+
+use std::io::{Read, Seek, Write};
+
+use kvarter_api::v1::KindClass;
+use kvarter_api::{Client, TwinSelection};
+use kvarter_import::devices::Export;
+use kvarter_kit::time;
+
+/// At most `limit` twins; records and services only if the selection names their kind. `spool` keeps them until they
+/// are written.
+pub async fn read<S: Read + Write + Seek>(
+    mut selection: TwinSelection,
+    limit: usize,
+    spool: S,
+    client: &Client,
+) -> anyhow::Result<Export<S>> {
+    if selection.kind.is_none() {
+        selection.class = KindClass::Device;
+    }
+    let mut export = Export::new(client.kinds().await?, time::city_zone(client).await?, spool);
+    let mut pages = client.twins(selection);
+    while export.count < limit
+        && let Some(twins) = pages.next().await?
+    {
+        twins.iter().take(limit - export.count).try_for_each(|twin| export.add(twin))?;
+    }
+    Ok(export)
+}
