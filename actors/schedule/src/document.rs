@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use kvarter_control::{Identity, resolve};
-use kvarter_conventions::{Point, district_of_short};
+use kvarter_conventions::Point;
 use kvarter_model::CITY;
 use serde::{Deserialize, Serialize};
 
@@ -17,7 +17,7 @@ use crate::hours::Hours;
 pub const DOCUMENT_BYTES_MAX: usize = 13_000;
 /// Devices that a schedule names. Labels and kinds select any number.
 pub const DEVICES_MAX: usize = 100;
-/// With [`RECORD_PREFIX`], it is the longest name of a twin.
+/// After `schedule-`, it is the longest name of a twin.
 pub const NAME_BYTES_MAX: usize = 54;
 
 const RECORD_PREFIX: &str = "schedule-";
@@ -104,12 +104,12 @@ impl Document {
     }
 
     pub fn uses_sun(&self) -> bool {
-        self.hours.iter().any(|text| text.parse().is_ok_and(Hours::uses_sun))
+        self.hours.iter().any(|text| text.parse::<Hours>().is_ok_and(Hours::uses_sun))
     }
 
     pub fn uses_holidays(&self) -> bool {
         let mut days = self.days.iter().chain(&self.weekdays).chain(&self.except);
-        days.any(|text| text.parse() == Ok(Days::Holidays))
+        days.any(|text| text.parse::<Days>() == Ok(Days::Holidays))
     }
 
     /// Rewrites what people may type in several ways, so that equal schedules have equal documents. Entries keep their
@@ -120,8 +120,7 @@ impl Document {
         self.country = self.country.trim().to_uppercase();
         for device in &mut self.devices {
             let name = device.trim().to_lowercase();
-            let is_own = district_of_short(&name) == district;
-            *device = name.split_once('/').filter(|_| is_own).map_or(name.as_str(), |(_, own)| own).to_owned();
+            *device = name.strip_prefix(&format!("{district}/")).unwrap_or(&name).to_owned();
         }
         rewrite::<Days>(&mut self.days);
         rewrite::<Weekdays>(&mut self.weekdays);

@@ -98,7 +98,7 @@ impl Edge {
             return Some(Self::Sun(event, offset_minutes(&text[event.name.len()..])?));
         }
         let (hour, minute) = text.split_once([':', '.']).unwrap_or((text, "00"));
-        let minute: u8 = minute.parse().ok().filter(|number| *number < 60 && minute.len() == 2)?;
+        let minute = minute.parse::<u8>().ok().filter(|number| *number < 60 && minute.len() == 2)?;
         let minutes = i64::from(hour.parse::<u8>().ok()?) * 60 + i64::from(minute);
         (minutes <= DAY_MINUTES).then_some(Self::Clock(minutes))
     }

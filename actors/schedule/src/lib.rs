@@ -9,6 +9,7 @@ mod document;
 mod error;
 mod hours;
 mod schedule;
+pub mod test_harness;
 mod times;
 
 pub use document::{DEVICES_MAX, DOCUMENT_BYTES_MAX, Document, NAME_BYTES_MAX, Place, record_name, schedule_name};

@@ -166,3 +166,6 @@ fn place(document: &Document) -> Result<Point, ScheduleError> {
         None => Ok(Point::default()),
     }
 }
+
+#[cfg(test)]
+mod tests;
