@@ -1,0 +1,158 @@
+//! SunSpec: inverters, batteries and meters that describe their own registers. Pure.
+//!
+//! [`Discovery`] finds a device's models, and makes a [`Plant`] of them for each kind that the device can be. A hybrid
+//! inverter is both a `solar` and a `battery`. `readings` and `control` have the points, and `point` their encoding.
+
+mod control;
+mod plant;
+mod point;
+mod readings;
+
+use std::time::Duration;
+
+use kvarter_records::Kind as _;
+use kvarter_records::kinds::{Battery, ElectricityMeter, Solar};
+
+pub(super) use self::plant::Plant;
+use self::plant::Role;
+use self::point::{Section, holding, text};
+use super::register::Block;
+use crate::observation::{Refusal, listed};
+
+/// The kinds that a SunSpec device can be.
+pub(super) const KINDS: [&str; 3] = [Solar::NAME, Battery::NAME, ElectricityMeter::NAME];
+
+/// The addresses at which a device may have [`MARKER`], the likeliest first.
+const BASES: [u16; 3] = [40_000, 0, 50_000];
+/// `SunS`.
+const MARKER: [u16; 2] = [0x5375, 0x6E53];
+/// The id after the last model. Some devices have 0 there, or no register.
+const END: u16 = 0xFFFF;
+/// The model that names the device, and its registers up to the end of the serial number.
+const COMMON: u16 = 1;
+const IDENTITY_LENGTH: u16 = 64;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Settings {
+    pub(super) steers: bool,
+    /// The device returns to its own control this long after the last write. Whole seconds, at most `u16::MAX - 1`.
+    pub(super) revert: Duration,
+}
+
+/// Walks through the models of a device, one request at a time.
+#[derive(Clone, Debug)]
+pub(super) struct Discovery {
+    step: Step,
+    has_marker: bool,
+    identity: Option<Identity>,
+    sections: Vec<Section>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Step {
+    /// With an index of [`BASES`].
+    Marker(usize),
+    /// With the address of a model's id.
+    Header(u16),
+    Identity(Section),
+    Done,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Identity {
+    pub(super) maker: String,
+    pub(super) product: String,
+    pub(super) serial_number: String,
+}
+
+/// What was found, for people.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Description {
+    pub(super) identity: Identity,
+    pub(super) models: Vec<u16>,
+    /// Those of [`KINDS`] for which it has the models.
+    pub(super) kinds: Vec<&'static str>,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        Self { steers: false, revert: Duration::from_mins(2) }
+    }
+}
+
+impl Discovery {
+    pub(super) fn new() -> Self {
+        Self { step: Step::Marker(0), has_marker: false, identity: None, sections: Vec::new() }
+    }
+
+    /// What to read next. `None`: the discovery has ended.
+    pub(super) fn next(&self) -> Option<Block> {
+        match self.step {
+            Step::Marker(index) => BASES.get(index).map(|base| holding(*base, 2)),
+            Step::Header(address) => Some(holding(address, 2)),
+            Step::Identity(common) => Some(holding(common.address, IDENTITY_LENGTH)),
+            Step::Done => None,
+        }
+    }
+
+    /// Takes the reply to [`Self::next`]. `None`: the device has no such registers.
+    pub(super) fn take(&mut self, reply: Option<&[u16]>) {
+        self.step = match (self.step, reply) {
+            (Step::Marker(index), Some(words)) if words == MARKER => {
+                self.has_marker = true;
+                Step::Header(BASES[index] + 2)
+            }
+            (Step::Marker(index), _) if index + 1 < BASES.len() => Step::Marker(index + 1),
+            (Step::Header(address), Some(&[id, length])) if id != END && id != 0 => self.add(address, id, length),
+            (Step::Identity(common), Some(words)) => {
+                let string = |offset: usize| words.get(offset..offset + 16).map(text).unwrap_or_default();
+                self.identity = Some(Identity { maker: string(0), product: string(16), serial_number: string(48) });
+                Step::Header(common.address + common.length)
+            }
+            _ => Step::Done,
+        };
+    }
+
+    fn add(&mut self, header: u16, id: u16, length: u16) -> Step {
+        // The model and the header after it.
+        if header.checked_add(length).and_then(|address| address.checked_add(3)).is_none() {
+            return Step::Done;
+        }
+        let section = Section { id, address: header + 2, length };
+        self.sections.push(section);
+        if id == COMMON && length >= IDENTITY_LENGTH && self.identity.is_none() {
+            Step::Identity(section)
+        } else {
+            Step::Header(section.address + length)
+        }
+    }
+
+    /// The device as a twin of `kind`.
+    pub(super) fn model(&self, kind: &str, settings: &Settings) -> Result<Plant, Refusal> {
+        let Description { identity, models, kinds } = self.describe()?;
+        let role = Role::of(kind).filter(|role| role.is_possible(&self.sections)).ok_or_else(|| {
+            let models: Vec<_> = models.iter().map(u16::to_string).collect();
+            let others = if kinds.is_empty() { String::new() } else { format!("; it can be {}", kinds.join(" or ")) };
+            format!("it has no SunSpec model of a {kind}, only {}{others}", listed(models.iter().map(String::as_str)))
+        })?;
+        Ok(Plant::new(role, &self.sections, &identity.maker, *settings))
+    }
+
+    /// An error if it is no SunSpec device.
+    pub(super) fn describe(&self) -> Result<Description, Refusal> {
+        if !self.has_marker {
+            return Err("it has no SunSpec marker at 40000, 0 or 50000: switch SunSpec on in the device, \
+                        or check its unit id"
+                .to_owned());
+        }
+        let is_possible = |kind: &&str| Role::of(kind).is_some_and(|role| role.is_possible(&self.sections));
+        Ok(Description {
+            identity: self.identity.clone().unwrap_or_default(),
+            models: self.sections.iter().map(|section| section.id).collect(),
+            kinds: KINDS.into_iter().filter(is_possible).collect(),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,156 @@
+//! The controls that limit an inverter and set a battery's power. Pure.
+//!
+//! A control is used only if the device implements its revert timeout. That is written first, and the enable point last.
+
+use std::time::Duration;
+
+use super::point::Type::{I16, I32, U16, U32};
+use super::point::{Point, Poll, plain, scaled};
+use super::readings::{RATE_MAX, has_panels};
+use crate::modbus::register::Write;
+use crate::observation::Refusal;
+
+#[derive(Clone, Copy)]
+pub(super) struct Control {
+    form: Form,
+    value: Point,
+    enable: Point,
+    revert_time: Point,
+    /// Whether it stays enabled, with another value, after the revert time.
+    enable_after_revert: Option<Point>,
+}
+
+/// What the value of a control is.
+#[derive(Clone, Copy, PartialEq)]
+enum Form {
+    /// Of the inverter's highest power.
+    Percent,
+    /// Of the whole inverter, positive when it gives.
+    Watts,
+    /// The highest rates of discharging and, in [`CHARGE_RATE`], of charging, as percentages of [`RATE_MAX`]. A negative
+    /// one demands the other direction, so two opposite rates leave the battery exactly one power.
+    Rates,
+}
+
+/// `WMaxLimPct`, `WMaxLimPctEna`, `WMaxLimPctRvrtTms`, `WMaxLimPctEnaRvrt`.
+const LIMIT_704: Control = Control {
+    form: Form::Percent,
+    value: scaled(704, 13, U16, 52),
+    enable: plain(704, 12, U16),
+    revert_time: plain(704, 16, U32),
+    enable_after_revert: Some(plain(704, 15, U16)),
+};
+/// `WMaxLimPct`, `WMaxLim_Ena`, `WMaxLimPct_RvrtTms`.
+const LIMIT_123: Control = Control {
+    form: Form::Percent,
+    value: scaled(123, 3, U16, 21),
+    enable: plain(123, 7, U16),
+    revert_time: plain(123, 5, U16),
+    enable_after_revert: None,
+};
+/// `WSet`, `WSetEna`, `WSetRvrtTms`, `WSetEnaRvrt`.
+const POWER_704: Control = Control {
+    form: Form::Watts,
+    value: scaled(704, 22, I32, 53),
+    enable: plain(704, 20, U16),
+    revert_time: plain(704, 29, U32),
+    enable_after_revert: Some(plain(704, 28, U16)),
+};
+/// `OutWRte`, `StorCtl_Mod`, `InOutWRte_RvrtTms`.
+const POWER_124: Control = Control {
+    form: Form::Rates,
+    value: scaled(124, 10, I16, 23),
+    enable: plain(124, 3, U16),
+    revert_time: plain(124, 13, U16),
+    enable_after_revert: None,
+};
+/// `InWRte`, which follows `OutWRte`.
+const CHARGE_RATE: Point = scaled(124, 11, I16, 23);
+/// `WSetMod`, and its value for watts.
+const POWER_MODE: Point = plain(704, 21, U16);
+const IN_WATTS: f64 = 1.0;
+
+/// The controls of `powerLimit`, the preferred one first.
+pub(super) fn limits() -> Vec<Control> {
+    vec![LIMIT_704, LIMIT_123]
+}
+
+/// The same for `powerSetpoint`. On a hybrid inverter, model 704 sets the sum of panels and battery.
+pub(super) fn setpoints(poll: Poll<'_>) -> Vec<Control> {
+    if has_panels(poll) { vec![POWER_124] } else { vec![POWER_704, POWER_124] }
+}
+
+impl Control {
+    pub(super) fn is_implemented(self, poll: Poll<'_>) -> bool {
+        poll.number(self.enable).is_some() && poll.write(self.value, 0.0).is_some()
+    }
+
+    pub(super) fn reverts(self, poll: Poll<'_>) -> bool {
+        poll.number(self.revert_time).is_some()
+    }
+
+    /// In percent or kW. `None`: it is not enabled, or demands no single value.
+    pub(super) fn in_force(self, poll: Poll<'_>) -> Option<f64> {
+        if poll.number(self.enable)? != self.enabled() {
+            return None;
+        }
+        let value = poll.number(self.value)?;
+        match self.form {
+            Form::Percent => Some(value),
+            Form::Watts => poll.number(POWER_MODE).is_none_or(|mode| mode == IN_WATTS).then_some(value / 1e3),
+            Form::Rates => (poll.number(CHARGE_RATE)? == -value).then_some(value / 100.0 * rate_max_kw(poll)?),
+        }
+    }
+
+    /// `number` is in percent or kW.
+    pub(super) fn take(self, poll: Poll<'_>, number: f64, revert: Duration) -> Result<Vec<Write>, Refusal> {
+        let write = |point, number| poll.write(point, number).ok_or_else(|| unfit(number));
+        let mut writes = vec![write(self.revert_time, revert.as_secs_f64())?];
+        let mode = (self.form == Form::Watts).then_some((POWER_MODE, IN_WATTS));
+        for (point, setting) in self.enable_after_revert.map(|point| (point, 0.0)).into_iter().chain(mode) {
+            if poll.number(point).is_some() {
+                writes.push(write(point, setting)?);
+            }
+        }
+        writes.push(match self.form {
+            Form::Percent => write(self.value, number)?,
+            Form::Watts => write(self.value, number * 1e3)?,
+            Form::Rates => {
+                let percent = rate_percent(poll, number)?;
+                // In one request, since devices refuse rates that leave no power between them.
+                let mut rates = write(self.value, percent)?;
+                rates.words.extend(write(CHARGE_RATE, -percent)?.words);
+                rates
+            }
+        });
+        writes.push(write(self.enable, self.enabled())?);
+        Ok(writes)
+    }
+
+    /// A limit of 100 % is no release: it still overrides the device's own control.
+    pub(super) fn release(self, poll: Poll<'_>) -> Vec<Write> {
+        poll.write(self.enable, 0.0).into_iter().collect()
+    }
+
+    fn enabled(self) -> f64 {
+        // A bit for each rate.
+        if self.form == Form::Rates { 3.0 } else { 1.0 }
+    }
+}
+
+fn rate_max_kw(poll: Poll<'_>) -> Option<f64> {
+    poll.ratings(&[RATE_MAX]).first().map(|rate_w| rate_w / 1e3)
+}
+
+fn rate_percent(poll: Poll<'_>, power_kw: f64) -> Result<f64, Refusal> {
+    let max_kw = rate_max_kw(poll).ok_or("the device has no battery: its `WChaMax` is 0, or not implemented")?;
+    // Services round to whole watts.
+    if power_kw.abs() > max_kw + 0.001 {
+        return Err(format!("{power_kw} kW is more than the battery's {max_kw} kW"));
+    }
+    Ok((100.0 * power_kw / max_kw).clamp(-100.0, 100.0))
+}
+
+fn unfit(number: f64) -> Refusal {
+    format!("{number} does not fit into its SunSpec point with the device's scale factor")
+}

@@ -1,0 +1,168 @@
+//! A SunSpec device as a twin of one kind. Pure.
+
+use kvarter_api::v1::Value;
+use kvarter_records::Kind as _;
+use kvarter_records::kinds::{Battery, ElectricityMeter, Solar, battery, solar};
+
+use super::Settings;
+use super::control::{self, Control};
+use super::point::{Poll, Section, find};
+use super::readings::{self, field};
+use crate::modbus::model::{Held, Model, Timer};
+use crate::modbus::register::{Block, Registers, Write};
+use crate::observation::{Field, Refusal};
+
+const INVERTER: &[u16] = &[101, 111, 701];
+const RATINGS: &[u16] = &[120, 121, 702];
+const STORAGE: &[u16] = &[124, 713, 802];
+/// They tell the power of a battery from that of panels.
+const DC_INPUTS: &[u16] = &[160, 714];
+const METER: &[u16] = &[201, 211];
+
+/// Feeds within one revert time, so that one may be lost.
+const FEEDS: u32 = 3;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Role {
+    Solar,
+    Battery,
+    Meter,
+}
+
+#[derive(Clone, Debug)]
+pub(in crate::modbus) struct Plant {
+    role: Role,
+    /// In lower case.
+    maker: String,
+    settings: Settings,
+    sections: Vec<Section>,
+    blocks: Vec<Block>,
+}
+
+impl Role {
+    pub(super) fn of(kind: &str) -> Option<Self> {
+        match kind {
+            Solar::NAME => Some(Self::Solar),
+            Battery::NAME => Some(Self::Battery),
+            ElectricityMeter::NAME => Some(Self::Meter),
+            _ => None,
+        }
+    }
+
+    pub(super) fn is_possible(self, sections: &[Section]) -> bool {
+        let needed = match self {
+            Self::Solar => INVERTER,
+            Self::Battery => STORAGE,
+            Self::Meter => METER,
+        };
+        needed.iter().any(|model| find(sections, *model).is_some())
+    }
+
+    fn polled_models(self, sections: &[Section]) -> Vec<u16> {
+        let dc_inputs = if Self::Battery.is_possible(sections) { DC_INPUTS } else { &[] };
+        match self {
+            Self::Solar => [INVERTER, dc_inputs, RATINGS, STORAGE, &[123, 704]].concat(),
+            Self::Battery => [INVERTER, dc_inputs, RATINGS, STORAGE, &[704]].concat(),
+            Self::Meter => METER.to_vec(),
+        }
+    }
+
+    /// The attribute that can be steered.
+    fn steered(self) -> Option<&'static str> {
+        match self {
+            Self::Solar => Some(solar::POWER_LIMIT.key.name),
+            Self::Battery => Some(battery::POWER_SETPOINT.key.name),
+            Self::Meter => None,
+        }
+    }
+}
+
+impl Plant {
+    pub(super) fn new(role: Role, all: &[Section], maker: &str, settings: Settings) -> Self {
+        let polled = role.polled_models(all).into_iter().filter_map(|model| find(all, model));
+        let sections: Vec<_> = polled.filter(|section| section.length > 0).collect();
+        let blocks = sections.iter().copied().flat_map(Section::blocks).collect();
+        Self { role, maker: maker.to_lowercase(), settings, sections, blocks }
+    }
+
+    /// `None` unless all was read, since the meaning of one model depends on others.
+    fn poll<'a>(&'a self, registers: &'a Registers) -> Option<Poll<'a>> {
+        let is_whole = self.blocks.iter().all(|block| registers.words(*block).is_some());
+        is_whole.then_some(Poll { sections: &self.sections, registers })
+    }
+
+    /// Those that the device implements, the preferred one first.
+    fn controls(&self, poll: Poll<'_>) -> Vec<Control> {
+        let mut controls = match self.role {
+            Role::Solar => control::limits(),
+            Role::Battery => control::setpoints(poll),
+            Role::Meter => Vec::new(),
+        };
+        controls.retain(|control| control.is_implemented(poll));
+        controls
+    }
+
+    /// The order in force. Without one, a limit is 100 % and a setpoint 0.
+    fn order(&self, poll: Poll<'_>) -> Option<Field> {
+        let controls = self.controls(poll);
+        if controls.is_empty() {
+            return None;
+        }
+        let none = if self.role == Role::Solar { 100.0 } else { 0.0 };
+        let in_force = controls.iter().filter_map(|control| control.in_force(poll)).reduce(f64::min);
+        field(self.role.steered()?, Some(in_force.unwrap_or(none)))
+    }
+
+    fn control<'a>(&'a self, attribute: &str, registers: &'a Registers) -> Result<(Control, Poll<'a>), Refusal> {
+        if !self.settings.steers {
+            return Err("the connector only reads SunSpec; a mapping with `format: sunspec` and `down` steers".into());
+        }
+        if self.role.steered() != Some(attribute) {
+            return Err(format!("SunSpec has no control for `{attribute}`"));
+        }
+        let poll = self.poll(registers).ok_or("its SunSpec models could not all be read")?;
+        let controls = self.controls(poll);
+        match controls.iter().find(|control| control.reverts(poll)) {
+            Some(control) => Ok((*control, poll)),
+            None if controls.is_empty() => Err(format!("the device has no SunSpec control for `{attribute}`")),
+            None => Err(format!("the device has no revert timeout for `{attribute}`, so an order could stay for ever")),
+        }
+    }
+}
+
+impl Model for Plant {
+    fn blocks(&self) -> &[Block] {
+        &self.blocks
+    }
+
+    fn fields(&self, registers: &Registers) -> Vec<Field> {
+        let Some(poll) = self.poll(registers) else { return Vec::new() };
+        let mut fields = match self.role {
+            Role::Solar => readings::of_solar(poll),
+            Role::Battery => readings::of_battery(poll),
+            Role::Meter => readings::of_meter(poll, &self.maker),
+        };
+        fields.extend(self.order(poll));
+        fields
+    }
+
+    fn take(&self, attribute: &str, value: &Value, registers: &Registers) -> Result<Vec<Write>, Refusal> {
+        let (control, poll) = self.control(attribute, registers)?;
+        control.take(poll, value.number().ok_or("the value is not a number")?, self.settings.revert)
+    }
+
+    fn release(&self, attribute: &str, _: &Held, registers: &Registers) -> Result<Vec<Write>, Refusal> {
+        let (control, poll) = self.control(attribute, registers)?;
+        Ok(control.release(poll))
+    }
+
+    fn timer(&self) -> Option<Timer> {
+        let Settings { steers, revert } = self.settings;
+        (steers && self.role != Role::Meter).then_some(Timer { interval: revert / FEEDS, timeout: revert })
+    }
+
+    /// Writes all again. Devices differ in the point that restarts their timer, and polling restarts none.
+    fn feed(&self, held: &Held, _: u16, registers: &Registers) -> Vec<Write> {
+        held.iter().filter_map(|(attribute, value)| self.take(attribute, value, registers).ok()).flatten().collect()
+    }
+}
