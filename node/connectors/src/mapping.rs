@@ -28,7 +28,7 @@ use serde::de::IgnoredAny;
 pub(crate) use self::down::{DownRules, Downlink, Timing};
 use self::file::File;
 pub(crate) use self::idle::Transport;
-use self::origin::Origin;
+pub(crate) use self::origin::Origin;
 use self::time::TimeReader;
 pub(crate) use self::time::read_time;
 use self::topic::TopicPattern;

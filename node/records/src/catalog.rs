@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 
 use kvarter_api::v1::{Attribute, Kind, KindClass, Value};
 use kvarter_control::{AttributeKey, Role};
+use kvarter_model::Catalog;
+
+use crate::conversion::kind_to_public;
 
 /// The kinds of a cluster, by name.
 #[derive(Default)]
@@ -30,6 +33,11 @@ impl Kinds {
     pub fn stored(&self, key: AttributeKey) -> Option<&Attribute> {
         self.attribute(key.kind, key.name)
     }
+}
+
+/// The kinds that are built into the program, in English, for a client that has no cluster.
+pub fn built_in() -> Vec<Kind> {
+    Catalog::built_in().kinds().map(|kind| kind_to_public(kind)).collect()
 }
 
 pub fn role(attribute: &Attribute) -> Role {

@@ -1,14 +1,14 @@
 //! Where the keys of a mapping were set, so that a fault can name an option, or a line of the file. Pure.
 
 use std::fmt::Display;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use kvarter_kit::part::Fault;
 
 use crate::blame::Blamed;
 
 #[derive(Debug, Default)]
-pub(super) struct Origin {
+pub(crate) struct Origin {
     pub(super) file: Option<PathBuf>,
     pub(super) text: String,
     /// The keys that options set, such as `down.rate_max`.
@@ -16,8 +16,12 @@ pub(super) struct Origin {
 }
 
 impl Origin {
+    pub(crate) fn of_file(file: &Path, text: String) -> Self {
+        Self { file: Some(file.to_owned()), text, options: Vec::new() }
+    }
+
     /// Takes an error that blames a key of the mapping, such as `down.topic`, or one of its syntax.
-    pub(super) fn locate(&self, error: &anyhow::Error) -> anyhow::Error {
+    pub(crate) fn locate(&self, error: &anyhow::Error) -> anyhow::Error {
         let message = format!("{error:#}");
         let key = error.downcast_ref::<Blamed>().map_or("", |blamed| blamed.fault.key.as_str());
         let fault = if let Some(syntax) = error.downcast_ref::<serde_saphyr::Error>() {
