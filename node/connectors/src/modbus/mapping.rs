@@ -1,0 +1,188 @@
+//! A mapping file says how to call one model of device, and what its registers mean. Start at [`Mapping::read`].
+//!
+//! `file.rs` has the keys. `address.rs` and `slot.rs` say where a number is, `rule.rs` reads it, and `down.rs` writes it.
+//! `register_map.rs` puts them together as a model, and `survey.rs` shows them to people.
+
+mod address;
+mod down;
+mod file;
+mod register_map;
+mod rule;
+mod slot;
+mod survey;
+#[cfg(test)]
+mod tests;
+
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kvarter_kit::text_file;
+
+use self::file::{DownKeys, File, at};
+pub(super) use self::register_map::RegisterMap;
+pub(super) use self::survey::{Replies, Survey};
+use super::line::{LineSettings, WriteFunction};
+use super::sunspec;
+use crate::blame::{Blamed, blame};
+use crate::connector::{Kinds, kind_named};
+use crate::mapping::Origin;
+use crate::observation::quoted;
+
+const POLL_DEFAULT: Duration = Duration::from_secs(10);
+const POLLS_S: RangeInclusive<f64> = 0.1..=3_600.0;
+const TIMEOUTS_S: RangeInclusive<f64> = 0.1..=60.0;
+const REVERT_TIMES_S: RangeInclusive<f64> = 1.0..=3_600.0;
+const PAUSES_MS: RangeInclusive<u32> = 0..=10_000;
+const WRITES_PER_DAY_DEFAULT: u32 = 1_000;
+
+#[derive(Debug)]
+pub(super) struct Mapping {
+    /// By which a device chooses among several mappings of its kind.
+    pub(super) model: String,
+    /// For devices that have none of their own.
+    pub(super) unit_id: u8,
+    pub(super) poll: Duration,
+    pub(super) line: LineSettings,
+    pub(super) writes_per_day: u32,
+    /// For how long the cluster may be out of reach before a person's hold without an end ends.
+    pub(super) outage_max: Option<Duration>,
+    pub(super) layout: Layout,
+    origin: Origin,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Layout {
+    Registers(Arc<RegisterMap>),
+    SunSpec(sunspec::Settings),
+}
+
+impl Mapping {
+    /// An error names the file, and the line and the key.
+    pub(super) fn read(file: &Path) -> anyhow::Result<Self> {
+        Self::parse(file, &text_file::read(file)?)
+    }
+
+    /// `text` is the content of `file`.
+    pub(super) fn parse(file: &Path, text: &str) -> anyhow::Result<Self> {
+        let origin = Origin::of_file(file, text.to_owned());
+        let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+        let keys = serde_saphyr::from_str::<File>(text).map_err(anyhow::Error::from);
+        let mapping = keys.and_then(|keys| Self::new(&keys, &stem)).map_err(|error| located(&origin, &error))?;
+        Ok(Self { origin, ..mapping })
+    }
+
+    /// For `--format sunspec`. It only reads.
+    pub(super) fn sunspec() -> Self {
+        let keys = File { format: Some("sunspec".to_owned()), ..File::default() };
+        Self::new(&keys, "sunspec").expect("the defaults are valid")
+    }
+
+    fn new(file: &File, usual_model: &str) -> anyhow::Result<Self> {
+        let layout = match file.format.as_deref().unwrap_or("modbus").to_ascii_lowercase().as_str() {
+            "modbus" => Layout::Registers(Arc::new(RegisterMap::new(file)?)),
+            "sunspec" => Layout::SunSpec(sunspec_settings(file)?),
+            other => return Err(at("format")(format!("write modbus or sunspec, not {}", quoted(other)))),
+        };
+        let down = file.down.as_ref();
+        let above_zero = |key: &str, number: Option<u32>| match number {
+            Some(0) => Err(at(key)("it must be above 0".to_owned())),
+            _ => Ok(number),
+        };
+        let writes_per_day = above_zero("down.writes_per_day", down.and_then(|down| down.writes_per_day))?;
+        let outage_max_s = above_zero("down.outage_max_s", down.and_then(|down| down.outage_max_s))?;
+        Ok(Self {
+            model: file.model.as_deref().unwrap_or(usual_model).trim().to_owned(),
+            unit_id: file.unit_id.unwrap_or(1),
+            poll: seconds(file.poll_s, &POLLS_S).map_err(at("poll_s"))?.unwrap_or(POLL_DEFAULT),
+            line: line_settings(file)?,
+            writes_per_day: writes_per_day.unwrap_or(WRITES_PER_DAY_DEFAULT),
+            outage_max: outage_max_s.map(|seconds| Duration::from_secs(seconds.into())),
+            layout,
+            origin: Origin::default(),
+        })
+    }
+
+    /// The kinds of the devices that it can serve.
+    pub(super) fn kinds(&self) -> Vec<String> {
+        match &self.layout {
+            Layout::Registers(map) => vec![map.kind.clone()],
+            Layout::SunSpec(_) => sunspec::KINDS.map(str::to_owned).into(),
+        }
+    }
+
+    pub(super) fn writes(&self) -> bool {
+        match &self.layout {
+            Layout::Registers(map) => map.writes(),
+            Layout::SunSpec(settings) => settings.steers,
+        }
+    }
+
+    /// Compares the registers with their kind, and takes its types and units. Values are right only after this.
+    pub(super) fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()> {
+        let Layout::Registers(map) = &mut self.layout else { return Ok(()) };
+        let kind = kind_named(kinds, &map.kind).map_err(at("kind"));
+        kind.and_then(|kind| Arc::make_mut(map).fit(kind)).map_err(|error| located(&self.origin, &error))
+    }
+}
+
+/// With the file and the line also on the command line, where a connector may have several files.
+fn located(origin: &Origin, error: &anyhow::Error) -> anyhow::Error {
+    match origin.locate(error).downcast::<Blamed>() {
+        Ok(Blamed { fault, .. }) => blame(&fault.key)(&fault.cause),
+        Err(error) => error,
+    }
+}
+
+fn seconds(stated: Option<f64>, allowed: &RangeInclusive<f64>) -> Result<Option<Duration>, String> {
+    if stated.is_some_and(|seconds| !allowed.contains(&seconds)) {
+        return Err(format!("it must be from {} to {}", allowed.start(), allowed.end()));
+    }
+    Ok(stated.map(Duration::from_secs_f64))
+}
+
+fn line_settings(file: &File) -> anyhow::Result<LineSettings> {
+    let write_function = match file.write_function {
+        None => None,
+        Some(6) => Some(WriteFunction::Single),
+        Some(16) => Some(WriteFunction::Multiple),
+        Some(_) => return Err(at("write_function")("write 6 or 16; coils are always written with 5".to_owned())),
+    };
+    if !PAUSES_MS.contains(&file.pause_ms) {
+        return Err(at("pause_ms")(format!("it must be from 0 to {}", PAUSES_MS.end())));
+    }
+    let timeout = seconds(file.timeout_s, &TIMEOUTS_S).map_err(at("timeout_s"))?;
+    Ok(LineSettings {
+        framing: file.framing,
+        timeout: timeout.unwrap_or(LineSettings::default().timeout),
+        pause: Duration::from_millis(file.pause_ms.into()),
+        write_function,
+    })
+}
+
+fn sunspec_settings(file: &File) -> anyhow::Result<sunspec::Settings> {
+    let no_down = DownKeys::default();
+    let down = file.down.as_ref().unwrap_or(&no_down);
+    let revert = down.revert.as_ref();
+    let idle_keys = [
+        ("kind", file.kind.is_some()),
+        ("address_base", file.address_base.is_some()),
+        ("word_order", file.word_order.is_some()),
+        ("swap_bytes", file.swap_bytes),
+        ("missing", !file.missing.is_empty()),
+        ("registers_max", file.registers_max.is_some()),
+        ("attributes", !file.attributes.is_empty()),
+        ("down.control", !down.control.0.is_empty()),
+        ("down.watchdog", down.watchdog.is_some()),
+        ("down.revert.holding", revert.is_some_and(|keys| keys.slot().has_address())),
+        ("down.revert.value", revert.is_some_and(|keys| keys.value.is_some())),
+        ("down.revert.every_s", revert.is_some_and(|keys| keys.every_s.is_some())),
+    ];
+    if let Some((key, _)) = idle_keys.into_iter().find(|(_, is_stated)| *is_stated) {
+        return Err(at(key)("a SunSpec device describes itself, so remove this key".to_owned()));
+    }
+    let timeout_s = revert.and_then(|keys| keys.timeout_s).map(f64::from);
+    let revert = seconds(timeout_s, &REVERT_TIMES_S).map_err(at("down.revert.timeout_s"))?;
+    Ok(sunspec::Settings { steers: file.down.is_some(), revert: revert.unwrap_or(sunspec::Settings::default().revert) })
+}

@@ -1,0 +1,151 @@
+//! The numbers of registers as vendors write them, and the blocks in which registers are read. Pure.
+
+use std::fmt;
+
+use serde::Deserialize;
+
+use crate::modbus::register::{Block, Register, Table};
+
+/// Each table's key in a mapping, and its first digit in numbers such as 40001.
+const TABLES: [(Table, &str, u32); 4] = [
+    (Table::Coil, "coil", 0),
+    (Table::Discrete, "discrete", 1),
+    (Table::Input, "input", 3),
+    (Table::Holding, "holding", 4),
+];
+/// What the first digit counts in numbers of five digits, and of six.
+const FIVE_DIGITS: u32 = 10_000;
+const SIX_DIGITS: u32 = 100_000;
+
+pub(super) const BASE_ADVICE: &str = "write 0, 1, 40000 or 40001: the number of the first holding register";
+
+/// How a vendor's table counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "u32")]
+pub(super) struct AddressBase {
+    counts_from_one: bool,
+    /// The first digit of a number names its table.
+    has_table_digit: bool,
+}
+
+impl TryFrom<u32> for AddressBase {
+    type Error = String;
+
+    fn try_from(first: u32) -> Result<Self, String> {
+        match first {
+            0 | 1 => Ok(Self { counts_from_one: first == 1, has_table_digit: false }),
+            40_000 | 40_001 | 400_000 | 400_001 => Ok(Self { counts_from_one: first % 2 == 1, has_table_digit: true }),
+            _ => Err(format!("{first} is no `address_base`; {BASE_ADVICE}")),
+        }
+    }
+}
+
+impl fmt::Display for AddressBase {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.number(Register { table: Table::Holding, address: 0 }))
+    }
+}
+
+impl AddressBase {
+    /// The register that a vendor calls `written`.
+    pub(super) fn register(self, table: Table, written: &str) -> Result<Register, String> {
+        let written = written.trim();
+        let (key, _) = key_and_digit(table);
+        let number = if self.has_table_digit { self.without_table_digit(table, written)? } else { integer(written) };
+        let address = number.and_then(|number| u16::try_from(number - i128::from(self.counts_from_one)).ok());
+        address.map(|address| Register { table, address }).ok_or_else(|| {
+            let first = self.number(Register { table, address: 0 });
+            let last = self.number(Register { table, address: u16::MAX });
+            format!("there is no `{key}: {written}`: with `address_base: {self}`, they go from {first} to {last}")
+        })
+    }
+
+    fn without_table_digit(self, table: Table, written: &str) -> Result<Option<i128>, String> {
+        let Ok(number) = written.parse::<u32>() else {
+            return Err(format!("`{written}` is no number like {self}; hexadecimal ones need `address_base` 0 or 1"));
+        };
+        let step = if written.len() < 6 { FIVE_DIGITS } else { SIX_DIGITS };
+        match TABLES.iter().find(|(.., digit)| *digit == number / step) {
+            Some((found, ..)) if *found == table => Ok(Some((number % step).into())),
+            // A short number is rather one that lacks its first digit than that of a coil.
+            Some((_, key, _)) if written.len() >= 5 => {
+                Err(format!("with `address_base: {self}`, {written} is in another table: write `{key}: {written}`"))
+            }
+            _ => Ok(None),
+        }
+    }
+
+    /// As the vendor writes it, such as `holding 40001`.
+    pub(super) fn name(self, register: Register) -> String {
+        format!("{} {}", key_and_digit(register.table).0, self.number(register))
+    }
+
+    fn number(self, register: Register) -> String {
+        let number = u32::from(register.address) + u32::from(self.counts_from_one);
+        let (_, digit) = key_and_digit(register.table);
+        match (self.has_table_digit, number) {
+            (false, _) => number.to_string(),
+            (true, ..FIVE_DIGITS) => format!("{digit}{number:04}"),
+            (true, _) => format!("{digit}{number:05}"),
+        }
+    }
+
+    /// The base that is most often confused with this one.
+    pub(super) fn other(self) -> Self {
+        Self { counts_from_one: !self.counts_from_one, ..self }
+    }
+
+    /// What the number of `register` means with the [`Self::other`] base.
+    pub(super) fn neighbour(self, register: Register) -> Option<Register> {
+        let address = register.address.checked_add_signed(if self.counts_from_one { 1 } else { -1 })?;
+        Some(Register { address, ..register })
+    }
+
+    /// Whether the number of `register` begins like those of its table, although this base takes it as it is.
+    pub(super) fn ignores_table_digit(self, register: Register) -> bool {
+        let (_, digit) = key_and_digit(register.table);
+        !self.has_table_digit && digit > 0 && u32::from(register.address) / FIVE_DIGITS == digit
+    }
+}
+
+fn key_and_digit(table: Table) -> (&'static str, u32) {
+    let (_, key, digit) = TABLES.into_iter().find(|(known, ..)| *known == table).expect("all tables are listed");
+    (key, digit)
+}
+
+/// From `31`, `0031`, `-1`, `0x1F` or `1Fh`.
+pub(super) fn integer(written: &str) -> Option<i128> {
+    let decimal = || written.trim().parse::<i64>().ok().map(i128::from);
+    let large = || written.trim().parse::<u64>().ok().map(i128::from);
+    hexadecimal(written).map(i128::from).or_else(decimal).or_else(large)
+}
+
+pub(super) fn hexadecimal(written: &str) -> Option<u64> {
+    let written = written.trim().to_ascii_lowercase();
+    let digits = written.strip_prefix("0x").or_else(|| written.strip_suffix('h'))?;
+    u64::from_str_radix(digits, 16).ok()
+}
+
+/// The address after the last one of `block`.
+pub(super) fn end(block: Block) -> u32 {
+    u32::from(block.first.address) + u32::from(block.count)
+}
+
+/// Joins adjacent and overlapping `values` into blocks of at most `count_max`. Each is whole in one of them.
+pub(super) fn merged(mut values: Vec<Block>, count_max: u16) -> Vec<Block> {
+    values.sort_unstable();
+    let mut blocks: Vec<Block> = Vec::new();
+    for value in values {
+        if let Some(last) = blocks.last_mut()
+            && last.first.table == value.first.table
+            && u32::from(value.first.address) <= end(*last)
+            && let Ok(count) = u16::try_from(end(value).max(end(*last)) - u32::from(last.first.address))
+            && count <= count_max
+        {
+            last.count = count;
+        } else {
+            blocks.push(value);
+        }
+    }
+    blocks
+}

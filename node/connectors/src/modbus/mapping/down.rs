@@ -1,0 +1,216 @@
+//! The registers that a mapping writes: the targets of attributes, the switch to remote control, and the timer. Pure.
+
+use std::time::Duration;
+
+use kvarter_api::v1::{Attribute, ValueType};
+use serde_json::Value as Json;
+
+use super::file::{ControlKeys, RuleKeys, SlotKeys, TargetKeys, TimerKeys};
+use super::rule::{Scale, Values, fit_value, needs_values, values};
+use super::slot::{Defaults, Slot};
+use crate::modbus::model::Timer;
+use crate::modbus::register::Table;
+use crate::values::{boolean, shown};
+
+/// Between two feeds of a watchdog whose times are not stated, seconds.
+const FEED_EVERY_DEFAULT_S: f64 = 10.0;
+/// Feeds within a timer's timeout, so that one may be lost.
+const FEEDS_PER_TIMEOUT: f64 = 3.0;
+/// A watchdog without `timeout_s` is taken to run out after this many missed feeds. Too few would confirm a release
+/// that has not happened.
+const MISSED_FEEDS_DEFAULT: f64 = 6.0;
+const REVERT_DEFAULT_S: u32 = 120;
+/// Some plants read their watchdog as a signed number.
+const COUNTER_MAX: u16 = 0x7FFF;
+
+/// Where a desired value is written.
+#[derive(Clone, Debug)]
+pub(super) struct Target {
+    pub(super) slot: Slot,
+    scale: Scale,
+    pub(super) values: Values,
+    /// The content for any value that `values` lacks.
+    pub(super) take: Option<u64>,
+    pub(super) release: Option<u64>,
+    pub(super) is_read_back: bool,
+}
+
+impl Target {
+    pub(super) fn new(keys: &TargetKeys, rule: &RuleKeys, defaults: Defaults) -> Result<Self, String> {
+        let own_scale = Scale::new(keys.factor, keys.offset, keys.unit.clone())?;
+        let has_contents = keys.take.is_some() || !keys.values.is_empty();
+        if has_contents && own_scale.is_stated() {
+            return Err("it has both `values` or `take`, and `factor`, `offset` or `unit`".to_owned());
+        }
+        let unrelated = RuleKeys::default();
+        let rule = if !has_contents && is_alike(keys.slot(), rule.slot()) { rule } else { &unrelated };
+        let own = keys.slot();
+        let slot_keys = SlotKeys {
+            r#type: own.r#type.or(rule.slot().r#type),
+            word_order: own.word_order.or(rule.slot().word_order),
+            swap_bytes: own.swap_bytes.or(rule.slot().swap_bytes),
+            ..own
+        };
+        let slot = written_slot(slot_keys, keys.read_back, defaults)?;
+        let unit = keys.unit.as_ref().or(rule.unit.as_ref()).cloned();
+        let table = if has_contents || own_scale.is_stated() { &keys.values } else { &rule.values };
+        Ok(Self {
+            slot,
+            scale: Scale::new(keys.factor.or(rule.factor), keys.offset.or(rule.offset), unit)?,
+            values: values(table, slot)?,
+            take: keys.take.as_deref().map(|take| literal("take", take, slot)).transpose()?,
+            release: keys.release.as_deref().map(|release| literal("release", release, slot)).transpose()?,
+            is_read_back: keys.read_back.unwrap_or(true),
+        })
+    }
+
+    /// Takes the attribute's type and unit, or says why the target does not suit it.
+    pub(super) fn fit(&mut self, attribute: &Attribute) -> Result<(), String> {
+        self.scale.fit(attribute)?;
+        let is_plain = self.values.is_empty() && self.take.is_none();
+        let is_switch = match attribute.r#type() {
+            ValueType::Number | ValueType::Integer => self.slot.is_bit(),
+            ValueType::Boolean => true,
+            _ if is_plain => return Err(needs_values(attribute)),
+            _ => false,
+        };
+        if is_switch && is_plain {
+            self.values.insert(0, 0.into());
+            self.take = self.slot.encode(1.0);
+        }
+        self.values.values_mut().try_for_each(|value| fit_value(value, attribute))?;
+        // A run coil is on for each speed but 0, also for one that its `values` lack.
+        if is_switch && self.slot.is_bit() && self.take.is_none() {
+            let off = self.values.iter().find(|(_, value)| boolean(value) == Some(false));
+            self.take = off.map(|(content, _)| content ^ 1);
+        }
+        Ok(())
+    }
+
+    /// The content for a desired value. One that does not fit is refused.
+    pub(super) fn content(&self, desired: &Json) -> Result<u64, String> {
+        let listed = self.values.iter().find(|(_, value)| *value == desired).map(|(content, _)| *content);
+        if let Some(content) = listed.or(self.take) {
+            return Ok(content);
+        }
+        let number = match desired.as_f64() {
+            Some(value) if self.values.is_empty() => self.scale.down(value),
+            _ => return Err(format!("the mapping's `values` lack {}", shown(desired))),
+        };
+        let does_not_fit = || format!("{} would be {}, and {}", shown(desired), number.round(), self.slot.capacity());
+        self.slot.encode(number).ok_or_else(does_not_fit)
+    }
+}
+
+/// Whether a target is encoded like the reading of its rule. A status bit says nothing about a command.
+fn is_alike(target: SlotKeys<'_>, rule: SlotKeys<'_>) -> bool {
+    let is_same = target.addresses == rule.addresses && target.bit.or(target.bits) == rule.bit.or(rule.bits);
+    is_same || (target.is_whole() && rule.is_whole())
+}
+
+/// A switch between local and remote control.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Control {
+    pub(super) slot: Slot,
+    pub(super) take: u64,
+    pub(super) release: u64,
+    pub(super) is_read_back: bool,
+    /// The plant takes values only under remote control.
+    pub(super) is_first: bool,
+}
+
+impl Control {
+    pub(super) fn new(keys: &ControlKeys, defaults: Defaults) -> Result<Self, String> {
+        let slot = written_slot(keys.slot(), keys.read_back, defaults)?;
+        let take = literal("take", keys.take.as_deref().unwrap_or("1"), slot)?;
+        let release = literal("release", keys.release.as_deref().unwrap_or("0"), slot)?;
+        if take == release {
+            return Err("`take` and `release` must differ; by default, they are 1 and 0".to_owned());
+        }
+        Ok(Self { slot, take, release, is_read_back: keys.read_back.unwrap_or(true), is_first: keys.first })
+    }
+}
+
+/// The register of a watchdog or of a revert time.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Feed {
+    pub(super) slot: Slot,
+    pub(super) signal: Signal,
+    pub(super) timer: Timer,
+    /// The timer restarts when the values are written, and the register only says how long it runs.
+    pub(super) is_revert: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Signal {
+    Counter,
+    Toggle,
+    Fixed(u64),
+}
+
+impl Feed {
+    pub(super) fn watchdog(keys: &TimerKeys, defaults: Defaults) -> Result<Self, String> {
+        let slot = written_slot(keys.slot(), None, defaults)?;
+        let signal = match keys.value.as_deref().unwrap_or("counter").to_ascii_lowercase().as_str() {
+            "counter" if !slot.is_bit() => Signal::Counter,
+            "counter" | "toggle" => Signal::Toggle,
+            fixed => Signal::Fixed(literal("value", fixed, slot).map_err(|it| it + "; or write counter or toggle")?),
+        };
+        let usual_timeout_s = keys.every_s.unwrap_or(FEED_EVERY_DEFAULT_S) * MISSED_FEEDS_DEFAULT;
+        let timer = match keys.timeout_s {
+            Some(timeout_s) => timer(keys.every_s, timeout_s.into())?,
+            None => timer(keys.every_s.or(Some(FEED_EVERY_DEFAULT_S)), usual_timeout_s)?,
+        };
+        Ok(Self { slot, signal, timer, is_revert: false })
+    }
+
+    pub(super) fn revert(keys: &TimerKeys, defaults: Defaults) -> Result<Self, String> {
+        let slot = written_slot(keys.slot(), None, defaults)?;
+        let timeout_s = keys.timeout_s.unwrap_or(REVERT_DEFAULT_S);
+        let content = match (&keys.value, keys.timeout_s) {
+            (Some(_), None) => return Err("`value` needs `timeout_s`, the seconds that it stands for".to_owned()),
+            (Some(value), _) => literal("value", value, slot)?,
+            (None, _) => literal("timeout_s", &timeout_s.to_string(), slot)?,
+        };
+        let timer = timer(keys.every_s, timeout_s.into())?;
+        Ok(Self { slot, signal: Signal::Fixed(content), timer, is_revert: true })
+    }
+
+    pub(super) fn key(&self) -> &'static str {
+        if self.is_revert { "revert" } else { "watchdog" }
+    }
+
+    /// A counter leaves out 0, which some plants take for no signal.
+    pub(super) fn content(&self, beat: u16) -> u64 {
+        let count_max = u16::try_from(self.slot.content_max()).unwrap_or(COUNTER_MAX).min(COUNTER_MAX);
+        let number = match self.signal {
+            Signal::Counter => beat % count_max + 1,
+            Signal::Toggle => 1 - beat % 2,
+            Signal::Fixed(content) => return content,
+        };
+        self.slot.encode(number.into()).expect("it counts within its slot")
+    }
+}
+
+fn timer(every_s: Option<f64>, timeout_s: f64) -> Result<Timer, String> {
+    let every_s = every_s.unwrap_or(timeout_s / FEEDS_PER_TIMEOUT);
+    if !(0.1..=3_600.0).contains(&every_s) || every_s >= timeout_s {
+        return Err("`every_s` must be from 0.1 to 3600, and less than `timeout_s`".to_owned());
+    }
+    Ok(Timer { interval: Duration::from_secs_f64(every_s), timeout: Duration::from_secs_f64(timeout_s) })
+}
+
+fn written_slot(keys: SlotKeys<'_>, read_back: Option<bool>, defaults: Defaults) -> Result<Slot, String> {
+    let slot = Slot::new(keys, defaults)?;
+    if !matches!(slot.first.table, Table::Holding | Table::Coil) {
+        return Err("only `holding` and `coil` can be written".to_owned());
+    }
+    if slot.bits.is_some() && read_back == Some(false) {
+        return Err("bits need `read_back`, since the other bits of their register must be kept".to_owned());
+    }
+    Ok(slot)
+}
+
+fn literal(key: &str, written: &str, slot: Slot) -> Result<u64, String> {
+    slot.literal(written).map_err(|cause| format!("in `{key}`, {cause}"))
+}

@@ -1,0 +1,187 @@
+//! The keys of a mapping file; `node/docs/reference/modbus.md` describes them.
+//!
+//! Addresses and contents are texts here, since YAML's numbers lose the zeros of `00001` and the `0x` of a bit pattern.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::marker::PhantomData;
+
+use serde::Deserialize;
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
+use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
+use serde_json::Value as Json;
+
+use super::address::AddressBase;
+use super::slot::{Type, WordOrder};
+use crate::blame::blame;
+use crate::modbus::line::Framing;
+use crate::modbus::register::Table;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct File {
+    pub(super) format: Option<String>,
+    pub(super) kind: Option<String>,
+    pub(super) model: Option<String>,
+    pub(super) address_base: Option<AddressBase>,
+    pub(super) word_order: Option<WordOrder>,
+    pub(super) swap_bytes: bool,
+    /// By type: one content, or a list.
+    pub(super) missing: BTreeMap<Type, Json>,
+    pub(super) unit_id: Option<u8>,
+    pub(super) poll_s: Option<f64>,
+    pub(super) framing: Framing,
+    pub(super) timeout_s: Option<f64>,
+    pub(super) pause_ms: u32,
+    pub(super) registers_max: Option<u16>,
+    pub(super) write_function: Option<u8>,
+    pub(super) attributes: BTreeMap<String, OneOrMore<RuleKeys>>,
+    #[serde(deserialize_with = "stated")]
+    pub(super) down: Option<DownKeys>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct DownKeys {
+    pub(super) control: OneOrMore<ControlKeys>,
+    pub(super) watchdog: Option<TimerKeys>,
+    pub(super) revert: Option<TimerKeys>,
+    pub(super) writes_per_day: Option<u32>,
+    pub(super) outage_max_s: Option<u32>,
+}
+
+/// The keys that say where a content is.
+#[derive(Clone, Copy)]
+pub(super) struct SlotKeys<'k> {
+    pub(super) addresses: [(Table, Option<&'k str>); 4],
+    pub(super) r#type: Option<Type>,
+    pub(super) word_order: Option<WordOrder>,
+    pub(super) swap_bytes: Option<bool>,
+    pub(super) bit: Option<&'k str>,
+    pub(super) bits: Option<&'k str>,
+}
+
+/// Declares a struct that also has the [`SlotKeys`]. With serde's `flatten`, errors would name no key and no line.
+macro_rules! with_slot_keys {
+    ($Keys:ident { $($key:ident: $Type:ty,)+ }) => {
+        #[derive(Debug, Default, Deserialize)]
+        #[serde(default, deny_unknown_fields)]
+        pub(super) struct $Keys {
+            holding: Option<String>,
+            input: Option<String>,
+            coil: Option<String>,
+            discrete: Option<String>,
+            r#type: Option<Type>,
+            word_order: Option<WordOrder>,
+            swap_bytes: Option<bool>,
+            bit: Option<String>,
+            bits: Option<String>,
+            $(pub(super) $key: $Type,)+
+        }
+
+        impl $Keys {
+            pub(super) fn slot(&self) -> SlotKeys<'_> {
+                SlotKeys {
+                    addresses: [
+                        (Table::Holding, self.holding.as_deref()),
+                        (Table::Input, self.input.as_deref()),
+                        (Table::Coil, self.coil.as_deref()),
+                        (Table::Discrete, self.discrete.as_deref()),
+                    ],
+                    r#type: self.r#type,
+                    word_order: self.word_order,
+                    swap_bytes: self.swap_bytes,
+                    bit: self.bit.as_deref(),
+                    bits: self.bits.as_deref(),
+                }
+            }
+        }
+    };
+}
+
+with_slot_keys!(RuleKeys {
+    missing: Option<Json>,
+    factor: Option<f64>,
+    offset: Option<f64>,
+    unit: Option<String>,
+    round: bool,
+    values: BTreeMap<String, Json>,
+    r#else: Option<Json>,
+    down: OneOrMore<TargetKeys>,
+});
+
+with_slot_keys!(TargetKeys {
+    factor: Option<f64>,
+    offset: Option<f64>,
+    unit: Option<String>,
+    values: BTreeMap<String, Json>,
+    take: Option<String>,
+    release: Option<String>,
+    read_back: Option<bool>,
+});
+
+with_slot_keys!(ControlKeys {
+    take: Option<String>,
+    release: Option<String>,
+    read_back: Option<bool>,
+    first: bool,
+});
+
+with_slot_keys!(TimerKeys {
+    value: Option<String>,
+    every_s: Option<f64>,
+    timeout_s: Option<u32>,
+});
+
+impl SlotKeys<'_> {
+    pub(super) fn has_address(&self) -> bool {
+        self.addresses.iter().any(|(_, address)| address.is_some())
+    }
+
+    /// Whether they name whole registers, and no coil or bits.
+    pub(super) fn is_whole(&self) -> bool {
+        let is_bit = |(table, address): &(Table, Option<&str>)| {
+            address.is_some() && matches!(table, Table::Coil | Table::Discrete)
+        };
+        self.bit.is_none() && self.bits.is_none() && !self.addresses.iter().any(is_bit)
+    }
+}
+
+/// For `map_err`: puts the dotted `key` before a cause, and lets the error find its line.
+pub(super) fn at(key: &str) -> impl FnOnce(String) -> anyhow::Error {
+    move |cause| blame(key)(format!("{key}: {cause}"))
+}
+
+/// A key without a value counts as stated.
+fn stated<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<DownKeys>, D::Error> {
+    Ok(Some(Option::<DownKeys>::deserialize(deserializer)?.unwrap_or_default()))
+}
+
+/// One set of keys, or a list of them.
+#[derive(Debug, Default)]
+pub(super) struct OneOrMore<T>(pub(super) Vec<T>);
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for OneOrMore<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(Items(PhantomData))
+    }
+}
+
+/// An untagged enum would do the same, but without saying which key is wrong.
+struct Items<T>(PhantomData<T>);
+
+impl<'de, T: Deserialize<'de>> Visitor<'de> for Items<T> {
+    type Value = OneOrMore<T>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a register such as {holding: 40001}")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Self::Value, A::Error> {
+        Ok(OneOrMore(vec![T::deserialize(MapAccessDeserializer::new(map))?]))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Self::Value, A::Error> {
+        Vec::deserialize(SeqAccessDeserializer::new(list)).map(OneOrMore)
+    }
+}

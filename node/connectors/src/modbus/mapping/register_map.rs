@@ -1,0 +1,273 @@
+//! The registers of a mapping file, as a [`Model`]. Pure.
+
+use std::collections::BTreeMap;
+
+use kvarter_api::v1::{Kind, Value};
+use kvarter_kit::value_to_json as to_json;
+use serde_json::Value as Json;
+
+use super::address::{AddressBase, BASE_ADVICE, merged};
+use super::down::{Control, Feed, Target};
+use super::file::{DownKeys, File, RuleKeys, at};
+use super::rule::{Reading, Rule};
+use super::slot::{Defaults, Slot};
+use crate::connector::plain_kind;
+use crate::modbus::model::{Held, Model, Timer};
+use crate::modbus::register::{Block, Registers, Write};
+use crate::observation::{Field, Refusal, similar};
+
+/// The most registers that Modbus reads with one request.
+const REGISTERS_MAX: u16 = 125;
+
+#[derive(Clone, Debug)]
+pub(in crate::modbus) struct RegisterMap {
+    pub(super) kind: String,
+    pub(super) base: AddressBase,
+    pub(super) attributes: BTreeMap<String, Binding>,
+    pub(super) controls: Vec<Control>,
+    pub(super) feed: Option<Feed>,
+    blocks: Vec<Block>,
+}
+
+/// The registers of one attribute.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Binding {
+    pub(super) rules: Vec<Rule>,
+    pub(super) targets: Vec<Target>,
+}
+
+/// A slot, and the content that it shall have.
+type Content = (Slot, u64);
+
+impl RegisterMap {
+    pub(super) fn new(file: &File) -> anyhow::Result<Self> {
+        let lacks = |key: &str, advice: &str| at(key)(format!("it is missing; {advice}"));
+        let kind = file.kind.as_deref().ok_or_else(|| lacks("kind", "see `kvarter kind list`"))?;
+        let base = file.address_base.ok_or_else(|| lacks("address_base", BASE_ADVICE))?;
+        let defaults = Defaults { base, word_order: file.word_order, swap_bytes: file.swap_bytes };
+        let mut attributes = BTreeMap::new();
+        for (name, rules) in &file.attributes {
+            let binding = Binding::new(&rules.0, file, defaults).map_err(at(&format!("attributes.{name}")))?;
+            attributes.insert(name.clone(), binding);
+        }
+        if attributes.values().all(|binding| binding.rules.is_empty()) {
+            return Err(at("attributes")("it needs one that is read, such as `flow: {input: 30001}`".to_owned()));
+        }
+        let no_down = DownKeys::default();
+        let down = file.down.as_ref().unwrap_or(&no_down);
+        let controls: Result<Vec<_>, String> = down.control.0.iter().map(|keys| Control::new(keys, defaults)).collect();
+        let controls = controls.map_err(at("down.control"))?;
+        let feed = match (&down.watchdog, &down.revert) {
+            (Some(_), Some(_)) => return Err(at("down.revert")("choose `watchdog` or `revert`".to_owned())),
+            (Some(keys), None) => Some(Feed::watchdog(keys, defaults).map_err(at("down.watchdog"))?),
+            (None, Some(keys)) => Some(Feed::revert(keys, defaults).map_err(at("down.revert"))?),
+            (None, None) => None,
+        };
+        let mut map = Self { kind: plain_kind(kind), base, attributes, controls, feed, blocks: Vec::new() };
+        map.check_hand_back()?;
+        map.check_overlaps()?;
+        map.blocks = map.plan_blocks(file.registers_max.unwrap_or(REGISTERS_MAX)).map_err(at("registers_max"))?;
+        Ok(map)
+    }
+
+    fn check_hand_back(&self) -> anyhow::Result<()> {
+        if !self.controls.is_empty() || self.feed.is_some() {
+            let cause = "no attribute is written: give one `down: {holding: …}`, or remove this";
+            return if self.writes() { Ok(()) } else { Err(at("down")(cause.to_owned())) };
+        }
+        let is_stuck = |binding: &Binding| !binding.targets.is_empty() && binding.releases().next().is_none();
+        let Some((name, _)) = self.attributes.iter().find(|(_, binding)| is_stuck(binding)) else { return Ok(()) };
+        let cause = "it is written, but there is no way to hand it back: give its `down` a `release`, or give the file \
+                     `down.control`, `down.watchdog` or `down.revert`";
+        Err(at(&format!("attributes.{name}"))(cause.to_owned()))
+    }
+
+    fn check_overlaps(&self) -> anyhow::Result<()> {
+        let written = self.written_slots();
+        for (index, (key, slot)) in written.iter().enumerate() {
+            if let Some((other, _)) = written[..index].iter().find(|(_, other)| slot.overlaps(*other)) {
+                let register = self.base.name(slot.first);
+                return Err(at(key)(format!("{register} is also written by `{other}`; check the `type` of each")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Each with its key in the file.
+    fn written_slots(&self) -> Vec<(String, Slot)> {
+        let mut written = Vec::new();
+        for (name, binding) in &self.attributes {
+            written.extend(binding.targets.iter().map(|target| (format!("attributes.{name}"), target.slot)));
+        }
+        written.extend(self.controls.iter().map(|control| ("down.control".to_owned(), control.slot)));
+        written.extend(self.feed.map(|feed| (format!("down.{}", feed.key()), feed.slot)));
+        written
+    }
+
+    /// What a poll reads. The timer's register changes by itself, and is needed only for the bits beside it.
+    pub(super) fn polled_slots(&self) -> Vec<Slot> {
+        let mut slots = Vec::new();
+        for binding in self.attributes.values() {
+            slots.extend(binding.rules.iter().map(|rule| rule.slot));
+            slots.extend(binding.targets.iter().filter(|target| target.is_read_back).map(|target| target.slot));
+        }
+        slots.extend(self.controls.iter().filter(|control| control.is_read_back).map(|control| control.slot));
+        slots.extend(self.feed.map(|feed| feed.slot).filter(|slot| slot.bits.is_some()));
+        slots
+    }
+
+    fn plan_blocks(&self, count_max: u16) -> Result<Vec<Block>, String> {
+        let values: Vec<_> = self.polled_slots().into_iter().map(Slot::block).collect();
+        let widest = values.iter().map(|value| value.count).max().unwrap_or(1);
+        if !(widest..=REGISTERS_MAX).contains(&count_max) {
+            return Err(format!("it must be from {widest}, the registers of the largest value, to {REGISTERS_MAX}"));
+        }
+        Ok(merged(values, count_max))
+    }
+
+    /// Takes the types and units of the attributes. Nothing can be reported or written before.
+    pub(super) fn fit(&mut self, kind: &Kind) -> anyhow::Result<()> {
+        for (name, binding) in &mut self.attributes {
+            binding.fit(name, kind).map_err(at(&format!("attributes.{name}")))?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn writes(&self) -> bool {
+        self.attributes.values().any(|binding| !binding.targets.is_empty())
+    }
+
+    fn written(&self, attribute: &str) -> Option<&Binding> {
+        self.attributes.get(attribute).filter(|binding| !binding.targets.is_empty())
+    }
+
+    /// The switches that come before the values, or those after them.
+    fn switches(&self, is_first: bool) -> impl Iterator<Item = &Control> {
+        self.controls.iter().filter(move |control| control.is_first == is_first)
+    }
+
+    /// A revert time comes first, so that no value is ever in force without it.
+    fn contents(&self, attribute: &str, value: &Value) -> Result<Vec<Content>, Refusal> {
+        let binding = self.written(attribute).ok_or_else(|| format!("the mapping has no `down` for {attribute}"))?;
+        let taken = |control: &Control| (control.slot, control.take);
+        let revert = self.feed.filter(|feed| feed.is_revert);
+        let mut contents = Vec::from_iter(revert.map(|revert| (revert.slot, revert.content(0))));
+        contents.extend(self.switches(true).map(taken));
+        for target in &binding.targets {
+            let content = target.content(&to_json(value)).map_err(|cause| format!("{attribute}: {cause}"))?;
+            contents.push((target.slot, content));
+        }
+        contents.extend(self.switches(false).map(taken));
+        Ok(contents)
+    }
+
+    /// Slots that share a register become one write, at the place of the last.
+    fn encode(&self, contents: &[Content], registers: &Registers) -> Result<Vec<Write>, Refusal> {
+        let mut registers = registers.clone();
+        let mut writes: Vec<Write> = Vec::new();
+        for (slot, content) in contents {
+            let unread = || format!("{} was not read, so its other bits are not known", self.base.name(slot.first));
+            let write = slot.write(*content, &registers).ok_or_else(unread)?;
+            registers.insert(write.first, &write.words);
+            writes.retain(|earlier| earlier.first != write.first);
+            writes.push(write);
+        }
+        Ok(writes)
+    }
+}
+
+impl Model for RegisterMap {
+    fn blocks(&self) -> &[Block] {
+        &self.blocks
+    }
+
+    fn fields(&self, registers: &Registers) -> Vec<Field> {
+        let field = |(name, binding): (&String, &Binding)| {
+            Some(Field { value: binding.read(registers)?, ..Field::new(name, Json::Null) })
+        };
+        self.attributes.iter().filter_map(field).collect()
+    }
+
+    fn take(&self, attribute: &str, value: &Value, registers: &Registers) -> Result<Vec<Write>, Refusal> {
+        self.encode(&self.contents(attribute, value)?, registers)
+    }
+
+    fn release(&self, attribute: &str, held: &Held, registers: &Registers) -> Result<Vec<Write>, Refusal> {
+        let Some(binding) = self.written(attribute) else { return Ok(Vec::new()) };
+        let own: Vec<_> = binding.releases().collect();
+        let released = |control: &Control| (control.slot, control.release);
+        let contents = match held.keys().find(|other| *other != attribute && self.written(other).is_some()) {
+            None => self.switches(false).map(released).chain(own).chain(self.switches(true).map(released)).collect(),
+            Some(_) if !own.is_empty() => own,
+            Some(other) => return Err(format!("{attribute} has no `release` of its own, and {other} is still held")),
+        };
+        self.encode(&contents, registers)
+    }
+
+    fn timer(&self) -> Option<Timer> {
+        self.feed.map(|feed| feed.timer)
+    }
+
+    fn feed(&self, held: &Held, beat: u16, registers: &Registers) -> Vec<Write> {
+        let contents = match self.feed {
+            None => Vec::new(),
+            Some(feed) if feed.is_revert => {
+                held.iter().filter_map(|(attribute, value)| self.contents(attribute, value).ok()).flatten().collect()
+            }
+            Some(feed) => vec![(feed.slot, feed.content(beat))],
+        };
+        // A timer that cannot be fed runs out, which hands the device back.
+        self.encode(&contents, registers).unwrap_or_default()
+    }
+}
+
+impl Binding {
+    fn new(rules: &[RuleKeys], file: &File, defaults: Defaults) -> Result<Self, String> {
+        let mut binding = Self::default();
+        for keys in rules {
+            if keys.slot().has_address() || keys.down.0.is_empty() {
+                if binding.rules.last().is_some_and(|rule| !rule.may_pass()) {
+                    return Err("each rule but the last needs `values`, and no `else`".to_owned());
+                }
+                binding.rules.push(Rule::new(keys, defaults, &file.missing)?);
+            }
+            for target in &keys.down.0 {
+                binding.targets.push(Target::new(target, keys, defaults).map_err(|cause| format!("down: {cause}"))?);
+            }
+        }
+        Ok(binding)
+    }
+
+    fn fit(&mut self, name: &str, kind: &Kind) -> Result<(), String> {
+        let Some(attribute) = kind.attributes.iter().find(|attribute| attribute.name == name) else {
+            let hint = similar(name, kind.attributes.iter().map(|attribute| attribute.name.as_str()));
+            return Err(format!("the kind `{0}` has no such attribute{hint}; see `kvarter kind get {0}`", kind.name));
+        };
+        if attribute.derived {
+            return Err("a service computes that attribute, so no device can report it".to_owned());
+        }
+        if !self.targets.is_empty() && (!attribute.writable || attribute.property) {
+            return Err(format!("a `{}` is not steered by that attribute, so remove its `down`", kind.name));
+        }
+        self.rules.iter_mut().try_for_each(|rule| rule.fit(attribute))?;
+        self.targets.iter_mut().try_for_each(|target| target.fit(attribute)).map_err(|cause| format!("down: {cause}"))
+    }
+
+    /// `None`: a register that it needs is missing, or was not read.
+    fn read(&self, registers: &Registers) -> Option<Result<Json, Refusal>> {
+        let mut unlisted = None;
+        for rule in &self.rules {
+            match rule.read(&registers.words(rule.slot.block())?) {
+                Reading::Value(value) => return Some(Ok(value)),
+                Reading::Missing => return None,
+                Reading::Unlisted(number) => unlisted = Some(number),
+            }
+        }
+        unlisted.map(|number| Err(format!("the mapping's `values` lack {number}; add it, or `else`")))
+    }
+
+    /// In the reverse order of taking, so that a pump is not run with a setpoint that is released already.
+    fn releases(&self) -> impl Iterator<Item = Content> {
+        self.targets.iter().rev().filter_map(|target| Some((target.slot, target.release?)))
+    }
+}

@@ -1,0 +1,197 @@
+//! How the content of a slot becomes the value of an attribute. Pure.
+
+use std::collections::BTreeMap;
+
+use kvarter_api::v1::{Attribute, ValueType};
+use kvarter_conventions::unit_symbol;
+use kvarter_kit::{unit, value_to_json as to_json};
+use serde_json::Value as Json;
+
+use super::address::integer;
+use super::file::RuleKeys;
+use super::slot::{Defaults, Slot, Type};
+use crate::modbus::register::Table;
+use crate::observation::quoted;
+use crate::values::{from_json, rounded, text};
+
+/// The attribute's value for each content.
+pub(super) type Values = BTreeMap<u64, Json>;
+
+#[derive(Clone, Debug)]
+pub(super) struct Rule {
+    pub(super) slot: Slot,
+    /// The contents that mean no value.
+    missing: Vec<u64>,
+    /// The same for the whole registers, of which the slot may be some bits.
+    missing_whole: Vec<u64>,
+    pub(super) scale: Scale,
+    rounds: bool,
+    values: Values,
+    otherwise: Option<Json>,
+}
+
+#[derive(Debug, PartialEq)]
+pub(super) enum Reading {
+    Value(Json),
+    /// A sentinel, or a float that is no number.
+    Missing,
+    /// The rule's `values` lack this number.
+    Unlisted(f64),
+}
+
+impl Rule {
+    /// `usual_missing` is the key `missing` of the file.
+    pub(super) fn new(
+        keys: &RuleKeys,
+        defaults: Defaults,
+        usual_missing: &BTreeMap<Type, Json>,
+    ) -> Result<Self, String> {
+        let slot = Slot::new(keys.slot(), defaults)?;
+        let is_register = matches!(slot.first.table, Table::Input | Table::Holding);
+        let usual = if is_register && keys.missing.is_none() { usual_missing.get(&slot.r#type) } else { None };
+        let rule = Self {
+            slot,
+            missing: sentinels(keys.missing.as_ref(), slot)?,
+            missing_whole: sentinels(usual, slot.whole())?,
+            scale: Scale::new(keys.factor, keys.offset, keys.unit.clone())?,
+            rounds: keys.round,
+            values: values(&keys.values, slot)?,
+            otherwise: keys.r#else.clone(),
+        };
+        if rule.values.is_empty() && rule.otherwise.is_some() {
+            return Err("`else` needs `values`".to_owned());
+        }
+        if !rule.values.is_empty() && rule.scale.is_stated() {
+            return Err("it has both `values` and `factor`, `offset` or `unit`; a list of two rules can".to_owned());
+        }
+        Ok(rule)
+    }
+
+    /// The same rule for another place or word order.
+    pub(super) fn with_slot(&self, slot: Slot) -> Self {
+        Self { slot, ..self.clone() }
+    }
+
+    /// Whether a later rule of a list can get its turn.
+    pub(super) fn may_pass(&self) -> bool {
+        !self.values.is_empty() && self.otherwise.is_none()
+    }
+
+    /// Takes the attribute's type and unit, or says why the rule does not suit it.
+    pub(super) fn fit(&mut self, attribute: &Attribute) -> Result<(), String> {
+        self.scale.fit(attribute)?;
+        match attribute.r#type() {
+            ValueType::Integer => self.rounds = true,
+            ValueType::Boolean if self.values.is_empty() => {
+                self.values.insert(0, false.into());
+                self.otherwise = Some(true.into());
+            }
+            ValueType::Enum if self.values.is_empty() => return Err(needs_values(attribute)),
+            ValueType::Number | ValueType::Boolean | ValueType::Enum | ValueType::Text => {}
+            _ => return Err("registers cannot hold an attribute of its type".to_owned()),
+        }
+        self.values.values_mut().chain(&mut self.otherwise).try_for_each(|value| fit_value(value, attribute))
+    }
+
+    /// `words` are those of its slot's block.
+    pub(super) fn read(&self, words: &[u16]) -> Reading {
+        let content = self.slot.content(words);
+        let number = self.slot.decode(content);
+        let is_sentinel =
+            self.missing.contains(&content) || self.missing_whole.contains(&self.slot.whole().content(words));
+        if is_sentinel || !number.is_finite() {
+            return Reading::Missing;
+        }
+        if !self.values.is_empty() {
+            let value = self.values.get(&content).or(self.otherwise.as_ref());
+            return value.cloned().map_or(Reading::Unlisted(number), Reading::Value);
+        }
+        let value = self.scale.up(number);
+        rounded(if self.rounds { value.round() } else { value }).map_or(Reading::Missing, Reading::Value)
+    }
+}
+
+/// Converts between a device's numbers and those of an attribute.
+#[derive(Clone, Debug)]
+pub(super) struct Scale {
+    factor: Option<f64>,
+    offset: Option<f64>,
+    pub(super) unit: Option<String>,
+    /// From `unit` to that of the attribute.
+    unit_factor: f64,
+}
+
+impl Scale {
+    pub(super) fn new(factor: Option<f64>, offset: Option<f64>, unit: Option<String>) -> Result<Self, String> {
+        if !factor.is_none_or(f64::is_normal) || !offset.is_none_or(f64::is_finite) {
+            return Err("`factor` must be a number other than 0, and `offset` a number".to_owned());
+        }
+        Ok(Self { factor, offset, unit, unit_factor: 1.0 })
+    }
+
+    pub(super) fn is_stated(&self) -> bool {
+        self.factor.is_some() || self.offset.is_some() || self.unit.is_some()
+    }
+
+    pub(super) fn fit(&mut self, attribute: &Attribute) -> Result<(), String> {
+        if self.is_stated() && !matches!(attribute.r#type(), ValueType::Number | ValueType::Integer) {
+            return Err("only numbers can have `factor`, `offset` or `unit`".to_owned());
+        }
+        let Some(stated) = &self.unit else { return Ok(()) };
+        let expected = unit_symbol(&attribute.unit);
+        self.unit_factor = unit::factor(unit_symbol(stated), expected).ok_or_else(|| {
+            let expected = if expected.is_empty() { "a plain number" } else { expected };
+            format!("{} cannot be converted to {expected}: use `factor` in place of `unit`", quoted(stated))
+        })?;
+        Ok(())
+    }
+
+    fn up(&self, number: f64) -> f64 {
+        (number * self.factor.unwrap_or(1.0) + self.offset.unwrap_or(0.0)) * self.unit_factor
+    }
+
+    pub(super) fn down(&self, value: f64) -> f64 {
+        (value / self.unit_factor - self.offset.unwrap_or(0.0)) / self.factor.unwrap_or(1.0)
+    }
+}
+
+pub(super) fn values(written: &BTreeMap<String, Json>, slot: Slot) -> Result<Values, String> {
+    let mut values = Values::new();
+    for (key, value) in written {
+        let content = slot.literal(key).map_err(|cause| format!("in `values`, {cause}"))?;
+        if values.insert(content, value.clone()).is_some() {
+            return Err(format!("`values` has {} twice", slot.decode(content)));
+        }
+    }
+    Ok(values)
+}
+
+/// Spells `value` as the cluster does, so that it can be compared with a desired value.
+pub(super) fn fit_value(value: &mut Json, attribute: &Attribute) -> Result<(), String> {
+    *value = to_json(&from_json(value, attribute)?);
+    Ok(())
+}
+
+pub(super) fn needs_values(attribute: &Attribute) -> String {
+    let rows: Vec<_> = attribute.values.iter().enumerate().map(|(index, value)| format!("{index}: {value}")).collect();
+    format!("it needs `values` with the device's numbers, such as {{{}}}", rows.join(", "))
+}
+
+/// The contents for one sentinel or a list.
+fn sentinels(written: Option<&Json>, slot: Slot) -> Result<Vec<u64>, String> {
+    let list: &[Json] = match written {
+        None => &[],
+        Some(Json::Array(list)) => list.as_slice(),
+        Some(one) => std::slice::from_ref(one),
+    };
+    let mut contents = Vec::new();
+    for sentinel in list {
+        let sentinel = text(sentinel).ok_or("`missing` must be a number, or a list of numbers")?;
+        contents.push(slot.literal(&sentinel).map_err(|cause| format!("in `missing`, {cause}"))?);
+        // YAML has made a number of 0xFF7FFFFF, which may have meant the bits of a float.
+        if slot.r#type.is_float() {
+            contents.extend(integer(&sentinel).and_then(|bits| u64::try_from(bits).ok()));
+        }
+    }
+    Ok(contents)
+}
