@@ -1,0 +1,214 @@
+//! `kvarter connect modbus read`: reads a device once, and shows what its mapping makes of it.
+//!
+//! It never writes to the device, and needs no cluster. `report.rs` words the result.
+
+mod report;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, bail};
+use kvarter_api::v1::Kind;
+use kvarter_kit::ConnectionArguments;
+use kvarter_kit::output::Output;
+use kvarter_kit::part::Needs;
+use kvarter_records::{catalog, modbus};
+use tokio::time::timeout;
+
+use self::report::Report;
+use super::line::{Endpoint, Line, LineError, LineSettings};
+use super::mapping::{Layout, Mapping, RegisterMap, Replies};
+use super::model::Model;
+use super::register::{Block, Registers};
+use super::sunspec::{Discovery, Settings};
+use crate::connector::{Kinds, kind_named};
+use crate::naming::is_for_sources;
+
+/// The cluster only improves the result, so nobody should wait long for it.
+const CLUSTER_TIMEOUT: Duration = Duration::from_secs(3);
+/// Some devices ignore a request for registers that they lack, so one timeout does not show that a device is dead.
+const SILENT_REQUESTS: usize = 3;
+
+const EXAMPLES: &str = "\
+Examples:
+  kvarter connect modbus read 10.20.0.11 --mapping pump.yaml
+  kvarter connect modbus read 10.20.1.5:1502 --unit 126 --format sunspec";
+
+/// Read a device once, and show each register beside its value. Writes nothing, and needs no cluster
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(super) struct ReadArguments {
+    /// HOST or HOST:PORT of the device or its gateway; the default port is 502
+    address: Endpoint,
+    /// Unit id of the device. Default: the `unit_id` of the mapping, or else 1
+    #[arg(long, value_name = "N")]
+    unit: Option<u8>,
+    /// YAML that says what the registers mean
+    #[arg(long, value_name = "FILE")]
+    mapping: Option<PathBuf>,
+    /// For a device that describes its own registers
+    #[arg(long, value_parser = ["sunspec"], ignore_case = true)]
+    format: Option<String>,
+    /// Print JSON for programs
+    #[arg(long)]
+    json: bool,
+}
+
+/// The device that is read.
+struct Unit {
+    line: Line,
+    endpoint: Endpoint,
+    id: u8,
+    settings: LineSettings,
+}
+
+impl ReadArguments {
+    pub(super) fn run(self, connection: &ConnectionArguments) -> anyhow::Result<()> {
+        let output = Output::new(self.json);
+        let runtime = Needs::default().runtime()?;
+        let report = runtime.block_on(Box::pin(self.read(connection)));
+        // The look-up of a cluster's name may still be waiting.
+        runtime.shutdown_background();
+        let report = report?;
+        Ok(output.say(&report.json(), &report)?)
+    }
+
+    async fn read(self, connection: &ConnectionArguments) -> anyhow::Result<Report> {
+        let mut mapping = match (&self.mapping, &self.format) {
+            (Some(file), None) => Mapping::read(file)?,
+            (None, Some(_sunspec)) => Mapping::sunspec(),
+            _ => bail!("give either --mapping FILE or --format sunspec"),
+        };
+        let mut report = Report::default();
+        let kinds = match cluster_kinds(connection).await {
+            Some(kinds) => {
+                mapping.check(&kinds)?;
+                kinds
+            }
+            None => check_without_cluster(&mut mapping, &mut report)?,
+        };
+        let mut unit = Unit {
+            line: Line::new(self.address.clone(), None),
+            endpoint: self.address,
+            id: self.unit.unwrap_or(mapping.unit_id),
+            settings: mapping.line,
+        };
+        let name = format!("{}, unit {}", unit.endpoint, unit.id);
+        let read = match &mapping.layout {
+            Layout::Registers(map) => {
+                let kind = mapping.kinds().first().and_then(|kind| kinds.get(kind)).cloned();
+                Box::pin(unit.read_registers(map, kind.as_deref(), &mut report)).await
+            }
+            Layout::SunSpec(settings) => Box::pin(unit.read_sunspec(settings, &kinds, &mut report)).await,
+        };
+        read.context(name)?;
+        Ok(report)
+    }
+}
+
+impl Unit {
+    async fn read(&mut self, block: Block) -> Result<Vec<u16>, LineError> {
+        self.line.read(self.id, block, &self.settings).await
+    }
+
+    async fn read_registers(
+        &mut self,
+        map: &RegisterMap,
+        kind: Option<&Kind>,
+        report: &mut Report,
+    ) -> anyhow::Result<()> {
+        let blocks = map.survey_blocks();
+        let mut replies = Replies::new();
+        for (index, block) in blocks.iter().enumerate() {
+            let reply = self.read(*block).await;
+            let has_answered = is_answer(&reply) || replies.values().any(is_answer);
+            let tries_again = index + 1 < SILENT_REQUESTS.min(blocks.len());
+            match &reply {
+                Err(LineError::Timeout(_)) if tries_again => {}
+                Err(error) if !has_answered => bail!("{error}"),
+                _ => {}
+            }
+            replies.insert(*block, reply);
+        }
+        let mut registers = Registers::default();
+        for block in map.blocks() {
+            registers.insert(block.first, replies[block].as_deref().unwrap_or_default());
+        }
+        report.add_survey(map.survey(kind, &replies));
+        if let Some(kind) = kind {
+            report.add_values(kind, map.fields(&registers));
+        }
+        Ok(())
+    }
+
+    async fn read_sunspec(&mut self, settings: &Settings, kinds: &Kinds, report: &mut Report) -> anyhow::Result<()> {
+        let mut discovery = Discovery::new();
+        while let Some(block) = discovery.next() {
+            match self.read(block).await {
+                Ok(words) => discovery.take(Some(words.as_slice())),
+                Err(LineError::Exception(_)) => discovery.take(None),
+                Err(error) => bail!("{error}"),
+            }
+        }
+        let description = discovery.describe().map_err(anyhow::Error::msg)?;
+        for name in &description.kinds {
+            let kind = kind_named(kinds, name).map_err(anyhow::Error::msg)?;
+            let plant = discovery.model(name, settings).map_err(anyhow::Error::msg)?;
+            let registers = self.poll(&plant, report).await;
+            report.add_values(kind, plant.fields(&registers));
+            if settings.steers {
+                report.add_controls(kind, &plant, &registers);
+            }
+            let properties = format!("{}={} {}={}", modbus::ADDRESS, self.endpoint, modbus::UNIT, self.id);
+            report.commands.push(format!("kvarter twin register DISTRICT/NAME --kind {name} {properties}"));
+        }
+        report.add_description(description);
+        Ok(())
+    }
+
+    async fn poll(&mut self, model: &impl Model, report: &mut Report) -> Registers {
+        let mut registers = Registers::default();
+        for block in model.blocks() {
+            match self.read(*block).await {
+                Ok(words) => registers.insert(block.first, &words),
+                Err(error) => {
+                    let Block { first, count } = block;
+                    report.warnings.push(format!("{count} registers from {} cannot be read: {error}", first.address));
+                }
+            }
+        }
+        registers
+    }
+}
+
+fn is_answer(reply: &Result<Vec<u16>, LineError>) -> bool {
+    matches!(reply, Ok(_) | Err(LineError::Exception(_)))
+}
+
+/// `None` without a profile, or without an answer.
+async fn cluster_kinds(connection: &ConnectionArguments) -> Option<Kinds> {
+    let listed = Box::pin(async { anyhow::Ok(connection.connect().await?.kinds().await?) });
+    timeout(CLUSTER_TIMEOUT, listed).await.ok()?.ok().map(by_name)
+}
+
+/// Returns the built-in kinds. The mapping of a town's own kind stays unchecked.
+fn check_without_cluster(mapping: &mut Mapping, report: &mut Report) -> anyhow::Result<Kinds> {
+    let kinds = built_in_kinds();
+    let unknown = mapping.kinds().iter().find_map(|kind| kind_named(&kinds, kind).err());
+    match unknown {
+        None => mapping.check(&kinds).context("no cluster has answered, and the built-in kind does not fit")?,
+        Some(cause) => report.warnings.push(format!(
+            "{cause}. No cluster has answered, so values are in the mapping's units, and are not checked"
+        )),
+    }
+    Ok(kinds)
+}
+
+pub(super) fn built_in_kinds() -> Kinds {
+    by_name(catalog::built_in())
+}
+
+fn by_name(kinds: Vec<Kind>) -> Kinds {
+    kinds.into_iter().filter(is_for_sources).map(|kind| (kind.name.clone(), Arc::new(kind))).collect()
+}

@@ -1,0 +1,204 @@
+//! The result of `kvarter connect modbus read`, as text and as JSON. Pure.
+
+use std::fmt;
+
+use kvarter_api::v1::{Kind, Value};
+use kvarter_conventions::unit_symbol;
+use kvarter_kit::{printable, value_to_json as to_json};
+use kvarter_records::catalog::steered;
+use serde_json::{Map, Value as Json, json};
+
+use crate::modbus::mapping::Survey;
+use crate::modbus::model::{Held, Model};
+use crate::modbus::register::Registers;
+use crate::modbus::sunspec::{Description, Identity};
+use crate::observation::{Field, Observation};
+use crate::values::text;
+
+/// The headings of the tables, and the members of their rows in JSON.
+const READINGS: [&str; 6] = ["attribute", "register", "raw", "value", "other_word_order", "other_address_base"];
+const WRITES: [&str; 5] = ["purpose", "register", "raw", "held", "released"];
+
+#[derive(Default)]
+pub(super) struct Report {
+    /// Of a SunSpec device.
+    description: Option<Description>,
+    readings: Vec<[String; 6]>,
+    writes: Vec<[String; 5]>,
+    /// What the connector would report.
+    values: Vec<Reported>,
+    pub(super) commands: Vec<String>,
+    pub(super) warnings: Vec<String>,
+}
+
+struct Reported {
+    kind: String,
+    attribute: String,
+    value: Json,
+    unit: String,
+}
+
+impl Report {
+    pub(super) fn add_survey(&mut self, survey: Survey) {
+        self.readings = survey.readings;
+        self.writes = survey.writes;
+        self.warnings.extend(survey.warnings);
+    }
+
+    pub(super) fn add_description(&mut self, description: Description) {
+        if description.kinds.is_empty() {
+            self.warnings.push("it has no model of an inverter, a battery or a meter; try another --unit".to_owned());
+        }
+        self.description = Some(description);
+    }
+
+    pub(super) fn add_values(&mut self, kind: &Kind, fields: Vec<Field>) {
+        let fitted = Observation { fields, ..Observation::default() }.fit(kind);
+        self.values.extend(fitted.values.iter().map(|it| Reported {
+            kind: kind.name.clone(),
+            attribute: it.attribute.name.clone(),
+            value: to_json(&it.value),
+            unit: unit_symbol(&it.attribute.unit).to_owned(),
+        }));
+    }
+
+    /// Adds what a SunSpec device would get for an order of 0, or why it cannot be steered.
+    pub(super) fn add_controls(&mut self, kind: &Kind, plant: &impl Model, registers: &Registers) {
+        let hexadecimal =
+            |words: &[u16]| words.iter().map(|word| format!("0x{word:04X}")).collect::<Vec<_>>().join(" ");
+        for attribute in steered(kind) {
+            let name = &attribute.name;
+            let taken = match plant.take(name, &Value::from(0.0), registers) {
+                Ok(taken) => taken,
+                Err(refusal) => {
+                    self.warnings.push(format!("{name} cannot be steered: {refusal}"));
+                    continue;
+                }
+            };
+            let released = plant.release(name, &Held::new(), registers).unwrap_or_default();
+            for write in taken {
+                let release = released.iter().find(|release| release.first == write.first);
+                self.writes.push([
+                    format!("{name}=0"),
+                    format!("holding {}", write.first.address),
+                    hexadecimal(&registers.words(write.block()).unwrap_or_default()),
+                    hexadecimal(&write.words),
+                    release.map(|release| hexadecimal(&release.words)).unwrap_or_default(),
+                ]);
+            }
+        }
+    }
+
+    pub(super) fn json(&self) -> Json {
+        let mut values = json!({});
+        for Reported { kind, attribute, value, .. } in &self.values {
+            let of_kind = if self.description.is_some() { &mut values[kind] } else { &mut values };
+            of_kind[attribute] = value.clone();
+        }
+        let device = self.description.as_ref().map(|Description { identity, models, kinds }| {
+            let Identity { maker, product, serial_number } = identity;
+            json!({"maker": maker, "product": product, "serial_number": serial_number, "models": models, "kinds": kinds})
+        });
+        json!({
+            "device": device,
+            "readings": objects(READINGS, &self.readings),
+            "writes": objects(WRITES, &self.writes),
+            "values": values,
+            "commands": self.commands,
+            "warnings": self.warnings,
+        })
+    }
+
+    /// Each is a list of lines.
+    fn paragraphs(&self) -> Vec<Vec<String>> {
+        let device = self.description.iter().flat_map(|Description { identity, models, .. }| {
+            let Identity { maker, product, serial_number } = identity;
+            let models: Vec<_> = models.iter().map(u16::to_string).collect();
+            [
+                format!("{maker} {product}, serial number {serial_number}"),
+                format!("SunSpec models: {}", models.join(", ")),
+            ]
+        });
+        let mut paragraphs = vec![device.collect(), table(READINGS, &self.readings)];
+        for values in self.values.chunk_by(|left, right| left.kind == right.kind) {
+            let line =
+                |it: &Reported| format!("{} = {} {}", it.attribute, text(&it.value).unwrap_or_default(), it.unit);
+            paragraphs.push(titled(
+                &format!("As a twin of the kind `{}`, it would report:", values[0].kind),
+                values.iter().map(line),
+            ));
+        }
+        paragraphs.push(titled("During a hold, the connector would write:", table(WRITES, &self.writes)));
+        paragraphs.push(titled("Register what you use, each with its own name:", self.commands.clone()));
+        paragraphs.push(self.warnings.iter().map(|warning| format!("warning: {warning}")).collect());
+        paragraphs.retain(|lines| !lines.is_empty());
+        paragraphs
+    }
+}
+
+impl fmt::Display for Report {
+    /// Without a final line break, and without the control characters that a device may have sent.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let joined = |lines: &Vec<String>| {
+            lines.iter().map(|line| printable(line.trim_end(), usize::MAX)).collect::<Vec<_>>().join("\n")
+        };
+        f.write_str(&self.paragraphs().iter().map(joined).collect::<Vec<_>>().join("\n\n"))
+    }
+}
+
+fn objects<const N: usize>(names: [&str; N], rows: &[[String; N]]) -> Json {
+    let object = |row: &[String; N]| {
+        let members = names.iter().zip(row).map(|(name, cell)| ((*name).to_owned(), Json::from(cell.as_str())));
+        Json::Object(members.collect::<Map<_, _>>())
+    };
+    rows.iter().map(object).collect()
+}
+
+/// Aligned columns; no lines without rows.
+fn table<const N: usize>(names: [&str; N], rows: &[[String; N]]) -> Vec<String> {
+    if rows.is_empty() {
+        return Vec::new();
+    }
+    let heading = names.map(|name| name.replace('_', " "));
+    let all = || std::iter::once(&heading).chain(rows);
+    let widths: [usize; N] =
+        std::array::from_fn(|column| all().map(|row| row[column].chars().count()).max().unwrap_or_default());
+    let line = |row: &[String; N]| {
+        row.iter().zip(widths).map(|(cell, width)| format!("{cell:<width$}")).collect::<Vec<_>>().join("  ")
+    };
+    all().map(line).collect()
+}
+
+/// The lines indented below their title; nothing without lines.
+fn titled(title: &str, lines: impl IntoIterator<Item = String>) -> Vec<String> {
+    let mut lines: Vec<_> = lines.into_iter().map(|line| format!("  {line}")).collect();
+    if !lines.is_empty() {
+        lines.insert(0, title.to_owned());
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::modbus::commissioning::built_in_kinds;
+
+    #[test]
+    fn people_and_programs_get_the_same_result() {
+        let row = ["flow", "input 30001", "0x00B4", "180 m³/h", "", "refused"].map(str::to_owned);
+        let mut report = Report::default();
+        report.add_survey(Survey { readings: vec![row], writes: Vec::new(), warnings: vec!["a\u{1b}b".to_owned()] });
+        report.add_values(&built_in_kinds()["pump"], vec![Field::new("flow", 180)]);
+        let expected = "\
+attribute  register     raw     value     other word order  other address base
+flow       input 30001  0x00B4  180 m³/h                    refused
+
+As a twin of the kind `pump`, it would report:
+  flow = 180 m³/h
+
+warning: a b";
+        assert_eq!(report.to_string(), expected);
+        assert_eq!(report.json()["values"], json!({"flow": 180}));
+        assert_eq!(report.json()["readings"][0]["other_address_base"], "refused");
+    }
+}
