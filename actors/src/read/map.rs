@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use fnv::FnvHashMap;
 use kvarter_conventions::Point;
+use kvarter_model::modbus;
 
 use super::{LOOKED_AT_MAX, Reader};
 use crate::conditions::KindRules;
@@ -45,7 +46,7 @@ enum Level<'a> {
 
 impl<'a> Shown<'a> {
     fn new(kind: &'a Kind) -> Self {
-        let level = kind.attributes.iter().find_map(|attribute| {
+        let level = kind.attributes.iter().filter(|it| !modbus::is_attribute(&it.name)).find_map(|attribute| {
             let level = match (attribute.minimum, attribute.maximum) {
                 (Some(minimum), Some(maximum)) if maximum > minimum => Level::Between(minimum, maximum),
                 _ if attribute.value_type == ValueType::Enum => Level::OneOf(&attribute.values),
