@@ -68,7 +68,7 @@ pub(crate) fn run(arguments: &NodeArguments, languages: &Source) -> anyhow::Resu
     std::panic::set_hook(Box::new(tell_panic));
     let ended = crate::arguments::runtime()?.block_on(async {
         let signals = StopSignals::listen(arguments.stop_with_stdin).context("cannot install signal handlers")?;
-        anyhow::Ok(Node::run(config, languages.load(), signals).await)
+        anyhow::Ok(Node::run(config, languages.load(), kvarter_export::address::csv, signals).await)
     })?;
     let Err(error) = ended else { return Ok(ExitCode::SUCCESS) };
     let code = exit_code(&error).map_or(ExitCode::FAILURE, ExitCode::from);

@@ -24,7 +24,7 @@ node/geo           | geo         | tokio prost tonic          |
 node/history       | history     | tokio prost tonic openraft |
 node/languages     | languages   | tokio prost tonic          |
 node/login         | login       | prost tonic                |
-node/page          | page        | ractor RAFT                | languages login
+node/page          | page        | ractor RAFT                | api features languages login
 node/records       | records     | ractor RAFT                | api control conventions features languages model
 node/local         | local       | ractor RAFT tonic          | api features kit
 node/kit           | kit         | ractor RAFT                | api conventions features

@@ -1,4 +1,4 @@
-//! Where a browser is. Anybody can send `X-Forwarded-For`, so it counts only from the proxies that the settings name.
+//! Where a browser or a program is. Anybody can send `X-Forwarded-For`, so it counts only from the proxies that the settings name.
 
 use std::net::IpAddr;
 
@@ -25,12 +25,23 @@ impl Proxies {
         let lines = headers.get_all("x-forwarded-for").iter().map(|line| line.to_str().unwrap_or_default());
         let mut hops = lines.flat_map(|line| line.split(',')).rev();
         let mut address = peer.to_canonical();
-        while self.0.iter().any(|proxy| proxy.contains(&address))
+        while self.trusts(address)
             && let Some(earlier) = hops.next().and_then(hop_address)
         {
             address = earlier.to_canonical();
         }
         BrowserAddress(address)
+    }
+
+    /// Whether a request comes from a trusted proxy, or from this machine without any proxy.
+    pub(crate) fn is_local_or_trusted(&self, peer: IpAddr, headers: &HeaderMap) -> bool {
+        let peer = peer.to_canonical();
+        let is_forwarded = ["forwarded", "x-forwarded-for"].iter().any(|name| headers.contains_key(*name));
+        self.trusts(peer) || (peer.is_loopback() && !is_forwarded)
+    }
+
+    fn trusts(&self, address: IpAddr) -> bool {
+        self.0.iter().any(|proxy| proxy.contains(&address))
     }
 }
 

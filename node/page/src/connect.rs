@@ -1,34 +1,46 @@
-//! The API for browsers: the Connect protocol (<https://connectrpc.com/docs/protocol>) over the node's own gRPC
-//! services. Every method can be called; which ones only read is said in the protos (`idempotency_level`).
+//! The API over HTTP: the Connect protocol (<https://connectrpc.com/docs/protocol>) over the node's own gRPC services.
+//! Every method can be called; which ones only read is said in the protos (`idempotency_level`).
 //!
-//! Supported are single calls with JSON, by POST and for reads by GET, and streamed answers with JSON or Protobuf.
+//! Supported are single calls with JSON, by POST and for reads by GET. The page also gets streamed answers, with JSON or
+//! Protobuf.
+
+mod error;
+pub(crate) mod json;
 
 use std::convert::Infallible;
-use std::future::ready;
+use std::future::{pending, ready};
 use std::io::Write as _;
 use std::time::Duration;
 
 use axum::Router;
 use axum::body::{Body, to_bytes};
+use axum::middleware::map_request;
 use axum::response::Response;
 use bytes::{BufMut as _, Bytes, BytesMut};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use futures::stream::{self, StreamExt as _};
 use http::header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
+use http::request::Parts;
 use http::uri::PathAndQuery;
-use http::{HeaderMap, HeaderValue, Method, Request, StatusCode};
-use prost_reflect::prost::Message as _;
+use http::{Extensions, HeaderMap, HeaderValue, Method, Request, StatusCode};
 use prost_reflect::prost_types::method_options::IdempotencyLevel;
-use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, MethodDescriptor};
+use prost_reflect::{DescriptorPool, MessageDescriptor, MethodDescriptor};
 use serde_json::json;
+use tokio::sync::oneshot;
+use tonic::Status;
 use tonic::client::Grpc;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
-use tonic::{Code, Status};
-use tonic_types::StatusExt as _;
+use tonic::metadata::MetadataMap;
+use tonic::service::Routes;
+use url::form_urlencoded;
 
+pub(crate) use self::error::HttpError;
+use self::error::error_of;
+use self::json::{Zeros, from_json, to_json};
 use crate::files::{tag, takes_gzip, unchanged};
 use crate::login::parameter;
+use crate::requester::{Proof, Requester};
 use crate::{BrowserAddress, Session};
 
 /// Largest request; the API's own limits are lower.
@@ -43,6 +55,11 @@ const JSON: &str = "application/json";
 const JSON_STREAM: &str = "application/connect+json";
 const PROTO_STREAM: &str = "application/connect+proto";
 
+/// Those of the Connect protocol. Only the first is needed.
+const GET_PARAMETERS: [&str; 3] = ["message", "encoding", "connect"];
+
+/// Before each message of a stream: its flags and its length.
+const PREFIX_BYTES: usize = 5;
 /// Flags before each message of a stream.
 const COMPRESSED: u8 = 1;
 const END: u8 = 2;
@@ -60,58 +77,47 @@ pub(crate) struct Api {
 }
 
 impl Api {
-    /// Calls a method in the name of `session`.
-    pub(crate) async fn call(&self, request: Request<Body>, session: &Session, from: BrowserAddress) -> Response {
-        let path = request.uri().path().to_owned();
-        let Some(method) = self.method(&path) else {
-            return refused(&Status::unimplemented("there is no such method"));
-        };
-        let reads = method.method_descriptor_proto().options.as_ref().map(|options| options.idempotency_level());
-        let reads = reads == Some(IdempotencyLevel::NoSideEffects);
-        if !reads && !session.control {
-            let text = "this page may only read: open it with `kvarter page open --control`";
-            return refused(&Status::permission_denied(text));
+    /// Calls the method at the path of `request`. The API's boundary checks `requester`.
+    pub(crate) async fn call(&self, request: &Parts, body: Body, requester: &Requester) -> Result<Response, HttpError> {
+        let is_token = requester.proof.is_token();
+        let method = self.method(request.uri.path()).filter(|method| !is_token || !method.is_server_streaming());
+        let method = method.ok_or_else(|| {
+            Status::unimplemented("there is no such method, or it is a stream and needs gRPC: see /openapi.json")
+        })?;
+        let is_get = request.method == Method::GET;
+        if request.method != Method::POST && !(is_get && only_reads(&method)) {
+            return Err(HttpError::only(if only_reads(&method) { "GET, POST" } else { "POST" }));
         }
-        let headers = request.headers().clone();
-        let is_get = request.method() == Method::GET;
-        if is_get && !reads || !is_get && request.method() != Method::POST {
-            return refused(&Status::invalid_argument("call this method by POST"));
+        if !only_reads(&method)
+            && let Some(restriction) = requester.proof.restriction()
+        {
+            return Err(Status::permission_denied(restriction).into());
         }
-        let media = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-        let format = if media.split(';').next() == Some(PROTO_STREAM) { Format::Proto } else { Format::Json };
-        let body = if is_get {
-            parameter(request.uri(), "message").unwrap_or_default().into()
-        } else {
-            match tokio::time::timeout(REQUEST_WAIT, to_bytes(request.into_body(), REQUEST_BYTES_MAX)).await {
-                Ok(Ok(body)) => body,
-                Ok(Err(_too_long)) => return refused(&Status::resource_exhausted("the request is too long")),
-                Err(_elapsed) => return refused(&Status::deadline_exceeded("the request did not arrive in time")),
-            }
-        };
-        let message = if method.is_server_streaming() { body.get(5..).unwrap_or_default() } else { &body };
-        let message = match (method.is_server_streaming(), format) {
-            (true, Format::Proto) => Ok(Bytes::copy_from_slice(message)),
-            (_, Format::Json | Format::Proto) => from_json(method.input(), message),
-        };
-        let message = match message {
-            Ok(message) => message,
-            Err(status) if method.is_server_streaming() => {
-                return stream_of(format, stream::once(ready(end(Some(&status)))));
-            }
-            Err(status) => return refused(&status),
-        };
-        let mut call = call_of(message, session, from);
+        if is_token {
+            check_form(request)?;
+        }
+        let body = if is_get { Body::from(parameter(&request.uri, "message").unwrap_or_default()) } else { body };
         if method.is_server_streaming() {
-            self.stream(&path, &method, call, format, &headers).await
+            let framed = read(body).await?;
+            Ok(self.stream(request, &method, framed.get(PREFIX_BYTES..).unwrap_or_default(), requester).await)
         } else {
-            call.set_timeout(timeout(&headers));
-            self.single(&path, &method, call, &headers, is_get).await
+            self.single(request, &method, body, requester).await
         }
+    }
+
+    /// The API as `requester` sees it.
+    pub(crate) fn routes_for(&self, requester: Requester) -> Routes {
+        let mark = move |request: Request<Body>| {
+            let (mut head, body) = request.into_parts();
+            requester.mark(&mut head.headers, &mut head.extensions);
+            ready(Request::from_parts(head, body))
+        };
+        self.router.clone().layer(map_request(mark)).into()
     }
 
     /// Ends the credential of `session`.
     pub(crate) async fn log_out(&self, session: &Session, from: BrowserAddress) -> Result<(), Status> {
-        let mut call = call_of(Bytes::new(), session, from);
+        let mut call = call_of(Bytes::new(), &Requester { proof: Proof::Session(session.clone()), from });
         call.set_timeout(TIMEOUT);
         self.grpc().unary(call, path_of("/kvarter.v1.PageService/LogOut"), AsBytes).await.map(drop)
     }
@@ -128,19 +134,27 @@ impl Api {
 
     async fn single(
         &self,
-        path: &str,
+        request: &Parts,
         method: &MethodDescriptor,
-        call: tonic::Request<Bytes>,
-        headers: &HeaderMap,
-        is_get: bool,
-    ) -> Response {
-        let answer = match self.grpc().unary(call, path_of(path), AsBytes).await {
-            Ok(answer) => to_json(&method.output(), answer.into_inner()),
-            Err(status) => return refused(&status),
+        body: Body,
+        requester: &Requester,
+    ) -> Result<Response, HttpError> {
+        let (headers, is_get) = (&request.headers, request.method == Method::GET);
+        let (unreadable_tx, unreadable_rx) = oneshot::channel();
+        // The API reads the message only once it knows the caller, so strangers cause no work.
+        let mut call = call_of(stream::once(message_in(body, method.input(), unreadable_tx)), requester);
+        call.set_timeout(timeout(headers));
+        let mut grpc = self.grpc();
+        let answer = tokio::select! {
+            biased;
+            answer = grpc.client_streaming(call, path_of(request.uri.path()), AsBytes) => answer?.into_inner(),
+            Ok(error) = unreadable_rx => return Err(error),
         };
+        let zeros = if requester.proof.is_token() { Zeros::Written } else { Zeros::Omitted };
+        let answer = to_json(&method.output(), answer, zeros);
         let tag = tag(&answer);
         if is_get && headers.get(IF_NONE_MATCH) == Some(&tag) {
-            return unchanged(&tag);
+            return Ok(unchanged(&tag));
         }
         let is_compressed = answer.len() >= COMPRESSED_FROM && takes_gzip(headers);
         let body = if is_compressed { compressed(&answer) } else { answer.into() };
@@ -153,25 +167,36 @@ impl Api {
             headers.insert(ETAG, tag);
             headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
         }
-        response
+        Ok(response)
     }
 
     async fn stream(
         &self,
-        path: &str,
+        request: &Parts,
         method: &MethodDescriptor,
-        call: tonic::Request<Bytes>,
-        format: Format,
-        headers: &HeaderMap,
+        message: &[u8],
+        requester: &Requester,
     ) -> Response {
-        let messages = match self.grpc().server_streaming(call, path_of(path), AsBytes).await {
+        let headers = &request.headers;
+        let format = if media_type(headers) == Some(PROTO_STREAM) { Format::Proto } else { Format::Json };
+        let message = match format {
+            Format::Proto => Ok(Bytes::copy_from_slice(message)),
+            Format::Json => from_json(method.input(), message),
+        };
+        let path = path_of(request.uri.path());
+        let answer = match message {
+            Ok(message) => self.grpc().server_streaming(call_of(message, requester), path, AsBytes).await,
+            Err(status) => Err(status),
+        };
+        let messages = match answer {
             Ok(answer) => answer.into_inner(),
             Err(status) => return stream_of(format, stream::once(ready(end(Some(&status))))),
         };
         let may_compress = headers.get("connect-accept-encoding").is_some_and(|value| value.as_bytes() == b"gzip");
         let output = method.output();
         let frame_of = move |message: Bytes| {
-            let message = if format == Format::Json { to_json(&output, message).into() } else { message };
+            let message =
+                if format == Format::Json { to_json(&output, message, Zeros::Omitted).into() } else { message };
             if may_compress && message.len() >= COMPRESSED_FROM {
                 frame(COMPRESSED, &compressed(&message))
             } else {
@@ -196,11 +221,58 @@ enum Format {
     Proto,
 }
 
-fn call_of(message: Bytes, session: &Session, from: BrowserAddress) -> tonic::Request<Bytes> {
-    let mut call = tonic::Request::new(message);
-    call.extensions_mut().insert(session.clone());
-    call.extensions_mut().insert(from);
-    call
+pub(crate) fn only_reads(method: &MethodDescriptor) -> bool {
+    let options = method.method_descriptor_proto().options.as_ref();
+    options.is_some_and(|options| options.idempotency_level() == IdempotencyLevel::NoSideEffects)
+}
+
+/// Refuses what a program may take for a part of its request, and what would be ignored.
+fn check_form(request: &Parts) -> Result<(), HttpError> {
+    let is_get = request.method == Method::GET;
+    let mut parameters = form_urlencoded::parse(request.uri.query().unwrap_or_default().as_bytes());
+    if parameters.any(|(name, _)| !is_get || !GET_PARAMETERS.contains(&name.as_ref())) {
+        let text =
+            "the address has an unknown parameter: send all fields as JSON, in the body or with GET in `message`";
+        return Err(Status::invalid_argument(text).into());
+    }
+    if !is_get && !media_type(&request.headers).is_some_and(|media| media.eq_ignore_ascii_case(JSON)) {
+        let text = "send the header `Content-Type: application/json`, as `curl --json` does";
+        return Err(HttpError::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, Status::invalid_argument(text)));
+    }
+    Ok(())
+}
+
+fn media_type(headers: &HeaderMap) -> Option<&str> {
+    headers.get(CONTENT_TYPE)?.to_str().ok()?.split(';').next().map(str::trim)
+}
+
+/// Never returns after an error: the API would report a call without a message as its own defect.
+async fn message_in(body: Body, kind: MessageDescriptor, unreadable_tx: oneshot::Sender<HttpError>) -> Bytes {
+    match read(body).await.and_then(|json| from_json(kind, &json).map_err(HttpError::from)) {
+        Ok(message) => return message,
+        Err(error) => drop(unreadable_tx.send(error)),
+    }
+    pending().await
+}
+
+pub(crate) async fn read(body: Body) -> Result<Bytes, HttpError> {
+    match tokio::time::timeout(REQUEST_WAIT, to_bytes(body, REQUEST_BYTES_MAX)).await {
+        Ok(Ok(body)) => Ok(body),
+        Ok(Err(_too_long)) => {
+            let text = format!("the request is longer than {} MiB", REQUEST_BYTES_MAX >> 20);
+            Err(HttpError::new(StatusCode::PAYLOAD_TOO_LARGE, Status::resource_exhausted(text)))
+        }
+        Err(_elapsed) => {
+            let text = "the request did not arrive in time";
+            Err(HttpError::new(StatusCode::REQUEST_TIMEOUT, Status::deadline_exceeded(text)))
+        }
+    }
+}
+
+fn call_of<M>(message: M, requester: &Requester) -> tonic::Request<M> {
+    let (mut headers, mut extensions) = (HeaderMap::new(), Extensions::new());
+    requester.mark(&mut headers, &mut extensions);
+    tonic::Request::from_parts(MetadataMap::from_headers(headers), extensions, message)
 }
 
 fn stream_of(format: Format, frames: impl futures::Stream<Item = Bytes> + Send + 'static) -> Response {
@@ -213,7 +285,7 @@ fn stream_of(format: Format, frames: impl futures::Stream<Item = Bytes> + Send +
 }
 
 fn frame(flags: u8, message: &[u8]) -> Bytes {
-    let mut frame = BytesMut::with_capacity(message.len() + 5);
+    let mut frame = BytesMut::with_capacity(message.len() + PREFIX_BYTES);
     frame.put_u8(flags);
     frame.put_u32(u32::try_from(message.len()).expect("the API's messages are shorter"));
     frame.put_slice(message);
@@ -230,71 +302,10 @@ fn path_of(path: &str) -> PathAndQuery {
     PathAndQuery::try_from(path).expect("it was the path of a request")
 }
 
-/// How long the browser waits.
+/// How long the requester waits.
 fn timeout(headers: &HeaderMap) -> Duration {
     let given = headers.get("connect-timeout-ms").and_then(|value| value.to_str().ok()?.parse().ok());
     given.map_or(TIMEOUT, Duration::from_millis).min(Duration::from_secs(60))
-}
-
-fn from_json(kind: MessageDescriptor, json: &[u8]) -> Result<Bytes, Status> {
-    let json = if json.is_empty() { b"{}" } else { json };
-    let mut reader = serde_json::Deserializer::from_slice(json);
-    let message = DynamicMessage::deserialize(kind, &mut reader);
-    let message = message.map_err(|error| Status::invalid_argument(format!("the request is malformed: {error}")))?;
-    Ok(message.encode_to_vec().into())
-}
-
-fn to_json(kind: &MessageDescriptor, message: Bytes) -> Vec<u8> {
-    let message = DynamicMessage::decode(kind.clone(), message).expect("the API answers with its own messages");
-    serde_json::to_vec(&message).expect("messages have a JSON form")
-}
-
-fn error_of(status: &Status) -> serde_json::Value {
-    let mut error = json!({ "code": code(status.code()), "message": status.message() });
-    if let Some(details) = status.get_details_error_info() {
-        error["reason"] = details.reason.into();
-    }
-    error
-}
-
-fn refused(status: &Status) -> Response {
-    let http_status = match status.code() {
-        Code::InvalidArgument | Code::FailedPrecondition | Code::OutOfRange => StatusCode::BAD_REQUEST,
-        Code::Unauthenticated => StatusCode::UNAUTHORIZED,
-        Code::PermissionDenied => StatusCode::FORBIDDEN,
-        Code::NotFound => StatusCode::NOT_FOUND,
-        Code::AlreadyExists | Code::Aborted => StatusCode::CONFLICT,
-        Code::ResourceExhausted => StatusCode::TOO_MANY_REQUESTS,
-        Code::Unimplemented => StatusCode::NOT_IMPLEMENTED,
-        Code::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
-        Code::DeadlineExceeded => StatusCode::GATEWAY_TIMEOUT,
-        Code::Ok | Code::Cancelled | Code::Unknown | Code::Internal | Code::DataLoss => {
-            StatusCode::INTERNAL_SERVER_ERROR
-        }
-    };
-    crate::answer(http_status, JSON, error_of(status).to_string())
-}
-
-fn code(code: Code) -> &'static str {
-    match code {
-        Code::Ok => "ok",
-        Code::Cancelled => "canceled",
-        Code::Unknown => "unknown",
-        Code::InvalidArgument => "invalid_argument",
-        Code::DeadlineExceeded => "deadline_exceeded",
-        Code::NotFound => "not_found",
-        Code::AlreadyExists => "already_exists",
-        Code::PermissionDenied => "permission_denied",
-        Code::ResourceExhausted => "resource_exhausted",
-        Code::FailedPrecondition => "failed_precondition",
-        Code::Aborted => "aborted",
-        Code::OutOfRange => "out_of_range",
-        Code::Unimplemented => "unimplemented",
-        Code::Internal => "internal",
-        Code::Unavailable => "unavailable",
-        Code::DataLoss => "data_loss",
-        Code::Unauthenticated => "unauthenticated",
-    }
 }
 
 /// Passes encoded messages on.

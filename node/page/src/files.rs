@@ -25,7 +25,7 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
 /// How the lines begin that define a text of the page, or a term that one may use.
 const OF_PAGE: [&str; 3] = ["page-", "format-locale", "-"];
 
-struct Packed {
+pub(crate) struct Packed {
     name: &'static str,
     content: Bytes,
     compressed: Bytes,
@@ -33,11 +33,11 @@ struct Packed {
 }
 
 impl Packed {
-    fn new(name: &'static str, content: Bytes) -> Self {
+    pub(crate) fn new(name: &'static str, content: Bytes) -> Self {
         Self { name, compressed: compressed(&content), tag: tag(&content), content }
     }
 
-    fn answer(&self, headers: &HeaderMap) -> Response {
+    pub(crate) fn answer(&self, headers: &HeaderMap) -> Response {
         if headers.get(IF_NONE_MATCH) == Some(&self.tag) {
             return unchanged(&self.tag);
         }
@@ -125,6 +125,7 @@ pub(crate) fn answer(name: &str, content: Bytes) -> Response {
         Some("js") => "text/javascript; charset=utf-8",
         Some("svg") => "image/svg+xml",
         Some("woff2") => "font/woff2",
+        Some("json") => "application/json",
         Some("geojson") => "application/geo+json",
         _ => "application/octet-stream",
     };

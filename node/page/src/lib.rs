@@ -1,17 +1,21 @@
 //! The page for browsers that each node serves: its files, who may open it, and the API as JSON over HTTP.
 //!
 //! Start at [`Page::answer`]. The page calls the node's own API as the person who opened it, so it can do nothing that
-//! the API cannot. `web/` has what browsers get, and `login` lets people in.
+//! the API cannot. `web/` has what browsers get, `login` lets people in, and `programs` answers tokens.
 //! Deliberately not here: anything that knows devices or services.
 
 mod admission;
 mod browser_address;
 mod connect;
 mod connection;
+mod csv_files;
 mod files;
 mod login;
 mod notice;
+mod openapi;
 mod origin;
+mod programs;
+mod requester;
 mod session;
 mod streets;
 mod used_links;
@@ -20,7 +24,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use axum::Router;
 use axum::body::Body;
@@ -42,9 +46,12 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::admission::{Admission, ApiAddress, Begun, Evidence};
 pub use self::browser_address::{BrowserAddress, Proxies};
-use self::connect::Api;
-use self::files::Files;
+use self::connect::{Api, HttpError};
+use self::csv_files::CsvFiles;
+pub use self::csv_files::WriteCsv;
+use self::files::{Files, Packed};
 pub use self::origin::origin_of;
+use self::programs::is_for_programs;
 pub use self::session::{Links, Neighbour, Nodes, Session};
 
 /// Connections at a time: a browser opens up to six.
@@ -56,14 +63,20 @@ const PREVIEW_AGENTS: [&str; 10] =
 /// Headers by which browsers mark what they load before a person has asked for it.
 const PREFETCH_HEADERS: [&str; 4] = ["sec-purpose", "purpose", "x-purpose", "x-moz"];
 
+const FOREIGN_SITE: &str = "another site may not call this page";
+
 /// What the page needs of its node.
 pub struct PageConfig {
-    /// Calls of the API. The caller is in the extensions [`Session`] and [`BrowserAddress`].
+    /// Calls of the API. The caller is in the extension [`Session`] or the header `Authorization`, and its address in
+    /// [`BrowserAddress`].
     pub api: Router,
+    pub write_csv: WriteCsv,
     pub admission: Arc<dyn Admission>,
     /// `None`: people get in only by links.
     pub provider: Option<Provider>,
     pub proxies: Proxies,
+    /// Its connections have no TLS.
+    pub is_plain: bool,
     /// The encoded descriptors of the API.
     pub descriptors: &'static [u8],
     /// A GeoJSON file with streets and buildings, if the city has one.
@@ -80,9 +93,13 @@ pub struct PageConfig {
 /// The page of a node.
 pub struct Page {
     api: Api,
+    /// In OpenAPI.
+    description: OnceLock<Packed>,
+    csv_files: CsvFiles,
     admission: Arc<dyn Admission>,
     provider: Option<Provider>,
     proxies: Proxies,
+    is_plain: bool,
     links: Arc<Links>,
     files: Files,
     languages: Languages,
@@ -98,10 +115,21 @@ impl Page {
     /// If the descriptors are damaged.
     pub fn new(config: PageConfig, links: Arc<Links>) -> Self {
         let pool = DescriptorPool::decode(config.descriptors).expect("the API's own descriptors decode");
-        let PageConfig { api, admission, provider, proxies, map, portal, units, files, languages, .. } = config;
-        let api = Api { router: api, pool };
-        let files = Files::new(files, languages);
-        Self { api, admission, provider, proxies, links, files, languages, portal, map, units }
+        Self {
+            api: Api { router: config.api, pool },
+            description: OnceLock::new(),
+            csv_files: CsvFiles::new(config.write_csv),
+            admission: config.admission,
+            provider: config.provider,
+            proxies: config.proxies,
+            is_plain: config.is_plain,
+            links,
+            files: Files::new(config.files, config.languages),
+            languages: config.languages,
+            portal: config.portal,
+            map: config.map,
+            units: config.units,
+        }
     }
 
     /// Answers browsers until `stop`. Each connection comes with the address of its other end.
@@ -136,12 +164,15 @@ impl Page {
         }
     }
 
-    /// Answers a request of a browser. Without a session it can only log in.
+    /// Answers a request of a browser or a program. Without a session, a browser can only log in.
     pub async fn answer(&self, request: Request<Body>, peer: IpAddr) -> Response {
         let neighbours = self.links.neighbours();
         let origin = match origin::judge(request.headers(), request.uri(), &neighbours) {
             Ok(origin) => origin,
-            Err(origin::Foreign) => return text(StatusCode::FORBIDDEN, "another site may not call this page"),
+            Err(origin::Foreign) if is_for_programs(request.uri().path()) => {
+                return HttpError::from(tonic::Status::permission_denied(FOREIGN_SITE)).into_response();
+            }
+            Err(origin::Foreign) => return text(StatusCode::FORBIDDEN, FOREIGN_SITE),
         };
         let from = self.proxies.browser(peer, request.headers());
         let mut response = match (request.method(), request.uri().path()) {
@@ -155,7 +186,8 @@ impl Page {
             (&Method::GET, login::CALLBACK_PATH) => self.finish_login(&request.into_parts().0, from.0).await,
             (&Method::POST, "/login/token") => self.admit_token(request, from.0).await,
             (&Method::POST, "/logout") => self.log_out(&request.into_parts().0, from).await,
-            _ => self.answer_session(request, from, &neighbours).await,
+            (_, path) if is_for_programs(path) => Box::pin(self.answer_program(request, peer)).await,
+            _ => self.answer_session(request, &neighbours).await,
         };
         let headers = response.headers_mut();
         origin.allow(headers);
@@ -166,13 +198,9 @@ impl Page {
         response
     }
 
-    async fn answer_session(&self, request: Request<Body>, from: BrowserAddress, neighbours: &[Neighbour]) -> Response {
-        let Some(session) = self.session(request.headers()) else { return self.refuse(&request.into_parts().0, None) };
-        if request.uri().path().starts_with("/kvarter.v1.") {
-            // The API's boundary checks the session.
-            return self.api.call(request, &session, from).await;
-        }
+    async fn answer_session(&self, request: Request<Body>, neighbours: &[Neighbour]) -> Response {
         let (request, _) = request.into_parts();
+        let Some(session) = self.session(&request.headers) else { return self.refuse(&request, None) };
         if let Err(refusal) = self.admission.check(&session).await {
             return self.refuse(&request, Some(&refusal));
         }

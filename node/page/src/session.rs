@@ -32,6 +32,9 @@ const SYNC_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a browser waits until the other nodes know that its link is used. Older programs never confirm that.
 const CONFIRMATION_WAIT: Duration = Duration::from_secs(5);
 
+/// Of Ed25519.
+const SIGNATURE_BYTES: usize = 64;
+
 /// Names what a signature is for, so that none made for something else counts.
 #[derive(Clone, Copy)]
 pub(crate) enum Purpose {
@@ -305,6 +308,12 @@ impl Links {
         let token: Token<T> = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(token).ok().filter(|_| is_known)?).ok()?;
         (token.until > self.nodes.now()).then_some(token)
     }
+}
+
+/// Whether `text` looks like something that a node has signed, valid or not.
+pub(crate) fn has_signed_form(text: &str) -> bool {
+    let signature = text.split_once('.').and_then(|(_, signature)| URL_SAFE_NO_PAD.decode(signature).ok());
+    signature.is_some_and(|signature| signature.len() == SIGNATURE_BYTES)
 }
 
 pub(crate) fn random<const BYTES: usize>() -> [u8; BYTES] {

@@ -95,17 +95,22 @@ impl Admission for Everybody {
 }
 
 pub(crate) fn page(links: Arc<Links>, admission: &Arc<Everybody>, provider: Option<Provider>) -> Page {
-    let config = PageConfig {
+    Page::new(config(admission, provider), links)
+}
+
+pub(crate) fn config(admission: &Arc<Everybody>, provider: Option<Provider>) -> PageConfig {
+    PageConfig {
         api: Router::new(),
+        write_csv: |_, _| Box::pin(async { Ok(b"device\n".to_vec()) }),
         admission: Arc::clone(admission) as Arc<dyn Admission>,
         provider,
         proxies: Proxies::default(),
+        is_plain: false,
         descriptors: &[],
         map: None,
         portal: None,
         units: BTreeMap::new(),
         files: None,
         languages: kvarter_languages::test_harness::languages(),
-    };
-    Page::new(config, links)
+    }
 }

@@ -14,6 +14,7 @@ use std::time::Duration;
 use kvarter_actors::{City, PeerService, ShardState};
 use kvarter_cluster::{Cluster, NodeId, PortTls, Ports, StartError, TlsIdentity, Who};
 use kvarter_languages::Languages;
+use kvarter_page::WriteCsv;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -99,8 +100,10 @@ pub struct Node {
 impl Node {
     /// Starts all parts. Returns when the node has joined its cluster and serves clients.
     ///
+    /// `write_csv` makes the files that the page serves. It is a client's code, which the node does not know.
+    ///
     /// Needs rustls' process-wide provider and a multi-threaded tokio runtime.
-    pub async fn start(config: Config, languages: Languages) -> Result<Self, NodeError> {
+    pub async fn start(config: Config, languages: Languages, write_csv: WriteCsv) -> Result<Self, NodeError> {
         let telemetry = Telemetry::start(&config.telemetry, &config.who())?;
         let identity = tls::load(&config.tls, &config.who())?;
         warn_of_settings(&config, &identity);
@@ -171,7 +174,7 @@ impl Node {
         })?;
         api.spawn(api::serve(listener, Arc::clone(&api_tls), router.clone(), api_lifetime.clone()));
         let page_tls = page.as_ref().and_then(|page| page.tls.clone());
-        finishing.spawn(PagePort::serve(page, router, languages, api_lifetime.stop.clone()));
+        finishing.spawn(PagePort::serve(page, router, write_csv, languages, api_lifetime.stop.clone()));
         let peers = Arc::clone(&cluster);
         let renew = move |identity| {
             api_tls.renew(&identity)?;
@@ -199,10 +202,15 @@ impl Node {
     ///
     /// A node with a name that was removed also waits for a signal, without serving. If it exited, a supervisor might
     /// restart it at once, and it would join again. The operator who removed it is about to end it.
-    pub async fn run(config: Config, languages: Languages, mut signals: StopSignals) -> Result<(), NodeError> {
+    pub async fn run(
+        config: Config,
+        languages: Languages,
+        write_csv: WriteCsv,
+        mut signals: StopSignals,
+    ) -> Result<(), NodeError> {
         let is_named = matches!(config.who(), Who::Name(_));
         let mut node = tokio::select! {
-            node = Box::pin(Self::start(config, languages)) => node?,
+            node = Box::pin(Self::start(config, languages, write_csv)) => node?,
             name = signals.next() => {
                 // It serves no clients yet, and its files are consistent at any moment.
                 tracing::info!(signal = name, "stopped while starting");

@@ -11,7 +11,7 @@ use axum::Router;
 use futures::StreamExt as _;
 use kvarter_cluster::{Cluster, NodeId, PortTls, TlsIdentity, TlsRefused};
 use kvarter_languages::Languages;
-use kvarter_page::{Links, Neighbour, Nodes, Page, PageConfig, Provider, Proxies, origin_of};
+use kvarter_page::{Links, Neighbour, Nodes, Page, PageConfig, Provider, Proxies, WriteCsv, origin_of};
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio_stream::wrappers::TcpListenerStream;
@@ -118,15 +118,23 @@ impl PagePort {
         Ok(Some(Self { listener, links: Arc::new(links), admission: Arc::new(admission), provider, tls, config }))
     }
 
-    /// Serves browsers until `stop`, if there is a page. It calls `api` as the clients that opened it.
-    pub(crate) async fn serve(port: Option<Self>, api: Router, languages: Languages, stop: CancellationToken) {
+    /// Serves browsers and programs until `stop`, if there is a page. It calls `api` in their names.
+    pub(crate) async fn serve(
+        port: Option<Self>,
+        api: Router,
+        write_csv: WriteCsv,
+        languages: Languages,
+        stop: CancellationToken,
+    ) {
         let Some(Self { listener, links, admission, provider, tls, config }) = port else { return };
         let given = |file: PathBuf| Some(file).filter(|file| !file.as_os_str().is_empty());
         let config = PageConfig {
             api,
+            write_csv,
             admission,
             provider,
             proxies: Proxies::parse(&config.proxies).expect("the settings were checked"),
+            is_plain: config.plain,
             descriptors: kvarter_api::FILE_DESCRIPTOR_SET,
             map: given(config.map),
             portal: origin_of(&config.portal_url, "https"),

@@ -1,4 +1,4 @@
-//! The one boundary of the API. Every call passes it, whether it comes over gRPC or from the node's page.
+//! The one boundary of the API. Every call passes it, whether it comes over gRPC or over the page's HTTP.
 //!
 //! It finds out who the caller is, checks its limits and what the method needs, and gives the handler a [`Caller`].
 //! Changes and denials go to the audit log. A call that is meant for another town gets no further.

@@ -1,0 +1,95 @@
+//! Serves CSV files. The program says what they contain; here are their limits of time and concurrency.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use axum::response::Response;
+use bytes::Bytes;
+use futures::future::LocalBoxFuture;
+use http::{StatusCode, Uri};
+use parking_lot::Mutex;
+use tokio::runtime::Handle;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, timeout_at};
+use tokio_util::sync::CancellationToken;
+use tonic::Status;
+use tonic::service::Routes;
+
+use crate::connect::HttpError;
+use crate::requester::Requester;
+
+/// Files that a node makes or sends at a time, since each is in its memory. One of them is for each requester.
+const FILES_MAX: usize = 4;
+/// From a request to its answer. Proxies commonly give up after a minute.
+const TIME_MAX: Duration = Duration::from_secs(50);
+
+/// Makes the whole file at an address by calls of the API. Its future runs on a thread that may block.
+pub type WriteCsv = fn(Uri, Routes) -> LocalBoxFuture<'static, Result<Vec<u8>, Status>>;
+
+pub(crate) struct CsvFiles {
+    write: WriteCsv,
+    all_turns: Arc<Semaphore>,
+    /// By [`Requester::key`].
+    own_turns: Mutex<BTreeMap<Vec<u8>, Weak<Semaphore>>>,
+}
+
+/// The requester's permit, and the node's.
+type Turn = [OwnedSemaphorePermit; 2];
+
+/// Keeps its turn until it is sent.
+struct CsvFile {
+    content: Vec<u8>,
+    _turn: Turn,
+}
+
+impl AsRef<[u8]> for CsvFile {
+    fn as_ref(&self) -> &[u8] {
+        &self.content
+    }
+}
+
+impl CsvFiles {
+    pub(crate) fn new(write: WriteCsv) -> Self {
+        Self { write, all_turns: Arc::new(Semaphore::new(FILES_MAX)), own_turns: Mutex::default() }
+    }
+
+    /// Dropping the future ends the work.
+    pub(crate) async fn answer(&self, address: Uri, api: Routes, requester: &Requester) -> Result<Response, HttpError> {
+        let give_up = Instant::now() + TIME_MAX;
+        let Ok(turn) = timeout_at(give_up, self.turn(requester)).await else {
+            let text = format!("a node makes {FILES_MAX} files at a time, and one for each token: try again");
+            return Err(Status::resource_exhausted(text).into());
+        };
+        let cancelled = CancellationToken::new();
+        let _cancel_when_dropped = cancelled.clone().drop_guard();
+        let write = self.write;
+        let writing = spawn_blocking(move || {
+            let written = Handle::current().block_on(cancelled.run_until_cancelled(write(address, api)))?;
+            Some(written.map(|content| CsvFile { content, _turn: turn }))
+        });
+        let file = match timeout_at(give_up, writing).await {
+            Ok(Ok(Some(file))) => file,
+            Ok(Ok(None) | Err(_)) => Err(Status::internal("the file could not be made; the node's log says why")),
+            Err(_elapsed) => Err(Status::failed_precondition(format!(
+                "this takes longer than {TIME_MAX:?}: ask for fewer twins or attributes, or use the command line"
+            ))),
+        }?;
+        Ok(crate::answer(StatusCode::OK, "text/csv; charset=utf-8", Bytes::from_owner(file)))
+    }
+
+    async fn turn(&self, requester: &Requester) -> Turn {
+        let own = self.own_turn(requester).acquire_owned().await.expect("it is never closed");
+        [own, Arc::clone(&self.all_turns).acquire_owned().await.expect("it is never closed")]
+    }
+
+    fn own_turn(&self, requester: &Requester) -> Arc<Semaphore> {
+        let mut own_turns = self.own_turns.lock();
+        own_turns.retain(|_, turn| turn.strong_count() > 0);
+        let known = own_turns.get(requester.key()).and_then(Weak::upgrade);
+        let turn = known.unwrap_or_else(|| Arc::new(Semaphore::new(1)));
+        own_turns.insert(requester.key().to_vec(), Arc::downgrade(&turn));
+        turn
+    }
+}
