@@ -9,7 +9,7 @@ const [link, folder = "screenshots", only = "", ...paths] = process.argv.slice(2
 const SIZES = { wide: { width: 1440, height: 900 }, narrow: { width: 390, height: 844 } };
 /** In this order, only one thing changes from picture to picture. */
 const VARIANTS = /** @type {const} */ ([["dark", "wide"], ["light", "wide"], ["light", "narrow"], ["dark", "narrow"]]);
-const PLAIN_VIEWS = ["alarms", "work", "devices", "services", "import", "cluster", "connectors", "roles", "wall"];
+const PLAIN_VIEWS = ["alarms", "work", "schedules", "devices", "services", "import", "cluster", "connectors", "roles", "wall"];
 /** The first twin of each is shown in its view and in a side panel. */
 const KINDS = ["luminaire", "battery", "work_order"];
 /** A view is complete when it has asked for nothing new for so long. */
@@ -45,6 +45,7 @@ async function allViews() {
     ["search", "/"],
     ...PLAIN_VIEWS.map((view) => [view, `/${view}`]),
     ...["devices", "orders", "add"].map((view) => [`${view}-lamps`, `/${view}?kind=luminaire`]),
+    ["new-schedule", "/schedules/new"],
     ...twins.slice(0, 1).map(({ name }) => ["edit", `/edit/${name}`]),
     ...twins.flatMap(({ kind, name }) => [[`device-${kind}`, `/device/${name}`], [`panel-${kind}`, `/?device=${name}`]]),
     ...systems.flatMap(({ id, services }) => tabsOf(services).map((tab) => [`${id}-${tab}`, `/systems/${id}/${tab}`])),

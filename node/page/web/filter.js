@@ -22,7 +22,7 @@ export function selectionOf(query) {
     const [kind, district, where, label] = ["kind", "district", "where", "label"].map((name) => onlyValue(query, name));
     if (kind && !kinds.value.has(kind)) throw new InputError(t("forms-unknown-kind", { name: kind }));
     if (district && !maySome("read", { district })) throw new InputError(t("forms-foreign-district", { name: district }));
-    const filter = where || label ? { where: where ? [condition(where, kind)] : [], labels: label ? labels(label) : {} } : undefined;
+    const filter = where || label ? { where: where ? [condition(where, kind)] : [], labels: label ? parseLabel(label) : {} } : undefined;
     return { selection: { parent: `districts/${district || "-"}`, kind, filter }, error: "" };
   } catch (error) {
     if (error instanceof InputError) return { selection: null, error: error.message };
@@ -56,8 +56,8 @@ function condition(text, kind) {
   throw refusal;
 }
 
-/** `street=Algade` as the API has it. @param {string} text */
-function labels(text) {
+/** `street=Algade` as the API has it. @param {string} text @throws {InputError} */
+export function parseLabel(text) {
   const found = /^([^\s!<=>]+)\s*=\s*([^\s=].*)$/.exec(text);
   if (!found) throw new InputError(t("forms-not-label", { label: t("label"), typed: text }));
   return { [found[1]]: found[2] };

@@ -1,11 +1,14 @@
 // Who has set a value, in people's words. The cluster names people by pseudonyms, and tells their names only to those who may read personal data.
 import { caller, maySome } from "./access.js";
 import { read } from "./api.js";
-import { isService, kindName } from "./parts.js";
-import { signal } from "./vendor/preact.js";
-import { optionalText, t, titleOf } from "./words.js";
+import { Content } from "./content.js";
+import { isService, kindName, useRead } from "./parts.js";
+import { isSchedule, scheduleOf, scheduleTitle } from "./schedules.js";
+import { html, signal } from "./vendor/preact.js";
+import { PENDING, full, optionalText, t, titleOf } from "./words.js";
 
 const NAMES_EVERY_MS = 60_000;
+const TITLES_EVERY_MS = 60_000;
 /** So much of a pseudonym tells colleagues apart. */
 const PSEUDONYM_SHOWN = 6;
 
@@ -37,8 +40,19 @@ export function holderTitle(holder = "") {
   if (holder.startsWith("client:")) return holder.slice("client:".length);
   if (holder.startsWith("command ")) return t("device-a-command");
   if (holder.startsWith("person:")) return nameOf(holder) ?? t("device-a-colleague", { code: holder.slice("person:".length).slice(0, PSEUDONYM_SHOWN) });
+  if (scheduleOf(holder)) return t("device-the-schedule", { title: scheduleTitle({ name: scheduleOf(holder) }) });
   if (holder.includes("/")) return serviceOf(holder) ? kindName(serviceOf(holder)) : titleOf({ name: holder.split("/")[1] });
   return optionalText(`holder-${holder.replace(" ", "-")}`) ?? (holder || t("device-a-client"));
+}
+
+/** The title of a schedule, as a link if the user may read it. @param {{name: string}} props `{district}/{name}` */
+export function ScheduleLink({ name }) {
+  // `GetSchedule` would count as a denial for one that the user may not read.
+  const { data, error } = useRead("TwinService/BatchGetTwins", { names: [full(name.replace("/", "/schedule-"))] }, TITLES_EVERY_MS);
+  const twin = /** @type {Twin | undefined} */ (data?.twins?.[0]);
+  if (!twin || !isSchedule(twin.device)) return data || error ? scheduleTitle({ name }) : PENDING;
+  const { title } = JSON.parse(new Content("schedule", twin).text("document") || "{}");
+  return html`<a href=${`/schedules/${name}`}>${scheduleTitle({ name, title })}</a>`;
 }
 
 /** The user's own name, as others would type it. */

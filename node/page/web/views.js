@@ -4,6 +4,7 @@ import { alarms, isOpen, isSerious } from "./alarms.js";
 import { twinCounts } from "./city.js";
 import { isService, kinds } from "./parts.js";
 import { matchRoute, place } from "./place.js";
+import { mayMakeSchedules, maySeeSchedules } from "./schedules.js";
 import { systems } from "./systems.js";
 import { DeviceForm, EditView } from "./views/add.js";
 import { AlarmView, AlarmsView } from "./views/alarms.js";
@@ -22,6 +23,9 @@ import { OrdersView } from "./views/orders.js";
 import { isOrderable } from "./views/orders/selection.js";
 import { ReportsView, maySeeReports, reportBadge } from "./views/reports.js";
 import { RolesView, maySeeRoles } from "./views/roles.js";
+import { ScheduleView } from "./views/schedule.js";
+import { SchedulesView } from "./views/schedules.js";
+import { EditScheduleView, NewScheduleView } from "./views/schedules/form.js";
 import { ServicesView } from "./views/services.js";
 import { SystemView } from "./views/system.js";
 import { TodayView } from "./views/today.js";
@@ -54,6 +58,10 @@ const VIEWS = [
   { id: "reports", route: "/reports", View: ReportsView, menu: "top", icon: "inbox", isOffered: maySeeReports, badge: reportBadge },
   { id: "ideas", route: "/ideas", View: IdeasView, isOffered: maySeeIdeas },
   { id: "orders", route: "/orders", View: OrdersView, menu: "top", icon: "list-checks", key: "o", isOffered: mayOrder },
+  { id: "schedules", route: "/schedules", View: SchedulesView, menu: "top", icon: "calendar-clock", key: "t", isOffered: maySeeSchedules },
+  { id: "schedules", route: "/schedules/new", View: NewScheduleView, isOffered: mayMakeSchedules, title: () => t("schedules-new") },
+  { id: "schedules", route: "/schedules/:district/:name", View: ScheduleView, isOffered: maySeeSchedules },
+  { id: "schedules", route: "/schedules/:district/:name/edit", View: EditScheduleView, isOffered: mayMakeSchedules },
   { id: "devices", route: "/devices", View: DevicesView, menu: "top", icon: "cpu", key: "d" },
   { id: "devices", route: "/add", View: DeviceForm, isOffered: mayAdd, title: () => t("add-add-device") },
   { id: "devices", route: "/edit/:district/:device", View: EditView, isOffered: mayAdd },

@@ -3,6 +3,7 @@ page-view-incidents = Hændelser
 page-view-alarms = Alarmer
 page-view-work = Opgaver
 page-view-orders = Ordrer
+page-view-schedules = Tidsplaner
 page-view-ideas = Forslag og afstemninger
 page-view-reports = Henvendelser
 page-view-devices = Enheder

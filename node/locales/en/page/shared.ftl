@@ -6,6 +6,7 @@ page-view-incidents = Incidents
 page-view-alarms = Alarms
 page-view-work = Work
 page-view-orders = Orders
+page-view-schedules = Schedules
 page-view-ideas = Ideas and votes
 page-view-reports = Reports
 page-view-devices = Devices

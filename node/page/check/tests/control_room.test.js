@@ -46,6 +46,8 @@ const VIEWS = [
   ["/devices?kind=gauge", "td .badge"],
   ["/device/works/gauge-0?attribute=load", ".chart canvas"],
   ["/orders?kind=gauge", "form.order"],
+  ["/schedules", ".schedules .empty-state"],
+  ["/schedules/new", ".week li"],
   ["/services", ".card td"],
   ["/indicators", ".indicators .empty-state"],
   ["/add?kind=gauge", "#id-hint"],

@@ -37,6 +37,10 @@ const VIEWS = [
   ["/ideas?chosen=city/idea-1", "blockquote ~ .report-actions"],
   ["/ideas?chosen=city/round-1", "form.stacked"],
   ["/orders?kind=luminaire", ".order-progress"],
+  ["/schedules", ".schedules .row"],
+  ["/schedules/quay/1", ".schedule:has(.week li) .schedule-summary a"],
+  ["/schedules/quay/1/edit", ".schedule-form:has(.week li) .picked"],
+  ["/schedules/new", ".schedule-form:not(:has(.picked)) .week li"],
   ["/devices", ".device-list td"],
   ["/device/quay/l1", ".chart canvas"],
   ["/add?kind=luminaire", "#id-hint"],
@@ -87,6 +91,9 @@ async function fill() {
   await cluster.run("link", "create", "--crew", TYPED, "--portal", "https://portal.example");
   const plan = { kind: "luminaire", parent: "districts/-", action: "set_level", arguments: [{ name: "level", value: { number: 30 } }], priority: "PRIORITY_OPERATOR" };
   await cluster.call("OrderService/StartOrder", { plan, requestId: "1" });
+  const times = { hours: ["sunset-20m..23:00"], weekdays: ["mon..fri"], days: ["05-01..09-30"], except: ["holidays"], country: "DK" };
+  const schedule = { name: "quay/1", title: TYPED, devices: ["l1"], ...times, when: ["l1.activePower > 20 hysteresis 5 for 60s"], set: { dimmingLevel: { number: 50 } } };
+  await cluster.call("ScheduleService/PutSchedule", { schedule });
   await until("an incident", async () => (await cluster.run("incident", "list")).includes("incident-1"));
 }
 

@@ -8,9 +8,9 @@ const NEW = "+";
 const ID_LENGTH_MAX = 63;
 
 /** What people call something as a part of a name: `Nørre Allé` becomes `noerre-alle`. @param {string} text */
-function asId(text) {
+export function asId(text, lengthMax = ID_LENGTH_MAX) {
   const latin = text.toLowerCase().replaceAll("æ", "ae").replaceAll("ø", "oe").replaceAll("å", "aa").normalize("NFD").replace(/\p{M}/gu, "");
-  return latin.replace(/[^a-z0-9]+/g, "-").slice(0, ID_LENGTH_MAX).replace(/^-|-$/g, "");
+  return latin.replace(/[^a-z0-9]+/g, "-").slice(0, lengthMax).replace(/^-|-$/g, "");
 }
 
 /**

@@ -1,6 +1,7 @@
 // What a search finds: systems and kinds from the catalog, and streets, stops, devices and records from the nodes.
 import { twinCounts } from "../city.js";
 import { isDeviceKind, isService, kindName, kinds, listTwins } from "../parts.js";
+import { isSchedule, scheduleOf } from "../schedules.js";
 import { iconOf, systemAddress, systems, titlesOf } from "../systems.js";
 import { districtOf, districtTitles } from "../town.js";
 import { KIND as WORK_ORDER, readWorkOrders, taskTitle } from "../views/work/order.js";
@@ -92,7 +93,8 @@ function ranked(devices, text) {
 /** @param {Device} device @returns {Match} */
 function twinMatch(device) {
   const note = device.title ? `${kindName(device.kind)} · ${districtTitle(districtOf(device))}` : undefined;
-  return { href: `/device/${short(device.name)}`, icon: iconOf(device.kind), title: twinTitle(device), note };
+  const href = isSchedule(device) ? `/schedules/${scheduleOf(device.name)}` : `/device/${short(device.name)}`;
+  return { href, icon: iconOf(device.kind), title: twinTitle(device), note };
 }
 
 /** @param {Record<string, string>} query */

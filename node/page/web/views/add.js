@@ -3,6 +3,7 @@ import { may, maySome } from "../access.js";
 import { change } from "../api.js";
 import { present } from "../city.js";
 import { CityMap } from "../map.js";
+import { isModbus } from "../modbus.js";
 import { InputError, editable, parseValue } from "../parse.js";
 import { KindChoice, errorText, getTwins, isDeviceKind, kinds, useRead, useWork } from "../parts.js";
 import { Confirmed } from "../parts/confirm.js";
@@ -22,7 +23,7 @@ import { PropertyField, typedProperties } from "./add/properties.js";
 const DEGREE_DECIMALS = 6;
 
 /** @param {string} position @throws {InputError} */
-function pointOf(position) {
+export function pointOf(position) {
   if (!position.trim()) return undefined;
   const { point } = parseValue({ name: "position", type: "VALUE_TYPE_POINT" }, position, t("add-position"));
   const { latitude = 0, longitude = 0 } = point ?? {};
@@ -113,6 +114,9 @@ export function DeviceForm({ device }) {
     await save(current, device ? typed : fields, properties);
     go(`/device/${short(current.name)}`);
   });
+  const propertyFields = (/** @type {Attribute[]} */ some) => html`<div class="pair" key=${kind}>${some.map((attribute) => html`
+    <${PropertyField} key=${attribute.name} attribute=${attribute} district=${district} initial=${device?.properties?.[attribute.name]} onEdit=${() => edited.add(attribute.name)} />`)}
+  </div>`;
   const at = device?.location ? `${device.location.latitude ?? 0},${device.location.longitude ?? 0},17` : (query.get("at") ?? "");
   return html`<div class="split device-editor">
     <${CityMap} system=${system} at=${at} pin=${pin} onPlace=${onPlace} />
@@ -129,8 +133,8 @@ export function DeviceForm({ device }) {
           ${!device && kind && html`<label class="field">${t("add-id")} <input ...${input("id")} autocapitalize="off" aria-describedby="id-hint" /></label>
             <p id="id-hint" class="hint">${t("add-id-hint")}</p>`}
           ${attributes.length > 0 && html`<h2>${t("add-properties")}</h2>
-            <div class="pair" key=${kind}>${attributes.map((attribute) => html`<${PropertyField} key=${attribute.name} attribute=${attribute} district=${district}
-              initial=${device?.properties?.[attribute.name]} onEdit=${() => edited.add(attribute.name)} />`)}</div>`}
+            ${propertyFields(attributes.filter((one) => !isModbus(one)))}`}
+          ${attributes.some(isModbus) && html`<details><summary>${t("device-modbus")}</summary>${propertyFields(attributes.filter(isModbus))}</details>`}
         </div>
         <div class="form-foot">
           ${error && html`<p class="error" role="alert">${error}</p>`}

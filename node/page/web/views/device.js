@@ -1,8 +1,10 @@
 // One twin: its title, state and alarms, what it does and why, its plan, history, values and commands, and the twins that refer to it.
 import { may } from "../access.js";
+import { isModbus, usesModbus } from "../modbus.js";
 import { Heading, InlineForm, ReadStatus, isRecord, isService, kindName, useList } from "../parts.js";
 import { Icon } from "../parts/icon.js";
 import { Card, Empty, Row } from "../parts/layout.js";
+import { isSchedule, newScheduleAddress, scheduleOf } from "../schedules.js";
 import { iconOf, systemAddress, systemOf } from "../systems.js";
 import { districtOf } from "../town.js";
 import { readRegistration, register } from "../twins.js";
@@ -54,7 +56,8 @@ function Head({ shown }) {
   const title = headingOf(shown);
   const street = twin.device.labels?.street;
   const onMap = mapAddress(twin);
-  const canRename = !isService(kind.name) && may(isRecord(kind.name) ? "edit-records" : "register", twin.device);
+  const toSchedule = newScheduleAddress(twin.device);
+  const canRename = !isService(kind.name) && !isSchedule(twin.device) && may(isRecord(kind.name) ? "edit-records" : "register", twin.device);
   useEffect(() => {
     document.title = `${title} · Kvarter`;
   });
@@ -75,6 +78,7 @@ function Head({ shown }) {
       </div>
       <div class="actions">
         ${onMap && html`<a class="button" href=${onMap}><${Icon} name="map-pin" />${t("device-on-map")}</a>`}
+        ${toSchedule && html`<a class="button" href=${toSchedule}><${Icon} name="calendar-clock" />${t("schedules-new")}</a>`}
         ${mayEdit(twin.device) && html`<a class="button" href=${`/edit/${short(twin.device.name)}`}><${Icon} name="sliders-horizontal" />${t("add-edit")}</a>`}
       </div>
     </div>
@@ -110,15 +114,17 @@ function Technical({ shown: { twin, kind } }) {
 /** @param {{shown: Shown}} props */
 function Cards({ shown }) {
   const { twin, kind } = shown;
-  const all = kind.attributes ?? [];
+  const all = (kind.attributes ?? []).filter((one) => !isModbus(one));
+  const modbus = usesModbus(twin) ? (kind.attributes ?? []).filter(isModbus) : [];
   const plan = planOf(twin);
   const shownElsewhere = ["reason", "plan"].filter((name) => all.find((one) => one.name === name)?.derived);
   if (isService(kind.name)) shownElsewhere.push("advice", ...WARNINGS);
+  if (isSchedule(twin.device)) shownElsewhere.push("document");
   const tabled = all.filter((one) => !shownElsewhere.includes(one.name) && hasRow(shown, one));
   const lists = tabled.filter((one) => one.type === "VALUE_TYPE_LIST");
   const facts = tabled.filter((one) => !lists.includes(one) && isFact(shown, one));
   const readings = tabled.filter((one) => !lists.includes(one) && !facts.includes(one));
-  const recorded = all.filter((one) => !isFact(shown, one) && one.name !== "advice");
+  const recorded = [...all, ...modbus].filter((one) => !isFact(shown, one) && one.name !== "advice");
   const table = (/** @type {string} */ title, /** @type {typeof all} */ attributes) =>
     attributes.length > 0 && html`<${Card} key=${title} title=${title}><${Values} shown=${shown} attributes=${attributes} label=${title} /><//>`;
   return html`<div class="twin-columns">
@@ -131,6 +137,7 @@ function Cards({ shown }) {
         <details><summary>${t("device-as-table")}</summary><${ListTable} attribute=${plan.attribute} value=${plan.value} district=${districtOf(twin.device)} /></details>
       <//>`}
       ${kind.name === "report" && html`<p key="report"><a class="button" href=${`/reports?report=${short(twin.device.name)}`}>${t("reports-show-report")}</a></p>`}
+      ${isSchedule(twin.device) && html`<p key="schedule"><a class="button" href=${`/schedules/${scheduleOf(twin.device.name)}`}>${t("schedules-show")}</a></p>`}
       ${kind.name === WORK_ORDER && html`<${WorkCard} key="work" twin=${twin} again=${shown.again} />`}
       ${isRecord(kind.name) && table(t("details"), facts)}
       ${recorded.some((one) => valuesOf(twin, one).reported) && html`<${History} key="history" shown=${shown} attributes=${recorded} />`}
@@ -140,6 +147,7 @@ function Cards({ shown }) {
       ${table(isService(kind.name) ? t("device-figures-and-settings") : t("device-readings"), readings)}
       ${may("steer", twin.device) && html`<${Commands} key="commands" device=${twin.device} kind=${kind} />`}
       ${!isRecord(kind.name) && table(t("device-properties"), facts)}
+      ${table(t("device-modbus"), modbus.filter((one) => hasRow(shown, one)))}
       <${Referrers} key="referrers" name=${twin.device.name} />
       <${Technical} key="technical" shown=${shown} />
     </div>

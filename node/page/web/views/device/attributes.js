@@ -1,6 +1,8 @@
 // The values of a twin as a table: readings with their desired values, properties, and the content of a record.
+import { isModbus } from "../../modbus.js";
 import { Act, Badge, Quality, isRecord, isService, patch } from "../../parts.js";
 import { Icon } from "../../parts/icon.js";
+import { isSchedule } from "../../schedules.js";
 import { RecordText, Sentences } from "../../sentences.js";
 import { districtOf } from "../../town.js";
 import { ListTable, ValueLine } from "../../values.js";
@@ -15,7 +17,7 @@ import { OPERATOR, ageOf, allowedPriorities, isControl, valuesOf } from "./twin.
 const AGE_SHOWN_MS = 3_600_000;
 
 /** Whether an attribute has one value without an age. @param {Shown} shown @param {Attribute} attribute */
-export const isFact = ({ kind }, attribute) => isRecord(kind.name) || Boolean(attribute.property);
+export const isFact = ({ twin, kind }, attribute) => (isRecord(kind.name) && !(isSchedule(twin.device) && attribute.derived)) || Boolean(attribute.property);
 
 /** @param {RowProps} props */
 function Outranked({ shown, attribute }) {
@@ -78,7 +80,7 @@ function ReadingRow({ shown, attribute }) {
   const values = [];
   if (isDesiredApart) values.push({ value: desired.value, caption: t("device-desired") });
   if (reported) values.push({ value: reported.value, caption: isDesiredApart ? t("device-reported") : undefined });
-  const isSaid = isService(shown.kind.name) && attribute.type === "VALUE_TYPE_TEXT" && !attribute.refersTo && reported?.value?.text;
+  const isSaid = (isService(shown.kind.name) || isSchedule(shown.twin.device)) && attribute.type === "VALUE_TYPE_TEXT" && !attribute.refersTo && reported?.value?.text;
   const line = (/** @type {Value | undefined} */ value) => html`<${ValueLine} attribute=${attribute} value=${value} district=${districtOf(shown.twin.device)} />`;
   return html`<${Row} shown=${shown} attribute=${attribute} values=${values} isOld=${age.isOld}>
     ${isSaid ? html`<${Sentences} text=${reported?.value?.text} kind=${shown.kind.name} district=${districtOf(shown.twin.device)} />` : reported && line(reported.value)}
@@ -113,7 +115,8 @@ function FactRow({ shown, attribute }) {
 /** Whether an attribute has a row. A reading that has no value and cannot be set has none. @param {Shown} shown @param {Attribute} attribute */
 export function hasRow(shown, attribute) {
   const { reported, desired } = valuesOf(shown.twin, attribute);
-  return isFact(shown, attribute) || Boolean(attribute.writable || reported || desired);
+  const isBlank = isModbus(attribute) && reported?.value?.text === "";
+  return isFact(shown, attribute) || Boolean(attribute.writable || (reported && !isBlank) || desired);
 }
 
 /** @param {{shown: Shown, attributes: Attribute[], label: string}} props */

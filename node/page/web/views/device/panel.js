@@ -1,7 +1,9 @@
 // A twin beside a map: how it is, what it does and why, and its plan.
+import { isModbus } from "../../modbus.js";
 import { ReadStatus, kindName } from "../../parts.js";
 import { Icon } from "../../parts/icon.js";
 import { Panel } from "../../parts/layout.js";
+import { newScheduleAddress } from "../../schedules.js";
 import { districtOf } from "../../town.js";
 import { html } from "../../vendor/preact.js";
 import { districtTitle, short, t, titleOf } from "../../words.js";
@@ -18,9 +20,10 @@ import { headingOf, useTwin, valuesOf } from "./twin.js";
 function Summary({ shown }) {
   const { twin, kind } = shown;
   const plan = planOf(twin);
+  const toSchedule = newScheduleAddress(twin.device);
   const stated = (kind.attributes ?? []).filter((one) => {
     const { property, reported, desired } = valuesOf(twin, one);
-    return property ?? reported ?? desired;
+    return !isModbus(one) && (property ?? reported ?? desired);
   });
   const values = kind.name === WORK_ORDER
     ? html`<${WorkCard} twin=${twin} again=${shown.again} />`
@@ -32,6 +35,7 @@ function Summary({ shown }) {
     ${hasNow(shown) ? html`<${Now} shown=${shown} />` : values}
     ${plan && html`<h3>${titleOf(plan.attribute)}</h3><${PlanChart} twin=${twin} />`}
     <a class="button" href=${`/device/${short(twin.device.name)}`}><${Icon} name="chart-line" />${t("device-open")}</a>
+    ${toSchedule && html`<a class="button" href=${toSchedule}><${Icon} name="calendar-clock" />${t("schedules-new")}</a>`}
   </div>`;
 }
 

@@ -1,18 +1,22 @@
 // The form that sets one attribute of a twin, and the words for who has set one.
 import { holdMaxMs } from "../../access.js";
-import { holderTitle } from "../../holders.js";
+import { ScheduleLink, holderTitle } from "../../holders.js";
 import { InlineForm, isRecord, patch } from "../../parts.js";
 import { DAY_MS, DurationField, HOUR_MS, MINUTE_MS, parseDuration } from "../../parts/duration.js";
 import { SettingInput, typedSetting } from "../../parts/setting.js";
+import { scheduleOf } from "../../schedules.js";
 import { districtOf } from "../../town.js";
 import { html } from "../../vendor/preact.js";
-import { shortMoment, t, titleOf } from "../../words.js";
+import { ELEMENT, shortMoment, t, titleOf, withElement } from "../../words.js";
 import { OPERATOR, allowedPriorities, isControl } from "./twin.js";
 
 const HOLDS_MS = [15 * MINUTE_MS, HOUR_MS, 4 * HOUR_MS, DAY_MS];
 
 /** Such as "Set by you until 14:00". @param {Desired} desired */
 export function heldText({ holder, caller, priority, untilTime }, isTakeover = false) {
+  const schedule = scheduleOf(holder);
+  // Like a service, a schedule renews its values before they end.
+  if (schedule) return withElement(t("device-set-by", { who: t("device-the-schedule", { title: ELEMENT }) }), html`<${ScheduleLink} name=${schedule} />`);
   const who = holderTitle(caller ?? holder);
   const byWhom = isTakeover ? t("device-taken-by", { who }) : t("device-set-by", { who });
   // A value without a holder stays for a while after its holder has released it.

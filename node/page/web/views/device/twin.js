@@ -2,6 +2,7 @@
 import { may, permissionToSet } from "../../access.js";
 import { present } from "../../city.js";
 import { isCommanded, isRecord, isService, kinds, useRead } from "../../parts.js";
+import { isSchedule } from "../../schedules.js";
 import { ageMs, full, twinTitle } from "../../words.js";
 import { KIND as WORK_ORDER, taskTitle, workOrderOf } from "../work/order.js";
 
@@ -12,6 +13,7 @@ import { KIND as WORK_ORDER, taskTitle, workOrderOf } from "../work/order.js";
 
 export const OPERATOR = "PRIORITY_OPERATOR";
 const DEFAULT = "PRIORITY_DEFAULT";
+const AUTOMATIC = ["PRIORITY_SERVICE", "PRIORITY_SCHEDULE"];
 /** A value older than this many intervals is old. */
 const INTERVALS = 3;
 
@@ -46,11 +48,11 @@ export function ageOf({ twin, device }, attribute) {
   return { ms, isOld: ms !== Infinity && ms > INTERVALS * (attribute.intervalS || Infinity) * 1000 };
 }
 
-/** Whether a command or a service controls the device by this attribute, so that people take it over for a while. @param {Shown} shown @param {Attribute} attribute */
+/** Whether a command, a service or a schedule controls the device by this attribute, so that people take it over for a while. @param {Shown} shown @param {Attribute} attribute */
 export function isControl({ twin, kind }, attribute) {
   if (isRecord(kind.name) || isService(kind.name) || !attribute.writable || attribute.property || attribute.type === "VALUE_TYPE_LIST") return false;
   const { desired, outranked } = valuesOf(twin, attribute);
-  return isCommanded(kind, attribute.name) || [desired, ...outranked].some((one) => one?.priority === "PRIORITY_SERVICE");
+  return isCommanded(kind, attribute.name) || [desired, ...outranked].some((one) => AUTOMATIC.includes(one?.priority ?? ""));
 }
 
 /**
@@ -59,6 +61,8 @@ export function isControl({ twin, kind }, attribute) {
  */
 export function allowedPriorities({ twin, kind }, attribute) {
   if (!attribute.writable && !attribute.property) return [];
+  // A schedule has a form and rights of its own.
+  if (isSchedule(twin.device)) return [];
   if (attribute.personalDays && !may("read-personal", twin.device)) return [];
   const priorities = attribute.property && attribute.writable ? [OPERATOR, DEFAULT] : [OPERATOR];
   return priorities.filter((priority) => may(permissionToSet(kind, attribute, priority === DEFAULT), twin.device));

@@ -1,0 +1,155 @@
+// Makes or changes a schedule. The cluster checks the draft while it is typed, and the week beside the form shows its times.
+import { change, read } from "../../api.js";
+import { isCityAwaited } from "../../city.js";
+import { ScheduleLink } from "../../holders.js";
+import { InputError } from "../../parse.js";
+import { Heading, ReadStatus, useRead, useWork } from "../../parts.js";
+import { Card } from "../../parts/layout.js";
+import { go, place } from "../../place.js";
+import { mayChange, maySchedule, scheduleTitle } from "../../schedules.js";
+import { useDevices, useSettled } from "../../twins.js";
+import { html, useEffect, useRef, useState } from "../../vendor/preact.js";
+import { ELEMENT, t, withElement } from "../../words.js";
+import { ConditionFields } from "./condition.js";
+import { DeviceFields } from "./devices.js";
+import { draftOf, mistakesOf, newDraft, scheduleOf } from "./draft.js";
+import { FindingText, Findings, listOf } from "./findings.js";
+import { TimeFields } from "./times.js";
+import { ValueFields } from "./values.js";
+import { Week, usePreview } from "./week.js";
+import { Conditions, Selected } from "./wording.js";
+
+/** @typedef {import("./draft.js").Draft} Draft @typedef {import("../../schedules.js").Preview} Preview */
+
+const STORED_EVERY_MS = 5000;
+
+/** Where the form shows the cluster's error about a field. @param {string} field @param {Draft} draft */
+function placeOf(field, { kind }) {
+  const list = listOf(field);
+  if (["hours", "days", "except", "when"].includes(list) || (kind && ["set", "otherwise"].includes(list) && field !== list)) return field;
+  if (["title", "kind", "weekdays", "country", "at"].includes(list)) return list;
+  if (["set", "otherwise"].includes(list)) return "set";
+  return kind ? "devices" : "kind";
+}
+
+/** What is merely missing is an error only after the first attempt to save. @param {Draft} draft @param {Preview | null} preview @param {boolean} isTried */
+function errorsOf(draft, preview, isTried) {
+  const mistakes = mistakesOf(draft);
+  /** @type {{field: string, text: unknown}[]} */
+  const errors = mistakes.filter(({ isMissing }) => isTried || !isMissing);
+  if (!preview) return errors;
+  if (preview.exists && !draft.name) {
+    errors.push({ field: "title", text: withElement(t("schedules-exists", { schedule: ELEMENT }), html`<${ScheduleLink} name=${preview.schedule.name} />`) });
+  }
+  for (const finding of preview.errors ?? []) {
+    const field = placeOf(finding.field ?? "", draft);
+    const isRepeated = mistakes.some((mistake) => mistake.field === field || listOf(mistake.field) === field);
+    // The preview of an empty entry may arrive after the entry is filled in.
+    const isOutdated = finding.code === "SCHEDULE_FINDING_CODE_MALFORMED" && !finding.subject;
+    if (!isRepeated && !isOutdated) errors.push({ field, text: html`<${FindingText} finding=${finding} preview=${preview} />` });
+  }
+  return errors;
+}
+
+/** Enter in a field would put a half-made schedule into force, and Escape would leave the form. @param {KeyboardEvent} event */
+function guardKeys(event) {
+  if (event.key === "Enter" && event.target instanceof HTMLInputElement) event.preventDefault();
+  if (event.key === "Escape") event.stopPropagation();
+}
+
+/** @param {{initial: Draft, heading: string, notice?: string}} props */
+function Form({ initial, heading, notice }) {
+  const [draft, setDraft] = useState(initial);
+  const [spareId] = useState(() => crypto.randomUUID().slice(0, 8));
+  const [firstDay, setFirstDay] = useState("");
+  const [refusals, setRefusals] = useState(0);
+  const element = useRef(/** @type {HTMLElement | null} */ (null));
+  const schedule = scheduleOf(draft, spareId);
+  const { preview, error: previewError } = usePreview({ schedule: JSON.parse(useSettled(JSON.stringify(schedule))), firstDay });
+  const { isBusy, error, submitting } = useWork();
+  const isComplete = mistakesOf(draft).every(({ field }) => field === "title");
+  const errors = errorsOf(draft, preview, refusals > 0);
+  useEffect(() => {
+    const field = element.current?.querySelector(".field-error")?.parentElement?.querySelector("input, select, button");
+    if (refusals > 0 && field instanceof HTMLElement) field.focus();
+  }, [refusals]);
+
+  const submit = submitting(async () => {
+    // The shown preview may be that of an earlier draft, or older than a colleague's schedule of this name.
+    const checked = /** @type {Preview} */ (await read("ScheduleService/PreviewSchedule", { schedule }));
+    if (mistakesOf(draft).length > 0 || checked.errors || (checked.exists && !draft.name)) {
+      setRefusals(refusals + 1);
+      throw new InputError(t("schedules-not-saved"));
+    }
+    await change("ScheduleService/PutSchedule", { schedule });
+    go(`/schedules/${schedule.name}`);
+  });
+  /** @type {import("./draft.js").SectionProps} */
+  const section = {
+    draft,
+    preview,
+    write: (changed) => setDraft((old) => ({ ...old, ...(typeof changed === "function" ? changed(old) : changed) })),
+    errorsAt: (field) => errors.filter((one) => one.field === field).map(({ text }) => html`<p class="error field-error" role="alert">${text}</p>`),
+  };
+  return html`<section class="page">
+    <${Heading}>${heading}<//>
+    ${notice && html`<p class="notice warning" role="alert">${notice}</p>`}
+    <form class="schedule-form" ref=${element} novalidate onSubmit=${submit} onKeyDown=${guardKeys}>
+      <div class="card stacked">
+        <div>
+          <label class="field">${t("name")} <input autocomplete="off" placeholder=${t("schedules-title-hint")} value=${draft.title}
+            onInput=${(/** @type {any} */ event) => section.write({ title: event.target.value })} /></label>
+          ${section.errorsAt("title")}
+        </div>
+        <h2>${t("schedules-which")}</h2>
+        <${DeviceFields} ...${section} />
+        <h2>${t("schedules-what")}</h2>
+        <${ValueFields} ...${section} />
+        <h2>${t("schedules-when")}</h2>
+        <${TimeFields} ...${section} />
+        <${ConditionFields} ...${section} />
+      </div>
+      <${Card} title=${t("schedules-preview")}>
+        <${ReadStatus} error=${previewError} isLoading=${!preview} />
+        ${preview && html`<${Week} preview=${preview} firstDay=${firstDay} onMove=${setFirstDay} />`}
+        ${preview && isComplete && !preview.errors && html`
+          <h3>${t("devices-count", { count: preview.deviceCount ?? 0 })}</h3>
+          <${Selected} preview=${preview} />
+          ${preview.conditions && html`<h3>${t("schedules-conditions")}</h3><${Conditions} preview=${preview} />`}`}
+        ${preview && html`<${Findings} findings=${isComplete ? (preview.warnings ?? []) : []} preview=${preview} />`}
+      <//>
+      <div class="form-foot">
+        ${error && html`<p class="error" role="alert">${error}</p>`}
+        <button class="main" disabled=${isBusy}>${draft.name ? t("add-save") : t("schedules-start")}</button>
+        <a class="button" href=${draft.name ? `/schedules/${draft.name}` : "/schedules"}>${t("cancel")}</a>
+      </div>
+    </form>
+  </section>`;
+}
+
+/** The address may name a first device. */
+export function NewScheduleView() {
+  const name = place.value.query.get("device");
+  const devices = useDevices(name ? [name] : []);
+  const device = name ? devices.get(name) : null;
+  if (device === undefined) return html`<section class="page"><${ReadStatus} isLoading /></section>`;
+  return html`<${Form} key=${name} heading=${t("schedules-new")} initial=${newDraft(device && maySchedule(device) ? device : undefined)} />`;
+}
+
+/** @param {{district: string, name: string}} parameters */
+export function EditScheduleView({ district, name }) {
+  const { data, error } = useRead("ScheduleService/PreviewSchedule", { name: `${district}/${name}`, days: 1 }, STORED_EVERY_MS);
+  const opened = useRef(/** @type {Preview | null} */ (null));
+  // The fields of a condition need the kind of its sensor.
+  if (!isCityAwaited.value) opened.current ??= data;
+  if (!opened.current) return html`<section class="page"><${ReadStatus} error=${error} isLoading /></section>`;
+  const { schedule, conditions } = opened.current;
+  if (!mayChange(schedule)) return html`<section class="page"><p class="empty">${t("refusal-code-permission_denied")}</p></section>`;
+  return html`<${Form} heading=${t("add-edit-title", { title: scheduleTitle(schedule) })} initial=${draftOf(schedule, conditions)}
+    notice=${contentOf(data.schedule) === contentOf(schedule) ? "" : t("schedules-changed-meanwhile")} />`;
+}
+
+/** A text for comparisons. The order of a map's keys differs from answer to answer. @param {import("../../schedules.js").Schedule} schedule */
+function contentOf({ labels, set, otherwise, ...rest }) {
+  return JSON.stringify([{ ...rest, paused: false }, [labels, set, otherwise].map((map = {}) => Object.entries(map).sort())]);
+}
