@@ -67,6 +67,9 @@ impl<'a> Authorization<'a> {
             | Request::ReadFeed(_)
             | Request::ReadStream(_)
             | Request::ReadConditions(_)
+            | Request::StepSchedules(_)
+            | Request::ReadSchedules(_)
+            | Request::CountScheduled(_)
             | Request::CountDevices(_) => Err(forbidden("only the cluster itself may ask this")),
         }
     }
@@ -141,7 +144,7 @@ impl<'a> Authorization<'a> {
     }
 
     fn check_operations(self, write: Option<RecordWrite<'_>>) -> Result<(), Failure> {
-        write.map_or(Ok(()), |write| write.check_rights(self.rights)).map_err(forbidden)
+        write.map_or(Ok(()), |write| write.check_rights(self.rights, self.state)).map_err(forbidden)
     }
 
     fn check_is_for_services(self, kind: &str) -> Result<(), Failure> {

@@ -12,6 +12,7 @@ mod references;
 mod releases;
 mod room;
 mod rules;
+mod schedules;
 mod silence;
 mod survey;
 
@@ -87,6 +88,7 @@ impl<'a> Scan<'a> {
         if rules.kind.class == Class::Record {
             self.conditions.extend(receivers::undelivered(rules.kind, twin, self.now));
             self.conditions.extend(parts::condition(rules.kind, twin, self.now));
+            self.conditions.extend(schedules::problem(rules.kind, twin));
             return;
         }
         for rule in &rules.of_values {

@@ -43,6 +43,7 @@ mod record_change;
 mod releases;
 mod room;
 mod rounds;
+mod schedules;
 mod services;
 mod streams;
 mod sweep;
@@ -228,6 +229,7 @@ impl<'a> Decider<'a> {
             Request::UndoCommand(request) => self.undo_command(request),
             Request::AcknowledgeCommands(request) => self.acknowledge_commands(request, rights),
             Request::StepService(request) => self.step_service(request),
+            Request::StepSchedules(request) => Ok(self.step_schedules(request)),
             Request::CountDevices(request) => self.count_devices(request),
             Request::EraseValues(request) => Ok(self.erase_values(request)),
             _ => return None,

@@ -29,6 +29,7 @@ mod read;
 mod reading;
 pub mod recovery;
 mod request;
+mod scheduler;
 mod service;
 mod setting;
 mod shard;

@@ -1,10 +1,12 @@
-//! What shards demand of the records of the operations centre and of data sets: valid content, and the rights to write it. Pure.
+//! What shards demand of the records of the operations centre, of data sets and of schedules: valid content, and the rights to
+//! write it. Pure.
 //!
-//! The service `operations` acts with the cluster's rights. So a caller who writes a record that makes it act must have the
-//! rights for that action. Deliberately not here: the service itself.
+//! The service `operations` and the scheduler act with the cluster's rights. So a caller who writes a record that makes them act
+//! must have the rights for that action. Deliberately not here: the service and the scheduler themselves.
 
 mod data_set;
 mod playbook;
+mod schedule;
 mod warning;
 
 use std::collections::BTreeMap;
@@ -16,7 +18,7 @@ use kvarter_control::{AttributeKey, Value, ValueRef};
 use kvarter_model::parse_playbook;
 
 pub(crate) use self::playbook::read_playbook;
-use crate::{Catalog, Kind, Priority, TwinRef, message};
+use crate::{Catalog, Kind, Priority, ShardState, TwinRef, message};
 
 /// Attributes that tell these kinds from those that a town has given the same names before.
 const PLAYBOOK: AttributeKey = kinds::playbook::DOCUMENT.key;
@@ -25,7 +27,7 @@ const DATA_SET: AttributeKey = kinds::data_set::PUBLISHED_KIND.key;
 const OTHERS: [AttributeKey; 3] = [incident::PLAYBOOK.key, incident_step::ACTION.key, incident_entry::EVENT.key];
 
 pub(crate) fn is_of_operations(kind: &Kind) -> bool {
-    [DATA_SET, PLAYBOOK, WARNING].into_iter().chain(OTHERS).any(|key| kind.has(key))
+    kind.is_schedule() || [DATA_SET, PLAYBOOK, WARNING].into_iter().chain(OTHERS).any(|key| kind.has(key))
 }
 
 /// A registration, a patch or the retirement of one of these records.
@@ -74,6 +76,9 @@ impl<'a> RecordWrite<'a> {
         if self.kind.has(DATA_SET) {
             return data_set::check(self, catalog);
         }
+        if self.kind.is_schedule() {
+            return schedule::check(self, catalog);
+        }
         if self.kind.has(WARNING) {
             return warning::check(self, now_s);
         }
@@ -93,12 +98,15 @@ impl<'a> RecordWrite<'a> {
         Ok(())
     }
 
-    pub(crate) fn check_rights(&self, rights: &Rights) -> Result<(), String> {
+    pub(crate) fn check_rights(&self, rights: &Rights, state: &ShardState) -> Result<(), String> {
         if self.kind.has(DATA_SET) {
             return data_set::check_rights(rights);
         }
-        // The steps of an incident replace the values of others, and hold theirs for as long as it lasts.
+        // The steps of an incident and schedules replace the values of others, and hold theirs for as long as they last.
         let rights = rights.without_vendor();
+        if self.kind.is_schedule() {
+            return schedule::check_rights(self, &rights, state);
+        }
         if !self.kind.has(PLAYBOOK) {
             let text = "to lead incidents and release warnings, you need the role operator or admin for the whole city";
             return require(rights.allows_everywhere(Permission::Steer), text);

@@ -17,7 +17,7 @@ use crate::conditions::Scan;
 use crate::decide::SERVICE_GONE_US;
 use crate::message::{self, Failure, shard_reply::Reply, shard_request::Request};
 use crate::state::{ShardState, TwinRef, Wish};
-use crate::{AttributeNumber, Catalog, Class, DeviceNumber, StreamId, external_inputs};
+use crate::{AttributeNumber, Catalog, Class, DeviceNumber, StreamId, external_inputs, scheduler};
 
 /// Twins on a page of a list.
 const LIST_MAX: usize = 1_000;
@@ -73,6 +73,8 @@ impl Reader<'_> {
                 let imports = visible.into_iter().map(|(_, page)| page.import.clone()).collect();
                 Ok(Reply::ImportsListed(message::ImportsListed { imports }))
             }
+            Request::ReadSchedules(request) => Ok(Reply::SchedulesRead(scheduler::read(self, request))),
+            Request::CountScheduled(request) => Ok(Reply::ScheduledCounted(scheduler::count(self.state, request))),
             Request::ReadMap(request) => Ok(Reply::MapRead(map::read(self, request))),
             Request::ReadConditions(request) => {
                 let scan = Scan::new(self.state, self.catalog, self.now);

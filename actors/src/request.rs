@@ -12,7 +12,7 @@ use kvarter_model::part;
 use crate::message::{self, Consistency, shard_request::Request};
 use crate::{Criticality, DeviceNumber, Priority, StreamId};
 
-pub(crate) use kvarter_model::version::{GUARDS_VERSION, RECORDS_VERSION};
+pub(crate) use kvarter_model::version::{GUARDS_VERSION, RECORDS_VERSION, SCHEDULES_VERSION};
 
 /// The first cluster version in which every program refuses devices of a retired kind, and counts devices. Older
 /// programs ignore the retirement.
@@ -173,6 +173,9 @@ impl Request {
             } else {
                 RECORDS_VERSION
             }),
+            Self::StepSchedules(_) => RequestKind::Change.of(High).since(SCHEDULES_VERSION),
+            Self::ReadSchedules(read) => RequestKind::Read.of(High).stale(read.consistency).since(SCHEDULES_VERSION),
+            Self::CountScheduled(count) => RequestKind::Read.of(Low).stale(count.consistency).since(SCHEDULES_VERSION),
             Self::ReadTwin(read) if read.name.starts_with(part::RECORD_PREFIX) => {
                 RequestKind::Read.of(Vital).stale(read.consistency)
             }
@@ -229,6 +232,7 @@ impl Request {
                 format!("{count} acknowledgements of commands{first}{}", device.unwrap_or_default())
             }
             Self::StepService(request) => format!("a step of service `{}`", request.name),
+            Self::StepSchedules(_) => "a step of the scheduler".to_owned(),
             _ => "a request".to_owned(),
         }
     }

@@ -84,7 +84,7 @@ fn role(attribute: &Attribute) -> Role {
 }
 
 /// From the stored quality. Services apply their own limits of age, so a stale value counts as good.
-fn quality(stored: u32) -> Quality {
+pub(crate) fn quality(stored: u32) -> Quality {
     match stored {
         2 => Quality::Uncertain,
         3 => Quality::OutOfRange,

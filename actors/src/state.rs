@@ -154,6 +154,16 @@ impl ShardState {
         present.map(|(page, slot, twin)| TwinRef { state: self, number: device_at(page, slot), twin })
     }
 
+    /// The twins, retired or not, on the pages that entries after `index` have changed. Readings change none of them.
+    /// `None`: all twins.
+    pub(crate) fn twins_changed_after(
+        &self,
+        index: Option<LogIndex>,
+    ) -> impl Iterator<Item = (DeviceNumber, &twins::Twin)> {
+        let pages = self.twins.changed_after(index);
+        pages.flat_map(|(number, page)| page.iter().map(move |(slot, twin)| (device_at(number, slot), twin)))
+    }
+
     /// The twins of a kind in the district of the twin `beside`.
     pub(crate) fn of_kind_beside(&self, kind: &str, beside: &str) -> impl Iterator<Item = TwinRef<'_>> {
         self.of_kind_in(kind, kvarter_conventions::district_of_short(beside), DeviceNumber(0))

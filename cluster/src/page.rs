@@ -121,6 +121,12 @@ impl<P: PageContent> PageTable<P> {
         self.slots(first).map(|(number, slot)| (number, &slot.content))
     }
 
+    /// The pages that entries after `index` have changed. `index` must not be older than this table's last restore.
+    /// `None`: all pages.
+    pub fn changed_after(&self, index: Option<LogIndex>) -> impl Iterator<Item = (u32, &P)> {
+        self.slots(0).filter(move |(_, slot)| Some(slot.changed) > index).map(|(number, slot)| (number, &slot.content))
+    }
+
     /// All written pages, for [`crate::StateMachine::pages`].
     pub fn pages(&self, table: u8) -> impl Iterator<Item = Page> + '_ {
         self.slots(0).map(move |(number, slot)| Page {

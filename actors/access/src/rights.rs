@@ -52,8 +52,12 @@ impl Rights {
 
     /// Whether the permission holds for all twins of `kind`.
     pub fn allows_for_kind(&self, permission: Permission, kind: &str) -> bool {
-        let all_of_kind = Scope { kinds: vec![kind.to_owned()], ..Scope::default() };
-        self.scopes(permission).any(|scope| scope.includes(&all_of_kind))
+        self.allows_throughout(permission, &Scope { kinds: vec![kind.to_owned()], ..Scope::default() })
+    }
+
+    /// Whether the permission holds for every twin that `scope` can contain.
+    pub fn allows_throughout(&self, permission: Permission, scope: &Scope) -> bool {
+        self.scopes(permission).any(|own| own.includes(scope))
     }
 
     /// Whether new labels can change the answer of [`Self::allows`] for a device.

@@ -73,5 +73,7 @@ texts:
     en: selects no device
   handed_back:
     en: 'has handed its devices back: {fault:text}'
+  unreadable:
+    en: '{twin:name} cannot be read, since its shard does not answer'
   invalid:
     en: 'must be put again: {cause:detail}'

@@ -314,12 +314,13 @@ pub(crate) fn sets<'k>(kind: &'k Kind, action: &str) -> impl Iterator<Item = (&'
     sets.filter_map(|(argument, attribute)| Some((argument, kind.attribute_named(attribute)?)))
 }
 
-/// `HELD`: an attribute that the order sets has a desired value with a higher priority.
+/// `HELD`: an attribute that the order sets has a desired value with a higher priority, or a schedule's with the same.
 fn check_held(kind: &Kind, device: TwinRef<'_>, action: &str, priority: Priority) -> Result<(), Failure> {
     let held = sets(kind, action).find_map(|(_, attribute)| {
         let wish = device.desired().find(|wish| wish.attribute == attribute.number)?;
         let wish = if wish.is_interlock() { device.wanted(wish)? } else { wish };
-        (wish.priority < priority).then_some((attribute, wish))
+        let is_held = wish.priority < priority || wish.priority == priority && wish.is_of_schedule();
+        is_held.then_some((attribute, wish))
     });
     held.map_or(Ok(()), |(attribute, wish)| Err(Failure::held(device.name(), &attribute.name, wish)))
 }

@@ -60,10 +60,7 @@ impl Decider<'_> {
             let above = device.desired().find(|other| other.attribute == wish.attribute && other.priority < priority);
             outranked_by.extend(above.cloned());
             let replaced = device.twin.wishes.at(&wish.place());
-            // Other services would replace the value of a playbook in their next step.
-            if let Some(held) = replaced.filter(|it| *it.holder == *playbook::SERVICE && it.holder != wish.holder)
-                && kind.class == Class::Device
-            {
+            if let Some(held) = replaced.filter(|held| stands_against(held, &wish, kind)) {
                 outranked_by.push(held.clone());
                 continue;
             }
@@ -95,7 +92,9 @@ impl Decider<'_> {
             // The holder of a bound releases it, and not the value of another holder.
             let exact = exact.filter(|wish| bounds.is_empty() || *wish.holder == *request.holder);
             ended.extend(bounds);
-            if let Some(wish) = exact {
+            if let Some(held) = exact.filter(|wish| wish.is_of_schedule()) {
+                outranked_by.push(held.clone());
+            } else if let Some(wish) = exact {
                 ended.push(wish.place());
                 // Clearing the default priority leaves no desired value, except after a vendor's hold, which may have
                 // replaced the safe state.
@@ -250,6 +249,13 @@ impl Decider<'_> {
     fn version(&self, number: DeviceNumber) -> u64 {
         self.scratch.version(number) + self.touched.get(&number).map_or(0, |touched| touched.stored())
     }
+}
+
+/// Whether `held` stays in its place, where `wish` would replace any other value.
+fn stands_against(held: &Wish, wish: &Wish, kind: &Kind) -> bool {
+    // Other services would replace the value of a playbook in their next step.
+    let is_of_playbook = *held.holder == *playbook::SERVICE && held.holder != wish.holder;
+    held.is_of_schedule() || is_of_playbook && kind.class == Class::Device
 }
 
 /// The attribute to set, and the desired value converted to its type.

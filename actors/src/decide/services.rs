@@ -287,7 +287,7 @@ fn refused_part(place: usize, attribute: &str, failure: Failure) -> message::Ref
 }
 
 /// The values, for those attributes of a kind that a service may report.
-fn values_of(
+pub(super) fn values_of(
     kind: &Kind,
     values: &[message::NamedValue],
     field: &str,

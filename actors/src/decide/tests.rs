@@ -35,6 +35,7 @@ mod reads;
 mod records;
 mod room;
 mod rounds;
+mod schedules;
 mod services;
 mod streams;
 mod vendors;

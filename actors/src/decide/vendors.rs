@@ -62,10 +62,12 @@ impl Decider<'_> {
         }
     }
 
-    /// Whether a command that has succeeded may hold `wish`. Somebody may have set a value since a vendor issued it.
+    /// Whether a command that has succeeded may hold `wish`. A schedule, or for a vendor anybody, may have set a value since
+    /// it was issued.
     pub(super) fn may_hold(&self, number: DeviceNumber, command: &message::CommandRecord, wish: &Wish) -> bool {
         let replaced = self.scratch.device(number).and_then(|twin| twin.twin.wishes.at(&wish.place()));
-        !command.is_of_vendor || replaced.is_none_or(|replaced| may_replace(&command.caller, replaced))
+        let Some(replaced) = replaced else { return true };
+        !replaced.is_of_schedule() && (!command.is_of_vendor || may_replace(&command.caller, replaced))
     }
 }
 

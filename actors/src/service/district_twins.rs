@@ -49,15 +49,7 @@ impl Twins for DistrictTwins<'_> {
     }
 
     fn identity(&self, id: TwinId) -> Identity<'_> {
-        let twin = self.twin(id);
-        Identity {
-            name: twin.name(),
-            kind: twin.kind(),
-            location: twin.location(),
-            labels: twin.labels(),
-            registered: Time(twin.registered_us()),
-            version: twin.version(),
-        }
+        self.twin(id).identity()
     }
 
     fn reported(&self, id: TwinId, attribute: &str) -> Option<Reported<'_>> {

@@ -1,5 +1,5 @@
 //! The actors that a shard starts for services: the reader for those of districts, and the services of the city with
-//! their reader.
+//! their reader. Also the scheduler.
 
 use std::sync::Arc;
 
@@ -10,6 +10,7 @@ use tokio::sync::{oneshot, watch};
 
 use crate::CITY;
 use crate::request::WISHES_VERSION;
+use crate::scheduler::SchedulerActor;
 use crate::service::{CityActor, CityReader, ReaderActor, ReaderMessage, SendBatch};
 use crate::shard::{ShardContext, ShardMessage};
 use crate::supervision::{ActorStatus, Restarts};
@@ -23,6 +24,7 @@ type ReaderAddress = watch::Sender<Option<ActorRef<SendBatch>>>;
 enum Job {
     CityReader,
     CityService(Definition),
+    Scheduler,
     DistrictReader,
 }
 
@@ -49,7 +51,7 @@ impl Services {
         if !jobs.is_empty() {
             jobs.push(Job::CityReader);
         }
-        jobs.push(Job::DistrictReader);
+        jobs.extend([Job::Scheduler, Job::DistrictReader]);
         let slots = jobs.into_iter().map(|job| Slot { job, actor: None, restarts: Restarts::default() }).collect();
         Self { ctx, shard, city_reader: watch::Sender::new(None), slots }
     }
@@ -99,6 +101,7 @@ impl Slot {
         match &self.job {
             Job::CityReader => "city-reader".to_owned(),
             Job::CityService(service) => service.twin_name(CITY),
+            Job::Scheduler => "scheduler".to_owned(),
             Job::DistrictReader => "reader".to_owned(),
         }
     }
@@ -120,6 +123,9 @@ impl Slot {
             Job::CityService(service) => {
                 let arguments = (ctx, service.clone(), city_reader.subscribe(), self.restarts.is_quarantined());
                 ActorRuntime::spawn_linked_instant(None, CityActor, arguments, supervisor)?.0.get_cell()
+            }
+            Job::Scheduler => {
+                ActorRuntime::spawn_linked_instant(None, SchedulerActor, (ctx, shard.clone()), supervisor)?.0.get_cell()
             }
             Job::DistrictReader => {
                 ActorRuntime::spawn_linked_instant(None, ReaderActor, (ctx, shard.clone()), supervisor)?.0.get_cell()

@@ -9,7 +9,7 @@ use crate::message::HandBack;
 use crate::state::wishes::Wish;
 use crate::state::{ShardState, Stream, commands, page, recent, twins};
 use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, ReportedValue, StreamId, message};
-use kvarter_control::{Value, resolve};
+use kvarter_control::{Identity, Time, Value, resolve};
 
 /// A device that is not retired.
 #[derive(Clone, Copy)]
@@ -48,6 +48,18 @@ impl<'a> TwinRef<'a> {
     /// What decides who may see and change it.
     pub fn access_target(self) -> Target<'a> {
         Target { name: self.name(), kind: self.kind(), labels: self.labels() }
+    }
+
+    /// As services and schedules see it.
+    pub(crate) fn identity(self) -> Identity<'a> {
+        Identity {
+            name: self.name(),
+            kind: self.kind(),
+            location: self.location(),
+            labels: self.labels(),
+            registered: Time(self.registered_us()),
+            version: self.version(),
+        }
     }
 
     /// Microseconds since 1970.

@@ -100,6 +100,12 @@ impl Wish {
         self.until_us.is_some() || matches!(self.priority, Priority::Emergency | Priority::Operator)
     }
 
+    /// Whether the scheduler has set it. A client may use the same priority, but not a schedule's record as the holder.
+    pub(crate) fn is_of_schedule(&self) -> bool {
+        let is_held = self.priority == Priority::Schedule && self.bound == Bound::Exact && self.until_us.is_some();
+        is_held && !self.holder.contains([':', ' ']) && kvarter_schedule::schedule_name(&self.holder).is_some()
+    }
+
     /// Whether it stays until a person changes it, which a value of a service or the safe state does not.
     pub fn is_stated(&self) -> bool {
         let is_of_person =

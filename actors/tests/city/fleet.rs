@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use kvarter_actors::message::{self, Failure, shard_reply::Reply, shard_request::Request};
 use kvarter_actors::{CallContext, City, CityConfig, Criticality, PeerService, ShardState, TimeZone};
-use kvarter_cluster::{Cluster, ClusterConfig, InitialNode, NodeId, Ports, ShardId, Storage, TlsIdentity, Who};
+use kvarter_cluster::{Clock, Cluster, ClusterConfig, InitialNode, NodeId, Ports, ShardId, Storage, TlsIdentity, Who};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tempfile::TempDir;
 
@@ -36,6 +36,8 @@ pub(crate) struct TestCity {
     /// 0 by default, since the free space of the real disk must not affect the test.
     pub(crate) disk_free_min_percent: u8,
     pub(crate) storage: Arc<dyn Storage>,
+    /// For nodes that start from now on.
+    pub(crate) clock: Arc<dyn Clock>,
 }
 
 impl TestCity {
@@ -76,6 +78,7 @@ impl TestCity {
             },
             disk_free_min_percent: 0,
             storage: Ports::system().storage,
+            clock: Ports::system().clock,
         }
     }
 
@@ -104,7 +107,7 @@ impl TestCity {
     }
 
     async fn started(&self, node: u64) -> (u64, City) {
-        let ports = Ports { storage: Arc::clone(&self.storage), ..Ports::system() };
+        let ports = Ports { storage: Arc::clone(&self.storage), clock: Arc::clone(&self.clock), ..Ports::system() };
         let door = PeerService::default();
         let cluster =
             Cluster::start::<ShardState>(self.cluster_config(node), ports, Arc::new(door.clone())).await.unwrap();

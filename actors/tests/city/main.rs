@@ -8,6 +8,7 @@ mod kinds;
 #[expect(dead_code, reason = "the tests within the crate use the rest")]
 #[path = "../../src/request/samples.rs"]
 mod samples;
+mod schedules;
 mod whole_city;
 
 use std::sync::Arc;

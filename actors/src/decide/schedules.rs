@@ -1,0 +1,57 @@
+//! Steps of the scheduler: the values and releases of devices, and the reports of the schedules' records.
+//!
+//! A step was planned on an earlier view. What no longer applies is left out, and a repeat changes nothing.
+
+use crate::decide::Decider;
+use crate::decide::services::values_of;
+use crate::message::{self, shard_reply::Reply};
+use crate::state::wishes::{Place, Wish};
+use crate::{AttributeNumber, Class, DeviceNumber, Priority, TwinRef};
+
+impl Decider<'_> {
+    pub(super) fn step_schedules(&mut self, step: &message::StepSchedules) -> Reply {
+        let mut derived = Vec::new();
+        for report in &step.reports {
+            let Some(record) = self.scratch.device_named(&report.name) else { continue };
+            let Some(kind) = self.catalog.kind(record.kind()).filter(|kind| kind.is_schedule()) else { continue };
+            // An attribute that operators have changed in the kind must not keep devices from their values.
+            let values = report.figures.chunks(1).filter_map(|value| values_of(kind, value, "reports", |_| true).ok());
+            derived.extend(values.flatten().map(|(attribute, value)| (record.number(), attribute, value)));
+        }
+        self.record_derived(&derived, self.now.0);
+        for change in &step.changes {
+            self.set_scheduled(change);
+            self.release_scheduled(change);
+        }
+        Reply::Done(message::Done { position: None })
+    }
+
+    fn set_scheduled(&mut self, change: &message::ScheduledChange) {
+        let number = DeviceNumber(change.device);
+        let Some((twin, kind)) = self.device_with_kind(number) else { return };
+        let is_new = |wish: &Wish| twin.twin.wishes.at(&wish.place()) != Some(wish);
+        let set: Vec<Wish> = change.set.iter().filter_map(Wish::from_message).filter(is_new).collect();
+        for wish in &set {
+            self.overrule(number, kind, wish.attribute, |other| other >= Priority::Schedule);
+        }
+        if !set.is_empty() {
+            self.change_wishes(number, &set, &[]);
+        }
+    }
+
+    fn release_scheduled(&mut self, change: &message::ScheduledChange) {
+        let number = DeviceNumber(change.device);
+        for attribute in change.released.iter().copied().filter_map(AttributeNumber::from_message) {
+            let place = Place::exact(attribute, Priority::Schedule);
+            let held = self.scratch.device(number).and_then(|twin| twin.twin.wishes.at(&place));
+            if let Some(wish) = held.filter(|wish| wish.is_of_schedule()).cloned() {
+                self.release_now(number, &wish);
+            }
+        }
+    }
+
+    pub(super) fn is_schedule(&self, twin: TwinRef<'_>) -> bool {
+        twin.twin.identity.class == Class::Record
+            && self.catalog.kind(twin.kind()).is_some_and(|kind| kind.is_schedule())
+    }
+}

@@ -1,0 +1,75 @@
+//! Checks a write to the record of a schedule, and that its caller may steer and read what the schedule does.
+
+use kvarter_access::{Permission, Rights, Scope};
+use kvarter_control::kinds::schedule::{DOCUMENT, STATUS, Status};
+use kvarter_control::{Value, resolve};
+use kvarter_conventions::district_of_short;
+use kvarter_schedule::condition::Condition;
+use kvarter_schedule::{Document, Schedule};
+
+use super::RecordWrite;
+use crate::request::SCHEDULES_VERSION;
+use crate::{CITY, Catalog, Priority, ShardState};
+
+pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), String> {
+    if !catalog.knows(SCHEDULES_VERSION) {
+        return Err(format!("schedules need cluster version {SCHEDULES_VERSION}: upgrade every node"));
+    }
+    // A second priority could hide a document from the check of rights.
+    if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message() || patch.for_ms > 0) {
+        return Err("a schedule is written with the priority `operator`, and without a hold time".to_owned());
+    }
+    let is_derived = |name: &str| write.kind.attribute_named(name).is_some_and(|attribute| attribute.derived);
+    if let Some(name) = write.values.keys().find(|name| is_derived(name)) {
+        return Err(format!("only the cluster writes `{name}` of a schedule"));
+    }
+    for name in [STATUS.key.name, DOCUMENT.key.name] {
+        let is_kept = !write.values.contains_key(name) && write.stored(name).is_some();
+        if !is_kept && write.value(name).is_none() {
+            return Err(format!("a schedule needs its `{name}`: see `kvarter schedule --help`"));
+        }
+    }
+    if write.value(DOCUMENT.key.name).is_some() {
+        Schedule::read(write.name, write.text(DOCUMENT.key.name), catalog)?;
+    }
+    Ok(())
+}
+
+/// A document that cannot be read steers nothing, and [`check`] refuses it.
+pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, state: &ShardState) -> Result<(), String> {
+    let stored = write.stored(DOCUMENT.key.name).and_then(Value::text).and_then(|text| Document::parse(text).ok());
+    let written = Document::parse(write.text(DOCUMENT.key.name)).ok();
+    for document in stored.iter().chain(&written) {
+        check_may_steer(rights, district_of_short(write.name), document)?;
+    }
+    // Stopping a schedule tells nothing about its sensors.
+    let is_started = write.text(STATUS.key.name) == Status::Active.name();
+    let used = if is_started { written.or(stored) } else { written };
+    let conditions = used.iter().flat_map(|document| &document.when);
+    let mut sensors = conditions.filter_map(|condition| Condition::split(condition).ok());
+    sensors.try_for_each(|(sensor, _)| check_may_read(rights, &resolve(&sensor, write.name), state))
+}
+
+/// Devices may be registered or labelled later, so all possible ones count.
+fn check_may_steer(rights: &Rights, district: &str, document: &Document) -> Result<(), String> {
+    let districts = if district == CITY { Vec::new() } else { vec![district.to_owned()] };
+    let scope = Scope { districts, kinds: vec![document.kind.clone()], labels: document.labels.clone() };
+    if rights.allows_throughout(Permission::Steer, &scope) {
+        return Ok(());
+    }
+    Err(format!(
+        "you lack the permission `steer` for devices that this schedule can select: that needs the role operator or admin, \
+         with a scope that contains `{scope}`"
+    ))
+}
+
+/// The shard does not know the kind and the labels of a sensor in another one, so there its whole district counts.
+fn check_may_read(rights: &Rights, sensor: &str, state: &ShardState) -> Result<(), String> {
+    let district = Scope { districts: vec![district_of_short(sensor).to_owned()], ..Scope::default() };
+    let twin = state.device_named(sensor);
+    let is_allowed = twin.is_some_and(|twin| rights.allows(Permission::Read, twin.access_target()));
+    if is_allowed || rights.allows_throughout(Permission::Read, &district) {
+        return Ok(());
+    }
+    Err(format!("you lack the permission `read` for `{sensor}`: ask for the role reader with `{district}`"))
+}

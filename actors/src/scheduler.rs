@@ -1,0 +1,49 @@
+//! Keeps the devices of a shard at the values that their schedules give them now.
+//!
+//! ```text
+//!  view of the shard ────────────────────────────────┐
+//!  other shards ─► Copies: city records, sensors ────┴─► Planner ─► StepSchedules ─► Decider
+//!                                                        ├─ Tracker     one schedule: what it orders now
+//!                                                        └─ Selection   which schedules select which devices
+//! ```
+//!
+//! Start at `planner`, which is pure, and then [`SchedulerActor`]. They compute states and not events, and keep only what
+//! follows from the records and the time. So a new leader continues with no more than its replica. Deliberately not here: the
+//! calendar ([`kvarter_schedule`]), and who may write a schedule ([`crate::operations`]).
+
+mod actor;
+mod calls;
+mod copies;
+mod planner;
+mod records;
+mod selection;
+#[cfg(test)]
+mod tests;
+mod tracker;
+mod watch;
+
+use jiff::tz::TimeZone;
+use kvarter_cluster::LogIndex;
+use kvarter_control::Time;
+
+use crate::{Catalog, ShardState};
+
+pub(crate) use actor::SchedulerActor;
+pub(crate) use records::read;
+pub(crate) use selection::count;
+
+/// The inputs of a plan.
+#[derive(Clone, Copy)]
+struct PlanContext<'a> {
+    state: &'a ShardState,
+    /// Index of `state`.
+    applied: LogIndex,
+    catalog: &'a Catalog,
+    time_zone: &'a TimeZone,
+    /// Whether this shard has the district `city`.
+    has_city: bool,
+    /// When the planner was started.
+    started: Time,
+    /// It never goes back.
+    now: Time,
+}

@@ -1,0 +1,173 @@
+//! The ractor actor around the [`Planner`] of a shard: gives it the view, the time and the answers of other shards, and
+//! commits its steps. They go only to this leadership's own shard actor, so a deposed leader commits none.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use kvarter_control::Time;
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
+
+use super::PlanContext;
+use super::calls::ask;
+use super::planner::{Answers, Counting, Planner};
+use super::records::has_schedules;
+use crate::blocking::blocking;
+use crate::message::{self, shard_reply::Reply, shard_request::Request};
+use crate::shard::{Answer, Inbox, Refusal, ShardContext, ShardMessage};
+use crate::{CITY, ShardState};
+
+/// Time between two plans, and in a shard without schedules between two looks for one.
+const TURN: Duration = Duration::from_millis(500);
+const IDLE_TURN: Duration = Duration::from_secs(1);
+
+/// The devices of the city's schedules are counted in other shards at the first interval, and those of new ones at the second.
+const COUNT_INTERVAL: Duration = Duration::from_mins(1);
+const NEW_COUNT_INTERVAL: Duration = Duration::from_secs(2);
+
+pub(crate) struct SchedulerActor;
+
+/// The actor sends it to itself.
+pub(crate) struct Plan;
+
+pub(crate) struct Scheduling {
+    ctx: Arc<ShardContext>,
+    inbox: Inbox,
+    planner: Planner,
+    /// As in [`PlanContext`].
+    started: Time,
+    now: Time,
+    /// The calls to other shards. They may last several turns, and do not hold up a plan.
+    asking: Option<BoxFuture<'static, Answers>>,
+    counted_all: Instant,
+    counted_new: Instant,
+}
+
+impl Actor for SchedulerActor {
+    type Msg = Plan;
+    type State = Scheduling;
+    /// The shard's context, and its actor, which is the supervisor.
+    type Arguments = (Arc<ShardContext>, ActorRef<ShardMessage>);
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<Plan>,
+        (ctx, shard): Self::Arguments,
+    ) -> Result<Scheduling, ActorProcessingErr> {
+        myself.send_message(Plan)?;
+        let now = Time(ctx.now().0);
+        Ok(Scheduling {
+            inbox: ctx.inbox(shard),
+            ctx,
+            planner: Planner::default(),
+            started: now,
+            now,
+            asking: None,
+            counted_all: Instant::now(),
+            counted_new: Instant::now(),
+        })
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<Plan>,
+        _: Plan,
+        scheduling: &mut Scheduling,
+    ) -> Result<(), ActorProcessingErr> {
+        scheduling.turn().await?;
+        Ok(myself.send_message(Plan)?)
+    }
+}
+
+impl Scheduling {
+    /// Commits at most one step, and waits for the next turn. The error says why the shard has refused the step.
+    async fn turn(&mut self) -> Result<(), String> {
+        let began = Instant::now();
+        self.hear_others().await;
+        if self.with_planner(|planner, ctx| planner.is_idle(ctx)) {
+            sleep_until(began + IDLE_TURN).await;
+            return Ok(());
+        }
+        let planning = Instant::now();
+        let step = blocking(|| self.with_planner(Planner::plan)).await;
+        self.ctx.city.counters.add_service_time("scheduler", planning.elapsed());
+        if let Some(step) = step {
+            self.commit(step).await?;
+        }
+        if !self.planner.is_behind() {
+            sleep_until(began + TURN).await;
+        }
+        Ok(())
+    }
+
+    /// Waits at most for one turn, and not at all while devices wait for their values.
+    async fn hear_others(&mut self) {
+        if !has_schedules(&self.ctx.city.catalog.borrow()) {
+            return;
+        }
+        if self.asking.is_none() {
+            let counting = self.counting();
+            let questions = self.planner.questions(counting, self.now);
+            self.asking = Some(Box::pin(ask(Arc::clone(&self.ctx), questions)));
+        }
+        let deadline = if self.planner.is_behind() { Instant::now() } else { Instant::now() + TURN };
+        let Some(asking) = &mut self.asking else { return };
+        let Ok(answers) = timeout_at(deadline, asking).await else { return };
+        self.asking = None;
+        self.with_planner(|planner, ctx| planner.take(answers, ctx));
+    }
+
+    fn counting(&mut self) -> Counting {
+        if self.counted_all.elapsed() >= COUNT_INTERVAL {
+            self.counted_all = Instant::now();
+            Counting::All
+        } else if self.counted_new.elapsed() >= NEW_COUNT_INTERVAL {
+            self.counted_new = Instant::now();
+            Counting::OfNewSchedules
+        } else {
+            Counting::Nothing
+        }
+    }
+
+    fn with_planner<T>(&mut self, work: impl FnOnce(&mut Planner, &PlanContext<'_>) -> T) -> T {
+        let city = &self.ctx.city;
+        let view = self.ctx.handle.view::<ShardState>();
+        let catalog = city.catalog.borrow().clone();
+        // The shard would at once end a value whose end its own time has passed.
+        self.now = self.now.max(Time(self.ctx.now().max(view.state.time()).0));
+        let ctx = PlanContext {
+            state: &view.state,
+            applied: view.applied,
+            catalog: &catalog,
+            time_zone: &city.config.time_zone,
+            has_city: city.cluster.meta().districts.get(CITY) == Some(&self.ctx.handle.id()),
+            started: self.started,
+            now: self.now,
+        };
+        work(&mut self.planner, &ctx)
+    }
+
+    async fn commit(&mut self, step: message::StepSchedules) -> Result<(), String> {
+        let request = message::ShardRequest::new(self.ctx.handle.id(), Request::StepSchedules(step));
+        let answer = loop {
+            let submitted = self.inbox.submit(Box::new(request.clone()));
+            match submitted {
+                Ok(answer) => break answer.await.ok(),
+                Err(Refusal::Overloaded(_)) => sleep(TURN).await,
+                Err(Refusal::NotLed(_)) => break None,
+            }
+        };
+        match answer {
+            Some(Answer::Reply(Reply::Failure(failure))) => return Err(failure.message),
+            Some(Answer::Reply(_)) => {}
+            // The step may be lost. If the leadership goes on, a new planner finds what is missing.
+            Some(Answer::NotLed(_) | Answer::Unknown | Answer::Noted) | None => {
+                self.planner = Planner::default();
+                self.asking = None;
+                self.started = self.now;
+            }
+        }
+        Ok(())
+    }
+}

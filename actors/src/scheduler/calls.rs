@@ -1,0 +1,99 @@
+//! Asks other shards the [`Questions`] of a planner. Any recent replica answers, usually the one on this node.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{join_all, join3};
+use kvarter_cluster::ShardId;
+use kvarter_conventions::district_of_short;
+
+use super::planner::{Answers, Questions};
+use crate::CITY;
+use crate::city::CallContext;
+use crate::message::{self, shard_reply::Reply, shard_request::Request};
+use crate::shard::ShardContext;
+
+/// A shard that does not answer delays the answers of the others by this time.
+const CALL_MAX: Duration = Duration::from_secs(2);
+
+const CONSISTENCY: Option<message::Consistency> = Some(message::Consistency { staleness_max_ms: 2_000 });
+
+/// Sensors or documents in one request. Even the largest fit into a message between nodes.
+const ITEMS_PER_CALL: usize = 500;
+
+pub(super) async fn ask(ctx: Arc<ShardContext>, questions: Questions) -> Answers {
+    let Questions { known_records, sensors, uncounted } = questions;
+    let answers = join3(read_records(&ctx, known_records), read_sensors(&ctx, sensors), count(&ctx, uncounted));
+    let (records, sensors, counts) = Box::pin(answers).await;
+    Answers { records, sensors, counts: counts.unwrap_or_default() }
+}
+
+async fn read_records(ctx: &ShardContext, known: BTreeMap<u32, u64>) -> Option<message::SchedulesRead> {
+    let shard = other_shard(ctx, CITY)?;
+    match call(ctx, shard, Request::ReadSchedules(message::ReadSchedules { known, consistency: CONSISTENCY })).await? {
+        Reply::SchedulesRead(read) => Some(read),
+        _ => None,
+    }
+}
+
+async fn read_sensors(ctx: &ShardContext, names: Vec<String>) -> Vec<(String, Option<message::Twin>)> {
+    let mut by_shard = BTreeMap::<ShardId, Vec<String>>::new();
+    let mut sensors = Vec::new();
+    for name in names {
+        match other_shard(ctx, district_of_short(&name)) {
+            Some(shard) => by_shard.entry(shard).or_default().push(name),
+            // The planner asks only for those that its own shard lacks.
+            None => sensors.push((name, None)),
+        }
+    }
+    let mut reads = Vec::new();
+    for (shard, names) in by_shard {
+        reads.extend(names.chunks(ITEMS_PER_CALL).map(|names| read_twins(ctx, shard, names.to_vec())));
+    }
+    sensors.extend(join_all(reads).await.into_iter().flatten());
+    sensors
+}
+
+async fn read_twins(ctx: &ShardContext, shard: ShardId, names: Vec<String>) -> Vec<(String, Option<message::Twin>)> {
+    let request = Request::ReadTwins(message::ReadTwins { names: names.clone(), consistency: CONSISTENCY });
+    let Some(Reply::TwinsRead(read)) = call(ctx, shard, request).await else { return Vec::new() };
+    let mut twins: BTreeMap<_, _> = read.twins.into_iter().map(|twin| (twin.name.clone(), twin)).collect();
+    names.into_iter().map(|name| (name.clone(), twins.remove(&name))).collect()
+}
+
+/// `None` unless all other shards answer.
+async fn count(
+    ctx: &ShardContext,
+    schedules: Vec<message::ScheduleRecord>,
+) -> Option<Vec<(message::ScheduleRecord, usize)>> {
+    let shards: Vec<ShardId> = ctx.city.cluster.meta().shards.keys().copied().collect();
+    let mut totals = vec![0_usize; schedules.len()];
+    for (schedules, totals) in schedules.chunks(ITEMS_PER_CALL).zip(totals.chunks_mut(ITEMS_PER_CALL)) {
+        for &shard in &shards {
+            if shard == ctx.handle.id() {
+                continue;
+            }
+            let documents = schedules.iter().map(|schedule| schedule.document.clone()).collect();
+            let request = Request::CountScheduled(message::CountScheduled { documents, consistency: CONSISTENCY });
+            let Reply::ScheduledCounted(counted) = call(ctx, shard, request).await? else { return None };
+            for (total, devices) in totals.iter_mut().zip(counted.devices) {
+                *total += usize::try_from(devices).ok()?;
+            }
+            // A local replica answers without waiting, and would keep the thread from other tasks.
+            tokio::task::yield_now().await;
+        }
+    }
+    Some(schedules.into_iter().zip(totals).collect())
+}
+
+/// `None`: the district is in this shard, or in none.
+fn other_shard(ctx: &ShardContext, district: &str) -> Option<ShardId> {
+    ctx.city.cluster.meta().districts.get(district).copied().filter(|shard| *shard != ctx.handle.id())
+}
+
+/// A failure changes nothing, and the planner asks again. A shard that keeps failing has the alarm `shard_unchecked`.
+async fn call(ctx: &ShardContext, shard: ShardId, request: Request) -> Option<Reply> {
+    let context = CallContext { deadline: CALL_MAX, ..CallContext::default() };
+    Box::pin(ctx.city.call(Box::new(message::ShardRequest::new(shard, request)), context)).await.ok()
+}

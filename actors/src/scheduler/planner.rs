@@ -1,0 +1,347 @@
+//! Compares what the schedules order now with the twins of a shard, and plans the differences in bounded steps. Pure.
+//!
+//! It examines only the devices of schedules that have changed or switched, and those on changed pages of the state. It
+//! takes each step as applied: after one that may not have been, start a new planner.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use kvarter_cluster::LogIndex;
+use kvarter_control::{Time, Value};
+use kvarter_conventions::district_of_short;
+use kvarter_schedule::Schedule;
+use prost::Message as _;
+
+use super::PlanContext;
+use super::copies::Copies;
+use super::records::{KIND, has_schedules, stored};
+use super::selection::{Selection, SelectorIndex};
+use super::tracker::{Directive, Tracker};
+use crate::{CITY, DeviceNumber, Kind, Priority, TwinRef, Wish, message};
+
+/// Devices and reports in one step, and its approximate size in bytes. Other requests wait while it is decided.
+const STEP_PARTS_MAX: usize = 2_000;
+const STEP_BYTES_MAX: usize = 256 * 1024;
+
+/// Renewals in one step. Each starts a device's actor, and must leave room for those that switch.
+const RENEWALS_MAX: usize = 500;
+
+/// A value that ends sooner is renewed as urgently as a switching.
+const RENEWAL_SLACK_US: i64 = 2 * 60 * 1_000_000;
+
+#[derive(Default)]
+pub(super) struct Planner {
+    /// By the names of their records.
+    trackers: BTreeMap<Arc<str>, Tracker>,
+    copies: Copies,
+    index: SelectorIndex<Arc<str>>,
+    selection: Selection,
+    /// Those by which the schedules were read.
+    kinds: Vec<Arc<Kind>>,
+    /// Index of the last state that it has looked at.
+    seen: Option<LogIndex>,
+    /// Districts and kinds, and single devices, that have to be examined.
+    unexamined_groups: BTreeSet<(String, String)>,
+    unexamined: Vec<DeviceNumber>,
+    /// What the next steps do, in this order. Reports are first, so that no value precedes the state of its condition.
+    reports: BTreeSet<Arc<str>>,
+    switchings: BTreeSet<DeviceNumber>,
+    renewals: BTreeSet<DeviceNumber>,
+}
+
+/// What a planner needs from other shards.
+pub(super) struct Questions {
+    /// As in [`message::ReadSchedules`].
+    pub(super) known_records: BTreeMap<u32, u64>,
+    pub(super) sensors: Vec<String>,
+    /// The schedules whose devices are to be counted.
+    pub(super) uncounted: Vec<message::ScheduleRecord>,
+}
+
+/// Without what could not be read.
+#[derive(Default)]
+pub(super) struct Answers {
+    pub(super) records: Option<message::SchedulesRead>,
+    /// `None`: it is not registered.
+    pub(super) sensors: Vec<(String, Option<message::Twin>)>,
+    pub(super) counts: Vec<(message::ScheduleRecord, usize)>,
+}
+
+/// Which devices in other shards are counted.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Counting {
+    Nothing,
+    OfNewSchedules,
+    All,
+}
+
+impl Planner {
+    /// Whether a plan would be empty, since the shard has no schedules and no values of any.
+    pub(super) fn is_idle(&self, ctx: &PlanContext<'_>) -> bool {
+        let has_work = !self.trackers.is_empty() || !self.unexamined.is_empty() || self.is_behind();
+        let has_records = || ctx.state.of_kind(KIND, DeviceNumber(0)).next().is_some();
+        !has_schedules(ctx.catalog) || self.seen.is_some() && !has_work && !has_records()
+    }
+
+    /// Whether the next step should follow at once.
+    pub(super) fn is_behind(&self) -> bool {
+        !self.reports.is_empty() || !self.switchings.is_empty()
+    }
+
+    /// The next step; `None` if all is as it should be.
+    pub(super) fn plan(&mut self, ctx: &PlanContext<'_>) -> Option<message::StepSchedules> {
+        self.follow_catalog(ctx);
+        self.follow_state(ctx);
+        for (name, tracker) in &mut self.trackers {
+            let before = tracker.directive;
+            if tracker.advance(&mut self.copies, ctx) {
+                self.reports.insert(Arc::clone(name));
+            }
+            if tracker.directive != before {
+                self.unexamined.extend(self.selection.devices_of(name));
+            }
+        }
+        for device in self.take_unexamined(ctx) {
+            self.examine(device, ctx);
+        }
+        let step = self.step(ctx);
+        (!step.reports.is_empty() || !step.changes.is_empty()).then_some(step)
+    }
+
+    pub(super) fn questions(&mut self, counting: Counting, now: Time) -> Questions {
+        let is_counted = |tracker: &&Tracker| {
+            let is_of_city = tracker.schedule.as_ref().is_some_and(|schedule| schedule.district() == CITY);
+            tracker.is_own && is_of_city && (counting == Counting::All || tracker.devices_elsewhere.is_none())
+        };
+        let uncounted = match counting {
+            Counting::Nothing => Vec::new(),
+            _ => self.trackers.values().filter(is_counted).map(|tracker| tracker.record.clone()).collect(),
+        };
+        Questions { known_records: self.copies.record_versions(), sensors: self.copies.needed_sensors(now), uncounted }
+    }
+
+    pub(super) fn take(&mut self, answers: Answers, ctx: &PlanContext<'_>) {
+        for (name, twin) in answers.sensors {
+            self.copies.note_sensor(&name, twin, ctx.now);
+        }
+        for (counted, devices) in answers.counts {
+            let Some(tracker) = self.trackers.get_mut(counted.name.as_str()) else { continue };
+            if tracker.record.document == counted.document && tracker.devices_elsewhere != Some(devices) {
+                tracker.devices_elsewhere = Some(devices);
+                self.reports.insert(counted.name.into());
+            }
+        }
+        let Some(read) = answers.records else { return };
+        let had_records = self.copies.has_records();
+        let Some(gone) = self.copies.note_records(&read, ctx.now) else { return };
+        if self.copies.has_records() != had_records {
+            // Only now can it tell that the holder of a value is gone.
+            self.seen = None;
+        }
+        for name in gone {
+            self.forget(&name);
+        }
+        for record in read.changed {
+            self.note(record, false, ctx);
+        }
+    }
+
+    /// Reads all schedules again when a kind has changed.
+    fn follow_catalog(&mut self, ctx: &PlanContext<'_>) {
+        if self.kinds.iter().map(Arc::as_ptr).eq(ctx.catalog.kinds().map(Arc::as_ptr)) {
+            return;
+        }
+        self.kinds = ctx.catalog.kinds().cloned().collect();
+        let records: Vec<_> = self.trackers.values().map(|tracker| (tracker.record.clone(), tracker.is_own)).collect();
+        for (record, is_own) in records {
+            self.track(record, is_own, ctx);
+        }
+    }
+
+    /// Finds the records and the devices that may have changed.
+    fn follow_state(&mut self, ctx: &PlanContext<'_>) {
+        for (number, twin) in ctx.state.twins_changed_after(self.seen.replace(ctx.applied)) {
+            let name = &*twin.identity.name;
+            if ctx.state.kind_name(twin.identity.kind) == KIND {
+                // A retired record may have a successor of the same name.
+                match ctx.state.device_named(name).filter(|record| record.kind() == KIND) {
+                    Some(record) => self.note(stored(record), true, ctx),
+                    None => self.forget(name),
+                }
+            } else if !self.trackers.is_empty() || twin.wishes.all().iter().any(Wish::is_of_schedule) {
+                self.unexamined.push(number);
+            }
+        }
+    }
+
+    fn note(&mut self, record: message::ScheduleRecord, is_own: bool, ctx: &PlanContext<'_>) {
+        let known = self.trackers.get_mut(record.name.as_str()).filter(|tracker| {
+            let before = &tracker.record;
+            before.device == record.device && before.status == record.status && before.document == record.document
+        });
+        match known {
+            Some(_) if is_own => {}
+            Some(tracker) => tracker.follow(record),
+            None => self.track(record, is_own, ctx),
+        }
+    }
+
+    fn track(&mut self, record: message::ScheduleRecord, is_own: bool, ctx: &PlanContext<'_>) {
+        let name: Arc<str> = record.name.as_str().into();
+        self.forget(&name);
+        let tracker = Tracker::new(record, is_own, ctx.catalog);
+        if let Some(schedule) = &tracker.schedule {
+            let (district, document) = (schedule.district(), &schedule.document);
+            self.index.insert(&name, district, document);
+            self.unexamined.extend(document.device_names(district).iter().filter_map(|device| ctx.state.find(device)));
+            if document.devices.is_empty() {
+                self.unexamined_groups.insert((district.to_owned(), document.kind.clone()));
+            }
+        }
+        self.reports.insert(Arc::clone(&name));
+        self.trackers.insert(name, tracker);
+    }
+
+    fn forget(&mut self, name: &str) {
+        let Some((name, tracker)) = self.trackers.remove_entry(name) else { return };
+        self.unexamined.extend(self.selection.devices_of(&name));
+        if let Some(schedule) = &tracker.schedule {
+            self.index.remove(&name, schedule.district(), &schedule.document);
+        }
+    }
+
+    fn take_unexamined(&mut self, ctx: &PlanContext<'_>) -> Vec<DeviceNumber> {
+        let mut devices = std::mem::take(&mut self.unexamined);
+        for (district, kind) in std::mem::take(&mut self.unexamined_groups) {
+            if district == CITY {
+                devices.extend(ctx.state.of_kind(&kind, DeviceNumber(0)).map(TwinRef::number));
+            } else {
+                devices.extend(ctx.state.of_kind_in(&kind, &district, DeviceNumber(0)).map(TwinRef::number));
+            }
+        }
+        devices.sort_unstable();
+        devices.dedup();
+        devices
+    }
+
+    /// Finds the schedules of a device, and queues it if its values differ from theirs.
+    fn examine(&mut self, number: DeviceNumber, ctx: &PlanContext<'_>) {
+        let device = ctx.state.device(number);
+        let schedules = device.map(|device| self.selecting(device)).unwrap_or_default();
+        self.reports.extend(self.selection.assign(number, schedules));
+        let Some(device) = device else { return };
+        let (set, released) = self.difference(device, ctx);
+        let can_wait = |wish: &Wish| {
+            let held = device.twin.wishes.at(&wish.place()).filter(|held| held.value == wish.value);
+            held.and_then(|held| held.until_us).is_some_and(|until_us| until_us > ctx.now.0 + RENEWAL_SLACK_US)
+        };
+        if !released.is_empty() || !set.iter().all(can_wait) {
+            self.switchings.insert(number);
+        } else if !set.is_empty() {
+            self.renewals.insert(number);
+        }
+    }
+
+    fn selecting(&self, device: TwinRef<'_>) -> Vec<Arc<str>> {
+        let selects = |schedule: &Schedule| schedule.document.selects(schedule.district(), &device.identity());
+        let mut names = self.index.candidates(device);
+        names.retain(|name| self.trackers.get(name).and_then(|tracker| tracker.schedule.as_ref()).is_some_and(selects));
+        names
+    }
+
+    /// The values that the device has to get, and the numbers of the attributes that have to be released.
+    fn difference(&self, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> (Vec<Wish>, Vec<u32>) {
+        let mut set = self.ordered(device, ctx);
+        let mut released = Vec::new();
+        for held in device.wishes().iter().filter(|wish| wish.is_of_schedule()) {
+            if self.is_undecided(&held.holder, device, ctx) || set.contains(held) {
+                set.retain(|wish| wish.attribute != held.attribute);
+            } else if set.iter().all(|wish| wish.attribute != held.attribute) {
+                released.push(held.attribute.to_message());
+            }
+        }
+        (set, released)
+    }
+
+    /// For each attribute, the value of the schedule with the best rank.
+    fn ordered(&self, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> Vec<Wish> {
+        let Some(kind) = ctx.catalog.kind(device.kind()) else { return Vec::new() };
+        let mut holds = Vec::new();
+        for name in self.selection.schedules_of(device.number()) {
+            let Some(tracker) = self.trackers.get(name) else { continue };
+            if let (Some(schedule), Directive::Hold { is_on, until }) = (&tracker.schedule, tracker.directive) {
+                let values = if is_on { &schedule.set } else { &schedule.otherwise };
+                holds.push((schedule.rank(is_on), name, values, until));
+            }
+        }
+        holds.sort_by_key(|(rank, ..)| *rank);
+        let mut wishes: Vec<Wish> = Vec::new();
+        for (_, name, values, until) in holds {
+            for (attribute, value) in values {
+                let Some(attribute) = kind.attribute_named(attribute) else { continue };
+                if wishes.iter().all(|wish| wish.attribute != attribute.number) {
+                    wishes.push(Wish {
+                        holder: Arc::clone(name),
+                        until_us: Some(until.0),
+                        tolerance: attribute.tolerance,
+                        ..Wish::new(attribute.number, Priority::Schedule, value.clone())
+                    });
+                }
+            }
+        }
+        wishes
+    }
+
+    /// Whether it is not known what the schedule `holder` orders for the device.
+    fn is_undecided(&self, holder: &Arc<str>, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> bool {
+        let Some(tracker) = self.trackers.get(holder) else {
+            return district_of_short(holder) == CITY && !ctx.has_city && !self.copies.has_records();
+        };
+        tracker.directive == Directive::Undecided && self.selection.schedules_of(device.number()).contains(holder)
+    }
+
+    fn step(&mut self, ctx: &PlanContext<'_>) -> message::StepSchedules {
+        let mut step = message::StepSchedules::default();
+        let mut bytes = 0;
+        while step.reports.len() + step.changes.len() < STEP_PARTS_MAX && bytes < STEP_BYTES_MAX {
+            if let Some(name) = self.reports.pop_first() {
+                let Some(report) = self.report(&name) else { continue };
+                bytes += report.encoded_len();
+                step.reports.push(report);
+            } else if let Some(number) = self.next_device(step.changes.len()) {
+                let Some(change) = self.change(number, ctx) else { continue };
+                bytes += change.encoded_len();
+                step.changes.push(change);
+            } else {
+                break;
+            }
+        }
+        step
+    }
+
+    fn next_device(&mut self, changes: usize) -> Option<DeviceNumber> {
+        match self.switchings.pop_first() {
+            None if changes < RENEWALS_MAX => self.renewals.pop_first(),
+            switching => switching,
+        }
+    }
+
+    fn report(&self, name: &str) -> Option<message::DeviceFigures> {
+        let tracker = self.trackers.get(name).filter(|tracker| tracker.is_own)?;
+        let named = |(name, value): (&str, Value)| message::NamedValue {
+            name: name.to_owned(),
+            value: Some(value.to_message()),
+            bound: 0,
+        };
+        let figures = tracker.report(self.selection.count_of(name)).into_iter().map(named).collect();
+        Some(message::DeviceFigures { name: name.to_owned(), figures })
+    }
+
+    fn change(&self, number: DeviceNumber, ctx: &PlanContext<'_>) -> Option<message::ScheduledChange> {
+        let (set, released) = self.difference(ctx.state.device(number)?, ctx);
+        if set.is_empty() && released.is_empty() {
+            return None;
+        }
+        Some(message::ScheduledChange { device: number.0, set: set.iter().map(Wish::to_message).collect(), released })
+    }
+}

@@ -1,0 +1,56 @@
+//! Reads the records of schedules in a shard's state, for its own planner and for those of other shards.
+
+use kvarter_control::kinds::Schedule;
+use kvarter_control::kinds::schedule::{CONDITIONS, DOCUMENT, STATUS};
+use kvarter_control::{AttributeKey, Kind as _, Value};
+use prost::Message as _;
+
+use crate::{AttributeNumber, CITY, Catalog, DeviceNumber, Reader, TwinRef, message};
+
+pub(super) const KIND: &str = Schedule::NAME;
+
+/// An answer ends when its records reach this size, bytes.
+const ANSWER_BYTES_MAX: usize = 1 << 20;
+
+/// `false` while the cluster is being upgraded, and where the town has its own kind of this name.
+pub(super) fn has_schedules(catalog: &Catalog) -> bool {
+    catalog.kind(KIND).is_some_and(|kind| kind.is_schedule())
+}
+
+/// Takes what people write only from desired values, which the shard has checked, and the rest only from reported ones.
+pub(super) fn stored(record: TwinRef<'_>) -> message::ScheduleRecord {
+    let number = |key: AttributeKey| AttributeNumber::from_message(key.number).expect("a built-in attribute");
+    let text = |value: Option<&Value>| value.and_then(Value::text).unwrap_or_default().to_owned();
+    message::ScheduleRecord {
+        device: record.number().0,
+        version: record.version(),
+        name: record.name().to_owned(),
+        status: text(record.in_force(number(STATUS.key))),
+        document: text(record.in_force(number(DOCUMENT.key))),
+        conditions: text(record.reported_attribute(number(CONDITIONS.key)).map(|reported| &reported.value)),
+    }
+}
+
+pub(crate) fn read(reader: &Reader<'_>, request: &message::ReadSchedules) -> message::SchedulesRead {
+    let gone = request.known.keys().copied().filter(|number| reader.state.device(DeviceNumber(*number)).is_none());
+    let mut answer = message::SchedulesRead {
+        changed: Vec::new(),
+        gone: gone.collect(),
+        is_complete: true,
+        applied: reader.applied.0,
+    };
+    let mut bytes = 0;
+    for record in reader.state.of_kind_in(KIND, CITY, DeviceNumber(0)) {
+        if request.known.get(&record.number().0) == Some(&record.version()) {
+            continue;
+        }
+        if bytes > ANSWER_BYTES_MAX {
+            answer.is_complete = false;
+            break;
+        }
+        let changed = stored(record);
+        bytes += changed.encoded_len();
+        answer.changed.push(changed);
+    }
+    answer
+}

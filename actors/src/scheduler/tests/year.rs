@@ -1,0 +1,116 @@
+//! A year with both changes of the clock and killed leaders, compared with the switchings of an independent calculation.
+
+use std::collections::BTreeSet;
+
+use kvarter_control::Time;
+use kvarter_schedule::Switching;
+use kvarter_schedule::test_harness::{ExpectedYear, YEAR};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::test_harness::{QUAY, Town};
+use crate::message::shard_request::Request;
+
+const DOWNTIMES_S: [f64; 4] = [3.0, 45.0, 600.0, 6.0 * 3_600.0];
+
+/// A leader is killed in one of so many turns. Most turns are close to a switching.
+const TURNS_PER_KILL: u64 = 16;
+
+#[test]
+fn a_year_with_killed_leaders_has_exactly_the_switchings_of_an_independent_calculation() {
+    for (seed, expected) in (0..).zip(ExpectedYear::all()) {
+        let mut year = Year::new(&expected, seed);
+        year.run();
+        expected.assert_matches(&year.found);
+        assert!(year.kills > 20, "{}: {} kills", expected.name, year.kills);
+    }
+}
+
+struct Year<'a> {
+    expected: &'a ExpectedYear,
+    seed: u64,
+    town: Town,
+    /// The times at which the planners get a turn.
+    turns: BTreeSet<Time>,
+    /// Since when no leader has finished a turn, after a kill.
+    down_since: Option<Time>,
+    found: Vec<Switching>,
+    kills: u32,
+}
+
+impl<'a> Year<'a> {
+    /// With an odd seed, the record is in another shard than its device.
+    fn new(expected: &'a ExpectedYear, seed: u64) -> Self {
+        let mut town = Town::with(&expected.document.kind);
+        town.zone = expected.zone.clone();
+        town.now = YEAR.start;
+        let record = if seed.is_multiple_of(2) { "quay/schedule-a" } else { "city/schedule-a" };
+        town.put(record, &expected.document.encode());
+        assert_eq!(town.values, [Some(if expected.is_on_before { 100.0 } else { 0.0 })], "{}", expected.name);
+
+        // A switching that is too early shows in the turn before its time.
+        let offsets_s: &[f64] = if expected.document.uses_sun() { &[-61.0, -60.0, 0.0, 60.0] } else { &[-1.0, 0.0] };
+        let mut turns: BTreeSet<Time> = (YEAR.start.0..YEAR.end.0).step_by(5 * 3_600_000_000).map(Time).collect();
+        for switching in &expected.switchings {
+            turns.extend(offsets_s.iter().map(|offset_s| switching.time.plus_seconds(*offset_s)));
+        }
+        Self { expected, seed, town, turns, down_since: None, found: Vec::new(), kills: 0 }
+    }
+
+    fn run(&mut self) {
+        while let Some(now) = self.turns.pop_first() {
+            self.town.now = now;
+            let random = xxh3_64_with_seed(&now.0.to_le_bytes(), self.seed);
+            if self.down_since.is_none() && random.is_multiple_of(TURNS_PER_KILL) {
+                self.kill(random / TURNS_PER_KILL);
+            } else {
+                self.turn();
+            }
+        }
+    }
+
+    /// The leader's last step is lost, or is applied without an answer.
+    fn kill(&mut self, random: u64) {
+        let now = self.town.now;
+        self.town.hear(QUAY);
+        if let Some(step) = self.town.plan(QUAY)
+            && random.is_multiple_of(2)
+        {
+            self.town.ask(QUAY, Request::StepSchedules(step));
+        }
+        // Downtime delays one switching. It would hide two, which follow each other, from the comparison.
+        let hidden = self.expected.switchings.get(self.found.len() + 1);
+        let latest = hidden.map_or(YEAR.end, |hidden| hidden.time).plus_seconds(-120.0);
+        let downtime_s = DOWNTIMES_S[usize::try_from(random / 2 % 4).unwrap()];
+        let back = now.plus_seconds(downtime_s).min(latest).max(now.plus_seconds(1.0));
+        self.turns = self.turns.split_off(&back);
+        self.turns.insert(back);
+        self.down_since = Some(now);
+        self.kills += 1;
+    }
+
+    fn turn(&mut self) {
+        let now = self.town.now;
+        let down_since = self.down_since.take();
+        if down_since.is_some() {
+            self.town.fail_over();
+            // A new leader may sweep and plan before it has read the records of the city.
+            self.town.is_split = true;
+            self.town.settle();
+            self.town.is_split = false;
+        }
+        self.town.settle();
+
+        let mut values = self.town.values.split_off(1);
+        if down_since.is_some_and(|since| now.since(since).as_secs() >= 60) {
+            // The hold may have ended meanwhile, in the gateway too.
+            values.retain(Option::is_some);
+        }
+        for value in values {
+            let is_on = value.unwrap_or_else(|| panic!("{}: released at {now:?}", self.expected.name)) > 0.0;
+            // A switching during downtime is due when the leader is back.
+            let due = self.expected.switchings.get(self.found.len()).map_or(now, |due| due.time);
+            self.found.push(Switching { time: due.clamp(down_since.unwrap_or(now), now), is_on });
+            self.town.values[0] = value;
+        }
+    }
+}

@@ -1,0 +1,210 @@
+//! Follows one schedule: what it orders now, when that may change, and what its record reports. Pure.
+
+use std::time::Duration;
+
+use kvarter_control::kinds::schedule::{self, State, Status, text};
+use kvarter_control::{Time, Value, truncate};
+use kvarter_model::kind::PROBLEM_BYTES_MAX;
+use kvarter_schedule::Schedule;
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::PlanContext;
+use super::copies::Copies;
+use super::watch::Watch;
+use crate::{Catalog, message};
+
+/// A value outlasts its next switching by this time, so that the next value replaces it also during a change of the leader.
+const OVERLAP: Duration = Duration::from_mins(1);
+
+/// Values are renewed at these intervals, and held for two of them. The shorter is for values that depend on readings.
+const RENEWAL: Duration = Duration::from_hours(12);
+const CONDITIONAL_RENEWAL: Duration = Duration::from_mins(5);
+
+/// Without a new reading, a condition is evaluated at this interval, since its reading may have become too old.
+const CONDITION_INTERVAL: Duration = Duration::from_secs(10);
+
+const NEVER: Time = Time(i64::MAX);
+
+/// What a schedule says about its devices.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Directive {
+    /// Its conditions cannot be evaluated now. Its values stay until their end.
+    Undecided,
+    HandBack,
+    /// The values of `set` or of `else`.
+    Hold {
+        is_on: bool,
+        until: Time,
+    },
+}
+
+pub(super) struct Tracker {
+    pub(super) record: message::ScheduleRecord,
+    /// Whether the record is in this shard, which then evaluates its conditions and reports.
+    pub(super) is_own: bool,
+    /// `None`: it is removed, or no longer fits the catalog.
+    pub(super) schedule: Option<Schedule>,
+    /// Why it no longer fits.
+    misfit: String,
+    watches: Vec<Watch>,
+    /// The sum of its sensors' versions at the last evaluation.
+    sensor_versions: u64,
+    is_open: bool,
+    /// When `is_open` changes, if that is within a day and a half.
+    switching: Option<Time>,
+    /// When those two have to be computed again.
+    calendar_due: Time,
+    due: Time,
+    pub(super) directive: Directive,
+    /// The devices that it selects in other shards. `None`: they are not counted yet.
+    pub(super) devices_elsewhere: Option<usize>,
+}
+
+impl Tracker {
+    pub(super) fn new(record: message::ScheduleRecord, is_own: bool, catalog: &Catalog) -> Self {
+        let is_removed = record.status == Status::Removed.name();
+        let (schedule, misfit) = match Schedule::read(&record.name, &record.document, catalog) {
+            _ if is_removed => (None, String::new()),
+            Ok(schedule) => (Some(schedule), String::new()),
+            Err(cause) => (None, text::invalid(cause)),
+        };
+        let when = schedule.as_ref().map(|schedule| schedule.document.when.as_slice()).unwrap_or_default();
+        let watches = Watch::restore(when, &record);
+        let is_everywhere = schedule.as_ref().is_some_and(|schedule| schedule.district() == crate::CITY);
+        Self {
+            devices_elsewhere: (!is_everywhere).then_some(0),
+            record,
+            is_own,
+            schedule,
+            misfit,
+            watches,
+            sensor_versions: 0,
+            is_open: false,
+            switching: None,
+            calendar_due: Time(0),
+            due: Time(0),
+            directive: Directive::Undecided,
+        }
+    }
+
+    /// Takes the states of the conditions that the record's shard has stored.
+    pub(super) fn follow(&mut self, record: message::ScheduleRecord) {
+        if let Some(schedule) = &self.schedule {
+            self.watches = Watch::restore(&schedule.document.when, &record);
+        }
+        self.record = record;
+        self.due = Time(0);
+    }
+
+    /// Computes the directive again, if it may have changed. Returns whether its report may have changed.
+    pub(super) fn advance(&mut self, copies: &mut Copies, ctx: &PlanContext<'_>) -> bool {
+        let versions = self.watches.iter().map(|watch| copies.sensor_version(&watch.sensor, ctx));
+        let sensor_versions = if self.is_own { versions.fold(0, u64::wrapping_add) } else { 0 };
+        if ctx.now < self.due && sensor_versions == self.sensor_versions {
+            return false;
+        }
+        self.sensor_versions = sensor_versions;
+        let before = self.report(0);
+        if ctx.now >= self.calendar_due {
+            self.read_calendar(ctx);
+        }
+        let is_known = if self.is_own { self.evaluate(copies, ctx) } else { copies.has_recent_records(ctx.now) };
+        self.direct(is_known, ctx.now);
+        self.report(0) != before
+    }
+
+    fn read_calendar(&mut self, ctx: &PlanContext<'_>) {
+        let Some(schedule) = &self.schedule else {
+            self.calendar_due = NEVER;
+            return;
+        };
+        (self.is_open, self.switching) = schedule.times.at(ctx.now, ctx.time_zone);
+        self.calendar_due = after(ctx.now, RENEWAL).min(self.switching.unwrap_or(NEVER));
+    }
+
+    /// Also while it is paused or outside of its times, so that it then has the right state. `false`: not all could be evaluated.
+    fn evaluate(&mut self, copies: &mut Copies, ctx: &PlanContext<'_>) -> bool {
+        let mut is_known = true;
+        for watch in &mut self.watches {
+            is_known &= watch.advance(copies, ctx);
+        }
+        self.record.conditions = Watch::encode(&self.watches);
+        is_known
+    }
+
+    /// Sets the directive, and when it is due again. `is_known`: the states of the conditions are recent.
+    fn direct(&mut self, is_known: bool, now: Time) {
+        let states = || self.watches.iter().filter_map(|watch| watch.stored);
+        let is_known = is_known && states().count() == self.watches.len();
+        let is_conditional = self.is_open && !self.watches.is_empty();
+        let interval = if is_conditional { CONDITIONAL_RENEWAL } else { RENEWAL };
+        let renewal = next_renewal(&self.record.name, interval, now);
+        let until = after(renewal, interval).min(after(self.switching.unwrap_or(NEVER), OVERLAP));
+        let directive = if !self.is_active() || self.schedule.is_none() {
+            Directive::HandBack
+        } else if is_conditional && !is_known {
+            Directive::Undecided
+        } else if is_conditional && !states().all(|state| state.is_trusted) {
+            Directive::HandBack
+        } else {
+            Directive::Hold { is_on: self.is_open && states().all(|state| state.latch.is_met), until }
+        };
+        let is_delayed = states().any(|state| state.is_trusted && state.latch.changing_since.is_some());
+        let evaluation = if self.watches.is_empty() {
+            NEVER
+        } else if is_delayed || !is_known {
+            now
+        } else {
+            after(now, CONDITION_INTERVAL)
+        };
+        self.directive = directive;
+        self.due = self.calendar_due.min(renewal).min(evaluation);
+    }
+
+    /// The derived attributes of its record. `devices_here` are those that it selects in this shard.
+    pub(super) fn report(&self, devices_here: usize) -> Vec<(&'static str, Value)> {
+        let devices = self.devices_elsewhere.map(|elsewhere| devices_here + elsewhere);
+        let mut values = vec![schedule::CONDITIONS.with(&self.record.conditions)];
+        values.extend(devices.map(|devices| (schedule::DEVICES.key.name, Value::count(devices))));
+        let Some(state) = self.state() else { return values };
+        let mut problem = self.problem();
+        if problem.is_empty() && self.is_active() && devices == Some(0) {
+            text::WITHOUT_DEVICES.clone_into(&mut problem);
+        }
+        values.extend([schedule::STATE.with(state), schedule::PROBLEM.with(truncate(&problem, PROBLEM_BYTES_MAX))]);
+        values
+    }
+
+    fn is_active(&self) -> bool {
+        self.record.status == Status::Active.name()
+    }
+
+    fn state(&self) -> Option<State> {
+        match self.directive {
+            Directive::Undecided => None,
+            Directive::HandBack => Some(State::HandedBack),
+            Directive::Hold { is_on: true, .. } => Some(State::On),
+            Directive::Hold { is_on: false, .. } => Some(State::Off),
+        }
+    }
+
+    /// Why it has handed its devices back although it is in use; otherwise empty.
+    fn problem(&self) -> String {
+        if !self.is_active() || self.directive != Directive::HandBack {
+            return String::new();
+        }
+        let faulty = self.watches.iter().find(|watch| !watch.fault.is_empty());
+        faulty.map_or_else(|| self.misfit.clone(), |watch| text::handed_back(&watch.fault))
+    }
+}
+
+fn after(time: Time, duration: Duration) -> Time {
+    time.plus_seconds(duration.as_secs_f64())
+}
+
+/// It follows from the name and the time alone. So every leader gives a value the same end, and schedules renew at different times.
+fn next_renewal(name: &str, interval: Duration, now: Time) -> Time {
+    let offset = Duration::from_secs(xxh3_64(name.as_bytes()) % interval.as_secs());
+    let last = after(now.plus_seconds(-offset.as_secs_f64()).floor(interval), offset);
+    after(last, interval)
+}

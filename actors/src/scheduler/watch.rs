@@ -1,0 +1,134 @@
+//! Follows one condition of a schedule, and converts its state to and from the record's list `conditions`. Pure.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use kvarter_control::kinds::alarm::text;
+use kvarter_control::kinds::schedule;
+use kvarter_control::{Reported, Time, ValueRef, resolve};
+use kvarter_schedule::condition::{Condition, Latch, Sensor};
+use serde_json::{Value as Json, json};
+
+use super::PlanContext;
+use super::copies::{Copies, Sighting};
+use crate::service::quality;
+use crate::{AttributeNumber, Kind, message};
+
+/// After a change of the leader, gateways get this time to connect again before their readings count as too old.
+const RECONNECT_MAX: Duration = Duration::from_secs(30);
+
+/// A sensor whose shard does not answer for this long is not trusted. Values that depend on it are held at least as long.
+const UNDECIDED_MAX: Duration = Duration::from_mins(4);
+
+const SECOND_US: i64 = 1_000_000;
+
+pub(super) struct Watch {
+    /// As in the document.
+    text: String,
+    /// `{district}/{device}`
+    pub(super) sensor: String,
+    rule: String,
+    /// `None`: it was never evaluated.
+    pub(super) stored: Option<ConditionState>,
+    /// Why its reading is not trusted; empty if it is. Only the record's shard knows that.
+    pub(super) fault: String,
+    undecided_since: Option<Time>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct ConditionState {
+    pub(super) latch: Latch,
+    pub(super) is_trusted: bool,
+}
+
+impl Watch {
+    /// The conditions `when` of the schedule in `record`, with the states that it has for the same texts.
+    pub(super) fn restore(when: &[String], record: &message::ScheduleRecord) -> Vec<Self> {
+        let cells: Vec<Json> = serde_json::from_str(&record.conditions).unwrap_or_default();
+        let (rows, _) = cells.as_chunks::<4>();
+        let watch = |text: &String| {
+            let (sensor, rule) = Condition::split(text).expect("a schedule has valid conditions");
+            let stored = rows.iter().find_map(|row| ConditionState::of_row(row, text));
+            let sensor = resolve(&sensor, &record.name);
+            Self { text: text.clone(), sensor, rule, stored, fault: String::new(), undecided_since: None }
+        };
+        when.iter().map(watch).collect()
+    }
+
+    /// The value of the record's `conditions`.
+    pub(super) fn encode(watches: &[Self]) -> String {
+        let rows = watches.iter().filter_map(|watch| Some(watch.stored?.to_row(&watch.text)));
+        Json::Array(rows.flatten().collect()).to_string()
+    }
+
+    /// Evaluates the condition. `false`: that is not possible now, and its state stays as it was.
+    pub(super) fn advance(&mut self, copies: &mut Copies, ctx: &PlanContext<'_>) -> bool {
+        let before = self.stored.map(|state| state.latch).unwrap_or_default();
+        let outcome = match copies.sensor(&self.sensor, ctx) {
+            Sighting::Found(twin) => self.step(before, &twin, ctx),
+            Sighting::NotRegistered => Some(Err(text::about(&self.sensor, text::NOT_REGISTERED))),
+            Sighting::Unknown => None,
+        };
+        self.undecided_since = outcome.is_none().then(|| self.undecided_since.unwrap_or(ctx.now));
+        let outcome = match outcome {
+            Some(outcome) => outcome,
+            None if self.undecided_since.is_some_and(|since| ctx.now.since(since) < UNDECIDED_MAX) => return false,
+            None => Err(schedule::text::unreadable(&self.sensor)),
+        };
+        let latch = outcome.as_ref().map_or(before, |latch| *latch);
+        self.stored = Some(ConditionState { latch, is_trusted: outcome.is_ok() });
+        self.fault = outcome.err().unwrap_or_default();
+        true
+    }
+
+    fn step(&self, before: Latch, twin: &message::Twin, ctx: &PlanContext<'_>) -> Option<Result<Latch, String>> {
+        let kind = ctx.catalog.kind(&twin.kind)?;
+        let condition = match Condition::bind(&self.rule, kind) {
+            Ok(condition) => condition,
+            Err(cause) => return Some(Err(cause)),
+        };
+        let sensor = sensor(twin, kind);
+        let outcome = condition.step(before, &sensor, ctx.now);
+        let was_trusted = self.stored.is_some_and(|state| state.is_trusted);
+        let may_reconnect = was_trusted && ctx.now.since(ctx.started) < RECONNECT_MAX;
+        // In 1970, no reading is too old.
+        let is_only_old = outcome.is_err() && condition.step(before, &sensor, Time(0)).is_ok();
+        if may_reconnect && is_only_old { None } else { Some(outcome) }
+    }
+}
+
+impl ConditionState {
+    /// `None`: the row is that of another condition.
+    fn of_row([condition, is_met, is_trusted, since_s]: &[Json; 4], text: &str) -> Option<Self> {
+        if condition.as_str() != Some(text) {
+            return None;
+        }
+        let since_s = since_s.as_i64().filter(|since_s| *since_s != 0);
+        let changing_since = since_s.map(|since_s| Time(since_s.saturating_mul(SECOND_US)));
+        Some(Self { latch: Latch { is_met: is_met.as_bool()?, changing_since }, is_trusted: is_trusted.as_bool()? })
+    }
+
+    fn to_row(self, text: &str) -> [Json; 4] {
+        let since_s = self.latch.changing_since.map_or(0, |since| since.0 / SECOND_US);
+        [json!(text), json!(self.latch.is_met), json!(self.is_trusted), json!(since_s)]
+    }
+}
+
+fn sensor<'a>(twin: &'a message::Twin, kind: &'a Kind) -> Sensor<'a> {
+    let mut sensor = Sensor { name: &twin.name, kind, reported: BTreeMap::new(), stated: BTreeMap::new() };
+    for reported in &twin.reported {
+        let Some((number, value)) = numbered(reported.attribute, reported.value.as_ref()) else { continue };
+        let observed = Time(reported.observed_us);
+        sensor.reported.insert(number, Reported { value, observed, quality: quality(reported.quality) });
+    }
+    // The first value of an attribute is the one in force.
+    for desired in twin.desired.iter().filter(|desired| desired.bound == 0) {
+        let Some((number, value)) = numbered(desired.attribute, desired.value.as_ref()) else { continue };
+        sensor.stated.entry(number).or_insert(value);
+    }
+    sensor
+}
+
+fn numbered(attribute: u32, value: Option<&message::Value>) -> Option<(AttributeNumber, ValueRef<'_>)> {
+    Some((AttributeNumber::from_message(attribute)?, ValueRef::from_message(value?)?))
+}
