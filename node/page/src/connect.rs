@@ -85,7 +85,8 @@ impl Api {
             Status::unimplemented("there is no such method, or it is a stream and needs gRPC: see /openapi.json")
         })?;
         let is_get = request.method == Method::GET;
-        if request.method != Method::POST && !(is_get && only_reads(&method)) {
+        let is_allowed = if is_get { only_reads(&method) } else { request.method == Method::POST };
+        if !is_allowed {
             return Err(HttpError::only(if only_reads(&method) { "GET, POST" } else { "POST" }));
         }
         if !only_reads(&method)

@@ -3,6 +3,7 @@ mod audit;
 mod jobs;
 mod matrix;
 mod orders;
+mod over_http;
 mod reflected;
 mod scopes;
 mod vendors;

@@ -97,6 +97,10 @@ impl Fleet {
         self.home.addresses(NodeId(node)).admin
     }
 
+    pub(crate) fn page(&self, node: u64) -> SocketAddr {
+        self.home.addresses(NodeId(node)).page
+    }
+
     /// PEM files: `ca.pem` for all nodes, and `node{n}.pem` and `node{n}.key` of each.
     pub(crate) fn certificates(&self) -> PathBuf {
         self.home.fleet().certificates()

@@ -74,9 +74,16 @@ impl Terminal {
     pub(super) async fn run(&self, line: &str) -> (ExitStatus, String) {
         let log = NamedTempFile::new().unwrap();
         let mut shell = command("bash", self.dir.path());
+        shell.env("PAGE", self.page_address()).env("no_proxy", "127.0.0.1");
         let mut shell = start_logged(shell.args(["-o", "pipefail", "-c", line]), log.path()).unwrap();
         let status = timeout(TIMEOUT, shell.wait()).await.unwrap_or_else(|_| panic!("`{line}` does not end"));
         (status.unwrap(), std::fs::read_to_string(log.path()).unwrap())
+    }
+
+    fn page_address(&self) -> String {
+        let file = std::fs::read(self.dir.path().join(".kvarter/dev/addresses.json")).unwrap();
+        let nodes: serde_json::Value = serde_json::from_slice(&file).unwrap();
+        format!("http://{}", nodes[0]["page"].as_str().unwrap())
     }
 
     pub(super) async fn close(mut self) {

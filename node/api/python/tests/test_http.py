@@ -1,0 +1,81 @@
+"""The API as JSON over HTTPS, with tools of others that know only the description that a node serves."""
+
+import importlib
+import json
+import os
+import ssl
+import subprocess
+import sys
+import urllib.request
+from pathlib import Path
+from unittest import mock
+
+from cluster import KVARTER, OnCluster
+
+GARAGE = "districts/centre/devices/garage-1"
+# Not the checks that take each request within the schema for valid, and each one outside of it for invalid.
+CHECKS = "not_a_server_error,content_type_conformance,response_schema_conformance,ignored_auth"
+
+
+class Agency(OnCluster):
+    nodes = 1
+
+    def setUp(self) -> None:
+        self.enterContext(mock.patch.dict(os.environ, KVARTER_NODE__PAGE__PLAIN="false", no_proxy="127.0.0.1"))
+        super().setUp()
+        self.admin("twin", "register", "centre/garage-1", "--kind", "garage")
+        self.admin("twin", "register", "centre/lamp-1", "--kind", "luminaire")
+        self.admin("device", "centre/garage-1", given="availableSpotNumber=0\n")
+        self.admin("client", "add", "agency", "--out", str(self.data / "agency.toml"))
+        # With this role, no generated request can change the cluster or make it call anything.
+        self.admin("role", "grant", "reader", "client:agency")
+        self.token = (self.data / "agency.token").read_text().strip()
+        self.ca = str(self.data / "agency.ca.pem")
+        self.tls = ssl.create_default_context(cafile=self.ca)
+        self.page = "https://" + json.loads((self.data / "addresses.json").read_text())[0]["page"]
+        with urllib.request.urlopen(f"{self.page}/openapi.json", context=self.tls) as response:  # noqa: S310
+            (self.data / "openapi.json").write_bytes(response.read())
+
+    def admin(self, *arguments: str, given: str = "") -> None:
+        self.succeed([KVARTER, *arguments], given)
+
+    def succeed(self, command: list[str], given: str = "") -> None:
+        # The generator formats its code with `ruff`, which is beside the interpreter.
+        path = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
+        environment = self.environment | {"PATH": path}
+        ended = subprocess.run(
+            command, cwd=self.data, env=environment, input=given, text=True, capture_output=True, check=False
+        )
+        self.assertEqual(ended.returncode, 0, ended.stdout + ended.stderr)
+
+    def test_a_generated_client_reads_a_zero_and_an_error(self) -> None:
+        options = ["--path", "openapi.json", "--meta", "none", "--output-path", "generated", "--fail-on-warning"]
+        self.succeed(["openapi-python-client", "generate", *options])
+        self.enterContext(mock.patch.object(sys, "path", [str(self.data), *sys.path]))
+        models = importlib.import_module("generated.models")
+        generated = importlib.import_module("generated")
+        client = self.enterContext(generated.AuthenticatedClient(self.page, self.token, verify_ssl=self.tls))
+
+        def call(method: str, request):
+            module = importlib.import_module(f"generated.api.twin_service.twin_service_{method}")
+            return module.sync(client=client, body=request)
+
+        [twin] = call("list_twins", models.ListTwinsRequest(parent="districts/-", kind="garage")).twins
+        [free] = [one for one in twin.reported if one.attribute == "availableSpotNumber"]
+        self.assertEqual((twin.device.name, free.value.integer), (GARAGE, "0"))
+
+        request = models.GetTwinHistoryRequest(name=GARAGE, attribute="availableSpotNumber")
+        self.eventually(lambda: getattr(call("get_twin_history", request), "points", None))
+        [point] = call("get_twin_history", request).points
+        self.assertEqual((point.time, point.mean, point.count), (free.observe_time, 0, "1"))
+
+        error = call("retire_device", models.RetireDeviceRequest(name=GARAGE))
+        self.assertEqual((error.code, error.reason), ("permission_denied", "FORBIDDEN"))
+
+    def test_schemathesis_finds_no_server_error_and_no_response_outside_of_the_description(self) -> None:
+        command = ["schemathesis", "run", "openapi.json", "--url", self.page, "--tls-verify", self.ca]
+        command += ["--header", f"Authorization: Bearer {self.token}", "--checks", CHECKS, "--phases", "fuzzing"]
+        command += ["--seed", "1", "--max-examples", "5", "--generation-database", "none"]
+        # Both are about the speed of the machine.
+        command += ["--suppress-health-check", "all", "--request-timeout", "60"]
+        self.succeed(command)
