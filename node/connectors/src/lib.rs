@@ -30,6 +30,7 @@ mod mqtt;
 mod naming;
 mod observation;
 mod ocpp;
+mod open_files;
 mod part;
 mod provider;
 mod sort;

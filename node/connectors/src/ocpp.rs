@@ -45,7 +45,6 @@ use kvarter_api::{ApiError, Confirmation, Delivery, DesiredSetting, DeviceComman
 use kvarter_kit::part::{Grant, Placement};
 use kvarter_kit::tls::KeyPair;
 use kvarter_kit::{http_server, log, text_file, tls};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -69,8 +68,6 @@ use crate::observation::{Message, Refusal};
 const CHARGER_KIND: &str = "ev_charger";
 /// Open connections. Further ones wait until one is closed.
 const OCPP_CONNECTIONS_MAX: u32 = 20_000;
-/// File descriptors that are left for the connections to the cluster.
-const FILES_RESERVED: u64 = 64;
 /// Results of commands and releases that wait for the gateway.
 const COMPLETIONS_QUEUED: usize = 1_024;
 
@@ -273,21 +270,8 @@ fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
     socket.listen(OCPP_CONNECTIONS_MAX)
 }
 
-/// Raises the limit of open files, which is often 1,024, and returns how many connections it allows.
-fn make_room_for_connections() -> u64 {
-    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let wanted = (u64::from(OCPP_CONNECTIONS_MAX) + FILES_RESERVED).min(maximum.unwrap_or(u64::MAX));
-    // Other parts of the process may need a higher limit that it has.
-    let raised = current.map(|current| current.max(wanted));
-    let files = match setrlimit(Resource::Nofile, Rlimit { current: raised, maximum }) {
-        Ok(()) => wanted,
-        Err(_) => current.unwrap_or(wanted),
-    };
-    files.saturating_sub(FILES_RESERVED)
-}
-
 async fn accept_all(listener: TcpListener, central: &Arc<Central>) {
-    let connections_max = make_room_for_connections();
+    let connections_max = crate::open_files::make_room_for(OCPP_CONNECTIONS_MAX);
     let mut connections = JoinSet::new();
     loop {
         let has_room = (connections.len() as u64) < connections_max;
