@@ -71,7 +71,7 @@ impl Explainer {
             None => holdings.iter().any(|holding| holding.origin != Origin::SafeState),
         };
         if is_steering && holdings.iter().any(|holding| holding.is_wanted) {
-            holdings.retain(|holding| holding.is_wanted && holding.origin != Origin::Own);
+            holdings.retain(|holding| holding.is_scheduled() || holding.is_wanted && holding.origin != Origin::Own);
         }
         let standing = if !twin.releases.is_empty() && twin.hand_back() == message::HandBack::Impossible {
             Standing::NotHandedBack
@@ -83,6 +83,17 @@ impl Explainer {
             Standing::Current
         };
         Some(Explained { kind, reason, observed_us: reported.observed_us, standing, holdings })
+    }
+
+    /// The values in force that schedules have set. They explain a twin that has no reason.
+    pub fn scheduled<'a>(twin: &message::Twin, kind: &'a Kind, catalog: &Catalog) -> Vec<Holding<'a>> {
+        // Most twins of a list have none.
+        if twin.desired.iter().all(|wish| wish.priority != Priority::Schedule.to_message()) {
+            return Vec::new();
+        }
+        let mut holdings = holdings(twin, kind, "", catalog);
+        holdings.retain(Holding::is_scheduled);
+        holdings
     }
 }
 

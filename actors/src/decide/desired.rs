@@ -92,9 +92,8 @@ impl Decider<'_> {
             // The holder of a bound releases it, and not the value of another holder.
             let exact = exact.filter(|wish| bounds.is_empty() || *wish.holder == *request.holder);
             ended.extend(bounds);
-            if let Some(held) = exact.filter(|wish| wish.is_of_schedule()) {
-                outranked_by.push(held.clone());
-            } else if let Some(wish) = exact {
+            if let Some(wish) = exact {
+                check_is_not_scheduled(&request.name, name, wish)?;
                 ended.push(wish.place());
                 // Clearing the default priority leaves no desired value, except after a vendor's hold, which may have
                 // replaced the safe state.
@@ -249,6 +248,15 @@ impl Decider<'_> {
     fn version(&self, number: DeviceNumber) -> u64 {
         self.scratch.version(number) + self.touched.get(&number).map_or(0, |touched| touched.stored())
     }
+}
+
+/// `HELD`: the scheduler would set this value again at once.
+fn check_is_not_scheduled(device: &str, attribute: &str, wish: &Wish) -> Result<(), Failure> {
+    if !wish.is_of_schedule() {
+        return Ok(());
+    }
+    let held = Failure::held(device, attribute, wish);
+    Err(Failure { message: format!("{}: pause or change that schedule", held.message), ..held })
 }
 
 /// Whether `held` stays in its place, where `wish` would replace any other value.

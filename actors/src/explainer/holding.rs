@@ -2,6 +2,7 @@
 
 use kvarter_control::Value;
 use kvarter_conventions::last_part;
+use kvarter_schedule::schedule_name;
 
 use crate::Priority;
 use crate::kind::Attribute;
@@ -13,6 +14,12 @@ pub struct Holding<'a> {
     pub origin: Origin,
     /// The service of the reason has a value for this attribute, in force or not.
     pub(super) is_wanted: bool,
+}
+
+impl Holding<'_> {
+    pub(super) fn is_scheduled(&self) -> bool {
+        matches!(self.origin, Origin::NamedSchedule(_))
+    }
 }
 
 #[derive(PartialEq)]
@@ -27,6 +34,9 @@ pub enum Origin {
     Bound,
     Emergency,
     Operator,
+    /// A schedule of the cluster, as `{district}/{name}`.
+    NamedSchedule(String),
+    /// A client's own schedule.
     Schedule,
     Client,
     /// Its holder has let go, and the safe state is yet to apply.
@@ -44,7 +54,10 @@ impl Origin {
             Priority::Limit => Self::Bound,
             Priority::Emergency => Self::Emergency,
             Priority::Operator => Self::Operator,
-            Priority::Schedule => Self::Schedule,
+            Priority::Schedule => match schedule_name(holder) {
+                Some(name) if wish.is_of_schedule() => Self::NamedSchedule(name),
+                _ => Self::Schedule,
+            },
             Priority::Service if holder.contains('/') && !holder.contains([':', ' ']) => {
                 Self::Service(last_part(holder).replace('-', "_"))
             }

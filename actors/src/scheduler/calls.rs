@@ -65,8 +65,8 @@ async fn read_twins(ctx: &ShardContext, shard: ShardId, names: Vec<String>) -> V
 /// `None` unless all other shards answer.
 async fn count(
     ctx: &ShardContext,
-    schedules: Vec<message::ScheduleRecord>,
-) -> Option<Vec<(message::ScheduleRecord, usize)>> {
+    schedules: Vec<message::ScheduleContent>,
+) -> Option<Vec<(message::ScheduleContent, usize)>> {
     let shards: Vec<ShardId> = ctx.city.cluster.meta().shards.keys().copied().collect();
     let mut totals = vec![0_usize; schedules.len()];
     for (schedules, totals) in schedules.chunks(ITEMS_PER_CALL).zip(totals.chunks_mut(ITEMS_PER_CALL)) {

@@ -55,7 +55,7 @@ pub(super) struct Questions {
     pub(super) known_records: BTreeMap<u32, u64>,
     pub(super) sensors: Vec<String>,
     /// The schedules whose devices are to be counted.
-    pub(super) uncounted: Vec<message::ScheduleRecord>,
+    pub(super) uncounted: Vec<message::ScheduleContent>,
 }
 
 /// Without what could not be read.
@@ -64,7 +64,7 @@ pub(super) struct Answers {
     pub(super) records: Option<message::SchedulesRead>,
     /// `None`: it is not registered.
     pub(super) sensors: Vec<(String, Option<message::Twin>)>,
-    pub(super) counts: Vec<(message::ScheduleRecord, usize)>,
+    pub(super) counts: Vec<(message::ScheduleContent, usize)>,
 }
 
 /// Which devices in other shards are counted.
@@ -174,7 +174,7 @@ impl Planner {
         }
     }
 
-    fn note(&mut self, record: message::ScheduleRecord, is_own: bool, ctx: &PlanContext<'_>) {
+    fn note(&mut self, record: message::ScheduleContent, is_own: bool, ctx: &PlanContext<'_>) {
         let known = self.trackers.get_mut(record.name.as_str()).filter(|tracker| {
             let before = &tracker.record;
             before.device == record.device && before.status == record.status && before.document == record.document
@@ -186,7 +186,7 @@ impl Planner {
         }
     }
 
-    fn track(&mut self, record: message::ScheduleRecord, is_own: bool, ctx: &PlanContext<'_>) {
+    fn track(&mut self, record: message::ScheduleContent, is_own: bool, ctx: &PlanContext<'_>) {
         let name: Arc<str> = record.name.as_str().into();
         self.forget(&name);
         let tracker = Tracker::new(record, is_own, ctx.catalog);

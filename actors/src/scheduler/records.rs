@@ -18,10 +18,10 @@ pub(super) fn has_schedules(catalog: &Catalog) -> bool {
 }
 
 /// Takes what people write only from desired values, which the shard has checked, and the rest only from reported ones.
-pub(super) fn stored(record: TwinRef<'_>) -> message::ScheduleRecord {
+pub(super) fn stored(record: TwinRef<'_>) -> message::ScheduleContent {
     let number = |key: AttributeKey| AttributeNumber::from_message(key.number).expect("a built-in attribute");
     let text = |value: Option<&Value>| value.and_then(Value::text).unwrap_or_default().to_owned();
-    message::ScheduleRecord {
+    message::ScheduleContent {
         device: record.number().0,
         version: record.version(),
         name: record.name().to_owned(),

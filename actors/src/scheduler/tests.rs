@@ -206,10 +206,8 @@ fn a_client_with_the_same_priority_cannot_end_a_schedules_value_but_an_operator_
     town.ask(QUAY, speed(10.0, Priority::Schedule));
     town.put(RECORD, ALWAYS);
     let release = |priority| Request::PatchDesired(clearing("quay/one", "speed", priority));
-    for request in [speed(20.0, Priority::Schedule), release(Priority::Schedule)] {
-        let Reply::DesiredPatched(patched) = town.ask(QUAY, request) else { panic!("it is answered") };
-        assert_eq!(patched.outranked_by[0].holder, RECORD);
-    }
+    let Reply::DesiredPatched(patched) = town.ask(QUAY, speed(20.0, Priority::Schedule)) else { panic!("no patch") };
+    assert_eq!(patched.outranked_by[0].holder, RECORD);
     let command = message::IssueCommand {
         name: "quay/one".into(),
         id: "c1".into(),
@@ -218,8 +216,10 @@ fn a_client_with_the_same_priority_cannot_end_a_schedules_value_but_an_operator_
         priority: Priority::Schedule.to_message(),
         ..Default::default()
     };
-    let Reply::Failure(failure) = town.ask(QUAY, Request::IssueCommand(command)) else { panic!("it is refused") };
-    assert_eq!(failure.reason(), FailureReason::Held);
+    for request in [Request::IssueCommand(command), release(Priority::Schedule)] {
+        let Reply::Failure(failure) = town.ask(QUAY, request) else { panic!("it is not refused") };
+        assert_eq!(failure.reason(), FailureReason::Held);
+    }
     town.ask(QUAY, speed(40.0, Priority::Operator));
     town.settle();
     town.ask(QUAY, release(Priority::Operator));

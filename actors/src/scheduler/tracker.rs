@@ -39,7 +39,7 @@ pub(super) enum Directive {
 }
 
 pub(super) struct Tracker {
-    pub(super) record: message::ScheduleRecord,
+    pub(super) record: message::ScheduleContent,
     /// Whether the record is in this shard, which then evaluates its conditions and reports.
     pub(super) is_own: bool,
     /// `None`: it is removed, or no longer fits the catalog.
@@ -61,7 +61,7 @@ pub(super) struct Tracker {
 }
 
 impl Tracker {
-    pub(super) fn new(record: message::ScheduleRecord, is_own: bool, catalog: &Catalog) -> Self {
+    pub(super) fn new(record: message::ScheduleContent, is_own: bool, catalog: &Catalog) -> Self {
         let is_removed = record.status == Status::Removed.name();
         let (schedule, misfit) = match Schedule::read(&record.name, &record.document, catalog) {
             _ if is_removed => (None, String::new()),
@@ -88,7 +88,7 @@ impl Tracker {
     }
 
     /// Takes the states of the conditions that the record's shard has stored.
-    pub(super) fn follow(&mut self, record: message::ScheduleRecord) {
+    pub(super) fn follow(&mut self, record: message::ScheduleContent) {
         if let Some(schedule) = &self.schedule {
             self.watches = Watch::restore(&schedule.document.when, &record);
         }

@@ -43,7 +43,7 @@ pub(super) struct ConditionState {
 
 impl Watch {
     /// The conditions `when` of the schedule in `record`, with the states that it has for the same texts.
-    pub(super) fn restore(when: &[String], record: &message::ScheduleRecord) -> Vec<Self> {
+    pub(super) fn restore(when: &[String], record: &message::ScheduleContent) -> Vec<Self> {
         let cells: Vec<Json> = serde_json::from_str(&record.conditions).unwrap_or_default();
         let (rows, _) = cells.as_chunks::<4>();
         let watch = |text: &String| {

@@ -16,6 +16,7 @@ reason-from-pace = { $setting } gælder indtil videre, da værdien ikke må ænd
 reason-from-bound = { $setting } er en grænse, der er sat for den.
 reason-from-emergency = { $setting } er sat af en nødordre.
 reason-from-operator = { $setting } er sat af en operatør.
+reason-from-named-schedule = { $setting } er sat af tidsplanen { $schedule }.
 reason-from-schedule = { $setting } er sat af en tidsplan.
 reason-from-client = { $setting } er sat af en klient via API'et.
 reason-from-leftover = { $setting } bliver stående, indtil den sikre tilstand gælder.

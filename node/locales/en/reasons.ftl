@@ -24,6 +24,7 @@ reason-from-pace = { $setting } applies for now, since the value must not change
 reason-from-bound = { $setting } is a limit that has been set for it.
 reason-from-emergency = { $setting } is set by an emergency order.
 reason-from-operator = { $setting } is set by an operator.
+reason-from-named-schedule = { $setting } is set by the schedule { $schedule }.
 reason-from-schedule = { $setting } is set by a schedule.
 reason-from-client = { $setting } is set by a client of the API.
 reason-from-leftover = { $setting } stays until its safe state applies.

@@ -66,6 +66,12 @@ impl Wording {
         Some(Worded { reason, sentences: joined(&parts), replaced_sentences })
     }
 
+    /// Which schedules have set its values in force, by language; none if no schedule has.
+    pub(crate) fn schedules(&self, twin: &message::Twin, kind: &Kind, catalog: &Catalog) -> Title {
+        let holdings = Explainer::scheduled(twin, kind, catalog);
+        joined(&holdings.iter().map(|holding| self.holding(holding, kind, catalog)).collect::<Vec<_>>())
+    }
+
     /// By language; none if no kind has a template for the reason.
     pub(crate) fn sentences(&self, reason: &StoredReason<'_>, observed_us: i64, catalog: &Catalog) -> Title {
         let Some(service) = catalog.kind(reason.service) else { return Title::new() };
@@ -115,6 +121,12 @@ impl Wording {
             Origin::Bound => ("reason-from-bound", ""),
             Origin::Emergency => ("reason-from-emergency", ""),
             Origin::Operator => ("reason-from-operator", ""),
+            Origin::NamedSchedule(name) => {
+                return self.in_all(|language| {
+                    let setting = self.setting(holding, kind, language);
+                    text!(language, "reason-from-named-schedule", setting = setting, schedule = name.as_str())
+                });
+            }
             Origin::Schedule => ("reason-from-schedule", ""),
             Origin::Client => ("reason-from-client", ""),
             Origin::Leftover => ("reason-from-leftover", ""),

@@ -39,6 +39,7 @@ mod released;
 mod replicas;
 mod restart;
 mod routing;
+mod schedules;
 mod sensors;
 mod services;
 mod streets;

@@ -97,7 +97,7 @@ async fn the_supervision_tree_has_all_shards_and_names_a_node_that_does_not_answ
     let is_whole = async || {
         let (has_succeeded, tree) = run(&fleet, "cluster actors --all", "").await;
         let has_shards = (1..=SHARDS).all(|shard| tree.matches(&format!("shard-{shard} ")).count() == 1);
-        (has_succeeded && has_shards && tree.contains("yard/lighting")).then_some(())
+        (has_succeeded && has_shards && tree.contains("yard/lighting") && tree.contains("scheduler")).then_some(())
     };
     fleet.eventually("a tree with every shard and the lamp's service", is_whole).await;
 

@@ -1,6 +1,6 @@
 //! `kvarter service explain`: what is decided for a device, by whom, why, and what is planned for it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::ensure;
@@ -15,6 +15,7 @@ use kvarter_kit::time;
 use kvarter_model::{INACTIVE, REPLACED};
 use kvarter_records::catalog::Kinds;
 use kvarter_records::kinds::work_order;
+use kvarter_schedule::schedule_name;
 use serde_json::{Value as Json, json};
 
 use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM};
@@ -55,6 +56,11 @@ fn name_of(twin: &Twin) -> String {
 
 fn reason_of(twin: &Twin) -> Option<&ReportedAttribute> {
     twin.reported.iter().find(|reported| reported.attribute == REASON)
+}
+
+/// `{district}/{name}` of the schedule that holds the value.
+fn schedule_of(desired: &DesiredValue) -> Option<String> {
+    if desired.priority() == Priority::Schedule { schedule_name(&desired.holder) } else { None }
 }
 
 /// Whether it is the service's own decision, and so has that decision's time.
@@ -119,6 +125,7 @@ impl Decision<'_> {
             "reason": twin["reported"][REASON],
             "desired": self.twin.desired.iter().map(json::wish).collect::<Vec<_>>(),
             "plan": rows_json(self.twin, self.kind)[self.plan_list().map_or(PLAN, |list| list.name.as_str())],
+            "schedules": self.schedules(),
             "services": self.services.iter().map(service).collect::<Vec<_>>(),
             "records": self.records.iter().map(json::twin).collect::<Vec<_>>(),
         })
@@ -128,8 +135,9 @@ impl Decision<'_> {
         let mut lines = vec![format!("{} ({})", name_of(self.twin), self.kind.name)];
         lines.extend(self.reason(zone));
         lines.extend(self.twin.desired.iter().filter_map(|desired| self.desired(desired, zone)));
+        lines.extend(self.twin.outranked.iter().filter_map(|outranked| self.outranked(outranked, zone)));
         lines.extend(self.services.iter().flat_map(|service| service_lines(Instance(service))));
-        if self.services.is_empty() {
+        if self.services.is_empty() && self.schedules().is_empty() {
             lines.push("No service that you can see uses it: see `kvarter service check`.".to_owned());
         }
         let lines: Vec<String> = lines.iter().map(|line| line.replace(char::is_control, " ")).collect();
@@ -141,7 +149,8 @@ impl Decision<'_> {
 
     fn reason(&self, zone: &TimeZone) -> Vec<String> {
         let Some(reason) = reason_of(self.twin) else {
-            return vec!["No service has given a reason for it.".to_owned()];
+            let scheduled = value::sentence(&self.twin.schedule_sentences);
+            return vec![scheduled.unwrap_or_else(|| "No service has given a reason for it.".to_owned())];
         };
         let sentence = value::sentence(&reason.sentences).unwrap_or_else(|| value::display(reason.value.as_ref()));
         let since = reason.observe_time.filter(|_| is_of_service(reason));
@@ -152,7 +161,7 @@ impl Decision<'_> {
     /// `None` for the content of a record.
     fn desired(&self, desired: &DesiredValue, zone: &TimeZone) -> Option<String> {
         let value = assignment(self.kind, &desired.attribute, desired.value.as_ref()?, zone);
-        let holder = twin::holder(desired);
+        let holder = schedule_of(desired).map_or_else(|| twin::holder(desired), |name| format!("the schedule {name}"));
         let until = desired.until_time.map(|time| format!(" until {}", time::show_message(time, zone)));
         let until = until.unwrap_or_default();
         (self.kind.class() != KindClass::Record).then(|| match desired.priority() {
@@ -161,6 +170,18 @@ impl Decision<'_> {
             }
             _ => format!("  {value} is set by {holder}"),
         })
+    }
+
+    /// `None` unless the value is a schedule's.
+    fn outranked(&self, outranked: &DesiredValue, zone: &TimeZone) -> Option<String> {
+        let schedule = schedule_of(outranked)?;
+        let value = assignment(self.kind, &outranked.attribute, outranked.value.as_ref()?, zone);
+        Some(format!("  the schedule {schedule} wants {value}, but a higher priority or a limit applies"))
+    }
+
+    /// Those that have a value for it, in force or not.
+    fn schedules(&self) -> BTreeSet<String> {
+        self.twin.desired.iter().chain(&self.twin.outranked).filter_map(schedule_of).collect()
     }
 
     fn plan_list(&self) -> Option<&Attribute> {
@@ -245,6 +266,21 @@ mod tests {
             "  quay/lighting is automatic",
         ];
         assert_eq!(text(&lamp, lighting("automatic"), Vec::new()), expected.join("\n"));
+    }
+
+    #[test]
+    fn a_schedule_is_named_whether_its_value_is_in_force_or_not() {
+        let scheduled = DesiredValue {
+            attribute: "dimmingLevel".to_owned(),
+            value: Some(Value::from(40.0)),
+            priority: Priority::Schedule.into(),
+            holder: "quay/schedule-night".to_owned(),
+            ..DesiredValue::default()
+        };
+        let shown = text(&Twin { desired: vec![scheduled.clone()], ..lamp() }, lighting("advise"), Vec::new());
+        assert!(shown.contains("dimmingLevel=40 % is set by the schedule quay/night"), "{shown}");
+        let shown = text(&Twin { outranked: vec![scheduled], ..lamp() }, lighting("automatic"), Vec::new());
+        assert!(shown.contains("the schedule quay/night wants dimmingLevel=40 %, but"), "{shown}");
     }
 
     #[test]

@@ -42,6 +42,7 @@ page-cluster-drain = Tøm
 page-cluster-undrain = Tag i brug igen
 page-cluster-actors-title = Supervisionstræ
 page-cluster-actors-reader = Læser for distrikter
+page-cluster-actors-scheduler = Styring af tidsplaner
 page-cluster-actors-city-reader = Læser for byen
 page-cluster-actors-active = { $count ->
     [one] { $count } aktiv

@@ -51,6 +51,7 @@ page-cluster-drain = Drain
 page-cluster-undrain = End draining
 page-cluster-actors-title = Supervision tree
 page-cluster-actors-reader = Reader of districts
+page-cluster-actors-scheduler = Scheduler
 page-cluster-actors-city-reader = Reader of the city
 page-cluster-actors-active = { $count } active
 page-cluster-actors-services = { $count ->

@@ -81,6 +81,18 @@ fn a_reason_explains_the_value_in_force() {
 }
 
 #[test]
+fn a_schedule_is_named_with_a_reason_and_without_one() {
+    let catalog = Catalog::built_in();
+    let mut twin = lamp(&format!("{DIMS} advice"), &[(Priority::Schedule, "a/schedule-night", 40.0)]);
+    twin.desired[0].until_us = 1;
+    let named = "40 % is set by the schedule a/night.";
+    assert!(wording(|_| {}).explain(&twin, &catalog).unwrap().sentences["en"].contains(named));
+    twin.reported.clear();
+    let sentences = wording(|_| {}).schedules(&twin, catalog.kind("luminaire").unwrap(), &catalog);
+    assert!(sentences["en"].ends_with(named) && sentences["da"].ends_with("tidsplanen a/night."), "{sentences:?}");
+}
+
+#[test]
 fn the_last_decision_of_a_service_that_is_off_or_gone_is_no_reason() {
     let catalog = Catalog::built_in();
     for (levels, part) in [(&[SERVICE][..], "30 % is the last value"), (&[SAFE], "100 % is its safe state"), (&[], "")]

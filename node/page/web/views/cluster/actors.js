@@ -44,6 +44,7 @@ function labelOf(name, parent) {
   if (/^\d+ active$/.test(name)) return { title: t("cluster-actors-active", { count: parseInt(name, 10) }), icon: "cpu" };
   if (name === "devices") return { title: t("view-devices"), icon: "cpu" };
   if (name === "reader") return { title: t("cluster-actors-reader"), icon: "eye" };
+  if (name === "scheduler") return { title: t("cluster-actors-scheduler"), icon: "workflow" };
   if (name === "city-reader") return { title: t("cluster-actors-city-reader"), icon: "eye" };
   return { title: name, icon: "workflow" };
 }

@@ -27,6 +27,10 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
     let device = Some(v1::Device { properties, ..device_to_public(&twin.name, &twin.kind, twin.description()) });
     let open_commands = twin.open_commands.iter().map(|command| name::command(&twin.name, &command.id)).collect();
     let mut explained = wording.explain(&twin, catalog);
+    let schedule_sentences = match kind {
+        Some(kind) if explained.is_none() => wording.schedules(&twin, kind, catalog),
+        _ => BTreeMap::new(),
+    };
     let reported = |reported: message::ReportedAttribute| {
         let is_reason = attribute(kind, reported.attribute).is_some_and(Attribute::is_reason);
         let Worded { reason, sentences, replaced_sentences } = explained.take_if(|_| is_reason).unwrap_or_default();
@@ -69,6 +73,7 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
             .then(|| v1::ServiceActivity { running: twin.running, step_time: timestamp_if_any(twin.stepped_us) }),
         device,
         record_state: None,
+        schedule_sentences,
     };
     complete_category(&mut public, wording.languages);
     v1::Twin { record_state: kvarter_records::state_of(&public, now_s), ..public }
