@@ -6,8 +6,10 @@ mod load;
 mod measurement;
 mod memory;
 mod merit;
+mod modbus;
 mod run;
 mod scale;
+mod schedules;
 mod streets;
 
 use std::io::Write;
@@ -41,6 +43,8 @@ enum Command {
     Compare(compare::CompareArgs),
     Scale(scale::ScaleArgs),
     Memory(memory::MemoryArgs),
+    Modbus(modbus::ModbusArgs),
+    Schedules(schedules::SchedulesArgs),
     Merit(merit::MeritArgs),
     Count(count::CountArgs),
     CompareData(compare_data::CompareDataArgs),
@@ -74,6 +78,8 @@ impl Cli {
             Command::Compare(args) => args.run().await,
             Command::Scale(args) => args.run().await,
             Command::Memory(args) => args.run().await,
+            Command::Modbus(args) => args.run().await,
+            Command::Schedules(args) => args.run().await,
             Command::Merit(args) => args.run().await,
             Command::Count(args) => args.run(),
             Command::CompareData(args) => args.run(),

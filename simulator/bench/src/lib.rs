@@ -10,11 +10,13 @@ mod fidelity;
 mod load;
 mod memory;
 pub mod merit;
+mod modbus;
 mod mqtt_town;
 mod page;
 mod resources;
 mod rounds;
 mod scale;
+mod schedules;
 mod towns;
 
 pub use duration::parse_duration;

@@ -1,0 +1,35 @@
+//! `kvarter-sim schedules`: measures what schedules cost.
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::Args;
+use kvarter_local::Fleet;
+
+use super::ConnectionArgs;
+use super::measurement::{uninterrupted, write_file};
+use crate::schedules::SchedulesPlan;
+
+/// Measure the cost of many schedules, and the delay from a switching's time to its gateway
+///
+/// Registers devices, connects them to gateways, and puts schedules that select them by a label. Needs a new idle
+/// cluster of `kvarter dev --idle`, and leaves its devices and schedules there.
+#[derive(Debug, Args)]
+pub(super) struct SchedulesArgs {
+    #[command(flatten)]
+    connection: ConnectionArgs,
+    #[command(flatten)]
+    plan: SchedulesPlan,
+    /// Write all results to this file as JSON
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+}
+
+impl SchedulesArgs {
+    pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
+        let client = self.connection.connect().await?;
+        let fleet = Fleet::open(&self.connection.profile.with_file_name(Fleet::FILE))?;
+        let figures = uninterrupted(async |mut tell| self.plan.run(&client, &fleet, &mut tell).await).await?;
+        write_file(self.json.as_deref(), || Ok(serde_json::to_string_pretty(&figures)?))?;
+        Ok(ExitCode::SUCCESS)
+    }
+}
