@@ -38,7 +38,7 @@ Examples:
 /// Read a device once, and show each register beside its value. Writes nothing, and needs no cluster
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(super) struct ReadArguments {
+pub(crate) struct ReadArguments {
     /// HOST or HOST:PORT of the device or its gateway; the default port is 502
     address: Endpoint,
     /// Unit id of the device. Default: the `unit_id` of the mapping, or else 1
@@ -64,7 +64,7 @@ struct Unit {
 }
 
 impl ReadArguments {
-    pub(super) fn run(self, connection: &ConnectionArguments) -> anyhow::Result<()> {
+    pub(crate) fn run(self, connection: &ConnectionArguments) -> anyhow::Result<()> {
         let output = Output::new(self.json);
         let runtime = Needs::default().runtime()?;
         let report = runtime.block_on(Box::pin(self.read(connection)));
@@ -172,10 +172,7 @@ impl Unit {
         for block in model.blocks() {
             match self.read(*block).await {
                 Ok(words) => registers.insert(block.first, &words),
-                Err(error) => {
-                    let Block { first, count } = block;
-                    report.warnings.push(format!("{count} registers from {} cannot be read: {error}", first.address));
-                }
+                Err(error) => report.warnings.push(format!("{block} cannot be read: {error}")),
             }
         }
         registers

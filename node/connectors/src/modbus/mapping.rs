@@ -1,7 +1,7 @@
 //! A mapping file says how to call one model of device, and what its registers mean. Start at [`Mapping::read`].
 //!
-//! `file.rs` has the keys. `address.rs` and `slot.rs` say where a number is, `rule.rs` reads it, and `down.rs` writes it.
-//! `register_map.rs` puts them together as a model, and `survey.rs` shows them to people.
+//! `file.rs` has the keys. `address.rs` and `slot.rs` say where a number is, `rule.rs` reads it, and `down.rs` writes
+//! it. `register_map.rs` puts them together as a model, and `survey.rs` shows them to people.
 
 mod address;
 mod down;

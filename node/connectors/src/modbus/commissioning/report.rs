@@ -97,7 +97,13 @@ impl Report {
         }
         let device = self.description.as_ref().map(|Description { identity, models, kinds }| {
             let Identity { maker, product, serial_number } = identity;
-            json!({"maker": maker, "product": product, "serial_number": serial_number, "models": models, "kinds": kinds})
+            json!({
+                "maker": maker,
+                "product": product,
+                "serial_number": serial_number,
+                "models": models,
+                "kinds": kinds,
+            })
         });
         json!({
             "device": device,

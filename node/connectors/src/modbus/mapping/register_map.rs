@@ -93,6 +93,10 @@ impl RegisterMap {
         Ok(())
     }
 
+    pub(in crate::modbus) fn written_blocks(&self) -> Vec<Block> {
+        self.written_slots().into_iter().map(|(_, slot)| slot.block()).collect()
+    }
+
     /// Each with its key in the file.
     fn written_slots(&self) -> Vec<(String, Slot)> {
         let mut written = Vec::new();

@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::address::{AddressBase, end, hexadecimal, integer};
+use super::address::{AddressBase, hexadecimal, integer};
 use super::file::SlotKeys;
 use crate::modbus::register::{Block, Register, Registers, Table, Write};
 use crate::observation::{is_same_name, quoted};
@@ -180,11 +180,11 @@ impl Slot {
     }
 
     pub(super) fn overlaps(self, other: Self) -> bool {
-        let begins_before_end_of = |left: Self, right: Self| u32::from(left.first.address) < end(right.block());
         if self.whole() == other.whole() {
-            return self.mask() & other.mask() != 0;
+            self.mask() & other.mask() != 0
+        } else {
+            self.block().overlaps(other.block())
         }
-        self.first.table == other.first.table && begins_before_end_of(self, other) && begins_before_end_of(other, self)
     }
 
     /// In bits.

@@ -106,7 +106,8 @@ fn the_sentinels_of_a_type_count_unless_a_rule_has_its_own() {
 
 #[test]
 fn a_status_of_fault_bits_is_ok_only_if_all_of_them_were_read() {
-    let status = "status: [{input: 30010, bit: 3, values: {1: runningDry}}, {input: 30010, bit: 5, values: {1: blocked}}, \
+    let status = "status: [{input: 30010, bit: 3, values: {1: runningDry}}, \
+                  {input: 30010, bit: 5, values: {1: blocked}}, \
                   {discrete: 10002, values: {1: blocked}, else: ok}]";
     let map = map(&file("pump", status, "missing: {u16: 0xFFFF}"));
     for (word, input, expected) in [(0x01, 0, "ok"), (0x28, 1, "runningDry"), (0x20, 0, "blocked"), (0, 1, "blocked")] {

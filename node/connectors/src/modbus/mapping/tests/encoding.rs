@@ -67,7 +67,11 @@ proptest! {
     }
 
     #[test]
-    fn a_float_comes_back(of in select(vec![Type::F32, Type::F64]), orders in any::<[bool; 2]>(), digits in -999_999_i32..999_999) {
+    fn a_float_comes_back(
+        of in select(vec![Type::F32, Type::F64]),
+        orders in any::<[bool; 2]>(),
+        digits in -999_999_i32..999_999,
+    ) {
         let slot = slot(of, orders[0], orders[1]);
         let number = f64::from(digits) / 100.0;
         prop_assert_eq!(slot.decode(slot.content(&written(slot, number).unwrap())), number);
