@@ -91,13 +91,15 @@ impl Mapping {
             _ => Ok(number),
         };
         let writes_per_day = above_zero("down.writes_per_day", down.and_then(|down| down.writes_per_day))?;
+        let is_sunspec = matches!(layout, Layout::SunSpec(_));
+        let usual_writes = if is_sunspec { sunspec::WRITES_PER_DAY } else { WRITES_PER_DAY_DEFAULT };
         let outage_max_s = above_zero("down.outage_max_s", down.and_then(|down| down.outage_max_s))?;
         Ok(Self {
             model: file.model.as_deref().unwrap_or(usual_model).trim().to_owned(),
             unit_id: file.unit_id.unwrap_or(1),
             poll: seconds(file.poll_s, &POLLS_S).map_err(at("poll_s"))?.unwrap_or(POLL_DEFAULT),
             line: line_settings(file)?,
-            writes_per_day: writes_per_day.unwrap_or(WRITES_PER_DAY_DEFAULT),
+            writes_per_day: writes_per_day.unwrap_or(usual_writes),
             outage_max: outage_max_s.map(|seconds| Duration::from_secs(seconds.into())),
             layout,
             origin: Origin::default(),

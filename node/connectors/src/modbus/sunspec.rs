@@ -22,6 +22,9 @@ use crate::observation::{Refusal, listed};
 /// The kinds that a SunSpec device can be.
 pub(super) const KINDS: [&str; 3] = [Solar::NAME, Battery::NAME, ElectricityMeter::NAME];
 
+/// The default budget. `grid` may change an order each minute.
+pub(super) const WRITES_PER_DAY: u32 = 2_000;
+
 /// The addresses at which a device may have [`MARKER`], the likeliest first.
 const BASES: [u16; 3] = [40_000, 0, 50_000];
 /// `SunS`.

@@ -68,7 +68,12 @@ impl Report {
             |words: &[u16]| words.iter().map(|word| format!("0x{word:04X}")).collect::<Vec<_>>().join(" ");
         for attribute in steered(kind) {
             let name = &attribute.name;
-            let taken = match plant.take(name, &Value::from(0.0), registers) {
+            // The order follows once the device has its revert time.
+            let mut prepared = registers.clone();
+            for setting in plant.take(name, &Value::from(0.0), registers).unwrap_or_default() {
+                prepared.insert(setting.first, &setting.words);
+            }
+            let taken = match plant.take(name, &Value::from(0.0), &prepared) {
                 Ok(taken) => taken,
                 Err(refusal) => {
                     self.warnings.push(format!("{name} cannot be steered: {refusal}"));

@@ -1,6 +1,7 @@
 //! The controls that limit an inverter and set a battery's power. Pure.
 //!
-//! A control is used only if the device implements its revert timeout. That is written first, and the enable point last.
+//! A control is used only if the device implements its revert timeout. That is written first, and the order only
+//! once a poll has shown it: some devices acknowledge a write and ignore it.
 
 use std::time::Duration;
 
@@ -102,7 +103,7 @@ impl Control {
         }
     }
 
-    /// `number` is in percent or kW.
+    /// `number` is in percent or kW. Gives only the settings until the device has them.
     pub(super) fn take(self, poll: Poll<'_>, number: f64, revert: Duration) -> Result<Vec<Write>, Refusal> {
         let write = |point, number| poll.write(point, number).ok_or_else(|| unfit(number));
         let mut writes = vec![write(self.revert_time, revert.as_secs_f64())?];
@@ -112,7 +113,7 @@ impl Control {
                 writes.push(write(point, setting)?);
             }
         }
-        writes.push(match self.form {
+        let value = match self.form {
             Form::Percent => write(self.value, number)?,
             Form::Watts => write(self.value, number * 1e3)?,
             Form::Rates => {
@@ -122,8 +123,10 @@ impl Control {
                 rates.words.extend(write(CHARGE_RATE, -percent)?.words);
                 rates
             }
-        });
-        writes.push(write(self.enable, self.enabled())?);
+        };
+        if writes.iter().all(|setting| poll.registers.words(setting.block()).as_ref() == Some(&setting.words)) {
+            writes.extend([value, write(self.enable, self.enabled())?]);
+        }
         Ok(writes)
     }
 

@@ -101,6 +101,13 @@ impl Device {
         plant.take(attribute, &Value::from(number), &registers)
     }
 
+    /// Writes the settings, and returns all writes of the order.
+    fn order(&mut self, model: u16, kind: &str, attribute: &str, number: f64) -> Vec<Write> {
+        let settings = self.take(kind, attribute, number).unwrap();
+        self.write(model, &settings);
+        self.take(kind, attribute, number).unwrap()
+    }
+
     fn release(&self, kind: &str, attribute: &str) -> Vec<Write> {
         let (plant, registers) = self.poll(kind);
         plant.release(attribute, &Held::new(), &registers).unwrap()
@@ -243,8 +250,10 @@ fn a_meter_is_positive_when_energy_is_taken_whoever_made_it() {
 }
 
 #[test]
-fn a_limit_is_enabled_after_its_revert_time_is_set_and_is_released_by_its_enable_point() {
+fn a_limit_is_enabled_once_the_device_shows_its_revert_time_and_is_released_by_its_enable_point() {
     let mut device = inverter();
+    let first = device.take("solar", "powerLimit", 37.5).unwrap();
+    assert_eq!(device.write(123, &first), [(5, vec![90])]);
     let writes = device.take("solar", "powerLimit", 37.5).unwrap();
     assert_eq!(device.write(123, &writes), [(5, vec![90]), (3, vec![3_750]), (7, vec![1])]);
     assert_eq!(device.report("solar")["powerLimit"], 37.5);
@@ -261,7 +270,7 @@ fn a_limit_is_enabled_after_its_revert_time_is_set_and_is_released_by_its_enable
 #[test]
 fn both_rates_of_a_battery_are_written_in_one_request() {
     let mut device = hybrid();
-    let writes = device.take("battery", "powerSetpoint", -1.234).unwrap();
+    let writes = device.order(124, "battery", "powerSetpoint", -1.234);
     let rates = vec![(-2_468_i16).cast_unsigned(), 2_468];
     assert_eq!(device.write(124, &writes), [(13, vec![90]), (10, rates), (3, vec![3])]);
     assert_eq!(device.report("battery")["powerSetpoint"], -1.234);
@@ -276,7 +285,7 @@ fn a_battery_with_its_own_inverter_is_set_in_watts_and_reverts_to_its_own_contro
         "capacity": 200, "powerRating": 80, "powerSetpoint": 0,
     });
     assert_eq!(device.report("battery"), expected);
-    let writes = device.take("battery", "powerSetpoint", 50.0).unwrap();
+    let writes = device.order(704, "battery", "powerSetpoint", 50.0);
     let expected = [(29, vec![0, 90]), (28, vec![0]), (21, vec![1]), (22, vec![0, 5_000]), (20, vec![1])];
     assert_eq!(device.write(704, &writes), expected);
     assert_eq!(device.report("battery")["powerSetpoint"], 50);
