@@ -156,7 +156,10 @@ impl Unit {
             let kind = kind_named(kinds, name).map_err(anyhow::Error::msg)?;
             let plant = discovery.model(name, settings).map_err(anyhow::Error::msg)?;
             let registers = self.poll(&plant, report).await;
-            report.add_values(kind, plant.fields(&registers));
+            let fields = plant.fields(&registers);
+            let refusals = fields.iter().filter_map(|field| field.value.as_ref().err());
+            report.warnings.extend(refusals.map(|refusal| format!("{name}: {refusal}")));
+            report.add_values(kind, fields);
             if settings.steers {
                 report.add_controls(kind, &plant, &registers);
             }
