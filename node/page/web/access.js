@@ -81,12 +81,6 @@ export function holdMaxMs(target) {
   return limits.length ? Math.max(...limits) : Infinity;
 }
 
-/** The fewest labels to which the user's right to steer a device is tied. @param {Target} target */
-export function steeringLabels(target) {
-  const labelled = scopesOf("steer").filter((scope) => contains(scope, target)).map(({ labels = {} }) => labels);
-  return labelled.sort((one, other) => Object.keys(one).length - Object.keys(other).length).at(0);
-}
-
 /** Whether the user may steer the whole city, and not only as a vendor. */
 export function mayLeadIncidents() {
   const unlimited = caller.value?.bindings?.filter(({ role, holdMax }) => STEERING_ROLES.includes(role) && !holdMax) ?? [];

@@ -1,11 +1,10 @@
 // Who has set a value, in people's words. The cluster names people by pseudonyms, and tells their names only to those who may read personal data.
 import { caller, maySome } from "./access.js";
 import { read } from "./api.js";
-import { Content } from "./content.js";
 import { isService, kindName, useRead } from "./parts.js";
-import { isSchedule, scheduleOf, scheduleTitle } from "./schedules.js";
+import { recordOf, scheduleOf, scheduleTitle } from "./schedules.js";
 import { html, signal } from "./vendor/preact.js";
-import { PENDING, full, optionalText, t, titleOf } from "./words.js";
+import { PENDING, optionalText, t, titleOf } from "./words.js";
 
 const NAMES_EVERY_MS = 60_000;
 const TITLES_EVERY_MS = 60_000;
@@ -48,11 +47,10 @@ export function holderTitle(holder = "") {
 /** The title of a schedule, as a link if the user may read it. @param {{name: string}} props `{district}/{name}` */
 export function ScheduleLink({ name }) {
   // `GetSchedule` would count as a denial for one that the user may not read.
-  const { data, error } = useRead("TwinService/BatchGetTwins", { names: [full(name.replace("/", "/schedule-"))] }, TITLES_EVERY_MS);
-  const twin = /** @type {Twin | undefined} */ (data?.twins?.[0]);
-  if (!twin || !isSchedule(twin.device)) return data || error ? scheduleTitle({ name }) : PENDING;
-  const { title } = JSON.parse(new Content("schedule", twin).text("document") || "{}");
-  return html`<a href=${`/schedules/${name}`}>${scheduleTitle({ name, title })}</a>`;
+  const { data, error } = useRead("TwinService/BatchGetTwins", { names: [recordOf(name)] }, TITLES_EVERY_MS);
+  const record = /** @type {Device | undefined} */ (data?.twins?.[0]?.device);
+  if (record) return html`<a href=${`/schedules/${name}`}>${scheduleTitle({ name, title: record.title })}</a>`;
+  return data || error ? scheduleTitle({ name }) : PENDING;
 }
 
 /** The user's own name, as others would type it. */

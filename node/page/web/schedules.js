@@ -1,7 +1,7 @@
 // Schedules as `schedule.proto` has them, their addresses, and who may change them. Their views start at `views/schedules.js`.
 import { holdMaxMs, may, maySome } from "./access.js";
 import { isDeviceKind, isRecord, kinds } from "./parts.js";
-import { short, titleOf } from "./words.js";
+import { full, short, titleOf } from "./words.js";
 
 /**
  * @typedef {{
@@ -32,6 +32,11 @@ export const CITY = "city";
 export function scheduleOf(record = "") {
   const [, district, name] = /^([^/]+)\/schedule-([^/]+)$/.exec(short(record)) ?? [];
   return name ? `${district}/${name}` : "";
+}
+
+/** The full name of the record of the schedule `{district}/{name}`. @param {string} name */
+export function recordOf(name) {
+  return full(name.replace("/", "/schedule-"));
 }
 
 /** A town may have a kind of its own with this name. @param {Device} device */
@@ -65,27 +70,33 @@ export function isSchedulable({ name }) {
 }
 
 export function mayMakeSchedules() {
-  return [...kinds.value.values()].some(isSchedulable);
+  return isRecord(KIND) && maySome("edit-records", { kind: KIND }) && [...kinds.value.values()].some(isSchedulable);
 }
 
 export function maySeeSchedules() {
-  return maySome("read", { kind: KIND }) || mayMakeSchedules();
+  return maySome("read", { kind: KIND });
 }
 
-/** Whether the user may steer a device without a limit of time. @param {import("./access.js").Target} device */
-export function maySchedule(device) {
-  return may("steer", device) && holdMaxMs(device) === Infinity;
-}
-
-/** Whether the user may steer every device that a schedule could select. @param {Schedule} schedule */
+/** Whether the user may write a schedule's record, and steer every device that it could select without a limit of time. @param {Schedule} schedule */
 export function mayChange(schedule) {
+  const { name, kind = "", labels } = schedule;
   const district = districtOfSchedule(schedule);
   // An empty name stands for any district, and is in no scope that lists some.
-  return maySchedule({ name: `districts/${district === CITY ? "" : district}`, kind: schedule.kind ?? "", labels: schedule.labels });
+  const anyDevice = { name: `districts/${district === CITY ? "" : district}`, kind, labels };
+  return may("edit-records", { name: recordOf(name), kind: KIND }) && may("steer", anyDevice) && holdMaxMs(anyDevice) === Infinity;
+}
+
+/** Whether the user may make a schedule that names this device. @param {Device} device @param {Record<string, string>} [labels] of the schedule */
+export function maySchedule({ name, kind }, labels) {
+  return isRecord(KIND) && isSchedulable({ name: kind }) && mayChange({ name: short(name), kind, labels });
 }
 
 /** The address of the form for a device; empty if the user can make no schedule for it. @param {Device} device */
 export function newScheduleAddress(device) {
-  const isOffered = isSchedulable({ name: device.kind }) && maySchedule(device);
-  return isOffered ? `/schedules/new?device=${short(device.name)}` : "";
+  return maySchedule(device) ? `/schedules/new?device=${short(device.name)}` : "";
+}
+
+/** A text that changes when a schedule is edited. The order of a map's keys may differ from answer to answer. @param {Schedule} schedule */
+export function contentOf({ labels, set, otherwise, ...rest }) {
+  return JSON.stringify([{ ...rest, paused: false }, [labels, set, otherwise].map((map = {}) => Object.entries(map).sort())]);
 }

@@ -83,7 +83,7 @@ test("a vendor sees and steers its own kind, and nothing else", async () => {
   const page = await openAs("vendor", "/", "operator --kind fan");
   await has(page, ".system-states h2", ["Other"]);
   await page.locator(".system-states").getByText(/^2 devices/).waitFor();
-  await has(page, "nav li a", ["Today", "Alarms 1", "Orders", "Schedules", "Devices", "Other", "Wall"]);
+  await has(page, "nav li a", ["Today", "Alarms 1", "Orders", "Devices", "Other", "Wall"]);
   await has(page, ".account summary", ["vendor Operator"]);
   await show(page, "/devices", "td");
   await lists(page, ["north/fan", "south/fan"]);

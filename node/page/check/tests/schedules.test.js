@@ -94,4 +94,6 @@ test("editing a schedule keeps all that is not edited, and a reader sees its wee
   await page.locator(".schedules .card").waitFor();
   await page.getByText(MARKUP).waitFor({ state: "detached" });
   await page.context().close();
+  // The view may ask for the schedule once more while it is removed.
+  assert.deepEqual(problems.splice(0).filter((problem) => !/404.*ScheduleService/.test(problem)), []);
 });

@@ -5,7 +5,7 @@ import { Confirmed } from "../parts/confirm.js";
 import { Icon } from "../parts/icon.js";
 import { Card } from "../parts/layout.js";
 import { go, place, refine } from "../place.js";
-import { districtOfSchedule, mayChange, scheduleTitle } from "../schedules.js";
+import { contentOf, districtOfSchedule, mayChange, scheduleTitle } from "../schedules.js";
 import { html, useEffect } from "../vendor/preact.js";
 import { districtTitle, short, shown, t, titleOf } from "../words.js";
 import { Findings } from "./schedules/findings.js";
@@ -58,8 +58,6 @@ function Details({ stored, onChange }) {
   const firstDay = validDate(place.value.query.get("from"));
   const { preview, error } = usePreview({ name: schedule.name, firstDay });
   const title = scheduleTitle(schedule);
-  // A reader could not put it, which is no fault of the schedule.
-  const errors = preview?.errors?.filter(({ code }) => code !== "SCHEDULE_FINDING_CODE_NOT_ALLOWED") ?? [];
   useEffect(() => {
     document.title = `${title} · Kvarter`;
   });
@@ -83,7 +81,7 @@ function Details({ stored, onChange }) {
     ${preview && html`<div class="twin-columns">
       <${Card}>
         <${Week} preview=${preview} firstDay=${firstDay} onMove=${(/** @type {string} */ from) => refine({ from })} />
-        <${Findings} findings=${[...errors, ...(preview.warnings ?? [])]} preview=${preview} />
+        <${Findings} findings=${preview.errors ?? preview.warnings ?? []} preview=${preview} />
       <//>
       <${Card}><${Summary} schedule=${schedule} preview=${preview} /><//>
     </div>`}`;
@@ -95,6 +93,6 @@ export function ScheduleView({ district, name }) {
   return html`<section class="page schedule">
     ${!data && html`<h1 class="unseen">${t("view-schedules")}</h1>`}
     <${ReadStatus} error=${error} isLoading=${!data} />
-    ${data && html`<${Details} stored=${data} onChange=${again} />`}
+    ${data && html`<${Details} key=${contentOf(data.schedule)} stored=${data} onChange=${again} />`}
   </section>`;
 }

@@ -1,5 +1,4 @@
 // The fields that choose a schedule's devices: a kind, and then some by name, or all with certain labels.
-import { steeringLabels } from "../../access.js";
 import { twinCounts } from "../../city.js";
 import { parseLabel } from "../../filter.js";
 import { KindChoice, usePolled } from "../../parts.js";
@@ -35,9 +34,9 @@ export function labelEntries(labels = {}) {
   return Object.entries(labels).map(([key, value]) => entryOf(LabelEditor, { [key]: value }, `${key}=${value}`));
 }
 
-/** A role that is limited to labels may only make schedules with these labels. @param {import("./draft.js").Draft} draft @param {Device} device */
-export function withDevice({ devices, labels }, device) {
-  return { devices: [...devices, short(device.name)], labels: labels.length > 0 ? labels : labelEntries(steeringLabels(device)) };
+/** The inverse of `labelEntries`. @param {import("./draft.js").Draft["labels"]} entries @returns {Record<string, string>} */
+export function labelsOf(entries) {
+  return Object.fromEntries(entries.flatMap(({ value = {} }) => Object.entries(value)));
 }
 
 /** @param {import("./draft.js").SectionProps} props */
@@ -45,8 +44,9 @@ export function DeviceFields({ draft, write, errorsAt }) {
   const { kind, district, choice, devices, labels } = draft;
   const isOffered = (/** @type {Kind} */ one) => one.name === kind || (isSchedulable(one) && twinCounts.value.has(one.name));
   const chooseKind = (/** @type {string} */ chosen) => write({ kind: chosen, devices: [], values: initialValues(chosen) });
+  const isAllowed = (/** @type {Device} */ device) => maySchedule(device, labelsOf(labels));
   const picker = html`<${Picker} key=${kind} label=${t("schedules-search-devices")} kind=${kind} district=${draft.name && district !== CITY ? district : undefined}
-    chosen=${devices} isAllowed=${maySchedule} onPick=${(/** @type {Device} */ device) => write(withDevice(draft, device))}
+    chosen=${devices} isAllowed=${isAllowed} onPick=${(/** @type {Device} */ device) => write({ devices: [...devices, short(device.name)] })}
     onDrop=${(/** @type {string} */ name) => write({ devices: devices.filter((one) => one !== name) })} />`;
   const districtField = !draft.name && html`<${DistrictField} value=${district === CITY ? "" : district} permission="steer" none=${t("all-districts")}
     onChange=${(/** @type {string} */ chosen) => write({ district: chosen || CITY })} />`;

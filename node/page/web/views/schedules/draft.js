@@ -2,10 +2,10 @@
 import { editable } from "../../parse.js";
 import { asId } from "../../parts/district.js";
 import { CITY, districtOfSchedule, namedDevices } from "../../schedules.js";
-import { t } from "../../words.js";
+import { short, t } from "../../words.js";
 import { pointOf } from "../add.js";
 import { conditionEntry } from "./condition.js";
-import { labelEntries, withDevice } from "./devices.js";
+import { labelEntries, labelsOf } from "./devices.js";
 import { attempt } from "./entries.js";
 import { daysEntry, hoursEntry } from "./times.js";
 import { initialValues } from "./values.js";
@@ -54,7 +54,7 @@ export function draftOf(schedule, conditions = []) {
 export function newDraft(device) {
   /** @type {Draft} */
   const empty = { ...draftOf({ name: "" }), choice: "named", district: CITY };
-  return device ? { ...empty, kind: device.kind, values: initialValues(device.kind), ...withDevice(empty, device) } : empty;
+  return device ? { ...empty, kind: device.kind, values: initialValues(device.kind), devices: [short(device.name)] } : empty;
 }
 
 /** A new schedule belongs to the district of its devices, and to the city if they are in several. @param {Draft} draft */
@@ -71,7 +71,7 @@ const textsOf = (entries) => entries.map(({ value }) => value ?? "");
  * It may be put only if `mistakesOf` finds none. `paused` is left out, so that it stays as it is stored.
  * @param {Draft} draft @param {string} spareId For a title without Latin letters. @returns {Schedule}
  */
-export function scheduleOf(draft, spareId) {
+export function typedSchedule(draft, spareId) {
   const district = districtOf(draft);
   const devices = draft.choice === "named" ? draft.devices : [];
   const valuesOf = (/** @type {"set" | "otherwise"} */ part) =>
@@ -79,9 +79,10 @@ export function scheduleOf(draft, spareId) {
   return {
     name: draft.name || `${district}/${asId(draft.title, ID_LENGTH_MAX) || spareId}`,
     title: draft.title.trim(),
-    kind: draft.kind,
+    // Without devices, a kind would select all.
+    kind: draft.choice === "named" && devices.length === 0 ? "" : draft.kind,
     devices: devices.map((name) => (district === CITY ? name : name.split("/")[1])),
-    labels: Object.assign({}, ...draft.labels.map(({ value }) => value)),
+    labels: labelsOf(draft.labels),
     days: textsOf(draft.days),
     weekdays: draft.weekdays,
     except: textsOf(draft.except),

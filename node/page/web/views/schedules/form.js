@@ -2,18 +2,17 @@
 import { change, read } from "../../api.js";
 import { isCityAwaited } from "../../city.js";
 import { ScheduleLink } from "../../holders.js";
-import { InputError } from "../../parse.js";
 import { Heading, ReadStatus, useRead, useWork } from "../../parts.js";
 import { Card } from "../../parts/layout.js";
 import { go, place } from "../../place.js";
-import { mayChange, maySchedule, scheduleTitle } from "../../schedules.js";
+import { contentOf, mayChange, maySchedule, scheduleTitle } from "../../schedules.js";
 import { useDevices, useSettled } from "../../twins.js";
 import { html, useEffect, useRef, useState } from "../../vendor/preact.js";
 import { ELEMENT, t, withElement } from "../../words.js";
 import { ConditionFields } from "./condition.js";
 import { DeviceFields } from "./devices.js";
-import { draftOf, mistakesOf, newDraft, scheduleOf } from "./draft.js";
-import { FindingText, Findings, listOf } from "./findings.js";
+import { draftOf, mistakesOf, newDraft, typedSchedule } from "./draft.js";
+import { FindingText, Findings, codeOf, listOf } from "./findings.js";
 import { TimeFields } from "./times.js";
 import { ValueFields } from "./values.js";
 import { Week, usePreview } from "./week.js";
@@ -44,9 +43,9 @@ function errorsOf(draft, preview, isTried) {
   for (const finding of preview.errors ?? []) {
     const field = placeOf(finding.field ?? "", draft);
     const isRepeated = mistakes.some((mistake) => mistake.field === field || listOf(mistake.field) === field);
-    // The preview of an empty entry may arrive after the entry is filled in.
-    const isOutdated = finding.code === "SCHEDULE_FINDING_CODE_MALFORMED" && !finding.subject;
-    if (!isRepeated && !isOutdated) errors.push({ field, text: html`<${FindingText} finding=${finding} preview=${preview} />` });
+    // The form finds these itself, and their preview may arrive after the field is filled in.
+    const isOfEmptyField = ["NO_KIND", "NO_VALUE"].includes(codeOf(finding)) || (codeOf(finding) === "MALFORMED" && field.includes("[") && !finding.subject);
+    if (!isRepeated && !isOfEmptyField) errors.push({ field, text: html`<${FindingText} finding=${finding} preview=${preview} />` });
   }
   return errors;
 }
@@ -57,15 +56,20 @@ function guardKeys(event) {
   if (event.key === "Escape") event.stopPropagation();
 }
 
-/** @param {{initial: Draft, heading: string, notice?: string}} props */
+/** A link to a device or another schedule opens a new tab, so that the draft stays. @param {any} event */
+function openApart(event) {
+  event.target.closest("a:not(.button)")?.setAttribute("target", "_blank");
+}
+
+/** @param {{initial: Draft, heading: string, notice?: string | false}} props */
 function Form({ initial, heading, notice }) {
   const [draft, setDraft] = useState(initial);
   const [spareId] = useState(() => crypto.randomUUID().slice(0, 8));
   const [firstDay, setFirstDay] = useState("");
   const [refusals, setRefusals] = useState(0);
   const element = useRef(/** @type {HTMLElement | null} */ (null));
-  const schedule = scheduleOf(draft, spareId);
-  const { preview, error: previewError } = usePreview({ schedule: JSON.parse(useSettled(JSON.stringify(schedule))), firstDay });
+  const schedule = typedSchedule(draft, spareId);
+  const { preview, error: previewError, again } = usePreview({ schedule: JSON.parse(useSettled(JSON.stringify(schedule))), firstDay });
   const { isBusy, error, submitting } = useWork();
   const isComplete = mistakesOf(draft).every(({ field }) => field === "title");
   const errors = errorsOf(draft, preview, refusals > 0);
@@ -79,7 +83,8 @@ function Form({ initial, heading, notice }) {
     const checked = /** @type {Preview} */ (await read("ScheduleService/PreviewSchedule", { schedule }));
     if (mistakesOf(draft).length > 0 || checked.errors || (checked.exists && !draft.name)) {
       setRefusals(refusals + 1);
-      throw new InputError(t("schedules-not-saved"));
+      again();
+      return;
     }
     await change("ScheduleService/PutSchedule", { schedule });
     go(`/schedules/${schedule.name}`);
@@ -94,7 +99,7 @@ function Form({ initial, heading, notice }) {
   return html`<section class="page">
     <${Heading}>${heading}<//>
     ${notice && html`<p class="notice warning" role="alert">${notice}</p>`}
-    <form class="schedule-form" ref=${element} novalidate onSubmit=${submit} onKeyDown=${guardKeys}>
+    <form class="schedule-form" ref=${element} novalidate onSubmit=${submit} onKeyDown=${guardKeys} onClick=${openApart}>
       <div class="card stacked">
         <div>
           <label class="field">${t("name")} <input autocomplete="off" placeholder=${t("schedules-title-hint")} value=${draft.title}
@@ -119,6 +124,7 @@ function Form({ initial, heading, notice }) {
         ${preview && html`<${Findings} findings=${isComplete ? (preview.warnings ?? []) : []} preview=${preview} />`}
       <//>
       <div class="form-foot">
+        ${refusals > 0 && errors.length > 0 && html`<p class="error" role="alert">${t("schedules-not-saved")}</p>`}
         ${error && html`<p class="error" role="alert">${error}</p>`}
         <button class="main" disabled=${isBusy}>${draft.name ? t("add-save") : t("schedules-start")}</button>
         <a class="button" href=${draft.name ? `/schedules/${draft.name}` : "/schedules"}>${t("cancel")}</a>
@@ -138,18 +144,15 @@ export function NewScheduleView() {
 
 /** @param {{district: string, name: string}} parameters */
 export function EditScheduleView({ district, name }) {
-  const { data, error } = useRead("ScheduleService/PreviewSchedule", { name: `${district}/${name}`, days: 1 }, STORED_EVERY_MS);
+  const request = { name: `${district}/${name}` };
   const opened = useRef(/** @type {Preview | null} */ (null));
+  const { data, error } = useRead("ScheduleService/PreviewSchedule", opened.current ? null : request, STORED_EVERY_MS);
+  const { data: stored } = useRead("ScheduleService/GetSchedule", request, STORED_EVERY_MS);
   // The fields of a condition need the kind of its sensor.
   if (!isCityAwaited.value) opened.current ??= data;
   if (!opened.current) return html`<section class="page"><${ReadStatus} error=${error} isLoading /></section>`;
   const { schedule, conditions } = opened.current;
   if (!mayChange(schedule)) return html`<section class="page"><p class="empty">${t("refusal-code-permission_denied")}</p></section>`;
   return html`<${Form} heading=${t("add-edit-title", { title: scheduleTitle(schedule) })} initial=${draftOf(schedule, conditions)}
-    notice=${contentOf(data.schedule) === contentOf(schedule) ? "" : t("schedules-changed-meanwhile")} />`;
-}
-
-/** A text for comparisons. The order of a map's keys differs from answer to answer. @param {import("../../schedules.js").Schedule} schedule */
-function contentOf({ labels, set, otherwise, ...rest }) {
-  return JSON.stringify([{ ...rest, paused: false }, [labels, set, otherwise].map((map = {}) => Object.entries(map).sort())]);
+    notice=${stored && contentOf(stored.schedule) !== contentOf(schedule) && t("schedules-changed-meanwhile")} />`;
 }

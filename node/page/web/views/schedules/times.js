@@ -50,18 +50,18 @@ function WindowEditor({ initial = "", onEdit }) {
   const window = windowOf(initial);
   const { typed, field } = useTyped({ ...momentFields("begin", window?.begin), ...momentFields("end", window?.end) }, typedWindow, onEdit);
   const events = titled("schedules-event", ["clock", ...SUN_EVENTS]);
-  const moment = (/** @type {string} */ end, /** @type {string} */ label, /** @type {number} */ exampleHour) => html`<fieldset class="joined">
+  const moment = (/** @type {string} */ end, /** @type {string} */ label) => html`<fieldset class="joined">
     <legend>${label}</legend>
     <select aria-label=${t("schedules-clock-or-sun")} ...${field(end)}>${events.map(({ id, title }) => html`<option value=${id}>${title}</option>`)}</select>
     ${typed[end] === "clock"
-      ? html`<input key="clock" aria-label=${t("device-time")} size="5" inputmode="decimal" placeholder=${clockText(exampleHour * 60)} ...${field(`${end}Clock`)} />`
+      ? html`<input key="clock" aria-label=${t("device-time")} size="5" inputmode="decimal" placeholder=${t("schedules-clock-hint")} ...${field(`${end}Clock`)} />`
       : html`<input key="offset" aria-label=${t("schedules-offset")} size="2" inputmode="numeric" ...${field(`${end}Offset`)} />
         <select aria-label=${t("schedules-before-or-after")} ...${field(`${end}Sign`)}>
           <option value="-">${t("schedules-minutes-before")}</option>
           <option value="+">${t("schedules-minutes-after")}</option>
         </select>`}
   </fieldset>`;
-  return [moment("begin", t("device-from"), 8), moment("end", t("device-to"), 22)];
+  return [moment("begin", t("device-from")), moment("end", t("device-to"))];
 }
 
 /** An entry of `days` from its first and last day. @param {string} first @param {string} last may be empty */

@@ -11,7 +11,7 @@ import { DAY_MINUTES, clockText, dateText, switchingText } from "./wording.js";
 
 /** @typedef {import("../../schedules.js").Preview} Preview @typedef {import("../../schedules.js").Day} Day @typedef {import("../../schedules.js").Span} Span */
 
-const EVERY_MS = 10_000;
+const EVERY_MS = 30_000;
 const MARKED_HOURS = [0, 6, 12, 18, 24];
 
 /** Empty for other texts, such as a date whose year is still being typed. @param {string | null} text */
@@ -21,10 +21,10 @@ export function validDate(text) {
 
 /** The last answer stays while the next is read. @param {{name?: string, schedule?: object, firstDay: string}} request */
 export function usePreview(request) {
-  const { data, error } = useRead("ScheduleService/PreviewSchedule", request, EVERY_MS);
+  const { data, error, again } = useRead("ScheduleService/PreviewSchedule", request, EVERY_MS);
   const latest = useRef(/** @type {Preview | null} */ (null));
   if (data) latest.current = data;
-  return { preview: latest.current, error };
+  return { preview: latest.current, error, again };
 }
 
 /** @param {number} minutes */

@@ -136,7 +136,7 @@ export function Conditions({ preview: { conditions, schedule } }) {
 export function Selected({ preview: { devices = [], deviceCount = 0 } }) {
   const names = devices.slice(0, DEVICES_SHOWN);
   const known = useDevices(names);
-  return html`<ul class="order-devices">
+  return html`<ul class="selected-devices">
     ${names.map((name) => html`<li key=${name}><${TwinLink} name=${name} device=${known.get(name)} /></li>`)}
     ${deviceCount > names.length && html`<li>${t("more", { count: deviceCount - names.length })}</li>`}
     ${deviceCount === 0 && html`<li class="quiet">${t("no-devices")}</li>`}
