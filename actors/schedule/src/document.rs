@@ -5,12 +5,13 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use kvarter_control::{Identity, resolve};
-use kvarter_conventions::Point;
-use kvarter_model::CITY;
+use kvarter_conventions::{DeviceName, Point};
+use kvarter_model::{CITY, check_labels};
 use serde::{Deserialize, Serialize};
 
 use crate::condition::Condition;
 use crate::days::{Days, Weekdays};
+use crate::error::{Mistake, ScheduleError, check_count};
 use crate::hours::Hours;
 
 /// As in the kind.
@@ -72,6 +73,22 @@ pub fn record_name(district: &str, name: &str) -> String {
     format!("{district}/{RECORD_PREFIX}{name}")
 }
 
+/// The same for a name that a caller has sent.
+pub fn record_of(name: &str) -> Result<DeviceName, ScheduleError> {
+    let name = name.trim().to_lowercase();
+    let record = name.split_once('/').map(|(district, own)| DeviceName::from_short(&record_name(district, own)));
+    match (DeviceName::from_short(&name), record) {
+        (Ok(_), Some(Ok(record))) => Ok(record),
+        _ => {
+            let message = format!(
+                "`{name}` is not DISTRICT/NAME, such as park/summer, with a name of up to {NAME_BYTES_MAX} of a-z, 0-9 \
+                 and hyphens"
+            );
+            Err(Mistake::Malformed.of("name", &name, message))
+        }
+    }
+}
+
 /// The schedule `{district}/{name}` of a record. `None`: no schedule has such a record.
 pub fn schedule_name(record: &str) -> Option<String> {
     let (district, device) = record.split_once('/')?;
@@ -101,6 +118,22 @@ impl Document {
     /// `devices` as `{district}/{device}`, for a schedule of `district`.
     pub fn device_names(&self, district: &str) -> Vec<String> {
         self.devices.iter().map(|device| resolve(device, district)).collect()
+    }
+
+    /// Checks the form of `devices` and `labels`, for a schedule of `district`.
+    pub fn check_selection(&self, district: &str) -> Result<(), ScheduleError> {
+        check_count("devices", self.devices.len(), DEVICES_MAX)?;
+        for (index, name) in self.device_names(district).iter().enumerate() {
+            let field = format!("devices[{index}]");
+            let device =
+                DeviceName::from_short(name).map_err(|error| Mistake::Malformed.of(&field, name, error.to_string()))?;
+            if district != CITY && device.district() != district {
+                let message =
+                    format!("`{name}` is not in `{district}`: a schedule for several districts is named {CITY}/NAME");
+                return Err(Mistake::DeviceExcluded.of(field, name, message));
+            }
+        }
+        check_labels(&self.labels).map_err(|message| Mistake::Malformed.of("labels", "", message))
     }
 
     pub fn uses_sun(&self) -> bool {
@@ -154,6 +187,16 @@ mod tests {
             r#"{"kind":"pump","devices":["p-1"],"hours":["08:00..22:00"],"set":{"speed":50.5},"else":{"speed":0}}"#;
         assert_eq!(Document::parse(text).unwrap().encode(), text);
         assert!(Document::parse(r#"{"kind":"pump","hour":[]}"#).unwrap_err().contains("`hour`"));
+    }
+
+    #[test]
+    fn a_schedule_and_its_record_name_each_other() {
+        let record = record_of(" Park/Summer").unwrap().short();
+        assert_eq!((record.as_str(), schedule_name(&record).as_deref()), ("park/schedule-summer", Some("park/summer")));
+        assert!(record_of(&format!("park/{}", "a".repeat(NAME_BYTES_MAX))).is_ok());
+        for name in ["summer", "park/", "park/-a", "a/b/c", &format!("park/{}", "a".repeat(NAME_BYTES_MAX + 1))] {
+            assert_eq!(record_of(name).unwrap_err().field, "name", "{name}");
+        }
     }
 
     #[test]

@@ -12,7 +12,9 @@ mod schedule;
 pub mod test_harness;
 mod times;
 
-pub use document::{DEVICES_MAX, DOCUMENT_BYTES_MAX, Document, NAME_BYTES_MAX, Place, record_name, schedule_name};
+pub use document::{
+    DEVICES_MAX, DOCUMENT_BYTES_MAX, Document, NAME_BYTES_MAX, Place, record_name, record_of, schedule_name,
+};
 pub use error::{Mistake, ScheduleError};
 pub use schedule::{CONDITIONS_MAX, Rank, Schedule};
 pub use times::{DAY_ENTRIES_MAX, HOURS_MAX, Switching, Times};

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use kvarter_control::{Class, Value};
-use kvarter_conventions::{DeviceName, district_of_short};
-use kvarter_model::{Attribute, CITY, Catalog, Kind, TITLE_BYTES_MAX, ValueType, check_labels};
+use kvarter_conventions::district_of_short;
+use kvarter_model::{Attribute, CITY, Catalog, Kind, TITLE_BYTES_MAX, ValueType};
 use serde::Deserialize as _;
 
 use crate::condition::Condition;
-use crate::document::{DEVICES_MAX, DOCUMENT_BYTES_MAX, Document, schedule_name};
+use crate::document::{DOCUMENT_BYTES_MAX, Document, schedule_name};
 use crate::error::{Mistake, ScheduleError, check_count};
 use crate::times::Times;
 
@@ -44,10 +44,10 @@ impl Schedule {
         Ok(Self::new(name, Document::parse(document)?, catalog)?)
     }
 
-    /// The same for the schedule `{district}/{name}`.
-    pub fn new(name: String, document: Document, catalog: &Catalog) -> Result<Self, ScheduleError> {
-        check_sizes(&document)?;
-        check_selection(&document, district_of_short(&name))?;
+    /// The same for the schedule `{district}/{name}`. The values of its document get the types of their attributes.
+    pub fn new(name: String, mut document: Document, catalog: &Catalog) -> Result<Self, ScheduleError> {
+        document.check_selection(district_of_short(&name))?;
+        check_count("when", document.when.len(), CONDITIONS_MAX)?;
         let kind = kind(&document.kind, catalog)?;
         let times = Times::read(&document)?;
         for (index, text) in document.when.iter().enumerate() {
@@ -64,6 +64,9 @@ impl Schedule {
                 format!("`{attribute}` has a value while the schedule is off: give it one while it is on, too");
             return Err(ScheduleError { attribute: attribute.clone(), ..Mistake::NoValue.of("set", "", message) });
         }
+        document.set = to_json(&set);
+        document.otherwise = to_json(&otherwise);
+        check_sizes(&document)?;
         Ok(Self { name, document, times, set, otherwise })
     }
 
@@ -86,8 +89,6 @@ impl Schedule {
 }
 
 fn check_sizes(document: &Document) -> Result<(), ScheduleError> {
-    check_count("devices", document.devices.len(), DEVICES_MAX)?;
-    check_count("when", document.when.len(), CONDITIONS_MAX)?;
     if document.title.len() > TITLE_BYTES_MAX {
         return Err(Mistake::TooLong.of("title", "", format!("a title has at most {TITLE_BYTES_MAX} bytes")));
     }
@@ -96,20 +97,6 @@ fn check_sizes(document: &Document) -> Result<(), ScheduleError> {
         return Err(Mistake::TooLong.of("devices", "", message));
     }
     Ok(())
-}
-
-fn check_selection(document: &Document, district: &str) -> Result<(), ScheduleError> {
-    for (index, name) in document.device_names(district).iter().enumerate() {
-        let field = format!("devices[{index}]");
-        let device =
-            DeviceName::from_short(name).map_err(|error| Mistake::Malformed.of(&field, name, error.to_string()))?;
-        if district != CITY && device.district() != district {
-            let message =
-                format!("`{name}` is not in `{district}`: a schedule for several districts is named {CITY}/NAME");
-            return Err(Mistake::DeviceExcluded.of(field, name, message));
-        }
-    }
-    check_labels(&document.labels).map_err(|message| Mistake::Malformed.of("labels", "", message))
 }
 
 fn kind<'a>(name: &str, catalog: &'a Catalog) -> Result<&'a Kind, ScheduleError> {
@@ -163,6 +150,17 @@ fn value(name: &str, json: &serde_json::Value, kind: &Kind) -> Result<Value, (Mi
     let value = Value::deserialize(json).ok().ok_or_else(wrong)?;
     attribute.check(value.as_ref()).ok().ok_or_else(wrong)?;
     attribute.accept(Some(&value.to_message())).map_err(|message| (Mistake::OutOfRange, message))
+}
+
+fn to_json(values: &BTreeMap<String, Value>) -> BTreeMap<String, serde_json::Value> {
+    let json = |value: &Value| match value {
+        Value::Number(number) => serde_json::Value::from(*number),
+        Value::Integer(integer) => serde_json::Value::from(*integer),
+        Value::Boolean(boolean) => serde_json::Value::from(*boolean),
+        Value::Text(text) => serde_json::Value::from(&**text),
+        Value::Point(_) => serde_json::Value::Null,
+    };
+    values.iter().map(|(name, value)| (name.clone(), json(value))).collect()
 }
 
 fn expected(attribute: &Attribute) -> String {
@@ -220,7 +218,9 @@ mod tests {
 
     #[test]
     fn a_value_gets_the_type_of_its_attribute() {
-        assert_eq!(changed("quay/a", &json!({})).unwrap().set["speed"], Value::Number(100.0));
+        let schedule = changed("quay/a", &json!({})).unwrap();
+        assert_eq!(schedule.set["speed"], Value::Number(100.0));
+        assert_eq!(schedule.document.encode(), r#"{"kind":"pump","set":{"speed":100.0}}"#);
     }
 
     #[test]
