@@ -25,7 +25,7 @@ node/history       | history     | tokio prost tonic openraft |
 node/languages     | languages   | tokio prost tonic          |
 node/login         | login       | prost tonic                |
 node/page          | page        | ractor RAFT                | api features languages login
-node/records       | records     | ractor RAFT                | api control conventions features languages model
+node/records       | records     | ractor RAFT                | api control conventions features languages model schedule
 node/local         | local       | ractor RAFT tonic          | api features kit
 node/kit           | kit         | ractor RAFT                | api conventions features
 node/connectors    | connectors  | ractor RAFT                | api conventions features kit records routing

@@ -17,6 +17,7 @@ mod kinds;
 mod open_data;
 mod orders;
 mod routing;
+mod schedules;
 mod services;
 mod subscription;
 mod town;

@@ -3,6 +3,7 @@
 
 pub mod kind;
 mod registration;
+pub mod schedule;
 pub mod value;
 
 use prost_types::Timestamp;

@@ -5,6 +5,7 @@ mod matrix;
 mod orders;
 mod over_http;
 mod reflected;
+mod schedules;
 mod scopes;
 mod vendors;
 

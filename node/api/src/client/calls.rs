@@ -50,6 +50,15 @@ calls! {
         halt_order(HaltOrderRequest) -> v1::Order: IdempotentWrite,
         undo_order(UndoOrderRequest) -> v1::Order: IdempotentWrite,
     }
+    schedule_service_client::ScheduleServiceClient {
+        put_schedule(PutScheduleRequest) -> v1::PutScheduleResponse: LongWrite,
+        preview_schedule(PreviewScheduleRequest) -> v1::SchedulePreview: Search,
+        get_schedule(GetScheduleRequest) -> v1::StoredSchedule: Read,
+        list_schedules(ListSchedulesRequest) -> v1::ListSchedulesResponse: Read,
+        pause_schedule(PauseScheduleRequest) -> v1::PauseScheduleResponse: IdempotentWrite,
+        // A repeat would find it removed.
+        remove_schedule(RemoveScheduleRequest) -> v1::RemoveScheduleResponse: Write,
+    }
     import_service_client::ImportServiceClient {
         // History counts a repeated reading once.
         import_readings(ImportReadingsRequest) -> v1::ImportReadingsResponse: IdempotentWrite,

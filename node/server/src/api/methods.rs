@@ -46,6 +46,7 @@ impl Method {
         };
         let is_batch = method.starts_with("Batch")
             || matches!(method, "PreviewOrder" | "StartOrder" | "ListPublishedTwins")
+            || matches!(method, "PutSchedule" | "PreviewSchedule" | "ListSchedules")
             || matches!(method, "CheckInputs" | "ListGains" | "ListWarnings" | "PrepareWarning")
             || matches!(method, "ExtendImport" | "ListImports" | "UndoImport" | "ListBackupFiles")
             || matches!(
@@ -103,6 +104,9 @@ fn need(service: &str, method: &str) -> Option<Need> {
 
         ("OrderService", "GetOrder" | "ListOrders") => Somewhere(&[Read]),
         ("OrderService", "PreviewOrder" | "StartOrder" | "HaltOrder" | "UndoOrder") => Somewhere(&[Steer]),
+
+        ("ScheduleService", "GetSchedule" | "ListSchedules" | "PreviewSchedule") => Somewhere(&[Read]),
+        ("ScheduleService", "PutSchedule" | "PauseSchedule" | "RemoveSchedule") => Somewhere(&[Steer]),
 
         ("DeviceGateway", "Connect") => Somewhere(&[Report]),
         ("FeedService", "Subscribe") => Somewhere(&[Read]),

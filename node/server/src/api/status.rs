@@ -105,11 +105,18 @@ pub(crate) fn of_access_error(error: AccessError) -> Status {
 
 /// A request whose `field` is wrong; nothing was changed.
 pub(crate) fn invalid(field: impl Into<String>, problem: impl Into<String>) -> Status {
-    let (field, problem) = (field.into(), problem.into());
-    let message = format!("{field}: {problem}");
-    let mut details = details(ErrorReason::Invalid);
-    details.add_bad_request_violation(shortened(&field), shortened(&problem));
-    answer(Code::InvalidArgument, message, details)
+    violation(&field.into(), &problem.into(), HashMap::new())
+}
+
+/// Like [`invalid`], with a `code` for programs.
+pub(crate) fn invalid_with_code(field: &str, problem: &str, code: &str) -> Status {
+    violation(field, problem, HashMap::from([("code".to_owned(), code.to_owned())]))
+}
+
+fn violation(field: &str, problem: &str, metadata: HashMap<String, String>) -> Status {
+    let mut details = ErrorDetails::with_error_info(ErrorReason::Invalid.as_str_name(), ERROR_DOMAIN, metadata);
+    details.add_bad_request_violation(shortened(field), shortened(problem));
+    answer(Code::InvalidArgument, format!("{field}: {problem}"), details)
 }
 
 pub(crate) fn of_invalid(Invalid { field, problem }: Invalid) -> Status {

@@ -168,6 +168,24 @@ fn rules_of_twins() -> Vec<Rule> {
     ]
 }
 
+/// The scopes of this test lack the kind `schedule`. `schedules.rs` has one that contains it.
+fn rules_of_schedules() -> Vec<Rule> {
+    let put = r#"{"schedule": {"name": "DISTRICT/night", "paused": true, "devices": ["DEVICE"], "set": {"dimmingLevel": {"number": 30}}}}"#;
+    let preview = r#"{"firstDay": "2027-05-01", "schedule": {"name": "DISTRICT/night", "devices": ["DEVICE"], "set": {"dimmingLevel": {"number": 30}}}}"#;
+    let pause = r#"{"name": "DISTRICT/night", "paused": true}"#;
+    vec![
+        rule("ScheduleService/PutSchedule", "operator admin", put).for_whole_city(),
+        rule("ScheduleService/PreviewSchedule", READERS, preview).answers(Code::Ok, "luminaire"),
+        rule("ScheduleService/GetSchedule", READERS, r#"{"name": "DISTRICT/night"}"#).for_whole_city(),
+        rule("ScheduleService/ListSchedules", READERS, r#"{"parent": "districts/-"}"#)
+            .for_whole_city()
+            .answers(Code::Ok, "quay/night"),
+        rule("ScheduleService/PauseSchedule", "operator admin", pause).for_whole_city(),
+        rule("ScheduleService/RemoveSchedule", STEERERS, r#"{"name": "DISTRICT/none"}"#)
+            .answers(Code::NotFound, "there is no schedule"),
+    ]
+}
+
 struct Subject {
     role: &'static str,
     is_scoped: bool,
@@ -280,7 +298,8 @@ async fn each_method_serves_its_roles_and_hides_foreign_twins() {
     let subjects = subjects(&fleet).await;
     run(&fleet, "role grant admin client:dev").await;
     run(&fleet, "role revoke admin certificates").await;
-    let rules: Vec<_> = rules_of_the_cluster().into_iter().chain(rules_of_twins()).collect();
+    let rules: Vec<_> =
+        rules_of_the_cluster().into_iter().chain(rules_of_twins()).chain(rules_of_schedules()).collect();
     let with_rules: BTreeSet<_> = rules.iter().map(|rule| rule.method.to_owned()).collect();
     assert_eq!(subjects[0].connection.methods().await, with_rules);
 

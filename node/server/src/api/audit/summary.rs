@@ -27,6 +27,8 @@ const NAMES: [&str; 4] = ["name", "names", "device", "parent"];
 const SUBJECTS: [&str; 2] = ["subject", "person"];
 /// Fields whose texts are chosen by engineers, and are shown.
 const SHOWN: [&str; 7] = ["action", "attribute", "clear", "districts", "kind", "kinds", "labels"];
+/// The same in a schedule.
+const SHOWN_TIMES: [&str; 6] = ["country", "days", "except", "hours", "weekdays", "when"];
 /// Fields that do not describe the change.
 const IGNORED: [&str; 7] =
     ["consistency", "if_version", "page_size", "page_token", "request_id", "timeout", "wave_size"];
@@ -61,6 +63,11 @@ impl<'a> Summary<'a> {
             self.objects.extend(text("name").map(|name| format!("kinds/{}", cut(&name, TEXT_CHARS))));
             return;
         }
+        if descriptor.name().contains("Schedule")
+            && let Some(record) = text("name").and_then(|name| kvarter_schedule::record_of(&name).ok())
+        {
+            return self.schedule(message, &record);
+        }
         // A desired value, an argument or a condition.
         let value_name = descriptor.get_field_by_name("value").and_then(|_| text("attribute").or_else(|| text("name")));
         for (field, value) in message.fields() {
@@ -80,6 +87,30 @@ impl<'a> Summary<'a> {
                 }
                 (name, _, _) if IGNORED.contains(&name) => {}
                 (name, _, _) => self.field(&field, name, value),
+            }
+        }
+    }
+
+    /// A schedule, or a request that names one. Its objects are its record and the devices that it names.
+    fn schedule(&mut self, message: &DynamicMessage, record: &DeviceName) {
+        self.objects.insert(record.to_string());
+        if message.descriptor().name() == "PauseScheduleRequest"
+            && let Ok(v1::PauseScheduleRequest { paused, .. }) = message.transcode_to()
+        {
+            return self.say(format!("paused={paused}"));
+        }
+        for (field, value) in message.fields() {
+            match (field.name(), value) {
+                ("devices", Value::List(devices)) => {
+                    let devices = devices.iter().take(ELEMENTS_MAX).filter_map(Value::as_str);
+                    let names = devices.map(|device| kvarter_control::resolve(device, record.district()));
+                    self.objects.extend(names.filter_map(|name| DeviceName::from_short(&name).ok()).map(String::from));
+                }
+                ("otherwise", _) => {
+                    self.say("else".to_owned());
+                    self.field(&field, field.name(), value);
+                }
+                (name, _) => self.field(&field, name, value),
             }
         }
     }
@@ -173,7 +204,7 @@ fn is_shown(field: &str, text: &str) -> bool {
     match field {
         "id" => text.bytes().all(|byte| byte.is_ascii_hexdigit()),
         "role" => Role::named(text).is_some(),
-        _ => SHOWN.contains(&field),
+        _ => SHOWN.contains(&field) || SHOWN_TIMES.contains(&field),
     }
 }
 
@@ -236,6 +267,20 @@ mod tests {
         assert_eq!(described("CancelCommand", cancel, &Policy::default()).0, [LAMP]);
         let put = json!({"kind": {"name": "bench"}});
         assert_eq!(described("PutKind", put, &Policy::default()).0, ["kinds/bench"]);
+    }
+
+    #[test]
+    fn a_schedule_is_described_by_its_record_devices_times_and_values() {
+        let schedule = json!({
+            "name": "harbour/night", "title": "Mette", "devices": ["lamp-1"], "hours": ["sunset..23:00"],
+            "set": {"dimmingLevel": {"number": 100}}, "otherwise": {"dimmingLevel": {"number": 0}},
+        });
+        let record = "districts/harbour/devices/schedule-night";
+        let (objects, text) = described("PutSchedule", json!({"schedule": schedule}), &Policy::default());
+        assert_eq!(objects, [LAMP, record]);
+        assert_eq!(text, "title=… hours=sunset..23:00 dimmingLevel=100 else dimmingLevel=0");
+        let resumed = described("PauseSchedule", json!({"name": "harbour/night"}), &Policy::default());
+        assert_eq!(resumed, (vec![record.to_owned()], "paused=false".to_owned()));
     }
 
     #[test]

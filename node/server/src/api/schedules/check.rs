@@ -1,0 +1,152 @@
+//! Completes a schedule with its kind, country and place, and finds why it cannot work.
+
+use kvarter_access::{Permission, Scope};
+use kvarter_actors::{CITY, TimeZone, message};
+use kvarter_api::v1::{self, ScheduleFinding, ScheduleFindingCode as Code};
+use kvarter_control::Time;
+use kvarter_conventions::{Country, DistrictName, Point, district_of_short};
+use kvarter_records::conversion::schedule;
+use kvarter_schedule::{Document, Place, Schedule, ScheduleError, Times, record_of};
+use tonic::Status;
+
+use super::conditions::{self, Conditions};
+use super::devices;
+use super::finding::{finding, of_error};
+use super::record::{self, ScheduleRecord};
+use crate::api::caller::Caller;
+
+#[derive(Default)]
+pub(super) struct Check {
+    /// `{district}/{name}`
+    pub(super) name: String,
+    pub(super) document: Document,
+    pub(super) is_paused: bool,
+    /// A schedule of this name is stored.
+    pub(super) exists: bool,
+    pub(super) errors: Vec<ScheduleFinding>,
+    pub(super) devices: Vec<message::Twin>,
+    pub(super) conditions: Conditions,
+    /// Also if the schedule does not use the sun.
+    pub(super) place: Option<Place>,
+    /// `None` if they have an error.
+    pub(super) times: Option<Times>,
+    /// `None` if the document has an error.
+    pub(super) schedule: Option<Schedule>,
+}
+
+impl Check {
+    /// Continues after an error where it can, so that a form can show several, and the times.
+    pub(super) async fn of(caller: &Caller, public: v1::Schedule) -> Result<Self, Status> {
+        let name = public.name.trim().to_lowercase();
+        let district = district_of_short(&name).to_owned();
+        let paused = public.paused;
+        let mut check = Self { name, document: schedule::from_public(public), ..Self::default() };
+        check.document.normalize(&district);
+        let has_district = check.find_district(caller, &district).await;
+        match record_of(&check.name) {
+            Ok(record) if has_district => {
+                let stored = ScheduleRecord::find(caller, &record).await?;
+                check.exists = stored.is_some();
+                check.is_paused = stored.is_some_and(|stored| stored.is_paused);
+            }
+            Ok(_) => {}
+            Err(error) => check.refuse(&error),
+        }
+        check.is_paused = paused.unwrap_or(check.is_paused);
+        if has_district {
+            check.devices = devices::select(caller, &district, &mut check.document, &mut check.errors).await?;
+            check.conditions = conditions::check(caller, &district, &check.document, &mut check.errors).await?;
+        }
+        check.place = check.find_place(caller, if has_district { &district } else { CITY }).await?;
+        check.read_times(super::now(caller), caller.time_zone());
+        match Schedule::new(check.name.clone(), check.document.clone(), &caller.catalog()) {
+            Ok(schedule) => {
+                check.document.clone_from(&schedule.document);
+                check.schedule = Some(schedule);
+            }
+            Err(error) => check.refuse(&error),
+        }
+        Ok(check)
+    }
+
+    /// Adds an error if the caller may not write it. Its shard decides, and also knows the stored schedule.
+    pub(super) fn require_rights(&mut self, caller: &Caller) {
+        let (Ok(record), Some(schedule)) = (record_of(&self.name), &self.schedule) else { return };
+        let districts = if record.district() == CITY { Vec::new() } else { vec![record.district().to_owned()] };
+        let scope = Scope { districts, kinds: vec![self.document.kind.clone()], labels: self.document.labels.clone() };
+        let registration = record::registration(&record, record::status_of(self.is_paused), Some(&schedule.document));
+        let lack = if caller.rights().without_vendor().allows_throughout(Permission::Steer, &scope) {
+            caller.check_may_register(&registration).err().map(|failure| failure.message)
+        } else {
+            Some(format!("this schedule needs the role operator or admin, with a scope that contains `{scope}`"))
+        };
+        self.errors.extend(lack.map(|message| finding(Code::NotAllowed, "name", &self.name, &message)));
+    }
+
+    pub(super) fn to_public(&self) -> v1::Schedule {
+        schedule::to_public(self.name.clone(), self.is_paused, self.document.clone())
+    }
+
+    /// Leaves out an error that is known, and a missing kind after the error that causes it.
+    fn refuse(&mut self, error: &ScheduleError) {
+        let error = of_error(error);
+        let hides_kind = |known: &ScheduleFinding| matches!(known.code(), Code::UnknownDevice | Code::UnknownDistrict);
+        let is_consequence = error.code() == Code::NoKind && self.errors.iter().any(hides_kind);
+        if !is_consequence && !self.errors.contains(&error) {
+            self.errors.push(error);
+        }
+    }
+
+    async fn find_district(&mut self, caller: &Caller, district: &str) -> bool {
+        if DistrictName::new(district).is_err() {
+            return false;
+        }
+        let exists = district == CITY || caller.shard_of(district).await.is_ok();
+        if !exists {
+            let message = format!("there is no district `{district}`: register a device in it first");
+            self.errors.push(finding(Code::UnknownDistrict, "name", district, &message));
+        }
+        exists
+    }
+
+    /// Rounded to about a kilometre, which moves the sun by seconds.
+    async fn find_place(&self, caller: &Caller, district: &str) -> Result<Option<Place>, Status> {
+        if self.document.at.is_some() {
+            return Ok(self.document.at);
+        }
+        let mut location = self.devices.iter().find_map(|device| device.location);
+        if location.is_none() {
+            let names = [district, CITY].map(|district| format!("{district}/district"));
+            let records = devices::read(caller, &names).await?;
+            location = names.iter().find_map(|name| records.get(name)?.location);
+        }
+        let rounded = |degrees: f64| (degrees * 100.0).round() / 100.0;
+        let place = |point: Point| Place { latitude: rounded(point.latitude()), longitude: rounded(point.longitude()) };
+        Ok(location.map(Point::from).map(place))
+    }
+
+    fn read_times(&mut self, now: Time, zone: &TimeZone) {
+        if self.document.uses_sun() {
+            self.document.at = self.place;
+        }
+        if self.document.uses_holidays() && self.document.country.is_empty() {
+            self.document.country = country(&self.document, zone).map_or("", |country| country.code).to_owned();
+        }
+        let times = match Times::read(&self.document) {
+            Ok(times) => times,
+            Err(error) => return self.refuse(&error),
+        };
+        if !times.at(now, zone).0 && times.next_switching(now, zone).is_none() {
+            let is_of_days = !self.document.days.is_empty() || !self.document.uses_sun();
+            let message =
+                "it would never be on: its days are past or exclude each other, or its hours end before they begin";
+            self.errors.push(finding(Code::NeverOn, if is_of_days { "days" } else { "hours" }, "", message));
+        }
+        self.times = Some(times);
+    }
+}
+
+/// That of the schedule, or else of the town.
+pub(super) fn country(document: &Document, zone: &TimeZone) -> Option<&'static Country> {
+    Country::with_code(&document.country).or_else(|| Country::with_time_zone(zone.iana_name()?))
+}

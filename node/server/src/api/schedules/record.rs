@@ -1,0 +1,134 @@
+//! The record of a schedule. Its shard checks each write again, with the rights of the caller.
+
+use kvarter_actors::{TimeZone, message};
+use kvarter_api::v1::{self, RegistrationOutcome, ScheduleState, StoredSchedule};
+use kvarter_control::kinds::schedule::{DEVICES, DOCUMENT, PROBLEM, STATE, STATUS, State, Status as RecordStatus};
+use kvarter_control::{Attribute, Kind as _, Time, Type, ValueRef, kinds};
+use kvarter_conventions::DeviceName;
+use kvarter_records::conversion::schedule;
+use kvarter_schedule::{Document, Times, record_of, schedule_name};
+use tonic::Status;
+
+use super::timeline;
+use crate::api::caller::Caller;
+use crate::api::twins::batch;
+use crate::api::{ask, conversion, status};
+
+/// One that is not removed.
+pub(super) struct ScheduleRecord {
+    /// `{district}/{name}`
+    pub(super) name: String,
+    pub(super) is_paused: bool,
+    /// Empty if this program cannot read it.
+    pub(super) document: Document,
+    /// What the scheduler has reported, and the name of the record.
+    reported: StoredSchedule,
+}
+
+impl ScheduleRecord {
+    pub(super) fn of(twin: &message::Twin) -> Option<Self> {
+        let status = read(twin, STATUS).filter(|status| *status != RecordStatus::Removed)?;
+        let is_paused = status == RecordStatus::Paused;
+        let state = match read(twin, STATE) {
+            _ if is_paused => ScheduleState::Paused,
+            Some(State::On) => ScheduleState::On,
+            Some(State::Off) => ScheduleState::Off,
+            Some(State::HandedBack) => ScheduleState::HandedBack,
+            None => ScheduleState::Unspecified,
+        };
+        let reported = StoredSchedule {
+            state: state.into(),
+            device_count: read(twin, DEVICES).and_then(|count| u32::try_from(count).ok()).unwrap_or_default(),
+            problem: read(twin, PROBLEM).unwrap_or_default().to_owned(),
+            record: DeviceName::in_full(&twin.name),
+            ..StoredSchedule::default()
+        };
+        let document = Document::parse(read(twin, DOCUMENT)?).unwrap_or_default();
+        Some(Self { name: schedule_name(&twin.name)?, is_paused, document, reported })
+    }
+
+    pub(super) async fn find(caller: &Caller, record: &DeviceName) -> Result<Option<Self>, Status> {
+        let kind = kind(caller)?;
+        let (twins, _) = batch::read(caller, std::slice::from_ref(record), None).await?;
+        Ok(twins.values().find(|twin| twin.kind == kind).and_then(Self::of))
+    }
+
+    /// `name` is that field of a request.
+    pub(super) async fn required(caller: &Caller, name: &str) -> Result<Self, Status> {
+        let record = record_of(name).map_err(|error| status::invalid(error.field, error.message))?;
+        let missing = || status::not_found(format!("there is no schedule `{name}`: see `kvarter schedule list`"));
+        Self::find(caller, &record).await?.ok_or_else(missing)
+    }
+
+    pub(super) fn to_public(&self) -> v1::Schedule {
+        schedule::to_public(self.name.clone(), self.is_paused, self.document.clone())
+    }
+
+    pub(super) fn with_state(self, now: Time, zone: &TimeZone) -> StoredSchedule {
+        let times = if self.is_paused { None } else { Times::read(&self.document).ok() };
+        let next_switching = times.and_then(|times| times.next_switching(now, zone)).map(timeline::switching);
+        StoredSchedule { schedule: Some(self.to_public()), next_switching, ..self.reported }
+    }
+}
+
+/// The desired value in force of an attribute, or else the reported one.
+pub(super) fn value(twin: &message::Twin, number: u32) -> Option<ValueRef<'_>> {
+    let desired = twin.desired.iter().find(|wish| wish.attribute == number).map(|wish| &wish.value);
+    let reported = twin.reported.iter().find(|reported| reported.attribute == number).map(|reported| &reported.value);
+    ValueRef::from_message(desired.or(reported)?.as_ref()?)
+}
+
+fn read<T: Type>(twin: &message::Twin, attribute: Attribute<kinds::Schedule, T>) -> Option<T::Value<'_>> {
+    T::read(value(twin, attribute.key.number)?)
+}
+
+/// The name of the records' kind, if the cluster has it.
+pub(super) fn kind(caller: &Caller) -> Result<String, Status> {
+    match caller.catalog().kind(kinds::Schedule::NAME) {
+        Some(kind) if kind.is_schedule() => Ok(kind.name.clone()),
+        Some(_) => Err(status::limit("the town has a kind `schedule` of its own, which hides the built-in one")),
+        None => Err(status::limit("some nodes run a version without schedules: upgrade every node")),
+    }
+}
+
+pub(super) fn status_of(is_paused: bool) -> RecordStatus {
+    if is_paused { RecordStatus::Paused } else { RecordStatus::Active }
+}
+
+/// Without a `document`, the stored one stays.
+pub(super) fn registration(
+    record: &DeviceName,
+    status: RecordStatus,
+    document: Option<&Document>,
+) -> message::DeviceRegistration {
+    let values = document.map(|document| DOCUMENT.with(&document.encode())).into_iter().chain([STATUS.with(status)]);
+    message::DeviceRegistration {
+        name: record.short(),
+        kind: kinds::Schedule::NAME.to_owned(),
+        title: document.map(|document| document.title.clone()),
+        properties: values.map(|(name, value)| (name.to_owned(), value.to_message())).collect(),
+        ..message::DeviceRegistration::default()
+    }
+}
+
+/// Writes the [`registration`] of the schedule `name`, and returns whether that has changed its record.
+pub(super) async fn write(
+    caller: &Caller,
+    name: &str,
+    status: RecordStatus,
+    document: Option<&Document>,
+) -> Result<bool, Status> {
+    let record = record_of(name).map_err(|error| status::invalid(error.field, error.message))?;
+    let registration = registration(&record, status, document);
+    caller.check_may_register(&registration).map_err(|failure| status::of_failure(&failure))?;
+    let shard = caller.assign_district(record.district()).await.map_err(|failure| status::of_failure(&failure))?;
+    let registered = caller.ask(shard, message::RegisterDevices { devices: vec![registration] }).await?;
+    let outcome = registered.outcomes.first().ok_or_else(|| ask::unexpected(shard))?;
+    match conversion::named::<RegistrationOutcome>(outcome.outcome) {
+        RegistrationOutcome::Registered => Ok(true),
+        RegistrationOutcome::Unchanged => Ok(false),
+        RegistrationOutcome::Rejected if outcome.is_denial => Err(status::forbidden(&outcome.error)),
+        RegistrationOutcome::Rejected => Err(status::limit(&outcome.error)),
+        RegistrationOutcome::Unspecified => Err(ask::unexpected(shard)),
+    }
+}

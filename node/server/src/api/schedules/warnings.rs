@@ -1,0 +1,176 @@
+//! Warns of what would keep a valid schedule from doing what its author expects.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kvarter_actors::{Attribute, CITY, Kind, Mode, Priority, message};
+use kvarter_api::v1::{HandBack, ScheduleFinding, ScheduleFindingCode as Code};
+use kvarter_control::Value;
+use kvarter_conventions::district_of_short;
+use kvarter_schedule::Schedule;
+use tonic::Status;
+
+use super::check::Check;
+use super::finding::{count, finding, first_of};
+use super::record::{self, ScheduleRecord};
+use super::{devices, rivals};
+use crate::api::caller::Caller;
+use crate::api::conversion::value;
+
+/// None if the schedule has errors.
+pub(super) async fn of(caller: &Caller, check: &Check) -> Result<Vec<ScheduleFinding>, Status> {
+    let catalog = caller.catalog();
+    let (Some(schedule), Some(kind), []) = (&check.schedule, catalog.kind(&check.document.kind), &check.errors[..])
+    else {
+        return Ok(Vec::new());
+    };
+    let mut warnings = Vec::new();
+    if check.devices.is_empty() {
+        let message = "it selects no device yet; those that are registered or labelled later will follow it";
+        let field = if check.document.labels.is_empty() { "kind" } else { "labels" };
+        warnings.push(finding(Code::NoDeviceYet, field, "", message));
+    }
+    let attributes: Vec<_> = schedule.set.keys().filter_map(|name| kind.attribute_named(name)).collect();
+    for attribute in attributes {
+        let mut found = services(caller, schedule, attribute, &check.devices).await?;
+        found.extend(held(attribute, &check.devices));
+        found.extend(released(schedule, kind, attribute, &check.devices));
+        warnings.extend(found.into_iter().map(|it| ScheduleFinding { attribute: attribute.name.clone(), ..it }));
+    }
+    let records = within_reach(caller, schedule, &record::kind(caller)?).await?;
+    let others = records.iter().filter_map(ScheduleRecord::of).filter(|other| {
+        let shares_attribute = other.document.set.keys().any(|attribute| schedule.set.contains_key(attribute));
+        other.name != schedule.name && !other.is_paused && other.document.kind == kind.name && shares_attribute
+    });
+    let others: Vec<_> = others.filter_map(|other| Schedule::new(other.name, other.document, &catalog).ok()).collect();
+    warnings.extend(rivals::warnings(schedule, others, &check.devices, super::now(caller), caller.time_zone()));
+    warnings.extend_from_slice(&check.conditions.warnings);
+    Ok(warnings)
+}
+
+/// The twins of a kind in the districts from which the schedule's devices can be steered.
+async fn within_reach(caller: &Caller, schedule: &Schedule, kind: &str) -> Result<Vec<message::Twin>, Status> {
+    let districts = if schedule.district() == CITY { vec!["-"] } else { vec![schedule.district(), CITY] };
+    let labels = BTreeMap::new();
+    let mut twins = Vec::new();
+    for district in districts {
+        match devices::all(caller, district, kind, &labels).await {
+            // A district begins with its first twin.
+            Err(status) if status.code() == tonic::Code::NotFound => {}
+            found => twins.extend(found?),
+        }
+    }
+    Ok(twins)
+}
+
+/// The first service that sets the attribute now, or else each kind of service that is made to set it.
+async fn services(
+    caller: &Caller,
+    schedule: &Schedule,
+    attribute: &Attribute,
+    devices: &[message::Twin],
+) -> Result<Vec<ScheduleFinding>, Status> {
+    let name = &attribute.name;
+    let field = format!("set[{name}]");
+    let outranks = |service: &str| {
+        let message = format!(
+            "the service `{service}` is automatic, and its `{name}` outranks this schedule: to change that, run `kvarter \
+             service set {service} advise`"
+        );
+        finding(Code::ServiceOutranks, &field, service, &message)
+    };
+    if let Some(wish) = devices.iter().find_map(|device| hold(device, attribute, &[Priority::Service])) {
+        return Ok(vec![outranks(&wish.holder)]);
+    }
+    let districts: BTreeSet<_> = devices.iter().map(|device| district_of_short(&device.name)).chain([CITY]).collect();
+    let catalog = caller.catalog();
+    let kinds: Vec<_> = catalog.kinds().filter(|service| sets(service, &schedule.document.kind, name)).collect();
+    let mut warnings = Vec::new();
+    for kind in kinds {
+        let mode = kind.attribute_named(Mode::ATTRIBUTE).map_or(0, |mode| mode.number.to_message());
+        let mut instances = within_reach(caller, schedule, &kind.name).await?;
+        instances.retain(|instance| districts.contains(district_of_short(&instance.name)));
+        let automatic = instances.iter().find(|instance| Mode::named(record::value(instance, mode)) == Mode::Automatic);
+        warnings.push(automatic.map_or_else(
+            || {
+                let message = format!("the service `{}` will outrank this schedule once it is automatic", kind.name);
+                let subject = instances.first().map_or(&kind.name, |instance| &instance.name);
+                finding(Code::ServiceWouldOutrank, &field, subject, &message)
+            },
+            |instance| outranks(&instance.name),
+        ));
+    }
+    Ok(warnings)
+}
+
+/// A service checks that devices follow the attributes that it sets.
+fn sets(service: &Kind, kind: &str, attribute: &str) -> bool {
+    let mut inputs = service.inputs.iter();
+    !service.is_retired && inputs.any(|it| it.kind == kind && it.attribute == attribute && it.follows_within_s > 0)
+}
+
+/// The device's value of the attribute with one of these priorities. A bound is none.
+fn hold<'a>(
+    device: &'a message::Twin,
+    attribute: &Attribute,
+    priorities: &[Priority],
+) -> Option<&'a message::DesiredAttribute> {
+    let mut wishes = device.desired.iter().filter(|wish| wish.attribute == attribute.number.to_message());
+    wishes.find(|wish| wish.bound == 0 && priorities.iter().any(|priority| priority.to_message() == wish.priority))
+}
+
+fn held(attribute: &Attribute, devices: &[message::Twin]) -> Option<ScheduleFinding> {
+    let is_held =
+        |device: &&message::Twin| hold(device, attribute, &[Priority::Emergency, Priority::Operator]).is_some();
+    let held: Vec<_> = devices.iter().filter(is_held).collect();
+    let first = &held.first()?.name;
+    let message = format!(
+        "an operator holds `{}` of {}, which outranks this schedule until the hold ends: see `kvarter twin holds`",
+        attribute.name,
+        first_of(first, held.len())
+    );
+    let warning = finding(Code::OperatorHolds, "devices", first, &message);
+    Some(ScheduleFinding { device_count: count(held.len()), ..warning })
+}
+
+/// What is surprising about a release of the attribute.
+fn released(
+    schedule: &Schedule,
+    kind: &Kind,
+    attribute: &Attribute,
+    devices: &[message::Twin],
+) -> Option<ScheduleFinding> {
+    let name = &attribute.name;
+    if kind.safe_after_s > 0
+        && let Some(safe) = kind.safe_state.get(name)
+    {
+        let is_ever_off = !schedule.times.is_always_on() || !schedule.document.when.is_empty();
+        if !is_ever_off || schedule.otherwise.contains_key(name) {
+            return None;
+        }
+        let message = format!(
+            "while it is off, `{name}` becomes {}, the safe state of a {}: give a value for that time, if you mean another",
+            words(safe),
+            kind.name
+        );
+        let warning = finding(Code::SafeState, "otherwise", &kind.name, &message);
+        return Some(ScheduleFinding { value: Some(value::to_public(safe.to_message())), ..warning });
+    }
+    let stuck: Vec<_> = devices.iter().filter(|device| device.hand_back == i32::from(HandBack::Impossible)).collect();
+    let first = &stuck.first()?.name;
+    let message = format!(
+        "the gateway of {} cannot hand back, so `{name}` keeps its last value whenever this schedule releases it",
+        first_of(first, stuck.len())
+    );
+    let warning = finding(Code::CannotHandBack, "devices", first, &message);
+    Some(ScheduleFinding { device_count: count(stuck.len()), ..warning })
+}
+
+fn words(value: &Value) -> String {
+    match value {
+        Value::Number(number) => number.to_string(),
+        Value::Integer(integer) => integer.to_string(),
+        Value::Boolean(boolean) => boolean.to_string(),
+        Value::Text(text) => format!("{text:?}"),
+        Value::Point(point) => format!("{},{}", point.latitude(), point.longitude()),
+    }
+}
